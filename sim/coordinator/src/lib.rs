@@ -1,19 +1,21 @@
-//! The coordinators of consumer groups and of transactions as state machines without I/O.
+//! The group and transaction coordinators, as sans-IO state machines.
 //!
-//! A coordinator is the state that one partition of `__consumer_offsets` or `__transaction_state` holds, on the broker that
-//! leads it. It decides, its decision's records are appended to the partition, and [`Coordinator::replay`] alone changes
-//! durable state: so a coordinator that is loaded from the log is the same as one that has lived through it.
+//! A coordinator holds the state of one `__consumer_offsets` or `__transaction_state` partition and runs on
+//! that partition's leader. It turns requests into records, and only [`Coordinator::replay`] changes its
+//! durable state. A coordinator loaded from the log therefore matches the one that wrote it.
 //!
-//! How to drive a [`Coordinator`]:
-//! - make one with its configuration when the broker begins to lead the partition, give every record of the log to
-//!   [`Coordinator::replay`], in order, then call [`Coordinator::activate`]; until then requests are answered with
-//!   COORDINATOR_LOAD_IN_PROGRESS by the caller;
-//! - [`Coordinator::handle`] for each request, [`Coordinator::handle_response`] for what became of each [`Output::Send`],
-//!   [`Coordinator::producer_id`] for the answer to each [`Output::ProducerId`], [`Coordinator::handle_timeout`] at or after
-//!   [`Coordinator::poll_timeout`], [`Coordinator::metadata_changed`] when topics changed;
-//! - after each of these, take [`Coordinator::poll_output`] until there is no more, and carry each out at once and in
-//!   order; nothing else may be called in between but what an output asks for;
-//! - [`Coordinator::resign`] when the broker no longer leads the partition in the epoch in which it was loaded.
+//! # Driving a [`Coordinator`]
+//!
+//! 1. When the broker becomes leader, create the coordinator, pass every record to [`Coordinator::replay`] in
+//!    order, and call [`Coordinator::activate`]. Until then, answer requests with
+//!    COORDINATOR_LOAD_IN_PROGRESS.
+//! 2. Pass requests to [`Coordinator::handle`], results of [`Output::Send`] to
+//!    [`Coordinator::handle_response`], and results of [`Output::ProducerId`] to
+//!    [`Coordinator::producer_id`]. Call [`Coordinator::handle_timeout`] once [`Coordinator::poll_timeout`]
+//!    is reached, and [`Coordinator::metadata_changed`] when topics change.
+//! 3. After each call, drain [`Coordinator::poll_output`] and execute the outputs immediately, in order.
+//!    While doing so, make only the calls that an output requires.
+//! 4. Call [`Coordinator::resign`] when the leader epoch the coordinator was loaded in ends.
 
 pub mod group;
 pub mod transaction;

@@ -1,23 +1,24 @@
-//! Regular expressions that clients send.
+//! Compiles regular expressions sent by clients.
 
 use regex::{Regex, RegexBuilder};
 
-/// How much memory a compiled expression may take, in bytes.
+/// Memory limit for a compiled regex, in bytes.
 const SIZE_MAX: usize = 1 << 20;
 
-/// A pattern that matches whole names. Kafka's expressions are RE2's, which this is made after; it takes time in proportion to a
-/// name's length, and a limited amount of memory.
+/// Compiles a pattern that must match the whole name.
+///
+/// Kafka uses RE2, which the `regex` crate is modeled on. Matching takes linear time and bounded memory.
 ///
 /// # Errors
-/// What is wrong with the pattern, or that it would become too large.
+/// Fails if the pattern is invalid or too large.
 pub(crate) fn whole(pattern: &str) -> Result<Regex, regex::Error> {
     let build = |pattern: &str| RegexBuilder::new(pattern).size_limit(SIZE_MAX).build();
-    // By itself first: `a)(b` makes sense only within the group that is put around it.
+    // Check the bare pattern first, or wrapping it in a group would make `a)(b` valid.
     build(pattern)?;
     build(&format!(r"\A(?:{pattern})\z"))
 }
 
-/// What is wrong, in one line and without the pattern.
+/// Returns a one-line description of the error, without the pattern.
 pub(crate) fn reason(error: &regex::Error) -> String {
     let text = error.to_string();
     let last = text.lines().last().unwrap_or_default();

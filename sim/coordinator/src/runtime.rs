@@ -1,4 +1,4 @@
-//! What coordinators ask of the broker that runs them, and the broker of them.
+//! The interface between a coordinator and the broker that runs it.
 
 use std::fmt;
 
@@ -9,33 +9,33 @@ use trial_node::{
 };
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName, Uuid};
 
-/// Names a request that a coordinator has to answer, once. The caller chooses it.
+/// Identifies a request, which must be answered exactly once. Chosen by the caller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CallId(pub u64);
 
-/// Names an [`Output::Append`]. The coordinator chooses it; it is not used twice while the coordinator lives.
+/// Identifies an [`Output::Append`]. Chosen by the coordinator and unique for its lifetime.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Ticket(pub u64);
 
-/// Names an [`Output::Send`]. The coordinator chooses it; it is not used twice while the coordinator lives.
+/// Identifies an [`Output::Send`]. Chosen by the coordinator and unique for its lifetime.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SendId(pub u64);
 
 /// A record for a coordinator's log. Without a value it is a tombstone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Record {
-    /// Says what the record is about; the log is compacted by it.
+    /// The compaction key.
     pub key: Bytes,
-    /// What is known from now on.
+    /// The new value, or `None` for a tombstone.
     pub value: Option<Bytes>,
 }
 
-/// A data record as the log gives it back.
+/// A data record read from the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LogRecord<'a> {
-    /// Its offset.
+    /// The record's offset.
     pub offset: Offset,
-    /// The transaction that it belongs to: it counts only once a [`Marker`] commits that (KIP-98).
+    /// The record's transaction, if any. The record takes effect only after a commit [`Marker`] (KIP-98).
     pub transaction: Option<(ProducerId, ProducerEpoch)>,
     /// The key.
     pub key: &'a [u8],
@@ -48,23 +48,23 @@ pub struct LogRecord<'a> {
 pub struct Marker {
     /// The transaction's producer.
     pub producer_id: ProducerId,
-    /// Its epoch.
+    /// The producer epoch.
     pub producer_epoch: ProducerEpoch,
-    /// Whether the transaction is committed, else aborted.
+    /// True for a commit, false for an abort.
     pub commit: bool,
 }
 
-/// A log holds a record that no coordinator has written.
+/// A record in a coordinator's log could not be decoded.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("record at offset {offset}: {what}")]
 pub struct CorruptRecord {
     /// The record's offset.
     pub offset: Offset,
-    /// What is wrong with it.
+    /// The decoding error.
     pub what: String,
 }
 
-/// Answers from the cluster's metadata.
+/// A read-only view of the cluster metadata.
 pub trait ClusterMetadata {
     /// The id of a topic.
     fn topic_id(&self, name: &TopicName) -> Option<Uuid>;
@@ -72,7 +72,7 @@ pub trait ClusterMetadata {
     /// The name of a topic.
     fn topic_name(&self, id: Uuid) -> Option<&TopicName>;
 
-    /// How many partitions a topic has; `None` if there is no such topic.
+    /// The partition count of a topic, or `None` if it does not exist.
     fn partition_count(&self, name: &TopicName) -> Option<i32>;
 
     /// The leader of a partition with its epoch; `None` if the partition does not exist, or has no leader.
@@ -81,10 +81,10 @@ pub trait ClusterMetadata {
     /// Calls `each` with the name of every topic, in order.
     fn topic_names(&self, each: &mut dyn FnMut(&TopicName));
 
-    /// The offset in the metadata log up to which, inclusive, this is what it says.
+    /// The offset of the last metadata record reflected in this view.
     fn version(&self) -> Offset;
 
-    /// A config of a group, in milliseconds (`consumer.session.timeout.ms`, ...); `None` unless it was set for this group.
+    /// A per-group override of a duration config such as `consumer.session.timeout.ms`, if set.
     fn group_config(&self, _group: &StrBytes, _name: &str) -> Option<Span> {
         None
     }
@@ -93,54 +93,57 @@ pub trait ClusterMetadata {
     fn feature_level(&self, feature: &str) -> i16;
 }
 
-/// The surroundings of one call.
+/// The clocks, randomness and metadata available to a coordinator during one call.
 pub struct Env<'a> {
-    /// Both clocks.
+    /// Monotonic and wall-clock time.
     pub now: Now,
     /// The broker's random stream.
     pub rng: &'a mut Rng,
-    /// The cluster's metadata as the broker knows it.
+    /// The broker's view of the cluster metadata.
     pub metadata: &'a dyn ClusterMetadata,
 }
 
-/// What a coordinator wants done, at once and in this order.
+/// An action for the broker to execute. Outputs must be executed immediately and in order.
 #[derive(Clone, Debug, PartialEq)]
 #[allow(clippy::large_enum_variant, reason = "boxing would cost an allocation per message")]
 pub enum Output {
-    /// Append records to the coordinator's partition, as one batch, with `acks=all`.
+    /// Append records to the coordinator's partition as one batch, with `acks=all`.
     ///
-    /// If the broker cannot (it no longer leads, too few replicas are in sync, the batch is too large), it calls
-    /// [`Coordinator::completed`] with the error at once, and nothing has changed. Else it calls [`Coordinator::replay`] for
-    /// each record at once, and [`Coordinator::completed`] when the records are committed, or with REQUEST_TIMED_OUT when
-    /// they are not in time: they may be, later.
+    /// If the append is rejected (not the leader, too few in-sync replicas, batch too large), nothing changes
+    /// and the broker immediately calls [`Coordinator::completed`] with the error.
+    ///
+    /// Otherwise it immediately calls [`Coordinator::replay`] for each record, then
+    /// [`Coordinator::completed`] when they commit or time out. After REQUEST_TIMED_OUT, the records may
+    /// still commit.
     Append {
-        /// Names the append.
+        /// Identifies the append.
         ticket: Ticket,
-        /// What to append; at least one.
+        /// The records. Never empty.
         records: Vec<Record>,
-        /// The transaction that the records belong to: then the batch is transactional (KIP-98).
+        /// The producer, if the batch is transactional (KIP-98).
         transaction: Option<(ProducerId, ProducerEpoch)>,
     },
     /// Answer a request now.
     Respond {
         /// The request.
         call: CallId,
-        /// The answer, in the request's version.
+        /// The response, in the request's version.
         body: ResponseKind,
     },
-    /// Answer a request once everything that has been appended so far is committed: the answer tells of state that must not
-    /// be lost again. If that is not so in time, or the broker no longer leads, `instead` is the answer.
+    /// Respond once all earlier appends are committed, so the client never sees state that could be lost. On
+    /// timeout or loss of leadership, send `instead`.
     RespondOnceCommitted {
         /// The request.
         call: CallId,
-        /// The answer.
+        /// The response.
         body: ResponseKind,
-        /// The answer if it must not be given: the same request's with COORDINATOR_NOT_AVAILABLE or NOT_COORDINATOR.
+        /// The fallback response, with COORDINATOR_NOT_AVAILABLE or NOT_COORDINATOR.
         instead: ResponseKind,
     },
-    /// Send a request to a broker's listener for brokers; [`Coordinator::handle_response`] tells what became of it.
+    /// Send a request to a broker's inter-broker listener and pass the result to
+    /// [`Coordinator::handle_response`].
     Send {
-        /// Names the request.
+        /// Identifies the request.
         id: SendId,
         /// The broker.
         to: NodeId,
@@ -149,83 +152,81 @@ pub enum Output {
         /// The request.
         body: RequestKind,
     },
-    /// Ask the broker for a producer id that has never been given out (KIP-730); [`Coordinator::producer_id`] is told it, at once
-    /// or later. If the broker has none left and is waiting for the controller, it need not wait: COORDINATOR_LOAD_IN_PROGRESS is
-    /// an answer, too.
+    /// Allocate an unused producer id (KIP-730) and pass it to [`Coordinator::producer_id`], now or later. A
+    /// broker waiting for a new block from the controller may pass COORDINATOR_LOAD_IN_PROGRESS instead.
     ProducerId {
-        /// Names the question. [`Output::Send`] uses the same numbers.
+        /// Identifies the allocation. Shares its id space with [`Output::Send`].
         id: SendId,
     },
-    /// Tell the people who read the run.
+    /// Emit a trace event.
     Trace(TraceEvent),
 }
 
 /// The coordinator of one partition. See the crate's documentation for how to drive it.
 pub trait Coordinator: Clone + fmt::Debug {
-    /// Its configuration.
+    /// The configuration type.
     type Config: Clone + fmt::Debug;
 
-    /// The coordinator of an empty log.
+    /// Creates a coordinator with no state.
     fn new(config: Self::Config) -> Self;
 
-    /// Takes in a record that is in the log: at load, and at once after it was appended.
+    /// Applies a record, either during loading or right after it is appended.
     ///
     /// # Errors
-    /// [`CorruptRecord`]. Records of versions or kinds that are not known are skipped, as Kafka does.
+    /// [`CorruptRecord`]. As in Kafka, records of unknown types or versions are skipped.
     fn replay(&mut self, record: LogRecord<'_>) -> Result<(), CorruptRecord>;
 
-    /// Takes in a transaction marker that is in the log: at load, and at once after it was appended.
+    /// Applies a transaction marker, either during loading or right after it is appended.
     fn replay_marker(&mut self, marker: Marker);
 
-    /// The whole log has been replayed, and the broker leads the partition in `leader_epoch`: begins to act.
+    /// Starts serving in `leader_epoch`, after the whole log has been replayed.
     fn activate(&mut self, env: &mut Env<'_>, leader_epoch: LeaderEpoch);
 
-    /// A request whose groups or transactional ids all belong to this coordinator. `client_id` and `client_host` are the
-    /// caller's, for descriptions.
+    /// Handles a request. All of its groups or transactional ids must belong to this coordinator.
     fn handle(&mut self, env: &mut Env<'_>, request: Request<'_>);
 
-    /// What became of an [`Output::Append`]: the offset after its last record, or why it failed.
+    /// Reports the result of an [`Output::Append`]: the offset after its last record, or an error.
     fn completed(&mut self, env: &mut Env<'_>, ticket: Ticket, result: Result<Offset, ErrorCode>);
 
-    /// What became of an [`Output::Send`]; `None` if there was no response.
+    /// Reports the response to an [`Output::Send`], or `None` if there was none.
     fn handle_response(&mut self, env: &mut Env<'_>, id: SendId, response: Option<ResponseKind>);
 
-    /// The answer to an [`Output::ProducerId`]: a producer id, or the error for the client that needs it. A coordinator that
-    /// never asks has nothing to do here.
+    /// Reports the result of an [`Output::ProducerId`]: a new id, or the error to return to the client. Only
+    /// coordinators that allocate ids need to implement this.
     fn producer_id(&mut self, _env: &mut Env<'_>, _id: SendId, _result: Result<ProducerId, ErrorCode>) {}
 
-    /// Topics were created, changed or deleted, or leaders are others.
+    /// Notifies the coordinator that topics or partition leaders changed.
     fn metadata_changed(&mut self, env: &mut Env<'_>);
 
-    /// Does what is due.
+    /// Fires expired timers.
     fn handle_timeout(&mut self, env: &mut Env<'_>);
 
-    /// The next instant at which it wants [`Coordinator::handle_timeout`]. Cheap.
+    /// Returns the next time [`Coordinator::handle_timeout`] should be called. Cheap.
     fn poll_timeout(&self) -> Option<Time>;
 
-    /// The next thing that it wants done.
+    /// Returns the next output to execute.
     fn poll_output(&mut self) -> Option<Output>;
 
-    /// The broker no longer leads: every request that waits is answered (NOT_COORDINATOR), by the last outputs, all of them
-    /// [`Output::Respond`].
+    /// Fails all pending requests with NOT_COORDINATOR on loss of leadership. Emits only [`Output::Respond`].
     fn resign(&mut self);
 
-    /// Calls `each` with everything durable that it knows, for observers.
+    /// Visits all durable state, for observers.
     fn entries(&self, each: &mut dyn FnMut(CoordinatorEntry<'_>));
 }
 
 /// A request to a coordinator.
 #[derive(Clone)]
 pub struct Request<'a> {
-    /// Names it.
+    /// Identifies the request.
     pub call: CallId,
-    /// Its API version.
+    /// The API version.
     pub version: i16,
     /// The caller's `client.id`.
     pub client_id: &'a str,
-    /// Where the caller is, as Kafka describes members.
+    /// The caller's address, as shown in member descriptions.
     pub client_host: &'a str,
-    /// Whether the caller may DESCRIBE a topic; `None` if it may describe all, as without an authorizer.
+    /// Checks the caller's DESCRIBE permission on a topic. `None` allows all topics, as when there is no
+    /// authorizer.
     pub describes: Option<&'a dyn Fn(&TopicName) -> bool>,
     /// The request.
     pub body: RequestKind,

@@ -1,4 +1,4 @@
-//! The features that a cluster finalizes at a level (KIP-584): which there are, and at which levels.
+//! Defines the supported cluster features and their levels (KIP-584).
 
 use std::collections::BTreeMap;
 
@@ -8,34 +8,34 @@ use trial_wire::StrBytes;
 use crate::config::suggestion;
 use crate::record::BrokerFeature;
 
-/// One line of the table of features.
+/// The definition of one feature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FeatureDef {
-    /// Its name.
+    /// The feature name.
     pub name: &'static str,
-    /// The lowest level that we support. A feature that may be at 0 may be missing.
+    /// The lowest supported level. Level 0 is the same as an absent feature.
     pub min: i16,
-    /// The highest level that we support.
+    /// The highest supported level.
     pub max: i16,
-    /// The level that new clusters start at, unless their operator chooses another.
+    /// The default level for new clusters.
     pub default: i16,
 }
 
-/// The feature that says which records and versions of them the metadata log may hold.
+/// Controls the record types and versions allowed in the metadata log.
 pub const METADATA_VERSION_FEATURE: &str = "metadata.version";
 /// The level of `metadata.version` that new clusters start at: 4.0-IV3.
 pub const METADATA_VERSION: i16 = 25;
-/// The feature that says which group protocols there are: from 1 on the one of KIP-848.
+/// Controls the available group protocols. Level 1 enables KIP-848.
 pub const GROUP_VERSION_FEATURE: &str = "group.version";
-/// The feature that says how transactions work: from 1 on their log has flexible versions, from 2 on each transaction has an
-/// epoch of its own and partitions are added by the brokers that lead them (KIP-890).
+/// Controls the transaction protocol. Level 1 uses flexible log records. Level 2 bumps the epoch with every
+/// transaction and has partition leaders add partitions (KIP-890).
 pub const TRANSACTION_VERSION_FEATURE: &str = "transaction.version";
 
-/// The feature that says whether the controller tracks eligible leader replicas (KIP-966). It is on in new clusters from
-/// `metadata.version` 4.1-IV0 on only.
+/// Enables eligible leader replicas (KIP-966). New clusters have it on by default only from
+/// `metadata.version` 4.1-IV0.
 pub const ELIGIBLE_LEADER_REPLICAS_VERSION_FEATURE: &str = "eligible.leader.replicas.version";
 
-/// Every feature that we support, in the order of the names.
+/// All supported features, sorted by name.
 pub static FEATURES: &[FeatureDef] = &[
     FeatureDef { name: ELIGIBLE_LEADER_REPLICAS_VERSION_FEATURE, min: 0, max: 1, default: 0 },
     FeatureDef { name: GROUP_VERSION_FEATURE, min: 0, max: 1, default: 1 },
@@ -48,13 +48,13 @@ pub static FEATURES: &[FeatureDef] = &[
     FeatureDef { name: TRANSACTION_VERSION_FEATURE, min: 0, max: 2, default: 2 },
 ];
 
-/// The levels that a new cluster starts at, where its operator chose some.
+/// The initial feature levels of a new cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BootstrapFeatures {
     chosen: BTreeMap<&'static str, i16>,
 }
 
-/// A feature's name or level is wrong.
+/// An invalid feature name or level.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FeatureError {
     /// There is no such feature.
@@ -63,16 +63,16 @@ pub enum FeatureError {
         /// The name.
         name: String,
     },
-    /// We do not support the level.
+    /// The level is not supported.
     #[error("feature {name} cannot be at level {level}: it must be from {min} to {max}")]
     Level {
         /// The feature.
         name: &'static str,
         /// The level.
         level: i16,
-        /// The lowest that we support.
+        /// The lowest supported level.
         min: i16,
-        /// The highest that we support.
+        /// The highest supported level.
         max: i16,
     },
 }
@@ -82,10 +82,10 @@ fn names() -> impl Iterator<Item = &'static str> {
 }
 
 impl BootstrapFeatures {
-    /// Checks the operator's choice: levels by name (`kafka-storage format --feature`).
+    /// Validates feature level overrides, as given to `kafka-storage format --feature`.
     ///
     /// # Errors
-    /// [`FeatureError`] of the first that is unknown or out of range.
+    /// A [`FeatureError`] for the first unknown feature or unsupported level.
     pub fn new<'a>(
         chosen: impl IntoIterator<Item = (&'a str, i16)>,
     ) -> Result<BootstrapFeatures, FeatureError> {
@@ -107,7 +107,7 @@ impl BootstrapFeatures {
         self.levels().find_map(|(other, level)| (other == name).then_some(level)).unwrap_or(0)
     }
 
-    /// Every feature above level 0 with its level, in the order of the names.
+    /// Yields each feature above level 0 with its level, sorted by name.
     pub fn levels(&self) -> impl Iterator<Item = (&'static str, i16)> {
         let level =
             |def: &'static FeatureDef| (def.name, self.chosen.get(def.name).copied().unwrap_or(def.default));
@@ -115,7 +115,7 @@ impl BootstrapFeatures {
     }
 }
 
-/// What our brokers say at registration that they support.
+/// The feature ranges a broker advertises when it registers.
 pub fn supported_features() -> Vec<BrokerFeature> {
     let supported = FEATURES.iter().map(|def| BrokerFeature {
         name: StrBytes::from_static_str(def.name),

@@ -1,12 +1,12 @@
 //! The quorum controller, its records, and the metadata image that brokers build from them.
 //!
-//! - [`record`]: what the metadata log holds, in Kafka's own encoding;
-//! - [`image`]: the state that the log amounts to: [`MetadataImage::replay`] applies one record and notes in a
-//!   [`MetadataDelta`] what changed;
-//! - [`controller`]: the active controller, which decides by returning records;
-//! - [`feature`]: the features that a cluster finalizes at a level;
-//! - [`quota`]: the quotas of clients, and which counts for whom;
-//! - [`config`]: the names, types, defaults and ranges of the topic and broker configs that we honour.
+//! - [`record`]: metadata log records, in Kafka's encoding.
+//! - [`image`]: the state built from the log. [`MetadataImage::replay`] applies a record and tracks the
+//!   changes in a [`MetadataDelta`].
+//! - [`controller`]: the active controller, which turns requests into records.
+//! - [`feature`]: cluster features and their levels.
+//! - [`quota`]: client quota types and lookup.
+//! - [`config`]: names, types, defaults and ranges of the supported topic and broker configs.
 
 pub mod config;
 pub mod controller;

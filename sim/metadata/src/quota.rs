@@ -1,35 +1,37 @@
-//! What quotas there are, and whose counts for whom (`QuotaConfig`, `ClientQuotaManager` in Kafka's source).
+//! Defines the quota types and finds the quota that applies to a client.
+//!
+//! Corresponds to Kafka's `QuotaConfig` and `ClientQuotaManager`.
 
 use trial_wire::StrBytes;
 
 use crate::image::MetadataImage;
 use crate::record::{QuotaEntity, QuotaName, QuotaValue};
 
-/// What a quota limits.
+/// A type of client quota.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum QuotaKey {
-    /// `producer_byte_rate`: bytes of Produce requests a second, on each broker (KIP-13).
+    /// `producer_byte_rate`: Produce request bytes per second, per broker (KIP-13).
     ProducerByteRate,
-    /// `consumer_byte_rate`: bytes of Fetch responses a second, on each broker (KIP-13).
+    /// `consumer_byte_rate`: Fetch response bytes per second, per broker (KIP-13).
     ConsumerByteRate,
-    /// `controller_mutation_rate`: partitions created and deleted a second, in the cluster (KIP-599).
+    /// `controller_mutation_rate`: partitions created or deleted per second, cluster-wide (KIP-599).
     ControllerMutationRate,
-    /// `request_percentage`: the share of the time of a broker's threads (KIP-124). It is kept and described, and limits nobody: a
-    /// node that sees time as an argument cannot measure it.
+    /// `request_percentage`: share of broker thread time (KIP-124). Stored and described but not enforced,
+    /// because a sans-IO node cannot measure its own processing time.
     RequestPercentage,
 }
 
-/// Which numbers a quota may be.
+/// The numeric type of a quota value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum QuotaNumber {
     /// Whole numbers.
     Long,
-    /// All above 0.
+    /// Any positive number.
     Double,
 }
 
 impl QuotaKey {
-    /// All of them.
+    /// All quota types.
     pub const ALL: &[QuotaKey] = &[
         QuotaKey::ProducerByteRate,
         QuotaKey::ConsumerByteRate,
@@ -37,7 +39,7 @@ impl QuotaKey {
         QuotaKey::RequestPercentage,
     ];
 
-    /// Its name.
+    /// Kafka's name for the quota.
     pub fn name(self) -> &'static str {
         match self {
             QuotaKey::ProducerByteRate => "producer_byte_rate",
@@ -47,7 +49,7 @@ impl QuotaKey {
         }
     }
 
-    /// Which numbers it may be.
+    /// The numeric type of the quota's value.
     pub fn number(self) -> QuotaNumber {
         match self {
             QuotaKey::ProducerByteRate | QuotaKey::ConsumerByteRate => QuotaNumber::Long,
@@ -55,20 +57,21 @@ impl QuotaKey {
         }
     }
 
-    /// The quota that has this name.
+    /// Looks up a quota by name.
     ///
     /// # Errors
-    /// That there is none, in words.
+    /// An error message if the name is unknown.
     pub fn named(name: &str) -> Result<QuotaKey, String> {
         let found = QuotaKey::ALL.iter().copied().find(|key| key.name() == name);
         found.ok_or_else(|| format!("Invalid configuration key {name}"))
     }
 }
 
-/// Whose use counts together, for one quota: that of a user, of a client id, or of a client id of a user.
+/// The key that usage is tracked under: a user, a client id, or both.
 pub type QuotaClient = (Option<StrBytes>, Option<StrBytes>);
 
-/// The quota that counts for a client, and with whom it shares it; the nearest one counts (`DefaultQuotaCallback`).
+/// Returns the most specific quota for a client and the key its usage is tracked under
+/// (`DefaultQuotaCallback`).
 pub fn quota_of(
     image: &MetadataImage,
     key: QuotaKey,

@@ -1,4 +1,4 @@
-//! What administrators ask of groups: DescribeGroups, ConsumerGroupDescribe, ListGroups, DeleteGroups.
+//! Handles the group admin APIs: DescribeGroups, ConsumerGroupDescribe, ListGroups and DeleteGroups.
 
 use trial_wire::messages::delete_groups_response::DeletableGroupResult;
 use trial_wire::messages::list_groups_response::ListedGroup;
@@ -15,10 +15,10 @@ use super::coordinator::{Group, Groups};
 use super::offsets::Offsets;
 use crate::{CallId, ClusterMetadata};
 
-/// From this version on, DescribeGroups says that a group is not there (KIP-1043), before only that it is dead.
+/// First DescribeGroups version that returns GROUP_ID_NOT_FOUND (KIP-1043). Older ones only report `Dead`.
 const NOT_FOUND: i16 = 6;
 
-/// DescribeGroups: groups of KIP-848 are none that it knows.
+/// Handles DescribeGroups. KIP-848 groups are reported as not found.
 pub(super) fn describe(groups: &Groups, version: i16, body: DescribeGroupsRequest) -> DescribeGroupsResponse {
     let described = body.groups.into_iter().map(|id| match groups.get(&id.0) {
         Some(Group::Classic(group)) => group.describe(),
@@ -38,7 +38,7 @@ pub(super) fn describe(groups: &Groups, version: i16, body: DescribeGroupsReques
     DescribeGroupsResponse::default().with_groups(described.collect())
 }
 
-/// ConsumerGroupDescribe: groups of the classic protocol are none that it knows.
+/// Handles ConsumerGroupDescribe. Classic groups are reported as not found.
 pub(super) fn describe_consumer(
     groups: &Groups,
     configured: &[ServerAssignor],
@@ -64,7 +64,7 @@ pub(super) fn describe_consumer(
     ConsumerGroupDescribeResponse::default().with_groups(described.collect())
 }
 
-/// ListGroups. Filters know no case (KIP-518, KIP-848); an empty one lets everything through.
+/// Handles ListGroups. Filters ignore case (KIP-518, KIP-848), and an empty filter matches every group.
 pub(super) fn list(groups: &Groups, body: ListGroupsRequest) -> ListGroupsResponse {
     let passes = |filter: &[StrBytes], name: &str| {
         filter.is_empty() || filter.iter().any(|said| said.trim().eq_ignore_ascii_case(name))
@@ -84,7 +84,7 @@ pub(super) fn list(groups: &Groups, body: ListGroupsRequest) -> ListGroupsRespon
     ListGroupsResponse::default().with_groups(listed.collect())
 }
 
-/// DeleteGroups: those without members, with their offsets; also the group without a name, which old consumers commit to.
+/// Deletes empty groups and their offsets. The empty group id is accepted because old consumers commit to it.
 pub(super) fn delete(
     groups: &Groups,
     offsets: &Offsets,

@@ -1,19 +1,20 @@
-//! What a group coordinator is configured with.
+//! Group coordinator configuration.
 
 use trial_node::Span;
 
-/// The configuration of group coordinators, named and preset as in Kafka 4.
+/// Group coordinator settings. Names and defaults follow Kafka 4.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupConfig {
-    /// `group.min.session.timeout.ms`: the least that a classic member may ask for.
+    /// `group.min.session.timeout.ms`: the shortest session timeout a classic member may request.
     pub min_session_timeout: Span,
-    /// `group.max.session.timeout.ms`: the most that a classic member may ask for.
+    /// `group.max.session.timeout.ms`: the longest session timeout a classic member may request.
     pub max_session_timeout: Span,
-    /// `group.initial.rebalance.delay.ms`: how long an empty classic group waits for more members after each that joins.
+    /// `group.initial.rebalance.delay.ms`: how long a previously empty classic group waits for more members
+    /// after each join.
     pub initial_rebalance_delay: Span,
-    /// `group.max.size`: members of a classic group.
+    /// `group.max.size`: the maximum number of members in a classic group.
     pub max_size: usize,
-    /// `offset.metadata.max.bytes`: the most that a commit may say beside an offset.
+    /// `offset.metadata.max.bytes`: the maximum size of the metadata committed with an offset.
     pub offset_metadata_max_bytes: usize,
     /// `offsets.retention.minutes`: how long offsets are kept once their group has no members (KIP-211).
     pub offsets_retention: Span,
@@ -31,26 +32,24 @@ pub struct GroupConfig {
     pub consumer_migration_policy: MigrationPolicy,
 }
 
-/// Which groups pass from one protocol to the other while they have members; without members all do.
+/// The directions in which a non-empty group may switch protocols. Empty groups can always switch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MigrationPolicy {
-    /// None.
+    /// Neither direction.
     Disabled,
-    /// From the classic protocol to KIP-848's.
+    /// From classic to KIP-848.
     Upgrade,
-    /// Back.
+    /// From KIP-848 to classic.
     Downgrade,
-    /// Both.
+    /// Both directions.
     Bidirectional,
 }
 
 impl MigrationPolicy {
-    /// Whether classic groups with members become groups of KIP-848.
     pub(super) fn upgrades(self) -> bool {
         matches!(self, MigrationPolicy::Upgrade | MigrationPolicy::Bidirectional)
     }
 
-    /// Whether groups of KIP-848 with members become classic ones.
     pub(super) fn downgrades(self) -> bool {
         matches!(self, MigrationPolicy::Downgrade | MigrationPolicy::Bidirectional)
     }
@@ -59,14 +58,14 @@ impl MigrationPolicy {
 /// The server-side assignors (KIP-848).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ServerAssignor {
-    /// As even and as sticky as can be.
+    /// Spreads partitions evenly while moving as few as possible.
     Uniform,
-    /// Each topic's partitions in ranges, the topics alike.
+    /// Splits every topic into contiguous ranges, in the same member order.
     Range,
 }
 
 impl ServerAssignor {
-    /// The name by which members ask for it.
+    /// The name members use to request this assignor.
     pub fn name(self) -> &'static str {
         match self {
             ServerAssignor::Uniform => "uniform",

@@ -1,4 +1,4 @@
-//! What the two protocols share while one call lasts: the surroundings, the timers, and what they want done.
+//! The per-call context and output queue shared by both group protocols.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -11,54 +11,49 @@ use super::timers::{Timer, Timers};
 use super::{GroupConfig, classic};
 use crate::{CallId, Env, Output, Record, Ticket};
 
-/// One call's surroundings and the way out.
+/// The inputs and outbox available to a group during one call.
 pub(super) struct Context<'c, 'e> {
-    /// Time, randomness, metadata.
+    /// Clocks, randomness and cluster metadata.
     pub(super) env: &'c mut Env<'e>,
-    /// The configuration.
     pub(super) config: &'c GroupConfig,
-    /// What goes out.
     pub(super) out: &'c mut Outbox,
 }
 
-/// What a coordinator wants done, and what it wants to do later.
+/// A coordinator's queued outputs, timers and in-flight appends.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Outbox {
-    /// What is due, and when.
     pub(super) timers: Timers,
     outputs: VecDeque<Output>,
     waiting: BTreeMap<Ticket, Then>,
     tickets: u64,
 }
 
-/// What follows on an append.
+/// The action to take when an append completes.
 #[derive(Clone, Debug)]
 pub(super) enum Then {
-    /// Nothing: what was appended speaks for itself at replay.
+    /// No action. Replaying the records is enough.
     Nothing,
-    /// The answer to a request; if the append fails, its refusal with the error that Kafka makes of that.
+    /// Send this response, or the matching error response if the append fails.
     Respond {
-        /// The request.
         call: CallId,
-        /// The answer.
         body: ResponseKind,
     },
-    /// Something of a group of the classic protocol, by its id, if it is still there.
+    /// Continue in the classic group with this id, if it still exists.
     Classic(StrBytes, classic::Then),
 }
 
 impl Context<'_, '_> {
-    /// Sets a timer to go off after `span`.
+    /// Sets a timer to fire after `span`.
     pub(super) fn schedule(&mut self, timer: Timer, span: Span) {
         self.out.timers.schedule(timer, self.now() + span);
     }
 
-    /// Now, on the clock that timers go by.
+    /// The current monotonic time.
     pub(super) fn now(&self) -> Time {
         self.env.now.mono
     }
 
-    /// A new member's id: random, as Kafka's `Uuid` prints one.
+    /// Generates a random UUID for a member id.
     pub(super) fn random_uuid(&mut self) -> trial_wire::Uuid {
         let mut bytes = [0; 16];
         self.env.rng.fill(&mut bytes);
@@ -67,24 +62,24 @@ impl Context<'_, '_> {
 }
 
 impl Outbox {
-    /// Answers a request now: nothing that it tells depends on the log.
+    /// Responds immediately. The response must not depend on the log.
     pub(super) fn respond(&mut self, call: CallId, body: impl Into<ResponseKind>) {
         self.outputs.push_back(Output::Respond { call, body: body.into() });
     }
 
-    /// Answers a request once all that has been appended is committed.
+    /// Responds once all earlier appends are committed.
     pub(super) fn respond_once_committed(&mut self, call: CallId, body: impl Into<ResponseKind>) {
         let body = body.into();
         let instead = refuse(&body, append_error(&body, ErrorCode::RequestTimedOut));
         self.outputs.push_back(Output::RespondOnceCommitted { call, body, instead });
     }
 
-    /// Appends records, which are replayed at once, and goes on with `then` when they are committed or have failed.
+    /// Appends records, which are replayed immediately. `then` runs when they commit or fail.
     pub(super) fn append(&mut self, records: Vec<Record>, then: Then) {
         self.append_in(None, records, then);
     }
 
-    /// As [`Outbox::append`], within a transaction if there is one.
+    /// Like [`Outbox::append`], optionally within a transaction.
     pub(super) fn append_in(
         &mut self,
         transaction: Option<(ProducerId, ProducerEpoch)>,
@@ -98,12 +93,12 @@ impl Outbox {
         self.outputs.push_back(Output::Append { ticket, records, transaction });
     }
 
-    /// Tells the people who read the run.
+    /// Emits a trace event.
     pub(super) fn trace(&mut self, event: TraceEvent) {
         self.outputs.push_back(Output::Trace(event));
     }
 
-    /// What follows on an append that is over.
+    /// Takes the follow-up action of a completed append.
     pub(super) fn take_waiting(&mut self, ticket: Ticket) -> Option<Then> {
         self.waiting.remove(&ticket)
     }
@@ -112,12 +107,12 @@ impl Outbox {
         self.outputs.pop_front()
     }
 
-    /// Whether records wait to be appended: until they are, the state is not what it is about to be.
+    /// Returns true if an append is queued, meaning the state does not reflect its records yet.
     pub(super) fn will_append(&self) -> bool {
         self.outputs.iter().any(|output| matches!(output, Output::Append { .. }))
     }
 
-    /// The broker no longer leads: refuses every request whose append has not been heard of.
+    /// Fails every request that is waiting on an append with NOT_COORDINATOR.
     pub(super) fn resign(&mut self) {
         for (_, then) in std::mem::take(&mut self.waiting) {
             match then {
@@ -129,7 +124,7 @@ impl Outbox {
     }
 }
 
-/// A string of its own, for what was borrowed.
+/// Copies a borrowed string.
 pub(super) fn owned(text: &str) -> StrBytes {
     StrBytes::from_utf8(Bytes::copy_from_slice(text.as_bytes())).expect("a str is UTF-8")
 }

@@ -1,4 +1,4 @@
-//! [`GroupCoordinator`]: who is asked what.
+//! [`GroupCoordinator`] routes requests, records and timers to the groups.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ use super::timers::Timer;
 use super::{GroupConfig, admin, classic, offsets};
 use crate::{Coordinator, CorruptRecord, Env, LogRecord, Marker, Output, Record, Request, SendId, Ticket};
 
-/// The coordinator of the groups of one partition of `__consumer_offsets`.
+/// Coordinates the groups in one partition of `__consumer_offsets`.
 #[derive(Clone, Debug)]
 pub struct GroupCoordinator {
     config: GroupConfig,
@@ -31,14 +31,13 @@ pub struct GroupCoordinator {
 #[derive(Clone, Debug)]
 #[allow(clippy::large_enum_variant, reason = "a broker has few groups")]
 pub(super) enum Group {
-    /// Of the classic protocol, or one that only has offsets.
+    /// A classic group, or a group that only stores offsets.
     Classic(ClassicGroup),
-    /// Of KIP-848.
+    /// A KIP-848 group.
     Consumer(ConsumerGroup),
 }
 
 impl Group {
-    /// Whether it has no members.
     pub(super) fn is_empty(&self) -> bool {
         match self {
             Group::Classic(group) => group.is_empty(),
@@ -46,7 +45,8 @@ impl Group {
         }
     }
 
-    /// Whether a member subscribes to the topic: its offsets neither expire nor may they be deleted.
+    /// Returns true if any member subscribes to the topic, which protects its offsets from expiry and
+    /// deletion.
     pub(super) fn is_subscribed_to(&self, topic: &str) -> bool {
         match self {
             Group::Classic(group) => group.is_subscribed_to(topic),
@@ -54,7 +54,7 @@ impl Group {
         }
     }
 
-    /// Appends the tombstones of everything of the group but its offsets to `records`.
+    /// Appends tombstones for all of the group's records except its offsets.
     pub(super) fn tombstones(&self, records: &mut Vec<Record>) {
         match self {
             Group::Classic(group) => group.tombstones(records),
@@ -163,7 +163,7 @@ impl Coordinator for GroupCoordinator {
     }
 
     fn completed(&mut self, env: &mut Env<'_>, ticket: Ticket, result: Result<Offset, ErrorCode>) {
-        // What waits for an append is refused when the broker stops to lead, and may complete afterwards.
+        // An append may complete after `resign` has already failed its request.
         let Some(then) = self.out.take_waiting(ticket) else { return };
         let mut ctx = Context { env, config: &self.config, out: &mut self.out };
         match then {
@@ -195,7 +195,7 @@ impl Coordinator for GroupCoordinator {
 
     fn handle_timeout(&mut self, env: &mut Env<'_>) {
         let mut ctx = Context { env, config: &self.config, out: &mut self.out };
-        // What is due next decides on a state that knows the records before it: the rest waits until they are replayed.
+        // Stop at the first append, so that later timers see the state after its records are replayed.
         while !ctx.out.will_append() {
             let Some(timer) = ctx.out.timers.pop_due(ctx.now()) else { return };
             match timer {
@@ -290,7 +290,7 @@ impl GroupCoordinator {
     }
 }
 
-/// ConsumerGroupHeartbeat: a classic group makes way for who joins, if it is empty or its members can come along.
+/// Handles ConsumerGroupHeartbeat. A join converts a classic group if it is empty or can be upgraded.
 fn heartbeat(
     groups: &mut Groups,
     ctx: &mut Context<'_, '_>,
@@ -312,7 +312,7 @@ fn heartbeat(
         Some(Group::Classic(group)) => {
             let joins = body.member_epoch == consumer::JOIN_EPOCH;
             let Some(mut upgraded) = joins.then(|| ConsumerGroup::upgraded(group, ctx)).flatten() else {
-                // A member that fell silent and did not see its group become a classic one: it may come back.
+                // A member that timed out may have missed the downgrade. Let it rejoin.
                 let was_member = body.member_epoch > consumer::JOIN_EPOCH
                     && ctx.config.consumer_migration_policy.upgrades()
                     && group.uses_consumer_protocol();

@@ -1,36 +1,34 @@
-//! ConsumerProtocol, which classic consumers speak with each other through the coordinator: versions 0 to 3 of what a member is
-//! subscribed to and of what it is given. The coordinator has to know it for groups in which both protocols meet (KIP-848).
+//! Codec for the subscriptions and assignments that classic consumers exchange (ConsumerProtocol v0 to v3).
+//!
+//! The coordinator needs to read and write these in groups that mix classic and KIP-848 members.
 
 use bytes::Bytes;
 use trial_wire::primitive::{ReadError, Reader};
 
 use super::record::text::{array_len, put_array_len, put_string, string};
 
-/// The newest version. Newer ones only append, so they are read as this one.
+/// The latest known version. Later versions only add fields at the end, so they are read as this one.
 const VERSION: i16 = 3;
 
-/// What a member says to its assignor.
+/// The metadata a member sends to its assignor.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Subscription<'a> {
-    /// The topics that it subscribes to.
     pub(super) topics: Vec<&'a str>,
-    /// What it has not given up for the rebalance (KIP-429): nothing, if it is older than that.
+    /// Partitions the member keeps during the rebalance (KIP-429). Empty in version 0.
     pub(super) owned: Vec<TopicPartitions<'a>>,
-    /// `client.rack`, if it has one (KIP-881).
+    /// `client.rack`, if set (KIP-881).
     pub(super) rack_id: Option<&'a str>,
 }
 
 /// Partitions of one topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct TopicPartitions<'a> {
-    /// The topic's name.
     pub(super) topic: &'a str,
-    /// The partitions' indexes.
     pub(super) partitions: Vec<i32>,
 }
 
 impl<'a> Subscription<'a> {
-    /// Reads what a member said.
+    /// Decodes a subscription.
     ///
     /// # Errors
     /// [`ReadError`].
@@ -55,12 +53,12 @@ impl<'a> Subscription<'a> {
     }
 }
 
-/// Reads what a leader gave to a member.
+/// Decodes an assignment written by a group leader.
 ///
 /// # Errors
 /// [`ReadError`].
 pub(super) fn decode_assignment(bytes: &[u8]) -> Result<Vec<TopicPartitions<'_>>, ReadError> {
-    // A leader that leaves a member out gives it nothing.
+    // Members omitted by the leader have a zero-length assignment.
     if bytes.is_empty() {
         return Ok(Vec::new());
     }
@@ -69,7 +67,7 @@ pub(super) fn decode_assignment(bytes: &[u8]) -> Result<Vec<TopicPartitions<'_>>
     partitions(&mut reader)
 }
 
-/// What a leader would give to a member that said `subscription`, in the version of that.
+/// Encodes an assignment in the same version as `subscription`.
 pub(super) fn encode_assignment(assigned: &[TopicPartitions<'_>], subscription: &[u8]) -> Bytes {
     let version = version(&mut Reader::new(subscription)).unwrap_or(0);
     let mut out = version.to_be_bytes().to_vec();

@@ -1,10 +1,10 @@
-//! A member that uses the classic protocol, on its way from a group of one protocol to the other's (KIP-848, "Consumer Group
+//! Carries a classic member's state across a group upgrade or downgrade (KIP-848, "Consumer Group
 //! Migration").
 
 use bytes::Bytes;
 use trial_wire::StrBytes;
 
-/// What both kinds of groups know of such a member.
+/// The state that both group types keep for a classic member.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Migrant {
     pub(super) id: StrBytes,
@@ -13,8 +13,8 @@ pub(super) struct Migrant {
     pub(super) client_host: StrBytes,
     pub(super) rebalance_timeout_ms: i32,
     pub(super) session_timeout_ms: i32,
-    /// Its assignors, the preferred first, with what it says to each; at least one.
+    /// Supported assignors and their metadata, in order of preference. Never empty.
     pub(super) protocols: Vec<(StrBytes, Bytes)>,
-    /// What it has, as [`super::embedded`] says it.
+    /// The assignment, in [`super::embedded`] encoding.
     pub(super) assignment: Bytes,
 }

@@ -1,7 +1,7 @@
-//! The coordinator of consumer groups: offsets, the classic protocol, and KIP-848's.
+//! The group coordinator: committed offsets, classic groups and KIP-848 groups.
 //!
-//! [`GroupCoordinator`] is the shell: it keeps the groups, the committed offsets and the timers of one partition of
-//! `__consumer_offsets`, and gives each request, record and timer to the part that it is for.
+//! [`GroupCoordinator`] is the entry point. It owns the groups, offsets and timers of one
+//! `__consumer_offsets` partition and routes each request, record and timer to its handler.
 
 mod admin;
 mod classic;

@@ -1,4 +1,4 @@
-//! The same answer with an error instead.
+//! Turns a prepared response into an error response.
 
 use trial_wire::messages::{
     ConsumerGroupDescribeResponse, ConsumerGroupHeartbeatResponse, DeleteGroupsResponse,
@@ -8,11 +8,11 @@ use trial_wire::messages::{
 };
 use trial_wire::{ErrorCode, ResponseKind, StrBytes};
 
-/// What a failed append means to the client.
+/// Maps an append failure to the error returned to the client.
 pub(super) fn append_error(body: &ResponseKind, error: ErrorCode) -> ErrorCode {
     use ErrorCode::*;
     match error {
-        // Consumers before 3.9 do not know what to do about the others when they fetch offsets.
+        // Consumers before 3.9 cannot handle the other errors on OffsetFetch, so it gets NOT_COORDINATOR.
         UnknownTopicOrPartition | NotEnoughReplicas | NotEnoughReplicasAfterAppend | RequestTimedOut => {
             match body {
                 ResponseKind::OffsetFetch(_) => NotCoordinator,
@@ -25,7 +25,7 @@ pub(super) fn append_error(body: &ResponseKind, error: ErrorCode) -> ErrorCode {
     }
 }
 
-/// The answer to the request that `body` answers, which says `error` and nothing of what `body` says.
+/// Builds a response with the same shape as `body` that carries `error` instead of its data.
 pub(super) fn refuse(body: &ResponseKind, error: ErrorCode) -> ResponseKind {
     let code = error.code();
     match body {
@@ -92,7 +92,7 @@ pub(super) fn refuse(body: &ResponseKind, error: ErrorCode) -> ResponseKind {
     }
 }
 
-/// Version 1 has errors at the partitions only, 2 to 7 one for all, later ones one per group.
+/// Errors are per partition in version 1, top-level in versions 2 to 7, and per group after that.
 fn refuse_fetch(body: &OffsetFetchResponse, code: i16) -> OffsetFetchResponse {
     let topics = body.topics.iter().cloned().map(|mut topic| {
         for partition in &mut topic.partitions {

@@ -1,4 +1,4 @@
-//! When something is due: one queue for both protocols.
+//! The timer queue shared by both group protocols.
 
 use std::collections::BTreeMap;
 
@@ -7,18 +7,18 @@ use trial_wire::StrBytes;
 
 use super::{classic, consumer};
 
-/// What is due.
+/// Identifies a timer.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Timer {
-    /// Something of a group of the classic protocol, by its id.
+    /// A timer of the classic group with this id.
     Classic(StrBytes, classic::Timer),
-    /// Something of a group of KIP-848, by its id. If there is no such group any more, nothing is done.
+    /// A timer of the KIP-848 group with this id. Ignored if the group no longer exists.
     Consumer(StrBytes, consumer::Timer),
-    /// The search for offsets that have expired (KIP-211).
+    /// The periodic scan for expired offsets (KIP-211).
     OffsetExpiry,
 }
 
-/// What is due, and when. Each timer is there at most once.
+/// Pending timers, each with a single deadline.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Timers {
     by_time: BTreeMap<(Time, u64), Timer>,
@@ -27,8 +27,7 @@ pub(super) struct Timers {
 }
 
 impl Timers {
-    /// Sets a timer, instead of one for the same that is set already. Those for one instant go off in the order in which
-    /// they were set.
+    /// Sets or resets a timer. Timers with the same deadline fire in the order they were set.
     pub(super) fn schedule(&mut self, timer: Timer, at: Time) {
         self.scheduled += 1;
         let slot = (at, self.scheduled);
@@ -44,7 +43,6 @@ impl Timers {
         }
     }
 
-    /// Whether a timer is set.
     pub(super) fn is_set(&self, timer: &Timer) -> bool {
         self.by_timer.contains_key(timer)
     }
@@ -77,12 +75,12 @@ impl Timers {
         }
     }
 
-    /// The next instant at which something is due.
+    /// The earliest deadline.
     pub(super) fn next(&self) -> Option<Time> {
         self.by_time.first_key_value().map(|((at, _), _)| *at)
     }
 
-    /// Takes out the first that is due.
+    /// Removes and returns the earliest expired timer.
     pub(super) fn pop_due(&mut self, now: Time) -> Option<Timer> {
         let first = self.by_time.first_entry().filter(|first| first.key().0 <= now)?;
         let timer = first.remove();

@@ -1,4 +1,6 @@
-//! AddPartitionsToTxn and AddOffsetsToTxn (KIP-98, KIP-890): partitions join a transaction, or are asked about.
+//! Adds partitions to a transaction or verifies that they belong to it.
+//!
+//! Handles AddPartitionsToTxn and AddOffsetsToTxn (KIP-98, KIP-890).
 
 use trial_node::view::TransactionState;
 use trial_node::{ProducerEpoch, ProducerId, TopicPartition};
@@ -20,16 +22,16 @@ use super::metadata::ProducerIdAndEpoch;
 use super::state;
 use crate::{CallId, Env, Output, partition_for};
 
-/// From this version on the request comes from brokers, with many transactions.
+/// First version that is sent by brokers and can carry several transactions.
 const BATCHED: i16 = 4;
 
-/// An AddPartitionsToTxn that is not answered yet.
+/// An AddPartitionsToTxn request in progress.
 #[derive(Clone, Debug)]
 pub(super) struct Batch {
     version: i16,
-    /// What was asked, and the answer once there is one.
+    /// Each transaction's requested topics and, once known, its result.
     results: Vec<(TransactionalId, Vec<AddPartitionsToTxnTopic>, Option<Vec<AddPartitionsToTxnTopicResult>>)>,
-    /// How many answers are missing.
+    /// The number of outstanding results.
     missing: usize,
 }
 
@@ -48,7 +50,7 @@ impl TransactionCoordinator {
         }
     }
 
-    /// Answers a whole request with one error.
+    /// Fails the whole request with `error`.
     pub(super) fn refuse_partitions(
         &mut self,
         call: CallId,
@@ -89,7 +91,7 @@ impl TransactionCoordinator {
             topic.partitions.iter().all(|partition| is_there(&topic.name, *partition))
         };
         if !transaction.topics.iter().all(is_known) {
-            // As a whole or not at all.
+            // Partitions are added atomically.
             return self.set_result(call, index, |topic, partition| {
                 if is_there(topic, partition) {
                     ErrorCode::OperationNotAttempted.code()
@@ -123,7 +125,7 @@ impl TransactionCoordinator {
             };
         }
         let partitions: Vec<TopicPartition> = partitions.collect();
-        // Clients of version 2 leave it to the leaders of partitions to add them.
+        // With transaction version 2, partition leaders add partitions on the client's behalf.
         let client_version = if version >= BATCHED { transaction_version(env) } else { 0 };
         let client_version = if client_version >= 2 { 2 } else { 0 };
         self.add(env, &id, producer, partitions, client_version, Caller::AddPartitions { call, index });
@@ -160,8 +162,8 @@ impl TransactionCoordinator {
         let result = match self.ids.get(id) {
             _ if id.is_empty() => Err(ErrorCode::InvalidRequest),
             None => Err(ErrorCode::InvalidProducerIdMapping),
-            // First of all: the producer may know a producer id and epoch already that are not here before the markers are
-            // written (KAFKA-18660).
+            // Check this first: the producer may already be using an id and epoch that only take effect here
+            // once the markers are written (KAFKA-18660).
             Some(entry) if entry.is_busy() => Err(ErrorCode::ConcurrentTransactions),
             Some(entry) => {
                 let known = entry.committed().expect("an id of which nothing is known has a step on its way");
@@ -188,7 +190,7 @@ impl TransactionCoordinator {
         }
     }
 
-    /// Whether a producer's transaction can be asked about (KIP-890). What is on its way to the log does not count yet.
+    /// Validates the producer of a verify-only request against the committed state (KIP-890).
     fn verify(&self, id: &StrBytes, producer: ProducerIdAndEpoch) -> Result<(), ErrorCode> {
         if id.is_empty() {
             return Err(ErrorCode::InvalidRequest);
@@ -206,7 +208,7 @@ impl TransactionCoordinator {
         }
     }
 
-    /// One transaction of an AddPartitionsToTxn has this outcome for all its partitions.
+    /// Sets the same result for all partitions of one transaction in the request.
     pub(super) fn answer_partitions(&mut self, call: CallId, index: usize, code: i16) {
         self.set_result(call, index, |_, _| code);
     }

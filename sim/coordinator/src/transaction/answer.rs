@@ -1,4 +1,4 @@
-//! Who waits for a step, and what is answered.
+//! Sends the response to a request once its state transition has completed or failed.
 
 use trial_node::TraceEvent;
 use trial_wire::messages::{
@@ -10,14 +10,14 @@ use super::TransactionCoordinator;
 use super::metadata::{ProducerIdAndEpoch, TransactionMetadata};
 use crate::{CallId, Output};
 
-/// Who is to be told what became of a step.
+/// The request waiting for a state transition.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Caller {
-    /// Nobody: the coordinator took it by itself.
+    /// No request. The coordinator started the transition itself.
     Nobody,
-    /// An InitProducerId that gets a producer id and epoch.
+    /// An InitProducerId waiting for a producer id and epoch.
     InitProducerId { call: CallId, version: i16 },
-    /// An InitProducerId whose predecessor's transaction is aborted: it has to come again when that is over.
+    /// An InitProducerId that aborts the previous producer's transaction and must then retry.
     Fence { call: CallId, version: i16 },
     /// One transaction of an AddPartitionsToTxn.
     AddPartitions { call: CallId, index: usize },
@@ -28,7 +28,7 @@ pub(super) enum Caller {
 }
 
 impl TransactionCoordinator {
-    /// Tells `caller` that a step was taken, with what is known now, or why it was not.
+    /// Responds to `caller` with the new state or an error.
     pub(super) fn answer(&mut self, caller: Caller, result: Result<Option<&TransactionMetadata>, ErrorCode>) {
         let code = result.err().map_or(0, |error| error.code());
         let known = result.ok().flatten();
@@ -50,7 +50,7 @@ impl TransactionCoordinator {
         self.outputs.push_back(Output::Respond { call, body });
     }
 
-    /// Tells who reads the run of a producer that was refused because there is a newer one.
+    /// Emits a trace event if the producer was fenced.
     pub(super) fn trace_refusal(&mut self, id: &StrBytes, producer: ProducerIdAndEpoch, error: ErrorCode) {
         if error == ErrorCode::ProducerFenced {
             let ProducerIdAndEpoch { producer_id, producer_epoch } = producer;
@@ -64,7 +64,7 @@ impl TransactionCoordinator {
     }
 }
 
-/// Clients of versions before `since` do not know PRODUCER_FENCED (KIP-588).
+/// Maps PRODUCER_FENCED to INVALID_PRODUCER_EPOCH for versions before `since` (KIP-588).
 pub(super) fn fencing_code(code: i16, version: i16, since: i16) -> i16 {
     if version < since && code == ErrorCode::ProducerFenced.code() {
         return ErrorCode::InvalidProducerEpoch.code();
@@ -88,7 +88,7 @@ fn end_txn(version: i16, code: i16, known: Option<&TransactionMetadata>) -> Resp
         .with_error_code(fencing_code(code, version, 2))
         .with_producer_id(WireProducerId(-1))
         .with_producer_epoch(-1);
-    // KIP-890: the producer goes on with these.
+    // The producer uses this id and epoch for its next transaction (KIP-890).
     if let Some(known) = known.filter(|_| version >= 5) {
         let after = known.after_completion();
         response.producer_id = WireProducerId(after.producer_id.0);

@@ -1,22 +1,21 @@
-//! What a transaction coordinator is configured with.
+//! Transaction coordinator configuration.
 
 use trial_node::Span;
 
-/// The configs that a transaction coordinator obeys, by Kafka's names. The default is Kafka's.
+/// Transaction coordinator settings. Names and defaults follow Kafka.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TransactionConfig {
     /// `transaction.max.timeout.ms`: the longest `transaction.timeout.ms` that a producer may ask for, in milliseconds.
     pub transaction_max_timeout_ms: i32,
-    /// `transactional.id.expiration.ms`: how long a transactional id without an open transaction is kept since it was used
-    /// last, in milliseconds.
+    /// `transactional.id.expiration.ms`: how long an idle transactional id with no open transaction is kept.
     pub transactional_id_expiration_ms: i32,
-    /// `transaction.abort.timed.out.transaction.cleanup.interval.ms`: how often transactions are looked for that have been open
-    /// for too long.
+    /// `transaction.abort.timed.out.transaction.cleanup.interval.ms`: the interval between scans for
+    /// timed-out transactions.
     pub transaction_abort_timed_out_transaction_cleanup_interval: Span,
-    /// `transaction.remove.expired.transaction.cleanup.interval.ms`: how often transactional ids are looked for that have
-    /// expired.
+    /// `transaction.remove.expired.transaction.cleanup.interval.ms`: the interval between scans for expired
+    /// transactional ids.
     pub transaction_remove_expired_transaction_cleanup_interval: Span,
-    /// `offsets.topic.num.partitions`: how many partitions `__consumer_offsets` will have, for as long as it does not exist.
+    /// `offsets.topic.num.partitions`: the partition count to assume until `__consumer_offsets` exists.
     pub offsets_topic_num_partitions: i32,
 }
 

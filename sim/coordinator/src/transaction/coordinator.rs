@@ -1,4 +1,4 @@
-//! The shell: what is known of each transactional id, how decisions get into the log, and which request goes where.
+//! Tracks each transactional id, writes its state transitions to the log, and dispatches requests.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -16,87 +16,87 @@ use crate::{CallId, Coordinator, CorruptRecord, Env, LogRecord, Marker, Output, 
 
 /// The coordinator of one partition of `__transaction_state` (KIP-98, KIP-890).
 ///
-/// A step of a transactional id is decided by what is committed of it, and while the record of one step is not committed, no
-/// other is decided: clients are told CONCURRENT_TRANSACTIONS. A record that is in the log but was not committed in time is
-/// appended again until it is: what it says may be taken as decided by the next coordinator, so it stands.
+/// Transitions start from committed state, and each transactional id has at most one in flight. Meanwhile,
+/// clients get CONCURRENT_TRANSACTIONS. A record that reaches the log but times out cannot be withdrawn,
+/// because the next coordinator may act on it, so it is appended again until it commits.
 ///
-/// What is loaded may not be committed either. If a transaction is open or decided in it, one record that is there already is
-/// appended once more; as soon as that is committed, so is all before it. Until then requests are answered with
-/// COORDINATOR_LOAD_IN_PROGRESS, and no marker is sent.
+/// Loaded records may be uncommitted too. If they include an ongoing or prepared transaction, the coordinator
+/// appends one of them again; once that commits, so has everything before it. Until then it answers
+/// COORDINATOR_LOAD_IN_PROGRESS and sends no markers.
 #[derive(Clone, Debug)]
 pub struct TransactionCoordinator {
     pub(super) config: TransactionConfig,
-    /// The leader epoch in which it was loaded: the coordinator epoch of its markers.
+    /// The leader epoch at load time, sent with every marker.
     pub(super) coordinator_epoch: LeaderEpoch,
-    /// Whether everything that was loaded is committed.
+    /// True once the loaded state is known to be committed.
     pub(super) is_confirmed: bool,
     pub(super) ids: BTreeMap<StrBytes, Entry>,
-    /// What has been appended and is not committed yet.
+    /// In-flight appends.
     appends: BTreeMap<Ticket, Appended>,
-    /// Who waits for which producer id.
+    /// The transactional id waiting on each producer id allocation.
     pub(super) questions: BTreeMap<SendId, StrBytes>,
     pub(super) batches: BTreeMap<CallId, Batch>,
     pub(super) markers: Markers,
     pub(super) timers: Timers,
-    /// Ids that have something to be appended again.
+    /// Transactional ids with an append to retry.
     unwritten: BTreeSet<StrBytes>,
     last_number: u64,
     pub(super) outputs: VecDeque<Output>,
 }
 
-/// What is known of one transactional id.
+/// The state of one transactional id.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Entry {
-    /// What the log says, whether committed or not; `None` if it says nothing.
+    /// The latest state in the log, committed or not.
     pub logged: Option<TransactionMetadata>,
-    /// The step that is being taken.
+    /// The transition in flight.
     pub pending: Option<Pending>,
-    /// The partitions of a decided transaction that have not got their markers yet.
+    /// The partitions of a prepared transaction that still need a marker.
     pub unmarked: BTreeSet<TopicPartition>,
 }
 
-/// A step on its way.
+/// A state transition in flight.
 #[derive(Clone, Debug)]
 pub(super) struct Pending {
-    /// What is committed.
+    /// The state before the transition.
     pub committed: Option<TransactionMetadata>,
     pub step: Step,
 }
 
 #[derive(Clone, Debug)]
 pub(super) enum Step {
-    /// A new producer id is needed for it.
+    /// Waiting for a new producer id.
     ProducerId(Purpose),
-    /// Its record is being appended.
+    /// Waiting for the record to commit.
     Append {
         next: Option<TransactionMetadata>,
-        /// Whether it is in the log.
+        /// True once the record is in the log.
         is_written: bool,
         caller: Caller,
     },
 }
 
-/// What a new producer id is for.
+/// The reason a new producer id is needed.
 #[derive(Clone, Debug)]
 pub(super) enum Purpose {
-    /// InitProducerId: to be given to the producer at once. `is_known` if the producer has told its epoch.
+    /// To return from InitProducerId. `is_known` is true if the producer sent its epoch.
     Give { caller: Caller, timeout_ms: i32, is_known: bool },
-    /// EndTxn in version 2 of the protocol: to be given to the producer for its next transaction.
+    /// To return from EndTxn for the producer's next transaction (transaction version 2).
     Decide { caller: Caller, commit: bool },
-    /// The open transaction is aborted under the last epoch.
+    /// To replace an id whose last epoch is used to abort the open transaction.
     Fence { caller: Caller },
 }
 
 #[derive(Clone, Debug)]
 enum Appended {
-    /// A step of each of these ids.
+    /// One transition for each of these ids.
     Steps(Vec<StrBytes>),
-    /// A record that shows that what was loaded is committed.
+    /// A record appended to confirm that the loaded state is committed.
     Confirmation,
 }
 
 impl Entry {
-    /// What may be told: what is committed.
+    /// The committed state, which is safe to show to clients.
     pub fn committed(&self) -> Option<&TransactionMetadata> {
         match &self.pending {
             None => self.logged.as_ref(),
@@ -104,7 +104,7 @@ impl Entry {
         }
     }
 
-    /// Whether a step is on its way, or markers are: nothing else can be begun.
+    /// Returns true while a transition or markers are in flight, which blocks new transitions.
     pub fn is_busy(&self) -> bool {
         self.pending.is_some()
             || self.logged.as_ref().is_some_and(|known| state::is_prepared(known.log.state))
@@ -112,7 +112,7 @@ impl Entry {
 }
 
 impl TransactionCoordinator {
-    /// What is known of a transactional id that has been named before.
+    /// Returns the entry of a transactional id, which must exist.
     pub(super) fn entry(&mut self, id: &StrBytes) -> &mut Entry {
         self.ids.get_mut(id).expect("an id that is being worked on is not forgotten")
     }
@@ -122,7 +122,7 @@ impl TransactionCoordinator {
         self.last_number
     }
 
-    /// Begins a step for which a new producer id is needed.
+    /// Starts a transition that needs a new producer id.
     pub(super) fn ask_producer_id(&mut self, id: &StrBytes, purpose: Purpose) {
         let question = SendId(self.next_number());
         let entry = self.ids.entry(id.clone()).or_default();
@@ -132,7 +132,7 @@ impl TransactionCoordinator {
         self.outputs.push_back(Output::ProducerId { id: question });
     }
 
-    /// Takes a step: the log is to say `next`. `caller` is answered when that is committed.
+    /// Appends a transition to `next` and responds to `caller` when it commits.
     pub(super) fn append(
         &mut self,
         env: &Env<'_>,
@@ -144,7 +144,7 @@ impl TransactionCoordinator {
         self.push_append(vec![id.clone()], records);
     }
 
-    /// Begins a step whose record the caller appends.
+    /// Starts a transition and returns the record to append.
     fn begin(
         &mut self,
         env: &Env<'_>,
@@ -166,13 +166,13 @@ impl TransactionCoordinator {
         self.outputs.push_back(Output::Append { ticket, records, transaction: None });
     }
 
-    /// Forgets ids, as one batch.
+    /// Deletes transactional ids in one batch.
     pub(super) fn append_tombstones(&mut self, env: &Env<'_>, ids: Vec<StrBytes>) {
         let records = ids.iter().map(|id| self.begin(env, id, None, Caller::Nobody)).collect();
         self.push_append(ids, records);
     }
 
-    /// A step's record is committed, or is not for now.
+    /// Handles the result of a transition's append.
     fn settle(&mut self, env: &mut Env<'_>, id: &StrBytes, result: Result<(), ErrorCode>) {
         let entry = self.entry(id);
         let Some(Pending { committed, step: Step::Append { next, is_written, caller } }) =
@@ -187,7 +187,7 @@ impl TransactionCoordinator {
             }
             Err(error) => {
                 if is_written {
-                    // It stands, but nobody knows yet.
+                    // The record is in the log and may still commit, so the transition stays pending.
                     let step = Step::Append { next, is_written, caller: Caller::Nobody };
                     entry.pending = Some(Pending { committed, step });
                 }
@@ -204,7 +204,7 @@ impl TransactionCoordinator {
         }
     }
 
-    /// Everything that the log says of an id is committed: goes on from there.
+    /// Starts the timers or markers that an id's newly committed state requires.
     fn committed(&mut self, env: &mut Env<'_>, id: &StrBytes) {
         let now = env.now.mono;
         self.timers.expire(now, self.config.transaction_remove_expired_transaction_cleanup_interval);
@@ -220,11 +220,11 @@ impl TransactionCoordinator {
         }
     }
 
-    /// Appends again what could not be appended or was not committed in time.
+    /// Retries appends that failed or timed out.
     pub(super) fn append_again(&mut self, env: &mut Env<'_>) {
         for id in std::mem::take(&mut self.unwritten) {
             match self.entry(&id).pending.as_mut() {
-                // What is in the log is committed as soon as anything after it is.
+                // Committing the copy also commits the original before it.
                 Some(Pending { step: Step::Append { next, .. }, .. }) => {
                     let next = next.as_ref().map(|next| &next.log);
                     let records = vec![record::encode(&id, next, transaction_version(env))];
@@ -242,7 +242,7 @@ impl TransactionCoordinator {
         }
     }
 
-    /// Finds out whether what was loaded is committed.
+    /// Appends a record, if needed, to confirm that the loaded state is committed.
     fn confirm(&mut self, env: &mut Env<'_>) {
         let open = self.ids.iter().find_map(|(id, entry)| {
             let known = entry.logged.as_ref()?;
@@ -271,7 +271,7 @@ pub(super) fn transaction_version(env: &Env<'_>) -> i16 {
     env.metadata.feature_level("transaction.version").clamp(0, 2)
 }
 
-/// What clients are told when the log does not take a record.
+/// Maps an append failure to the error returned to the client.
 fn coordinator_error(error: ErrorCode) -> ErrorCode {
     match error {
         ErrorCode::UnknownTopicOrPartition
@@ -324,7 +324,7 @@ impl Coordinator for TransactionCoordinator {
         match &mut entry.pending {
             Some(Pending { step: Step::Append { next, is_written, .. }, .. }) => {
                 *is_written = true;
-                // What the log does not hold is remembered while this coordinator lives.
+                // Keep the fields that the log may not store in memory.
                 if let (Some(logged), Some(next)) = (&mut entry.logged, next) {
                     logged.last_producer_epoch = next.last_producer_epoch;
                     logged.log.previous_producer_id = next.log.previous_producer_id;

@@ -1,4 +1,4 @@
-//! DescribeTransactions and ListTransactions (KIP-664, KIP-994, KIP-1152).
+//! Handles DescribeTransactions and ListTransactions (KIP-664, KIP-994, KIP-1152).
 
 use std::collections::BTreeSet;
 

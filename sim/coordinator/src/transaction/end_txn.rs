@@ -1,4 +1,4 @@
-//! EndTxn (KIP-98, KIP-890): a transaction is decided.
+//! Handles EndTxn, which commits or aborts a transaction (KIP-98, KIP-890).
 
 use trial_node::view::TransactionState;
 use trial_node::{ProducerEpoch, ProducerId};
@@ -11,11 +11,11 @@ use super::coordinator::{Entry, Purpose, transaction_version};
 use super::metadata::{LAST_EPOCH, ProducerIdAndEpoch, TransactionMetadata};
 use crate::{CallId, Env};
 
-/// What an EndTxn comes to, if it is not refused.
+/// The action to take for a valid EndTxn.
 enum Decision {
-    /// It was taken before; only the answer was lost.
+    /// The transaction has already ended, but the response was lost.
     Retry,
-    /// It is to be taken.
+    /// End the transaction.
     Take,
 }
 
@@ -28,7 +28,7 @@ impl TransactionCoordinator {
             producer_id: ProducerId(body.producer_id.0),
             producer_epoch: ProducerEpoch(body.producer_epoch),
         };
-        // A client that knows of version 2 is still held to version 1 while the cluster's feature is.
+        // Transaction version 2 applies only if both the client and the cluster support it.
         let client_version = if version >= 5 && transaction_version(env) >= 2 { 2 } else { 0 };
         let entry = self.ids.get(&id);
         let decision = match entry {
@@ -59,7 +59,7 @@ impl TransactionCoordinator {
     }
 }
 
-/// Without an epoch per transaction, a state alone tells whether an EndTxn is a retry.
+/// Version 1 does not bump the epoch per transaction, so only the state can identify a retry.
 fn decide_v1(entry: &Entry, producer: ProducerIdAndEpoch, commit: bool) -> Result<Decision, ErrorCode> {
     let Some(known) = entry.committed() else { return Err(ErrorCode::InvalidProducerIdMapping) };
     if known.log.producer_id != producer.producer_id {
@@ -79,10 +79,10 @@ fn decide_v1(entry: &Entry, producer: ProducerIdAndEpoch, commit: bool) -> Resul
     }
 }
 
-/// With an epoch per transaction, the epoch before the current one is a retry, and the current one is the next transaction.
+/// Version 2 bumps the epoch per transaction, so the previous epoch identifies a retry.
 fn decide_v2(entry: &Entry, producer: ProducerIdAndEpoch, commit: bool) -> Result<Decision, ErrorCode> {
-    // First of all: the producer may know a producer id and epoch already that are not here before the markers are written
-    // (KAFKA-18660).
+    // Check this first: the producer may already be using an id and epoch that only take effect here once the
+    // markers are written (KAFKA-18660).
     if entry.is_busy() {
         return Err(ErrorCode::ConcurrentTransactions);
     }
@@ -101,14 +101,14 @@ fn decide_v2(entry: &Entry, producer: ProducerIdAndEpoch, commit: bool) -> Resul
         TransactionState::CompleteAbort if is_retry && !commit => Ok(Decision::Retry),
         _ if is_retry => Err(ErrorCode::InvalidTxnState),
         TransactionState::Ongoing => Ok(Decision::Take),
-        // The producer cannot know whether what it sent has begun a transaction. It is aborted under this epoch, so that none
-        // begins later.
+        // The producer cannot know whether its requests started a transaction. Abort anyway, so that a
+        // delayed request cannot start one in this epoch.
         _ if !commit => Ok(Decision::Take),
         _ => Err(ErrorCode::InvalidTxnState),
     }
 }
 
-/// Whether the producer is as it was before the last transaction was decided.
+/// Returns true if the producer has the id and epoch from before the last transaction ended.
 fn is_before(known: &TransactionMetadata, producer: ProducerIdAndEpoch) -> bool {
     let is_same = producer.producer_id == known.log.producer_id
         && i32::from(producer.producer_epoch.0) + 1 == i32::from(known.log.producer_epoch.0);

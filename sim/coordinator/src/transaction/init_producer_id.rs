@@ -1,4 +1,4 @@
-//! InitProducerId (KIP-98, KIP-360): a producer begins, or goes on after an error.
+//! Handles InitProducerId, which producers send at startup and to recover from errors (KIP-98, KIP-360).
 
 use trial_node::view::TransactionState;
 use trial_node::{ProducerEpoch, ProducerId};
@@ -42,7 +42,7 @@ impl TransactionCoordinator {
         producer: ProducerIdAndEpoch,
         timeout_ms: i32,
     ) -> Result<(), ErrorCode> {
-        // A producer that goes on tells its id and its epoch (KIP-360).
+        // A recovering producer sends its current id and epoch (KIP-360).
         let has_id = producer.producer_id != ProducerId::NONE;
         if id.is_empty() || id.len() > ID_LENGTH_MAX || has_id != (producer.producer_epoch != NO_EPOCH) {
             return Err(ErrorCode::InvalidRequest);
@@ -88,11 +88,11 @@ impl TransactionCoordinator {
         }
     }
 
-    /// Aborts the open transaction of an id on behalf of another producer than the one that began it.
+    /// Aborts the open transaction and fences the producer that started it.
     pub(super) fn fence(&mut self, env: &mut Env<'_>, id: &StrBytes, caller: Caller) {
         let version = transaction_version(env);
         let known = self.entry(id).logged.as_ref().expect("it has an open transaction");
-        // So that the epoch that fences is never one that a producer uses (KAFKA-20090).
+        // The fencing epoch must never be one that a producer uses (KAFKA-20090).
         if version >= 2 && known.is_exhausted() {
             return self.ask_producer_id(id, Purpose::Fence { caller });
         }

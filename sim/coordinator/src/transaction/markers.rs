@@ -1,4 +1,4 @@
-//! Markers: each partition of a decided transaction is told the decision (KIP-98).
+//! Sends commit or abort markers to every partition of a prepared transaction (KIP-98).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,12 +18,12 @@ use crate::{Env, Output, SendId};
 /// The version of WriteTxnMarkers.
 const VERSION: i16 = 1;
 
-/// Kafka tells a marker's transaction version in version 2 of the request (KIP-1228), which our codec does not have. Until then
-/// it is a tagged field of version 1, which whoever does not know it skips.
+/// Kafka sends the transaction version in WriteTxnMarkers v2 (KIP-1228), which our codec lacks. We send it as
+/// a tagged field in v1, which other implementations ignore.
 const TRANSACTION_VERSION_TAG: i32 = 1_228;
 
-/// The version of the protocol by which a marker's transaction was ended: 2 if the marker's epoch is above that of all records
-/// of the transaction (KIP-890), else 0.
+/// Returns a marker's transaction version: 2 if its epoch is higher than that of all the transaction's
+/// records (KIP-890), otherwise 0.
 pub fn marker_transaction_version(marker: &WritableTxnMarker) -> i8 {
     match marker.unknown_tagged_fields.get(&TRANSACTION_VERSION_TAG).map(|field| &field[..]) {
         Some([version]) => version.cast_signed(),
@@ -31,15 +31,16 @@ pub fn marker_transaction_version(marker: &WritableTxnMarker) -> i8 {
     }
 }
 
-/// Which markers are where. Each broker has at most one request at a time; what comes up meanwhile goes with the next.
+/// Queued and in-flight markers. Each broker has at most one request in flight; new markers wait for the
+/// next.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Markers {
-    /// To be sent as soon as the partition's leader has no request.
+    /// Markers to send as soon as the partition's leader is not busy.
     ready: BTreeSet<(StrBytes, TopicPartition)>,
-    /// To be sent after the back-off, or when the metadata has changed.
+    /// Markers to retry after the backoff or a metadata change.
     delayed: BTreeSet<(StrBytes, TopicPartition)>,
     sent: BTreeMap<SendId, Sent>,
-    /// Brokers that have a request.
+    /// Brokers with a request in flight.
     busy: BTreeSet<NodeId>,
 }
 
@@ -57,29 +58,29 @@ struct SentMarker {
 }
 
 impl Markers {
-    /// Whatever was delayed may be sent now.
+    /// Makes all delayed markers ready to send.
     pub fn retry_all(&mut self) {
         self.ready.append(&mut self.delayed);
     }
 
-    /// No markers of this id are to be sent any more.
+    /// Drops the queued markers of a transactional id.
     fn cancel(&mut self, id: &StrBytes) {
         self.ready.retain(|(other, _)| other != id);
         self.delayed.retain(|(other, _)| other != id);
     }
 }
 
-/// What a broker's answer means for one partition.
+/// The result of WriteTxnMarkers for one partition.
 enum Outcome {
-    /// It has its marker, or needs none.
+    /// The marker was written or is not needed.
     Marked,
     Retry,
-    /// Another coordinator has taken over: it is for that one to write markers.
+    /// Another coordinator has taken over and will write the markers.
     Replaced,
 }
 
 fn outcome(code: Option<i16>) -> Outcome {
-    // A partition of which the answer says nothing is tried again, and so is it after any error that may pass.
+    // Retry partitions that are missing from the response or failed with a transient error.
     let Some(code) = code else { return Outcome::Retry };
     match ErrorCode::try_from_code(code) {
         None if code == 0 => Outcome::Marked,
@@ -90,7 +91,7 @@ fn outcome(code: Option<i16>) -> Outcome {
 }
 
 impl TransactionCoordinator {
-    /// A transaction's decision is committed.
+    /// Queues a transaction's markers once its prepare record has committed.
     pub(super) fn start_markers(&mut self, env: &mut Env<'_>, id: &StrBytes) {
         let entry = self.entry(id);
         let known = entry.logged.as_ref().expect("it is decided");
@@ -100,7 +101,7 @@ impl TransactionCoordinator {
         self.complete_if_marked(env, id);
     }
 
-    /// Writes down that a decided transaction is over, if all its partitions have their markers.
+    /// Completes a prepared transaction if all its markers have been written.
     pub(super) fn complete_if_marked(&mut self, env: &mut Env<'_>, id: &StrBytes) {
         let entry = self.entry(id);
         if entry.pending.is_some() || !entry.unmarked.is_empty() {
@@ -113,7 +114,7 @@ impl TransactionCoordinator {
         self.append(env, id, Some(next), Caller::Nobody);
     }
 
-    /// Sends what can be sent.
+    /// Sends the ready markers to leaders that are not busy.
     pub(super) fn send_markers(&mut self, env: &mut Env<'_>) {
         let mut by_broker: BTreeMap<NodeId, Vec<SentMarker>> = BTreeMap::new();
         for (id, tp) in std::mem::take(&mut self.markers.ready) {
@@ -178,7 +179,7 @@ impl TransactionCoordinator {
         wire
     }
 
-    /// What became of a request with markers.
+    /// Handles the result of a WriteTxnMarkers request.
     pub(super) fn handle_markers_response(
         &mut self,
         env: &mut Env<'_>,

@@ -1,5 +1,6 @@
-//! What is known of a transactional id, and what each step makes of it. Nothing here changes anything: each step gives what the
-//! log is to say next.
+//! The state of a transactional id and its transitions.
+//!
+//! Transitions are pure: each returns the next state to write to the log.
 
 use std::collections::BTreeSet;
 
@@ -8,47 +9,46 @@ use trial_node::{ProducerEpoch, ProducerId, TopicPartition};
 
 use super::record::TransactionLogValue;
 
-/// No epoch.
 pub(super) const NO_EPOCH: ProducerEpoch = ProducerEpoch(-1);
 
-/// The last epoch that a producer is given. The one after it is kept for fencing the producer.
+/// The highest epoch given to a producer. The next one is reserved for fencing.
 pub(super) const LAST_EPOCH: ProducerEpoch = ProducerEpoch(i16::MAX - 1);
 
 /// A transactional id's metadata.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct TransactionMetadata {
-    /// What the log says.
+    /// The persisted fields.
     pub log: TransactionLogValue,
-    /// The epoch before the current one, if its producer may ask again for what it was answered (KIP-360). Not in the log: after
-    /// a fail-over such a retry is fenced, as in Kafka.
+    /// The previous epoch, if the producer may retry with it (KIP-360). Not persisted, so after a failover
+    /// such a retry is fenced, as in Kafka.
     pub last_producer_epoch: ProducerEpoch,
 }
 
-/// The producer id and epoch that a producer says it has.
+/// A producer id and epoch, as sent in a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct ProducerIdAndEpoch {
     pub producer_id: ProducerId,
     pub producer_epoch: ProducerEpoch,
 }
 
-/// Why an InitProducerId cannot go on as it is.
+/// The result of bumping the epoch for InitProducerId.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum NextEpoch {
-    /// The epoch is free: this is what follows.
+    /// The epoch to return and the one before it.
     Of(ProducerEpoch, ProducerEpoch),
-    /// The epochs of the producer id are used up.
+    /// The producer id has no epochs left.
     Exhausted,
     /// The producer has been replaced.
     Fenced,
 }
 
 impl TransactionMetadata {
-    /// What a record of the log says.
+    /// Builds the state from a log record.
     pub fn logged(log: TransactionLogValue) -> TransactionMetadata {
         TransactionMetadata { log, last_producer_epoch: NO_EPOCH }
     }
 
-    /// A transactional id that has not been used before.
+    /// Creates the state of a new transactional id.
     pub fn new(producer_id: ProducerId, timeout_ms: i32, now_ms: i64) -> TransactionMetadata {
         TransactionMetadata::logged(TransactionLogValue {
             producer_id,
@@ -64,25 +64,25 @@ impl TransactionMetadata {
         })
     }
 
-    /// Whether the client, when it ended or began this transaction, followed version 2 of the protocol (KIP-890).
+    /// Returns true if the client used transaction version 2 for this transaction (KIP-890).
     pub fn bumps_epoch(&self) -> bool {
         self.log.client_transaction_version >= 2
     }
 
-    /// Whether no further epoch can be given to a producer with this producer id.
+    /// Returns true if this producer id has no epochs left.
     pub fn is_exhausted(&self) -> bool {
         self.log.producer_epoch >= LAST_EPOCH
     }
 
-    /// Whether a producer that says it is `expected` may go on under this transactional id (KIP-360). Its epoch is looked at
-    /// by [`TransactionMetadata::next_epoch`].
+    /// Returns true if the producer id in `expected` belongs to this transactional id (KIP-360).
+    /// [`TransactionMetadata::next_epoch`] checks the epoch.
     pub fn knows(&self, expected: ProducerIdAndEpoch) -> bool {
-        // The previous one: the answer with the new producer id was lost.
+        // Accept the previous id too, since the response with the new one may have been lost.
         expected.producer_id == self.log.producer_id
             || expected.producer_id == self.log.previous_producer_id && expected.producer_epoch >= LAST_EPOCH
     }
 
-    /// The epoch, with the one before it, that an InitProducerId gives while no transaction is open.
+    /// Chooses the epoch for an InitProducerId when no transaction is open.
     pub fn next_epoch(&self, expected: Option<ProducerIdAndEpoch>) -> NextEpoch {
         let current = self.log.producer_epoch;
         let next = ProducerEpoch(current.0.saturating_add(1));
@@ -91,7 +91,7 @@ impl TransactionMetadata {
             None => NextEpoch::Of(next, NO_EPOCH),
             Some(expected) if expected == current && self.is_exhausted() => NextEpoch::Exhausted,
             Some(expected) if expected == current => NextEpoch::Of(next, current),
-            // A retry: nobody else has asked since, or there would be no last epoch.
+            // A retry. Any new producer in between would have cleared the last epoch.
             Some(expected) if expected == self.last_producer_epoch => {
                 NextEpoch::Of(current, self.last_producer_epoch)
             }
@@ -99,7 +99,7 @@ impl TransactionMetadata {
         }
     }
 
-    /// InitProducerId: another epoch.
+    /// Sets a new epoch for InitProducerId.
     pub fn with_epoch(
         &self,
         (epoch, last): (ProducerEpoch, ProducerEpoch),
@@ -114,7 +114,7 @@ impl TransactionMetadata {
         TransactionMetadata { log, last_producer_epoch: last }
     }
 
-    /// InitProducerId: another producer id. `is_known` if the producer has told its epoch, so that it can retry.
+    /// Sets a new producer id for InitProducerId. `is_known` means the producer sent its epoch and may retry.
     pub fn with_producer_id(
         &self,
         producer_id: ProducerId,
@@ -147,7 +147,7 @@ impl TransactionMetadata {
         }
     }
 
-    /// AddPartitionsToTxn, AddOffsetsToTxn: the transaction, begun if there is none, has these partitions, too.
+    /// Adds partitions, starting a transaction if none is open.
     pub fn with_partitions(
         &self,
         added: impl IntoIterator<Item = TopicPartition>,
@@ -165,8 +165,10 @@ impl TransactionMetadata {
         next
     }
 
-    /// EndTxn: the transaction is decided. In version 2 of the protocol the epoch grows, so that nothing that the producer sent
-    /// before can join a later transaction (KIP-890); `next_producer_id` takes over afterwards if the epochs are used up.
+    /// Prepares to commit or abort.
+    ///
+    /// Transaction version 2 bumps the epoch so that delayed writes cannot join a later transaction
+    /// (KIP-890). If the epochs are exhausted, `next_producer_id` takes over on completion.
     pub fn decided(
         &self,
         commit: bool,
@@ -183,7 +185,7 @@ impl TransactionMetadata {
         }
         next.log.next_producer_id = next_producer_id;
         if self.log.state != TransactionState::Ongoing {
-            // An abort of a transaction that no partition had joined yet: it begins and ends here.
+            // An aborted transaction with no partitions starts and ends here.
             next.log.start_ms = now_ms;
         }
         next.log.last_update_ms = now_ms;
@@ -191,8 +193,8 @@ impl TransactionMetadata {
         next
     }
 
-    /// Aborts the open transaction of a producer that is gone or too slow, under an epoch that it does not have. The epoch grows
-    /// once, also in version 2 of the protocol (KAFKA-19367).
+    /// Prepares to abort the transaction of a replaced or timed-out producer, using a new epoch to fence it.
+    /// The epoch is bumped only once, even in transaction version 2 (KAFKA-19367).
     pub fn fenced(
         &self,
         transaction_version: i16,
@@ -207,7 +209,7 @@ impl TransactionMetadata {
         next
     }
 
-    /// All markers are written.
+    /// Completes the transaction after all markers are written.
     pub fn completed(&self, now_ms: i64) -> TransactionMetadata {
         let mut next = self.clone();
         next.log.state = match self.log.state {
@@ -222,11 +224,11 @@ impl TransactionMetadata {
         next.log.producer_epoch = after.producer_epoch;
         next.log.previous_producer_id = self.log.producer_id;
         next.log.next_producer_id = ProducerId::NONE;
-        // The last epoch stays that before the decision: the producer may not have heard the answer, and begin anew with it.
+        // Keep `last_producer_epoch`: a producer that missed the response may reinitialize with it.
         next
     }
 
-    /// What the producer is to use for its next transaction.
+    /// The producer id and epoch for the next transaction.
     pub fn after_completion(&self) -> ProducerIdAndEpoch {
         if self.log.next_producer_id == ProducerId::NONE {
             let TransactionLogValue { producer_id, producer_epoch, .. } = self.log;

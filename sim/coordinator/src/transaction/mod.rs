@@ -1,4 +1,4 @@
-//! The coordinator of transactional ids.
+//! The transaction coordinator, which manages transactional ids and commits or aborts their transactions.
 
 mod add_partitions;
 mod answer;

@@ -1,5 +1,7 @@
-//! The records of `__transaction_state`: Kafka's TransactionLogKey and TransactionLogValue (KIP-98; version 1 and its tagged
-//! fields: KIP-890).
+//! Encodes and decodes the records of `__transaction_state`.
+//!
+//! These are Kafka's TransactionLogKey and TransactionLogValue (KIP-98). Version 1 has the tagged fields of
+//! KIP-890.
 
 use std::collections::BTreeSet;
 
@@ -14,15 +16,15 @@ use trial_wire::{StrBytes, TopicName};
 use super::state;
 use crate::Record;
 
-/// What the log says of a transactional id.
+/// The persisted state of a transactional id.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TransactionLogValue {
-    /// Its producer id.
+    /// The current producer id.
     pub producer_id: ProducerId,
-    /// The producer id before this one, for a retry that names it; none if there was none. Not in version 0.
+    /// The previous producer id, used to recognize retries, or `NONE`. Not in version 0.
     pub previous_producer_id: ProducerId,
-    /// The producer id that takes over once the markers are written, because the epochs of this one are used up; none if they
-    /// are not. Not in version 0.
+    /// The producer id that replaces an exhausted one after the markers are written, or `NONE`. Not in
+    /// version 0.
     pub next_producer_id: ProducerId,
     /// The producer's epoch; −1 if it has none yet.
     pub producer_epoch: ProducerEpoch,
@@ -30,29 +32,29 @@ pub struct TransactionLogValue {
     pub timeout_ms: i32,
     /// The state.
     pub state: TransactionState,
-    /// The partitions of the transaction, among them those of `__consumer_offsets`.
+    /// The transaction's partitions, including those of `__consumer_offsets`.
     pub partitions: BTreeSet<TopicPartition>,
-    /// When the state was last changed, ms since the epoch.
+    /// Time of the last state change, in Unix milliseconds.
     pub last_update_ms: i64,
-    /// When the transaction began, ms since the epoch; −1 if there has been none under this producer id and epoch.
+    /// Start of the transaction in Unix milliseconds, or -1 if this producer id and epoch have had none.
     pub start_ms: i64,
-    /// The `transaction.version` that the client used: 2 if it gets another epoch with each transaction (KIP-890). Not in
-    /// version 0.
+    /// The client's `transaction.version`. Version 2 bumps the epoch with every transaction (KIP-890). Not in
+    /// version 0 of the record.
     pub client_transaction_version: i16,
 }
 
-/// The bytes are not a key or a value of `__transaction_state`.
+/// An error decoding a `__transaction_state` record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DecodeError {
-    /// They do not follow the format.
+    /// The key or value is malformed.
     #[error(transparent)]
     Read(#[from] ReadError),
-    /// There is no such state.
+    /// The state id is unknown.
     #[error("there is no transaction state {0}")]
     State(i8),
 }
 
-/// Reads a record's key: the transactional id. `None` if the key's version is not known: the record is to be skipped.
+/// Decodes the transactional id from a key. Returns `None` for an unknown version; skip such records.
 ///
 /// # Errors
 /// [`DecodeError`].
@@ -66,7 +68,7 @@ pub fn decode_key(key: &[u8]) -> Result<Option<&str>, DecodeError> {
     Ok(Some(id))
 }
 
-/// Reads a record's value. `None` if its version is not known: the record is to be skipped.
+/// Decodes a value. Returns `None` for an unknown version; skip such records.
 ///
 /// # Errors
 /// [`DecodeError`].
@@ -110,8 +112,8 @@ pub fn decode_value(value: &[u8]) -> Result<Option<TransactionLogValue>, DecodeE
     Ok(Some(value))
 }
 
-/// A record that says `value` of a transactional id, or that it is forgotten. With `transaction.version` 0 it has version 0,
-/// else 1.
+/// Encodes a record, or a tombstone if `value` is `None`. Writes version 0 if `transaction.version` is 0, and
+/// version 1 otherwise.
 pub fn encode(id: &str, value: Option<&TransactionLogValue>, transaction_version: i16) -> Record {
     let mut key = Vec::with_capacity(id.len() + 4);
     key.extend(0i16.to_be_bytes());
@@ -159,7 +161,7 @@ fn topic_name(name: &str) -> TopicName {
 
 fn partitions(reader: &mut Reader<'_>) -> Result<BTreeSet<TopicPartition>, ReadError> {
     let mut partitions = BTreeSet::new();
-    // Null is −1: no partitions.
+    // A null array has length -1 and reads as empty.
     for _ in 0..reader.i32()? {
         let topic = topic_name(string(reader)?);
         for _ in 0..reader.i32()? {
@@ -291,7 +293,7 @@ mod tests {
         }
     }
 
-    /// The bytes are those that Kafka's generated classes write.
+    /// The expected bytes match Kafka's generated classes.
     #[test]
     fn the_formats_are_kafkas() {
         let value = TransactionLogValue {

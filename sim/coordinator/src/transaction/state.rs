@@ -1,8 +1,8 @@
-//! The states of a transactional id by name and number.
+//! Converts transaction states to and from their Kafka names and ids.
 
 use trial_node::view::TransactionState;
 
-/// Every state, in the order of the numbers in the log.
+/// All states, ordered by id.
 const ALL: [TransactionState; 8] = [
     TransactionState::Empty,
     TransactionState::Ongoing,
@@ -14,17 +14,17 @@ const ALL: [TransactionState; 8] = [
     TransactionState::PrepareEpochFence,
 ];
 
-/// The state with this number (KIP-98).
+/// Looks up a state by its id in the log (KIP-98).
 pub(super) fn from_id(id: i8) -> Option<TransactionState> {
     ALL.into_iter().find(|state| *state as i8 == id)
 }
 
-/// The state with this name, as ListTransactions filters by it (KIP-664).
+/// Looks up a state by the name used in ListTransactions filters (KIP-664).
 pub(super) fn from_name(name: &str) -> Option<TransactionState> {
     ALL.into_iter().find(|state| self::name(*state) == name)
 }
 
-/// The state's name, as DescribeTransactions tells it (KIP-664).
+/// The state's name in DescribeTransactions (KIP-664).
 pub(super) fn name(state: TransactionState) -> &'static str {
     match state {
         TransactionState::Empty => "Empty",
@@ -38,7 +38,7 @@ pub(super) fn name(state: TransactionState) -> &'static str {
     }
 }
 
-/// Whether the transaction is decided and its markers are on their way.
+/// Returns true if the outcome is decided and only the markers remain to be written.
 pub(super) fn is_prepared(state: TransactionState) -> bool {
     matches!(state, TransactionState::PrepareCommit | TransactionState::PrepareAbort)
 }

@@ -1,4 +1,4 @@
-//! When something is due, and what.
+//! Timers that abort timed-out transactions, expire idle ids, and retry failed writes.
 
 use trial_node::view::TransactionState;
 use trial_node::{ProducerEpoch, ProducerId, Span, Time, TraceEvent};
@@ -8,20 +8,20 @@ use super::TransactionCoordinator;
 use super::answer::Caller;
 use crate::{Env, Output};
 
-/// How long to wait before a marker is sent or a record is appended again: what Kafka waits before it connects again.
+/// Delay before retrying a marker or an append. Matches Kafka's reconnect backoff.
 const RETRY_BACKOFF: Span = Span::from_millis(50);
 
-/// How many ids are forgotten with one batch.
+/// The maximum number of tombstones per batch.
 const TOMBSTONES_MAX: usize = 100;
 
-/// The three things that a coordinator waits for.
+/// The coordinator's deadlines.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Timers {
-    /// To look for transactions that have been open for too long.
+    /// The next scan for timed-out transactions.
     abort: Option<Time>,
-    /// To look for ids that have not been used for too long.
+    /// The next scan for expired transactional ids.
     expire: Option<Time>,
-    /// To try again what failed.
+    /// The next retry of failed appends and markers.
     retry: Option<Time>,
 }
 

@@ -8,9 +8,10 @@ use super::parse::ConfigKind::{Bool, Int, ListOf, LogDirs, Long, OneOf, Ratio, S
 use super::parse::ConfigLink::{Dynamic, ReadOnly};
 
 configs! {
-    /// The effective configs of one broker, parsed. What only topics have a use for has no field here.
+    /// The parsed effective configs of one broker. Configs that only provide topic defaults have no field
+    /// here.
     struct BrokerConfig;
-    /// Every broker config that we honour.
+    /// All supported broker configs.
     table BROKER_CONFIGS;
 
     #[doc = "whether everybody may do what no ACL is about, if there is an authorizer."]

@@ -1,4 +1,4 @@
-//! Configs of subscriptions to clients' metrics (`ClientMetricsConfigs` in Kafka's source; KIP-714).
+//! Configs for client metrics subscriptions (KIP-714; `ClientMetricsConfigs` in Kafka's source).
 
 use super::configs;
 use super::parse::ConfigDef;
@@ -6,7 +6,7 @@ use super::parse::ConfigKind::{Int, Selectors, Words};
 use super::parse::ConfigLink::TopicOnly;
 
 configs! {
-    /// Every config of a subscription. They are kept and described; no client is asked for metrics.
+    /// All subscription configs. They are stored and described, but no metrics are collected from clients.
     table CLIENT_METRICS_CONFIGS;
 
     #[doc = "how often clients push, in milliseconds."]

@@ -6,7 +6,7 @@ use super::parse::ConfigKind::Int;
 use super::parse::ConfigLink::Broker;
 
 configs! {
-    /// Every config of a group that we honour. They are those of groups with server-side assignors.
+    /// All supported group configs. They apply to KIP-848 groups.
     table GROUP_CONFIGS;
 
     #[doc = "how often members send heartbeats, in milliseconds."]

@@ -1,7 +1,7 @@
-//! The topic and broker configs that we honour, under Kafka's names.
+//! Defines and resolves the supported topic and broker configs, using Kafka's names.
 //!
-//! An effective value is, in this order: the topic's override, the broker's dynamic override, the cluster-wide dynamic
-//! default, the operator's properties ([`StaticConfig`]), the default.
+//! In order of precedence, a value comes from the topic override, the broker's dynamic override, the
+//! cluster-wide dynamic default, the static properties ([`StaticConfig`]), or the built-in default.
 
 mod broker;
 mod client_metrics;
@@ -24,7 +24,7 @@ pub use resolve::{
 pub use shown::{FIXED_BROKER_CONFIGS, FIXED_TOPIC_CONFIGS, KEPT_BROKER_CONFIGS};
 pub use topic::TOPIC_CONFIGS;
 
-/// Declares a table of configs, and if it is wanted a struct that holds the parsed values of those that name a field.
+/// Declares a config table and, optionally, a struct with the parsed value of each entry that names a field.
 macro_rules! configs {
     (
         $(#[$struct_doc:meta])* struct $name:ident;

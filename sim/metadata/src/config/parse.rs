@@ -4,33 +4,33 @@ use std::fmt;
 
 use trial_node::{Span, nearest};
 
-/// One line of a table of configs.
+/// The definition of one config.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ConfigDef {
     /// Kafka's name.
     pub name: &'static str,
-    /// Its type and range.
+    /// The type and valid range.
     pub kind: ConfigKind,
-    /// Its default, as text.
+    /// The default, as text.
     pub default: &'static str,
-    /// How it relates to other configs.
+    /// The broker synonym or update mode.
     pub link: ConfigLink,
-    /// What it does, in one line.
+    /// A one-line description.
     pub doc: &'static str,
 }
 
-/// How a config relates to others, or may be set.
+/// A config's broker synonym or update mode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ConfigLink {
     /// A topic config whose default is this broker config.
     Broker(&'static str),
-    /// A config of a topic, or of a subscription to metrics, that no broker config is the default of.
+    /// A topic or client metrics config with no broker-level default.
     TopicOnly,
     /// A broker config that may be changed while the broker runs (KIP-226), cluster-wide or for one broker.
     Dynamic,
-    /// A broker config that only the operator's properties set.
+    /// A broker config that can only be set in the static properties.
     ReadOnly,
-    /// A topic config whose only value is its default.
+    /// A topic config that accepts only its default.
     Fixed,
 }
 
@@ -47,65 +47,67 @@ pub enum ConfigKind {
     Ratio,
     /// A decimal number above 0.
     Double,
-    /// One of some words.
+    /// One of the given values.
     OneOf(&'static [&'static str]),
-    /// Some of some words, separated by commas; at least one.
+    /// A non-empty, comma-separated list of the given values.
     ListOf(&'static [&'static str]),
-    /// Some of some words, separated by commas, or none.
+    /// A possibly empty, comma-separated list of the given values.
     SubsetOf(&'static [&'static str]),
-    /// Replicas by partition and broker, as in `0:1,1:2`; `*` for all, `none` or nothing for none.
+    /// A list of `partition:broker` pairs such as `0:1,1:2`. `*` selects all replicas; `none` or an empty
+    /// string selects none.
     Replicas,
-    /// Any words, separated by commas, or none.
+    /// Any comma-separated list, possibly empty.
     Words,
-    /// Regular expressions of some words, separated by commas, as in `client_id=app-.*`; or none.
+    /// A possibly empty, comma-separated list of `key=regex` pairs with the given keys, such as
+    /// `client_id=app-.*`.
     Selectors(&'static [&'static str]),
-    /// Log directories, separated by commas: `/` for all of the node's disk, or folders directly in it, as in `/a,/b`.
+    /// Either `/` for the whole disk, or a comma-separated list of top-level directories such as `/a,/b`.
     LogDirs,
-    /// Users as they are known to an authorizer, separated by semicolons, as in `User:alice;User:CN=bob,O=example`; or none.
+    /// A possibly empty, semicolon-separated list of principals, such as `User:alice;User:CN=bob,O=example`.
     Users,
     /// Any text.
     Text,
 }
 
-/// A config's name or value is wrong.
+/// An invalid config name or value.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ConfigError {
-    /// No such config, or none that we honour.
+    /// The config is unknown or unsupported.
     #[error("unknown config {name}{}", suggestion(*nearest))]
     Unknown {
         /// The name.
         name: String,
-        /// The nearest name that there is.
+        /// The closest known name.
         nearest: Option<&'static str>,
     },
-    /// The value is not of the type, or not in the range.
+    /// The value has the wrong type or is out of range.
     #[error("config {name}: invalid value {value:?}: must be {expected}")]
     Invalid {
         /// The config.
         name: &'static str,
         /// The value.
         value: String,
-        /// What it should be.
+        /// A description of the valid values.
         expected: String,
     },
-    /// The value makes no sense with another config's.
+    /// The value exceeds a limit set by another config.
     #[error("config {name}: {value} must not be above {limit}, which is {at_most}: change one of them")]
     TooLarge {
         /// The config.
         name: &'static str,
-        /// Its value.
+        /// The rejected value.
         value: u64,
         /// The config that limits it.
         limit: &'static str,
         /// That config's value.
         at_most: u64,
     },
-    /// The config has one value only.
+    /// The config accepts only its default.
     #[error("config {name} cannot be anything but its default, {default}: nothing here obeys another value")]
     Fixed {
         /// The config.
         name: &'static str,
-        /// Its default.
+        /// The default value.
         default: &'static str,
     },
     /// The config cannot be changed while the broker runs.
@@ -164,10 +166,10 @@ impl ConfigDef {
         })
     }
 
-    /// The line of `table` that has this name.
+    /// Looks up a config in `table` by name.
     ///
     /// # Errors
-    /// [`ConfigError::Unknown`] with the nearest name that the table has.
+    /// [`ConfigError::Unknown`], with the closest name in the table.
     pub fn find(table: &'static [ConfigDef], name: &str) -> Result<&'static ConfigDef, ConfigError> {
         table.iter().find(|def| def.name == name).ok_or_else(|| ConfigError::Unknown {
             name: name.to_owned(),
@@ -176,12 +178,12 @@ impl ConfigDef {
     }
 }
 
-/// The end of a message that suggests a name.
+/// Formats the "did you mean" suffix of an error message.
 pub(crate) fn suggestion(nearest: Option<&str>) -> String {
     nearest.map_or_else(String::new, |name| format!("; did you mean {name}?"))
 }
 
-/// Whether these are log directories that can be used beside each other.
+/// Returns true for `/` alone, or for a list of distinct top-level directories.
 fn are_log_dirs(text: &str) -> bool {
     let dirs: Vec<&str> = text.split(',').map(str::trim).collect();
     let is_folder = |dir: &str| {
@@ -194,8 +196,8 @@ fn are_log_dirs(text: &str) -> bool {
     dirs == ["/"] || (dirs.iter().all(|dir| is_folder(dir)) && dirs.iter().enumerate().all(differs))
 }
 
-/// Reads a decimal fraction from 0 to 1, such as `0.5`, in millionths (digits beyond those do not count); `None` if it is not
-/// one. What decides is a whole number on every machine.
+/// Parses a decimal from 0 to 1, such as `0.5`, into millionths, ignoring further digits. Returns `None` for
+/// invalid input. Using integers keeps results identical across machines.
 pub fn parse_ratio(text: &str) -> Option<u32> {
     const ONE: u32 = 1_000_000;
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
@@ -241,7 +243,7 @@ impl fmt::Display for ConfigKind {
     }
 }
 
-/// A type that validated config text turns into.
+/// Conversion from a validated config string.
 pub(super) trait FromConfig {
     fn from_config(text: &str) -> Self;
 }
@@ -273,7 +275,7 @@ impl FromConfig for String {
         text.trim().to_owned()
     }
 }
-/// From milliseconds, 0 and up.
+/// Parses a non-negative number of milliseconds.
 impl FromConfig for Span {
     fn from_config(text: &str) -> Span {
         Span::from_millis(1).times(text.trim().parse().expect(VALIDATED))

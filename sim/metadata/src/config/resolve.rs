@@ -1,4 +1,4 @@
-//! Effective values.
+//! Resolves each config's effective value from overrides, static properties and defaults.
 
 use std::collections::BTreeMap;
 
@@ -12,13 +12,13 @@ use super::{
 use crate::image::{MetadataImage, Overrides};
 use crate::record::ConfigResource;
 
-/// The operator's properties of one broker: validated broker configs by name.
+/// A broker's validated static properties.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct StaticConfig {
     values: BTreeMap<&'static str, String>,
 }
 
-/// Where an effective value comes from.
+/// The source of an effective value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(i8)]
 pub enum ConfigSource {
@@ -28,11 +28,11 @@ pub enum ConfigSource {
     Broker = 2,
     /// The cluster-wide dynamic default.
     BrokerDefault = 3,
-    /// The operator's properties.
+    /// The broker's static properties.
     Static = 4,
     /// The default.
     Default = 5,
-    /// The override of the subscription to clients' metrics.
+    /// The client metrics subscription's override.
     ClientMetrics = 7,
     /// The group's override.
     Group = 8,
@@ -43,11 +43,11 @@ pub enum ConfigSource {
 pub struct ConfigEntry {
     /// The config.
     pub def: &'static ConfigDef,
-    /// Its effective value.
+    /// The effective value.
     pub value: String,
-    /// Where that comes from; the number is DescribeConfigs' `config_source`.
+    /// The value's source. The discriminant is `config_source` in DescribeConfigs.
     pub source: ConfigSource,
-    /// Every place that sets it, the one that counts first: config name, value, source.
+    /// The name, value and source at every level that sets the config, highest precedence first.
     pub synonyms: Vec<(&'static str, String, ConfigSource)>,
 }
 
@@ -55,7 +55,7 @@ impl StaticConfig {
     /// Validates properties.
     ///
     /// # Errors
-    /// [`ConfigError`] of the first that is unknown or invalid.
+    /// A [`ConfigError`] for the first unknown or invalid property.
     pub fn parse<'a>(
         properties: impl IntoIterator<Item = (&'a str, &'a str)>,
     ) -> Result<StaticConfig, ConfigError> {
@@ -70,12 +70,12 @@ impl StaticConfig {
         Ok(config)
     }
 
-    /// What must hold between configs (`KafkaConfig.validateValues`).
+    /// Checks constraints between configs (`KafkaConfig.validateValues`).
     fn check_together(&self) -> Result<(), ConfigError> {
         let image = MetadataImage::default();
         let broker = BrokerConfig::resolve(self, &image, NodeId::NONE);
         let ordered = [
-            // A follower that the leader may keep waiting for longer than it may lag would leave the ISR while all is well.
+            // If a fetch could wait longer than the allowed lag, healthy followers would drop out of the ISR.
             (
                 ("replica.fetch.wait.max.ms", broker.replica_fetch_wait_max),
                 ("replica.lag.time.max.ms", broker.replica_lag_time_max),
@@ -126,8 +126,8 @@ impl BrokerConfig {
         BrokerConfig::from_values(|def| layers.effective(def))
     }
 
-    /// Every config of broker `node` with its source, in the tables' order. `identity` has the values of what only the node
-    /// itself knows, by name.
+    /// Lists the configs of broker `node` with their sources, in table order. `identity` supplies
+    /// node-specific values by config name.
     pub fn describe(
         static_config: &StaticConfig,
         image: &MetadataImage,
@@ -149,7 +149,7 @@ impl BrokerConfig {
     }
 }
 
-/// Every config of `topic` on broker `node` with its source, in the tables' order.
+/// Lists the configs of `topic` on broker `node` with their sources, in table order.
 pub fn describe_topic(
     static_config: &StaticConfig,
     image: &MetadataImage,
@@ -161,7 +161,7 @@ pub fn describe_topic(
     [TOPIC_CONFIGS, FIXED_TOPIC_CONFIGS].into_iter().flatten().map(|def| layers.entry(def)).collect()
 }
 
-/// Every config of `group` with its source, as broker `node` has them, in the table's order.
+/// Lists the configs of `group` on broker `node` with their sources, in table order.
 pub fn describe_group(
     static_config: &StaticConfig,
     image: &MetadataImage,
@@ -174,7 +174,7 @@ pub fn describe_group(
     GROUP_CONFIGS.iter().map(|def| layers.entry(def)).collect()
 }
 
-/// Every config of the subscription `name` to clients' metrics with its source.
+/// Lists the configs of a client metrics subscription with their sources.
 pub fn describe_client_metrics(
     static_config: &StaticConfig,
     image: &MetadataImage,
@@ -187,7 +187,8 @@ pub fn describe_client_metrics(
     CLIENT_METRICS_CONFIGS.iter().map(|def| layers.entry(def)).collect()
 }
 
-/// What there is to choose of [`describe_topic`], for a topic with these overrides that may not exist yet.
+/// Like [`describe_topic`], but omits fixed configs and takes the overrides directly, so the topic need not
+/// exist.
 pub(crate) fn describe_topic_with(
     static_config: &StaticConfig,
     image: &MetadataImage,
@@ -198,8 +199,7 @@ pub(crate) fn describe_topic_with(
     TOPIC_CONFIGS.iter().map(|def| layers.entry(def)).collect()
 }
 
-/// The effective text of one config of `topic` on broker `node`, valid and without spaces around it; `None` if there is no
-/// such config.
+/// Returns the validated, trimmed value of a topic config on broker `node`, or `None` if `name` is unknown.
 pub fn topic_value<'a>(
     static_config: &'a StaticConfig,
     image: &'a MetadataImage,
@@ -212,9 +212,9 @@ pub fn topic_value<'a>(
     Some(Layers::new(static_config, image, node, overrides).effective(def).trim())
 }
 
-/// Everything that may set a config.
+/// All sources of config values.
 struct Layers<'a> {
-    /// Those of the topic, the group or the subscription.
+    /// The overrides of the topic, group or subscription itself.
     own: Option<&'a Overrides>,
     own_source: ConfigSource,
     broker: Option<&'a Overrides>,
@@ -238,8 +238,10 @@ impl<'a> Layers<'a> {
         }
     }
 
-    /// Every value that is set for `def`, the one that counts first; the default is the last. A dynamic value that is not
-    /// valid, which only a controller with another table could have written, does not count.
+    /// Yields the values set for `def` in order of precedence, ending with the default.
+    ///
+    /// Skips invalid dynamic values, which only a controller with different config definitions could have
+    /// written.
     fn values(&self, def: &'static ConfigDef) -> impl Iterator<Item = (&'static str, &'a str, ConfigSource)> {
         let (topic_key, broker_key, dynamic) = match def.link {
             ConfigLink::Broker(synonym) => (Some(def.name), synonym, true),

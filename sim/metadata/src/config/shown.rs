@@ -1,5 +1,6 @@
-//! Configs that Kafka has and nothing here obeys. Tools ask for them, and some set them; a scenario cannot, for it would have no
-//! effect.
+//! Kafka configs that have no effect in Trial.
+//!
+//! They exist because admin tools read them and sometimes set them. Scenarios cannot set them.
 
 use super::configs;
 use super::parse::ConfigDef;
@@ -7,7 +8,7 @@ use super::parse::ConfigKind::{Bool, Double, Int, Long, Text};
 use super::parse::ConfigLink::{Dynamic, Fixed, ReadOnly};
 
 configs! {
-    /// Topic configs that have no other value than Kafka's default.
+    /// Topic configs that accept only Kafka's default.
     table FIXED_TOPIC_CONFIGS;
 
     #[doc = "how many milliseconds a record may stay unflushed; always until another config or the system flushes it."]
@@ -27,7 +28,8 @@ configs! {
 }
 
 configs! {
-    /// Dynamic broker configs that cannot matter to a node without threads: they are checked, kept and described.
+    /// Dynamic broker configs that are validated, stored and described, but ignored because nodes have no
+    /// threads.
     table KEPT_BROKER_CONFIGS;
 
     #[doc = "how many threads do what may wait. A node has none."]
@@ -49,8 +51,8 @@ configs! {
 }
 
 configs! {
-    /// Broker configs that are as they are: what a node is, and what it always does. An empty default stands for what only the
-    /// node itself knows.
+    /// Read-only broker configs that describe a node's identity and fixed behavior. An empty default means
+    /// the node supplies the value.
     table FIXED_BROKER_CONFIGS;
 
     #[doc = "where clients reach the broker, as the cluster names it."]

@@ -6,7 +6,7 @@ use super::parse::ConfigKind::{Bool, Int, ListOf, Long, OneOf, Ratio, Replicas};
 use super::parse::ConfigLink::{Broker, TopicOnly};
 
 configs! {
-    /// Every topic config that we honour.
+    /// All supported topic configs.
     table TOPIC_CONFIGS;
 
     #[doc = "what becomes of old data: deleted as retention.ms and retention.bytes say, compacted, or both."]

@@ -1,4 +1,4 @@
-//! ACLs (`AclControlManager` and `AclApis` in Kafka's source).
+//! Creates and deletes ACLs (`AclControlManager` and `AclApis` in Kafka's source).
 
 use std::collections::BTreeSet;
 
@@ -18,7 +18,7 @@ use super::{ApiError, ControllerResult, QuorumController};
 use crate::record::MetadataRecord;
 
 impl QuorumController {
-    /// CreateAcls. One that is there already is created again by doing nothing.
+    /// Handles CreateAcls. Creating an existing ACL succeeds and changes nothing.
     pub fn create_acls(
         &self,
         request: &CreateAclsRequest,
@@ -41,7 +41,7 @@ impl QuorumController {
         ControllerResult::atomic(records, response)
     }
 
-    /// DeleteAcls. One that several filters match is told of by each, and deleted once.
+    /// Handles DeleteAcls. An ACL that matches several filters is reported for each but deleted once.
     pub fn delete_acls(&self, request: &DeleteAclsRequest) -> ControllerResult<DeleteAclsResponse> {
         let mut gone = BTreeSet::new();
         let results = request.filters.iter().map(|filter| {

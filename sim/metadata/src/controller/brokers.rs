@@ -1,4 +1,6 @@
-//! Brokers come and go (`ClusterControlManager` and parts of `ReplicationControlManager` in Kafka's source).
+//! Handles broker registration, heartbeats, fencing and controlled shutdown.
+//!
+//! Corresponds to Kafka's `ClusterControlManager` and parts of `ReplicationControlManager`.
 
 use trial_node::{NodeId, Offset, Time};
 use trial_wire::messages::broker_registration_request::Feature;
@@ -15,21 +17,22 @@ use crate::record::{
     PartitionRegistration, RESERVED_DIRECTORIES,
 };
 
-/// What a broker is to the controller, and what a heartbeat may make it.
+/// A broker's lifecycle state as seen by the controller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum BrokerState {
     Fenced,
     Unfenced,
     ControlledShutdown,
-    /// Fenced, and told to end its process.
+    /// Fenced and told to exit.
     ShutdownNow,
 }
 
 impl QuorumController {
-    /// BrokerRegistration. `next_offset` is the offset that the first record will get: it becomes the broker's epoch.
+    /// Handles BrokerRegistration. `next_offset`, the offset of the first returned record, becomes the broker
+    /// epoch.
     ///
-    /// As in Kafka a request must list the broker's log directories, and `metadata.version` among its features with a
-    /// range that has [`METADATA_VERSION`](crate::feature::METADATA_VERSION).
+    /// As in Kafka, the request must list the broker's log directories and a `metadata.version` range that
+    /// includes [`METADATA_VERSION`](crate::feature::METADATA_VERSION).
     pub fn register_broker(
         &self,
         now: Time,
@@ -100,12 +103,11 @@ impl QuorumController {
             log_dirs,
         };
         let broker_epoch = registration.broker_epoch;
-        // First, so that its offset is the epoch.
+        // This record must come first, because its offset is the broker epoch.
         let mut records = vec![MetadataRecord::RegisterBroker(registration)];
         if same.is_none() {
-            // The old process may have lost what it had not flushed, unless it says that it was shut down in order. Where it
-            // is the ISR's last member it stays, as nobody else can vouch for the partition, unless there is a list of
-            // those who can.
+            // Unless it shut down cleanly, the old process may have lost unflushed data. Without ELR, it
+            // stays in any ISR where it is the last member, since no other replica is known to be complete.
             let clean = existing.is_some_and(|broker| broker.broker_epoch == request.previous_broker_epoch);
             let gone = BrokerChange { unclean_shutdown: !clean, ..BrokerChange::removed(broker_id) };
             self.update_leaders_and_isrs(gone, in_isr_or_eligible(broker_id), &mut records);
@@ -143,8 +145,8 @@ impl QuorumController {
         Ok(())
     }
 
-    /// BrokerHeartbeat. `current_metadata_offset` is the offset of the last record that the broker has applied: it is
-    /// unfenced once that has reached its own registration.
+    /// Handles BrokerHeartbeat. A broker is unfenced once `current_metadata_offset`, the last record it
+    /// applied, reaches its own registration.
     pub fn broker_heartbeat(
         &mut self,
         now: Time,
@@ -163,7 +165,7 @@ impl QuorumController {
         let (state, mut next) = self.next_state(registration, request, caught_up);
         let mut records = Vec::new();
         if self.take_directories_offline(registration, &request.offline_log_dirs, &mut records) {
-            // Whatever else it asks for must be decided with that applied: it asks again.
+            // Defer any state change to the next heartbeat, when these records have been applied.
             next = state;
         }
         if state != next {
@@ -218,14 +220,15 @@ impl QuorumController {
             };
             return (BrokerState::Unfenced, next);
         };
-        // It has led nothing since its shutdown began. The others must know who leads now, so that clients find it there.
+        // Leadership has already moved. Wait until the other brokers know, so clients can find the new
+        // leaders.
         let known =
             self.sessions.lowest_active_offset(&self.image).is_none_or(|lowest| shutdown_offset <= lowest);
         let next = if known { BrokerState::ShutdownNow } else { BrokerState::ControlledShutdown };
         (BrokerState::ControlledShutdown, next)
     }
 
-    /// UnregisterBroker.
+    /// Handles UnregisterBroker.
     pub fn unregister_broker(
         &self,
         request: &UnregisterBrokerRequest,
@@ -240,14 +243,14 @@ impl QuorumController {
             );
         };
         let mut records = Vec::new();
-        // Should it ever come back, nobody will know what it has lost.
+        // Treat this as unclean: if the broker ever returns, its logs may be incomplete.
         let gone = BrokerChange { unclean_shutdown: true, ..BrokerChange::removed(broker_id) };
         self.update_leaders_and_isrs(gone, in_isr_or_eligible(broker_id), &mut records);
         records.push(MetadataRecord::UnregisterBroker { broker_id, broker_epoch: registration.broker_epoch });
         ControllerResult::separable(records, UnregisterBrokerResponse::default())
     }
 
-    /// The registration of a broker that is who it says it is.
+    /// Returns the broker's registration if the epoch matches.
     pub(super) fn check_broker_epoch(
         &self,
         broker_id: NodeId,
@@ -264,13 +267,13 @@ impl QuorumController {
         partitions.any(|partition| partition.leader == broker_id)
     }
 
-    /// Takes the broker out of the ISRs, moves its leaderships and fences it.
+    /// Removes the broker from ISRs, moves leadership away from it and fences it.
     pub(super) fn fence(&self, broker_id: NodeId, records: &mut Vec<MetadataRecord>) {
         self.update_leaders_and_isrs(BrokerChange::removed(broker_id), in_isr(broker_id), records);
         records.push(self.registration_change(broker_id, Some(true), false));
     }
 
-    /// Unfences the broker and lets it lead where nobody does.
+    /// Unfences the broker and holds elections for leaderless partitions.
     fn unfence(&self, broker_id: NodeId, records: &mut Vec<MetadataRecord>) {
         records.push(self.registration_change(broker_id, Some(false), false));
         let leaderless = |partition: &PartitionRegistration| partition.leader == NodeId::NONE;

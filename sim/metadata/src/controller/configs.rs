@@ -1,4 +1,4 @@
-//! Dynamic configs (`ConfigurationControlManager` in Kafka's source).
+//! Validates and applies dynamic config changes (`ConfigurationControlManager` in Kafka's source).
 
 use std::collections::BTreeSet;
 
@@ -26,16 +26,16 @@ const DELETE: i8 = 1;
 const APPEND: i8 = 2;
 const SUBTRACT: i8 = 3;
 
-/// What became of a change to a resource, as both APIs answer it.
+/// The result of altering one resource, shared by both APIs.
 struct Outcome {
-    /// Its type and name.
+    /// The resource type and name.
     resource: (i8, StrBytes),
     error_code: i16,
     error_message: Option<StrBytes>,
 }
 
 impl QuorumController {
-    /// IncrementalAlterConfigs. A resource changes wholly or not at all.
+    /// Handles IncrementalAlterConfigs. Each resource is updated atomically.
     pub fn incremental_alter_configs(
         &self,
         request: &IncrementalAlterConfigsRequest,
@@ -55,8 +55,7 @@ impl QuorumController {
         ControllerResult::atomic(records, response)
     }
 
-    /// AlterConfigs, which clients from before IncrementalAlterConfigs (KIP-339) use: a resource has the configs that are given
-    /// and no others afterwards.
+    /// Handles the legacy AlterConfigs (before KIP-339), which replaces all of a resource's overrides.
     pub fn alter_configs(&self, request: &AlterConfigsRequest) -> ControllerResult<AlterConfigsResponse> {
         let named = |change: &ReplacedResource| (change.resource_type, change.resource_name.clone());
         let (records, outcomes) =
@@ -73,7 +72,7 @@ impl QuorumController {
         ControllerResult::atomic(records, response)
     }
 
-    /// Alters one resource after the other, each wholly or not at all, and none twice. Returns the records and what became of each.
+    /// Alters each resource atomically, rejecting duplicates. Returns the records and a result per resource.
     fn alter_each<C>(
         &self,
         validate_only: bool,
@@ -137,7 +136,7 @@ impl QuorumController {
         Ok(changed.into_iter().map(record).collect())
     }
 
-    /// The resource of this type and name.
+    /// Parses a resource and checks that it exists.
     fn existing(&self, resource_type: i8, name: &StrBytes) -> Result<ConfigResource, ApiError> {
         let resource = ConfigResource::from_wire(resource_type, name).ok_or_else(|| {
             let what = format!("There is no config resource of type {resource_type} with the name {name:?}.");
@@ -160,7 +159,7 @@ impl QuorumController {
             let value = new_value(&resource, config, current)?;
             self.check_min_isr(&resource, &config.name, value.as_ref())?;
             self.check_group_limits(&resource, &config.name, value.as_ref())?;
-            // A broker is also told of values that stay: it may reload what they point at (KAFKA-14136).
+            // Write broker configs even if unchanged, so brokers can reload what they refer to (KAFKA-14136).
             if value.as_ref() != current
                 || matches!(resource, ConfigResource::Broker(_) | ConfigResource::BrokerDefault)
             {
@@ -174,7 +173,7 @@ impl QuorumController {
         Ok(records)
     }
 
-    /// A group's configs stay within the limits that the brokers' set (`GroupConfig.validate`).
+    /// Checks a group config against the broker's limits (`GroupConfig.validate`).
     fn check_group_limits(
         &self,
         resource: &ConfigResource,
@@ -222,13 +221,13 @@ impl QuorumController {
     }
 }
 
-/// The value that the operation gives the config; `None` takes it away.
+/// Returns the config's value after the operation, or `None` if it is deleted.
 fn new_value(
     resource: &ConfigResource,
     config: &AlterableConfig,
     current: Option<&StrBytes>,
 ) -> Result<Option<StrBytes>, ApiError> {
-    // What may not be taken away may still be there from another version's table.
+    // Allow deleting unknown configs, which another version may have written.
     if config.config_operation == DELETE {
         return Ok(None);
     }
@@ -260,7 +259,7 @@ fn new_value(
 fn invalid(resource: &ConfigResource, error: &ConfigError) -> ApiError {
     let code = match resource {
         ConfigResource::Topic(_) | ConfigResource::Group(_) => ErrorCode::InvalidConfig,
-        // As Kafka's brokers answer (KAFKA-13609).
+        // Matches the error Kafka returns (KAFKA-13609).
         ConfigResource::Broker(_) | ConfigResource::BrokerDefault | ConfigResource::ClientMetrics(_) => {
             ErrorCode::InvalidRequest
         }
@@ -272,7 +271,7 @@ fn null_value(name: &StrBytes) -> ApiError {
     ApiError::new(ErrorCode::InvalidConfig, format!("Null value not supported for config {name}."))
 }
 
-/// The config of this name, if a resource of this kind has it and it may be set at all.
+/// Looks up a config that can be set dynamically on this type of resource.
 fn definition(resource: &ConfigResource, name: &str) -> Result<&'static ConfigDef, ApiError> {
     let (table, others): (_, &[&'static [ConfigDef]]) = match resource {
         ConfigResource::Topic(_) => (TOPIC_CONFIGS, &[FIXED_TOPIC_CONFIGS]),
@@ -291,7 +290,7 @@ fn definition(resource: &ConfigResource, name: &str) -> Result<&'static ConfigDe
     Ok(def)
 }
 
-/// A list with the operand's items added, or taken out.
+/// Appends the operand's items to a list, or removes them.
 fn edited_list(list: &str, operand: &str, append: bool) -> String {
     let mut items: Vec<&str> = list.split(',').map(str::trim).filter(|item| !item.is_empty()).collect();
     for item in operand.split(',').map(str::trim) {

@@ -1,4 +1,4 @@
-//! The log directories that replicas are in (KIP-858): brokers say where they have put them, and which directories have failed.
+//! Tracks the log directory of each replica and handles directory failures (KIP-858).
 
 use trial_node::{NodeId, TopicIdPartition};
 use trial_wire::messages::assign_replicas_to_dirs_response::{DirectoryData, PartitionData, TopicData};
@@ -14,8 +14,8 @@ use crate::record::{
 };
 
 impl QuorumController {
-    /// Takes a broker's replicas in directories of which it says that they have failed out of the ISRs, and elects others. Says
-    /// whether any of the directories was in use until now.
+    /// Removes replicas in failed directories from their ISRs and elects new leaders. Returns true if any of
+    /// the directories was online until now.
     pub(super) fn take_directories_offline(
         &self,
         registration: &BrokerRegistration,
@@ -42,7 +42,7 @@ impl QuorumController {
         true
     }
 
-    /// AssignReplicasToDirs.
+    /// Handles AssignReplicasToDirs.
     pub fn assign_replicas_to_dirs(
         &self,
         request: &AssignReplicasToDirsRequest,
@@ -81,7 +81,7 @@ impl QuorumController {
         ControllerResult::separable(records, response)
     }
 
-    /// The change that puts a broker's replica into a directory.
+    /// Builds the change that assigns a broker's replica to a directory.
     fn assign(
         &self,
         broker: &BrokerRegistration,
@@ -105,7 +105,7 @@ impl QuorumController {
         let id = TopicIdPartition { topic_id: topic.id, partition: index };
         let mut builder = PartitionChangeBuilder::new(id, &moved, self.rules_of(&topic.name));
         if !broker.has_online_dir(partition.directory(broker.broker_id)) {
-            // Its log is not the one that made it eligible, even if its broker was shut down in order.
+            // The log that made the replica eligible is gone, even if the broker shut down cleanly.
             builder.unclean_shutdown = Some(broker.broker_id);
         }
         if !broker.has_online_dir(directory) {
@@ -116,10 +116,11 @@ impl QuorumController {
     }
 }
 
-/// Whether a broker that has lost the directory of its replica is the only one who could vouch for what is committed. If it
-/// were assigned to another directory it could be elected there with an empty log, and the other replicas would throw away
-/// what they have. As long as it is not, only an unclean election can make one of them lead, or the lost directory that
-/// comes back. Where there is no other replica, nothing is left to be saved.
+/// Returns true if the replica's directory is lost and no other replica is known to have all committed data.
+///
+/// Such a replica must not get a new directory: it could be elected with an empty log, and the others would
+/// truncate theirs. The partition stays offline until the directory returns or an unclean election is held.
+/// Single-replica partitions are exempt, as there is no other copy to protect.
 fn is_last_to_vouch(broker: &BrokerRegistration, partition: &PartitionRegistration) -> bool {
     let only_this = |ids: &[NodeId]| *ids == [broker.broker_id];
     let PartitionRegistration { replicas, isr, elr, last_known_elr, .. } = partition;

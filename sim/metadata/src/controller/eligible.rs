@@ -1,5 +1,7 @@
-//! What eligible leader replicas (KIP-966) ask of `min.insync.replicas`: whether somebody is eligible depends on what the ISR
-//! had to be for records to be committed, so the controller and all brokers must go by the same number.
+//! Keeps `min.insync.replicas` consistent while eligible leader replicas (ELR, KIP-966) are enabled.
+//!
+//! Eligibility depends on the ISR size needed to commit records, so the controller and all brokers must use
+//! the same value.
 
 use trial_wire::{ErrorCode, StrBytes, TopicName};
 
@@ -12,13 +14,13 @@ use crate::record::{ConfigResource, MetadataRecord};
 const MIN_ISR: &str = "min.insync.replicas";
 
 impl QuorumController {
-    /// Whether the cluster keeps eligible leader replicas.
+    /// Returns true if ELR is enabled.
     pub(super) fn tracks_eligible_leaders(&self) -> bool {
         let level = self.image.features().get(ELIGIBLE_LEADER_REPLICAS_VERSION_FEATURE.as_bytes());
         level.is_some_and(|level| *level >= 1)
     }
 
-    /// Whether a config may become `value` (`None`: be taken away).
+    /// Rejects `min.insync.replicas` changes that ELR forbids. A `value` of `None` is a deletion.
     pub(super) fn check_min_isr(
         &self,
         resource: &ConfigResource,
@@ -40,7 +42,7 @@ impl QuorumController {
         Ok(())
     }
 
-    /// What must follow these config records: nobody stays eligible where the minimum may be another from now on.
+    /// Appends a ClearElr record for each change to `min.insync.replicas` in `records`.
     pub(super) fn clear_eligible(&self, records: &mut Vec<MetadataRecord>) {
         if !self.tracks_eligible_leaders() {
             return;
@@ -58,11 +60,11 @@ impl QuorumController {
     }
 }
 
-/// The records that must go with the one that turns the feature on: one minimum for all brokers, which is what the active
-/// controller goes by, and none for single brokers.
+/// Returns the records that accompany enabling ELR. They remove per-broker `min.insync.replicas` overrides
+/// and, if there is no cluster-wide value, set it to the active controller's.
 pub(super) fn activation_records(config: &ControllerConfig, image: &MetadataImage) -> Vec<MetadataRecord> {
     let mut records = Vec::new();
-    // Without any override, what is left is what the operator gave, or the default.
+    // An empty image has no overrides, so this yields the static value or the default.
     let (bare, every) = (MetadataImage::default(), TopicName::default());
     let minimum = topic_value(&config.static_config, &bare, config.node_id, &every, MIN_ISR);
     let set = |image: &MetadataImage, resource: &ConfigResource| {

@@ -1,4 +1,4 @@
-//! Finalized feature levels change (`FeatureControlManager` in Kafka's source; KIP-584, KIP-778).
+//! Updates finalized feature levels (KIP-584, KIP-778; `FeatureControlManager` in Kafka's source).
 
 use trial_wire::messages::update_features_request::FeatureUpdateKey;
 use trial_wire::messages::update_features_response::UpdatableFeatureResult;
@@ -15,12 +15,12 @@ const UPGRADE: i8 = 1;
 const SAFE_DOWNGRADE: i8 = 2;
 const UNSAFE_DOWNGRADE: i8 = 3;
 
-/// The last version that tells of each feature, and the only one that has a flag instead of the type of an update.
+/// Versions up to 1 return a result per feature. Version 0 has a downgrade flag instead of an upgrade type.
 const PER_FEATURE_VERSION: i16 = 1;
 const FLAG_VERSION: i16 = 0;
 
 impl QuorumController {
-    /// UpdateFeatures, asked in `version`. All features change or none.
+    /// Handles UpdateFeatures at API version `version`. The update is atomic.
     pub fn update_features(
         &self,
         request: &UpdateFeaturesRequest,

@@ -1,4 +1,4 @@
-//! Who leads and who is in sync (`ReplicationControlManager` in Kafka's source).
+//! Handles leader elections and ISR changes (`ReplicationControlManager` in Kafka's source).
 
 use trial_node::{NodeId, Time, TopicIdPartition};
 use trial_wire::messages::alter_partition_request::{BrokerState, PartitionData};
@@ -15,27 +15,27 @@ use crate::config::topic_value;
 use crate::image::TopicImage;
 use crate::record::{LeaderRecoveryState, MetadataRecord, PartitionChange, PartitionRegistration};
 
-/// How many leaders one round of balancing moves at most, so that its records fit one batch.
+/// Limits the elections in one round of leader balancing, so that its records fit in one batch.
 const MAX_ELECTIONS_PER_ROUND: usize = 1_000;
 
-/// What becomes of a broker, before the metadata says so.
+/// A change in broker availability that the image does not reflect yet.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct BrokerChange {
-    /// It leaves all ISRs, and can lead nothing.
+    /// A broker that leaves all ISRs and can no longer lead.
     pub(super) remove: Option<NodeId>,
-    /// It can lead.
+    /// A broker that can now lead.
     pub(super) add: Option<NodeId>,
-    /// Whether the one that is removed may have lost the end of its logs, so that it is not eligible to lead either (KIP-966).
+    /// True if the removed broker may have lost data and must also leave the ELR (KIP-966).
     pub(super) unclean_shutdown: bool,
 }
 
 impl BrokerChange {
-    /// The broker leaves, with all that it has on its disk.
+    /// The broker becomes unavailable with its data intact.
     pub(super) fn removed(broker: NodeId) -> BrokerChange {
         BrokerChange { remove: Some(broker), ..BrokerChange::default() }
     }
 
-    /// The broker comes.
+    /// The broker becomes available.
     pub(super) fn added(broker: NodeId) -> BrokerChange {
         BrokerChange { add: Some(broker), ..BrokerChange::default() }
     }
@@ -50,18 +50,18 @@ impl QuorumController {
         self.image.broker(broker_id).is_some_and(|broker| broker.is_active())
     }
 
-    /// Whether a broker can lead this partition: it is active, and the log directory of its replica is in use.
+    /// Returns true if the broker is active and its replica's log directory is online.
     pub(super) fn can_lead(&self, partition: &PartitionRegistration, broker_id: NodeId) -> bool {
         self.is_active(broker_id) && self.has_log(partition, broker_id)
     }
 
-    /// Whether the log directory of a broker's replica is in use, as far as it is known.
+    /// Returns true unless the broker is unregistered or its replica's directory is known to be offline.
     pub(super) fn has_log(&self, partition: &PartitionRegistration, broker_id: NodeId) -> bool {
         let directory = partition.directory(broker_id);
         self.image.broker(broker_id).is_some_and(|broker| broker.has_online_dir(directory))
     }
 
-    /// What elections in this topic go by.
+    /// Returns the topic's election settings.
     pub(super) fn rules_of(&self, topic: &TopicName) -> ElectionRules {
         let config = &self.config;
         let value = |name| {
@@ -77,13 +77,13 @@ impl QuorumController {
         }
     }
 
-    /// The change that `builder` finds, with the brokers as they are.
+    /// Builds the partition change against the current broker states.
     pub(super) fn build(&self, builder: PartitionChangeBuilder<'_>) -> Option<PartitionChange> {
         let partition = builder.partition;
         builder.build(|id| self.can_lead(partition, id), |id| self.directory_of(id))
     }
 
-    /// Elects and shrinks in every partition that `affected` names, as if `happened` had happened already.
+    /// Updates the leader and ISR of every `affected` partition as if `happened` had been applied.
     pub(super) fn update_leaders_and_isrs(
         &self,
         happened: BrokerChange,
@@ -110,7 +110,7 @@ impl QuorumController {
         }
     }
 
-    /// Elects leaders, uncleanly if need be, where there is none and the topic allows it.
+    /// Elects leaders for leaderless partitions, uncleanly if necessary and the topic allows it.
     pub(super) fn elect_where_unclean_is_allowed(&self) -> Vec<MetadataRecord> {
         let mut records = Vec::new();
         let leaderless = |partition: &PartitionRegistration| partition.leader == NodeId::NONE;
@@ -118,7 +118,7 @@ impl QuorumController {
         records
     }
 
-    /// Moves leaderships back to preferred replicas that can take them.
+    /// Moves leadership back to preferred replicas where possible.
     pub(super) fn balance_leaders(&mut self, now: Time) -> Vec<MetadataRecord> {
         let mut changes = Vec::new();
         'all: for topic in self.image.topics().values() {
@@ -141,7 +141,7 @@ impl QuorumController {
         changes.into_iter().map(MetadataRecord::PartitionChange).collect()
     }
 
-    /// ElectLeaders, preferred or unclean.
+    /// Handles ElectLeaders, for preferred or unclean elections.
     pub fn elect_leaders(&self, request: &ElectLeadersRequest) -> ControllerResult<ElectLeadersResponse> {
         let election = match request.election_type {
             PREFERRED => Election::Preferred,
@@ -167,7 +167,7 @@ impl QuorumController {
                     results.push(result(&topic.topic, partitions.collect()));
                 }
             }
-            // Every partition there is, but for those that need no election.
+            // Cover all partitions, omitting those that need no election.
             None => {
                 for topic in self.image.topics().values() {
                     let partitions = topic.partitions.keys().filter_map(|partition| {
@@ -210,8 +210,8 @@ impl QuorumController {
         Ok(())
     }
 
-    /// AlterPartition: a leader asks for another ISR. `api_version` decides whether the ISR comes with broker epochs (3
-    /// and up, KIP-903).
+    /// Handles AlterPartition, a leader's request to change its ISR. From `api_version` 3, the ISR includes
+    /// broker epochs (KIP-903).
     pub fn alter_partition(
         &self,
         api_version: i16,
@@ -247,7 +247,7 @@ impl QuorumController {
         ControllerResult::separable(records, AlterPartitionResponse::default().with_topics(topics))
     }
 
-    /// The change to one partition, if any, and its state after it.
+    /// Returns the change to one partition, if any, and the resulting state.
     fn alter_one(
         &self,
         api_version: i16,
@@ -282,7 +282,7 @@ impl QuorumController {
         data: &PartitionData,
         new_isr: &[BrokerState],
     ) -> Result<LeaderRecoveryState, ErrorCode> {
-        // A leader that knows more than we do has heard of it from a newer controller.
+        // A higher epoch than ours must have come from a newer controller.
         if data.leader_epoch > partition.leader_epoch.0 || data.partition_epoch > partition.partition_epoch {
             return Err(ErrorCode::NotController);
         }
@@ -311,8 +311,8 @@ impl QuorumController {
         {
             return Err(ErrorCode::InvalidRequest);
         }
-        // KIP-841 and KIP-903: who is fenced, leaving or another process than the leader heard of is not in sync, nor is who
-        // has lost the log since. An epoch of −1 means that the leader does not know it.
+        // Reject replicas that are fenced, shutting down, restarted since the leader saw them, or in an
+        // offline directory (KIP-841, KIP-903). An epoch of -1 means the leader does not know it.
         let eligible = |member: &BrokerState| {
             self.image.broker(NodeId(*member.broker_id)).is_some_and(|broker| {
                 broker.is_active()

@@ -1,4 +1,4 @@
-//! The active controller: decides what becomes of the cluster, as records.
+//! The active controller, which turns requests and timeouts into metadata records.
 
 mod acls;
 mod brokers;
@@ -31,76 +31,78 @@ use crate::record::MetadataRecord;
 
 use sessions::Sessions;
 
-/// How many producer ids a broker gets at once.
+/// The number of producer ids allocated to a broker at a time.
 pub const PRODUCER_ID_BLOCK_SIZE: i32 = 1_000;
 
-/// What a controller must know from the start.
+/// The controller's startup configuration.
 #[derive(Clone, Debug)]
 pub struct ControllerConfig {
-    /// Its own node.
+    /// The controller's node id.
     pub node_id: NodeId,
     /// The cluster's id; brokers of another cluster may not register.
     pub cluster_id: StrBytes,
-    /// The operator's properties.
+    /// The node's static properties.
     pub static_config: Arc<StaticConfig>,
     /// The feature levels that a new cluster starts at.
     pub features: BootstrapFeatures,
 }
 
-/// A decision: the records that carry it out, and what to answer once they are committed.
+/// Records to append, and the response to send once they are committed.
 ///
-/// Nothing has changed yet. The records must be appended in order, see [`QuorumController`].
+/// Nothing changes until the records are appended in order and replayed. See [`QuorumController`].
 #[derive(Clone, Debug, PartialEq)]
 #[must_use = "a decision that is not appended and replayed has no effect"]
 pub struct ControllerResult<T> {
-    /// What to append to the metadata log; may be empty.
+    /// The records for the metadata log. May be empty.
     pub records: Vec<MetadataRecord>,
-    /// Whether all of the records must be committed or none, so that they must fit one batch. A request that creates or
-    /// deletes something is carried out whole or not at all; elections are good as far as they get.
+    /// True if the records must commit together, in one batch. Creations and deletions are atomic; elections
+    /// may be applied partially.
     pub is_atomic: bool,
-    /// The answer.
+    /// The response.
     pub response: T,
 }
 
-/// The active controller of the cluster. A node has one exactly while it is the active controller.
+/// The cluster's active controller. It exists on a node only while that node holds the role.
 ///
-/// How to drive it:
-/// 1. when this node has become the quorum's leader and has applied the log up to its own epoch's first record, call
-///    [`QuorumController::activate`] with that image;
-/// 2. for each request call the method of its name; call [`QuorumController::handle_timeout`] at
-///    [`QuorumController::poll_timeout`];
-/// 3. append the [`ControllerResult::records`] through raft (as one batch, or if they do not fit one and need not be
-///    atomic as several), then call [`QuorumController::replay`] once with all of them and the offset of the first. If
-///    not even one batch could be appended because an atomic decision is too large, nothing has changed; if an append
-///    fails for another reason, drop the controller;
-/// 4. send the response once everything appended so far is committed (also when there were no records: the decision
-///    may rest on records that are not committed yet);
-/// 5. when leadership is lost, drop it: what was not committed is forgotten, the committed image is the caller's.
+/// # Driving the controller
 ///
-/// It answers as Kafka's `QuorumController` does; the state that brokers build up by heartbeats is soft: a new controller
-/// gives every broker a new session.
+/// 1. Once the node leads the quorum and has applied the log up to the first record of its epoch, call
+///    [`QuorumController::activate`] with the resulting image.
+/// 2. Pass each request to the method of the same name. Call [`QuorumController::handle_timeout`] when
+///    [`QuorumController::poll_timeout`] is reached.
+/// 3. Append [`ControllerResult::records`] through Raft as one batch; an oversized non-atomic result may be
+///    split. Then call [`QuorumController::replay`] once, with all the records and their base offset. If an
+///    atomic result is too large to append, nothing has changed. On any other append failure, drop the
+///    controller.
+/// 4. Send the response once everything appended so far is committed. Wait even if there were no records,
+///    because the response may depend on uncommitted state.
+/// 5. On losing leadership, drop the controller to discard its uncommitted state. The caller keeps the
+///    committed image.
+///
+/// Responses match Kafka's `QuorumController`. Heartbeat state is not persisted, so a new controller gives
+/// every broker a fresh session.
 #[derive(Clone, Debug)]
 pub struct QuorumController {
     config: ControllerConfig,
-    /// The configs that cannot change while it lives.
+    /// Configs that are fixed for the controller's lifetime.
     broker_config: BrokerConfig,
-    /// The metadata with everything that was decided, committed or not.
+    /// The metadata, including uncommitted records.
     image: MetadataImage,
     sessions: Sessions,
     /// A broker whose controlled shutdown begins with the records that will be replayed next.
     entering_shutdown: Option<NodeId>,
-    /// When the next NoOp record is due.
+    /// The time of the next NoOp record.
     no_op_due: Option<Time>,
-    /// When leaders are balanced next.
+    /// The time of the next leader balancing.
     balance_due: Option<Time>,
-    /// Whether unclean elections may have become possible where there is no leader.
+    /// True if leaderless partitions should be checked for newly allowed unclean elections.
     unclean_check_due: bool,
 }
 
-/// How many records one request may cause (`MAX_RECORDS_PER_USER_OP`), as they must fit one batch.
+/// The maximum number of records per request, as in Kafka. They must fit in one batch.
 const MAX_RECORDS_PER_USER_OP: usize = 10_000;
 
-/// Why one part of a request fails: Kafka's code, and a message for people.
+/// The error code and message for one part of a request.
 #[derive(Clone, Debug)]
 struct ApiError {
     error: ErrorCode,
@@ -128,31 +130,33 @@ impl From<ErrorCode> for ApiError {
 }
 
 impl<T> ControllerResult<T> {
-    /// An answer that needs no records.
+    /// A response with no records.
     fn answer(response: T) -> ControllerResult<T> {
         ControllerResult::atomic(Vec::new(), response)
     }
 
-    /// A decision that is carried out whole or not at all.
+    /// A result whose records must commit together.
     fn atomic(records: Vec<MetadataRecord>, response: T) -> ControllerResult<T> {
         ControllerResult { records, is_atomic: true, response }
     }
 
-    /// Whether so many records cannot be one batch, which they would have to be: the whole request is refused with
+    /// Returns true if an atomic result has too many records for one batch. The request must then fail with
     /// POLICY_VIOLATION.
     pub fn is_too_large(&self) -> bool {
         self.is_atomic && self.records.len() > MAX_RECORDS_PER_USER_OP
     }
 
-    /// A decision of which each record is good by itself.
+    /// A result whose records may commit independently.
     fn separable(records: Vec<MetadataRecord>, response: T) -> ControllerResult<T> {
         ControllerResult { records, is_atomic: false, response }
     }
 }
 
 impl QuorumController {
-    /// Becomes the active controller on top of `image`, the metadata at the end of the log. Returns the records to append
-    /// and replay before anything else: none, unless the log is new (feature levels).
+    /// Creates the active controller from `image`, the metadata at the end of the log.
+    ///
+    /// Also returns the bootstrap records (feature levels), which must be appended and replayed first. There
+    /// are none unless the log is new.
     pub fn activate(
         config: ControllerConfig,
         now: Time,
@@ -178,7 +182,7 @@ impl QuorumController {
             entering_shutdown: None,
             no_op_due: None,
             balance_due: None,
-            // The config may have changed when the last controller could not act on it any more.
+            // The previous controller may have failed before acting on a config change.
             unclean_check_due: true,
         };
         controller.schedule_no_op(now);
@@ -188,13 +192,12 @@ impl QuorumController {
         (controller, bootstrap)
     }
 
-    /// The metadata with everything that was decided, committed or not.
+    /// The metadata, including uncommitted records.
     pub fn image(&self) -> &MetadataImage {
         &self.image
     }
 
-    /// Applies the records of one decision, which were appended at `base_offset` and after it. Returns what people should
-    /// know of.
+    /// Applies the records of one result, appended starting at `base_offset`, and returns their trace events.
     pub fn replay(&mut self, now: Time, base_offset: Offset, records: &[MetadataRecord]) -> Vec<TraceEvent> {
         let mut events = Vec::new();
         let mut brokers_changed = false;
@@ -233,20 +236,21 @@ impl QuorumController {
         true
     }
 
-    /// When to call [`QuorumController::handle_timeout`] next. An instant in the past means at once.
+    /// Returns the next time to call [`QuorumController::handle_timeout`]. A time in the past means
+    /// immediately.
     pub fn poll_timeout(&self) -> Option<Time> {
         let session_end = self.sessions.next_end().map(|(end, _)| end);
         let unclean_check = self.unclean_check_due.then_some(Time::ZERO);
         [session_end, unclean_check, self.no_op_due, self.balance_due].into_iter().flatten().min()
     }
 
-    /// One thing that is due at `now`: fences a broker whose session has ended, elects where an unclean election has
-    /// become possible, balances leaders, writes a NoOp record. Call it again, after the replay, while
-    /// [`QuorumController::poll_timeout`] is not after `now`.
+    /// Runs one due task: fencing an expired broker, holding unclean elections, balancing leaders, or writing
+    /// a NoOp record. Replay the result and repeat while [`QuorumController::poll_timeout`] is at or before
+    /// `now`.
     pub fn handle_timeout(&mut self, now: Time) -> ControllerResult<()> {
         let mut records = Vec::new();
         if let Some((_, broker)) = self.sessions.next_end().filter(|(end, _)| *end <= now) {
-            // One at a time: what fencing it does must show before the next is looked at.
+            // Fence one broker at a time, so each decision sees the effects of the last.
             self.fence(broker, &mut records);
         } else if self.unclean_check_due {
             self.unclean_check_due = false;
@@ -270,7 +274,7 @@ impl QuorumController {
         Span::from_secs(1).times(u64::try_from(seconds).expect("at least 1"))
     }
 
-    /// AllocateProducerIds: a block of [`PRODUCER_ID_BLOCK_SIZE`] producer ids for a broker.
+    /// Handles AllocateProducerIds, giving a broker a block of [`PRODUCER_ID_BLOCK_SIZE`] ids.
     pub fn allocate_producer_ids(
         &self,
         request: &AllocateProducerIdsRequest,

@@ -1,61 +1,59 @@
-//! How a partition's state changes: who leads, who is in sync, who is eligible to lead without being in sync, which replicas
-//! there are (`PartitionChangeBuilder` in Kafka's source).
+//! Computes changes to a partition's leader, ISR, eligible leader replicas (ELR) and replica set.
+//!
+//! Corresponds to Kafka's `PartitionChangeBuilder`.
 
 use trial_node::{NodeId, TopicIdPartition};
 use trial_wire::Uuid;
 
 use crate::record::{LeaderRecoveryState, PartitionChange, PartitionRegistration};
 
-/// What an election may choose from.
+/// The leader election strategy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Election {
-    /// The preferred replica if it is in the ISR, else as [`Election::Online`].
+    /// Pick the preferred replica if it is in the ISR, otherwise fall back to [`Election::Online`].
     Preferred,
-    /// The leader that there is, else the first replica in the ISR.
+    /// Keep the current leader, or pick the first replica in the ISR.
     Online,
-    /// As [`Election::Online`], else the first replica that is alive: committed records may be lost.
+    /// Try [`Election::Online`], then pick the first live replica. Committed records may be lost.
     Unclean,
 }
 
-/// What a topic says about elections.
+/// A topic's election settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct ElectionRules {
-    /// What an election may choose from.
     pub(super) election: Election,
-    /// If eligible leader replicas are tracked (KIP-966): `min.insync.replicas`. While the ISR is smaller than that, or than
-    /// all replicas, nothing is committed: who leaves it then has everything that is, as long as its disk keeps it.
+    /// `min.insync.replicas`, if ELR is enabled (KIP-966); capped at the replica count when used. Nothing
+    /// commits while the ISR is smaller, so a replica that leaves it then has every committed record, unless
+    /// its disk loses data.
     pub(super) elr_min_isr: Option<usize>,
 }
 
-/// What a partition should become. [`PartitionChangeBuilder::build`] finds the change that leads there.
+/// The target state of a partition. [`PartitionChangeBuilder::build`] computes the change that reaches it.
 pub(super) struct PartitionChangeBuilder<'a> {
-    /// The partition.
     pub(super) id: TopicIdPartition,
-    /// Its state.
     pub(super) partition: &'a PartitionRegistration,
-    /// What an election may choose from, if the leader cannot stay.
     pub(super) rules: ElectionRules,
-    /// The ISR that it should have. If it is empty and eligible leader replicas are not tracked, the ISR stays, so that its
-    /// last member can lead again some day; but no member of it may lead now.
+    /// If empty and ELR is disabled, the partition loses its leader but keeps its ISR, so that the last
+    /// member can lead again later.
     pub(super) target_isr: Vec<NodeId>,
-    /// The replicas that it should have, the preferred leader first.
+    /// The preferred leader comes first.
     pub(super) target_replicas: Vec<NodeId>,
-    /// Those of them that a reassignment takes away once it is complete.
+    /// Replicas to remove when the reassignment completes.
     pub(super) target_removing: Vec<NodeId>,
-    /// Those of them that a reassignment adds.
+    /// Replicas being added by the reassignment.
     pub(super) target_adding: Vec<NodeId>,
-    /// The recovery state that it should have if it is not elected uncleanly.
+    /// Overridden by an unclean election.
     pub(super) target_recovery_state: LeaderRecoveryState,
     /// A broker that may have lost the end of its log, and so is not eligible.
     pub(super) unclean_shutdown: Option<NodeId>,
 }
 
-/// Who leads from now on.
+/// The result of an election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Elected {
     /// From the ISR.
     Clean(NodeId),
-    /// From the eligible leader replicas, since the ISR is empty: it has everything that is committed.
+    /// From the ELR, because the ISR is empty. No committed records are lost.
     Eligible(NodeId),
     /// Committed records may be lost.
     Unclean(NodeId),
@@ -63,7 +61,7 @@ enum Elected {
 }
 
 impl<'a> PartitionChangeBuilder<'a> {
-    /// Aims at the state that the partition has.
+    /// Starts with the partition's current state as the target.
     pub(super) fn new(
         id: TopicIdPartition,
         partition: &'a PartitionRegistration,
@@ -82,11 +80,11 @@ impl<'a> PartitionChangeBuilder<'a> {
         }
     }
 
-    /// The change, if there is one. `can_lead` tells which replicas are alive and may lead, `directory_of` where a new replica
-    /// goes (KIP-858).
+    /// Returns the change, if any. `can_lead` selects the replicas able to lead, and `directory_of` picks the
+    /// log directory of a new replica (KIP-858).
     ///
-    /// The leader is named if it is another one, or if a replica goes: the new leader epoch fences that one. Since KAFKA-15021
-    /// a smaller ISR alone takes no new leader epoch.
+    /// The leader epoch is bumped when the leader changes, and when a replica is removed, in order to fence
+    /// it. Shrinking the ISR alone does not bump it (KAFKA-15021).
     pub(super) fn build(
         mut self,
         can_lead: impl Fn(NodeId) -> bool,
@@ -160,9 +158,10 @@ impl<'a> PartitionChangeBuilder<'a> {
         self.target_adding.clear();
     }
 
-    /// Who is eligible to lead beside the ISR. While the ISR is as large as `min.insync.replicas` asks for, nobody: what is
-    /// committed from now on others need not have. Below that nothing is committed, and whoever was in sync or eligible
-    /// stays eligible.
+    /// Computes the ELR.
+    ///
+    /// The ELR is empty while the ISR meets `min.insync.replicas`, because new records can commit without the
+    /// other replicas. Below that size nothing commits, so former ISR and ELR members stay eligible.
     fn eligible(&self) -> Vec<NodeId> {
         let effective = |min_isr: usize| min_isr.min(self.target_replicas.len());
         if self.rules.elr_min_isr.is_none_or(|min_isr| self.target_isr.len() >= effective(min_isr)) {
@@ -196,8 +195,8 @@ impl<'a> PartitionChangeBuilder<'a> {
             Some(leader) => return Elected::Clean(leader),
             None => {}
         }
-        // Nobody is left who certainly has everything. The one that led last has at least what survived on its disk; to wait
-        // for another would be to wait for nobody (KIP-966, "balanced" recovery).
+        // No replica is known to be complete, so waiting would not help. Elect the last leader, with whatever
+        // survived on its disk (KIP-966, "balanced" recovery).
         if let (true, [last]) =
             (self.target_isr.is_empty() && elr.is_empty(), &self.partition.last_known_elr[..])
             && self.rules.elr_min_isr.is_some()
@@ -213,7 +212,7 @@ impl<'a> PartitionChangeBuilder<'a> {
     }
 }
 
-/// What becomes of the field that, while a partition has no leader, names the one that led last.
+/// Returns the update to `last_known_elr`, which holds the last leader while the partition has none.
 fn last_known_leader(partition: &PartitionRegistration, change: &PartitionChange) -> Option<Vec<NodeId>> {
     let known = &partition.last_known_elr;
     let leader = change.leader.unwrap_or(partition.leader);

@@ -1,8 +1,8 @@
-//! Where replicas of new partitions go (`StripedReplicaPlacer` in Kafka's source).
+//! Chooses brokers for the replicas of new partitions (`StripedReplicaPlacer` in Kafka's source).
 //!
-//! Replicas go round the racks, and within a rack round its brokers, each from a random start, so that both leaderships and
-//! replicas spread evenly. A broker that is not fenced is preferred to one that is, and the first replica, which will
-//! lead, is never on a fenced one. Brokers in controlled shutdown get nothing.
+//! Placement is round-robin across racks and across the brokers in each rack, from random starting points.
+//! This spreads both leaders and replicas evenly. Unfenced brokers are preferred, and the first replica,
+//! which becomes leader, is always unfenced. Brokers in controlled shutdown are skipped.
 
 use std::collections::BTreeMap;
 
@@ -23,7 +23,7 @@ pub(super) enum PlacementError {
     TooFewBrokers { replication_factor: usize, brokers: usize },
 }
 
-/// Chooses the replicas of `partitions` partitions, `replication_factor` (1 and up) each.
+/// Chooses `replication_factor` replicas (at least 1) for each of `partitions` partitions.
 pub(super) fn place<'a>(
     brokers: impl Iterator<Item = &'a BrokerRegistration>,
     partitions: usize,
@@ -40,8 +40,7 @@ pub(super) fn place<'a>(
     Ok((0..partitions).map(|_| racks.place(replication_factor, rng)).collect())
 }
 
-/// Brokers that are handed out one after the other, each at most once per partition, from a start that moves on with each
-/// partition.
+/// Yields each broker at most once per partition. The starting position advances with every partition.
 #[derive(Default)]
 struct Ring {
     brokers: Vec<NodeId>,
@@ -114,8 +113,7 @@ impl Racks {
     }
 
     fn place(&mut self, replication_factor: usize, rng: &mut Rng) -> Vec<NodeId> {
-        // As many partitions as there are brokers use up the distinct stripes: go on with others. A single broker has but
-        // one stripe.
+        // The stripes repeat after one partition per broker, so reshuffle, unless there is only one broker.
         if self.stripes == self.unfenced && self.unfenced > 1 {
             shuffle(&mut self.racks, rng);
             for rack in &mut self.racks {
@@ -128,7 +126,7 @@ impl Racks {
         let count = self.racks.len();
         let start = self.start % count;
         let mut replicas = Vec::with_capacity(replication_factor);
-        // The leader: from the first rack that has a broker that is not fenced.
+        // Take the leader from the first rack with an unfenced broker.
         let mut leader_rack = start;
         loop {
             if let Some(leader) = self.racks[leader_rack].unfenced.next(epoch) {
@@ -137,7 +135,7 @@ impl Racks {
             }
             leader_rack = (leader_rack + 1) % count;
         }
-        // The others: round the racks from the start, but for the leader's rack, which has had its turn.
+        // Take followers from each rack in turn, skipping the leader's rack on the first pass.
         let mut rack = start;
         let mut skip = Some(leader_rack);
         while replicas.len() < replication_factor {
@@ -160,7 +158,7 @@ fn draw_index(rng: &mut Rng, len: usize) -> usize {
     usize::try_from(rng.below(len as u64)).expect("below a usize")
 }
 
-/// Fisher and Yates.
+/// Fisher-Yates shuffle.
 fn shuffle<T>(items: &mut [T], rng: &mut Rng) {
     for last in (1..items.len()).rev() {
         items.swap(last, draw_index(rng, last + 1));

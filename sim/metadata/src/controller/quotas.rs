@@ -1,4 +1,4 @@
-//! Quotas of clients (`ClientQuotaControlManager` in Kafka's source; KIP-546).
+//! Validates and applies client quota changes (KIP-546; `ClientQuotaControlManager` in Kafka's source).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,7 @@ use crate::quota::{QuotaKey, QuotaNumber};
 use crate::record::{MetadataRecord, QuotaEntity, QuotaName, QuotaValue};
 
 impl QuorumController {
-    /// AlterClientQuotas. An entity's quotas change wholly or not at all.
+    /// Handles AlterClientQuotas. Each entity is updated atomically.
     pub fn alter_client_quotas(
         &self,
         request: &AlterClientQuotasRequest,
@@ -98,7 +98,6 @@ fn entity_of(entry: &EntryData) -> Result<QuotaEntity, ApiError> {
 
 fn checked(op: &OpData) -> Result<QuotaValue, ApiError> {
     let key = QuotaKey::named(&op.key).map_err(invalid)?;
-    // Also not what is no number.
     if op.value.is_nan() || op.value <= 0.0 {
         return Err(invalid(format!("Quota {} must be greater than 0.", op.key)));
     }

@@ -1,8 +1,8 @@
-//! Partitions move to other replicas (KIP-455; `ReplicationControlManager` in Kafka's source).
+//! Handles partition reassignment (KIP-455; `ReplicationControlManager` in Kafka's source).
 //!
-//! A reassignment adds the new replicas beside the old ones and names both kinds in the partition's state. Once every replica
-//! of the target is in sync, which the leader tells by AlterPartition, the old ones go: the builder of partition changes sees
-//! to that with whatever change makes it true.
+//! A reassignment first adds the new replicas alongside the old ones, marking them as adding and removing.
+//! The old replicas are dropped once the leader reports through AlterPartition that all target replicas are
+//! in sync. `PartitionChangeBuilder` checks for this on every change.
 
 use std::collections::BTreeSet;
 
@@ -27,8 +27,8 @@ use crate::image::TopicImage;
 use crate::record::{LeaderRecoveryState, MetadataRecord, PartitionChange, PartitionRegistration};
 
 impl QuorumController {
-    /// AlterPartitionReassignments: begins, replaces or (without replicas) cancels reassignments. Version 0 has no word on the
-    /// replication factor: it may change.
+    /// Handles AlterPartitionReassignments, which starts, replaces or (with null replicas) cancels
+    /// reassignments. Version 0 always allows the replication factor to change.
     pub fn alter_partition_reassignments(
         &self,
         request: &AlterPartitionReassignmentsRequest,
@@ -93,7 +93,8 @@ impl QuorumController {
         if !may_change_factor {
             check_factor(partition, target.len())?;
         }
-        // What is being added still is, as long as it is wanted; what was to go and is wanted again stays.
+        // When replacing a reassignment, target replicas that were being added still are, and those that were
+        // being removed now stay.
         let adds = |id: &&NodeId| !partition.replicas.contains(id) || partition.adding_replicas.contains(id);
         let adding = target.iter().filter(adds).copied().collect();
         let removing: BTreeSet<NodeId> =
@@ -103,7 +104,7 @@ impl QuorumController {
             target_replicas: target.iter().chain(&removing).copied().collect(),
             target_removing: removing,
             target_adding: adding,
-            // To move a partition is no reason to lose anything.
+            // A reassignment must never trigger an unclean election.
             ..PartitionChangeBuilder::new(
                 id,
                 partition,
@@ -152,7 +153,7 @@ impl QuorumController {
         }))
     }
 
-    /// ListPartitionReassignments: those under way, of all topics or of some partitions.
+    /// Handles ListPartitionReassignments, for all topics or for the requested partitions.
     pub fn list_partition_reassignments(
         &self,
         request: &ListPartitionReassignmentsRequest,
@@ -173,7 +174,7 @@ impl QuorumController {
     }
 }
 
-/// The factor that the partition has, or will have when the reassignment under way is complete, must stay (KIP-860).
+/// Rejects a change of replication factor, counting any ongoing reassignment as complete (KIP-860).
 fn check_factor(partition: &PartitionRegistration, factor: usize) -> Result<(), ApiError> {
     let current = partition.replicas.len() - partition.removing_replicas.len();
     if current == factor {
@@ -183,7 +184,7 @@ fn check_factor(partition: &PartitionRegistration, factor: usize) -> Result<(), 
     Err(ApiError::new(ErrorCode::InvalidReplicationFactor, what))
 }
 
-/// The reassignments of a topic that are under way among `partitions`; `None` if there are none.
+/// Returns the ongoing reassignments among `partitions`, or `None` if there are none.
 fn ongoing<'a>(
     topic: &TopicImage,
     partitions: impl Iterator<Item = &'a i32>,

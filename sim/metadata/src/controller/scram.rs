@@ -1,4 +1,4 @@
-//! Users' credentials for SCRAM (`ScramControlManager` in Kafka's source; KIP-554).
+//! Sets and deletes SCRAM credentials (KIP-554; `ScramControlManager` in Kafka's source).
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ use super::{ApiError, ControllerResult, QuorumController};
 use crate::record::MetadataRecord;
 
 impl QuorumController {
-    /// AlterUserScramCredentials. One credential of a user changes in a request, or none of that user's.
+    /// Handles AlterUserScramCredentials. A user that appears more than once is left unchanged.
     pub fn alter_user_scram_credentials(
         &self,
         request: &AlterUserScramCredentialsRequest,

@@ -1,5 +1,6 @@
-//! What the controller knows of brokers only from their heartbeats (`BrokerHeartbeatManager` in Kafka's source). It is not
-//! in the log: a new controller starts with fresh sessions.
+//! Tracks broker heartbeat sessions (`BrokerHeartbeatManager` in Kafka's source).
+//!
+//! Sessions are not persisted, so a new controller starts with fresh ones.
 
 use std::collections::BTreeMap;
 
@@ -7,15 +8,15 @@ use trial_node::{NodeId, Offset, Span, Time};
 
 use crate::image::MetadataImage;
 
-/// One registered broker's session. It counts only while the broker is not fenced.
+/// A registered broker's session. Ignored while the broker is fenced.
 #[derive(Clone, Debug)]
 pub(super) struct Session {
-    /// When the broker was last heard of.
+    /// The time of the last heartbeat.
     pub(super) last_contact: Time,
-    /// The last metadata record that the broker has applied, by its last heartbeat.
+    /// The last metadata offset the broker reported applying.
     pub(super) metadata_offset: Offset,
-    /// In controlled shutdown: what the others must have applied before the broker may go, the last record that moved its
-    /// leaderships away.
+    /// During controlled shutdown, the last record that moved leadership away. The other brokers must apply
+    /// it before this one may exit.
     pub(super) controlled_shutdown_offset: Option<Offset>,
 }
 
@@ -30,7 +31,7 @@ impl Session {
 pub(super) struct Sessions {
     sessions: BTreeMap<NodeId, Session>,
     timeout: Span,
-    /// When the first session ends, and whose it is.
+    /// The earliest session expiry and its broker.
     next_end: Option<(Time, NodeId)>,
 }
 
@@ -48,38 +49,38 @@ impl Sessions {
         &self.sessions[&broker]
     }
 
-    /// Changes a registered broker's session. [`Sessions::refresh`] must follow.
+    /// Returns a session for updating. Call [`Sessions::refresh`] afterwards.
     pub(super) fn get_mut(&mut self, broker: NodeId) -> &mut Session {
         self.sessions.get_mut(&broker).expect("every registered broker has a session")
     }
 
-    /// Begins a session. [`Sessions::refresh`] must follow.
+    /// Starts a session. Call [`Sessions::refresh`] afterwards.
     pub(super) fn start(&mut self, broker: NodeId, now: Time) {
         self.sessions.insert(broker, Session::new(now));
     }
 
-    /// Ends a session for good. [`Sessions::refresh`] must follow.
+    /// Removes a session. Call [`Sessions::refresh`] afterwards.
     pub(super) fn remove(&mut self, broker: NodeId) {
         self.sessions.remove(&broker);
     }
 
-    /// When the session of a broker that is not fenced ends.
+    /// The expiry time of an unfenced broker's session.
     pub(super) fn end(&self, broker: NodeId) -> Time {
         self.get(broker).last_contact + self.timeout
     }
 
-    /// When the first session ends, and whose it is.
+    /// The earliest session expiry and its broker.
     pub(super) fn next_end(&self) -> Option<(Time, NodeId)> {
         self.next_end
     }
 
-    /// Works out anew which session ends first.
+    /// Recomputes the earliest session expiry.
     pub(super) fn refresh(&mut self, image: &MetadataImage) {
         let unfenced = image.brokers().values().filter(|broker| !broker.fenced);
         self.next_end = unfenced.map(|broker| (self.end(broker.broker_id), broker.broker_id)).min();
     }
 
-    /// The least that any active broker has applied; `None` if no broker is active.
+    /// The lowest metadata offset applied by an active broker, or `None` if no broker is active.
     pub(super) fn lowest_active_offset(&self, image: &MetadataImage) -> Option<Offset> {
         let sessions =
             image.brokers().values().filter(|broker| !broker.fenced).map(|broker| self.get(broker.broker_id));

@@ -1,4 +1,4 @@
-//! A controller with its log, for tests: every decision is appended and replayed.
+//! Test harness that runs a controller and immediately appends and replays its records.
 
 use std::sync::Arc;
 
@@ -24,14 +24,14 @@ use crate::record::{ConfigResource, MetadataRecord, PartitionRegistration};
 
 pub(super) struct TestCluster {
     pub(super) controller: QuorumController,
-    /// What a broker makes of the log.
+    /// The image a broker would build from the log.
     pub(super) image: MetadataImage,
     pub(super) log: Vec<MetadataRecord>,
-    /// Where each decision ends in the log.
+    /// The end offset of each decision.
     decisions: Vec<usize>,
     pub(super) now: Time,
     pub(super) rng: Rng,
-    /// The records of the last decision, and what was told of them.
+    /// The records and trace events of the last decision.
     pub(super) last: (Vec<MetadataRecord>, Vec<TraceEvent>),
 }
 
@@ -77,7 +77,7 @@ impl TestCluster {
         TestCluster::with_features(count, properties, &[])
     }
 
-    /// As [`TestCluster::of`], with these feature levels.
+    /// Like [`TestCluster::of`], with these feature levels.
     pub(super) fn with_features(
         count: i32,
         properties: &[(&str, &str)],
@@ -113,7 +113,7 @@ impl TestCluster {
         self.register_after(id, incarnation, -1)
     }
 
-    /// As [`TestCluster::register`], by a process that knows which epoch it was shut down in, in order.
+    /// Like [`TestCluster::register`], after a clean shutdown in the given epoch.
     pub(super) fn register_after(
         &mut self,
         id: i32,
@@ -123,7 +123,7 @@ impl TestCluster {
         self.register_with(id, incarnation, previous_broker_epoch, &[1_000 + id as u128])
     }
 
-    /// As [`TestCluster::register_after`], with these log directories.
+    /// Like [`TestCluster::register_after`], with these log directories.
     pub(super) fn register_with(
         &mut self,
         id: i32,
@@ -154,7 +154,7 @@ impl TestCluster {
         self.carry_out(result)
     }
 
-    /// The broker heartbeats, having applied the whole log.
+    /// Sends a heartbeat from a fully caught-up broker.
     pub(super) fn heartbeat(
         &mut self,
         id: i32,
@@ -182,14 +182,14 @@ impl TestCluster {
         self.carry_out(result)
     }
 
-    /// Registers a new incarnation of the broker and has it unfenced.
+    /// Registers a new incarnation of the broker and unfences it.
     pub(super) fn start_broker(&mut self, id: i32) {
         let incarnation = (self.log.len() as u128 + 1) * 100 + id as u128;
         assert_eq!(self.register(id, incarnation).error_code, 0);
         assert!(!self.heartbeat(id, false, false).is_fenced);
     }
 
-    /// The broker asks to be fenced.
+    /// Fences the broker at its own request.
     pub(super) fn fence(&mut self, id: i32) {
         assert!(self.heartbeat(id, true, false).is_fenced);
     }
@@ -198,7 +198,7 @@ impl TestCluster {
         self.image.broker(NodeId(id)).map_or(-1, |broker| broker.broker_epoch)
     }
 
-    /// Lets time pass, with all that is due in between.
+    /// Advances the clock and fires due timers.
     pub(super) fn advance(&mut self, span: Span) {
         let end = self.now + span;
         while let Some(due) = self.controller.poll_timeout().filter(|due| *due <= end) {
@@ -217,7 +217,7 @@ impl TestCluster {
         self.carry_out(result);
     }
 
-    /// As [`TestCluster::advance`] while these brokers heartbeat each second.
+    /// Like [`TestCluster::advance`], with a heartbeat from these brokers every second.
     pub(super) fn advance_with_heartbeats(&mut self, seconds: u64, brokers: &[i32]) {
         for _ in 0..seconds {
             for id in brokers {
@@ -272,7 +272,7 @@ impl TestCluster {
         (partition.leader.0, partition.leader_epoch.0, partition.isr.clone())
     }
 
-    /// The request of the leader that `id` would be, for partition 0, with what it knows of its ISR.
+    /// Builds an AlterPartition request from broker `id` for partition 0, with current epochs.
     pub(super) fn alter_request(&self, id: i32, topic_id: Uuid, new_isr: &[i32]) -> AlterPartitionRequest {
         let partition = self.partition(topic_id, 0);
         let members = new_isr.iter().map(|member| {
@@ -324,9 +324,9 @@ impl TestCluster {
         self.carry_out(result)
     }
 
-    /// The next controller takes over. The last `lost` decisions had not been committed, and it does not have them.
+    /// Fails over to a controller that lacks the last `lost` decisions, as if they never committed.
     pub(super) fn fail_over(&mut self, lost: usize) {
-        // What a new log begins with stays.
+        // Always keep the bootstrap records.
         let kept = self.decisions.len().saturating_sub(lost).max(1);
         self.decisions.truncate(kept);
         self.log.truncate(self.decisions[kept - 1]);

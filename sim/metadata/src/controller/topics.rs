@@ -1,4 +1,4 @@
-//! Topics and partitions come and go (`ReplicationControlManager` in Kafka's source).
+//! Creates and deletes topics and adds partitions (`ReplicationControlManager` in Kafka's source).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,7 +24,7 @@ const MAX_NAME_LENGTH: usize = 249;
 const METADATA_TOPIC: &str = "__cluster_metadata";
 
 impl QuorumController {
-    /// CreateTopics. Topic ids and placement are drawn from `rng`.
+    /// Handles CreateTopics, using `rng` for topic ids and replica placement.
     pub fn create_topics(
         &self,
         request: &CreateTopicsRequest,
@@ -117,7 +117,7 @@ impl QuorumController {
                 ));
             }
             name if name.contains(['.', '_']) => {
-                // Names of metrics cannot tell '.' and '_' apart.
+                // Metric names do not distinguish '.' from '_'.
                 let unified = |name: &str| name.replace('.', "_");
                 let wanted = unified(name);
                 let mut others = self.image.topic_ids().keys().map(|other| other.as_str());
@@ -173,7 +173,7 @@ impl QuorumController {
         placed.into_iter().map(new).collect()
     }
 
-    /// A partition with these replicas, of which those that are active are in sync; `None` if none is.
+    /// Creates a partition whose ISR is its active replicas. Returns `None` if none is active.
     fn new_partition(&self, replicas: Vec<NodeId>) -> Option<PartitionRegistration> {
         let isr: Vec<NodeId> = replicas.iter().copied().filter(|id| self.is_active(*id)).collect();
         let leader = *isr.first()?;
@@ -187,7 +187,7 @@ impl QuorumController {
         })
     }
 
-    /// Where a new replica on this broker goes: with but one log directory there is nothing for the broker to assign
+    /// Returns the directory for a new replica: the broker's only one, or unassigned if it has several
     /// (KIP-858).
     pub(super) fn directory_of(&self, broker: NodeId) -> Uuid {
         match self.image.broker(broker).map(|broker| broker.log_dirs.as_slice()) {
@@ -241,7 +241,7 @@ impl QuorumController {
         })
     }
 
-    /// The replicas that somebody chose by hand: registered brokers, each once, as many as `replication_factor` says.
+    /// Checks that a manual assignment lists distinct, registered brokers and matches `replication_factor`.
     pub(super) fn check_assignment(
         &self,
         replicas: &[BrokerId],
@@ -274,7 +274,7 @@ impl QuorumController {
         Ok(replicas)
     }
 
-    /// A random (version 4) id that no topic has. The version's bits keep it out of the range of reserved ids.
+    /// Generates an unused version 4 UUID. The version bits keep it out of the reserved range.
     fn draw_topic_id(&self, rng: &mut Rng) -> Uuid {
         loop {
             let mut bytes = [0; 16];
@@ -301,7 +301,7 @@ impl QuorumController {
         shown.collect()
     }
 
-    /// DeleteTopics, by name or by id.
+    /// Handles DeleteTopics, by name or by id.
     pub fn delete_topics(&self, request: &DeleteTopicsRequest) -> ControllerResult<DeleteTopicsResponse> {
         let by_list = request.topic_names.iter().map(|name| (Some(name), Uuid::nil()));
         let wanted: Vec<_> =
@@ -314,7 +314,7 @@ impl QuorumController {
         let mut records = Vec::new();
         let mut responses = Vec::new();
         for ((name, id), found) in wanted.into_iter().zip(found) {
-            // One that is named more than once, by name or by id, stays, and is answered once.
+            // A topic listed more than once, by name or id, is not deleted and gets a single error.
             let topic_id = found.as_ref().map_or(id, |(_, id)| *id);
             if repeated.contains(&topic_id) && !answered.insert(topic_id) {
                 continue;
@@ -372,7 +372,7 @@ impl QuorumController {
         }
     }
 
-    /// CreatePartitions. Placement is drawn from `rng`.
+    /// Handles CreatePartitions, using `rng` for replica placement.
     pub fn create_partitions(
         &self,
         request: &CreatePartitionsRequest,
@@ -446,7 +446,7 @@ impl QuorumController {
     }
 }
 
-/// The names that a request has more than once.
+/// Topic names that appear more than once in a request.
 struct Repeated<'a>(BTreeSet<&'a TopicName>);
 
 impl<'a> Repeated<'a> {

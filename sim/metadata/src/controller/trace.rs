@@ -1,11 +1,11 @@
-//! What people should know of a decision.
+//! Derives trace events from metadata records.
 
 use trial_node::{LeaderEpoch, NodeId, TopicIdPartition, TopicPartition, TraceEvent};
 
 use crate::image::MetadataImage;
 use crate::record::{LeaderRecoveryState, MetadataRecord, PartitionChange, PartitionRegistration};
 
-/// Tells what `record` will change in `image`.
+/// Appends events for the changes that `record` is about to make to `image`.
 pub(super) fn describe(image: &MetadataImage, record: &MetadataRecord, events: &mut Vec<TraceEvent>) {
     match record {
         MetadataRecord::Topic { name, .. } => events.push(TraceEvent::TopicCreated { topic: name.clone() }),
@@ -40,7 +40,7 @@ pub(super) fn describe(image: &MetadataImage, record: &MetadataRecord, events: &
     }
 }
 
-/// Tells where a reassignment (KIP-455) stands, if the change is about one.
+/// Returns an event if the change starts, completes or cancels a reassignment (KIP-455).
 fn reassignment(
     image: &MetadataImage,
     before: &PartitionRegistration,
@@ -76,7 +76,7 @@ fn leader_elected(
     Some(TraceEvent::LeaderElected { tp, leader, leader_epoch, unclean })
 }
 
-/// A broker that registers for the first time is fenced, but was not before: that is no news.
+/// Returns an event if the broker's fencing state changes. A first registration produces none.
 fn fencing(image: &MetadataImage, broker: NodeId, fenced: bool) -> Option<TraceEvent> {
     let before = image.broker(broker)?.fenced;
     match (before, fenced) {

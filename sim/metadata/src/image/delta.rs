@@ -1,4 +1,4 @@
-//! What changed between two images.
+//! Tracks the changes between two metadata images.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -9,28 +9,30 @@ use trial_wire::Uuid;
 use super::TopicImage;
 use crate::record::ConfigResource;
 
-/// What records changed, of all that a broker acts on, since it last applied the image. The new values are in the
-/// image; what is named here and not there is gone.
+/// The entries that changed since a broker last applied the image, limited to those it acts on.
+///
+/// The new values are in the image. An entry listed here but missing there was removed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MetadataDelta {
-    /// Brokers that registered, changed or went.
+    /// Brokers that registered, changed or unregistered.
     pub brokers: BTreeSet<NodeId>,
     /// Topics that were created.
     pub created_topics: BTreeSet<Uuid>,
-    /// Topics that were deleted, as they were before. A topic created and deleted within one delta is in neither.
+    /// The last state of each deleted topic. A topic created and deleted within one delta is not listed at
+    /// all.
     pub deleted_topics: BTreeMap<Uuid, Arc<TopicImage>>,
-    /// Partitions that were created or changed and exist.
+    /// Partitions that were created or changed and still exist.
     pub partitions: BTreeSet<TopicIdPartition>,
-    /// Resources of which a config was set or removed.
+    /// Resources whose configs changed.
     pub configs: BTreeSet<ConfigResource>,
-    /// ACLs that came or went.
+    /// ACLs that were added or removed.
     pub acls: BTreeSet<Uuid>,
-    /// Whether a quota was set or removed.
+    /// True if a quota was set or removed.
     pub quotas: bool,
 }
 
 impl MetadataDelta {
-    /// Whether nothing changed.
+    /// Returns true if nothing changed.
     pub fn is_empty(&self) -> bool {
         *self == MetadataDelta::default()
     }

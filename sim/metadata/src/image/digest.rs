@@ -1,5 +1,6 @@
-//! The image's digest: the sum of one hash per thing in it, so that history does not matter and a change costs the hash of
-//! what changed.
+//! Computes the image digest, which is the sum of the hashes of all entries.
+//!
+//! A sum does not depend on the order of changes, and an update only has to hash the entry that changed.
 
 use trial_node::{NodeId, ProducerId, TopicIdPartition};
 use trial_security::acl::Acl;
@@ -13,11 +14,11 @@ use crate::record::{
     put_partition, put_register_broker,
 };
 
-/// One thing in the image.
+/// One entry in the image.
 #[derive(Clone, Copy)]
 pub(super) enum Entity<'a> {
     Broker(&'a BrokerRegistration),
-    /// The topic itself; its partitions count on their own.
+    /// The topic alone. Its partitions are separate entries.
     Topic(&'a TopicImage),
     Partition(TopicIdPartition, &'a PartitionRegistration),
     Config(&'a ConfigResource, &'a StrBytes, &'a StrBytes),
@@ -28,8 +29,8 @@ pub(super) enum Entity<'a> {
     NextProducerId(ProducerId),
 }
 
-/// The hash of the record that would bring the thing about: it starts with the record's key, so that no two things of
-/// different kinds share their bytes.
+/// Hashes the record that would create the entry. The encoding includes the record type, so entries of
+/// different kinds never have the same bytes.
 pub(super) fn of(entity: Entity<'_>) -> u128 {
     let mut bytes = Vec::with_capacity(128);
     match entity {
@@ -40,7 +41,7 @@ pub(super) fn of(entity: Entity<'_>) -> u128 {
     xxh3_128(&bytes)
 }
 
-/// The record that brings the thing about in an image that does not have it.
+/// Returns the record that would create the entry.
 pub(super) fn record(entity: Entity<'_>) -> MetadataRecord {
     match entity {
         Entity::Broker(registration) => MetadataRecord::RegisterBroker(registration.clone()),

@@ -1,4 +1,4 @@
-//! What a prefix of the metadata log amounts to.
+//! The metadata image: cluster state built by replaying the metadata log.
 
 mod delta;
 mod digest;
@@ -25,15 +25,15 @@ use crate::record::{
 /// The overrides of one resource: config name to value.
 pub type Overrides = BTreeMap<StrBytes, StrBytes>;
 
-/// The quotas of one entity: what each limits, and how much it allows.
+/// The quotas of one entity, by quota key.
 pub type Quotas = BTreeMap<StrBytes, QuotaValue>;
 
-/// What one user can log in with by SCRAM.
+/// One user's SCRAM credentials, by mechanism.
 pub type ScramCredentials = BTreeMap<ScramMechanism, ScramCredential>;
 
-/// The cluster's metadata at one offset of the metadata log.
+/// The cluster metadata at one offset of the metadata log.
 ///
-/// A clone costs a few reference counts; changing a clone copies the parts that it changes.
+/// Cloning is cheap: the contents are reference-counted and copied on write.
 #[derive(Clone, Debug, Default)]
 pub struct MetadataImage {
     brokers: Arc<BTreeMap<NodeId, BrokerRegistration>>,
@@ -51,18 +51,18 @@ pub struct MetadataImage {
 /// A topic and its partitions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TopicImage {
-    /// Its id.
+    /// The topic id.
     pub id: Uuid,
-    /// Its name.
+    /// The topic name.
     pub name: TopicName,
-    /// Its partitions by index.
+    /// The partitions, by index.
     pub partitions: BTreeMap<i32, PartitionRegistration>,
 }
 
-/// A record does not fit the image that it should change: the log is not what a controller wrote, or we have a bug.
+/// A record is inconsistent with the image. This indicates a corrupt log or a bug.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ReplayError {
-    /// The record names a broker, or an epoch of it, that is not registered.
+    /// The record refers to an unregistered broker or broker epoch.
     #[error("record names broker {broker_id} with epoch {broker_epoch}, which is not registered")]
     UnknownBroker {
         /// The broker.
@@ -88,30 +88,30 @@ pub enum ReplayError {
         /// The topic's name.
         name: TopicName,
     },
-    /// The record takes an ACL away that there is not.
+    /// The record removes an ACL that does not exist.
     #[error("record removes the ACL {id}, which does not exist")]
     UnknownAcl {
         /// The ACL.
         id: Uuid,
     },
-    /// The record takes a credential away that there is not.
+    /// The record removes a credential that does not exist.
     #[error("record removes a credential of user {}, which does not exist", name.as_str())]
     UnknownCredential {
         /// The user.
         name: StrBytes,
     },
-    /// The record gives out producer ids that were given out before.
+    /// The record allocates producer ids that were already allocated.
     #[error("record sets the next producer id to {next_producer_id}, which is not above {before}")]
     ProducerIds {
-        /// The record's.
+        /// The next producer id in the record.
         next_producer_id: ProducerId,
-        /// The image's.
+        /// The next producer id in the image.
         before: ProducerId,
     },
 }
 
 impl MetadataImage {
-    /// The records of a snapshot: replaying them on an empty image gives an equal one.
+    /// Returns snapshot records that rebuild this image when replayed onto an empty one.
     pub fn to_records(&self) -> Vec<MetadataRecord> {
         let mut records = Vec::new();
         let mut push = |entity| records.push(digest::record(entity));
@@ -154,8 +154,8 @@ impl MetadataImage {
         records
     }
 
-    /// A digest of everything in the image, whatever its history: equal images have equal digests. Kept up to date by
-    /// [`MetadataImage::replay`]; reading it is free.
+    /// A digest of the contents. Equal images have equal digests, regardless of history.
+    /// [`MetadataImage::replay`] keeps it up to date, so reading it is free.
     pub fn digest(&self) -> u128 {
         self.digest
     }
@@ -210,12 +210,12 @@ impl MetadataImage {
         &self.features
     }
 
-    /// Every quota, by who it is for.
+    /// All quotas, by entity.
     pub fn quotas(&self) -> &BTreeMap<QuotaEntity, Quotas> {
         &self.quotas
     }
 
-    /// Every user that can log in with SCRAM.
+    /// All SCRAM credentials, by user.
     pub fn scram_credentials(&self) -> &BTreeMap<StrBytes, ScramCredentials> {
         &self.scram_credentials
     }
@@ -225,7 +225,7 @@ impl MetadataImage {
         &self.acls
     }
 
-    /// The first producer id that no broker was given.
+    /// The first unallocated producer id.
     pub fn next_producer_id(&self) -> ProducerId {
         self.next_producer_id
     }

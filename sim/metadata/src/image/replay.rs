@@ -1,4 +1,4 @@
-//! How each record changes the image.
+//! Applies metadata records to the image.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,7 +15,8 @@ use crate::record::{
 };
 
 impl PartitionRegistration {
-    /// The state after `change`: the partition epoch grows by 1, and the leader epoch too if the change names a leader.
+    /// Returns the state after `change`. Bumps the partition epoch, and the leader epoch if `change` sets a
+    /// leader.
     #[must_use]
     pub fn merge(&self, change: &PartitionChange) -> PartitionRegistration {
         let mut next = self.clone();
@@ -134,7 +135,7 @@ impl MetadataImage {
         Ok(())
     }
 
-    /// Keeps the digest: takes out what was and adds what is.
+    /// Updates the digest by subtracting the old entry and adding the new one.
     fn account(&mut self, before: Option<Entity<'_>>, after: Option<Entity<'_>>) {
         if let Some(before) = before {
             self.digest = self.digest.wrapping_sub(digest::of(before));
@@ -264,7 +265,7 @@ impl MetadataImage {
             let partitions = topic.partitions.iter().filter(|(_, partition)| has(partition));
             cleared.extend(partitions.map(|(partition, before)| {
                 let id = TopicIdPartition { topic_id: topic.id, partition: *partition };
-                // Not a change of the partition's epoch: leaders do not know of the list.
+                // The partition epoch is not bumped, because leaders do not use the ELR.
                 let after =
                     PartitionRegistration { elr: Vec::new(), last_known_elr: Vec::new(), ..before.clone() };
                 (id, after)

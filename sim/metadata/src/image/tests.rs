@@ -1,4 +1,4 @@
-//! Digests, errors and clones.
+//! Tests for image digests, replay errors and cloning.
 
 use trial_node::{LeaderEpoch, NodeId, ProducerId, TopicIdPartition};
 use trial_wire::{StrBytes, TopicName, Uuid};

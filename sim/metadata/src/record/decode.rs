@@ -1,4 +1,4 @@
-//! Reading of metadata records, in every version up to the one that we write.
+//! Decodes metadata records in every version up to the one we write.
 
 use trial_node::{LeaderEpoch, NodeId, ProducerId, TopicIdPartition};
 use trial_wire::primitive::{ReadError, Reader};
@@ -11,13 +11,13 @@ use super::{
     QuotaValue, security,
 };
 
-/// Bytes are not a metadata record that we understand.
+/// An error decoding a metadata record.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RecordError {
-    /// The bytes end within the frame's header.
+    /// The frame header is truncated.
     #[error("metadata record header: {source}")]
     Header {
-        /// What is wrong.
+        /// The underlying error.
         source: ReadError,
     },
     /// The frame's version is not 1.
@@ -26,7 +26,7 @@ pub enum RecordError {
         /// The frame's version.
         version: u32,
     },
-    /// No such record, or not in this version.
+    /// The record type or version is not supported.
     #[error("unsupported metadata record: api key {key} version {version}")]
     Unsupported {
         /// The record's api key.
@@ -34,17 +34,17 @@ pub enum RecordError {
         /// The record's version.
         version: u32,
     },
-    /// The bytes do not fit the record's schema.
+    /// The data does not match the record's schema.
     #[error("metadata record api key {key} version {version}: {source}")]
     Corrupt {
         /// The record's api key.
         key: u32,
         /// The record's version.
         version: u32,
-        /// What is wrong.
+        /// The underlying error.
         source: ReadError,
     },
-    /// A field's value has no meaning, or one that we do not support.
+    /// A field has an invalid or unsupported value.
     #[error("metadata record api key {key} version {version}: field {field} has an unsupported value")]
     Field {
         /// The record's api key.
@@ -56,7 +56,7 @@ pub enum RecordError {
     },
 }
 
-/// Why a record's fields could not be read; the caller adds which record it is.
+/// An error reading a record's fields. The caller adds the record type and version.
 pub(super) enum FieldsError {
     Read(ReadError),
     Value(&'static str),
@@ -69,7 +69,7 @@ impl From<ReadError> for FieldsError {
 }
 
 impl MetadataRecord {
-    /// Reads a record's value; `bytes` must hold nothing else.
+    /// Decodes a record value. Trailing bytes are an error.
     ///
     /// # Errors
     /// [`RecordError`].
@@ -170,7 +170,7 @@ fn read_uuids(reader: &mut Reader<'_>) -> Result<Vec<Uuid>, ReadError> {
     read_array(reader, Reader::uuid)
 }
 
-/// Reads one tagged field's value, which must fill its size.
+/// Reads a tagged field's value, which must use all of the field's bytes.
 fn whole<'a, T>(
     mut value: Reader<'a>,
     read: impl FnOnce(&mut Reader<'a>) -> Result<T, ReadError>,
@@ -231,7 +231,7 @@ fn read_register_broker(reader: &mut Reader<'_>, version: u32) -> Result<Metadat
 
 fn read_recovery_state(id: Option<i8>) -> Result<Option<LeaderRecoveryState>, FieldsError> {
     match id {
-        // −1 is how Kafka says that the state stays as it is.
+        // Kafka uses -1 for "unchanged".
         None | Some(-1) => Ok(None),
         Some(id) => {
             LeaderRecoveryState::from_id(id).map(Some).ok_or(FieldsError::Value("LeaderRecoveryState"))
@@ -281,7 +281,7 @@ fn read_partition_change(reader: &mut Reader<'_>) -> Result<MetadataRecord, Fiel
     reader.tagged_fields(|tag, value| {
         match tag {
             0 => change.isr = Some(whole(value, read_nodes)?),
-            // −2 is how Kafka says that the leader stays as it is.
+            // Kafka uses -2 for "unchanged".
             1 => change.leader = Some(whole(value, Reader::i32)?).filter(|id| *id != -2).map(NodeId),
             2 => change.replicas = Some(whole(value, read_nodes)?),
             3 => change.removing_replicas = Some(whole(value, read_nodes)?),
@@ -322,7 +322,7 @@ fn read_registration_change(reader: &mut Reader<'_>) -> Result<MetadataRecord, F
         match tag {
             0 => fenced = whole(value, Reader::i8)?,
             1 => shutdown = whole(value, Reader::i8)?,
-            // An empty list is how Kafka says that the directories stay as they are.
+            // Kafka uses an empty list for "unchanged".
             2 => log_dirs = Some(whole(value, read_uuids)?).filter(|dirs| !dirs.is_empty()),
             _ => {}
         }

@@ -1,6 +1,7 @@
-//! Kafka's encoding of metadata records: frame version, api key and version as unsigned varints, then the fields.
+//! Encodes metadata records in Kafka's format, using the versions of `metadata.version` 4.0-IV3.
 //!
-//! We write the versions that `metadata.version` 4.0-IV3 asks for.
+//! A record starts with the frame version, API key and record version as unsigned varints, followed by its
+//! fields.
 
 use trial_node::{NodeId, TopicIdPartition};
 use trial_wire::Uuid;
@@ -13,7 +14,7 @@ use super::{
 };
 
 impl MetadataRecord {
-    /// Appends the record's encoding to `out`: a record's value in the metadata log.
+    /// Appends the encoded record to `out`, for use as a value in the metadata log.
     pub fn encode(&self, out: &mut Vec<u8>) {
         match self {
             MetadataRecord::RegisterBroker(registration) => put_register_broker(out, registration),
@@ -250,7 +251,7 @@ fn put_partition_change(out: &mut Vec<u8>, change: &PartitionChange) {
 }
 
 fn put_registration_change(out: &mut Vec<u8>, change: &BrokerRegistrationChange) {
-    // The version is the lowest that has the fields that are set, as Kafka's controller chooses it.
+    // Like Kafka, use the lowest version that supports the fields being set.
     let version = match change {
         BrokerRegistrationChange { log_dirs: Some(_), .. } => 2,
         BrokerRegistrationChange { in_controlled_shutdown: true, .. } => 1,

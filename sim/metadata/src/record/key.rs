@@ -1,4 +1,4 @@
-//! The records' api keys, and the versions that we know of each.
+//! The API keys and supported versions of metadata records.
 
 pub(super) const FRAME_VERSION: u32 = 1;
 
@@ -22,7 +22,7 @@ pub(super) const NO_OP: u32 = 20;
 pub(super) const REMOVE_USER_SCRAM_CREDENTIAL: u32 = 22;
 pub(super) const CLEAR_ELR: u32 = 28;
 
-/// The newest version of each record that we know.
+/// Returns the latest supported version of a record type.
 pub(super) fn newest_version(key: u32) -> Option<u32> {
     match key {
         REGISTER_BROKER => Some(3),

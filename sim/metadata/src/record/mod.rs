@@ -29,111 +29,111 @@ pub enum MetadataRecord {
     UnregisterBroker {
         /// The broker.
         broker_id: NodeId,
-        /// The epoch of the registration that goes.
+        /// The epoch of the removed registration.
         broker_epoch: i64,
     },
-    /// A topic exists (2); its partitions follow as records of their own.
+    /// A topic was created (2). Its partitions follow as separate records.
     Topic {
-        /// Its name.
+        /// The topic name.
         name: TopicName,
-        /// Its id.
+        /// The topic id.
         topic_id: Uuid,
     },
-    /// A partition exists (3).
+    /// A partition was created (3).
     Partition {
         /// The partition.
         id: TopicIdPartition,
-        /// Its state.
+        /// The partition's state.
         registration: PartitionRegistration,
     },
-    /// A config was set, or with no value, removed (4).
+    /// A config was set or removed (4).
     Config {
-        /// What it configures.
+        /// The configured resource.
         resource: ConfigResource,
         /// The config's name.
         name: StrBytes,
-        /// Its value; `None` takes the override away.
+        /// The new value, or `None` to remove the override.
         value: Option<StrBytes>,
     },
-    /// Some of a partition's state changed (5). Every such record adds 1 to the partition's epoch.
+    /// A partition's state changed (5). Each such record bumps the partition epoch.
     PartitionChange(PartitionChange),
     /// A broker was fenced (7; newer controllers write [`MetadataRecord::BrokerRegistrationChange`]).
     FenceBroker {
         /// The broker.
         broker_id: NodeId,
-        /// Its registration's epoch.
+        /// The broker epoch.
         broker_epoch: i64,
     },
     /// A broker was unfenced (8; newer controllers write [`MetadataRecord::BrokerRegistrationChange`]).
     UnfenceBroker {
         /// The broker.
         broker_id: NodeId,
-        /// Its registration's epoch.
+        /// The broker epoch.
         broker_epoch: i64,
     },
-    /// A topic is gone, with its partitions and configs (9).
+    /// A topic was deleted, along with its partitions and configs (9).
     RemoveTopic {
-        /// Its id.
+        /// The topic id.
         topic_id: Uuid,
     },
-    /// A user can log in with SCRAM (11).
+    /// A SCRAM credential was set (11).
     UserScramCredential {
         /// The user's name.
         name: StrBytes,
-        /// With which variant.
+        /// The SCRAM mechanism.
         mechanism: ScramMechanism,
-        /// What is kept of the password.
+        /// The salt and keys derived from the password.
         credential: ScramCredential,
     },
     /// A feature is finalized at a level (12).
     FeatureLevel {
         /// The feature's name, for example `metadata.version`.
         name: StrBytes,
-        /// The level; 0 takes the feature away.
+        /// The level, or 0 to disable the feature.
         level: i16,
     },
     /// A quota was set or removed (14).
     ClientQuota {
-        /// Who it is for.
+        /// The entity the quota applies to.
         entity: QuotaEntity,
-        /// What it limits, for example `producer_byte_rate`.
+        /// The quota type, such as `producer_byte_rate`.
         key: StrBytes,
-        /// How much; `None` takes the quota away.
+        /// The limit, or `None` to remove the quota.
         value: Option<QuotaValue>,
     },
     /// A block of producer ids was given to a broker (15).
     ProducerIds {
         /// The broker.
         broker_id: NodeId,
-        /// Its registration's epoch.
+        /// The broker epoch.
         broker_epoch: i64,
         /// The first id that is still free.
         next_producer_id: ProducerId,
     },
     /// A broker was fenced or unfenced, or began its controlled shutdown (17).
     BrokerRegistrationChange(BrokerRegistrationChange),
-    /// There is an ACL (18).
+    /// An ACL was created (18).
     AccessControlEntry {
-        /// Its id.
+        /// The ACL id.
         id: Uuid,
-        /// What it says.
+        /// The ACL.
         acl: Acl,
     },
-    /// An ACL is gone (19).
+    /// An ACL was deleted (19).
     RemoveAccessControlEntry {
-        /// Its id.
+        /// The ACL id.
         id: Uuid,
     },
-    /// Nothing; shows that the quorum commits (20, KIP-835).
+    /// An empty record that shows the quorum can still commit (20, KIP-835).
     NoOp,
-    /// A user cannot log in with SCRAM any more (22).
+    /// A SCRAM credential was deleted (22).
     RemoveUserScramCredential {
         /// The user's name.
         name: StrBytes,
-        /// With which variant.
+        /// The SCRAM mechanism.
         mechanism: ScramMechanism,
     },
-    /// The eligible leader replicas of a topic's partitions are eligible no more, for its `min.insync.replicas` may be another
+    /// A topic's eligible leader replicas were cleared because its `min.insync.replicas` may have changed
     /// (28, KIP-966).
     ClearElr {
         /// The topic; `None` for all.
@@ -141,44 +141,45 @@ pub enum MetadataRecord {
     },
 }
 
-/// The first ids of log directories have a meaning of their own (KIP-858): none of them is a directory's.
+/// Directory ids below this value are reserved and never identify a real directory (KIP-858).
 pub const RESERVED_DIRECTORIES: u128 = 100;
-/// The directory of a replica whose broker has several and has not said yet in which one it is.
+/// Marks a replica that its broker has not yet assigned to one of several directories.
 pub const UNASSIGNED_DIRECTORY: Uuid = Uuid::from_u128(1);
-/// The directory of a replica that is in one that is offline, its broker does not know which.
+/// Marks a replica that is in an unknown offline directory.
 pub const LOST_DIRECTORY: Uuid = Uuid::from_u128(2);
 
-/// A broker as it registered, and whether it may serve.
+/// A broker's registration and fencing state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BrokerRegistration {
     /// The broker.
     pub broker_id: NodeId,
-    /// The offset of the registration's record: it grows with each registration.
+    /// The offset of the registration record, which increases with each registration.
     pub broker_epoch: i64,
-    /// Drawn anew by each start of the broker's process.
+    /// A random id generated each time the broker starts.
     pub incarnation_id: Uuid,
-    /// Where it listens.
+    /// The broker's listeners.
     pub end_points: Vec<BrokerEndpoint>,
-    /// The features that it supports.
+    /// The supported features.
     pub features: Vec<BrokerFeature>,
-    /// Its rack.
+    /// The broker's rack.
     pub rack: Option<StrBytes>,
-    /// Whether clients must not be sent to it, nor replicas of it count as in sync.
+    /// True if the broker is hidden from clients and its replicas do not count as in sync.
     pub fenced: bool,
-    /// Whether it is on its way out: it keeps what it has until its leaderships have moved.
+    /// True if the broker is shutting down. It keeps serving until leadership has moved away.
     pub in_controlled_shutdown: bool,
-    /// The ids of its log directories that are in use, sorted.
+    /// The sorted ids of the online log directories.
     pub log_dirs: Vec<Uuid>,
 }
 
 impl BrokerRegistration {
-    /// Whether the broker may lead partitions and join ISRs: neither fenced nor shutting down.
+    /// Returns true if the broker is neither fenced nor shutting down, so it may lead partitions and join
+    /// ISRs.
     pub fn is_active(&self) -> bool {
         !self.fenced && !self.in_controlled_shutdown
     }
 
-    /// Whether a replica that is in the log directory `dir` can be served: one that is not in any of the broker's directories that
-    /// are in use cannot. Where it is not known yet, it is taken for one.
+    /// Returns true if `dir` is one of the broker's online directories. An unassigned directory counts as
+    /// online.
     pub fn has_online_dir(&self, dir: Uuid) -> bool {
         let unknown = dir.as_u128() < RESERVED_DIRECTORIES && dir != LOST_DIRECTORY;
         unknown || self.log_dirs.contains(&dir)
@@ -214,19 +215,19 @@ pub struct BrokerFeature {
     pub max_supported_version: i16,
 }
 
-/// Whether a leader was taken from outside the ISR and has yet to recover (KIP-704).
+/// A leader's recovery state after an unclean election (KIP-704).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(i8)]
 pub enum LeaderRecoveryState {
-    /// It was elected from the ISR, or has recovered.
+    /// The leader was elected cleanly or has recovered.
     #[default]
     Recovered = 0,
-    /// It was elected uncleanly and has not yet recovered.
+    /// The leader was elected uncleanly and has not yet recovered.
     Recovering = 1,
 }
 
 impl LeaderRecoveryState {
-    /// The state with this number on the wire.
+    /// Looks up a state by its wire id.
     pub fn from_id(id: i8) -> Option<LeaderRecoveryState> {
         match id {
             0 => Some(LeaderRecoveryState::Recovered),
@@ -239,33 +240,34 @@ impl LeaderRecoveryState {
 /// A partition's state.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PartitionRegistration {
-    /// All its replicas, the preferred leader first.
+    /// All replicas, with the preferred leader first.
     pub replicas: Vec<NodeId>,
-    /// The log directory of each replica, in the order of `replicas` (KIP-858); [`UNASSIGNED_DIRECTORY`] or, from before there
-    /// were such ids, the nil id if its broker has not said.
+    /// The log directory of each replica, in the order of `replicas` (KIP-858). Unreported directories are
+    /// [`UNASSIGNED_DIRECTORY`], or nil in records that predate directory ids.
     pub directories: Vec<Uuid>,
     /// The in-sync replicas. Empty only if eligible leader replicas are tracked (KIP-966).
     pub isr: Vec<NodeId>,
-    /// Replicas that a reassignment takes away.
+    /// Replicas being removed by a reassignment.
     pub removing_replicas: Vec<NodeId>,
-    /// Replicas that a reassignment adds.
+    /// Replicas being added by a reassignment.
     pub adding_replicas: Vec<NodeId>,
-    /// Replicas that are not in sync, but have everything that is committed, and may lead if the ISR is empty (KIP-966).
+    /// Eligible leader replicas (KIP-966). They are outside the ISR but have all committed records, and may
+    /// lead if the ISR is empty.
     pub elr: Vec<NodeId>,
-    /// While there is no leader: the one that led last, if eligible leader replicas are tracked (KIP-966).
+    /// The last leader of a leaderless partition, if ELR is enabled (KIP-966).
     pub last_known_elr: Vec<NodeId>,
-    /// Its leader; [`NodeId::NONE`] if there is none.
+    /// The leader, or [`NodeId::NONE`].
     pub leader: NodeId,
-    /// Whether the leader has yet to recover from an unclean election.
+    /// The leader's recovery state after an unclean election.
     pub leader_recovery_state: LeaderRecoveryState,
-    /// Grows with each change of the leader.
+    /// Incremented on every leader change.
     pub leader_epoch: LeaderEpoch,
-    /// Grows by 1 with each change of anything.
+    /// Incremented on every partition change.
     pub partition_epoch: i32,
 }
 
 impl PartitionRegistration {
-    /// Whether a reassignment is under way (KIP-455).
+    /// Returns true if a reassignment is in progress (KIP-455).
     pub fn is_reassigning(&self) -> bool {
         !self.adding_replicas.is_empty() || !self.removing_replicas.is_empty()
     }
@@ -276,26 +278,26 @@ impl PartitionRegistration {
         place.and_then(|place| self.directories.get(place).copied()).unwrap_or_default()
     }
 
-    /// The first replica: the one that should lead when it can.
+    /// The first replica, which is the preferred leader.
     pub fn preferred_replica(&self) -> NodeId {
         self.replicas.first().copied().unwrap_or(NodeId::NONE)
     }
 }
 
-/// Which parts of a partition's state change, and to what. `None` leaves a part as it is.
+/// An update to a partition's state. Fields set to `None` are unchanged.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PartitionChange {
     /// The partition.
     pub id: TopicIdPartition,
     /// The new ISR.
     pub isr: Option<Vec<NodeId>>,
-    /// The new leader, [`NodeId::NONE`] for none. If it is set at all, even to the old leader, the leader epoch grows by 1.
+    /// The new leader, or [`NodeId::NONE`]. Any value bumps the leader epoch, even the current leader.
     pub leader: Option<NodeId>,
     /// The new replicas.
     pub replicas: Option<Vec<NodeId>>,
-    /// The new replicas that a reassignment takes away.
+    /// The new list of replicas being removed.
     pub removing_replicas: Option<Vec<NodeId>>,
-    /// The new replicas that a reassignment adds.
+    /// The new list of replicas being added.
     pub adding_replicas: Option<Vec<NodeId>>,
     /// The new recovery state.
     pub leader_recovery_state: Option<LeaderRecoveryState>,
@@ -307,33 +309,33 @@ pub struct PartitionChange {
     pub directories: Option<Vec<Uuid>>,
 }
 
-/// What changes in a broker's registration. `None` leaves a part as it is.
+/// An update to a broker's registration. Fields set to `None` are unchanged.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BrokerRegistrationChange {
     /// The broker.
     pub broker_id: NodeId,
-    /// Its registration's epoch.
+    /// The broker epoch.
     pub broker_epoch: i64,
-    /// Whether it is fenced now.
+    /// The new fencing state.
     pub fenced: Option<bool>,
-    /// Whether it begins its controlled shutdown; it cannot come back from that, other than by registering anew.
+    /// True if the broker enters controlled shutdown. Only a new registration clears that state.
     pub in_controlled_shutdown: bool,
     /// The new log directories.
     pub log_dirs: Option<Vec<Uuid>>,
 }
 
-/// What a config applies to.
+/// A resource that can have config overrides.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ConfigResource {
     /// One topic.
     Topic(TopicName),
     /// One broker.
     Broker(NodeId),
-    /// Every broker: the cluster-wide default, which is the broker with the empty name on the wire.
+    /// The cluster-wide default, encoded on the wire as a broker with an empty name.
     BrokerDefault,
     /// One group, whether it exists or not (KIP-848).
     Group(StrBytes),
-    /// One subscription to clients' metrics (KIP-714).
+    /// One client metrics subscription (KIP-714).
     ClientMetrics(StrBytes),
 }
 
@@ -357,10 +359,10 @@ impl ConfigResource {
 
     /// `ConfigResource.Type` of a group on the wire.
     pub const GROUP: i8 = 32;
-    /// `ConfigResource.Type` of a subscription to clients' metrics on the wire.
+    /// `ConfigResource.Type` of a client metrics subscription on the wire.
     pub const CLIENT_METRICS: i8 = 16;
 
-    /// The resource that a type and a name on the wire mean; `None` if we know no such type, or the name is not a broker's.
+    /// Parses a wire type and name. Returns `None` if the type is unknown or the name is invalid for it.
     pub fn from_wire(resource_type: i8, name: &StrBytes) -> Option<ConfigResource> {
         match resource_type {
             ConfigResource::TOPIC => Some(ConfigResource::Topic(TopicName(name.clone()))),
@@ -369,7 +371,7 @@ impl ConfigResource {
                 let id: i32 = name.parse().ok()?;
                 (id >= 0).then_some(ConfigResource::Broker(NodeId(id)))
             }
-            // There is no default of all groups.
+            // Groups have no cluster-wide default resource.
             ConfigResource::GROUP if !name.is_empty() => Some(ConfigResource::Group(name.clone())),
             ConfigResource::CLIENT_METRICS if !name.is_empty() => {
                 Some(ConfigResource::ClientMetrics(name.clone()))

@@ -1,4 +1,4 @@
-//! Who a quota is for, and how much it allows (KIP-546).
+//! The entities and values stored in client quota records (KIP-546).
 
 use std::fmt;
 
@@ -7,14 +7,14 @@ use trial_wire::StrBytes;
 /// One part of a quota's entity.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum QuotaName {
-    /// Whoever has no quota of its own.
+    /// The default, for clients without a specific quota.
     Default,
-    /// The user, client id or address of this name.
+    /// A specific user, client id or IP address.
     Named(StrBytes),
 }
 
 impl QuotaName {
-    /// The name on the wire, where null is the default.
+    /// Converts from the wire format, where null means the default.
     pub fn from_wire(name: Option<StrBytes>) -> QuotaName {
         name.map_or(QuotaName::Default, QuotaName::Named)
     }
@@ -28,7 +28,7 @@ impl QuotaName {
     }
 }
 
-/// Who a quota is for. A part that is missing does not matter.
+/// The clients a quota applies to. A missing part matches any client.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct QuotaEntity {
     /// The user.
@@ -47,7 +47,7 @@ impl QuotaEntity {
     /// The entity type `ip` on the wire.
     pub const IP: &str = "ip";
 
-    /// The part that a type on the wire names; `None` if there is no such type.
+    /// Returns the part for a wire entity type, or `None` if the type is unknown.
     pub fn part_mut(&mut self, entity_type: &str) -> Option<&mut Option<QuotaName>> {
         match entity_type {
             QuotaEntity::USER => Some(&mut self.user),
@@ -57,7 +57,7 @@ impl QuotaEntity {
         }
     }
 
-    /// The parts that are there, each with its type on the wire.
+    /// Yields each part that is set, with its wire entity type.
     pub fn parts(&self) -> impl Iterator<Item = (&'static str, &QuotaName)> {
         let parts = [
             (QuotaEntity::CLIENT_ID, &self.client_id),
@@ -81,13 +81,14 @@ impl fmt::Display for QuotaEntity {
     }
 }
 
-/// How much a quota allows a second: bytes, or mutations. Kafka's log and protocol have it as a floating-point number, which it
-/// stays until it is used: nothing is computed with it.
+/// A quota limit, in bytes or mutations per second.
+///
+/// Kafka's log and protocol use a float. It is stored bit for bit and converted to an integer before use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct QuotaValue(u64);
 
 impl QuotaValue {
-    /// From the number on the wire.
+    /// Wraps a wire value.
     pub fn from_wire(value: f64) -> QuotaValue {
         QuotaValue(value.to_bits())
     }
@@ -97,9 +98,9 @@ impl QuotaValue {
         f64::from_bits(self.0)
     }
 
-    /// In millionths, at least one.
+    /// The value in millionths, at least 1.
     pub fn millionths(self) -> u64 {
-        // Saturates, and a NaN, which no controller lets in, becomes 0.
+        // The cast saturates. NaN, which the controller rejects, would cast to 0.
         ((self.to_wire() * 1e6) as u64).max(1)
     }
 }

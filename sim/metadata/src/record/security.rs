@@ -1,4 +1,4 @@
-//! The fields of the records about users' credentials and ACLs.
+//! Encodes and decodes SCRAM credential and ACL records.
 
 use bytes::Bytes;
 use trial_security::acl::{Acl, AclOperation, AclPermission, PatternType, ResourceType};
@@ -36,7 +36,7 @@ pub(super) fn put_acl(out: &mut Vec<u8>, id: Uuid, acl: &Acl) {
     put_uvarint(out, 0);
 }
 
-/// All but the tagged fields.
+/// Leaves the tagged fields for the caller to read.
 pub(super) fn read_scram_credential(reader: &mut Reader<'_>) -> Result<MetadataRecord, FieldsError> {
     let name = read_string(reader)?;
     let mechanism = read_mechanism(reader)?;
@@ -50,7 +50,7 @@ pub(super) fn read_mechanism(reader: &mut Reader<'_>) -> Result<ScramMechanism, 
     ScramMechanism::from_id(reader.i8()?).ok_or(FieldsError::Value("Mechanism"))
 }
 
-/// All but the tagged fields.
+/// Leaves the tagged fields for the caller to read.
 pub(super) fn read_acl(reader: &mut Reader<'_>) -> Result<MetadataRecord, FieldsError> {
     fn known<T>(value: Option<T>, field: &'static str) -> Result<T, FieldsError> {
         value.ok_or(FieldsError::Value(field))

@@ -1,4 +1,4 @@
-//! Bytes that Kafka would write, and records that come back as they went.
+//! Tests that metadata records round-trip and match Kafka's encoding.
 
 use bytes::Bytes;
 use proptest::collection::vec;
@@ -18,7 +18,7 @@ fn encoded(record: &MetadataRecord) -> Vec<u8> {
     out
 }
 
-/// By hand from the schemas: what Kafka's own tools read.
+/// The expected bytes are derived from Kafka's schemas.
 #[test]
 fn encodings_are_kafkas() {
     assert_eq!(encoded(&MetadataRecord::NoOp), [1, 20, 0, 0]);
@@ -298,7 +298,7 @@ proptest! {
         prop_assert!(MetadataRecord::decode(&bytes[..cut.index(bytes.len())]).is_err());
     }
 
-    /// Whatever the bytes are, the answer is a record that stands for them or an error.
+    /// Arbitrary input yields either an error or a record that round-trips.
     #[test]
     fn decoding_never_panics(key in 0..30_u8, version in 0..4_u8, fields in vec(any::<u8>(), 0..60)) {
         if let Ok(record) = MetadataRecord::decode(&[&[1, key, version][..], &fields].concat()) {

@@ -1,4 +1,4 @@
-//! The state of a classic group, and what may be asked of it.
+//! The state of a classic group, with its accessors and request validation.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,32 +14,31 @@ use crate::group::context::{Context, owned};
 use crate::group::record::{GroupMetadata, GroupRecord, MemberMetadata, text};
 use crate::group::timers;
 
-/// The protocol type of consumers; others (Connect's workers) assign other things than partitions.
+/// The protocol type of consumers. Other clients, such as Connect workers, do not assign partitions.
 pub(in crate::group) const CONSUMER_PROTOCOL: &str = "consumer";
 
-/// A group of the classic protocol.
+/// A group that uses the classic rebalance protocol.
 #[derive(Clone, Debug)]
 pub(in crate::group) struct ClassicGroup {
     pub(super) id: StrBytes,
-    /// What the log knows.
     pub(super) logged: Option<Logged>,
     pub(super) state: State,
-    /// Since when it is in that state, ms since the epoch.
+    /// Time of the last state change, in Unix milliseconds.
     pub(super) state_since_ms: Option<i64>,
     pub(super) generation: i32,
-    /// What the members assign. None has been there yet if it is not known: then the group has offsets only.
+    /// `None` if no member has ever joined, in which case the group only stores offsets.
     pub(super) protocol_type: Option<StrBytes>,
-    /// The assignor that was elected.
+    /// The selected assignor.
     pub(super) protocol: Option<StrBytes>,
     pub(super) leader: Option<StrBytes>,
     pub(super) members: BTreeMap<StrBytes, Member>,
-    /// The member id of each static member, by its instance id.
+    /// Maps each static member's instance id to its member id.
     pub(super) static_members: BTreeMap<StrBytes, StrBytes>,
-    /// Members that were given an id with which they have yet to join (KIP-394).
+    /// Member ids that were issued but have not yet been used to join (KIP-394).
     pub(super) pending_join: BTreeSet<StrBytes>,
-    /// Members that have not asked for their assignment in this generation.
+    /// Members that have not sent SyncGroup in this generation.
     pub(super) pending_sync: BTreeSet<StrBytes>,
-    /// The topics that the members subscribe to, as far as it can tell.
+    /// The union of the members' subscriptions, if known.
     pub(super) subscribed_topics: Option<BTreeSet<StrBytes>>,
 }
 
@@ -50,23 +49,24 @@ pub(super) struct Logged {
     pub(super) members: usize,
 }
 
-/// Where a group is in its rebalance.
+/// The rebalance state of a group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum State {
     /// No members.
     Empty,
-    /// Members join.
+    /// Waiting for members to join.
     PreparingRebalance {
         /// Set if the group was empty before.
         initial: Option<InitialDelay>,
     },
-    /// All have joined; the leader assigns.
+    /// All members have joined and are waiting for the leader's assignment.
     CompletingRebalance,
     /// The members have their assignments.
     Stable,
 }
 
-/// How a group's first rebalance waits: for as long as others keep joining, up to the rebalance time-out.
+/// The delay of a group's first rebalance. It is extended while members keep joining, up to the rebalance
+/// timeout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct InitialDelay {
     pub(super) delay: Span,
@@ -81,7 +81,7 @@ impl State {
 }
 
 impl ClassicGroup {
-    /// A group without members.
+    /// Creates an empty group.
     pub(in crate::group) fn new(id: StrBytes) -> ClassicGroup {
         ClassicGroup {
             id,
@@ -100,12 +100,12 @@ impl ClassicGroup {
         }
     }
 
-    /// Whether it has no members; nor are any joining, but for those that were only given an id.
+    /// Returns true if the group has no members. Ids in `pending_join` do not count.
     pub(in crate::group) fn is_empty(&self) -> bool {
         self.state == State::Empty
     }
 
-    /// The state's name as Kafka shows it.
+    /// Kafka's name for the current state.
     pub(in crate::group) fn state_name(&self) -> &'static str {
         match self.state {
             State::Empty => "Empty",
@@ -115,17 +115,16 @@ impl ClassicGroup {
         }
     }
 
-    /// The protocol type; empty if it never had members.
+    /// The protocol type, or an empty string if the group never had members.
     pub(in crate::group) fn protocol_type(&self) -> StrBytes {
         self.protocol_type.clone().unwrap_or_default()
     }
 
-    /// Whether its members are consumers.
     pub(in crate::group) fn uses_consumer_protocol(&self) -> bool {
         self.protocol_type.as_deref() == Some(CONSUMER_PROTOCOL)
     }
 
-    /// Whether a member subscribes to the topic; true if it is not known what consumers subscribe to.
+    /// Returns true if a member subscribes to the topic, or if the consumers' subscriptions are unknown.
     pub(in crate::group) fn is_subscribed_to(&self, topic: &str) -> bool {
         match &self.subscribed_topics {
             Some(topics) => topics.contains(topic.as_bytes()),
@@ -133,7 +132,7 @@ impl ClassicGroup {
         }
     }
 
-    /// From when on the retention of its offsets counts (KIP-211).
+    /// Returns the start of the retention period for the group's offsets (KIP-211).
     pub(in crate::group) fn offsets_expire(&self) -> Expiry {
         match (&self.protocol_type, &self.state) {
             (None, _) => Expiry::FromCommit,
@@ -145,7 +144,7 @@ impl ClassicGroup {
         }
     }
 
-    /// The group for DescribeGroups.
+    /// Builds the group's DescribeGroups entry.
     pub(in crate::group) fn describe(&self) -> DescribedGroup {
         let protocol = self.protocol.as_ref().filter(|_| self.state == State::Stable);
         let members = self.members.iter().map(|(id, member)| {
@@ -170,7 +169,7 @@ impl ClassicGroup {
         records.push(GroupRecord::Group { group: &self.id, value: None }.encode());
     }
 
-    /// The group as the log knows it, if it does; whether it rebalances, as it is now.
+    /// Visits the group as last logged, if it was. Only `rebalancing` comes from the in-memory state.
     pub(in crate::group) fn entries(&self, each: &mut dyn FnMut(CoordinatorEntry<'_>)) {
         let Some(Logged { generation, members }) = self.logged else { return };
         let rebalancing = !matches!(self.state, State::Empty | State::Stable);
@@ -183,7 +182,7 @@ impl ClassicGroup {
         });
     }
 
-    /// Whether a commit of this member in this generation counts.
+    /// Checks that the member may commit offsets in this generation.
     ///
     /// # Errors
     /// UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, REBALANCE_IN_PROGRESS.
@@ -203,7 +202,8 @@ impl ClassicGroup {
                 return Err(ErrorCode::IllegalGeneration);
             }
         } else if !transactional && !self.is_empty() {
-            // Someone from outside commits while there are members. Producers before KIP-447 may: they do not tell.
+            // Non-members may not commit to an active group. Transactional commits are exempt because
+            // producers sent no member id before KIP-447.
             return Err(ErrorCode::UnknownMemberId);
         }
         if !transactional && self.state == State::CompletingRebalance {
@@ -212,7 +212,7 @@ impl ClassicGroup {
         Ok(())
     }
 
-    /// A commit shows that a member is there.
+    /// Treats an offset commit as a heartbeat.
     pub(in crate::group) fn member_committed(&mut self, ctx: &mut Context<'_, '_>, member_id: &StrBytes) {
         if self.state == State::Stable || self.state.is_preparing() {
             self.expect_heartbeat(ctx, member_id);
@@ -220,7 +220,7 @@ impl ClassicGroup {
     }
 
     /// # Errors
-    /// UNKNOWN_MEMBER_ID; FENCED_INSTANCE_ID if another process has taken the static member's place.
+    /// UNKNOWN_MEMBER_ID, or FENCED_INSTANCE_ID if another process has replaced the static member.
     pub(super) fn validate_member(
         &self,
         member_id: &str,
@@ -236,7 +236,7 @@ impl ClassicGroup {
         if self.members.contains_key(member_id.as_bytes()) { Ok(()) } else { Err(ErrorCode::UnknownMemberId) }
     }
 
-    /// Whether a member with these terms could join without leaving the group without a common assignor.
+    /// Returns true if the joining member supports an assignor that all current members support.
     pub(super) fn supports(&self, protocol_type: &str, terms: &Terms) -> bool {
         if self.is_empty() {
             return !protocol_type.is_empty() && !terms.protocols.is_empty();
@@ -260,7 +260,7 @@ impl ClassicGroup {
         self.pending_join.is_empty() && self.members.values().all(|member| member.join.is_some())
     }
 
-    /// How long a rebalance waits: for the most patient member.
+    /// The longest rebalance timeout of any member.
     pub(super) fn rebalance_timeout(&self) -> Span {
         let longest = self.members.values().map(|member| member.terms.rebalance_timeout_ms).max();
         span_ms(longest.unwrap_or(0))
@@ -288,14 +288,14 @@ impl ClassicGroup {
         timers::Timer::Classic(self.id.clone(), timer)
     }
 
-    /// Gives a member its session time-out anew.
+    /// Resets a member's session timer.
     pub(super) fn expect_heartbeat(&self, ctx: &mut Context<'_, '_>, member_id: &StrBytes) {
         if let Some(member) = self.members.get(member_id) {
             ctx.schedule(self.timer(super::Timer::Heartbeat(member_id.clone())), member.session_timeout());
         }
     }
 
-    /// The group as it is now, with these assignments, for the log.
+    /// Encodes the current state of the group with the given assignments.
     pub(super) fn record(&self, assignment: impl Fn(&StrBytes, &Member) -> bytes::Bytes) -> Record {
         let protocol = self.protocol.as_deref();
         let said: Vec<_> = self
@@ -327,7 +327,7 @@ impl ClassicGroup {
         GroupRecord::Group { group: &self.id, value: Some(value) }.encode()
     }
 
-    /// What consumers say to their assignor begins with the topics that they subscribe to, whatever the version.
+    /// Collects the subscribed topics. Every version of a consumer's metadata starts with its topic list.
     pub(super) fn compute_subscribed_topics(&self) -> Option<BTreeSet<StrBytes>> {
         if !self.uses_consumer_protocol() {
             return None;
@@ -345,13 +345,13 @@ impl ClassicGroup {
     }
 }
 
-/// From when on the retention of a group's offsets counts.
+/// The start of the retention period for a group's offsets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::group) enum Expiry {
-    /// They are in use.
+    /// The offsets are in use and do not expire.
     Never,
-    /// From each commit.
+    /// Retention starts when each offset is committed.
     FromCommit,
-    /// From this time on, ms since the epoch.
+    /// Retention starts at this time, in Unix milliseconds.
     From(i64),
 }

@@ -1,4 +1,4 @@
-//! JoinGroup.
+//! Handles JoinGroup requests.
 
 use trial_wire::messages::{JoinGroupRequest, JoinGroupResponse};
 use trial_wire::{ErrorCode, StrBytes};
@@ -13,18 +13,18 @@ use crate::group::record::text::STRING_LENGTH_MAX;
 use crate::group::refusal::append_error;
 use trial_node::Span;
 
-/// From this version on, a member is told its id before it joins with it (KIP-394): one that gave up waiting does not stay
-/// behind as a member that nobody is.
+/// First version in which a member must obtain an id before joining (KIP-394). This keeps clients that time
+/// out from leaving ghost members behind.
 pub(in crate::group) const MEMBER_ID_REQUIRED: i16 = 4;
-/// From this version on, a leader can be told not to assign (KIP-814).
+/// First version in which the leader can be told to skip assignment (KIP-814).
 const SKIP_ASSIGNMENT: i16 = 9;
-/// How long a new member that waits for its first generation is believed to be there: it does not send heartbeats yet.
+/// Timeout for a new member, which sends no heartbeats while it waits for its first generation.
 const NEW_MEMBER_JOIN_TIMEOUT: Span = Span::from_secs(300);
 
-/// How much longer a new member's id is than what it begins with: a hyphen and a UUID.
+/// Length of the hyphen and UUID at the end of a generated member id.
 const MEMBER_ID_SUFFIX: usize = 37;
 
-/// A JoinGroup as it is carried out.
+/// A JoinGroup request being processed.
 struct Join<'a> {
     waiting: Waiting,
     client_id: &'a str,
@@ -35,7 +35,7 @@ struct Join<'a> {
     terms: Terms,
 }
 
-/// JoinGroup.
+/// Handles JoinGroup.
 pub(in crate::group) fn join(
     groups: &mut Groups,
     ctx: &mut Context<'_, '_>,
@@ -47,7 +47,7 @@ pub(in crate::group) fn join(
     }
 }
 
-/// The group that a member wanted to join exists, or cannot be made.
+/// Resumes a JoinGroup once the append that creates its group has committed or failed.
 pub(super) fn group_created(
     groups: &mut Groups,
     ctx: &mut Context<'_, '_>,
@@ -70,12 +70,12 @@ pub(super) fn group_created(
     }
 }
 
-/// The answer to a JoinGroup that failed.
+/// Builds a JoinGroup error response.
 pub(super) fn refusal(member_id: &str, error: ErrorCode) -> JoinGroupResponse {
     JoinGroupResponse::default().with_member_id(owned(member_id)).with_error_code(error.code())
 }
 
-/// If it fails, with which error, and which member id the answer says.
+/// Joins the group, creating it if needed. On failure, returns the member id and error to respond with.
 fn join_or_create(
     groups: &mut Groups,
     ctx: &mut Context<'_, '_>,
@@ -118,7 +118,7 @@ fn join_or_create(
     Ok(())
 }
 
-/// Whether a record can hold what the member says of itself, and the id that it is given.
+/// Returns true if the request's strings and the generated member id all fit in a record.
 fn fits_record(caller: Caller<'_>, body: &JoinGroupRequest) -> bool {
     let instance_id = body.group_instance_id.as_deref().unwrap_or_default();
     let mut protocols = body.protocols.iter().map(|protocol| protocol.name.len());
@@ -168,7 +168,7 @@ impl ClassicGroup {
         Ok(self.rejoin(ctx, join))
     }
 
-    /// Members that wait have their place; once a rebalance is over, all members have.
+    /// Checks the size limit. During the join phase, only members that have already joined hold a place.
     fn has_room_for(&self, ctx: &Context<'_, '_>, member_id: &StrBytes) -> bool {
         let member = self.members.get(member_id);
         let max = ctx.config.max_size;
@@ -181,7 +181,7 @@ impl ClassicGroup {
         }
     }
 
-    /// Someone who has no member id.
+    /// Handles a join without a member id.
     fn join_unknown(
         &mut self,
         ctx: &mut Context<'_, '_>,
@@ -231,20 +231,20 @@ impl ClassicGroup {
         self.rebalance_or_complete_join(ctx)
     }
 
-    /// A member of the group joins again.
+    /// Handles a join from an existing member.
     fn rejoin(&mut self, ctx: &mut Context<'_, '_>, join: Join<'_>) -> Option<Record> {
         let member = self.members.get(&join.member_id).expect("it was validated");
         let same = member.terms.protocols == join.terms.protocols;
         let leads = self.is_leader(&join.member_id);
         match self.state {
-            // It has lost the answer: here it is again.
+            // The member missed the response, so send it again.
             State::CompletingRebalance if same => {
                 let members = if leads { self.subscriptions() } else { Vec::new() };
                 let response = self.joined(&join.member_id).with_members(members);
                 ctx.out.respond(join.waiting.call, response);
                 None
             }
-            // A leader that joins again wants to assign anew: topics may have changed.
+            // The leader is excluded: it rejoins to trigger a new assignment, as topics may have changed.
             State::Stable if same && !leads => {
                 let response = self.joined(&join.member_id);
                 ctx.out.respond(join.waiting.call, response);
@@ -266,7 +266,7 @@ impl ClassicGroup {
         }
     }
 
-    /// A static member's process has started again: it takes the place of the one before, whose requests are refused (KIP-345).
+    /// Replaces a restarted static member and fences its previous incarnation (KIP-345).
     fn replace(
         &mut self,
         ctx: &mut Context<'_, '_>,
@@ -288,14 +288,14 @@ impl ClassicGroup {
                 ctx.out.append(vec![record], Then::Classic(self.id.clone(), then));
                 None
             }
-            // The leader may be assigning to the old id just now: in this generation the new one would get nothing.
+            // The leader may be assigning to the old id, leaving the new id nothing in this generation.
             State::Stable | State::CompletingRebalance => self.prepare_rebalance(ctx),
             State::PreparingRebalance { .. } => self.maybe_complete_join(ctx),
             State::Empty => unreachable!("an empty group has no members"),
         }
     }
 
-    /// Gives a static member another id. Requests that wait under the old one are refused.
+    /// Changes a static member's id and fails any requests pending under the old one.
     fn rename(
         &mut self,
         ctx: &mut Context<'_, '_>,
@@ -321,7 +321,7 @@ impl ClassicGroup {
         self.static_members.insert(instance_id.clone(), new_id.clone());
     }
 
-    /// What became of the record that a static member has another id.
+    /// Completes a static member's replacement, or rolls it back if the append failed.
     pub(super) fn static_member_replaced(
         &mut self,
         ctx: &mut Context<'_, '_>,
@@ -348,7 +348,7 @@ impl ClassicGroup {
             let members = if leads { self.subscriptions() } else { Vec::new() };
             self.joined(&new_id).with_skip_assignment(leads).with_members(members)
         } else {
-            // A leader that does not know that it leads does not assign.
+            // Report the old leader id so that a restarted leader does not run the assignor.
             self.joined(&new_id).with_leader(leader.unwrap_or_default())
         };
         ctx.out.respond(waiting.call, response);

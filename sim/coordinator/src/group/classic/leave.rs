@@ -1,4 +1,4 @@
-//! Heartbeat and LeaveGroup.
+//! Handles Heartbeat and LeaveGroup requests.
 
 use trial_wire::messages::leave_group_request::MemberIdentity;
 use trial_wire::messages::leave_group_response::MemberResponse;
@@ -10,13 +10,13 @@ use super::group::{ClassicGroup, State};
 use crate::group::context::{Context, Then};
 use crate::group::coordinator::{Group, Groups};
 
-/// From this version on, several members may leave at once, by their instance ids, too (KIP-345).
+/// First version in which several members can leave at once, optionally by instance id (KIP-345).
 const BATCH_LEAVE: i16 = 3;
 
-/// A member that wanted to leave, and why it may not.
+/// A member named in LeaveGroup and its error, if any.
 pub(in crate::group) type Left = (MemberIdentity, Option<ErrorCode>);
 
-/// Heartbeat.
+/// Handles Heartbeat.
 pub(in crate::group) fn heartbeat(
     groups: &mut Groups,
     ctx: &mut Context<'_, '_>,
@@ -33,7 +33,7 @@ pub(in crate::group) fn heartbeat(
     ctx.out.respond(caller.call, HeartbeatResponse::default().with_error_code(code));
 }
 
-/// LeaveGroup.
+/// Handles LeaveGroup.
 pub(in crate::group) fn leave(
     groups: &mut Groups,
     ctx: &mut Context<'_, '_>,
@@ -93,7 +93,7 @@ impl ClassicGroup {
         if self.state.is_preparing() { Err(ErrorCode::RebalanceInProgress) } else { Ok(()) }
     }
 
-    /// Each member with what became of its wish to leave, and the record of a group that is empty now.
+    /// Removes the members. Returns a result for each, plus a record to append if the group became empty.
     fn leave(
         &mut self,
         ctx: &mut Context<'_, '_>,
@@ -123,7 +123,7 @@ impl ClassicGroup {
         (left, record)
     }
 
-    /// Which member it is that leaves. An administrator names static members by their instance ids alone.
+    /// Resolves the id of a leaving member. Admin clients identify static members by instance id alone.
     fn leaving(&self, member: &MemberIdentity) -> Result<StrBytes, ErrorCode> {
         if member.member_id.is_empty() {
             let named = member.group_instance_id.as_ref().and_then(|id| self.static_members.get(id));

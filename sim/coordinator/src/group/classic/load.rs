@@ -1,4 +1,4 @@
-//! A classic group comes out of the log.
+//! Loads a classic group from the log and handles coordinator failover.
 
 use bytes::Bytes;
 
@@ -10,7 +10,7 @@ use trial_wire::messages::SyncGroupResponse;
 use trial_wire::{ErrorCode, StrBytes};
 
 impl ClassicGroup {
-    /// Takes in a generation that is in the log. A group that is `live` knows better what it is: it has written that itself.
+    /// Applies a logged generation. A `live` group wrote the record itself, so it keeps its in-memory state.
     pub(in crate::group) fn replay(&mut self, value: &GroupMetadata<'_>, live: bool) {
         self.logged = Some(Logged { generation: value.generation, members: value.members.len() });
         if live {
@@ -35,8 +35,8 @@ impl ClassicGroup {
         self.subscribed_topics = self.compute_subscribed_topics();
     }
 
-    /// The whole log has been replayed: every member gets its session time-out anew, and a group that is larger than allowed by
-    /// now, or that nobody has led yet, rebalances.
+    /// Starts every member's session timer after loading. Rebalances if the group exceeds the current size
+    /// limit or has had no leader since a downgrade.
     pub(in crate::group) fn activate(&mut self, ctx: &mut Context<'_, '_>) {
         for id in self.members.keys() {
             self.expect_heartbeat(ctx, id);
@@ -47,7 +47,7 @@ impl ClassicGroup {
         }
     }
 
-    /// The broker no longer leads: every request that waits is refused.
+    /// Fails all pending requests with NOT_COORDINATOR.
     pub(in crate::group) fn resign(&mut self, out: &mut Outbox) {
         for (id, member) in &mut self.members {
             if let Some(waiting) = member.join.take() {
@@ -63,7 +63,7 @@ impl ClassicGroup {
 
 fn member(protocol: Option<&str>, said: &MemberMetadata<'_>) -> Member {
     let protocols = protocol.map(|name| (owned(name), Bytes::copy_from_slice(said.subscription)));
-    // Before version 1 of the record there was no rebalance time-out.
+    // Version 0 of the record has no rebalance timeout.
     let rebalance_timeout_ms =
         if said.rebalance_timeout_ms == -1 { said.session_timeout_ms } else { said.rebalance_timeout_ms };
     Member {

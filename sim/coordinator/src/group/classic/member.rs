@@ -1,4 +1,4 @@
-//! A member of a classic group.
+//! Per-member state of a classic group.
 
 use bytes::Bytes;
 use trial_node::Span;
@@ -7,55 +7,51 @@ use trial_wire::messages::join_group_request::JoinGroupRequestProtocol;
 
 use crate::CallId;
 
-/// A member.
 #[derive(Clone, Debug)]
 pub(super) struct Member {
-    /// `group.instance.id`, if it is static (KIP-345).
+    /// The `group.instance.id` of a static member (KIP-345).
     pub(super) instance_id: Option<StrBytes>,
     pub(super) client_id: StrBytes,
     pub(super) client_host: StrBytes,
     pub(super) terms: Terms,
-    /// What the leader gave it in the present generation.
+    /// The assignment from the leader in the current generation.
     pub(super) assignment: Bytes,
-    /// The JoinGroup that waits for the others.
+    /// A JoinGroup waiting for the other members.
     pub(super) join: Option<Waiting>,
-    /// The SyncGroup that waits for the leader's, or for the log.
+    /// A SyncGroup waiting for the leader's assignment to arrive and commit.
     pub(super) sync: Option<CallId>,
-    /// It has not been in a generation yet: it does not know its id and cannot send heartbeats.
+    /// True until the member's first generation. Until then it lacks its id and cannot send heartbeats.
     pub(super) is_new: bool,
 }
 
-/// What a member says when it joins.
+/// The protocols and timeouts from a member's JoinGroup.
 #[derive(Clone, Debug)]
 pub(super) struct Terms {
-    /// Its assignors, the preferred first, with what it says to each.
+    /// Supported assignors and their metadata, in order of preference.
     pub(super) protocols: Vec<(StrBytes, Bytes)>,
-    /// How long a rebalance waits for it, in ms.
     pub(super) rebalance_timeout_ms: i32,
-    /// How long it may be silent, in ms.
     pub(super) session_timeout_ms: i32,
 }
 
-/// A JoinGroup that waits.
+/// A JoinGroup that has not been answered yet.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Waiting {
     pub(super) call: CallId,
     pub(super) version: i16,
 }
 
-/// What it takes to undo that a static member got another id.
+/// The state needed to roll back a static member's replacement.
 #[derive(Clone, Debug)]
 pub(in crate::group) struct Replaced {
     pub(super) instance_id: StrBytes,
     pub(super) old_id: StrBytes,
     pub(super) new_id: StrBytes,
     pub(super) old_terms: Terms,
-    /// The leader before.
     pub(super) old_leader: Option<StrBytes>,
 }
 
 impl Terms {
-    /// Before version 1 there was no rebalance time-out: the session time-out was both.
+    /// JoinGroup v0 has no rebalance timeout and uses the session timeout instead.
     pub(super) fn new(
         protocols: Vec<JoinGroupRequestProtocol>,
         rebalance_timeout_ms: i32,
@@ -78,13 +74,14 @@ impl Terms {
 }
 
 impl Member {
-    /// What it says to an assignor.
+    /// Returns the member's metadata for an assignor.
     pub(super) fn metadata(&self, protocol: &str) -> Bytes {
         let said = self.terms.protocols.iter().find(|(name, _)| name.as_str() == protocol);
         said.map(|(_, metadata)| metadata.clone()).unwrap_or_default()
     }
 
-    /// While it waits for the others it need not be heard of, unless nobody knows whether it still waits.
+    /// A member blocked in JoinGroup or SyncGroup need not send heartbeats. New members are not exempt, since
+    /// they may have given up waiting.
     pub(super) fn is_excused(&self) -> bool {
         !self.is_new && (self.join.is_some() || self.sync.is_some())
     }
@@ -94,7 +91,7 @@ impl Member {
     }
 }
 
-/// A time-out that a request tells; below 0 counts as 0.
+/// Converts a timeout from a request, treating negative values as zero.
 pub(super) fn span_ms(ms: i32) -> Span {
     Span::from_millis(u64::try_from(ms).unwrap_or(0))
 }

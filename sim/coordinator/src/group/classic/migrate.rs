@@ -1,4 +1,4 @@
-//! A classic group passes its members on to one of KIP-848, or takes them over from one.
+//! Moves members into and out of a classic group when it is upgraded to, or downgraded from, KIP-848.
 
 use trial_wire::ErrorCode;
 use trial_wire::StrBytes;
@@ -11,7 +11,7 @@ use crate::group::context::Context;
 use crate::group::migrant::Migrant;
 
 impl ClassicGroup {
-    /// Its id, its generation and its members, for a group of KIP-848.
+    /// Returns the group id, generation and members for an upgrade to KIP-848.
     pub(in crate::group) fn migrants(&self) -> (StrBytes, i32, Vec<Migrant>) {
         let migrants = self.members.iter().map(|(id, member)| Migrant {
             id: id.clone(),
@@ -26,8 +26,10 @@ impl ClassicGroup {
         (self.id.clone(), self.generation, migrants.collect())
     }
 
-    /// The record of a group that has these members of a KIP-848 group, in the generation of that one's epoch. It has no leader:
-    /// nobody has assigned anything in this generation, so whoever finds it so in the log has the members come together.
+    /// Builds the record of a group downgraded from KIP-848, using the group epoch as the generation.
+    ///
+    /// No member has run the assignor in this generation, so the record names no leader. That makes any
+    /// coordinator that loads it start a rebalance.
     pub(in crate::group) fn adopt(
         ctx: &Context<'_, '_>,
         id: StrBytes,
@@ -60,12 +62,12 @@ impl ClassicGroup {
         group.record(|_, member| member.assignment.clone())
     }
 
-    /// Whether it was one of KIP-848 and its members have not come together since.
+    /// Returns true if the group was downgraded from KIP-848 and has not rebalanced since.
     pub(in crate::group) fn is_adopted(&self) -> bool {
         self.state == State::Stable && self.leader.is_none()
     }
 
-    /// The group has been taken over: its members come together.
+    /// Starts the first rebalance after a downgrade.
     pub(super) fn adopted(&mut self, ctx: &mut Context<'_, '_>) -> Option<Record> {
         if !self.is_adopted() {
             return None;
@@ -76,7 +78,7 @@ impl ClassicGroup {
         self.prepare_rebalance(ctx)
     }
 
-    /// Everybody who waits for a rebalance is told `error`.
+    /// Fails all pending JoinGroup and SyncGroup requests with `error`.
     pub(in crate::group) fn refuse_waiting(&mut self, ctx: &mut Context<'_, '_>, error: ErrorCode) {
         let mut refused = Vec::new();
         for (id, member) in &mut self.members {

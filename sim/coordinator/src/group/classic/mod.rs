@@ -1,8 +1,10 @@
-//! Groups of the classic protocol (KIP-62, KIP-134, KIP-345, KIP-394, KIP-559).
+//! The classic group protocol (KIP-62, KIP-134, KIP-345, KIP-394, KIP-559).
 //!
-//! A rebalance: members join ([`join`]) until all that are known have, or time is up; the leader gets everybody's
-//! subscriptions, assigns, and hands the assignment in ([`sync`]); it goes into the log, and once it is committed every member
-//! gets its part. Between the two, membership lives in memory only: what the log knows is the last generation that was handed in.
+//! A rebalance has two phases. In the [`join`] phase, the coordinator waits until all known members have
+//! joined or the timeout expires, then sends their subscriptions to the leader. In the [`sync`] phase, the
+//! leader submits an assignment, and each member receives its share once the record is committed.
+//!
+//! Between the phases, membership exists only in memory. The log holds the last synced generation.
 
 mod group;
 mod join;
@@ -26,41 +28,40 @@ use super::context::{Context, owned};
 use super::coordinator::{Group, Groups};
 use crate::CallId;
 
-/// What is due in a group.
+/// The timers of a classic group.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Timer {
-    /// The time to join is up.
+    /// The join phase timed out.
     Join,
-    /// The time to ask for the assignment is up.
+    /// The sync phase timed out.
     Sync,
-    /// A member has not been heard of for too long; also one that was given an id and did not come back.
+    /// A member's session expired, or a pending member never joined with its id.
     Heartbeat(StrBytes),
-    /// The group was one of KIP-848 until now: its members have to come together.
+    /// The group was just downgraded from KIP-848 and must rebalance.
     Adopted,
 }
 
 impl Timer {
-    /// The first in order.
+    /// The smallest value in sort order.
     pub(super) const FIRST: Timer = Timer::Join;
 }
 
-/// What follows on an append for a classic group.
+/// The action to take when a classic group's append completes.
 #[derive(Clone, Debug)]
 pub(super) enum Then {
-    /// The group exists: the member that it was made for may join.
+    /// Resume the JoinGroup that created the group.
     Join(Box<Joining>),
-    /// The generation is in the log: the members get their assignments.
+    /// Send the members their assignments.
     Synced {
-        /// The generation.
         generation: i32,
         /// Each member's assignment.
         assignments: Vec<(StrBytes, bytes::Bytes)>,
     },
-    /// A static member has another member id, with which it gets on in the present generation.
+    /// Let a replaced static member continue in the current generation under its new id.
     Replaced(Box<Replaced>),
 }
 
-/// A JoinGroup that waits for its group.
+/// A JoinGroup waiting for its group to be created.
 #[derive(Clone, Debug)]
 pub(super) struct Joining {
     call: CallId,
@@ -71,29 +72,24 @@ pub(super) struct Joining {
 }
 
 impl Joining {
-    /// A JoinGroup, for later.
     pub(super) fn new(caller: Caller<'_>, body: JoinGroupRequest) -> Joining {
         let Caller { call, version, client_id, client_host, .. } = caller;
         Joining { call, version, client_id: owned(client_id), client_host: owned(client_host), body }
     }
 }
 
-/// Who asks.
+/// The header fields and origin of a request.
 #[derive(Clone, Copy)]
 pub(super) struct Caller<'a> {
-    /// Names the request.
     pub(super) call: CallId,
-    /// Its version.
     pub(super) version: i16,
-    /// The caller's `client.id`.
     pub(super) client_id: &'a str,
-    /// Where the caller is.
     pub(super) client_host: &'a str,
-    /// As in [`Request`](crate::Request).
+    /// See [`Request`](crate::Request).
     pub(super) describes: Option<&'a dyn Fn(&TopicName) -> bool>,
 }
 
-/// An append for the group `id` is committed, or has failed with `error`.
+/// Continues after an append for group `id` has committed or failed with `error`.
 pub(super) fn appended(
     groups: &mut Groups,
     ctx: &mut Context<'_, '_>,
@@ -113,13 +109,13 @@ pub(super) fn appended(
     }
 }
 
-/// The broker no longer leads: what waits for an append is refused.
+/// Fails the request waiting on an append when the coordinator resigns.
 pub(super) fn refuse_waiting(out: &mut super::context::Outbox, then: Then) {
     match then {
         Then::Join(joining) => {
             out.respond(joining.call, join::refusal(&joining.body.member_id, ErrorCode::NotCoordinator));
         }
-        // The members' own requests are refused with the group.
+        // `ClassicGroup::resign` fails these requests.
         Then::Synced { .. } | Then::Replaced(_) => {}
     }
 }

@@ -1,4 +1,6 @@
-//! How a classic group gets from one generation to the next. What returns a record wants it appended.
+//! Moves a classic group from one generation to the next.
+//!
+//! When a method returns a record, the caller must append it.
 
 use trial_node::TraceEvent;
 use trial_wire::messages::JoinGroupResponse;
@@ -12,7 +14,6 @@ use crate::Record;
 use crate::group::context::{Context, Then};
 
 impl ClassicGroup {
-    /// Something is due.
     pub(in crate::group) fn handle_timeout(&mut self, ctx: &mut Context<'_, '_>, timer: Timer) {
         let record = match timer {
             Timer::Join => self.join_timed_out(ctx),
@@ -25,12 +26,12 @@ impl ClassicGroup {
         }
     }
 
-    /// Has everybody join anew, unless that is already so; then sees whether all have.
+    /// Starts a rebalance, or tries to complete the join phase if one is under way.
     pub(super) fn rebalance_or_complete_join(&mut self, ctx: &mut Context<'_, '_>) -> Option<Record> {
         if self.state.is_preparing() { self.maybe_complete_join(ctx) } else { self.prepare_rebalance(ctx) }
     }
 
-    /// Has everybody join anew.
+    /// Starts a rebalance, which requires every member to rejoin.
     pub(super) fn prepare_rebalance(&mut self, ctx: &mut Context<'_, '_>) -> Option<Record> {
         if self.state == State::CompletingRebalance {
             self.refuse_assignments(ctx, ErrorCode::RebalanceInProgress);
@@ -53,7 +54,7 @@ impl ClassicGroup {
         None
     }
 
-    /// Goes on to the next generation if all have joined; a first rebalance always waits its time.
+    /// Completes the join phase if all members have joined. An initial rebalance always waits out its delay.
     pub(super) fn maybe_complete_join(&mut self, ctx: &mut Context<'_, '_>) -> Option<Record> {
         if self.state == (State::PreparingRebalance { initial: None }) && self.all_joined() {
             return self.complete_join(ctx);
@@ -61,7 +62,7 @@ impl ClassicGroup {
         None
     }
 
-    /// Takes a member out: one that leaves or is not heard of. Its JoinGroup, if it waits with one, is refused.
+    /// Removes a member that left or timed out, and fails its pending requests.
     pub(super) fn remove(&mut self, ctx: &mut Context<'_, '_>, member_id: &StrBytes) {
         self.pending_join.remove(member_id);
         self.pending_sync.remove(member_id);
@@ -81,8 +82,8 @@ impl ClassicGroup {
         }
     }
 
-    /// The next generation begins with those that have joined, and static members (KIP-345: they are missed only when their
-    /// session is over). The record, if nobody is left.
+    /// Starts the next generation with the members that joined. Static members stay until their session
+    /// expires (KIP-345). Returns a record if the group is now empty.
     fn complete_join(&mut self, ctx: &mut Context<'_, '_>) -> Option<Record> {
         ctx.out.timers.cancel(&self.timer(Timer::Join));
         let missing = |member: &super::member::Member| member.join.is_none() && member.instance_id.is_none();
@@ -92,11 +93,11 @@ impl ClassicGroup {
             self.remove(ctx, &id);
         }
         if !self.elect_joined_leader() && !self.members.is_empty() {
-            // Only static members are left, and none has joined: until their sessions are over.
+            // Only static members remain and none has joined. Keep waiting until their sessions expire.
             ctx.schedule(self.timer(Timer::Join), self.rebalance_timeout());
             return None;
         }
-        // A generation is an INT32 that began at 0: no group lives to see its end.
+        // The generation is an INT32 starting at 0, so in practice it never wraps.
         self.generation = self.generation.wrapping_add(1).max(0);
         self.pending_sync.clear();
         self.protocol = self.select_protocol();
@@ -116,7 +117,7 @@ impl ClassicGroup {
         None
     }
 
-    /// Answers everybody's JoinGroup.
+    /// Answers all pending JoinGroup requests.
     fn tell_generation(&mut self, ctx: &mut Context<'_, '_>) {
         let ids: Vec<_> = self.members.keys().cloned().collect();
         for id in ids {
@@ -132,7 +133,7 @@ impl ClassicGroup {
         }
     }
 
-    /// The answer to a JoinGroup of a member of this generation, but for what only the leader is told.
+    /// Builds a JoinGroup response for this generation, without the leader-only member list.
     pub(super) fn joined(&self, member_id: &StrBytes) -> JoinGroupResponse {
         JoinGroupResponse::default()
             .with_member_id(member_id.clone())
@@ -142,7 +143,7 @@ impl ClassicGroup {
             .with_leader(self.leader.clone().unwrap_or_default())
     }
 
-    /// What everybody says to the elected assignor.
+    /// Returns each member's metadata for the selected assignor.
     pub(super) fn subscriptions(&self) -> Vec<JoinGroupResponseMember> {
         let protocol = self.protocol.as_deref().unwrap_or_default();
         let members = self.members.iter().map(|(id, member)| {
@@ -154,7 +155,7 @@ impl ClassicGroup {
         members.collect()
     }
 
-    /// Whether the leader has joined, or another that has now leads.
+    /// Keeps the leader if it has rejoined, or picks a member that has. Returns false if there is none.
     fn elect_joined_leader(&mut self) -> bool {
         let has_joined = |id: &StrBytes| self.members.get(id).is_some_and(|member| member.join.is_some());
         if self.leader.as_ref().is_some_and(has_joined) {
@@ -184,7 +185,7 @@ impl ClassicGroup {
         }
     }
 
-    /// Members that joined and never asked for their assignment are gone.
+    /// Removes members that joined but never sent SyncGroup.
     fn sync_timed_out(&mut self, ctx: &mut Context<'_, '_>) -> Option<Record> {
         let in_generation = matches!(self.state, State::CompletingRebalance | State::Stable);
         if !in_generation || self.pending_sync.is_empty() {

@@ -1,4 +1,4 @@
-//! SyncGroup.
+//! Handles SyncGroup requests.
 
 use bytes::Bytes;
 use trial_wire::messages::{SyncGroupRequest, SyncGroupResponse};
@@ -10,10 +10,10 @@ use crate::group::context::{Context, Then};
 use crate::group::coordinator::{Group, Groups};
 use crate::group::refusal::append_error;
 
-/// From this version on, the request must tell protocol type and name (KIP-559).
+/// First version that requires the protocol type and name (KIP-559).
 const PROTOCOL_REQUIRED: i16 = 5;
 
-/// SyncGroup.
+/// Handles SyncGroup.
 pub(in crate::group) fn sync(
     groups: &mut Groups,
     ctx: &mut Context<'_, '_>,
@@ -38,7 +38,7 @@ pub(in crate::group) fn sync(
     }
 }
 
-/// The answer to a SyncGroup that failed.
+/// Builds a SyncGroup error response.
 pub(super) fn refusal(error: ErrorCode) -> SyncGroupResponse {
     SyncGroupResponse::default().with_error_code(error.code())
 }
@@ -90,7 +90,7 @@ impl ClassicGroup {
         }
     }
 
-    /// The leader has assigned: members that it has forgotten get nothing.
+    /// Appends the leader's assignment. Members it omits get an empty assignment.
     fn log_assignments(&mut self, ctx: &mut Context<'_, '_>, body: SyncGroupRequest) {
         let given: Vec<_> =
             body.assignments.into_iter().map(|given| (given.member_id, given.assignment)).collect();
@@ -99,7 +99,7 @@ impl ClassicGroup {
         ctx.out.append(vec![record], Then::Classic(self.id.clone(), then));
     }
 
-    /// What became of the record of a generation.
+    /// Ends the sync phase once the generation's record has committed or failed.
     pub(super) fn synced(
         &mut self,
         ctx: &mut Context<'_, '_>,
@@ -107,7 +107,7 @@ impl ClassicGroup {
         assignments: Vec<(StrBytes, Bytes)>,
         error: Option<ErrorCode>,
     ) {
-        // While it was on its way, others may have joined.
+        // Another rebalance may have started while the append was in flight.
         if self.state != State::CompletingRebalance || self.generation != generation {
             return;
         }
@@ -134,7 +134,7 @@ impl ClassicGroup {
         }
     }
 
-    /// Takes the assignments back, and answers those that wait for theirs with `error`.
+    /// Clears the assignments and fails pending SyncGroup requests with `error`.
     pub(super) fn refuse_assignments(&mut self, ctx: &mut Context<'_, '_>, error: ErrorCode) {
         let mut refused = Vec::new();
         for (id, member) in &mut self.members {

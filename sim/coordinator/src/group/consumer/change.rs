@@ -1,4 +1,4 @@
-//! What a heartbeat changes in a group.
+//! Computes the records by which a heartbeat updates the member, group epoch and target assignment.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -13,32 +13,30 @@ use super::{ConsumerGroup, TopicMetadata};
 use crate::Record;
 use crate::group::context::Context;
 
-/// Whom a heartbeat is from: what was known of the member before it.
+/// The state of a heartbeat's sender before the heartbeat.
 pub(super) struct Sender<'g> {
-    /// A static member whose place it takes, if it comes back under another id.
+    /// The previous member id of a static member that rejoins under a new one.
     pub(super) predecessor: Option<&'g StrBytes>,
-    /// Whether it was no member, nor is it anybody's successor.
+    /// True if the sender is neither an existing member nor a replacement for one.
     pub(super) is_new: bool,
-    /// What it had said of itself.
     pub(super) metadata: MemberMetadata,
-    /// What it had.
     pub(super) assignment: MemberAssignment,
 }
 
 impl<'g> Sender<'g> {
-    /// Nobody that is known.
+    /// A new member.
     pub(super) fn new() -> Sender<'g> {
         let Member { metadata, assignment } = Member::default();
         Sender { predecessor: None, is_new: true, metadata, assignment }
     }
 
-    /// A member.
+    /// An existing member.
     pub(super) fn known(member: &Member) -> Sender<'g> {
         let Member { metadata, assignment } = member.clone();
         Sender { predecessor: None, is_new: false, metadata, assignment }
     }
 
-    /// A static member under another id: it gets all that was left behind, in a new life.
+    /// A static member rejoining under a new id. It inherits the partitions, but its epoch starts over.
     pub(super) fn successor(predecessor: &'g StrBytes, member: &Member) -> Sender<'g> {
         let assigned = member.assignment.assigned.clone();
         Sender {
@@ -50,34 +48,32 @@ impl<'g> Sender<'g> {
     }
 }
 
-/// What a heartbeat changes in a group, before anything of it is in the log.
+/// The changes a heartbeat makes to a group, not yet written to the log.
 pub(super) struct Change<'a, 'g> {
-    /// The group as it is in the log.
+    /// The group's current logged state.
     pub(super) group: &'g ConsumerGroup,
     /// The sender's member id.
     pub(super) id: &'a StrBytes,
-    /// What was known of the sender.
     pub(super) sender: &'a Sender<'g>,
-    /// What the sender says of itself now.
+    /// The sender's updated metadata.
     pub(super) metadata: &'a MemberMetadata,
-    /// What is to be appended, in this order.
+    /// The records to append, in order.
     pub(super) records: Vec<Record>,
 }
 
-/// The group epoch and the topics that go with it.
+/// A group epoch and its subscription metadata.
 pub(super) struct Renewal<'g> {
-    /// The group epoch.
     pub(super) epoch: i32,
     /// The subscribed topics that exist.
     pub(super) topics: Cow<'g, BTreeMap<TopicName, TopicMetadata>>,
-    /// What the regular expressions are resolved to.
+    /// The resolved regex subscriptions.
     pub(super) regexes: Cow<'g, Regexes>,
-    /// Whether the topics in the log have been looked at and are right.
+    /// True if the logged topic metadata is known to be up to date.
     pub(super) topics_confirmed: bool,
 }
 
 impl<'a, 'g: 'a> Change<'a, 'g> {
-    /// The member is new, or says something else of itself, or takes another's place.
+    /// Writes the member's metadata if the member is new, has changed, or replaces a static member.
     pub(super) fn member(&mut self) {
         if let Some(old) = self.sender.predecessor {
             self.group.member_tombstones(old, &mut self.records);
@@ -88,10 +84,10 @@ impl<'a, 'g: 'a> Change<'a, 'g> {
         }
     }
 
-    /// The group epoch grows with a new member, another subscription, or other topics.
+    /// Bumps the group epoch if a member joined or the subscriptions or topics changed.
     ///
     /// # Errors
-    /// What is wrong with the sender's regular expression.
+    /// Fails if the sender's regex is invalid.
     pub(super) fn epoch(
         &mut self,
         ctx: &Context<'_, '_>,
@@ -129,8 +125,8 @@ impl<'a, 'g: 'a> Change<'a, 'g> {
         })
     }
 
-    /// The epoch of the target assignment, which is made anew if the group epoch has left it behind, and what it gives the
-    /// member.
+    /// Returns the assignment epoch and the member's target partitions. Recomputes the target assignment
+    /// first if it is behind the group epoch.
     pub(super) fn target(&mut self, ctx: &Context<'_, '_>, renewal: &Renewal<'_>) -> (i32, Partitions) {
         let group = self.group;
         if renewal.epoch <= group.target_epoch {
@@ -146,7 +142,7 @@ impl<'a, 'g: 'a> Change<'a, 'g> {
         let mut targets = members.assign(assignor, &renewal.topics, &renewal.regexes);
         for (&member, partitions) in &targets {
             let before = group.targets.get(member.as_bytes());
-            // The tombstone of a predecessor of the same id is on its way, too.
+            // If the predecessor had the same id, this batch tombstones its target, so write it again.
             let replaced = self.sender.predecessor.is_some_and(|old| old.as_str() == member);
             if replaced || before != Some(partitions) {
                 self.records.push(group.target_record(member, partitions));

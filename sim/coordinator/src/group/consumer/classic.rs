@@ -1,8 +1,8 @@
-//! Members of a KIP-848 group that use the classic protocol: JoinGroup, SyncGroup and Heartbeat.
+//! Handles JoinGroup, SyncGroup and Heartbeat for classic members of a KIP-848 group.
 //!
-//! To such a member the group is one that is led by somebody else. Its generation is its member epoch. JoinGroup is its heartbeat
-//! that says what it is subscribed to and what it holds: it takes the next step towards its target; SyncGroup tells what it has
-//! then. When there is another step to take, Heartbeat says that a rebalance is in progress.
+//! A classic member sees a group led by another member, with its member epoch as the generation. JoinGroup
+//! reports its subscription and owned partitions and runs one reconciliation step. SyncGroup returns the
+//! resulting assignment. Heartbeat returns REBALANCE_IN_PROGRESS when another step is needed.
 
 use trial_wire::messages::{
     HeartbeatRequest, JoinGroupRequest, JoinGroupResponse, SyncGroupRequest, SyncGroupResponse,
@@ -24,7 +24,7 @@ use crate::group::{classic, timers};
 use super::assignor::Partitions;
 
 impl ConsumerGroup {
-    /// JoinGroup, with a group that is not empty. If it fails, with which error, and which member id the answer says.
+    /// Handles JoinGroup for a non-empty group. On failure, returns the member id and error to respond with.
     pub(in crate::group) fn join(
         &mut self,
         ctx: &mut Context<'_, '_>,
@@ -53,7 +53,7 @@ impl ConsumerGroup {
         if let Some(old) = sender.predecessor
             && self.downgrades_without(ctx.config, std::slice::from_ref(old))
         {
-            // The last of its kind comes back as a classic member: it joins what is a classic group then.
+            // The last KIP-848 member is rejoining as a classic member. Downgrade the group, then join it.
             let records = self.downgrade(ctx, std::slice::from_ref(old));
             let joining = Box::new(Joining::new(caller, body));
             ctx.out.append(records, Then::Classic(self.group_id.clone(), classic::Then::Join(joining)));
@@ -62,8 +62,8 @@ impl ConsumerGroup {
 
         let metadata = joined_metadata(&sender.metadata, caller, &body, &said);
         let holds = by_id(&said.owned, ctx.env.metadata);
-        // It may be carried out after an append, without the caller's rights; and as in Kafka, members that have an expression
-        // see to it themselves.
+        // Do not resolve regexes here: the join may resume after an append, without the caller's permissions.
+        // As in Kafka, members with a regex trigger resolution themselves.
         let advance = self.advance(ctx, &id, (&sender, &metadata), Some(&holds), Resolving::Nothing);
         let Advance { records, assignment, topics_confirmed } =
             advance.expect("a classic member brings no regular expression");
@@ -85,8 +85,10 @@ impl ConsumerGroup {
         Ok(())
     }
 
-    /// What a member is subscribed to; `None` if it is no consumer, says it in a way that nobody understands, or has no assignor
-    /// in common with the other classic members, who must be able to go on without this coordinator's.
+    /// Decodes the member's subscription.
+    ///
+    /// Returns `None` if the member is not a consumer, its metadata is malformed, or it shares no assignor
+    /// with the other classic members. They need a common assignor in case the group is downgraded.
     fn read_subscription<'a>(&self, body: &'a JoinGroupRequest) -> Option<Subscription<'a>> {
         let all_support = |name: &str| {
             let mut classic = self.members.values().filter_map(|member| member.metadata.classic.as_ref());
@@ -98,7 +100,7 @@ impl ConsumerGroup {
         Subscription::decode(&first.metadata).ok()
     }
 
-    /// Whom a JoinGroup is from.
+    /// Identifies the sender of a JoinGroup.
     fn joining(
         &self,
         id: &StrBytes,
@@ -109,8 +111,8 @@ impl ConsumerGroup {
         let Some(instance_id) = instance_id else {
             return match self.members.get(id) {
                 Some(member) => Ok(Sender::known(member)),
-                // Whoever was told this id by a coordinator that has forgotten it is new; but new members hold nothing. This one
-                // was thrown out, and has to drop what may be another's before it comes back.
+                // An unknown id normally means a new member, but new members own no partitions. This one was
+                // evicted and must drop its partitions, which may have been reassigned, before it rejoins.
                 None if said.owned.iter().any(|topic| !topic.partitions.is_empty()) => {
                     Err(ErrorCode::UnknownMemberId)
                 }
@@ -126,7 +128,7 @@ impl ConsumerGroup {
         }
     }
 
-    /// SyncGroup.
+    /// Handles SyncGroup.
     pub(in crate::group) fn sync(
         &self,
         ctx: &mut Context<'_, '_>,
@@ -144,7 +146,7 @@ impl ConsumerGroup {
         if differs(&body.protocol_type, CONSUMER_PROTOCOL) || differs(&body.protocol_name, name) {
             return Err(ErrorCode::InconsistentGroupProtocol);
         }
-        // A member that has partitions to give up has to know it first.
+        // A member with partitions to revoke must receive that assignment before it rejoins.
         if self.epoch > assignment.epoch && assignment.state != MemberState::UnrevokedPartitions {
             self.expect_join(ctx, &body.member_id, metadata);
             return Err(ErrorCode::RebalanceInProgress);
@@ -160,10 +162,11 @@ impl ConsumerGroup {
         Ok(())
     }
 
-    /// Heartbeat.
+    /// Handles Heartbeat.
     ///
     /// # Errors
-    /// REBALANCE_IN_PROGRESS if it shall join again; UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION.
+    /// REBALANCE_IN_PROGRESS if the member must rejoin; UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID,
+    /// ILLEGAL_GENERATION.
     pub(in crate::group) fn classic_heartbeat(
         &self,
         ctx: &mut Context<'_, '_>,
@@ -188,7 +191,7 @@ impl ConsumerGroup {
         Ok(())
     }
 
-    /// Whether others still hold something that a member is to get.
+    /// Returns true if other members still own partitions in this member's target.
     fn waits_for_others(&self, id: &StrBytes, member: &Member) -> bool {
         let missing = self.targets.get(id).into_iter().flatten();
         missing
@@ -212,7 +215,7 @@ impl ConsumerGroup {
         if member.metadata.classic.is_some() { Ok(member) } else { Err(ErrorCode::UnknownMemberId) }
     }
 
-    /// A classic member is told to join again; it was perhaps told so before.
+    /// Starts a classic member's rejoin timer, unless it is already running.
     fn expect_join(&self, ctx: &mut Context<'_, '_>, id: &StrBytes, metadata: &MemberMetadata) {
         let timer = Timer::Join(id.clone());
         if !ctx.out.timers.is_set(&timers::Timer::Consumer(self.group_id.clone(), timer.clone())) {
@@ -221,7 +224,7 @@ impl ConsumerGroup {
     }
 }
 
-/// What is known of a member after a JoinGroup.
+/// Returns the member's metadata updated from a JoinGroup.
 fn joined_metadata(
     before: &MemberMetadata,
     caller: Caller<'_>,
@@ -236,7 +239,7 @@ fn joined_metadata(
     if let Some(rack_id) = said.rack_id {
         metadata.rack_id = Some(owned(rack_id));
     }
-    // Before version 1 there was no rebalance time-out: the session time-out was both.
+    // JoinGroup v0 has no rebalance timeout and uses the session timeout instead.
     metadata.rebalance_timeout_ms =
         if body.rebalance_timeout_ms < 0 { body.session_timeout_ms } else { body.rebalance_timeout_ms };
     metadata.subscribed_topic_names = said.topics.iter().map(|name| TopicName(owned(name))).collect();
@@ -246,7 +249,7 @@ fn joined_metadata(
     metadata
 }
 
-/// Partitions by the ids of their topics, if these exist.
+/// Converts topic names to ids, skipping unknown topics.
 pub(super) fn by_id(said: &[embedded::TopicPartitions<'_>], metadata: &dyn ClusterMetadata) -> Partitions {
     let known = said.iter().filter_map(|topic| {
         Some(each_of(metadata.topic_id(&TopicName(owned(topic.topic)))?, &topic.partitions))
@@ -254,7 +257,7 @@ pub(super) fn by_id(said: &[embedded::TopicPartitions<'_>], metadata: &dyn Clust
     known.flatten().collect()
 }
 
-/// Partitions as a classic member is told them; topics that are gone have no name to tell.
+/// Encodes an assignment for a classic member, skipping deleted topics.
 pub(super) fn as_assignment(
     partitions: &Partitions,
     said: &[u8],

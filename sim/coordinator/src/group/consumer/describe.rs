@@ -1,4 +1,4 @@
-//! ConsumerGroupDescribe.
+//! Builds ConsumerGroupDescribe responses.
 
 use trial_wire::messages::consumer_group_describe_response::{
     Assignment, DescribedGroup, Member as DescribedMember, TopicPartitions,
@@ -12,12 +12,12 @@ use super::target::preferred_assignor;
 use crate::ClusterMetadata;
 use crate::group::ServerAssignor;
 
-/// The member types of KIP-1099: those that use the classic protocol, and those that use KIP-848's.
+/// Member type codes from KIP-1099.
 const CLASSIC_MEMBER: i8 = 0;
 const CONSUMER_MEMBER: i8 = 1;
 
 impl ConsumerGroup {
-    /// The group for ConsumerGroupDescribe.
+    /// Builds the group's ConsumerGroupDescribe entry.
     pub(in crate::group) fn describe(
         &self,
         configured: &[ServerAssignor],
@@ -61,7 +61,7 @@ fn describe_member(
         .with_member_type(if said.classic.is_some() { CLASSIC_MEMBER } else { CONSUMER_MEMBER })
 }
 
-/// Topics that have been deleted have no name to show.
+/// Skips deleted topics, whose names are no longer known.
 fn describe_partitions(partitions: &Partitions, metadata: &dyn ClusterMetadata) -> Assignment {
     let topics = by_topic(partitions).into_iter().filter_map(|topic| {
         let name: &TopicName = metadata.topic_name(topic.topic_id)?;

@@ -1,5 +1,7 @@
-//! LeaveGroup to a group of KIP-848: classic members leave, and an administrator takes static members out. Others leave by a
-//! heartbeat.
+//! Handles LeaveGroup for a KIP-848 group.
+//!
+//! Classic members use it to leave, and admin clients use it to remove static members. All other members
+//! leave with a heartbeat.
 
 use trial_wire::messages::leave_group_request::MemberIdentity;
 use trial_wire::{ErrorCode, StrBytes};
@@ -10,7 +12,7 @@ use crate::group::classic::Left;
 use crate::group::context::Context;
 
 impl ConsumerGroup {
-    /// What becomes of each, and the records that take the known ones out, in one epoch.
+    /// Returns a result per member, and the records that remove the known ones in a single epoch bump.
     pub(in crate::group) fn evict(
         &self,
         ctx: &mut Context<'_, '_>,
@@ -23,7 +25,7 @@ impl ConsumerGroup {
                 let error = match self.evicted(&member) {
                     Ok(id) if out.contains(&id) => Some(ErrorCode::UnknownMemberId),
                     Ok(id) => {
-                        // Who was named by its instance id alone is told by both.
+                        // The response includes the member id even if the request had only the instance id.
                         member.member_id.clone_from(&id);
                         out.push(id);
                         None

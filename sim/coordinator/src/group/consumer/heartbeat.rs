@@ -1,4 +1,4 @@
-//! ConsumerGroupHeartbeat: how members join, tell what they hold, are told what is theirs, and leave.
+//! Handles ConsumerGroupHeartbeat, which members use to join, receive and acknowledge assignments, and leave.
 
 use trial_wire::messages::consumer_group_heartbeat_response::{Assignment, TopicPartitions};
 use trial_wire::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
@@ -19,21 +19,19 @@ use crate::group::classic::Caller;
 use crate::group::context::{Context, Then};
 use crate::group::record::text::STRING_LENGTH_MAX;
 
-/// From this version on the member makes its id itself (KIP-1082).
+/// First version in which the client generates its own member id (KIP-1082).
 const CLIENT_MAKES_MEMBER_ID: i16 = 1;
 
-/// A heartbeat and who sent it.
+/// A heartbeat request and its caller.
 pub(in crate::group) struct Heartbeat<'a> {
-    /// Who sent it.
     pub(in crate::group) caller: Caller<'a>,
-    /// The request.
     pub(in crate::group) body: ConsumerGroupHeartbeatRequest,
-    /// To be appended before whatever the heartbeat appends (the tombstone of the classic group that this one takes the place
-    /// of, and what the members of that have); to be left out if the heartbeat is refused.
+    /// Records that convert a classic group: its tombstone and its members' state. They precede the
+    /// heartbeat's own records and are dropped if the heartbeat is rejected.
     pub(in crate::group) before: Vec<Record>,
 }
 
-/// Why a heartbeat is refused.
+/// The reason a heartbeat was rejected.
 struct Refusal {
     error: ErrorCode,
     message: String,
@@ -43,25 +41,26 @@ fn refused<T>(error: ErrorCode, message: impl Into<String>) -> Result<T, Refusal
     Err(Refusal { error, message: message.into() })
 }
 
-/// What a member's word leads to.
+/// The result of updating and reconciling a member.
 pub(super) struct Advance {
     pub(super) records: Vec<Record>,
-    /// What the member has now.
+    /// The member's new assignment.
     pub(super) assignment: MemberAssignment,
-    /// Whether the group's topics were found to be what the log says.
+    /// True if the logged topic metadata is known to be up to date.
     pub(super) topics_confirmed: bool,
 }
 
-/// What a heartbeat leads to.
+/// The result of a heartbeat.
 struct Decision {
     records: Vec<Record>,
     response: ConsumerGroupHeartbeatResponse,
-    /// Whether the group's topics were found to be what the log says.
+    /// True if the logged topic metadata is known to be up to date.
     topics_confirmed: bool,
 }
 
-/// ConsumerGroupHeartbeat. `group` is `None` if there is no such group, or an empty one of the classic protocol. Whether
-/// anything was appended.
+/// Handles ConsumerGroupHeartbeat and returns true if it appended records.
+///
+/// `group` is `None` if the group does not exist or is an empty classic group.
 pub(in crate::group) fn heartbeat(
     group: Option<&mut ConsumerGroup>,
     ctx: &mut Context<'_, '_>,
@@ -199,10 +198,10 @@ impl ConsumerGroup {
         Ok(Decision { records, response, topics_confirmed })
     }
 
-    /// A member, be it new or known, says something of itself, and takes the next step that it can.
+    /// Updates the metadata of a new or existing member and runs one reconciliation step.
     ///
     /// # Errors
-    /// What is wrong with the member's regular expression.
+    /// Fails if the member's regex is invalid.
     pub(super) fn advance(
         &self,
         ctx: &Context<'_, '_>,
@@ -247,11 +246,11 @@ impl ConsumerGroup {
             None if joins => Ok(self.members.get(id).map_or_else(Sender::new, Sender::known)),
             None => unknown(format!("Instance id {} is unknown.", instance_id.as_str())),
             Some((old, member)) if joins => {
-                // A classic one that has started again has not said that it would.
+                // Classic static members restart without leaving first.
                 if member.assignment.epoch == LEAVE_STATIC_EPOCH || member.metadata.classic.is_some() {
                     return Ok(Sender::successor(old, member));
                 }
-                // The same process, whose first answer was lost: the member that owns the instance id is itself.
+                // The owner of the instance id is retrying after a lost response.
                 if old == id && validate_epoch(&member.assignment, JOIN_EPOCH, owned).is_ok() {
                     return Ok(Sender::known(member));
                 }
@@ -283,7 +282,8 @@ impl ConsumerGroup {
         let records = if body.member_epoch == LEAVE_EPOCH {
             self.removal(ctx, std::slice::from_ref(id))
         } else {
-            // What it was to give up is free now; the rest is kept for its successor, until its session ends.
+            // Release the partitions pending revocation. Reserve the rest until the member returns or its
+            // session expires.
             let away = MemberAssignment {
                 epoch: LEAVE_STATIC_EPOCH,
                 pending_revocation: Partitions::new(),
@@ -298,8 +298,10 @@ impl ConsumerGroup {
     }
 }
 
-/// A member must be in the epoch that it is known to be in. It may be in the one before, if the answer that told of the new one
-/// was lost; then it may not hold more than it has now, or it would go on reading what is another's.
+/// Checks the member epoch.
+///
+/// The previous epoch is also accepted, since the response with the new one may have been lost. In that case
+/// the member must own only assigned partitions, or it would keep reading another member's.
 fn validate_epoch(known: &MemberAssignment, epoch: i32, owned: Option<&Partitions>) -> Result<(), Refusal> {
     let is_behind =
         epoch == known.previous_epoch && owned.is_some_and(|owned| owned.is_subset(&known.assigned));
@@ -311,7 +313,7 @@ fn validate_epoch(known: &MemberAssignment, epoch: i32, owned: Option<&Partition
     refused(ErrorCode::FencedMemberEpoch, message)
 }
 
-/// An instance id belongs to one member.
+/// Checks that `member` owns the instance id.
 fn validate_instance(owner: &StrBytes, member: &StrBytes) -> Result<(), Refusal> {
     if owner == member {
         return Ok(());

@@ -1,4 +1,4 @@
-//! A member of a group.
+//! The metadata and current assignment of a KIP-848 group member.
 
 use std::collections::BTreeSet;
 
@@ -13,27 +13,24 @@ use crate::group::record::{
     ClassicMemberMetadata, ConsumerMemberMetadata, CurrentMemberAssignment, TopicPartitions,
 };
 
-/// The epoch by which a member joins, and in which it is before it has been given anything.
+/// The epoch a member joins with and keeps until its first assignment.
 pub(in crate::group) const JOIN_EPOCH: i32 = 0;
-/// The epoch by which a member leaves.
+/// The epoch a member sends to leave.
 pub(super) const LEAVE_EPOCH: i32 = -1;
-/// The epoch by which a static member leaves for a while; what it has is kept for who comes back in its name.
+/// The epoch a static member sends to leave temporarily. Its partitions stay reserved for its instance id.
 pub(super) const LEAVE_STATIC_EPOCH: i32 = -2;
 
-/// A member.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Member {
-    /// What it said about itself.
     pub(super) metadata: MemberMetadata,
-    /// What it has.
     pub(super) assignment: MemberAssignment,
 }
 
 impl Member {
-    /// Whether it is in this epoch.
+    /// Checks that the member is in `epoch`.
     ///
     /// # Errors
-    /// STALE_MEMBER_EPOCH; ILLEGAL_GENERATION of a classic member.
+    /// STALE_MEMBER_EPOCH, or ILLEGAL_GENERATION for a classic member.
     pub(super) fn validate_epoch(&self, epoch: i32) -> Result<(), ErrorCode> {
         match self.metadata.classic {
             _ if self.assignment.epoch == epoch => Ok(()),
@@ -43,7 +40,7 @@ impl Member {
     }
 }
 
-/// What a member said about itself.
+/// The identity, subscription and settings reported by a member.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct MemberMetadata {
     /// `group.instance.id` (KIP-345).
@@ -52,26 +49,24 @@ pub(super) struct MemberMetadata {
     pub(super) rack_id: Option<StrBytes>,
     /// `client.id`.
     pub(super) client_id: StrBytes,
-    /// Where it was seen.
     pub(super) client_host: StrBytes,
-    /// The topics that it subscribes to, whether they exist or not.
+    /// Topics subscribed to by name. They need not exist.
     pub(super) subscribed_topic_names: BTreeSet<TopicName>,
-    /// The regular expression, never an empty one, whose topics it subscribes to, too.
+    /// An additional regex subscription. Never empty.
     pub(super) subscribed_topic_regex: Option<StrBytes>,
-    /// How long it may take to give up partitions, in ms; −1 if it has not said so.
+    /// The time allowed for revoking partitions, or -1 if not reported.
     pub(super) rebalance_timeout_ms: i32,
-    /// The assignor that it would like.
+    /// The preferred assignor.
     pub(super) server_assignor: Option<StrBytes>,
-    /// Set if it uses the classic protocol.
+    /// Set if the member uses the classic protocol.
     pub(super) classic: Option<ClassicMember>,
 }
 
-/// What a member that uses the classic protocol said when it joined.
+/// The JoinGroup parameters of a classic member.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct ClassicMember {
-    /// How long it may be silent, in ms.
     pub(super) session_timeout_ms: i32,
-    /// Its assignors, the preferred first, with what it says to each; at least one.
+    /// Supported assignors and their metadata, in order of preference. Never empty.
     pub(super) protocols: Vec<(StrBytes, Bytes)>,
 }
 
@@ -80,7 +75,7 @@ impl ClassicMember {
         self.protocols.iter().any(|(name, _)| name.as_str() == protocol)
     }
 
-    /// The assignor that it prefers, and what it says to that; it is told that this one has been elected.
+    /// The preferred assignor and its metadata. JoinGroup reports it as the selected protocol.
     pub(super) fn preferred(&self) -> Option<&(StrBytes, Bytes)> {
         self.protocols.first()
     }
@@ -103,7 +98,7 @@ impl Default for MemberMetadata {
 }
 
 impl MemberMetadata {
-    /// What is known after a heartbeat: what it leaves out stays. Whoever sends one uses KIP-848's protocol from then on.
+    /// Applies a heartbeat, keeping the values of omitted fields. The sender becomes a KIP-848 member.
     pub(super) fn update(
         &self,
         heartbeat: &ConsumerGroupHeartbeatRequest,
@@ -134,7 +129,7 @@ impl MemberMetadata {
         metadata
     }
 
-    /// Takes note of who calls.
+    /// Updates the client id and host.
     pub(super) fn see(&mut self, client_id: &str, client_host: &str) {
         if self.client_id.as_str() != client_id {
             self.client_id = owned(client_id);
@@ -144,7 +139,7 @@ impl MemberMetadata {
         }
     }
 
-    /// As a record says it.
+    /// Converts to the log format.
     pub(super) fn record(&self) -> ConsumerMemberMetadata<'_> {
         ConsumerMemberMetadata {
             instance_id: self.instance_id.as_deref(),
@@ -162,7 +157,7 @@ impl MemberMetadata {
         }
     }
 
-    /// What a record says.
+    /// Converts from the log format.
     pub(super) fn replayed(record: &ConsumerMemberMetadata<'_>) -> MemberMetadata {
         MemberMetadata {
             instance_id: record.instance_id.map(owned),
@@ -174,7 +169,7 @@ impl MemberMetadata {
                 .iter()
                 .map(|name| TopicName(owned(name)))
                 .collect(),
-            // Kafka writes an empty one for members that have none.
+            // Kafka writes an empty string for members without a regex.
             subscribed_topic_regex: record
                 .subscribed_topic_regex
                 .filter(|regex| !regex.is_empty())
@@ -192,29 +187,29 @@ impl MemberMetadata {
         }
     }
 
-    /// Whether it subscribes to the same as `other`.
+    /// Returns true if `other` has the same subscription.
     pub(super) fn subscribes_as(&self, other: &MemberMetadata) -> bool {
         self.subscribed_topic_names == other.subscribed_topic_names
             && self.subscribed_topic_regex == other.subscribed_topic_regex
     }
 }
 
-/// How far a member is on its way to its target; the numbers are those in the log.
+/// A member's reconciliation state. The discriminants are stored in the log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[repr(i8)]
 pub(super) enum MemberState {
-    /// It has what the target of its epoch gives it.
+    /// The member owns its full target for its epoch.
     #[default]
     Stable = 0,
-    /// It has to give up partitions and has not said yet that it did.
+    /// The member has not yet acknowledged a revocation.
     UnrevokedPartitions = 1,
-    /// It waits for partitions that others have not given up yet.
+    /// The member is waiting for others to release partitions.
     UnreleasedPartitions = 2,
 }
 
 impl MemberState {
-    /// A state that only newer coordinators know is taken for the one in which a member gets nothing before it has shown what
-    /// it holds.
+    /// Maps unknown states from newer coordinators to `UnrevokedPartitions`, so the member gets nothing new
+    /// until it reports its owned partitions.
     fn replayed(code: i8) -> MemberState {
         match code {
             0 => MemberState::Stable,
@@ -224,18 +219,15 @@ impl MemberState {
     }
 }
 
-/// What a member has.
+/// A member's current assignment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct MemberAssignment {
-    /// The epoch that it is in.
     pub(super) epoch: i32,
-    /// The epoch before: a member that has not heard of the new one may still say this.
+    /// Still accepted from a member that missed the last epoch bump.
     pub(super) previous_epoch: i32,
-    /// How far it is.
     pub(super) state: MemberState,
-    /// Its partitions.
     pub(super) assigned: Partitions,
-    /// Partitions that it shall give up and may still read.
+    /// Partitions the member must revoke but may still be reading.
     pub(super) pending_revocation: Partitions,
 }
 
@@ -252,17 +244,17 @@ impl Default for MemberAssignment {
 }
 
 impl MemberAssignment {
-    /// Whether it has all that the target of this epoch gives it.
+    /// Returns true if the member owns its full target for this epoch.
     pub(super) fn is_reconciled_to(&self, target_epoch: i32) -> bool {
         self.state == MemberState::Stable && self.epoch == target_epoch
     }
 
-    /// Whether nobody else may have the partition.
+    /// Returns true if the partition is assigned or pending revocation, so no other member may get it.
     pub(super) fn holds(&self, partition: &TopicIdPartition) -> bool {
         self.assigned.contains(partition) || self.pending_revocation.contains(partition)
     }
 
-    /// As a record says it.
+    /// Converts to the log format.
     pub(super) fn record(&self) -> CurrentMemberAssignment {
         CurrentMemberAssignment {
             member_epoch: self.epoch,
@@ -273,7 +265,7 @@ impl MemberAssignment {
         }
     }
 
-    /// What a record says.
+    /// Converts from the log format.
     pub(super) fn replayed(record: &CurrentMemberAssignment) -> MemberAssignment {
         MemberAssignment {
             epoch: record.member_epoch,
@@ -285,7 +277,7 @@ impl MemberAssignment {
     }
 }
 
-/// Partitions as records list them.
+/// Groups partitions by topic, as records store them.
 pub(super) fn by_topic(partitions: &Partitions) -> Vec<TopicPartitions> {
     let mut topics: Vec<TopicPartitions> = Vec::new();
     for &TopicIdPartition { topic_id, partition } in partitions {
@@ -297,7 +289,7 @@ pub(super) fn by_topic(partitions: &Partitions) -> Vec<TopicPartitions> {
     topics
 }
 
-/// Partitions out of a record.
+/// The inverse of [`by_topic`].
 pub(super) fn partitions(topics: &[TopicPartitions]) -> Partitions {
     topics.iter().flat_map(|topic| each_of(topic.topic_id, &topic.partitions)).collect()
 }

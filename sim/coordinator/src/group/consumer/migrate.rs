@@ -1,8 +1,8 @@
-//! A KIP-848 group comes from a classic one with all its members, and becomes one again (KIP-848, "Consumer Group Migration").
+//! Upgrades a live classic group to KIP-848 and downgrades it again (KIP-848, "Consumer Group Migration").
 //!
-//! A classic group is taken over with the first member that uses KIP-848's protocol; the others stay what they are
-//! ([`super::classic`]), with what they have. When the last that uses KIP-848's protocol is gone, those that are left are a classic
-//! group again, with what they have, and come together at once.
+//! A group is upgraded when the first KIP-848 member joins. Existing members keep their partitions and
+//! continue to use the classic protocol ([`super::classic`]). When the last KIP-848 member leaves, the group
+//! is downgraded with its assignments intact and rebalances immediately.
 
 use trial_wire::{StrBytes, TopicName};
 
@@ -20,8 +20,11 @@ use crate::{ClusterMetadata, Record};
 use trial_node::Span;
 
 impl ConsumerGroup {
-    /// What a classic group with members becomes: their generation is the epoch, and what they have is their target. `None` if
-    /// that is not wanted, or not possible: they are no consumers, too many, or do not say plainly what they subscribe to.
+    /// Converts a non-empty classic group. The generation becomes the epoch, and the current assignment
+    /// becomes the target.
+    ///
+    /// Returns `None` if the policy forbids upgrades, the group is too large, or its members are not
+    /// consumers or have malformed metadata.
     pub(in crate::group) fn upgraded(classic: &ClassicGroup, ctx: &Context<'_, '_>) -> Option<ConsumerGroup> {
         let is_wanted = ctx.config.consumer_migration_policy.upgrades() && classic.uses_consumer_protocol();
         let (id, generation, migrants) = classic.migrants();
@@ -44,7 +47,7 @@ impl ConsumerGroup {
             claims.push((migrant.id.clone(), claimed));
             group.members.insert(migrant.id, Member { metadata, assignment });
         }
-        // In the middle of a rebalance nobody is assigned anything; but cooperative members go on reading (KIP-429).
+        // Assignments are empty during a rebalance, but cooperative members keep reading (KIP-429).
         for (id, claimed) in claims {
             let free: Vec<_> = claimed.into_iter().filter(|partition| !group.is_held(partition)).collect();
             group.members.get_mut(&id).expect("it was just put there").assignment.assigned.extend(free);
@@ -55,7 +58,7 @@ impl ConsumerGroup {
         Some(group)
     }
 
-    /// Appends the records that make this group.
+    /// Appends the records that create this group.
     pub(in crate::group) fn records(&self, records: &mut Vec<Record>) {
         let members = &self.members;
         records.extend(members.iter().map(|(id, member)| self.metadata_record(id, &member.metadata)));
@@ -65,15 +68,14 @@ impl ConsumerGroup {
         records.extend(members.iter().map(|(id, member)| self.assignment_record(id, &member.assignment)));
     }
 
-    /// Every member's session begins anew, if it has none yet.
+    /// Starts or resets every member's session timer.
     pub(in crate::group) fn expect_all(&self, ctx: &mut Context<'_, '_>) {
         for (id, member) in &self.members {
             self.expect_heartbeat(ctx, id, &member.metadata);
         }
     }
 
-    /// Whether the group becomes a classic one without these members: of those that are left, if any, all are classic, and the
-    /// last that were not are among these.
+    /// Returns true if `gone` includes the last KIP-848 members and the config allows a downgrade.
     pub(super) fn downgrades_without(&self, config: &GroupConfig, gone: &[StrBytes]) -> bool {
         let mut modern =
             self.members.iter().filter(|(_, member)| member.metadata.classic.is_none()).peekable();
@@ -83,7 +85,8 @@ impl ConsumerGroup {
             && modern.all(|(id, _)| gone.contains(id))
     }
 
-    /// The records that make this group, without these members, a classic one, whose members then come together.
+    /// Returns the records that convert the group, minus `gone`, to a classic group, and schedules a
+    /// rebalance.
     pub(super) fn downgrade(&self, ctx: &mut Context<'_, '_>, gone: &[StrBytes]) -> Vec<Record> {
         let migrants = self.members.iter().filter(|(id, _)| !gone.contains(id)).filter_map(|(id, member)| {
             let classic = member.metadata.classic.clone()?;
@@ -105,14 +108,14 @@ impl ConsumerGroup {
         let mut records = Vec::new();
         self.tombstones(&mut records);
         records.push(ClassicGroup::adopt(ctx, self.group_id.clone(), self.epoch, migrants.collect()));
-        // If the group does not become a classic one after all, it finds none.
+        // If the append fails, the timer finds no classic group and does nothing.
         let timer = timers::Timer::Classic(self.group_id.clone(), classic::Timer::Adopted);
         ctx.schedule(timer, Span::ZERO);
         records
     }
 }
 
-/// What a classic member has said of itself, and the partitions that it said it holds.
+/// Returns a classic member's metadata and the partitions it reported owning.
 fn metadata_of(migrant: &Migrant, metadata: &dyn ClusterMetadata) -> Option<(MemberMetadata, Partitions)> {
     let (_, said) = migrant.protocols.first()?;
     let said = Subscription::decode(said).ok()?;

@@ -1,17 +1,17 @@
-//! Groups of the protocol of KIP-848: members say in heartbeats what they are subscribed to and what they hold, and are told
-//! what is theirs.
+//! The KIP-848 consumer group protocol.
 //!
-//! A group has an epoch, which grows with every change of its members, their subscriptions and the topics. For the newest epoch
-//! the coordinator makes a target assignment, at the next heartbeat of anybody. Each member goes there on its own, step by step
-//! ([`reconcile`]).
+//! Members report their subscriptions and owned partitions in heartbeats and receive their assignments in the
+//! responses. The group epoch increases whenever members, subscriptions or topics change. On the next
+//! heartbeat, the coordinator computes a target assignment for the new epoch. Each member then converges on
+//! it independently ([`reconcile`]).
 //!
-//! The seam to the shell ([`super::GroupCoordinator`]):
-//! - [`ConsumerGroup::replay`] alone changes durable state; the shell makes the group when it replays the first record of one
-//!   that is not there, and drops it when it replays the tombstone of ConsumerGroupMetadata;
-//! - requests and timers decide on the state as it is, put their records into one [`Outbox::append`](super::context::Outbox)
-//!   with the answer as [`Then::Respond`](super::context::Then), and set timers by [`Context::schedule`]; records are replayed
-//!   right after the call, before anything else is asked of the group;
-//! - a timer of a group or member that is gone does nothing.
+//! The contract with [`super::GroupCoordinator`]:
+//! - Only [`ConsumerGroup::replay`] changes durable state. The coordinator creates a group on replaying its
+//!   first record and drops it on replaying the ConsumerGroupMetadata tombstone.
+//! - Request and timer handlers read the current state and emit their records in a single
+//!   [`Outbox::append`](super::context::Outbox), with the response in
+//!   [`Then::Respond`](super::context::Then). The records are replayed before the group is called again.
+//! - Timers are set with [`Context::schedule`]. A timer for a removed group or member does nothing.
 
 mod assignor;
 mod change;
@@ -45,28 +45,28 @@ pub(super) use heartbeat::{Heartbeat, heartbeat};
 pub(super) use member::JOIN_EPOCH;
 pub(super) use timeout::Timer;
 
-/// A group of KIP-848.
+/// A group that uses the KIP-848 protocol.
 #[derive(Clone, Debug)]
 pub(super) struct ConsumerGroup {
     group_id: StrBytes,
     /// The group epoch.
     epoch: i32,
-    /// The subscribed topics as they were when the epoch was last looked at.
+    /// Metadata of the subscribed topics as of the last refresh.
     topics: BTreeMap<TopicName, TopicMetadata>,
     members: BTreeMap<StrBytes, Member>,
-    /// What the members' regular expressions were last resolved to.
+    /// The latest resolution of each regex subscription.
     regexes: Regexes,
-    /// The epoch for which the target assignment was made.
+    /// The group epoch the target assignment was computed for.
     target_epoch: i32,
     /// The target assignment by member.
     targets: BTreeMap<StrBytes, Partitions>,
-    /// Whether topics may have changed since `topics` was found to be right. Not durable.
+    /// True if `topics` may be stale. Not persisted.
     topics_outdated: bool,
-    /// The version of the metadata in which topics, or who may know of them, last changed. Not durable.
+    /// The metadata offset of the last topic or ACL change. Not persisted.
     topics_version: Offset,
 }
 
-/// A topic as a group knows it.
+/// The id and partition count of a subscribed topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct TopicMetadata {
     id: Uuid,
@@ -74,7 +74,7 @@ struct TopicMetadata {
 }
 
 impl ConsumerGroup {
-    /// A group that nothing is known of.
+    /// Creates an empty group.
     pub(super) fn new(group_id: StrBytes) -> ConsumerGroup {
         ConsumerGroup {
             group_id,
@@ -89,7 +89,7 @@ impl ConsumerGroup {
         }
     }
 
-    /// Takes in a record of this group that is in the log; never ConsumerGroupMetadata's tombstone.
+    /// Applies a logged record. The coordinator handles the ConsumerGroupMetadata tombstone itself.
     pub(super) fn replay(&mut self, record: ConsumerGroupRecord<'_>) {
         match record {
             ConsumerGroupRecord::Metadata { epoch, .. } => self.epoch = epoch.unwrap_or(0),
@@ -144,13 +144,15 @@ impl ConsumerGroup {
         self.members.get(member_id.as_bytes())
     }
 
-    /// The member that has this `group.instance.id`.
+    /// Finds a member by `group.instance.id`.
     fn static_member(&self, instance_id: &StrBytes) -> Option<(&StrBytes, &Member)> {
         self.members.iter().find(|(_, member)| member.metadata.instance_id.as_ref() == Some(instance_id))
     }
 
-    /// Whether any member holds the partition. There is no second book of owners that could fall behind: groups are small, and
-    /// it is asked only about what a member does not have yet.
+    /// Returns true if any member holds the partition.
+    ///
+    /// A scan avoids an owner index that could drift. It is cheap because groups are small and only newly
+    /// assigned partitions are looked up.
     fn is_held(&self, partition: &TopicIdPartition) -> bool {
         self.members.values().any(|member| member.assignment.holds(partition))
     }
@@ -159,19 +161,17 @@ impl ConsumerGroup {
         self.members.values().all(|member| member.assignment.is_reconciled_to(self.target_epoch))
     }
 
-    /// Topics were created, changed or deleted, or others may know of them. The next heartbeat looks whether any of them are
-    /// subscribed to.
+    /// Marks the topic metadata stale after a topic or ACL change. The next heartbeat refreshes it.
     pub(super) fn metadata_changed(&mut self, version: Offset) {
         self.topics_outdated = true;
         self.topics_version = version;
     }
 
-    /// Whether it has no members.
     pub(super) fn is_empty(&self) -> bool {
         self.members.is_empty()
     }
 
-    /// The state's name as Kafka shows it (`Empty`, `Assigning`, `Reconciling`, `Stable`).
+    /// Kafka's name for the current state.
     pub(super) fn state_name(&self) -> &'static str {
         if self.members.is_empty() {
             "Empty"
@@ -184,7 +184,8 @@ impl ConsumerGroup {
         }
     }
 
-    /// Whether any member subscribes to the topic: its offsets neither expire nor may they be deleted.
+    /// Returns true if any member subscribes to the topic, which protects its offsets from expiry and
+    /// deletion.
     pub(super) fn is_subscribed_to(&self, topic: &str) -> bool {
         let names = |member: &Member| {
             member.metadata.subscribed_topic_names.iter().any(|name| name.as_str() == topic)
@@ -193,11 +194,14 @@ impl ConsumerGroup {
         self.members.values().any(names) || self.regexes.values().any(matches)
     }
 
-    /// Whether a commit of this member in this epoch counts. An epoch below 0 with an empty group is a commit from outside.
-    /// `tells_epochs` is false if the request is older than member epochs.
+    /// Checks that the member may commit offsets in this epoch.
+    ///
+    /// Non-members may commit to an empty group with a negative epoch. `tells_epochs` is false if the request
+    /// version predates member epochs.
     ///
     /// # Errors
-    /// UNKNOWN_MEMBER_ID, UNSUPPORTED_VERSION, STALE_MEMBER_EPOCH; ILLEGAL_GENERATION of a classic member.
+    /// UNKNOWN_MEMBER_ID, UNSUPPORTED_VERSION, STALE_MEMBER_EPOCH, or ILLEGAL_GENERATION for a classic
+    /// member.
     pub(super) fn validate_offset_commit(
         &self,
         member_id: &str,
@@ -214,10 +218,10 @@ impl ConsumerGroup {
         member.validate_epoch(member_epoch)
     }
 
-    /// Whether this member in this epoch may fetch offsets. Without a member id and with an epoch below 0 anybody may.
+    /// Checks that the member may fetch offsets. A request with no member id and a negative epoch always may.
     ///
     /// # Errors
-    /// UNKNOWN_MEMBER_ID, STALE_MEMBER_EPOCH; ILLEGAL_GENERATION of a classic member.
+    /// UNKNOWN_MEMBER_ID, STALE_MEMBER_EPOCH, or ILLEGAL_GENERATION for a classic member.
     pub(super) fn validate_offset_fetch(
         &self,
         member_id: Option<&str>,
@@ -240,7 +244,7 @@ impl ConsumerGroup {
             classic: false,
             epoch: self.epoch,
             members: self.members.len(),
-            // Nobody makes a new target assignment for a group that has lost its last member.
+            // An empty group never gets a new target assignment.
             rebalancing: !self.is_empty() && (self.epoch > self.target_epoch || !self.is_reconciled()),
         });
         for (id, Member { assignment, .. }) in &self.members {

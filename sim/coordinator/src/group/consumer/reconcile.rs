@@ -1,24 +1,25 @@
-//! How a member gets from what it has to what its target gives it (KIP-848, "Reconciliation of the group").
+//! Moves a member from its current assignment to its target (KIP-848, "Reconciliation of the group").
 //!
-//! A member first gives up what is not in its target, and says so by listing what it holds; only then it comes into the
-//! target's epoch, and gets whatever of it nobody else holds any more; it waits for the rest. So no partition is given to a
-//! member before the one who had it has given it up, has left, or has been fenced.
+//! The member first revokes any partitions outside its target and confirms this by reporting the ones it
+//! still owns. It then enters the target epoch and receives its new partitions as other members release them.
+//! A partition is therefore never reassigned until its owner has revoked it, left or been fenced.
 
 use trial_node::TopicIdPartition;
 
 use super::assignor::Partitions;
 use super::member::{MemberAssignment, MemberState};
 
-/// Where a member shall get to.
+/// A member's target assignment.
 pub(super) struct Target<'a> {
     /// The epoch of the target assignment.
     pub(super) epoch: i32,
-    /// What it gives the member.
     pub(super) partitions: &'a Partitions,
 }
 
-/// The next step of a member that is not there yet. `owned` is what it says that it holds, if it says so; `is_held` tells
-/// whether any member of the group holds a partition. Without a step to take it is `None`.
+/// Returns the member's next assignment, or `None` if nothing changes.
+///
+/// `owned` lists the partitions the member reported, if it did. `is_held` checks whether any member holds a
+/// partition.
 pub(super) fn reconcile(
     current: &MemberAssignment,
     target: &Target<'_>,
@@ -28,7 +29,7 @@ pub(super) fn reconcile(
     let epoch = match current.state {
         MemberState::Stable if current.epoch == target.epoch => return None,
         MemberState::UnrevokedPartitions if still_holds(owned, &current.pending_revocation) => return None,
-        // It has shown that it heard of its epoch; the target may be further ahead than one.
+        // The member acknowledged the revocation. Advance by one epoch; the target may be further ahead.
         MemberState::UnrevokedPartitions => current.epoch + 1,
         MemberState::Stable | MemberState::UnreleasedPartitions => current.epoch,
     };
@@ -64,7 +65,7 @@ pub(super) fn reconcile(
     (next != *current).then_some(next)
 }
 
-/// A member that does not say what it holds may hold everything.
+/// A member that does not report its partitions is assumed to still hold them all.
 fn still_holds(owned: Option<&Partitions>, revoked: &Partitions) -> bool {
     owned.is_none_or(|owned| !owned.is_disjoint(revoked))
 }
@@ -125,7 +126,7 @@ mod tests {
         assert_eq!(step(&told, 5, &[0, 3], Some(&[0, 2]), &[0, 1, 2]), None);
         let done = step(&told, 5, &[0, 3], Some(&[0]), &[0, 1, 2]);
         assert_eq!(done, Some(member(Stable, (5, 4), &[0, 3], &[])));
-        // Meanwhile the target has moved on, and takes another.
+        // Meanwhile, a newer target revokes another partition.
         let again = step(&told, 7, &[3], Some(&[0]), &[0, 1, 2]);
         assert_eq!(again, Some(member(UnrevokedPartitions, (5, 4), &[], &[0])));
     }
@@ -136,7 +137,7 @@ mod tests {
         let stable = member(Stable, (4, 3), &[0], &[]);
         assert_eq!(step(&stable, 4, &[0, 1], None, &[0]), None, "it has reached this target before");
         assert_eq!(step(&stable, 6, &[0], None, &[0]), Some(member(Stable, (6, 4), &[0], &[])));
-        // It holds nothing any more: it need not be asked.
+        // The member already owns nothing, so there is nothing to revoke.
         assert_eq!(step(&stable, 6, &[], Some(&[]), &[0]), Some(member(Stable, (6, 4), &[], &[])));
     }
 }

@@ -1,4 +1,4 @@
-//! The records that change a group.
+//! Builds the log records of a KIP-848 group.
 
 use std::collections::BTreeMap;
 
@@ -56,7 +56,7 @@ impl ConsumerGroup {
         ConsumerGroupRecord::CurrentMemberAssignment { group: &self.group_id, member, value }.encode()
     }
 
-    /// Appends the tombstones of all that there is of a member, in the order in which Kafka's replay insists on them.
+    /// Appends a member's tombstones in the order Kafka's replay requires.
     pub(super) fn member_tombstones(&self, member: &str, records: &mut Vec<Record>) {
         let group: &str = &self.group_id;
         records.extend([
@@ -66,7 +66,7 @@ impl ConsumerGroup {
         ]);
     }
 
-    /// Appends the tombstones of everything of the group to `records`.
+    /// Appends tombstones for all of the group's records.
     pub(in crate::group) fn tombstones(&self, records: &mut Vec<Record>) {
         let group: &str = &self.group_id;
         for member in self.members.keys() {

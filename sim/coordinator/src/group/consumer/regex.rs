@@ -1,8 +1,8 @@
-//! Subscriptions by regular expression: the coordinator finds the topics (KIP-848, "Regular Expression Support").
+//! Resolves regex subscriptions to topics (KIP-848, "Regular Expression Support").
 //!
-//! An expression is resolved once for all members that have it, by the rights of the one whose heartbeat makes it necessary:
-//! when it is new to the group, and when topics or ACLs have changed since. What it is resolved to is in the log, so the next
-//! coordinator goes on with the same topics.
+//! A regex is resolved when it is new to the group, and again after topics or ACLs change. Resolution uses
+//! the permissions of the member whose heartbeat triggers it, and all members with that regex share the
+//! result. The result is logged, so it survives a coordinator failover.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,35 +17,34 @@ use crate::group::context::owned;
 use crate::group::record::RegularExpression;
 use crate::{Env, Record, pattern};
 
-/// Regular expressions and what they are resolved to.
+/// Resolved subscriptions, keyed by regex.
 pub(super) type Regexes = BTreeMap<StrBytes, Resolved>;
 
-/// What a regular expression is resolved to.
+/// The topics that match a regex.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Resolved {
-    /// The topics.
     pub(super) topics: BTreeSet<TopicName>,
-    /// The version of the metadata that they are from.
+    /// The metadata offset at resolution.
     version: Offset,
-    /// When that was, in ms since the epoch.
+    /// Time of resolution, in Unix milliseconds.
     timestamp_ms: i64,
 }
 
-/// Whether a request resolves regular expressions that are new or outdated.
+/// Controls whether a request resolves new or stale regexes.
 #[derive(Clone, Copy)]
 pub(super) enum Resolving<'a> {
-    /// It does; with `describes` of its [`Request`](crate::Request).
+    /// Resolve them, filtering topics with the `describes` check of the [`Request`](crate::Request).
     For(Option<&'a dyn Fn(&TopicName) -> bool>),
-    /// It leaves them as they are.
+    /// Leave them unchanged.
     Nothing,
 }
 
-/// What is wrong with a regular expression.
+/// The error message for an invalid regex.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct InvalidRegex(pub(super) String);
 
 impl Resolved {
-    /// As a record says it.
+    /// Converts to the log format.
     pub(super) fn record(&self) -> RegularExpression<'_> {
         RegularExpression {
             topics: self.topics.iter().map(|name| name.as_str()).collect(),
@@ -54,7 +53,7 @@ impl Resolved {
         }
     }
 
-    /// What a record says.
+    /// Converts from the log format.
     pub(super) fn replayed(record: &RegularExpression<'_>) -> Resolved {
         Resolved {
             topics: record.topics.iter().map(|name| TopicName(owned(name))).collect(),
@@ -65,11 +64,10 @@ impl Resolved {
 }
 
 impl ConsumerGroup {
-    /// What the expressions of `members` are resolved to, and the records that say what of it is new. `sender` is who made the
-    /// call.
+    /// Resolves the regexes of `members` and appends a record for each change.
     ///
     /// # Errors
-    /// What is wrong with the sender's expression, if it is new.
+    /// Fails if `sender` introduces an invalid regex.
     pub(super) fn resolve(
         &self,
         members: &Members<'_>,
@@ -87,7 +85,8 @@ impl ConsumerGroup {
         let Resolving::For(describes) = resolving else { return Ok(Cow::Owned(regexes)) };
         for regex in wanted {
             let known = regexes.get(regex);
-            // Once per change: members with different rights would undo each other's work without end.
+            // Resolve once per change, or members with different permissions would keep overwriting each
+            // other's result.
             let is_right = |known: &Resolved| !self.topics_outdated || known.version >= self.topics_version;
             if known.is_some_and(is_right) {
                 continue;
@@ -97,7 +96,7 @@ impl ConsumerGroup {
                 Err(why) if known.is_none() && sender.subscribed_topic_regex.as_ref() == Some(regex) => {
                     return Err(why);
                 }
-                // Another coordinator took it, whose syntax is not quite ours.
+                // The regex was accepted by a coordinator with slightly different syntax rules.
                 Err(_) => BTreeSet::new(),
             };
             if known.is_none_or(|known| known.topics != topics) {
@@ -110,7 +109,7 @@ impl ConsumerGroup {
         Ok(Cow::Owned(regexes))
     }
 
-    /// Takes out what none of `members` has, with the tombstones.
+    /// Removes regexes that no member uses and appends their tombstones.
     pub(super) fn forget_regexes(
         &self,
         members: &Members<'_>,
@@ -128,7 +127,7 @@ impl ConsumerGroup {
     }
 }
 
-/// The topics, internal ones too, whose whole names match and that may be described.
+/// Returns the topics, including internal ones, that fully match and that the caller may describe.
 fn matching(
     regex: &StrBytes,
     env: &Env<'_>,

@@ -1,4 +1,4 @@
-//! What a group would be like with a change that is not in the log yet: its topics and its target assignment.
+//! Computes a group's subscribed topics and target assignment, including changes not yet in the log.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,45 +11,41 @@ use super::{ConsumerGroup, TopicMetadata};
 use crate::ClusterMetadata;
 use crate::group::ServerAssignor;
 
-/// The members of a group, one of them changed, added or gone.
+/// A view of a group's members with pending additions, updates and removals applied.
 pub(super) struct Members<'a> {
     group: &'a ConsumerGroup,
     metadata: BTreeMap<&'a str, &'a MemberMetadata>,
-    /// A member that takes the place of another, and that one.
+    /// The new and old ids of a replaced static member.
     successor: Option<(&'a str, &'a str)>,
 }
 
 impl<'a> Members<'a> {
-    /// As they are in the log.
     pub(super) fn of(group: &'a ConsumerGroup) -> Members<'a> {
         let metadata = group.members.iter().map(|(id, member)| (id.as_str(), &member.metadata)).collect();
         Members { group, metadata, successor: None }
     }
 
-    /// Without this one.
     pub(super) fn without(mut self, member: &str) -> Members<'a> {
         self.metadata.remove(member);
         self
     }
 
-    /// With this one, be it new or changed.
     pub(super) fn with(mut self, member: &'a str, metadata: &'a MemberMetadata) -> Members<'a> {
         self.metadata.insert(member, metadata);
         self
     }
 
-    /// With what was `old`'s given to `new`.
+    /// Gives `new` the target assignment of `old`.
     pub(super) fn succeeding(mut self, old: &'a str, new: &'a str) -> Members<'a> {
         self.successor = Some((new, old));
         self
     }
 
-    /// Their regular expressions.
     pub(super) fn regexes(&self) -> BTreeSet<&'a StrBytes> {
         self.metadata.values().filter_map(|member| member.subscribed_topic_regex.as_ref()).collect()
     }
 
-    /// The topics that they are subscribed to, as far as there are such.
+    /// Returns the subscribed topics that exist.
     pub(super) fn topics(
         &self,
         metadata: &dyn ClusterMetadata,
@@ -69,7 +65,7 @@ impl<'a> Members<'a> {
         topics
     }
 
-    /// The assignor that most of those ask for who ask for one; of equals the one that the configuration names first.
+    /// Returns the most requested assignor. Ties go to the one configured first.
     pub(super) fn preferred_assignor(&self, configured: &[ServerAssignor]) -> ServerAssignor {
         preferred_assignor(
             self.metadata.values().filter_map(|member| member.server_assignor.as_ref()),
@@ -77,7 +73,7 @@ impl<'a> Members<'a> {
         )
     }
 
-    /// What each of them is to have.
+    /// Computes each member's target assignment.
     pub(super) fn assign(
         &self,
         assignor: ServerAssignor,

@@ -1,4 +1,4 @@
-//! Members that are heard of no more, or do not give up what they must: they are fenced.
+//! Fences members that stop sending heartbeats or fail to revoke partitions in time.
 
 use trial_node::Span;
 use trial_wire::StrBytes;
@@ -10,31 +10,31 @@ use crate::Record;
 use crate::group::context::{Context, Then};
 use crate::group::timers;
 
-/// How long after a member was to be fenced it is looked at again: the append may have failed.
+/// Delay before rechecking a fenced member, in case the append failed.
 const RETRY: Span = Span::from_millis(500);
 
-/// What is due in a group.
+/// The timers of a KIP-848 group.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::group) enum Timer {
-    /// A member has been silent for its session time-out.
+    /// A member's session expired.
     Session(StrBytes),
-    /// A member has not given up its partitions within its rebalance time-out.
+    /// A member did not revoke its partitions within its rebalance timeout.
     Rebalance(StrBytes),
-    /// A classic member was told to join again, and has not within its rebalance time-out.
+    /// A classic member did not rejoin within its rebalance timeout.
     Join(StrBytes),
-    /// A classic member has joined, and has not asked for its assignment within its rebalance time-out.
+    /// A classic member joined but did not send SyncGroup within its rebalance timeout.
     Sync(StrBytes),
 }
 
 impl Timer {
-    /// The first in order.
+    /// The smallest value in sort order.
     pub(in crate::group) fn first() -> Timer {
         Timer::Session(StrBytes::new())
     }
 }
 
 impl ConsumerGroup {
-    /// The log has been replayed: every member gets its time anew.
+    /// Starts every member's timers after loading.
     pub(in crate::group) fn activate(&mut self, ctx: &mut Context<'_, '_>) {
         self.topics_version = ctx.env.metadata.version();
         for (id, member) in &self.members {
@@ -46,8 +46,9 @@ impl ConsumerGroup {
         }
     }
 
-    /// Something is due. The time to give up partitions is not cancelled when that has been done, nor is a session when a member
-    /// leaves: what makes these moot may itself fail to be written.
+    /// Fences the member if the timer still applies.
+    ///
+    /// Timers are not cancelled when a member revokes its partitions or leaves, because that append may fail.
     pub(in crate::group) fn handle_timeout(&mut self, ctx: &mut Context<'_, '_>, timer: Timer) {
         let (Timer::Session(id) | Timer::Rebalance(id) | Timer::Join(id) | Timer::Sync(id)) = &timer;
         let Some(member) = self.members.get(id) else { return };
@@ -64,7 +65,7 @@ impl ConsumerGroup {
         }
     }
 
-    /// A member has been heard of: its session begins anew.
+    /// Resets a member's session timer.
     pub(super) fn expect_heartbeat(
         &self,
         ctx: &mut Context<'_, '_>,
@@ -80,12 +81,12 @@ impl ConsumerGroup {
         ctx.schedule(timers::Timer::Consumer(self.group_id.clone(), timer), timeout);
     }
 
-    /// A member has been told to give up partitions.
+    /// Starts a member's revocation timer.
     pub(super) fn expect_revocation(&self, ctx: &mut Context<'_, '_>, member: &StrBytes, timeout_ms: i32) {
         self.expect(ctx, Timer::Rebalance(member.clone()), timeout_ms);
     }
 
-    /// Sets a timer; below 0 counts as 0.
+    /// Sets a timer, treating a negative timeout as zero.
     pub(super) fn expect(&self, ctx: &mut Context<'_, '_>, timer: Timer, timeout_ms: i32) {
         let timer = timers::Timer::Consumer(self.group_id.clone(), timer);
         ctx.schedule(timer, Span::from_millis(u64::try_from(timeout_ms).unwrap_or(0)));
@@ -95,8 +96,8 @@ impl ConsumerGroup {
         ctx.out.timers.cancel(&timers::Timer::Consumer(self.group_id.clone(), timer));
     }
 
-    /// The records that take members out of the group. The next heartbeat of another makes the target assignment without them.
-    /// If none is left that uses KIP-848's protocol, the group becomes a classic one.
+    /// Returns the records that remove `members`. The next heartbeat recomputes the target assignment. If
+    /// only classic members remain, the group is downgraded.
     pub(super) fn removal(&self, ctx: &mut Context<'_, '_>, members: &[StrBytes]) -> Vec<Record> {
         if members.len() < self.members.len() && self.downgrades_without(ctx.config, members) {
             return self.downgrade(ctx, members);

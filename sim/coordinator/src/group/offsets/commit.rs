@@ -1,4 +1,4 @@
-//! OffsetCommit and TxnOffsetCommit.
+//! Handles OffsetCommit and TxnOffsetCommit requests.
 
 use trial_node::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 use trial_wire::messages::offset_commit_response::{
@@ -19,12 +19,12 @@ use super::super::record::{GroupRecord, OffsetCommit, OffsetCommitKey};
 use super::Offsets;
 use crate::{CallId, Record};
 
-/// From this version on, a commit may be one of a KIP-848 member.
+/// First version that supports KIP-848 member epochs.
 const MEMBER_EPOCH: i16 = 9;
-/// `retention_time_ms` of a commit that leaves it to the broker.
+/// The `retention_time_ms` that selects the broker's default.
 const DEFAULT_RETENTION: i64 = -1;
 
-/// OffsetCommit.
+/// Handles OffsetCommit.
 pub(in crate::group) fn commit(
     groups: &mut Groups,
     offsets: &mut Offsets,
@@ -59,7 +59,7 @@ pub(in crate::group) fn commit(
     }
 }
 
-/// TxnOffsetCommit: the offsets count once the transaction is committed.
+/// Handles TxnOffsetCommit. The offsets take effect when the transaction commits.
 pub(in crate::group) fn commit_in_transaction(
     groups: &Groups,
     offsets: &mut Offsets,
@@ -95,7 +95,7 @@ pub(in crate::group) fn commit_in_transaction(
     }
 }
 
-/// Whether the commit counts; if so, a classic member is heard of.
+/// Validates the commit. A valid commit also resets a classic member's session timer.
 fn validate(
     groups: &mut Groups,
     ctx: &mut Context<'_, '_>,
@@ -108,7 +108,7 @@ fn validate(
     let epoch = body.generation_id_or_member_epoch;
     let instance_id = body.group_instance_id.as_deref();
     match groups.get_mut(&body.group_id.0) {
-        // Whoever commits from outside makes a group without members.
+        // A commit from a non-member creates an empty group.
         None if epoch < 0 => Ok(()),
         None if version >= MEMBER_EPOCH => Err(ErrorCode::GroupIdNotFound),
         None => Err(ErrorCode::IllegalGeneration),
@@ -123,7 +123,7 @@ fn validate(
     }
 }
 
-/// KIP-447: a member of a former generation must not commit, for the partitions may be another's now.
+/// Rejects commits from an old generation, whose partitions may have been reassigned (KIP-447).
 fn validate_in_transaction(groups: &Groups, body: &TxnOffsetCommitRequest) -> Result<(), ErrorCode> {
     if body.group_id.is_empty() || body.group_id.len() > STRING_LENGTH_MAX {
         return Err(ErrorCode::InvalidGroupId);
@@ -137,7 +137,7 @@ fn validate_in_transaction(groups: &Groups, body: &TxnOffsetCommitRequest) -> Re
         }
         Some(Group::Consumer(group)) => {
             let valid = group.validate_offset_commit(&body.member_id, body.generation_id, true);
-            // Producers do not know of member epochs.
+            // Producers do not understand STALE_MEMBER_EPOCH.
             valid.map_err(|error| match error {
                 ErrorCode::StaleMemberEpoch => ErrorCode::IllegalGeneration,
                 error => error,
@@ -149,13 +149,13 @@ fn validate_in_transaction(groups: &Groups, body: &TxnOffsetCommitRequest) -> Re
 /// The records of one request.
 struct Commits<'a> {
     group: &'a str,
-    /// Nothing is committed, because of this.
+    /// An error that rejects the whole request.
     refused: Option<ErrorCode>,
     expire_timestamp_ms: Option<i64>,
     records: Vec<Record>,
 }
 
-/// What is committed for a partition.
+/// One partition's entry in a commit request.
 struct Said<'a> {
     partition: i32,
     offset: i64,
@@ -164,7 +164,7 @@ struct Said<'a> {
 }
 
 impl Commits<'_> {
-    /// What `answer` makes of each partition and its error code.
+    /// Adds a topic's commits and calls `answer` with each partition and its error code.
     fn add_topic<'s, R>(
         &mut self,
         offsets: &mut Offsets,
@@ -178,10 +178,10 @@ impl Commits<'_> {
         said.map(|said| answer(said.partition, self.add(ctx, topic, count, said))).collect()
     }
 
-    /// The partition's error code, which is 0 if there is a record of it now. `count` is how many partitions the topic has.
+    /// Adds a record and returns 0, or returns an error code. `count` is the topic's partition count.
     fn add(&mut self, ctx: &Context<'_, '_>, topic: &TopicName, count: Option<i32>, said: Said<'_>) -> i16 {
         let metadata = said.metadata.map_or("", |metadata| metadata.as_str());
-        // Topics are looked up before the group is.
+        // Topic errors take precedence over group errors.
         if !count.is_some_and(|count| (0..count).contains(&said.partition)) {
             return ErrorCode::UnknownTopicOrPartition.code();
         }

@@ -1,4 +1,4 @@
-//! Offsets go: by OffsetDelete, with their topic, or because nobody has used them for long (KIP-211).
+//! Removes offsets on OffsetDelete, on topic deletion and on expiry (KIP-211).
 
 use trial_wire::messages::offset_delete_response::{
     OffsetDeleteResponsePartition, OffsetDeleteResponseTopic,
@@ -13,7 +13,7 @@ use super::super::record::OffsetCommitKey;
 use super::{CommittedOffset, GroupOffsets, Offsets, iter, tombstone};
 use crate::{CallId, ClusterMetadata, Record};
 
-/// OffsetDelete.
+/// Handles OffsetDelete.
 pub(in crate::group) fn delete(
     groups: &Groups,
     offsets: &Offsets,
@@ -71,7 +71,7 @@ fn validate<'a>(groups: &'a Groups, body: &OffsetDeleteRequest) -> Result<&'a Gr
     }
     let group = groups.get(&body.group_id.0).ok_or(ErrorCode::GroupIdNotFound)?;
     match group {
-        // It is not known what members that are no consumers make of their offsets.
+        // There is no way to tell which offsets non-consumer members use.
         Group::Classic(group) if !group.is_empty() && !group.uses_consumer_protocol() => {
             Err(ErrorCode::NonEmptyGroup)
         }
@@ -79,7 +79,7 @@ fn validate<'a>(groups: &'a Groups, body: &OffsetDeleteRequest) -> Result<&'a Gr
     }
 }
 
-/// Deletes what has expired, and groups that have neither members nor offsets.
+/// Deletes expired offsets, and groups that have neither members nor offsets.
 pub(in crate::group) fn expire(groups: &Groups, offsets: &Offsets, ctx: &mut Context<'_, '_>) {
     let mut records = Vec::new();
     for (id, group) in groups {
@@ -96,7 +96,7 @@ pub(in crate::group) fn expire(groups: &Groups, offsets: &Offsets, ctx: &mut Con
     }
 }
 
-/// Whether all the group's offsets have expired.
+/// Appends tombstones for expired offsets. Returns true if the group has no offsets left.
 fn expire_group(
     id: &StrBytes,
     group: &Group,
@@ -136,7 +136,7 @@ fn has_expired(expiry: Expiry, committed: &CommittedOffset, ctx: &Context<'_, '_
 }
 
 impl Offsets {
-    /// The log has been replayed: takes note of the topics that exist.
+    /// Records the id of every existing topic that has offsets.
     pub(in crate::group) fn activate(&mut self, metadata: &dyn ClusterMetadata) {
         let all = self.groups.values().flat_map(|group| group.pending.values().chain([&group.committed]));
         for topic in all.flat_map(|offsets| offsets.keys()) {
@@ -148,7 +148,7 @@ impl Offsets {
         }
     }
 
-    /// Takes note of a topic, if it exists.
+    /// Records a topic's id if the topic exists.
     pub(super) fn see(&mut self, topic: &TopicName, metadata: &dyn ClusterMetadata) {
         if !self.topics.contains_key(&topic.0)
             && let Some(id) = metadata.topic_id(topic)
@@ -157,11 +157,11 @@ impl Offsets {
         }
     }
 
-    /// Topics were created, changed or deleted: offsets of those that were there and no longer are go. A topic that this broker
-    /// has never heard of may be newer than what it has heard.
+    /// Deletes the offsets of deleted topics. Topics this broker has never seen are left alone, because its
+    /// metadata may be lagging.
     pub(in crate::group) fn metadata_changed(&mut self, ctx: &mut Context<'_, '_>) {
         let metadata = ctx.env.metadata;
-        // Also those of which there are no offsets now: the next of their name is another topic, whose offsets must stay.
+        // Forget topics without offsets too, or a new topic with the same name would lose its offsets.
         let is_gone =
             |(topic, id): &(&StrBytes, &Uuid)| metadata.topic_id(&TopicName((*topic).clone())) != Some(**id);
         let gone: Vec<StrBytes> =

@@ -1,4 +1,4 @@
-//! OffsetFetch.
+//! Handles OffsetFetch requests.
 
 use trial_wire::messages::offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopics};
 use trial_wire::messages::offset_fetch_response::{
@@ -11,10 +11,10 @@ use trial_wire::{ErrorCode, StrBytes};
 use super::super::coordinator::{Group, Groups};
 use super::{GroupOffsets, Offsets};
 
-/// From this version on, a request may ask for several groups.
+/// First version that can fetch several groups at once.
 const BATCH_FETCH: i16 = 8;
 
-/// OffsetFetch.
+/// Handles OffsetFetch.
 pub(in crate::group) fn fetch(
     groups: &Groups,
     offsets: &Offsets,
@@ -82,7 +82,7 @@ fn fetch_group(
     response.with_topics(topics.collect())
 }
 
-/// Every partition of which the group has an offset.
+/// Lists every partition the group has an offset for.
 fn all_topics(offsets: Option<&GroupOffsets>) -> Vec<OffsetFetchRequestTopics> {
     let committed = offsets.into_iter().flat_map(|offsets| &offsets.committed);
     let topics = committed.map(|(topic, partitions)| {
@@ -93,7 +93,8 @@ fn all_topics(offsets: Option<&GroupOffsets>) -> Vec<OffsetFetchRequestTopics> {
     topics.collect()
 }
 
-/// A partition without an offset has −1. If `stable`, one in an open transaction has an error: it may be another soon.
+/// Returns the partition's offset, or -1 if it has none. With `stable`, a pending transactional commit is an
+/// error, because the offset may be about to change.
 fn partition(
     offsets: Option<&GroupOffsets>,
     stable: bool,

@@ -1,4 +1,4 @@
-//! Committed offsets, of groups of both protocols and of those without members.
+//! Stores the committed offsets of all groups, including groups without members.
 
 mod commit;
 mod delete;
@@ -24,7 +24,7 @@ pub(super) struct Offsets {
     groups: BTreeMap<StrBytes, GroupOffsets>,
     /// The groups in which a producer's open transaction has committed offsets.
     open: BTreeMap<ProducerId, BTreeSet<StrBytes>>,
-    /// Topics that were seen to exist, by the id that they had: only these can be seen to have gone.
+    /// The ids of topics seen so far, used to detect deletions.
     topics: BTreeMap<StrBytes, Uuid>,
 }
 
@@ -32,7 +32,7 @@ pub(super) struct Offsets {
 #[derive(Clone, Debug, Default)]
 pub(super) struct GroupOffsets {
     committed: TopicOffsets,
-    /// What open transactions have committed: it counts once they are (KIP-98).
+    /// Offsets that take effect when their transaction commits (KIP-98).
     pending: BTreeMap<ProducerId, TopicOffsets>,
 }
 
@@ -41,7 +41,7 @@ type TopicOffsets = BTreeMap<StrBytes, BTreeMap<i32, CommittedOffset>>;
 
 #[derive(Clone, Debug)]
 struct CommittedOffset {
-    /// Where in the log it says so: the latest counts, whenever its transaction ended.
+    /// The log offset of the commit record. The latest record wins, regardless of when its transaction ends.
     record: Offset,
     offset: Offset,
     leader_epoch: LeaderEpoch,
@@ -51,7 +51,7 @@ struct CommittedOffset {
 }
 
 impl Offsets {
-    /// Takes in a record that is in the log.
+    /// Applies a logged record.
     pub(super) fn replay(
         &mut self,
         record: Offset,
@@ -92,7 +92,7 @@ impl Offsets {
         partitions.insert(key.partition, committed);
     }
 
-    /// Takes in the end of a transaction.
+    /// Commits or aborts a transaction's pending offsets.
     pub(super) fn replay_marker(&mut self, marker: Marker) {
         let groups = self.open.remove(&marker.producer_id).unwrap_or_default();
         for id in groups {
@@ -136,7 +136,7 @@ impl Offsets {
         }
     }
 
-    /// Appends the tombstones of all offsets of a group, also those of open transactions, to `records`.
+    /// Appends tombstones for all of a group's offsets, including pending ones.
     pub(super) fn tombstones(&self, group: &StrBytes, records: &mut Vec<Record>) {
         let Some(offsets) = self.groups.get(group) else { return };
         let all = offsets.pending.values().chain([&offsets.committed]).flat_map(iter);
@@ -162,7 +162,7 @@ impl Offsets {
         self.drop_if_nothing_is_left(key.group);
     }
 
-    /// A transaction stays open in a group even if all that it committed there was deleted: only its marker ends it.
+    /// An open transaction keeps the entry alive until its marker arrives, even if its offsets were deleted.
     fn drop_if_nothing_is_left(&mut self, group: &str) {
         let is_empty = |offsets: &GroupOffsets| offsets.committed.is_empty() && offsets.pending.is_empty();
         if self.groups.get(group.as_bytes()).is_some_and(is_empty) {
@@ -176,7 +176,7 @@ impl GroupOffsets {
         self.committed.get(topic.as_bytes())?.get(&partition)
     }
 
-    /// Whether an open transaction has committed an offset of the partition.
+    /// Returns true if an open transaction has an offset for the partition.
     fn is_pending(&self, topic: &str, partition: i32) -> bool {
         self.pending.values().any(|offsets| {
             offsets.get(topic.as_bytes()).is_some_and(|offsets| offsets.contains_key(&partition))

@@ -1,4 +1,4 @@
-//! GroupMetadataValue: a generation of a group of the classic protocol.
+//! Codec for GroupMetadataValue, which stores one generation of a classic group.
 
 use trial_wire::primitive::{ReadError, Reader};
 
@@ -11,11 +11,11 @@ pub struct GroupMetadata<'a> {
     pub protocol_type: &'a str,
     /// The generation, 0 and up.
     pub generation: i32,
-    /// The assignor that was elected.
+    /// The selected assignor.
     pub protocol: Option<&'a str>,
     /// The leader's member id.
     pub leader: Option<&'a str>,
-    /// Since when the group is in its state, ms since the epoch; −1 if that is not known.
+    /// Time of the last state change in Unix milliseconds, or -1 if unknown.
     pub current_state_timestamp_ms: i64,
     /// The members.
     pub members: Vec<MemberMetadata<'a>>,
@@ -24,21 +24,21 @@ pub struct GroupMetadata<'a> {
 /// A member of a generation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MemberMetadata<'a> {
-    /// Its id.
+    /// The member id.
     pub member_id: &'a str,
     /// `group.instance.id` (KIP-345).
     pub group_instance_id: Option<&'a str>,
     /// `client.id`.
     pub client_id: &'a str,
-    /// Where it was seen.
+    /// The client's address.
     pub client_host: &'a str,
-    /// How long a rebalance waits for it, in ms.
+    /// The rebalance timeout, in milliseconds.
     pub rebalance_timeout_ms: i32,
-    /// How long it may be silent, in ms.
+    /// The session timeout, in milliseconds.
     pub session_timeout_ms: i32,
-    /// What it said about itself to the elected assignor.
+    /// The member's metadata for the selected assignor.
     pub subscription: &'a [u8],
-    /// What the leader gave it.
+    /// The assignment from the leader.
     pub assignment: &'a [u8],
 }
 
@@ -61,7 +61,7 @@ impl<'a> GroupMetadata<'a> {
         Ok(GroupMetadata { protocol_type, generation, protocol, leader, current_state_timestamp_ms, members })
     }
 
-    /// Version 3.
+    /// Writes version 3.
     pub(super) fn put(&self, out: &mut Vec<u8>) {
         out.extend_from_slice(&3i16.to_be_bytes());
         put_string(out, self.protocol_type);

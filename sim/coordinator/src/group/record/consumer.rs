@@ -1,4 +1,4 @@
-//! The records of groups of KIP-848. Their values are all of version 0, which is flexible.
+//! Codec for the records of KIP-848 groups. All values use version 0, which is a flexible version.
 
 use trial_wire::Uuid;
 use trial_wire::primitive::{
@@ -10,55 +10,55 @@ use super::text::{put_string, string};
 use super::{RecordError, read_value, record};
 use crate::Record;
 
-/// One part of a group of KIP-848. Without a value it is a tombstone.
+/// A record of a KIP-848 group. A record without a value is a tombstone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ConsumerGroupRecord<'a> {
-    /// ConsumerGroupMetadata (key 3): the group exists; its tombstone is the group's.
+    /// ConsumerGroupMetadata (key 3): the group epoch. A tombstone deletes the group.
     Metadata {
         /// The group.
         group: &'a str,
         /// The group epoch.
         epoch: Option<i32>,
     },
-    /// ConsumerGroupPartitionMetadata (4): the topics that were there when the group epoch was last bumped.
+    /// ConsumerGroupPartitionMetadata (4): the subscribed topics as of the last epoch bump.
     PartitionMetadata {
         /// The group.
         group: &'a str,
         /// The topics.
         topics: Option<Vec<TopicMetadata<'a>>>,
     },
-    /// ConsumerGroupMemberMetadata (5): what a member said about itself.
+    /// ConsumerGroupMemberMetadata (5): a member's identity, subscription and settings.
     MemberMetadata {
         /// The group.
         group: &'a str,
         /// The member's id.
         member: &'a str,
-        /// What it said.
+        /// The member's metadata.
         value: Option<ConsumerMemberMetadata<'a>>,
     },
     /// ConsumerGroupTargetAssignmentMetadata (6).
     TargetAssignmentMetadata {
         /// The group.
         group: &'a str,
-        /// The group epoch that the target assignment was made for.
+        /// The group epoch the target assignment was computed for.
         epoch: Option<i32>,
     },
-    /// ConsumerGroupTargetAssignmentMember (7): what a member shall have in the end.
+    /// ConsumerGroupTargetAssignmentMember (7): a member's target assignment.
     TargetAssignmentMember {
         /// The group.
         group: &'a str,
         /// The member's id.
         member: &'a str,
-        /// Its partitions.
+        /// The target partitions.
         partitions: Option<Vec<TopicPartitions>>,
     },
-    /// ConsumerGroupCurrentMemberAssignment (8): what a member has.
+    /// ConsumerGroupCurrentMemberAssignment (8): a member's current assignment.
     CurrentMemberAssignment {
         /// The group.
         group: &'a str,
         /// The member's id.
         member: &'a str,
-        /// What it has.
+        /// The assignment.
         value: Option<CurrentMemberAssignment>,
     },
     /// ConsumerGroupRegularExpression (16): the topics that a regular expression was resolved to.
@@ -72,18 +72,18 @@ pub enum ConsumerGroupRecord<'a> {
     },
 }
 
-/// A topic as a group knows it.
+/// Metadata of a subscribed topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TopicMetadata<'a> {
-    /// Its id.
+    /// The topic id.
     pub topic_id: Uuid,
-    /// Its name.
+    /// The topic name.
     pub name: &'a str,
-    /// How many partitions it has.
+    /// The partition count.
     pub partitions: i32,
 }
 
-/// What a member said about itself.
+/// The identity, subscription and settings reported by a member.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConsumerMemberMetadata<'a> {
     /// `group.instance.id`.
@@ -92,26 +92,26 @@ pub struct ConsumerMemberMetadata<'a> {
     pub rack_id: Option<&'a str>,
     /// `client.id`.
     pub client_id: &'a str,
-    /// Where it was seen.
+    /// The client's address.
     pub client_host: &'a str,
-    /// The topics that it subscribes to by name.
+    /// Topics subscribed to by name.
     pub subscribed_topic_names: Vec<&'a str>,
-    /// The expression that it subscribes with.
+    /// The regex subscription.
     pub subscribed_topic_regex: Option<&'a str>,
-    /// How long it may take to give up partitions, in ms.
+    /// The time allowed for revoking partitions, in milliseconds.
     pub rebalance_timeout_ms: i32,
-    /// The assignor that it asks for.
+    /// The preferred assignor.
     pub server_assignor: Option<&'a str>,
-    /// Set if it uses the classic protocol.
+    /// Set if the member uses the classic protocol.
     pub classic: Option<ClassicMemberMetadata<'a>>,
 }
 
-/// What a member of a KIP-848 group that uses the classic protocol said.
+/// The JoinGroup parameters of a classic member in a KIP-848 group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClassicMemberMetadata<'a> {
-    /// How long it may be silent, in ms.
+    /// The session timeout, in milliseconds.
     pub session_timeout_ms: i32,
-    /// Its assignors, each with what it said to it.
+    /// Supported assignors and their metadata.
     pub protocols: Vec<(&'a str, &'a [u8])>,
 }
 
@@ -124,34 +124,34 @@ pub struct TopicPartitions {
     pub partitions: Vec<i32>,
 }
 
-/// What a member has.
+/// A member's current assignment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CurrentMemberAssignment {
-    /// The epoch that the member is in.
+    /// The member epoch.
     pub member_epoch: i32,
-    /// The epoch before: a member that did not hear of the new one may still say this.
+    /// The previous epoch, still accepted from a member that missed the last bump.
     pub previous_member_epoch: i32,
     /// 0 stable, 1 unrevoked partitions, 2 unreleased partitions, 127 unknown.
     pub state: i8,
-    /// Its partitions.
+    /// The assigned partitions.
     pub assigned: Vec<TopicPartitions>,
-    /// The partitions that it has to give up and still has.
+    /// Partitions the member has yet to revoke.
     pub pending_revocation: Vec<TopicPartitions>,
 }
 
-/// A regular expression's topics.
+/// The topics that match a regex.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RegularExpression<'a> {
-    /// Their names.
+    /// The topic names.
     pub topics: Vec<&'a str>,
-    /// The metadata's offset at which it was resolved.
+    /// The metadata offset at resolution.
     pub version: i64,
-    /// When it was resolved, ms since the epoch.
+    /// Time of resolution, in Unix milliseconds.
     pub timestamp_ms: i64,
 }
 
 impl<'a> ConsumerGroupRecord<'a> {
-    /// The group that it is about.
+    /// Returns the group id.
     pub fn group(&self) -> &'a str {
         match self {
             ConsumerGroupRecord::Metadata { group, .. }
@@ -164,12 +164,12 @@ impl<'a> ConsumerGroupRecord<'a> {
         }
     }
 
-    /// Whether it is about a member that uses the classic protocol.
+    /// Returns true if the record holds a classic member's metadata.
     pub fn is_of_classic_member(&self) -> bool {
         matches!(self, ConsumerGroupRecord::MemberMetadata { value: Some(value), .. } if value.classic.is_some())
     }
 
-    /// Whether it says that something is no more.
+    /// Returns true if the record has no value.
     pub fn is_tombstone(&self) -> bool {
         match self {
             ConsumerGroupRecord::Metadata { epoch, .. }
@@ -182,7 +182,7 @@ impl<'a> ConsumerGroupRecord<'a> {
         }
     }
 
-    /// The record's bytes.
+    /// Encodes the key and value.
     pub fn encode(&self) -> Record {
         match self {
             ConsumerGroupRecord::Metadata { group, epoch } => encode(3, &[group], epoch.as_ref(), put_i32),
@@ -276,7 +276,7 @@ impl<'a> ConsumerGroupRecord<'a> {
     }
 }
 
-/// A record whose value has no tagged fields of its own.
+/// Encodes a record with no tagged fields, except for member metadata (key 5), where `put` writes them.
 fn encode<T: ?Sized>(
     kind: i16,
     key: &[&str],
@@ -296,7 +296,7 @@ fn encode<T: ?Sized>(
     record(kind, put_key, put_value)
 }
 
-/// A value whose tagged fields, if it has any, are not known.
+/// Decodes a value and skips its tagged fields.
 fn decode<'a, T>(
     kind: i16,
     value: Option<&'a [u8]>,
@@ -385,7 +385,7 @@ fn member<'a>(reader: &mut Reader<'a>) -> Result<ConsumerMemberMetadata<'a>, Rea
     Ok(member)
 }
 
-/// A nullable structure: one byte tells whether it is there.
+/// Reads a nullable struct, which starts with a presence byte.
 fn classic_member<'a>(reader: &mut Reader<'a>) -> Result<Option<ClassicMemberMetadata<'a>>, ReadError> {
     if reader.i8()? < 0 {
         return Ok(None);

@@ -1,7 +1,7 @@
-//! The records of `__consumer_offsets` (`group-coordinator/src/main/resources/common/message/*.json` in Kafka's source).
+//! Encodes and decodes the records of `__consumer_offsets`.
 //!
-//! A key begins with an INT16 that says what the record is about; a value begins with the INT16 of its own version. The types
-//! here borrow from the bytes that they were read from.
+//! A key starts with an INT16 record type, and a value with an INT16 version. Decoded records borrow from
+//! their input. Kafka defines the schemas in `group-coordinator/src/main/resources/common/message/*.json`.
 
 mod classic;
 mod consumer;
@@ -27,32 +27,32 @@ use crate::Record;
 pub enum GroupRecord<'a> {
     /// A committed offset (keys 0 and 1).
     Offset {
-        /// What was committed.
+        /// The group and partition.
         key: OffsetCommitKey<'a>,
-        /// Where.
+        /// The offset and its metadata.
         value: Option<OffsetCommit<'a>>,
     },
-    /// A group of the classic protocol (key 2).
+    /// A classic group (key 2).
     Group {
         /// The group.
         group: &'a str,
-        /// Its generation.
+        /// The group's latest generation.
         value: Option<GroupMetadata<'a>>,
     },
-    /// A part of a group of KIP-848 (keys 3 to 8 and 16).
+    /// A record of a KIP-848 group (keys 3 to 8 and 16).
     Consumer(ConsumerGroupRecord<'a>),
 }
 
-/// Bytes are not a record of `__consumer_offsets`.
+/// An error decoding a `__consumer_offsets` record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecordError {
     /// The key or the value is malformed.
     #[error(transparent)]
     Malformed(#[from] ReadError),
-    /// The value has a version that does not exist.
+    /// The value has an unsupported version.
     #[error("a value of version {version} for key {key}")]
     Version {
-        /// The key's first number.
+        /// The record type from the key.
         key: i16,
         /// The value's version.
         version: i16,
@@ -60,7 +60,7 @@ pub enum RecordError {
 }
 
 impl<'a> GroupRecord<'a> {
-    /// Reads a record; `None` if it is of a kind that is not known (share groups, or newer than this).
+    /// Decodes a record. Returns `None` for unknown types, such as share group records.
     ///
     /// # Errors
     /// [`RecordError`].
@@ -85,7 +85,7 @@ impl<'a> GroupRecord<'a> {
         Ok(Some(record))
     }
 
-    /// The record's bytes, in the versions that Kafka 4 writes.
+    /// Encodes the record in the versions that Kafka 4 writes.
     pub fn encode(&self) -> Record {
         match self {
             GroupRecord::Offset { key, value } => {
@@ -101,7 +101,7 @@ impl<'a> GroupRecord<'a> {
     }
 }
 
-/// Reads a value: its version, then the rest with `read`; nothing may follow.
+/// Reads a value's version, then its body with `read`. Trailing bytes are an error.
 fn read_value<'a, T>(
     key: i16,
     value: Option<&'a [u8]>,
@@ -119,7 +119,7 @@ fn read_value<'a, T>(
     Ok(Some(read))
 }
 
-/// Makes a record of key `kind`. `put_value` writes the version, too.
+/// Builds a record of type `kind`. `put_value` must also write the version.
 fn record(
     kind: i16,
     put_key: impl FnOnce(&mut Vec<u8>),

@@ -1,11 +1,11 @@
-//! OffsetCommitKey and OffsetCommitValue.
+//! Codec for committed offset records (OffsetCommitKey and OffsetCommitValue).
 
 use trial_node::{LeaderEpoch, Offset};
 use trial_wire::primitive::{ReadError, Reader};
 
 use super::text::{put_string, string};
 
-/// What an offset is committed for.
+/// The group and partition of a committed offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct OffsetCommitKey<'a> {
     /// The group.
@@ -21,13 +21,13 @@ pub struct OffsetCommitKey<'a> {
 pub struct OffsetCommit<'a> {
     /// The offset to be read next.
     pub offset: Offset,
-    /// The leader epoch of the last record that was read; [`LeaderEpoch::NONE`] if the commit did not tell.
+    /// The leader epoch of the last consumed record, or [`LeaderEpoch::NONE`] if not provided.
     pub leader_epoch: LeaderEpoch,
-    /// The client's own words.
+    /// Free-form metadata from the client.
     pub metadata: &'a str,
-    /// When it was committed, ms since the epoch.
+    /// Commit time, in Unix milliseconds.
     pub commit_timestamp_ms: i64,
-    /// When it expires, ms since the epoch, if the commit told (before version 5); else as KIP-211 says.
+    /// Explicit expiry time in Unix milliseconds, set only before OffsetCommit v5. Otherwise KIP-211 applies.
     pub expire_timestamp_ms: Option<i64>,
 }
 
@@ -57,7 +57,7 @@ impl<'a> OffsetCommit<'a> {
         Ok(OffsetCommit { offset, leader_epoch, metadata, commit_timestamp_ms, expire_timestamp_ms })
     }
 
-    /// Version 3, or 1 if it has an expiry of its own, which no other version can express.
+    /// Writes version 3, or version 1 for an explicit expiry time, which no other version supports.
     pub(super) fn put(&self, out: &mut Vec<u8>) {
         let version: i16 = if self.expire_timestamp_ms.is_some() { 1 } else { 3 };
         out.extend_from_slice(&version.to_be_bytes());

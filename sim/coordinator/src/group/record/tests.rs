@@ -1,4 +1,4 @@
-//! What is written is read, hostile bytes are errors, and the bytes are Kafka's.
+//! Tests that records round-trip, match Kafka's encoding, and fail cleanly on malformed input.
 
 use proptest::collection::vec;
 use proptest::option;
@@ -39,7 +39,7 @@ proptest! {
     ) {
         let value = value.as_ref().map(|(offset, epoch, metadata, at, expiry)| OffsetCommit {
             offset: Offset(*offset),
-            // Version 1, which alone has an expiry, has no epoch.
+            // Only version 1 has an expiry time, and it has no leader epoch.
             leader_epoch: if expiry.is_some() { LeaderEpoch::NONE } else { LeaderEpoch(*epoch) },
             metadata,
             commit_timestamp_ms: *at,

@@ -1,23 +1,24 @@
-//! The strings, bytes and arrays of messages that are not flexible (before KIP-482): lengths of a fixed size.
+//! Reads and writes strings, bytes and arrays with fixed-width lengths, as used before KIP-482.
 
 use trial_wire::primitive::{ReadError, Reader};
 
-/// The longest STRING, in bytes. Nothing longer may get as far as a record: the flexible versions of requests set no bound.
+/// The maximum STRING length in bytes. Flexible requests have no such limit, so handlers must reject longer
+/// strings before writing a record.
 pub(in crate::group) const STRING_LENGTH_MAX: usize = i16::MAX as usize;
 
-/// A STRING.
+/// Reads a STRING.
 pub(in crate::group) fn string<'a>(reader: &mut Reader<'a>) -> Result<&'a str, ReadError> {
     let position = reader.position();
     reader.nullable_string()?.ok_or(ReadError::Length { position, length: -1 })
 }
 
-/// BYTES.
+/// Reads BYTES.
 pub(in crate::group) fn bytes<'a>(reader: &mut Reader<'a>) -> Result<&'a [u8], ReadError> {
     let length = array_len(reader)?;
     reader.bytes(length)
 }
 
-/// The count before the elements of an ARRAY, each of which takes a byte or more.
+/// Reads an ARRAY length. Each element takes at least one byte, so the remaining input bounds it.
 pub(in crate::group) fn array_len(reader: &mut Reader<'_>) -> Result<usize, ReadError> {
     let position = reader.position();
     let length = reader.i32()?;
@@ -46,7 +47,7 @@ pub(in crate::group) fn put_bytes(out: &mut Vec<u8>, value: &[u8]) {
     out.extend_from_slice(value);
 }
 
-/// Appends the count before an ARRAY's elements.
+/// Appends an ARRAY length.
 pub(in crate::group) fn put_array_len(out: &mut Vec<u8>, len: usize) {
     out.extend_from_slice(&i32::try_from(len).expect("what we write is below 2 GiB").to_be_bytes());
 }

@@ -1,4 +1,4 @@
-//! A coordinator with a log whose commits are held back, failed and repeated at will.
+//! Test driver that runs a coordinator on a log whose commits can be delayed or failed.
 
 use std::collections::BTreeMap;
 
@@ -132,7 +132,7 @@ impl Driver {
         assert!(self.answers.insert(call, body).is_none(), "{call:?} is answered twice");
     }
 
-    /// Every answer can be said in the version that was asked in.
+    /// Asserts that the response can be encoded in the request's version.
     fn encode(&self, call: CallId, body: &ResponseKind) {
         let encoded = encode_response(body, self.versions[&call], &mut BytesMut::new());
         assert_eq!(encoded, Ok(()), "{body:?}");
@@ -163,7 +163,7 @@ impl Driver {
         self.with_env(|coordinator, env| coordinator.completed(env, ticket, result));
     }
 
-    /// What was held back is committed, or not in time.
+    /// Commits the held appends, or fails them with `error`.
     pub(super) fn commit(&mut self, error: Option<ErrorCode>) {
         self.hold = false;
         for ticket in std::mem::take(&mut self.held) {
@@ -182,7 +182,7 @@ impl Driver {
         self.with_env(|coordinator, env| coordinator.metadata_changed(env));
     }
 
-    /// Lets time pass, and the coordinator do what is due.
+    /// Advances the clock and fires due timers.
     pub(super) fn pass(&mut self, span: Span) {
         let end = self.now + span;
         while let Some(due) = self.coordinator.poll_timeout().filter(|due| *due <= end) {
@@ -205,7 +205,7 @@ impl Driver {
         call
     }
 
-    /// The answer to a request, if there is one by now.
+    /// Takes the response to a request, if it has arrived.
     pub(super) fn answer(&mut self, call: CallId) -> Option<ResponseKind> {
         self.answers.remove(&call)
     }
@@ -238,7 +238,7 @@ impl Driver {
         self.log.len()
     }
 
-    /// A coordinator that is loaded from the log takes over. The log may have been compacted, too.
+    /// Switches to a coordinator loaded from the log. Also checks loading a compacted log.
     pub(super) fn fail_over(&mut self) {
         let loaded = self.load(|_, _| true);
         let key = |entry: &Entry| match entry {
@@ -260,7 +260,7 @@ impl Driver {
         self.with_env(|coordinator, env| coordinator.activate(env, LeaderEpoch(1)));
     }
 
-    /// A coordinator that knows those entries of the log that `keeps` names.
+    /// Loads a coordinator from the log entries selected by `keeps`.
     fn load(&self, keeps: impl Fn(usize, &Entry) -> bool) -> GroupCoordinator {
         let mut loaded = GroupCoordinator::new(self.config.clone());
         for (offset, entry) in self.log.iter().enumerate().filter(|(offset, entry)| keeps(*offset, entry)) {
@@ -291,7 +291,7 @@ impl Driver {
         })
     }
 
-    /// A heartbeat's error code.
+    /// Sends a heartbeat and returns the error code.
     pub(super) fn beat(&mut self, generation: i32, member: &StrBytes, instance: Option<&str>) -> i16 {
         let request = HeartbeatRequest::default()
             .with_group_id(text(GROUP).into())
@@ -304,7 +304,7 @@ impl Driver {
         }
     }
 
-    /// A new dynamic member's id; it has not joined with it yet.
+    /// Obtains a dynamic member id without joining.
     pub(super) fn new_member_id(&mut self) -> StrBytes {
         let call = self.join(9, join("", None));
         let response = self.joined(call).expect("the id is told at once");
@@ -312,7 +312,8 @@ impl Driver {
         response.member_id
     }
 
-    /// A group of `n` members in generation 1 with an assignment each (the last byte of its id); the first leads.
+    /// Forms a group of `n` members in generation 1, led by the first. Each is assigned the last byte of its
+    /// id.
     pub(super) fn stable_group(&mut self, n: usize) -> Vec<StrBytes> {
         let members: Vec<_> = (0..n).map(|_| self.new_member_id()).collect();
         let calls: Vec<_> = members.iter().map(|id| self.join(9, join(id, None))).collect();
@@ -344,7 +345,7 @@ fn replay(coordinator: &mut GroupCoordinator, offset: usize, entry: &Entry) {
     }
 }
 
-/// All that must be in the log: whether a classic group rebalances is not.
+/// Lists the durable state, which excludes whether a classic group is rebalancing.
 fn entries(coordinator: &GroupCoordinator) -> Vec<String> {
     let mut entries = Vec::new();
     coordinator.entries(&mut |entry| {
@@ -364,7 +365,7 @@ fn entries(coordinator: &GroupCoordinator) -> Vec<String> {
     entries
 }
 
-/// What [`Driver::stable_group`] assigns to a member.
+/// The assignment that [`Driver::stable_group`] gives a member.
 pub(super) fn part(member: &StrBytes) -> Bytes {
     Bytes::copy_from_slice(&member.as_bytes()[member.len() - 1..])
 }

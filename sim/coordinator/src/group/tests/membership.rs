@@ -1,4 +1,4 @@
-//! Members join, sync, are heard of or not, and leave.
+//! Tests for joining, syncing, timing out of and leaving a classic group.
 
 use trial_node::Span;
 use trial_wire::messages::leave_group_request::MemberIdentity;
@@ -38,7 +38,7 @@ fn a_generation_begins_once_all_have_joined_and_is_told_once_it_is_committed() {
     assert_eq!(driver.entries(), ["group billing classic true epoch 0 members 0"]);
     let second = driver.new_member_id();
     let joins = [driver.join(9, join(&first, None)), driver.join(9, join(&second, None))];
-    // The second came within the first delay, which then is waited for once more.
+    // The second member joined during the initial delay, which extends it once.
     driver.pass(Span::from_secs(5));
     assert_eq!(driver.joined(joins[0]), None);
     driver.pass(Span::from_secs(1));
@@ -135,7 +135,7 @@ fn a_member_that_is_not_heard_of_is_missed_after_its_session() {
     driver.pass(Span::from_secs(1));
     assert_eq!(driver.beat(1, &members[0], None), ErrorCode::RebalanceInProgress.code());
     assert_eq!(driver.beat(1, &members[1], None), ErrorCode::UnknownMemberId.code());
-    // Whoever does not join within the rebalance time-out is out, too, however often it is heard of.
+    // A member that does not rejoin within the rebalance timeout is removed despite its heartbeats.
     for _ in 0..10 {
         driver.pass(Span::from_secs(6));
         driver.beat(1, &members[0], None);
@@ -166,7 +166,7 @@ fn a_coordinator_that_is_loaded_knows_the_generation_and_gives_its_members_time(
     let mut driver = Driver::new();
     let members = driver.stable_group(2);
     driver.pass(Span::from_secs(9));
-    // What had begun and was not in the log is forgotten; who waited is told to look for the coordinator.
+    // A failover discards the unlogged rebalance and fails pending joins with NOT_COORDINATOR.
     let waits = driver.join(9, join(&members[0], None));
     driver.fail_over();
     assert_eq!(driver.joined(waits).map(|answer| answer.error_code), Some(ErrorCode::NotCoordinator.code()));

@@ -1,4 +1,4 @@
-//! The classic protocol, offsets, and groups that change their protocol, through the coordinator's own front door.
+//! Tests classic groups, offsets and protocol migration through the coordinator's public API.
 
 mod driver;
 mod membership;

@@ -1,4 +1,4 @@
-//! Offsets are committed by whom they may, count when they should, and go when nobody uses them.
+//! Tests for committing, fetching, deleting and expiring offsets.
 
 use trial_node::Span;
 use trial_wire::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
@@ -110,7 +110,7 @@ fn only_members_of_the_present_generation_commit() {
     assert_eq!(commit(&mut driver, 6, -1, ""), ErrorCode::UnknownMemberId.code());
     let calls = [driver.join(9, join(&members[0], None)), driver.join(9, join(&members[1], None))];
     assert!(calls.into_iter().all(|call| driver.joined(call).is_some()));
-    // Both have joined generation 2: its assignments are being made, and what a member had may be another's.
+    // Generation 2 is still being assigned, so a member's partitions may be moving.
     assert_eq!(commit(&mut driver, 6, 1, &members[0]), ErrorCode::IllegalGeneration.code());
     assert_eq!(commit(&mut driver, 6, 2, &members[0]), ErrorCode::RebalanceInProgress.code());
     assert_eq!(fetch(&mut driver, true), (5, 0));
@@ -126,7 +126,7 @@ fn a_commit_is_acknowledged_once_it_is_committed_and_keeps_the_session() {
     driver.commit(Some(ErrorCode::RequestTimedOut));
     let Some(ResponseKind::OffsetCommit(response)) = driver.answer(call) else { panic!() };
     assert_eq!(response.topics[0].partitions[0].error_code, ErrorCode::CoordinatorNotAvailable.code());
-    // It is in the log all the same.
+    // The record is in the log despite the error.
     assert_eq!(fetch(&mut driver, true), (5, 0));
     for offset in 6..10 {
         driver.pass(Span::from_secs(9));
@@ -171,7 +171,7 @@ fn what_a_transaction_commits_counts_when_the_transaction_does() {
     assert_eq!(commit_in_transaction(&mut driver, 11, 77, 1, &members[0]), 0);
     driver.end_transaction(77, true);
     assert_eq!(fetch(&mut driver, true), (11, 0));
-    // A plain commit that came after the transaction's counts, though the transaction ended later.
+    // The later plain commit wins, even though the transaction ends after it.
     assert_eq!(commit_in_transaction(&mut driver, 12, 77, 1, &members[0]), 0);
     assert_eq!(commit(&mut driver, 20, 1, &members[0]), 0);
     driver.end_transaction(77, true);
@@ -189,7 +189,7 @@ fn a_transaction_of_a_former_generation_commits_nothing() {
     assert_eq!(commit_in_transaction(&mut driver, 5, 77, 0, &members[0]), fenced);
     assert_eq!(commit_in_transaction(&mut driver, 5, 77, 1, "zombie"), ErrorCode::UnknownMemberId.code());
     assert_eq!(driver.log_end(), end);
-    // Producers before KIP-447 do not tell; they are let through.
+    // Producers before KIP-447 send no generation and are accepted.
     assert_eq!(commit_in_transaction(&mut driver, 5, 77, -1, ""), 0);
     let call = driver.join(9, join(&members[0], None));
     assert!(driver.joined(call).is_some());
@@ -204,14 +204,14 @@ fn offsets_go_once_nobody_has_used_them_for_long() {
     let mut driver = Driver::new();
     let members = driver.stable_group(1);
     assert_eq!(commit(&mut driver, 5, 1, &members[0]), 0);
-    // A topic that a member subscribes to is in use: the session goes on, without commits.
+    // Offsets of a subscribed topic do not expire, even without new commits.
     for _ in 0..(8 * 86_400 / 9) {
         driver.pass(Span::from_secs(9));
         driver.beat(1, &members[0], None);
     }
     assert_eq!(fetch(&mut driver, true), (5, 0));
     driver.pass(week);
-    // The session has been over for a little less than a week.
+    // The session expired just under a week ago.
     assert_eq!(driver.entries(), ["group billing classic true epoch 2 members 0", "billing orders-0 at 5"]);
     driver.pass(Span::from_secs(4_000));
     assert_eq!(driver.entries(), [""; 0]);
@@ -230,7 +230,7 @@ fn offsets_go_with_their_topic_and_not_with_one_that_is_unknown_yet() {
     driver.metadata_changed();
     driver.metadata_changed();
     assert_eq!(driver.entries(), ["billing orders-0 at 5"]);
-    // Deleted and created again: another topic.
+    // A recreated topic is a different topic.
     driver.topics.0.insert(TopicName(text("orders")), (Uuid::from_u128(8), 4));
     driver.metadata_changed();
     assert_eq!(driver.entries(), [""; 0]);
@@ -276,7 +276,7 @@ fn offsets_that_members_use_are_not_deleted() {
     assert_eq!(fetch_all(&mut driver, 7), [("orders".to_owned(), 0, 5)]);
 }
 
-/// Consumers that need no group could leave its name empty until Kafka 2.2, and commit all the same.
+/// Until Kafka 2.2, standalone consumers could commit with an empty group id.
 #[test]
 fn the_group_without_a_name_has_offsets_that_can_be_deleted() {
     let mut driver = Driver::new();

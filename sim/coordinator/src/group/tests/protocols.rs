@@ -1,4 +1,4 @@
-//! One group, two protocols: an empty group passes from one to the other, one with members only if it can take them along.
+//! Tests that an empty group can always switch protocols, and a live group only if its members can migrate.
 
 use trial_node::Span;
 use trial_wire::messages::join_group_request::JoinGroupRequestProtocol;
@@ -33,7 +33,7 @@ fn an_empty_group_takes_the_protocol_of_who_comes_and_keeps_its_offsets() {
     let mut driver = Driver::new();
     let members = driver.stable_group(1);
     assert_eq!(commit(&mut driver, 5, 1, &members[0]), 0);
-    // What its leader has assigned means nothing to the coordinator.
+    // The coordinator cannot decode this leader's assignment, so the upgrade fails.
     assert_eq!(beat(&mut driver, 0).error_code, ErrorCode::GroupIdNotFound.code());
     let member = MemberIdentity::default().with_member_id(members[0].clone());
     let request = LeaveGroupRequest::default().with_group_id(text(GROUP).into()).with_members(vec![member]);

@@ -1,5 +1,6 @@
-//! Members that do anything at any time, with a log that fails now and then: every request is answered, and what is loaded
-//! is what was there.
+//! Randomized test with arbitrary member behavior and failing appends.
+//!
+//! Every request must get a response, and reloading the log must restore the same state.
 
 use trial_node::{Rng, Span};
 use trial_wire::messages::leave_group_request::MemberIdentity;
@@ -9,7 +10,7 @@ use trial_wire::{ErrorCode, StrBytes};
 use super::driver::{Driver, GROUP, join, sync, text};
 use crate::CallId;
 
-/// A member as its process sees it.
+/// The client-side state of a member.
 #[derive(Clone, Debug, Default)]
 struct Process {
     id: StrBytes,

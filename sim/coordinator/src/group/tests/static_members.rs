@@ -1,4 +1,4 @@
-//! Static members (KIP-345): whoever comes back with the same instance id gets the place.
+//! Tests that a static member keeps its place when it rejoins with the same instance id (KIP-345).
 
 use trial_node::Span;
 use trial_wire::messages::leave_group_request::MemberIdentity;
@@ -62,7 +62,7 @@ fn a_static_member_is_missed_only_when_its_session_is_over_or_an_administrator_s
     let one = group_of_one(&mut driver);
     let call = driver.join(9, join("", Some("two")));
     driver.beat(1, &one, Some("one"));
-    // The rebalance waits for `one`, which is heard of and does not join; it keeps its place in the next generation.
+    // `one` sends heartbeats but never rejoins. The rebalance times out, and `one` stays in the group.
     for _ in 0..10 {
         driver.pass(Span::from_secs(6));
         driver.beat(1, &one, Some("one"));

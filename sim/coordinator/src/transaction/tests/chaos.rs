@@ -1,4 +1,6 @@
-//! Everything at once, at random: what is told and done is always backed by what is committed, and all comes to an end.
+//! Randomized test that mixes requests, failed appends and failovers.
+//!
+//! The coordinator must act only on committed state, and every transaction must eventually complete.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +18,7 @@ const IDS: [&str; 3] = ["t", "u", "v"];
 struct Chaos {
     bench: Bench,
     rng: Rng,
-    /// How many records of the log are committed.
+    /// The number of committed records.
     committed: usize,
     /// Markers that have been checked.
     checked: BTreeSet<crate::SendId>,
@@ -68,7 +70,7 @@ impl Chaos {
         self.check();
     }
 
-    /// The producer that the coordinator knows, or one that is late.
+    /// Returns the current producer, or sometimes one with a stale epoch.
     fn producer(&mut self) -> Producer {
         let entry = self.bench.coordinator.ids.get(&StrBytes::from_static_str(self.bench.id));
         let Some(known) = entry.and_then(|entry| entry.logged.as_ref()) else { return (1000, 0) };
@@ -93,7 +95,7 @@ impl Chaos {
         };
     }
 
-    /// The leader resigns or dies, and the next one lacks some of what was not committed.
+    /// Fails over to a leader that may lack some uncommitted records.
     fn fail_over(&mut self) {
         self.bench.with(|c, _| c.resign());
         assert!(self.bench.waiting.is_empty(), "a coordinator that resigns answers everyone");

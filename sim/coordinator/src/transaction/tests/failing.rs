@@ -1,4 +1,4 @@
-//! Logs that do not take a record, or not in time.
+//! Tests for appends that fail or time out.
 
 use trial_node::Span;
 use trial_wire::ErrorCode;
@@ -35,7 +35,7 @@ fn what_is_in_the_log_stands() {
     let producer = bench.open(5, B0);
     assert_eq!(bench.end(5, producer, true), ["append t PrepareCommit 1000/1 b-0"]);
     assert_eq!(bench.time_out(), ["end CoordinatorNotAvailable"]);
-    // It may be committed, or may not: nothing else can be decided, and no marker goes out.
+    // The outcome is unknown, so no new transition starts and no marker is sent.
     assert_eq!(bench.end(5, producer, false), ["end ConcurrentTransactions"]);
     assert_eq!(bench.wait(Span::from_millis(49)), [""; 0]);
     bench.refusal = Some(ErrorCode::NotEnoughReplicas);

@@ -1,4 +1,4 @@
-//! Another coordinator takes over, whatever the state.
+//! Tests for coordinator failover in every transaction state.
 
 use trial_node::Span;
 
@@ -6,7 +6,7 @@ use super::{Bench, NEW};
 
 const B0: &[(&str, &[i32])] = &[("b", &[0])];
 
-/// Two producers' lives, record by record.
+/// Builds a log that covers the lifecycles of two producers.
 fn life(transaction_version: i16) -> Bench {
     let mut bench = Bench::new(transaction_version);
     let end = if transaction_version >= 2 { 5 } else { 4 };
@@ -36,7 +36,7 @@ fn a_coordinator_that_loads_the_log_knows_what_the_one_before_knew() {
     }
 }
 
-/// From every prefix of a log, a new coordinator brings what is decided to its end, and lets the producer go on.
+/// From any log prefix, a new coordinator completes prepared transactions and lets the producer continue.
 #[test]
 fn whatever_the_state_a_coordinator_goes_on() {
     for transaction_version in 0..3 {
@@ -65,7 +65,7 @@ fn a_decision_is_carried_out_under_the_new_coordinator_epoch_once_it_is_known_to
     let mut bench = Bench::new(2);
     let producer = bench.open(5, B0);
     bench.end(5, producer, true);
-    // The leader dies before the decision is committed, but the next one has it.
+    // The leader dies before the prepare record commits, but the next leader has it.
     let (mut bench, lines) = bench.fail_over(3);
     assert_eq!(lines, ["append t PrepareCommit 1000/1 b-0"]);
     assert_eq!(bench.end(5, producer, true), ["end CoordinatorLoadInProgress"]);

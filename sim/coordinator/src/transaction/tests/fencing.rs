@@ -1,4 +1,4 @@
-//! Producers that are replaced, go on, or come too late.
+//! Tests for producer fencing and epoch recovery.
 
 use super::{Bench, NEW};
 
@@ -31,7 +31,7 @@ fn a_new_producer_of_version_1_fences_the_one_before() {
 fn a_new_producer_of_version_2_fences_the_one_before() {
     let mut bench = Bench::new(2);
     let zombie = bench.open(5, B0);
-    // One epoch, not two (KAFKA-19367).
+    // The epoch is bumped once, not twice (KAFKA-19367).
     assert_eq!(bench.init(5, NEW), ["append t PrepareAbort 1000/1 b-0"]);
     assert_eq!(
         bench.settle(),
@@ -77,7 +77,7 @@ fn a_producer_that_tells_its_epoch_goes_on_if_nobody_came_between() {
     bench.settle();
     assert_eq!(bench.init(4, (1000, 0)), ["append t Empty 1000/1"]);
     assert_eq!(bench.settle(), ["init ok 1000/1"]);
-    // The answer was lost.
+    // Retry after a lost response.
     assert_eq!(bench.init(4, (1000, 0)), ["append t Empty 1000/1"]);
     assert_eq!(bench.settle(), ["init ok 1000/1"]);
     assert_eq!(bench.init(4, NEW), ["append t Empty 1000/2"]);

@@ -1,4 +1,4 @@
-//! Markers on their way.
+//! Tests for sending and retrying transaction markers.
 
 use bytes::BytesMut;
 use trial_node::Span;
@@ -71,7 +71,7 @@ fn a_coordinator_that_was_replaced_sends_nothing_more() {
     assert_eq!(bench.log.len(), 3, "it is not for this one to write down the end");
 }
 
-/// A late marker of version 2 must be told from one of a transaction that has begun since (KIP-1228).
+/// Leaders need the version to tell a late marker from one for a newer transaction (KIP-1228).
 #[test]
 fn a_marker_tells_its_version_on_the_wire() {
     let mut bench = Bench::new(2);

@@ -1,5 +1,7 @@
-//! The coordinator on a bench: a log that commits when told to, brokers that answer when told to. What it does is written down
-//! as lines, so that a test shows all of it.
+//! Test harness for the transaction coordinator.
+//!
+//! Each test controls when appends commit and brokers respond. Outputs are rendered as lines of text, so
+//! tests can assert on all of them.
 
 mod chaos;
 mod failing;
@@ -70,18 +72,18 @@ struct Bench {
     rng: Rng,
     now: Now,
     log: Vec<Record>,
-    /// The offset after each append that is not committed.
+    /// The end offset of each uncommitted append.
     uncommitted: VecDeque<(Ticket, usize)>,
-    /// With what appends are refused.
+    /// If set, appends fail with this error.
     refusal: Option<ErrorCode>,
     next_producer_id: Result<i64, ErrorCode>,
     sent: VecDeque<(SendId, WriteTxnMarkersRequest)>,
-    /// The transactional id that requests name.
+    /// The transactional id used in requests.
     id: &'static str,
-    /// What those who read a run are told.
+    /// Emitted trace events.
     traces: Vec<String>,
     calls: u64,
-    /// Requests that are not answered.
+    /// Unanswered requests.
     waiting: BTreeSet<CallId>,
 }
 
@@ -207,20 +209,20 @@ impl Bench {
         self.ask(version, RequestKind::EndTxn(body))
     }
 
-    /// The oldest append is committed.
+    /// Commits the oldest append.
     fn commit(&mut self) -> Vec<String> {
         let (ticket, end) = self.uncommitted.pop_front().expect("something was appended");
         let end = Offset(i64::try_from(end).unwrap());
         self.with(|c, env| c.completed(env, ticket, Ok(end)))
     }
 
-    /// The oldest append is not committed in time.
+    /// Times out the oldest append.
     fn time_out(&mut self) -> Vec<String> {
         let (ticket, _) = self.uncommitted.pop_front().expect("something was appended");
         self.with(|c, env| c.completed(env, ticket, Err(ErrorCode::RequestTimedOut)))
     }
 
-    /// The oldest request with markers is answered with this for every partition.
+    /// Answers the oldest WriteTxnMarkers request with `code` for every partition.
     fn acknowledge(&mut self, code: i16) -> Vec<String> {
         let (id, request) = self.sent.pop_front().expect("markers were sent");
         let response = ResponseKind::WriteTxnMarkers(marker_response(&request, code));
@@ -238,7 +240,7 @@ impl Bench {
         self.with(|c, env| c.handle_timeout(env))
     }
 
-    /// Does all that is still to be done, and says what.
+    /// Completes all outstanding work and returns the outputs.
     fn settle(&mut self) -> Vec<String> {
         let mut lines = Vec::new();
         loop {
@@ -252,7 +254,7 @@ impl Bench {
         }
     }
 
-    /// A new coordinator from the first `records` records of the log, in the next leader epoch.
+    /// Loads a new coordinator from the first `records` records, in the next leader epoch.
     fn fail_over(&self, records: usize) -> (Bench, Vec<String>) {
         let mut bench = self.clone();
         bench.coordinator = TransactionCoordinator::new(TransactionConfig::default());
@@ -279,7 +281,7 @@ impl Bench {
         self.with(|c, env| c.metadata_changed(env))
     }
 
-    /// A producer with an open transaction that has these partitions, all committed.
+    /// Opens a transaction with these partitions and commits the coordinator's appends.
     fn open(&mut self, version: i16, partitions: &[(&str, &[i32])]) -> Producer {
         self.init(4, NEW);
         self.settle();
@@ -289,7 +291,7 @@ impl Bench {
         producer
     }
 
-    /// As if the producer had used its epochs up to this one.
+    /// Fast-forwards the producer epoch.
     fn set_epoch(&mut self, epoch: i16) {
         let id = StrBytes::from_static_str("t");
         self.coordinator.entry(&id).logged.as_mut().expect("it is known").log.producer_epoch.0 = epoch;

@@ -1,4 +1,4 @@
-//! What is done because time passes, and what is told of it.
+//! Tests for transaction timeouts, id expiry, and the describe and list APIs.
 
 use trial_node::Span;
 use trial_wire::messages::{

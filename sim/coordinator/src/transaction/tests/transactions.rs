@@ -1,4 +1,4 @@
-//! Transactions that go well, in both versions of the protocol.
+//! Tests for the normal transaction flow in transaction versions 1 and 2.
 
 use super::{Bench, NEW};
 
@@ -24,7 +24,7 @@ fn a_transaction_of_version_1_keeps_its_epoch() {
         bench.end(4, producer, true),
         ["append t PrepareCommit 1000/0 __consumer_offsets-0 a-0 a-1 b-0"]
     );
-    // The answer does not wait for the markers; the markers wait for the record.
+    // Markers wait for the record to commit. The response does not wait for the markers.
     assert_eq!(
         bench.commit(),
         [
@@ -66,7 +66,7 @@ fn a_transaction_of_version_2_gives_the_next_epoch() {
     assert_eq!(bench.add(5, new, B0), ["add ConcurrentTransactions"]);
     assert_eq!(bench.settle(), ["append t CompleteCommit 1000/1"]);
 
-    // A retry names the epoch before.
+    // A retry carries the previous epoch.
     assert_eq!(bench.end(5, old, true), ["end ok 1000/1"]);
     assert_eq!(bench.end(5, old, false), ["end InvalidTxnState"]);
     assert_eq!(bench.end(5, new, true), ["end InvalidTxnState"], "there is nothing to commit");
@@ -113,7 +113,7 @@ fn used_up_epochs_give_another_producer_id() {
     assert_eq!(bench.end(5, new, false), ["end ConcurrentTransactions"]);
     assert_eq!(bench.settle(), ["append t CompleteCommit 1001/0"]);
     assert_eq!(bench.end(5, old, true), ["end ok 1001/0"], "a retry");
-    // Another way to go on for a producer that did not hear of it.
+    // A producer that missed the response can also recover with InitProducerId.
     assert_eq!(bench.init(5, old), ["append t Empty 1001/0"]);
     assert_eq!(bench.settle(), ["init ok 1001/0"]);
     assert_eq!(bench.add(5, new, B0), ["append t Ongoing 1001/0 b-0"]);
@@ -149,7 +149,7 @@ fn leaders_are_told_what_has_joined() {
     assert_eq!(bench.verify(producer, B0), ["add ok"]);
     assert_eq!(bench.verify(producer, &[("b", &[0]), ("a", &[0])]), ["add b-0:ok a-0:TransactionAbortable"]);
     assert_eq!(bench.verify((1000, 1), B0), ["add ProducerFenced"]);
-    // What is not committed can still be lost.
+    // Verification ignores uncommitted partitions, which could still be lost.
     assert_eq!(bench.add(3, producer, A0_A1), ["append t Ongoing 1000/0 a-0 a-1 b-0"]);
     let mut asked = bench.clone();
     asked.uncommitted.clear();

@@ -1,4 +1,4 @@
-//! Registration, heartbeats, sessions, controlled shutdown.
+//! Tests for broker registration, heartbeats, sessions and controlled shutdown.
 
 use trial_node::{NodeId, Offset, Span, TopicIdPartition, TraceEvent};
 use trial_wire::messages::{
@@ -29,7 +29,7 @@ fn registration_change(
 fn a_broker_registers_fenced_with_the_records_offset_as_its_epoch() {
     let mut cluster = TestCluster::empty(&[]);
     let response = cluster.register(1, 7);
-    // After three feature levels.
+    // The log starts with three feature level records.
     assert_eq!((response.error_code, response.broker_epoch), (0, 3));
     let [MetadataRecord::RegisterBroker(registration)] = cluster.last.0.as_slice() else {
         panic!("{:?}", cluster.last.0);
@@ -108,7 +108,7 @@ fn a_silent_broker_is_fenced_when_its_session_ends() {
         ..PartitionChange::default()
     };
     assert_eq!(cluster.log[fenced.unwrap() - 1], MetadataRecord::PartitionChange(change));
-    // The others, who heartbeat, stay.
+    // Brokers that keep sending heartbeats stay unfenced.
     cluster.advance_with_heartbeats(20, &[0, 2]);
     assert!(!cluster.image.broker(NodeId(0)).unwrap().fenced);
     assert!(!cluster.image.broker(NodeId(2)).unwrap().fenced);
@@ -122,7 +122,7 @@ fn the_last_in_sync_replica_stays_in_the_isr_and_leads_again_when_it_returns() {
     assert_eq!(cluster.state(topic_id), (0, 0, nodes(&[0])));
     cluster.fence(0);
     assert_eq!(cluster.state(topic_id), (-1, 1, nodes(&[0])));
-    // The other one missed what was written since: it must not lead.
+    // Broker 1 missed the later writes and must not lead.
     cluster.heartbeat(1, false, false);
     assert_eq!(cluster.state(topic_id), (-1, 1, nodes(&[0])));
     cluster.heartbeat(0, false, false);
@@ -141,7 +141,7 @@ fn the_last_in_sync_replica_stays_in_the_isr_and_leads_again_when_it_returns() {
 fn a_new_incarnation_leaves_its_isrs_even_if_nobody_saw_the_old_one_die() {
     let mut cluster = TestCluster::of(3, &[]);
     let topic_id = cluster.create_assigned("orders", &[&[1, 2, 0]], &[]);
-    // Its session ends, and it is back before the controller has looked.
+    // The broker restarts before the controller notices its expired session.
     cluster.now += SESSION;
     cluster.register(1, 999);
     assert_eq!(cluster.state(topic_id), (2, 1, nodes(&[2, 0])));
@@ -175,12 +175,12 @@ fn a_controlled_shutdown_moves_leaderships_and_waits_until_the_others_know() {
     );
     let moved_at = cluster.log.len() as i64 - 1;
 
-    // A leader must not take it back in (KIP-841).
+    // The leader may not add the broker back to the ISR (KIP-841).
     assert_eq!(cluster.alter_isr(2, topic_id, &[2, 0, 1]), code(ErrorCode::IneligibleReplica));
 
     cluster.heartbeat_at(0, moved_at, false, false);
     cluster.heartbeat_at(2, moved_at - 1, false, false);
-    // What it knows itself does not matter.
+    // The departing broker's own metadata offset is irrelevant.
     let waiting = cluster.heartbeat_at(1, 0, false, true);
     assert_eq!((waiting.is_fenced, waiting.should_shut_down), (false, false));
     assert_eq!(cluster.last.0, []);
@@ -189,7 +189,7 @@ fn a_controlled_shutdown_moves_leaderships_and_waits_until_the_others_know() {
     assert_eq!((granted.is_fenced, granted.should_shut_down), (true, true));
     assert_eq!(cluster.last.0, [registration_change(&cluster, 1, Some(true), false)]);
 
-    // It asks once more, as its response was lost.
+    // Retry after a lost response.
     let again = cluster.heartbeat(1, false, true);
     assert_eq!((again.is_fenced, again.should_shut_down), (true, true));
     assert_eq!(cluster.last.0, []);

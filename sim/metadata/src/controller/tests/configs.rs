@@ -1,4 +1,4 @@
-//! IncrementalAlterConfigs.
+//! Tests for IncrementalAlterConfigs.
 
 use trial_node::NodeId;
 use trial_wire::ErrorCode;

@@ -1,4 +1,4 @@
-//! Log directories (KIP-858).
+//! Tests for log directory assignment and failure (KIP-858).
 
 use trial_node::NodeId;
 use trial_wire::messages::assign_replicas_to_dirs_request::{DirectoryData, PartitionData, TopicData};
@@ -23,7 +23,7 @@ fn start(cluster: &mut TestCluster, log_dirs: &[u128]) {
     assert!(!cluster.heartbeat(0, false, false).is_fenced);
 }
 
-/// A partition on brokers 0 to 2, led by 0, which has it in X of X and Y.
+/// Creates a partition on brokers 0 to 2. The leader, 0, has directories X and Y and stores it in X.
 fn cluster() -> (TestCluster, Uuid) {
     let mut cluster = TestCluster::of(3, &[]);
     cluster.fence(0);
@@ -75,7 +75,7 @@ fn a_failed_directory_loses_its_leaderships_and_its_places_in_isrs() {
     let records = cluster.log.len();
     fail(&mut cluster, &[X, Y], false);
     assert_eq!(cluster.log.len(), records, "every heartbeat says so");
-    // It cannot come back into the ISR, not even if a leader asks that has not heard.
+    // The replica cannot rejoin the ISR, even if a leader with stale metadata asks.
     assert_eq!(cluster.alter_isr(1, id, &[0, 1, 2]), ErrorCode::IneligibleReplica.code());
     cluster.fence(1);
     cluster.fence(2);
@@ -92,7 +92,7 @@ fn nobody_leads_from_a_directory_that_has_failed() {
     assert_eq!(state(&cluster, id), (-1, nodes(&[0])), "the last in sync stays that, without leading");
     cluster.start_broker(1);
     assert_eq!(state(&cluster, id), (-1, nodes(&[0])));
-    // The directory is back after a restart, with what was in it.
+    // After a restart, the directory is back with its data.
     cluster.fence(0);
     start(&mut cluster, &[X, Y]);
     assert_eq!(state(&cluster, id), (0, nodes(&[0])));
@@ -120,7 +120,7 @@ fn an_empty_directory_in_the_place_of_a_lost_one_does_not_make_its_broker_leader
     assert_eq!(state(&cluster, id), (-1, nodes(&[0])), "X is not there");
     assert_eq!(assign(&mut cluster, id, Z), ErrorCode::IneligibleReplica.code());
     assert_eq!(state(&cluster, id), (-1, nodes(&[0])));
-    // The operator decides that what 1 has is good enough; then there is nothing left to protect.
+    // Once the operator allows electing broker 1 uncleanly, there is nothing left to protect.
     cluster.start_broker(1);
     let topic = ConfigResource::Topic(topic_name("a"));
     cluster.alter_config(&topic, 0, "unclean.leader.election.enable", Some("true"));
@@ -142,7 +142,7 @@ fn an_orderly_shutdown_does_not_make_a_directory_that_is_gone_eligible() {
         let eligible = |cluster: &TestCluster| cluster.partition(id, 0).elr.clone();
         let before = if others_are_eligible { nodes(&[0, 1]) } else { nodes(&[0]) };
         assert_eq!(eligible(&cluster), before);
-        // Its directory is not in `log.dirs` any more; those that are were all closed in order.
+        // The replica's directory was removed from `log.dirs`. The others were closed cleanly.
         let epoch = cluster.broker_epoch(0);
         assert_eq!(cluster.register_with(0, 900, epoch, &[Y, Z]).error_code, 0);
         cluster.heartbeat(0, false, false);

@@ -1,4 +1,4 @@
-//! Eligible leader replicas (KIP-966).
+//! Tests for eligible leader replicas (KIP-966).
 
 use trial_node::NodeId;
 use trial_wire::Uuid;
@@ -8,7 +8,7 @@ use trial_wire::messages::update_features_request::FeatureUpdateKey;
 use super::super::testing::{TestCluster, nodes, topic_name};
 use crate::record::{ConfigResource, MetadataRecord};
 
-/// A partition on brokers 0 to 2 that wants two in sync.
+/// Creates a partition on brokers 0 to 2 with `min.insync.replicas=2`.
 fn cluster() -> (TestCluster, Uuid) {
     let mut cluster = TestCluster::with_features(4, &[], &[("eligible.leader.replicas.version", 1)]);
     let id = cluster.create_assigned("a", &[&[0, 1, 2]], &[("min.insync.replicas", "2")]);
@@ -35,13 +35,13 @@ fn whoever_leaves_an_isr_that_is_too_small_to_commit_stays_eligible() {
     cluster.fence(0);
     assert_eq!(lists(&cluster, id), listed(&[], &[0, 1], &[0]));
     assert_eq!(cluster.state(id).0, -1);
-    // Who is neither in sync nor eligible does not lead; who is, does.
+    // Only a replica in the ISR or ELR can lead.
     cluster.start_broker(2);
     assert_eq!(cluster.state(id).0, -1);
     cluster.heartbeat(1, false, false);
     assert_eq!(lists(&cluster, id), listed(&[1], &[0], &[]));
     assert_eq!(cluster.state(id).0, 1);
-    // Once two commit again, the list is empty.
+    // The ELR is cleared once the ISR reaches the minimum again.
     assert_eq!(cluster.alter_isr(1, id, &[1, 2]), 0);
     assert_eq!(lists(&cluster, id), listed(&[1, 2], &[], &[]));
 }
@@ -53,7 +53,7 @@ fn who_may_have_lost_its_logs_end_is_not_eligible() {
         cluster.fence(broker);
     }
     assert_eq!(lists(&cluster, id), listed(&[], &[0, 1], &[0]));
-    // 0 says that it was shut down in order, 1 cannot.
+    // Broker 0 reports a clean shutdown; broker 1 does not.
     cluster.register_after(0, 900, cluster.broker_epoch(0));
     assert_eq!(lists(&cluster, id), listed(&[], &[0, 1], &[0]));
     cluster.register(1, 901);
@@ -62,7 +62,7 @@ fn who_may_have_lost_its_logs_end_is_not_eligible() {
     assert_eq!(cluster.state(id).0, -1);
     cluster.register(0, 902);
     assert_eq!(lists(&cluster, id), listed(&[], &[], &[0]));
-    // Nobody is left who certainly has everything: the last leader has most.
+    // No replica is known to be complete, so the last leader is the best choice.
     cluster.heartbeat(0, false, false);
     assert_eq!(lists(&cluster, id), listed(&[0], &[], &[]));
     assert_eq!(cluster.partition(id, 0).leader_recovery_state as i8, 1);

@@ -1,4 +1,4 @@
-//! AlterPartition, elections, balancing.
+//! Tests for AlterPartition, leader elections and leader balancing.
 
 use trial_node::{NodeId, Span, TopicIdPartition};
 use trial_wire::ErrorCode;
@@ -45,14 +45,14 @@ fn a_leader_shrinks_and_expands_its_isr_in_one_leader_epoch() {
     );
     assert_eq!(answer.isr.iter().map(|id| id.0).collect::<Vec<_>>(), [0, 1]);
 
-    // What it asked for is old now.
+    // The same request is now stale.
     assert_eq!(
         cluster.alter(&request).topics[0].partitions[0].error_code,
         code(ErrorCode::InvalidUpdateVersion)
     );
     assert_eq!(cluster.alter_isr(0, topic_id, &[0, 1, 2]), 0);
     assert_eq!(cluster.state(topic_id), (0, 0, nodes(&[0, 1, 2])));
-    // Asking for what is so is no change.
+    // Requesting the current ISR changes nothing.
     assert_eq!(cluster.alter_isr(0, topic_id, &[0, 1, 2]), 0);
     assert_eq!(cluster.last.0, []);
 }
@@ -87,7 +87,7 @@ fn alterations_are_fenced() {
         data.new_isr_with_epochs[1].broker_id = 2.into()
     });
     refused(&mut cluster, ErrorCode::InvalidRequest, &|data| data.leader_recovery_state = 1);
-    // Another process than the one that the leader heard of (KIP-903).
+    // The leader has a stale broker epoch for this replica (KIP-903).
     refused(&mut cluster, ErrorCode::IneligibleReplica, &|data| {
         data.new_isr_with_epochs[2].broker_epoch -= 1;
     });
@@ -117,7 +117,7 @@ fn an_unclean_election_needs_permission() {
     let kinds: Vec<_> = cluster.last.1.iter().map(trial_node::TraceEvent::kind).collect();
     assert!(kinds.contains(&"unclean-leader-elected"), "{kinds:?}");
 
-    // Allowing it later elects at once.
+    // Enabling unclean elections triggers one immediately.
     let resource = ConfigResource::Topic(topic_name("strict"));
     cluster.alter_config(&resource, SET, "unclean.leader.election.enable", Some("true"));
     cluster.drain_due();

@@ -1,4 +1,4 @@
-//! Exact records for each decision.
+//! Controller tests, which assert the exact records each operation produces.
 
 mod brokers;
 mod configs;

@@ -1,5 +1,6 @@
-//! Random sequences of events: whatever happens, the log tells the same story to everybody, and no decision breaks what a
-//! partition's state promises.
+//! Property tests over random event sequences.
+//!
+//! Every replay of the log must produce the same image, and the partition invariants must always hold.
 
 use std::collections::BTreeMap;
 
@@ -37,12 +38,12 @@ enum Event {
         clean: bool,
         dirs: u8,
     },
-    /// A heartbeat that says which of the broker's log directories have failed.
+    /// The broker reports failed log directories in a heartbeat.
     FailDirs {
         id: i32,
         dirs: u8,
     },
-    /// The broker says in which of its log directories its replica is.
+    /// The broker assigns its replica to a log directory.
     Assign {
         id: i32,
         topic: usize,
@@ -70,7 +71,7 @@ enum Event {
     Elect {
         unclean: bool,
     },
-    /// Another order of the brokers, of which so many are the target; none cancels.
+    /// Reassigns to the first `count` brokers of `order`, or cancels if `count` is 0.
     Reassign {
         name: u8,
         order: Vec<i32>,
@@ -83,7 +84,7 @@ enum Event {
     Pass {
         millis: u64,
     },
-    /// The next controller takes over without so many of the last decisions.
+    /// Fails over, losing the last `lost` decisions.
     FailOver {
         lost: usize,
     },
@@ -124,7 +125,7 @@ fn name_of(name: u8) -> TopicName {
     topic_name(["a", "b", "c", "d"][usize::from(name)])
 }
 
-/// Some of the log directories that a broker may have.
+/// Selects some of a broker's log directories by bitmask.
 fn dirs_of(id: i32, which: u8) -> Vec<u128> {
     let all = [1_000, 2_000, 3_000].map(|first| first + id as u128);
     let chosen = (0..3).filter(|bit| which & (1 << bit) != 0);
@@ -153,7 +154,7 @@ fn take(cluster: &mut TestCluster, event: Event) {
             let mut failed: Vec<Uuid> = dirs_of(id, dirs).into_iter().map(Uuid::from_u128).collect();
             failed.retain(|dir| broker.log_dirs.contains(dir));
             if failed.len() == broker.log_dirs.len() {
-                // Without any the process ends.
+                // A broker with no working directory would exit.
                 failed.pop();
             }
             let request = BrokerHeartbeatRequest::default()
@@ -284,17 +285,17 @@ fn check_partition(
     if now.leader_recovery_state == LeaderRecoveryState::Recovering {
         assert!(now.isr.len() <= 1, "{now:?}");
     }
-    // Nobody who is fenced is in sync, but for the last one, who then does not lead.
+    // A fenced broker stays in the ISR only as its last member, and then does not lead.
     let fenced = now.isr.iter().filter(|id| image.broker(**id).is_none_or(|broker| broker.fenced)).count();
     assert!(fenced == 0 || (!tracks && now.isr.len() == 1 && now.leader == NodeId::NONE), "{now:?}");
-    // So it is with who has lost the log directory.
+    // The same holds for a replica whose log directory is offline.
     let has_log =
         |id: &NodeId| image.broker(*id).is_some_and(|broker| broker.has_online_dir(now.directory(*id)));
     let lost = now.isr.iter().filter(|id| !has_log(id)).count();
     assert!(lost == 0 || (!tracks && now.isr.len() == 1 && now.leader == NodeId::NONE), "{now:?}");
     let Some(before) = before else { return };
     assert!(now.leader_epoch >= before.leader_epoch && now.partition_epoch >= before.partition_epoch);
-    // To forget who is eligible is not the leaders' business.
+    // Clearing the ELR does not affect leaders, so it needs no epoch bump.
     let eligible = |of: &PartitionRegistration| PartitionRegistration {
         elr: vec![],
         last_known_elr: vec![],
@@ -307,11 +308,11 @@ fn check_partition(
     if now.leader != before.leader || replica_gone {
         assert!(now.leader_epoch > before.leader_epoch);
     }
-    // Who comes into the lead without being in sync had everything, or the election was unclean.
+    // A new leader must come from the ISR or ELR, unless the election was unclean.
     if now.leader != before.leader && now.leader != NodeId::NONE {
         let had_everything = before.isr.contains(&now.leader) || before.elr.contains(&now.leader);
         let unclean = now.leader_recovery_state == LeaderRecoveryState::Recovering;
-        // The leader that goes has told that the others are in sync.
+        // Or a departing leader reported the others in sync in the same change.
         let handed_over = before.leader != NodeId::NONE && replica_gone;
         assert!(had_everything || unclean || handed_over, "{before:?} {now:?}");
     }
@@ -328,7 +329,7 @@ proptest! {
         let mut before = Partitions::new();
         for event in events {
             if matches!(event, Event::FailOver { lost } if lost > 0) {
-                // What is lost was never true: the partitions go on from an older state.
+                // Uncommitted records were lost, so the partitions revert to an older state.
                 before.clear();
             }
             take(&mut cluster, event);
@@ -358,7 +359,7 @@ proptest! {
     }
 }
 
-/// A delta names everything that differs: a broker that applies just that ends with the same partitions.
+/// A broker that applies only the changes listed in each delta ends up with the same partitions.
 #[test]
 fn a_delta_is_enough_to_follow() {
     let mut runner = proptest::test_runner::TestRunner::deterministic();
@@ -369,7 +370,7 @@ fn a_delta_is_enough_to_follow() {
         let mut seen = 0;
         let mut followed = Partitions::new();
         for event in events {
-            // A broker learns only of what is committed, which no controller loses.
+            // Brokers see only committed records, which survive a failover.
             let event = match event {
                 Event::FailOver { .. } => Event::FailOver { lost: 0 },
                 event => event,

@@ -1,4 +1,4 @@
-//! Reassignments: exact states on the way.
+//! Tests each intermediate state of a partition reassignment.
 
 use trial_node::{NodeId, TopicPartition, TraceEvent};
 use trial_wire::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
@@ -9,7 +9,7 @@ use trial_wire::{ErrorCode, Uuid};
 use super::super::testing::{TestCluster, nodes, topic_name};
 use super::code;
 
-/// What `replicas` (`None`: cancel) is answered for partition 0 of the topic.
+/// Reassigns partition 0, or cancels if `replicas` is `None`, and returns the result.
 fn reassign_as(
     cluster: &mut TestCluster,
     name: &'static str,
@@ -32,7 +32,7 @@ fn reassign(cluster: &mut TestCluster, replicas: Option<&[i32]>) -> i16 {
     reassign_as(cluster, "a", replicas, false)
 }
 
-/// Replicas, those that are added and those that are removed.
+/// Returns all replicas, the adding replicas and the removing replicas.
 fn assignment(cluster: &TestCluster, topic_id: Uuid) -> [Vec<NodeId>; 3] {
     let partition = cluster.partition(topic_id, 0);
     [partition.replicas.clone(), partition.adding_replicas.clone(), partition.removing_replicas.clone()]
@@ -59,7 +59,7 @@ fn a_partition_moves_once_all_new_replicas_are_in_sync() {
 
     assert_eq!(cluster.alter_isr(0, id, &[0, 1, 2, 3]), 0);
     assert_eq!(assignment(&cluster, id), assigned(&[3, 4, 2, 0, 1], &[3, 4], &[0, 1]));
-    // The leader goes, and is told to look for the next one.
+    // The leader is removed and gets NEW_LEADER_ELECTED.
     assert_eq!(cluster.alter_isr(0, id, &[0, 1, 2, 3, 4]), code(ErrorCode::NewLeaderElected));
     assert_eq!(assignment(&cluster, id), assigned(&[3, 4, 2], &[], &[]));
     assert_eq!(cluster.state(id), (3, 1, nodes(&[2, 3, 4])));
@@ -78,10 +78,10 @@ fn a_replica_that_goes_takes_a_leader_epoch_even_if_the_leader_stays() {
     assert_eq!(reassign(&mut cluster, Some(&[0, 1])), 0);
     assert_eq!(assignment(&cluster, id), assigned(&[0, 1], &[], &[]));
     assert_eq!(cluster.state(id), (0, 1, nodes(&[0, 1])));
-    // Another order is complete at once, and leaves the leader.
+    // Reordering the replicas completes immediately and keeps the leader.
     assert_eq!(reassign(&mut cluster, Some(&[1, 0])), 0);
     assert_eq!((assignment(&cluster, id), cluster.state(id).0), (assigned(&[1, 0], &[], &[]), 0));
-    // What is so already takes no record.
+    // An unchanged assignment writes no record.
     assert_eq!(reassign(&mut cluster, Some(&[1, 0])), 0);
     assert!(cluster.last.0.is_empty());
 }
@@ -107,7 +107,7 @@ fn cancelling_goes_back_to_where_it_began() {
     assert_eq!(reassign(&mut cluster, None), code(ErrorCode::NoReassignmentInProgress));
     reassign(&mut cluster, Some(&[3, 4]));
     cluster.alter_isr(0, id, &[0, 1, 2, 3]);
-    // The new leader is one that will be taken away again.
+    // Make an adding replica the leader.
     for id in [0, 1, 2] {
         cluster.fence(id);
     }
@@ -134,7 +134,7 @@ fn a_newer_reassignment_replaces_the_older() {
     let id = cluster.create_assigned("a", &[&[0, 1, 2]], &[]);
     reassign(&mut cluster, Some(&[0, 1, 3]));
     assert_eq!(assignment(&cluster, id), assigned(&[0, 1, 3, 2], &[3], &[2]));
-    // 3 is still being added, 2 is wanted again.
+    // Replica 3 is still being added, and 2 is back in the target.
     assert_eq!(reassign(&mut cluster, Some(&[0, 2, 3, 4])), 0);
     assert_eq!(assignment(&cluster, id), assigned(&[0, 2, 3, 4, 1], &[3, 4], &[1]));
     assert_eq!(reassign(&mut cluster, None), 0);

@@ -1,4 +1,4 @@
-//! ACLs and SCRAM credentials.
+//! Tests for ACLs and SCRAM credentials.
 
 use bytes::Bytes;
 use trial_security::acl::Acl;
@@ -33,7 +33,7 @@ fn creation(resource_type: i8, name: &'static str, principal: &'static str) -> A
         .with_permission_type(ALLOW)
 }
 
-/// The error of each.
+/// Creates ACLs and returns the error code of each.
 fn create(cluster: &mut TestCluster, creations: Vec<AclCreation>) -> Vec<i16> {
     let request = CreateAclsRequest::default().with_creations(creations);
     let result = cluster.controller.create_acls(&request, &mut cluster.rng);
@@ -41,7 +41,7 @@ fn create(cluster: &mut TestCluster, creations: Vec<AclCreation>) -> Vec<i16> {
     response.results.iter().map(|result| result.error_code).collect()
 }
 
-/// How many ACLs each filter, for all of a principal, has deleted.
+/// Deletes each principal's ACLs and returns the counts.
 fn delete(cluster: &mut TestCluster, principals: &[Option<&'static str>]) -> Vec<usize> {
     let filters = principals.iter().map(|principal| {
         DeleteAclsFilter::default()
@@ -108,7 +108,7 @@ fn deletion(user: &'static str, mechanism: i8) -> ScramCredentialDeletion {
     ScramCredentialDeletion::default().with_name(StrBytes::from_static_str(user)).with_mechanism(mechanism)
 }
 
-/// The error of each user.
+/// Alters credentials and returns each user's error code.
 fn alter(
     cluster: &mut TestCluster,
     deletions: Vec<ScramCredentialDeletion>,

@@ -1,4 +1,4 @@
-//! CreateTopics, DeleteTopics, CreatePartitions.
+//! Tests for CreateTopics, DeleteTopics and CreatePartitions.
 
 use trial_node::{NodeId, TopicIdPartition, TraceEvent};
 use trial_wire::messages::create_partitions_request::{CreatePartitionsAssignment, CreatePartitionsTopic};
@@ -191,7 +191,7 @@ fn topics_are_deleted_by_name_and_by_id() {
     assert!(cluster.image.topics().is_empty() && cluster.image.topic_ids().is_empty());
     assert_eq!(cluster.image.config(&ConfigResource::Topic(topic_name("a"))), None);
 
-    // The name is free again, for another topic.
+    // The name can be reused for a new topic.
     assert_ne!(cluster.create_assigned("a", &[&[0]], &[]), a);
     let both = delete(&mut cluster, &[(Some("a"), Uuid::from_u128(1)), (None, Uuid::nil())]);
     assert!(both.responses.iter().all(|topic| topic.error_code == code(ErrorCode::InvalidRequest)));

@@ -1,7 +1,7 @@
-//! The assignors of the server side (KIP-848): who of a group's members is to read which partition.
+//! Server-side assignors, which distribute partitions among the members of a KIP-848 group.
 //!
-//! An assignor is a pure function of the subscriptions, the topics and the last target assignment. It gives every partition of
-//! every topic that somebody is subscribed to, to exactly one of its subscribers.
+//! An assignor is a pure function of the subscriptions, the topics and the previous target assignment. It
+//! assigns each partition of a subscribed topic to exactly one subscriber.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,28 +13,27 @@ use crate::group::ServerAssignor;
 mod range;
 mod uniform;
 
-/// Partitions, whosever they are.
 pub(super) type Partitions = BTreeSet<TopicIdPartition>;
 
-/// What an assignor knows of a member.
+/// An assignor's view of a member.
 #[derive(Clone, Debug)]
 pub(super) struct Subscriber<'a> {
     /// `group.instance.id`, if the member is static (KIP-345).
     pub(super) instance_id: Option<&'a str>,
-    /// The topics that it is subscribed to; all of them are in the table of topics.
+    /// The subscribed topics. All are present in `PartitionCounts`.
     pub(super) topics: BTreeSet<Uuid>,
-    /// What the last target assignment gave to it.
+    /// The member's previous target assignment.
     pub(super) target: &'a Partitions,
 }
 
 /// The members of a group by member id.
 pub(super) type Subscribers<'a> = BTreeMap<&'a str, Subscriber<'a>>;
 
-/// The subscribed topics and how many partitions each has.
+/// The partition count of each subscribed topic.
 pub(super) type PartitionCounts = BTreeMap<Uuid, i32>;
 
 impl ServerAssignor {
-    /// What each of the members is to have.
+    /// Computes each member's target assignment.
     pub(super) fn assign<'a>(
         self,
         members: &Subscribers<'a>,

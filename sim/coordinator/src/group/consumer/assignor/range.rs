@@ -1,4 +1,4 @@
-//! The range assignor.
+//! The range assignor, which gives each subscriber a contiguous range of a topic's partitions.
 
 use std::collections::BTreeMap;
 
@@ -6,10 +6,10 @@ use trial_node::TopicIdPartition;
 
 use super::{PartitionCounts, Partitions, Subscribers};
 
-/// Cuts each topic into as many ranges as it has subscribers, the longer ones first.
+/// Splits each topic into one range per subscriber, longer ranges first.
 ///
-/// Static members come before all others, in the order of their instance ids: that is what they keep when they come back with
-/// another member id, so that their ranges stay where they were.
+/// Static members come first, sorted by instance id, so they keep their ranges when they rejoin under a new
+/// member id.
 pub(super) fn assign<'a>(
     members: &Subscribers<'a>,
     topics: &PartitionCounts,

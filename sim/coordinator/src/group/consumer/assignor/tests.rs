@@ -65,7 +65,7 @@ fn who_alone_is_subscribed_to_a_topic_gets_less_of_the_others() {
     assert_eq!(assignment["b"], set(&[(2, 0), (2, 1), (2, 3)]));
 }
 
-/// Every partition that somebody wants has one owner, who wants it.
+/// Asserts that every subscribed partition has exactly one owner, which subscribes to its topic.
 fn assert_complete(assignment: &BTreeMap<&str, Partitions>, members: &Members, topics: &PartitionCounts) {
     let mut owned = Partitions::new();
     for (id, partitions) in assignment {
@@ -82,7 +82,7 @@ fn assert_complete(assignment: &BTreeMap<&str, Partitions>, members: &Members, t
     assert_eq!(owned, wanted);
 }
 
-/// Takes over an assignment as the members' target.
+/// Runs the assignor and stores the result as the members' target.
 fn settle(members: &mut Members, assignor: ServerAssignor, topics: &PartitionCounts) {
     let assignment: BTreeMap<String, Partitions> = assignor
         .assign(&subscribers(members), topics)
@@ -110,7 +110,7 @@ proptest! {
         let assignor = if uniform { ServerAssignor::Uniform } else { ServerAssignor::Range };
         let topics = counts(&partitions);
         let mut members = Members::new();
-        // The second round has other subscriptions, and more or fewer members.
+        // The second round changes the subscriptions and the number of members.
         for round in [subscriptions, again] {
             let before = std::mem::take(&mut members);
             for (i, bits) in round.iter().enumerate() {
@@ -122,7 +122,7 @@ proptest! {
             assert_complete(&assignor.assign(&subscribers(&members), &topics), &members, &topics);
             settle(&mut members, assignor, &topics);
         }
-        // What is settled stays.
+        // Running the assignor again changes nothing.
         let settled: Vec<_> = members.values().map(|member| member.2.clone()).collect();
         settle(&mut members, assignor, &topics);
         prop_assert_eq!(settled, members.values().map(|member| member.2.clone()).collect::<Vec<_>>());
@@ -151,7 +151,7 @@ proptest! {
         let (least, most) = load_range(&assignment);
         prop_assert!(most - least <= 1);
 
-        // Nobody can keep more than the even share, and of those that had more, no more than the remainder may keep one more.
+        // A member can keep at most an even share, except that `remainder` members can keep one extra.
         let total: usize = topics.values().map(|&n| n as usize).sum();
         let (share, remainder) = (total / members.len(), total % members.len());
         let over = members.values().filter(|member| member.2.len() > share).count();

@@ -1,4 +1,4 @@
-//! The uniform assignor.
+//! The uniform assignor, which spreads partitions evenly and keeps assignments sticky.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -8,13 +8,15 @@ use trial_wire::Uuid;
 
 use super::{PartitionCounts, Partitions, Subscribers};
 
-/// Balance first, then as few moves as that takes.
+/// Balances the partitions with as few moves as possible.
 ///
-/// Everybody keeps what the last target gave to them, as far as they are still subscribed to it. What nobody has goes to the
-/// subscriber with the fewest partitions, topics with the fewest choices first. At last, partitions move one by one from a
-/// member to another that has at least two fewer, until there is no such pair: each move makes the sum of the squares of the
-/// loads smaller, so this ends. If all members are subscribed to the same topics, their loads then differ by one at most, and
-/// no partition has moved that need not.
+/// 1. Members keep their previous partitions if they still subscribe to the topic.
+/// 2. Unowned partitions go to the least loaded subscriber, most constrained topics first.
+/// 3. Partitions move one at a time to a member that has at least two fewer than their owner. Each move
+///    reduces the sum of squared loads, so this terminates.
+///
+/// If all members have the same subscription, their loads end up differing by at most one, and no partition
+/// moves unnecessarily.
 pub(super) fn assign<'a>(
     members: &Subscribers<'a>,
     topics: &PartitionCounts,
@@ -33,17 +35,17 @@ pub(super) fn assign<'a>(
     plan.finish()
 }
 
-/// A topic while it is being assigned. Members are named by their index in the order of their ids.
+/// A topic being assigned. Members are identified by their index in member id order.
 struct Topic {
     id: Uuid,
     subscribers: Vec<usize>,
-    /// For each partition its owner.
+    /// The owner of each partition.
     owners: Vec<Option<usize>>,
 }
 
 struct Plan<'a> {
     ids: Vec<&'a str>,
-    /// How many partitions each member has.
+    /// The partition count of each member.
     loads: Vec<usize>,
     topics: Vec<Topic>,
 }
@@ -75,7 +77,7 @@ impl<'a> Plan<'a> {
             })
             .filter(|topic| !topic.subscribers.is_empty())
             .collect();
-        // Those with the most partitions for each subscriber can be put right the least afterwards.
+        // Topics with the most partitions per subscriber go first; they are the hardest to balance later.
         topics.sort_by(|a, b| {
             let per_subscriber = |x: &Topic, y: &Topic| x.owners.len() * y.subscribers.len();
             per_subscriber(b, a)
@@ -86,7 +88,7 @@ impl<'a> Plan<'a> {
         Plan { ids: members.keys().copied().collect(), loads, topics }
     }
 
-    /// Gives what nobody has to the subscribers with the fewest partitions.
+    /// Assigns unowned partitions to the least loaded subscribers.
     fn keep_and_fill(&mut self, topic: usize) {
         let Topic { subscribers, owners, .. } = &mut self.topics[topic];
         for owner in owners.iter_mut().filter(|owner| owner.is_none()) {
@@ -96,7 +98,7 @@ impl<'a> Plan<'a> {
         }
     }
 
-    /// Moves partitions of one topic to those who have fewer. Returns how many.
+    /// Moves a topic's partitions to less loaded members and returns the number of moves.
     fn balance(&mut self, topic: usize) -> usize {
         let Topic { subscribers, owners, .. } = &mut self.topics[topic];
         let mut owned: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
@@ -116,7 +118,7 @@ impl<'a> Plan<'a> {
             if given.is_empty() {
                 owned.remove(&most);
             }
-            // One who is the least loaded cannot become the one that gives: no need to enter it in `owned`.
+            // The least loaded member never becomes a donor, so it need not be added to `owned`.
             owners[partition] = Some(least);
             self.loads[most] -= 1;
             self.loads[least] += 1;

@@ -1,4 +1,4 @@
-//! A coordinator with a log of its own that is committed at once, and clocks that are set by hand.
+//! Test driver that runs a coordinator with a manual clock and a log that commits immediately.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +21,7 @@ pub(super) fn text(text: &str) -> StrBytes {
     StrBytes::from_string(text.to_owned())
 }
 
-/// Topics with their partition counts, and how often they have changed; a topic's id is made of its name.
+/// Topics with their partition counts, and a change counter. Topic ids are derived from names.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Topics(BTreeMap<TopicName, (Uuid, i32)>, i64);
 
@@ -68,9 +68,9 @@ pub(super) struct Driver {
     now: Time,
     calls: u64,
     log: Vec<Record>,
-    /// Whether too few replicas are in sync for an append.
+    /// Fails appends as if too few replicas were in sync.
     pub(super) refuses_appends: bool,
-    /// A topic that who sends requests may not describe.
+    /// A topic the caller may not describe.
     pub(super) hidden: Option<&'static str>,
     members: BTreeSet<String>,
     answers: BTreeMap<CallId, ResponseKind>,
@@ -150,7 +150,7 @@ impl Driver {
         }
     }
 
-    /// The members by what the log says.
+    /// The members according to the log.
     pub(super) fn members(&self) -> &BTreeSet<String> {
         &self.members
     }
@@ -165,13 +165,13 @@ impl Driver {
         self.touch_topics();
     }
 
-    /// Has the coordinator look at the topics again.
+    /// Notifies the coordinator of a metadata change.
     pub(super) fn touch_topics(&mut self) {
         self.topics.1 += 1;
         self.with_env(|coordinator, env| coordinator.metadata_changed(env));
     }
 
-    /// Lets time pass, and the coordinator do what is due.
+    /// Advances the clock and fires due timers.
     pub(super) fn pass(&mut self, span: Span) {
         let end = self.now + span;
         while let Some(due) = self.coordinator.poll_timeout().filter(|due| *due <= end) {
@@ -210,7 +210,7 @@ impl Driver {
         }
     }
 
-    /// What the records after the first `from` are about, with the number that tells them apart.
+    /// Summarizes each record from offset `from` onwards.
     pub(super) fn written(&self, from: usize) -> Vec<String> {
         self.log[from..].iter().map(show).collect()
     }
@@ -219,7 +219,7 @@ impl Driver {
         self.log.len()
     }
 
-    /// Goes on with a coordinator that is loaded from the log. The log may have been compacted, too.
+    /// Switches to a coordinator loaded from the log. Also checks loading a compacted log.
     pub(super) fn fail_over(&mut self) {
         let all = self.log.iter().collect::<Vec<_>>();
         let last: BTreeMap<_, _> =
@@ -239,7 +239,7 @@ impl Driver {
         self.with_env(|coordinator, env| coordinator.activate(env, LeaderEpoch(1)));
     }
 
-    /// Who holds what, in which epoch.
+    /// Returns `(member, epoch, partition)` for each owned partition.
     pub(super) fn owners(&self) -> Vec<(String, i32, i32)> {
         let mut owners = Vec::new();
         self.coordinator.entries(&mut |entry| {
@@ -250,7 +250,7 @@ impl Driver {
         owners
     }
 
-    /// The group's epoch and whether it is on its way.
+    /// Returns the group epoch and whether the group is rebalancing.
     pub(super) fn group(&self) -> Option<(i32, bool)> {
         let mut found = None;
         self.coordinator.entries(&mut |entry| {
@@ -338,7 +338,7 @@ pub(super) fn join(member: &str) -> ConsumerGroupHeartbeatRequest {
         .with_topic_partitions(Some(Vec::new()))
 }
 
-/// A later heartbeat that says no more than that the member is there.
+/// A keep-alive heartbeat with no optional fields.
 pub(super) fn alive(member: &str, epoch: i32) -> ConsumerGroupHeartbeatRequest {
     ConsumerGroupHeartbeatRequest::default()
         .with_group_id(text(GROUP).into())
@@ -349,7 +349,7 @@ pub(super) fn alive(member: &str, epoch: i32) -> ConsumerGroupHeartbeatRequest {
         .with_topic_partitions(None)
 }
 
-/// A later heartbeat that says what the member holds of `orders`.
+/// A heartbeat that reports the member's partitions of `orders`.
 pub(super) fn owning(member: &str, epoch: i32, partitions: &[i32]) -> ConsumerGroupHeartbeatRequest {
     let topic =
         TopicPartitions::default().with_topic_id(topic_id("orders")).with_partitions(partitions.to_vec());
@@ -357,7 +357,7 @@ pub(super) fn owning(member: &str, epoch: i32, partitions: &[i32]) -> ConsumerGr
     alive(member, epoch).with_topic_partitions(Some(topics))
 }
 
-/// The epoch that an answer tells, and the partitions if it tells any.
+/// Extracts the epoch and optional assignment from a response.
 pub(super) fn told(response: &ConsumerGroupHeartbeatResponse) -> (i32, Option<Vec<i32>>) {
     assert_eq!(response.error_code, 0, "{:?}", response.error_message);
     let assignment = response.assignment.as_ref();

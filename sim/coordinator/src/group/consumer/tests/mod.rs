@@ -121,12 +121,12 @@ fn a_silent_member_is_fenced_and_may_come_back() {
     assert_eq!(told(&driver.beat(alive("b", 2))), (3, Some(vec![0, 1, 2, 3])));
     assert_eq!(error(&mut driver, owning("a", 2, &[0, 1])), Some(ErrorCode::UnknownMemberId));
     assert_eq!(told(&driver.beat(join("a"))), (4, Some(vec![])));
-    // A new coordinator gives everybody a whole session.
+    // A new coordinator gives every member a full session timeout.
     driver.fail_over();
     driver.pass(Span::from_secs(44));
     assert_eq!(driver.group(), Some((4, true)));
     driver.pass(Span::from_secs(1));
-    // Nobody is left who could be on the way to another assignment.
+    // An empty group is not rebalancing.
     assert_eq!(driver.group(), Some((6, false)));
     assert_eq!(driver.owners(), []);
 }
@@ -208,7 +208,7 @@ fn a_static_member_that_comes_back_finds_its_partitions_as_it_left_them() {
     assert_eq!(error(&mut driver, instance(alive("a", 1))), Some(ErrorCode::FencedInstanceId));
     driver.fail_over();
 
-    // Who does not come back is given up after a session.
+    // A member that does not return is removed when its session expires.
     driver.beat(instance(alive("a2", -2)));
     driver.pass(Span::from_secs(45));
     assert_eq!(driver.owners(), []);
@@ -265,7 +265,7 @@ fn new_partitions_and_new_topics_are_assigned_at_the_next_heartbeat() {
         ]
     );
     assert_eq!(told(&driver.beat(alive("b", 2))), (3, Some(vec![2, 3, 5])));
-    // A topic that is gone is given up like any other.
+    // A deleted topic's partitions are revoked as usual.
     driver.set_topic("orders", None);
     assert_eq!(told(&driver.beat(alive("b", 3))), (3, Some(vec![])));
     assert_eq!(told(&driver.beat(owning("b", 3, &[]))), (4, None));
@@ -412,7 +412,7 @@ fn what_makes_no_sense_is_refused_and_leaves_no_group() {
     driver.beat(join("a"));
     assert_eq!(error(&mut driver, join("b")), Some(ErrorCode::GroupMaxSizeReached));
     assert_eq!(error(&mut driver, alive("a", 1)), None);
-    // A member without an id gets one, as long as version 0 is spoken.
+    // In version 0, the coordinator generates a missing member id.
     driver.beat(alive("a", -1));
     let response = match driver.ask(0, join("")) {
         ResponseKind::ConsumerGroupHeartbeat(response) => response,

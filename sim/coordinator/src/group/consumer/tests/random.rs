@@ -1,5 +1,6 @@
-//! Members that follow the protocol, whose answers get lost, that fall silent, leave and come back, and coordinators that fail
-//! over or cannot write: no partition ever belongs to two that are not fenced, and in the end everybody has a part.
+//! Property test with lost responses, member churn, failed appends and coordinator failovers.
+//!
+//! No two unfenced members may own the same partition, and every member must end up with a share.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +12,7 @@ use trial_wire::{ErrorCode, StrBytes, TopicName};
 use super::driver::{Driver, alive, join, owning, text};
 use crate::group::GroupConfig;
 
-/// A consumer as KIP-848 wants it.
+/// A well-behaved KIP-848 consumer.
 #[derive(Clone, Debug, Default)]
 struct Client {
     index: usize,
@@ -19,11 +20,11 @@ struct Client {
     id: String,
     instance_id: Option<StrBytes>,
     epoch: i32,
-    /// What it reads.
+    /// The partitions being consumed.
     reads: BTreeSet<i32>,
-    /// What it has been told to have.
+    /// The last assignment received.
     assigned: BTreeSet<i32>,
-    /// Whether the last answer was lost: then it says everything again.
+    /// True if the last response was lost, so the next heartbeat must include all fields.
     uncertain: bool,
     revokes_slowly: bool,
     subscribes_to: Vec<TopicName>,
@@ -43,7 +44,7 @@ impl Client {
         client
     }
 
-    /// A new process knows nothing of the old one.
+    /// Restarts the process, discarding its state.
     fn restart(&mut self) {
         self.lives += 1;
         self.id = format!("m{}-{}", self.index, self.lives);
@@ -87,7 +88,7 @@ impl Client {
                 return;
             }
             Some(ErrorCode::FencedMemberEpoch | ErrorCode::UnknownMemberId) => return self.forget(),
-            // A process before it was killed; its session has to end first.
+            // The session of the killed predecessor must expire first.
             Some(ErrorCode::UnreleasedInstanceId) if self.epoch == 0 => return,
             other => panic!("{other:?}: {:?}", response.error_message),
         }
@@ -107,7 +108,7 @@ impl Client {
     }
 }
 
-/// Nobody has two owners, and whoever the coordinator has not fenced reads only what is known to be theirs.
+/// Asserts that no partition has two owners and that unfenced members read only their own.
 fn assert_exclusive(driver: &Driver, clients: &[Client]) {
     let owners = driver.owners();
     let known: BTreeMap<i32, &str> =
@@ -178,7 +179,7 @@ proptest! {
             }
             assert_exclusive(&driver, &clients);
         }
-        // A member that is fenced while it is still known comes back once its session is over.
+        // A fenced member that is still in the group can rejoin once its session expires.
         for _ in 0..30 {
             for client in &mut clients {
                 client.beat(&mut driver, false);

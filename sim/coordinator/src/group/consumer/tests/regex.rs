@@ -1,4 +1,4 @@
-//! Subscriptions by regular expression.
+//! Tests for regex subscriptions.
 
 use trial_wire::messages::join_group_request::JoinGroupRequestProtocol;
 use trial_wire::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, JoinGroupRequest};
@@ -16,7 +16,7 @@ fn joins(member: &str, regex: &str) -> ConsumerGroupHeartbeatRequest {
     join(member).with_subscribed_topic_names(None).with_subscribed_topic_regex(Some(text(regex)))
 }
 
-/// The answer's epoch and how many partitions it tells.
+/// Returns the response's epoch and number of assigned partitions.
 fn count(response: &ConsumerGroupHeartbeatResponse) -> (i32, Option<usize>) {
     let (epoch, partitions) = told(response);
     (epoch, partitions.map(|partitions| partitions.len()))
@@ -90,7 +90,7 @@ fn an_expression_that_nobody_has_any_more_is_forgotten() {
     driver.beat(joins("a", "orders-.*"));
     driver.beat(joins("b", "orders-.*"));
     let end = driver.log_end();
-    // Said together with names, it adds to them; left out it stays; an empty one takes it away.
+    // A regex adds to the named topics. Omitting it keeps it, and an empty string clears it.
     driver.beat(alive("b", 2).with_subscribed_topic_names(Some(vec![text("refunds").into()])));
     assert!(!driver.written(end).iter().any(|record| record.ends_with("is gone")));
     driver.beat(alive("b", 3).with_subscribed_topic_regex(Some(text(""))));
@@ -149,8 +149,8 @@ fn nobody_is_given_what_they_may_not_describe() {
     driver.hidden = Some("orders-us");
     assert_eq!(count(&driver.beat(joins("a", "orders-.*"))), (1, Some(2)));
     assert_eq!(driver.written(1)[0], "orders-.* is [\"orders-eu\"] as of 4, 0");
-    // Somebody with other rights shares the resolution that there is, until topics or ACLs change; then who comes first
-    // resolves it anew, and the others leave that alone.
+    // A member with different permissions shares the existing resolution. After a topic or ACL change, only
+    // the first heartbeat resolves the regex again.
     driver.hidden = None;
     let end = driver.log_end();
     driver.beat(alive("a", 1));
@@ -180,7 +180,7 @@ fn a_classic_member_that_joins_resolves_nothing_and_the_next_heartbeat_does() {
         .with_protocols(vec![
             JoinGroupRequestProtocol::default().with_name(text("range")).with_metadata(subscription),
         ]);
-    // The second changes nothing in the group, and finds nothing to do.
+    // The second join changes nothing.
     for _ in 0..2 {
         let ResponseKind::JoinGroup(joined) = driver.ask(3, request.clone()) else { panic!("not an answer") };
         assert_eq!(joined.error_code, 0);

@@ -1,4 +1,4 @@
-//! Groups change their protocol while they have members (KIP-848, "Consumer Group Migration").
+//! Tests for switching a live group between protocols (KIP-848, "Consumer Group Migration").
 
 mod random;
 
@@ -25,13 +25,13 @@ const REBALANCE: i16 = 27;
 const UNKNOWN: i16 = 25;
 const ILLEGAL: i16 = 22;
 
-/// Partitions of `orders` as a leader gives them.
+/// Encodes an assignment of `orders` partitions.
 fn given(partitions: &[i32]) -> bytes::Bytes {
     let topic = TopicPartitions { topic: "orders", partitions: partitions.to_vec() };
     encode_assignment(&[topic], &subscription())
 }
 
-/// What a member is subscribed to and says that it still has.
+/// Encodes a subscription with owned partitions.
 fn holding(partitions: &[i32]) -> bytes::Bytes {
     let given = given(partitions);
     let mut said = b"\0\x01\0\0\0\x01\0\x06orders\xff\xff\xff\xff".to_vec();
@@ -45,7 +45,7 @@ fn join_holding(member: &str, instance: Option<&str>, partitions: &[i32]) -> Joi
     request
 }
 
-/// A classic group in generation 1: the first member, who leads, has partitions 0 and 1, the second 2 and 3.
+/// Forms a classic group in generation 1. The leader has partitions 0 and 1, the other member 2 and 3.
 fn classic_group(driver: &mut Driver) -> [StrBytes; 2] {
     let members = [driver.new_member_id(), driver.new_member_id()];
     let calls: Vec<_> = members.iter().map(|id| driver.join(9, join(id, None))).collect();
@@ -60,7 +60,7 @@ fn classic_group(driver: &mut Driver) -> [StrBytes; 2] {
     members
 }
 
-/// A heartbeat of a KIP-848 member; it tells what it holds if `owned` says so.
+/// Sends a KIP-848 heartbeat, reporting `owned` if set.
 fn beat(
     driver: &mut Driver,
     (member, instance): (&str, Option<&str>),
@@ -99,7 +99,7 @@ fn rejoin(driver: &mut Driver, member: &str, holds: &[i32]) -> JoinGroupResponse
     driver.joined(call).expect("nobody waits for the others")
 }
 
-/// The partitions that SyncGroup tells, or the error.
+/// Returns the partitions or error code from SyncGroup.
 fn assigned(driver: &mut Driver, generation: i32, member: &StrBytes) -> Result<Vec<i32>, i16> {
     let call = driver.send(5, sync(generation, member, &[]));
     read_assignment(driver, call).expect("it is answered at once")
@@ -163,13 +163,13 @@ fn a_classic_group_is_taken_over_with_all_that_its_members_have() {
         group(&driver)
     );
 
-    // Both go on as members of generation 1, and are told to join again.
+    // Both remain in generation 1 and are told to rejoin.
     assert_eq!(commit(&mut driver, 6, 1, &one), 0);
     assert_eq!(driver.beat(1, &one, None), REBALANCE);
     assert_eq!(driver.beat(0, &two, None), ILLEGAL);
     driver.fail_over();
     assert_eq!(driver.beat(1, &two, None), REBALANCE);
-    // The cooperative one is told to give up partition 1, and stays where it is until it has.
+    // The cooperative member stays in its generation until it has revoked partition 1.
     let answer = rejoin(&mut driver, &one, &[0, 1]);
     assert_eq!((answer.error_code, answer.generation_id, answer.leader.as_str()), (0, 1, ""));
     assert_eq!(answer.protocol_name.as_deref(), Some("range"));
@@ -179,7 +179,7 @@ fn a_classic_group_is_taken_over_with_all_that_its_members_have() {
     assert_eq!(rejoin(&mut driver, &one, &[0]).generation_id, 2);
     assert_eq!(assigned(&mut driver, 2, &one), Ok(vec![0]));
     assert_eq!(told(&beat(&mut driver, ("new", None), 2, None)), (2, Some(vec![1])));
-    // The eager one gave up all, and gets it back.
+    // The eager member revoked everything and gets it all back.
     assert_eq!(rejoin(&mut driver, &two, &[]).generation_id, 2);
     assert_eq!(assigned(&mut driver, 2, &two), Ok(vec![2, 3]));
     assert_eq!([&one, &two].map(|id| driver.beat(2, id, None)), [0, 0]);
@@ -218,7 +218,7 @@ fn with_its_last_kip_848_member_gone_a_group_is_a_classic_one_and_comes_together
 
     assert_eq!(beat(&mut driver, ("new", None), 2, None).error_code, UNKNOWN, "it may come back");
 
-    // Partition 1 is nobody's: also the next coordinator sees to it that somebody gets it.
+    // Partition 1 has no owner and must be reassigned, even after a failover.
     for fails_over in [false, true] {
         let mut driver = driver.clone();
         if fails_over {
@@ -231,7 +231,7 @@ fn with_its_last_kip_848_member_gone_a_group_is_a_classic_one_and_comes_together
         assert_eq!(answers.each_ref().map(|answer| (answer.error_code, answer.generation_id)), [(0, 3); 2]);
         assert_eq!(answers[0].members.len() + answers[1].members.len(), 2, "one of them leads");
     }
-    // Nobody hears of them any more.
+    // The members stop sending heartbeats.
     driver.pass(Span::from_secs(61));
     assert_eq!(group(&driver), "group billing classic true epoch 3 members 0");
 }
@@ -263,7 +263,7 @@ fn in_the_middle_of_a_rebalance_cooperative_members_keep_what_they_say_they_have
     for (holds, id) in [[0, 1], [2, 3]].iter().zip(&members) {
         driver.join(9, join_holding(id, None, holds));
     }
-    // Whatever the leader was about to assign is void: another joins.
+    // Another member joins, which voids the leader's pending assignment.
     let three = driver.new_member_id();
     driver.join(9, join(&three, None));
     assert_eq!(told(&beat(&mut driver, ("new", None), 0, None)).1, Some(vec![]), "all is somebody's");
@@ -274,7 +274,7 @@ fn a_static_member_comes_back_with_the_other_protocol() {
     let mut driver = Driver::new();
     assert_eq!(told(&beat(&mut driver, ("a", Some("host")), 0, None)), (1, Some(vec![0, 1, 2, 3])));
     assert_eq!(told(&beat(&mut driver, ("b", None), 0, None)), (2, Some(vec![])));
-    // Not the last of its kind: the group stays what it is, and the member gets what its predecessor had.
+    // Another KIP-848 member remains, so there is no downgrade. The member inherits its old partitions.
     let call = driver.join(9, join("", Some("host")));
     let answer = driver.joined(call).unwrap();
     assert_eq!((answer.error_code, answer.generation_id), (0, 2));
@@ -283,12 +283,12 @@ fn a_static_member_comes_back_with_the_other_protocol() {
     assert_eq!(driver.beat(2, &text("a"), Some("host")), ErrorCode::FencedInstanceId.code());
     assert_eq!(assigned(&mut driver, 2, &id).map(|has| has.len()), Ok(2));
     assert_eq!(told(&beat(&mut driver, ("b", None), 2, None)).1.map(|has| has.len()), Some(2));
-    // Back again, at once: a classic member does not say that it will be back.
+    // It can switch back immediately, since classic static members restart without leaving.
     assert_eq!(told(&beat(&mut driver, ("c", Some("host")), 0, None)).1.map(|has| has.len()), Some(2));
     beat(&mut driver, ("b", None), -1, None);
     assert_eq!(told(&beat(&mut driver, ("c", Some("host")), 2, None)), (3, Some(vec![0, 1, 2, 3])));
 
-    // Now it is the last.
+    // Now it is the last KIP-848 member.
     let call = driver.join(9, join("", Some("host")));
     driver.pass(Span::from_secs(3));
     let answer = driver.joined(call).unwrap();
@@ -311,7 +311,7 @@ fn a_classic_member_has_its_own_time_to_beat_to_join_and_to_sync() {
         (driver, id)
     };
     let members = |driver: &Driver| group(driver).split_off("group billing classic false ".len());
-    // Silent for its session time-out of 10 s.
+    // The member is silent for its 10 s session timeout.
     let (mut driver, id) = mixed();
     assert_eq!(assigned(&mut driver, 2, &id), Ok(vec![]));
     driver.pass(Span::from_millis(9_999));
@@ -322,7 +322,7 @@ fn a_classic_member_has_its_own_time_to_beat_to_join_and_to_sync() {
     driver.pass(Span::from_millis(10_000));
     assert_eq!(members(&driver), "epoch 3 members 1");
 
-    // Alive, but it never asks for its assignment; or never joins, although it is told to: its rebalance time-out is 60 s.
+    // The member sends heartbeats but never syncs, or never rejoins. Its rebalance timeout is 60 s.
     for syncs in [false, true] {
         let (mut driver, id) = mixed();
         if syncs {

@@ -1,5 +1,7 @@
-//! Consumers of both protocols that follow them, are killed, leave, and come back with the other one, with a log that fails now
-//! and then and coordinators that fail over: nobody reads what another may read, and in the end everything is read.
+//! Property test in which consumers crash, leave and switch protocols while appends fail and coordinators
+//! fail over.
+//!
+//! No partition may have two readers, and every partition must end up with one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,7 +31,7 @@ enum Protocol {
 
 #[derive(Clone, Debug)]
 enum State {
-    /// It has to join, or to join again.
+    /// Needs to join or rejoin.
     Joins,
     WaitsForJoin(CallId),
     Syncs(Vec<JoinGroupResponseMember>),
@@ -45,11 +47,11 @@ struct Process {
     protocol: Protocol,
     instance: Option<&'static str>,
     id: StrBytes,
-    /// Its generation or member epoch; 0 or −1 if it is in none.
+    /// The generation or member epoch; 0 or -1 outside a group.
     epoch: i32,
     state: State,
     reads: BTreeSet<i32>,
-    /// As a KIP-848 member: what it has been told to have.
+    /// The last assignment received as a KIP-848 member.
     told: BTreeSet<i32>,
 }
 
@@ -71,7 +73,7 @@ impl Process {
         process
     }
 
-    /// A new process knows nothing of the old one.
+    /// Restarts the process, discarding its state.
     fn restart(&mut self, protocol: Protocol) {
         self.lives += 1;
         self.protocol = protocol;
@@ -82,7 +84,7 @@ impl Process {
         };
     }
 
-    /// It is none of the group any more.
+    /// Resets the state after removal from the group.
     fn lose(&mut self) {
         self.epoch = if self.protocol == Protocol::Consumer { 0 } else { -1 };
         self.reads.clear();
@@ -118,9 +120,9 @@ impl Process {
             None => {}
             Some(ErrorCode::CoordinatorNotAvailable) => return,
             Some(ErrorCode::FencedMemberEpoch | ErrorCode::UnknownMemberId) => return self.lose(),
-            // It is no group of KIP-848 any more.
+            // The group was downgraded.
             Some(ErrorCode::GroupIdNotFound) if self.epoch > 0 => return self.lose(),
-            // A process before it was killed; its session has to end first.
+            // The session of the killed predecessor must expire first.
             Some(ErrorCode::UnreleasedInstanceId) if self.epoch == 0 => return,
             other => panic!("{other:?}: {:?}", answer.error_message),
         }
@@ -159,7 +161,7 @@ impl Process {
         }
     }
 
-    /// Takes the answer that it waits for, if there is one.
+    /// Handles the awaited response, if it has arrived.
     fn hear(&mut self, driver: &mut Driver) {
         match self.state {
             State::WaitsForJoin(call) => {
@@ -185,7 +187,7 @@ impl Process {
                 }
                 Some(Ok(assigned)) => {
                     let assigned: BTreeSet<i32> = assigned.into_iter().collect();
-                    // Who gives something up says so by joining again (KIP-429).
+                    // A member acknowledges a revocation by rejoining (KIP-429).
                     let gives_up = !self.reads.is_subset(&assigned);
                     self.reads = assigned;
                     self.state = if gives_up { State::Joins } else { State::Stable };
@@ -204,7 +206,7 @@ impl Process {
                 self.id = StrBytes::new();
             }
             ILLEGAL => self.lose(),
-            // Its instance id is another process's, one before it: it does not go on.
+            // An earlier process owns the instance id, so this one gives up its membership.
             error if error == ErrorCode::FencedInstanceId.code() => {
                 self.lose();
                 self.id = StrBytes::new();
@@ -216,7 +218,7 @@ impl Process {
         }
     }
 
-    /// As the leader: everybody a quarter of the partitions or more; what another still has only once that has given it up.
+    /// Spreads the partitions over the members, withholding any that another member still owns.
     fn assign(&self, members: &[JoinGroupResponseMember]) -> Vec<SyncGroupRequestAssignment> {
         let owners: BTreeMap<i32, usize> = members
             .iter()
@@ -238,14 +240,14 @@ impl Process {
         assignments.collect()
     }
 
-    /// Whether what it commits counts, or would if there were no rebalance.
+    /// Returns true if the member's commits are accepted, or would be outside a rebalance.
     fn is_known(&self, driver: &Driver) -> bool {
         let error = commit(&mut driver.clone(), 0, self.epoch, &self.id);
         !self.id.is_empty() && self.epoch >= 0 && (error == 0 || error == REBALANCE)
     }
 }
 
-/// Whoever may commit reads what nobody else who may reads.
+/// Asserts that no two members allowed to commit read the same partition.
 fn assert_exclusive(driver: &Driver, processes: &[Process]) {
     let mut readers = BTreeMap::new();
     for process in processes.iter().filter(|process| process.is_known(driver)) {
