@@ -58,13 +58,13 @@ pub struct BootstrapFeatures {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FeatureError {
     /// There is no such feature.
-    #[error("unknown feature {name}; there are {}{}", names().collect::<Vec<_>>().join(", "), suggestion(nearest(name, names())))]
+    #[error("unknown feature {name}; expected one of {}{}", names().collect::<Vec<_>>().join(", "), suggestion(nearest(name, names())))]
     Unknown {
         /// The name.
         name: String,
     },
     /// The level is not supported.
-    #[error("feature {name} cannot be at level {level}: it must be from {min} to {max}")]
+    #[error("feature {name} does not support level {level}; use a level from {min} to {max}")]
     Level {
         /// The feature.
         name: &'static str,
@@ -145,11 +145,11 @@ mod tests {
         );
         assert_eq!(
             levels(&[("transaction.version", 3)]).unwrap_err().to_string(),
-            "feature transaction.version cannot be at level 3: it must be from 0 to 2"
+            "feature transaction.version does not support level 3; use a level from 0 to 2"
         );
         assert_eq!(
             levels(&[("share.version", 1)]).unwrap_err().to_string(),
-            "unknown feature share.version; there are eligible.leader.replicas.version, group.version, metadata.version, \
+            "unknown feature share.version; expected one of eligible.leader.replicas.version, group.version, metadata.version, \
              transaction.version"
         );
         let misspelt = levels(&[("transaction.versio", 1)]).unwrap_err().to_string();

@@ -34,10 +34,7 @@ pub(super) enum Then {
     /// No action. Replaying the records is enough.
     Nothing,
     /// Send this response, or the matching error response if the append fails.
-    Respond {
-        call: CallId,
-        body: ResponseKind,
-    },
+    Respond { call: CallId, body: ResponseKind },
     /// Continue in the classic group with this id, if it still exists.
     Classic(StrBytes, classic::Then),
 }
@@ -86,7 +83,7 @@ impl Outbox {
         records: Vec<Record>,
         then: Then,
     ) {
-        assert!(!records.is_empty(), "an append has a record");
+        assert!(!records.is_empty(), "an append needs at least one record");
         self.tickets += 1;
         let ticket = Ticket(self.tickets);
         self.waiting.insert(ticket, then);

@@ -158,7 +158,7 @@ impl Coordinator for GroupCoordinator {
                 );
                 ctx.out.respond_once_committed(call, response);
             }
-            other => unreachable!("the broker gives a group coordinator no {other:?}"),
+            other => unreachable!("unexpected request for a group coordinator: {other:?}"),
         }
     }
 

@@ -88,7 +88,7 @@ pub(super) fn refuse(body: &ResponseKind, error: ErrorCode) -> ResponseKind {
             });
             ConsumerGroupDescribeResponse::default().with_groups(groups.collect()).into()
         }
-        other => unreachable!("a group coordinator does not answer {other:?}"),
+        other => unreachable!("unexpected group coordinator response: {other:?}"),
     }
 }
 

@@ -166,7 +166,7 @@ impl TransactionCoordinator {
             // once the markers are written (KAFKA-18660).
             Some(entry) if entry.is_busy() => Err(ErrorCode::ConcurrentTransactions),
             Some(entry) => {
-                let known = entry.committed().expect("an id of which nothing is known has a step on its way");
+                let known = entry.committed().expect("an entry with no pending transition has logged state");
                 if known.log.producer_id != producer.producer_id {
                     Err(ErrorCode::InvalidProducerIdMapping)
                 } else if known.log.producer_epoch != producer.producer_epoch {
@@ -214,7 +214,7 @@ impl TransactionCoordinator {
     }
 
     fn set_result(&mut self, call: CallId, index: usize, mut code_of: impl FnMut(&TopicName, i32) -> i16) {
-        let batch = self.batches.get_mut(&call).expect("a batch is answered once it is whole");
+        let batch = self.batches.get_mut(&call).expect("batch exists until it is complete");
         let (_, topics, result) = &mut batch.results[index];
         let topics = std::mem::take(topics).into_iter().map(|topic| {
             let partitions = topic.partitions.into_iter().map(|partition| {
@@ -240,11 +240,11 @@ impl TransactionCoordinator {
         if self.batches.get(&call).is_none_or(|batch| batch.missing > 0) {
             return;
         }
-        let Batch { version, results, .. } = self.batches.remove(&call).expect("it was there");
+        let Batch { version, results, .. } = self.batches.remove(&call).expect("batch exists");
         let mut results = results.into_iter().map(|(id, _, topics)| {
             AddPartitionsToTxnResult::default()
                 .with_transactional_id(id)
-                .with_topic_results(topics.expect("none is missing"))
+                .with_topic_results(topics.expect("all results are set"))
         });
         let response = AddPartitionsToTxnResponse::default();
         let response = if version >= BATCHED {

@@ -114,7 +114,7 @@ impl Entry {
 impl TransactionCoordinator {
     /// Returns the entry of a transactional id, which must exist.
     pub(super) fn entry(&mut self, id: &StrBytes) -> &mut Entry {
-        self.ids.get_mut(id).expect("an id that is being worked on is not forgotten")
+        self.ids.get_mut(id).expect("transactional id has an entry")
     }
 
     pub(super) fn next_number(&mut self) -> u64 {
@@ -178,7 +178,7 @@ impl TransactionCoordinator {
         let Some(Pending { committed, step: Step::Append { next, is_written, caller } }) =
             entry.pending.take()
         else {
-            panic!("only the step that appended is answered");
+            panic!("append completed, but none was pending");
         };
         match result {
             Ok(()) => {
@@ -231,7 +231,7 @@ impl TransactionCoordinator {
                     self.push_append(vec![id], records);
                 }
                 Some(Pending { step: Step::ProducerId(_), .. }) => {
-                    panic!("an id that has something to append begins nothing else")
+                    panic!("cannot allocate a producer id while retrying an append")
                 }
                 None => self.complete_if_marked(env, &id),
             }
@@ -374,12 +374,12 @@ impl Coordinator for TransactionCoordinator {
             RequestKind::EndTxn(_) => self.answer(Caller::EndTxn { call, version }, Err(LOADING)),
             RequestKind::DescribeTransactions(body) => self.describe_transactions(call, body),
             RequestKind::ListTransactions(body) => self.list_transactions(env, call, body),
-            other => panic!("the broker brings no {other:?} here"),
+            other => panic!("unexpected request for a transaction coordinator: {other:?}"),
         }
     }
 
     fn completed(&mut self, env: &mut Env<'_>, ticket: Ticket, result: Result<Offset, ErrorCode>) {
-        match self.appends.remove(&ticket).expect("an append is answered once") {
+        match self.appends.remove(&ticket).expect("an append completes only once") {
             Appended::Steps(ids) => {
                 for id in ids {
                     self.settle(env, &id, result.map(|_| ()));
@@ -397,10 +397,10 @@ impl Coordinator for TransactionCoordinator {
     }
 
     fn producer_id(&mut self, env: &mut Env<'_>, id: SendId, result: Result<ProducerId, ErrorCode>) {
-        let id = self.questions.remove(&id).expect("a question is answered once");
+        let id = self.questions.remove(&id).expect("an allocation completes only once");
         let entry = self.entry(&id);
         let Some(Pending { committed, step: Step::ProducerId(purpose) }) = entry.pending.take() else {
-            panic!("only the step that asked is answered");
+            panic!("received a producer id, but none was requested");
         };
         if committed.is_none() {
             self.ids.remove(&id);
@@ -424,7 +424,7 @@ impl Coordinator for TransactionCoordinator {
                 known.fenced(transaction_version(env), producer_id, now_ms)
             }
             (Purpose::Decide { .. } | Purpose::Fence { .. }, None) => {
-                panic!("there is no transaction of an unknown id")
+                panic!("cannot end a transaction for an unknown transactional id")
             }
         };
         self.append(env, &id, Some(next), caller);

@@ -61,7 +61,7 @@ impl TransactionCoordinator {
         if entry.pending.is_some() {
             return Err(ErrorCode::ConcurrentTransactions);
         }
-        let known = entry.logged.as_ref().expect("an id of which nothing is known has a step on its way");
+        let known = entry.logged.as_ref().expect("an entry with no pending transition has logged state");
         if expected.is_some_and(|expected| !known.knows(expected)) {
             return Err(ErrorCode::ProducerFenced);
         }
@@ -91,7 +91,7 @@ impl TransactionCoordinator {
     /// Aborts the open transaction and fences the producer that started it.
     pub(super) fn fence(&mut self, env: &mut Env<'_>, id: &StrBytes, caller: Caller) {
         let version = transaction_version(env);
-        let known = self.entry(id).logged.as_ref().expect("it has an open transaction");
+        let known = self.entry(id).logged.as_ref().expect("transaction is ongoing");
         // The fencing epoch must never be one that a producer uses (KAFKA-20090).
         if version >= 2 && known.is_exhausted() {
             return self.ask_producer_id(id, Purpose::Fence { caller });

@@ -94,7 +94,7 @@ impl TransactionCoordinator {
     /// Queues a transaction's markers once its prepare record has committed.
     pub(super) fn start_markers(&mut self, env: &mut Env<'_>, id: &StrBytes) {
         let entry = self.entry(id);
-        let known = entry.logged.as_ref().expect("it is decided");
+        let known = entry.logged.as_ref().expect("transaction is prepared");
         entry.unmarked = known.log.partitions.clone();
         let markers: Vec<_> = entry.unmarked.iter().map(|tp| (id.clone(), tp.clone())).collect();
         self.markers.ready.extend(markers);
@@ -138,7 +138,7 @@ impl TransactionCoordinator {
             match markers.last_mut() {
                 Some(marker) if marker.id == id => marker.partitions.push(tp),
                 _ => {
-                    let known = self.ids[&id].logged.as_ref().expect("it is decided");
+                    let known = self.ids[&id].logged.as_ref().expect("transaction is prepared");
                     let producer_id = known.log.producer_id;
                     markers.push(SentMarker { id, producer_id, partitions: vec![tp] });
                 }
@@ -155,7 +155,7 @@ impl TransactionCoordinator {
     }
 
     fn wire_marker(&self, marker: &SentMarker) -> WritableTxnMarker {
-        let known = self.ids[&marker.id].logged.as_ref().expect("it is decided");
+        let known = self.ids[&marker.id].logged.as_ref().expect("transaction is prepared");
         let mut topics: Vec<WritableTxnMarkerTopic> = Vec::new();
         for tp in &marker.partitions {
             match topics.last_mut() {

@@ -193,7 +193,7 @@ fn put_len(out: &mut Vec<u8>, len: usize, flexible: bool) {
     if flexible {
         put_compact_array_len(out, len);
     } else {
-        out.extend(i32::try_from(len).expect("what we write is far below 2 GiB").to_be_bytes());
+        out.extend(i32::try_from(len).expect("length fits in an i32").to_be_bytes());
     }
 }
 
@@ -249,7 +249,7 @@ mod tests {
                 start_ms,
                 version,
             )| {
-                let state = state::from_id(state).expect("there are eight");
+                let state = state::from_id(state).expect("state id is in range");
                 let partitions = if state == TransactionState::Empty { BTreeSet::new() } else { partitions };
                 TransactionLogValue {
                     producer_id: ProducerId(id),

@@ -40,7 +40,7 @@ macro_rules! configs {
         impl $name {
             /// Parses every value; `value_of` gives the effective, validated text of each.
             pub(super) fn from_values<'a>(value_of: impl Fn(&'static ConfigDef) -> &'a str) -> $name {
-                let text = |key| value_of(ConfigDef::find($table, key).expect("the table is made of the same lines"));
+                let text = |key| value_of(ConfigDef::find($table, key).expect("every field has a table entry"));
                 $name {
                     $( $( $field: <$type as crate::config::parse::FromConfig>::from_config(text($key)), )? )*
                 }

@@ -66,11 +66,10 @@ impl QuorumController {
         let config = &self.config;
         let value = |name| {
             let value = topic_value(&config.static_config, &self.image, config.node_id, topic, name);
-            value.expect("the table has it")
+            value.expect("config is in TOPIC_CONFIGS")
         };
         let unclean = value("unclean.leader.election.enable").eq_ignore_ascii_case("true");
-        let min_isr =
-            || value("min.insync.replicas").parse().expect("the config's range is within the type's");
+        let min_isr = || value("min.insync.replicas").parse().expect("value was validated");
         ElectionRules {
             election: if unclean { Election::Unclean } else { Election::Online },
             elr_min_isr: self.tracks_eligible_leaders().then(min_isr),

@@ -205,7 +205,7 @@ impl QuorumController {
             trace::describe(&self.image, record, &mut events);
             self.image
                 .replay(record, &mut MetadataDelta::default())
-                .expect("the controller decides on the image that it replays to");
+                .expect("controller records are consistent with its image");
             brokers_changed |= self.update_sessions(now, record);
             if let MetadataRecord::Config { name, .. } = record {
                 self.unclean_check_due |= name.as_str() == "unclean.leader.election.enable";

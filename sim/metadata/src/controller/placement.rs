@@ -155,7 +155,7 @@ impl Racks {
 }
 
 fn draw_index(rng: &mut Rng, len: usize) -> usize {
-    usize::try_from(rng.below(len as u64)).expect("below a usize")
+    usize::try_from(rng.below(len as u64)).expect("index fits in a usize")
 }
 
 /// Fisher-Yates shuffle.

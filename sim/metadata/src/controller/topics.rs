@@ -75,7 +75,7 @@ impl QuorumController {
         let result = CreatableTopicResult::default()
             .with_name(topic.name.clone())
             .with_topic_id(self.draw_topic_id(rng))
-            .with_num_partitions(i32::try_from(partitions.len()).expect("at most as many as records"))
+            .with_num_partitions(i32::try_from(partitions.len()).expect("bounded by the record limit"))
             .with_replication_factor(i16::try_from(replication_factor).expect("checked against an i16"))
             .with_configs(Some(self.creation_configs(&overrides)));
         let topic_id = result.topic_id;
@@ -418,7 +418,7 @@ impl QuorumController {
             );
             return Err(ApiError::new(ErrorCode::InvalidPartitions, what));
         }
-        let additional = usize::try_from(request.count - current).expect("it is an increase");
+        let additional = usize::try_from(request.count - current).expect("count exceeds current");
         if records.len() + additional > MAX_RECORDS_PER_USER_OP {
             return Err(too_many_records());
         }

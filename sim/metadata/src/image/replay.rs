@@ -234,7 +234,7 @@ impl MetadataImage {
         if !self.topics.contains_key(&topic_id) {
             return Err(ReplayError::UnknownTopic { topic_id });
         }
-        let topic = Arc::make_mut(&mut self.topics).remove(&topic_id).expect("it was found");
+        let topic = Arc::make_mut(&mut self.topics).remove(&topic_id).expect("key was just checked");
         Arc::make_mut(&mut self.topic_ids).remove(&topic.name);
         self.account(Some(Entity::Topic(&topic)), None);
         for (partition, registration) in &topic.partitions {
@@ -244,7 +244,7 @@ impl MetadataImage {
         }
         let resource = ConfigResource::Topic(topic.name.clone());
         if self.configs.contains_key(&resource) {
-            let overrides = Arc::make_mut(&mut self.configs).remove(&resource).expect("it was found");
+            let overrides = Arc::make_mut(&mut self.configs).remove(&resource).expect("key was just checked");
             for (name, value) in &overrides {
                 self.account(Some(Entity::Config(&resource, name, value)), None);
             }
@@ -272,7 +272,7 @@ impl MetadataImage {
             }));
         }
         for (id, after) in cleared {
-            self.replay_partition(id, &after, delta).expect("it was found in its topic");
+            self.replay_partition(id, &after, delta).expect("partition exists");
         }
     }
 

@@ -233,7 +233,7 @@ impl ClassicGroup {
 
     /// Handles a join from an existing member.
     fn rejoin(&mut self, ctx: &mut Context<'_, '_>, join: Join<'_>) -> Option<Record> {
-        let member = self.members.get(&join.member_id).expect("it was validated");
+        let member = self.members.get(&join.member_id).expect("member was validated");
         let same = member.terms.protocols == join.terms.protocols;
         let leads = self.is_leader(&join.member_id);
         match self.state {
@@ -259,7 +259,7 @@ impl ClassicGroup {
     }
 
     fn update(&mut self, ctx: &mut Context<'_, '_>, id: &StrBytes, terms: Terms, waiting: Waiting) {
-        let member = self.members.get_mut(id).expect("the caller looked it up");
+        let member = self.members.get_mut(id).expect("caller checked that the member exists");
         member.terms = terms;
         if let Some(before) = member.join.replace(waiting) {
             ctx.out.respond(before.call, refusal(id, ErrorCode::RebalanceInProgress));
@@ -303,7 +303,7 @@ impl ClassicGroup {
         old_id: &StrBytes,
         new_id: &StrBytes,
     ) {
-        let mut member = self.members.remove(old_id).expect("a static member is a member");
+        let mut member = self.members.remove(old_id).expect("every static member is in `members`");
         if let Some(waiting) = member.join.take() {
             ctx.out.respond(waiting.call, refusal(old_id, ErrorCode::FencedInstanceId));
         }
@@ -338,7 +338,7 @@ impl ClassicGroup {
             let error = append_error(&refusal.clone().into(), error);
             ctx.out.respond(waiting.call, refusal.with_error_code(error.code()));
             self.rename(ctx, &instance_id, &new_id, &old_id);
-            self.members.get_mut(&old_id).expect("it was just put there").terms = old_terms;
+            self.members.get_mut(&old_id).expect("member was just inserted").terms = old_terms;
             self.expect_heartbeat(ctx, &old_id);
             return;
         }

@@ -123,7 +123,7 @@ impl ClassicGroup {
         for id in ids {
             let members = if self.is_leader(&id) { self.subscriptions() } else { Vec::new() };
             let response = self.joined(&id).with_members(members);
-            let member = self.members.get_mut(&id).expect("its id was just taken from there");
+            let member = self.members.get_mut(&id).expect("id came from `members`");
             member.is_new = false;
             if let Some(waiting) = member.join.take() {
                 ctx.out.respond(waiting.call, response);

@@ -64,7 +64,7 @@ impl ClassicGroup {
             State::Empty => Err(ErrorCode::UnknownMemberId),
             State::PreparingRebalance { .. } => Err(ErrorCode::RebalanceInProgress),
             State::CompletingRebalance => {
-                let member = self.members.get_mut(&body.member_id).expect("it was validated");
+                let member = self.members.get_mut(&body.member_id).expect("member was validated");
                 if let Some(before) = member.sync.replace(caller.call) {
                     ctx.out.respond(before, refusal(ErrorCode::RebalanceInProgress));
                 }

@@ -66,7 +66,7 @@ impl ConsumerGroup {
         // As in Kafka, members with a regex trigger resolution themselves.
         let advance = self.advance(ctx, &id, (&sender, &metadata), Some(&holds), Resolving::Nothing);
         let Advance { records, assignment, topics_confirmed } =
-            advance.expect("a classic member brings no regular expression");
+            advance.expect("classic members have no regex");
         let protocol = metadata.classic.as_ref().and_then(ClassicMember::preferred);
         let response = JoinGroupResponse::default()
             .with_member_id(id.clone())

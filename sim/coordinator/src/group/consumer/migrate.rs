@@ -50,7 +50,7 @@ impl ConsumerGroup {
         // Assignments are empty during a rebalance, but cooperative members keep reading (KIP-429).
         for (id, claimed) in claims {
             let free: Vec<_> = claimed.into_iter().filter(|partition| !group.is_held(partition)).collect();
-            group.members.get_mut(&id).expect("it was just put there").assignment.assigned.extend(free);
+            group.members.get_mut(&id).expect("member was just inserted").assignment.assigned.extend(free);
         }
         let targets =
             group.members.iter().map(|(id, member)| (id.clone(), member.assignment.assigned.clone()));

@@ -271,7 +271,7 @@ impl<'a> ConsumerGroupRecord<'a> {
                     })
                 })?,
             },
-            _ => unreachable!("the caller asks for these kinds only"),
+            _ => unreachable!("caller checked the record type"),
         })
     }
 }

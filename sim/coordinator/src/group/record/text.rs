@@ -35,8 +35,7 @@ pub(in crate::group) fn put_string(out: &mut Vec<u8>, value: &str) {
 
 /// Appends a NULLABLE_STRING.
 pub(in crate::group) fn put_nullable_string(out: &mut Vec<u8>, value: Option<&str>) {
-    let length =
-        value.map_or(-1, |value| i16::try_from(value.len()).expect("requests with longer ones are refused"));
+    let length = value.map_or(-1, |value| i16::try_from(value.len()).expect("string length was validated"));
     out.extend_from_slice(&length.to_be_bytes());
     out.extend_from_slice(value.unwrap_or_default().as_bytes());
 }
@@ -49,5 +48,5 @@ pub(in crate::group) fn put_bytes(out: &mut Vec<u8>, value: &[u8]) {
 
 /// Appends an ARRAY length.
 pub(in crate::group) fn put_array_len(out: &mut Vec<u8>, len: usize) {
-    out.extend_from_slice(&i32::try_from(len).expect("what we write is below 2 GiB").to_be_bytes());
+    out.extend_from_slice(&i32::try_from(len).expect("length fits in an i32").to_be_bytes());
 }

@@ -103,7 +103,7 @@ impl<'a> Plan<'a> {
         let Topic { subscribers, owners, .. } = &mut self.topics[topic];
         let mut owned: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
         for (partition, owner) in owners.iter().enumerate() {
-            owned.entry(owner.expect("all have been given away")).or_default().push(partition);
+            owned.entry(owner.expect("every partition has an owner")).or_default().push(partition);
         }
         let mut moves = 0;
         loop {
@@ -113,8 +113,8 @@ impl<'a> Plan<'a> {
             if self.loads[most] < self.loads[least] + 2 {
                 break;
             }
-            let given = owned.get_mut(&most).expect("it is one of them");
-            let partition = given.pop().expect("nobody is left with nothing");
+            let given = owned.get_mut(&most).expect("donor came from `owned`");
+            let partition = given.pop().expect("`owned` has no empty entries");
             if given.is_empty() {
                 owned.remove(&most);
             }
@@ -131,7 +131,7 @@ impl<'a> Plan<'a> {
         let mut assignment = vec![Partitions::new(); self.ids.len()];
         for topic in self.topics {
             for (partition, owner) in (0..).zip(topic.owners) {
-                let owner = owner.expect("all have been given away");
+                let owner = owner.expect("every partition has an owner");
                 assignment[owner].insert(TopicIdPartition { topic_id: topic.id, partition });
             }
         }
