@@ -31,7 +31,7 @@ mod tests {
 
     /// The expected hashes are the JVM's.
     #[test]
-    fn partitions_are_those_of_kafka() {
+    fn partitioning_matches_kafka() {
         assert_eq!(partition_for("", 50), 0);
         assert_eq!(partition_for("hello", i32::MAX), 99_162_322);
         assert_eq!(partition_for("my-group", 50), 12);

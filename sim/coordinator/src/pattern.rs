@@ -30,14 +30,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pattern_is_about_whole_names() {
+    fn pattern_must_match_the_whole_name() {
         let pattern = whole("orders|refunds-.*").unwrap();
         assert!(pattern.is_match("orders") && pattern.is_match("refunds-eu"));
         assert!(!pattern.is_match("orders-eu") && !pattern.is_match("my-orders"));
     }
 
     #[test]
-    fn what_is_no_pattern_is_told_in_a_line() {
+    fn invalid_pattern_gives_a_one_line_error() {
         let why = |pattern: &str| reason(&whole(pattern).unwrap_err());
         assert_eq!(why("(unclosed"), "unclosed group");
         assert_eq!(why("a)(b"), "unopened group");

@@ -112,7 +112,7 @@ mod tests {
     use crate::record::MetadataRecord;
 
     #[test]
-    fn the_nearest_quota_counts() {
+    fn most_specific_quota_applies() {
         let mut image = MetadataImage::default();
         let quota = |image: &MetadataImage| {
             let (user, client) = (StrBytes::from_static_str("alice"), StrBytes::from_static_str("app"));

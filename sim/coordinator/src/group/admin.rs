@@ -10,7 +10,7 @@ use trial_wire::messages::{
 use trial_wire::{ErrorCode, StrBytes};
 
 use super::ServerAssignor;
-use super::context::{Context, Then};
+use super::context::{AfterAppend, GroupContext};
 use super::coordinator::{Group, Groups};
 use super::offsets::Offsets;
 use crate::{CallId, ClusterMetadata};
@@ -67,7 +67,7 @@ pub(super) fn describe_consumer(
 /// Handles ListGroups. Filters ignore case (KIP-518, KIP-848), and an empty filter matches every group.
 pub(super) fn list(groups: &Groups, body: ListGroupsRequest) -> ListGroupsResponse {
     let passes = |filter: &[StrBytes], name: &str| {
-        filter.is_empty() || filter.iter().any(|said| said.trim().eq_ignore_ascii_case(name))
+        filter.is_empty() || filter.iter().any(|wanted| wanted.trim().eq_ignore_ascii_case(name))
     };
     let listed = groups.iter().filter_map(|(id, group)| {
         let (state, group_type, protocol_type) = match group {
@@ -88,7 +88,7 @@ pub(super) fn list(groups: &Groups, body: ListGroupsRequest) -> ListGroupsRespon
 pub(super) fn delete(
     groups: &Groups,
     offsets: &Offsets,
-    ctx: &mut Context<'_, '_>,
+    ctx: &mut GroupContext<'_, '_>,
     call: CallId,
     body: DeleteGroupsRequest,
 ) {
@@ -110,6 +110,6 @@ pub(super) fn delete(
     if records.is_empty() {
         ctx.out.respond_once_committed(call, response);
     } else {
-        ctx.out.append(records, Then::Respond { call, body: response.into() });
+        ctx.out.append(records, AfterAppend::Respond { call, body: response.into() });
     }
 }

@@ -12,7 +12,7 @@ use super::{GroupConfig, classic};
 use crate::{CallId, Env, Output, Record, Ticket};
 
 /// The inputs and outbox available to a group during one call.
-pub(super) struct Context<'c, 'e> {
+pub(super) struct GroupContext<'c, 'e> {
     /// Clocks, randomness and cluster metadata.
     pub(super) env: &'c mut Env<'e>,
     pub(super) config: &'c GroupConfig,
@@ -24,22 +24,22 @@ pub(super) struct Context<'c, 'e> {
 pub(super) struct Outbox {
     pub(super) timers: Timers,
     outputs: VecDeque<Output>,
-    waiting: BTreeMap<Ticket, Then>,
+    waiting: BTreeMap<Ticket, AfterAppend>,
     tickets: u64,
 }
 
 /// The action to take when an append completes.
 #[derive(Clone, Debug)]
-pub(super) enum Then {
+pub(super) enum AfterAppend {
     /// No action. Replaying the records is enough.
     Nothing,
     /// Send this response, or the matching error response if the append fails.
     Respond { call: CallId, body: ResponseKind },
     /// Continue in the classic group with this id, if it still exists.
-    Classic(StrBytes, classic::Then),
+    Classic(StrBytes, classic::AfterAppend),
 }
 
-impl Context<'_, '_> {
+impl GroupContext<'_, '_> {
     /// Sets a timer to fire after `span`.
     pub(super) fn schedule(&mut self, timer: Timer, span: Span) {
         self.out.timers.schedule(timer, self.now() + span);
@@ -72,7 +72,7 @@ impl Outbox {
     }
 
     /// Appends records, which are replayed immediately. `then` runs when they commit or fail.
-    pub(super) fn append(&mut self, records: Vec<Record>, then: Then) {
+    pub(super) fn append(&mut self, records: Vec<Record>, then: AfterAppend) {
         self.append_in(None, records, then);
     }
 
@@ -81,7 +81,7 @@ impl Outbox {
         &mut self,
         transaction: Option<(ProducerId, ProducerEpoch)>,
         records: Vec<Record>,
-        then: Then,
+        then: AfterAppend,
     ) {
         assert!(!records.is_empty(), "an append needs at least one record");
         self.tickets += 1;
@@ -96,7 +96,7 @@ impl Outbox {
     }
 
     /// Takes the follow-up action of a completed append.
-    pub(super) fn take_waiting(&mut self, ticket: Ticket) -> Option<Then> {
+    pub(super) fn take_waiting(&mut self, ticket: Ticket) -> Option<AfterAppend> {
         self.waiting.remove(&ticket)
     }
 
@@ -113,9 +113,11 @@ impl Outbox {
     pub(super) fn resign(&mut self) {
         for (_, then) in std::mem::take(&mut self.waiting) {
             match then {
-                Then::Nothing => {}
-                Then::Respond { call, body } => self.respond(call, refuse(&body, ErrorCode::NotCoordinator)),
-                Then::Classic(_, then) => classic::refuse_waiting(self, then),
+                AfterAppend::Nothing => {}
+                AfterAppend::Respond { call, body } => {
+                    self.respond(call, refuse(&body, ErrorCode::NotCoordinator))
+                }
+                AfterAppend::Classic(_, then) => classic::refuse_waiting(self, then),
             }
         }
     }

@@ -9,7 +9,7 @@ use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
 
 use super::classic::ClassicGroup;
 use super::consumer::{self, ConsumerGroup};
-use super::context::{Context, Outbox, Then, owned};
+use super::context::{AfterAppend, GroupContext, Outbox, owned};
 use super::offsets::Offsets;
 use super::record::{ConsumerGroupRecord, GroupMetadata, GroupRecord};
 use super::refusal::{append_error, refuse};
@@ -103,7 +103,7 @@ impl Coordinator for GroupCoordinator {
     fn activate(&mut self, env: &mut Env<'_>, _leader_epoch: LeaderEpoch) {
         self.active = true;
         self.offsets.activate(env.metadata);
-        let mut ctx = Context { env, config: &self.config, out: &mut self.out };
+        let mut ctx = GroupContext { env, config: &self.config, out: &mut self.out };
         for group in self.groups.values_mut() {
             match group {
                 Group::Classic(group) => group.activate(&mut ctx),
@@ -115,7 +115,7 @@ impl Coordinator for GroupCoordinator {
 
     fn handle(&mut self, env: &mut Env<'_>, request: Request<'_>) {
         let Request { call, version, client_id, client_host, describes, body } = request;
-        let mut ctx = Context { env, config: &self.config, out: &mut self.out };
+        let mut ctx = GroupContext { env, config: &self.config, out: &mut self.out };
         let caller = classic::Caller { call, version, client_id, client_host, describes };
         match body {
             RequestKind::JoinGroup(body) => classic::join(&mut self.groups, &mut ctx, caller, body),
@@ -165,17 +165,19 @@ impl Coordinator for GroupCoordinator {
     fn completed(&mut self, env: &mut Env<'_>, ticket: Ticket, result: Result<Offset, ErrorCode>) {
         // An append may complete after `resign` has already failed its request.
         let Some(then) = self.out.take_waiting(ticket) else { return };
-        let mut ctx = Context { env, config: &self.config, out: &mut self.out };
+        let mut ctx = GroupContext { env, config: &self.config, out: &mut self.out };
         match then {
-            Then::Nothing => {}
-            Then::Respond { call, body } => {
+            AfterAppend::Nothing => {}
+            AfterAppend::Respond { call, body } => {
                 let body = match result {
                     Ok(_) => body,
                     Err(error) => refuse(&body, append_error(&body, error)),
                 };
                 ctx.out.respond(call, body);
             }
-            Then::Classic(id, then) => classic::appended(&mut self.groups, &mut ctx, &id, then, result.err()),
+            AfterAppend::Classic(id, then) => {
+                classic::appended(&mut self.groups, &mut ctx, &id, then, result.err())
+            }
         }
     }
 
@@ -184,7 +186,7 @@ impl Coordinator for GroupCoordinator {
     }
 
     fn metadata_changed(&mut self, env: &mut Env<'_>) {
-        let mut ctx = Context { env, config: &self.config, out: &mut self.out };
+        let mut ctx = GroupContext { env, config: &self.config, out: &mut self.out };
         self.offsets.metadata_changed(&mut ctx);
         for group in self.groups.values_mut() {
             if let Group::Consumer(group) = group {
@@ -194,7 +196,7 @@ impl Coordinator for GroupCoordinator {
     }
 
     fn handle_timeout(&mut self, env: &mut Env<'_>) {
-        let mut ctx = Context { env, config: &self.config, out: &mut self.out };
+        let mut ctx = GroupContext { env, config: &self.config, out: &mut self.out };
         // Stop at the first append, so that later timers see the state after its records are replayed.
         while !ctx.out.will_append() {
             let Some(timer) = ctx.out.timers.pop_due(ctx.now()) else { return };
@@ -260,7 +262,7 @@ impl GroupCoordinator {
         }
         if let Some(Group::Classic(group)) = self.groups.get_mut(id.as_bytes()) {
             group.replay(&value, self.active && known);
-            if self.active && group.is_adopted() {
+            if self.active && group.is_downgraded() {
                 self.out.trace(TraceEvent::GroupDowngraded { group: owned(id) });
             }
         }
@@ -280,7 +282,7 @@ impl GroupCoordinator {
                 return;
             }
             self.groups.insert(owned(id), Group::Consumer(ConsumerGroup::new(owned(id))));
-            if self.active && part.is_of_classic_member() {
+            if self.active && part.is_classic_member() {
                 self.out.trace(TraceEvent::GroupUpgraded { group: owned(id) });
             }
         }
@@ -293,7 +295,7 @@ impl GroupCoordinator {
 /// Handles ConsumerGroupHeartbeat. A join converts a classic group if it is empty or can be upgraded.
 fn heartbeat(
     groups: &mut Groups,
-    ctx: &mut Context<'_, '_>,
+    ctx: &mut GroupContext<'_, '_>,
     caller: classic::Caller<'_>,
     body: ConsumerGroupHeartbeatRequest,
 ) {
@@ -328,7 +330,7 @@ fn heartbeat(
             let heartbeat = consumer::Heartbeat { caller, body, before };
             if consumer::heartbeat(Some(&mut upgraded), ctx, heartbeat) {
                 group.refuse_waiting(ctx, ErrorCode::RebalanceInProgress);
-                upgraded.expect_all(ctx);
+                upgraded.reset_session_timers(ctx);
             }
         }
     }

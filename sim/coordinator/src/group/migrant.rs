@@ -6,7 +6,7 @@ use trial_wire::StrBytes;
 
 /// The state that both group types keep for a classic member.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Migrant {
+pub(super) struct MigratingMember {
     pub(super) id: StrBytes,
     pub(super) instance_id: Option<StrBytes>,
     pub(super) client_id: StrBytes,
@@ -15,6 +15,6 @@ pub(super) struct Migrant {
     pub(super) session_timeout_ms: i32,
     /// Supported assignors and their metadata, in order of preference. Never empty.
     pub(super) protocols: Vec<(StrBytes, Bytes)>,
-    /// The assignment, in [`super::embedded`] encoding.
+    /// The assignment, in [`super::consumer_protocol`] encoding.
     pub(super) assignment: Bytes,
 }

@@ -68,7 +68,7 @@ impl TransactionCoordinator {
     fn open_batch(&mut self, call: CallId, version: i16, transactions: &[AddPartitionsToTxnTransaction]) {
         let results = transactions.iter().map(|t| (t.transactional_id.clone(), t.topics.clone(), None));
         self.batches.insert(call, Batch { version, results: results.collect(), missing: transactions.len() });
-        self.answer_batch_if_whole(call);
+        self.respond_if_complete(call);
     }
 
     fn add_transaction(
@@ -233,10 +233,10 @@ impl TransactionCoordinator {
         });
         assert!(result.replace(topics.collect()).is_none(), "each transaction is answered once");
         batch.missing -= 1;
-        self.answer_batch_if_whole(call);
+        self.respond_if_complete(call);
     }
 
-    fn answer_batch_if_whole(&mut self, call: CallId) {
+    fn respond_if_complete(&mut self, call: CallId) {
         if self.batches.get(&call).is_none_or(|batch| batch.missing > 0) {
             return;
         }

@@ -34,7 +34,7 @@ pub struct TransactionCoordinator {
     /// In-flight appends.
     appends: BTreeMap<Ticket, Appended>,
     /// The transactional id waiting on each producer id allocation.
-    pub(super) questions: BTreeMap<SendId, StrBytes>,
+    pub(super) producer_id_requests: BTreeMap<SendId, StrBytes>,
     pub(super) batches: BTreeMap<CallId, Batch>,
     pub(super) markers: Markers,
     pub(super) timers: Timers,
@@ -50,14 +50,14 @@ pub(super) struct Entry {
     /// The latest state in the log, committed or not.
     pub logged: Option<TransactionMetadata>,
     /// The transition in flight.
-    pub pending: Option<Pending>,
+    pub pending: Option<PendingTransition>,
     /// The partitions of a prepared transaction that still need a marker.
     pub unmarked: BTreeSet<TopicPartition>,
 }
 
 /// A state transition in flight.
 #[derive(Clone, Debug)]
-pub(super) struct Pending {
+pub(super) struct PendingTransition {
     /// The state before the transition.
     pub committed: Option<TransactionMetadata>,
     pub step: Step,
@@ -66,7 +66,7 @@ pub(super) struct Pending {
 #[derive(Clone, Debug)]
 pub(super) enum Step {
     /// Waiting for a new producer id.
-    ProducerId(Purpose),
+    ProducerId(ProducerIdPurpose),
     /// Waiting for the record to commit.
     Append {
         next: Option<TransactionMetadata>,
@@ -78,7 +78,7 @@ pub(super) enum Step {
 
 /// The reason a new producer id is needed.
 #[derive(Clone, Debug)]
-pub(super) enum Purpose {
+pub(super) enum ProducerIdPurpose {
     /// To return from InitProducerId. `is_known` is true if the producer sent its epoch.
     Give { caller: Caller, timeout_ms: i32, is_known: bool },
     /// To return from EndTxn for the producer's next transaction (transaction version 2).
@@ -123,13 +123,13 @@ impl TransactionCoordinator {
     }
 
     /// Starts a transition that needs a new producer id.
-    pub(super) fn ask_producer_id(&mut self, id: &StrBytes, purpose: Purpose) {
-        let question = SendId(self.next_number());
+    pub(super) fn request_producer_id(&mut self, id: &StrBytes, purpose: ProducerIdPurpose) {
+        let request_id = SendId(self.next_number());
         let entry = self.ids.entry(id.clone()).or_default();
         let committed = entry.logged.clone();
-        entry.pending = Some(Pending { committed, step: Step::ProducerId(purpose) });
-        self.questions.insert(question, id.clone());
-        self.outputs.push_back(Output::ProducerId { id: question });
+        entry.pending = Some(PendingTransition { committed, step: Step::ProducerId(purpose) });
+        self.producer_id_requests.insert(request_id, id.clone());
+        self.outputs.push_back(Output::ProducerId { id: request_id });
     }
 
     /// Appends a transition to `next` and responds to `caller` when it commits.
@@ -156,7 +156,7 @@ impl TransactionCoordinator {
         let entry = self.ids.entry(id.clone()).or_default();
         let committed = entry.logged.clone();
         let step = Step::Append { next, is_written: false, caller };
-        entry.pending = Some(Pending { committed, step });
+        entry.pending = Some(PendingTransition { committed, step });
         record
     }
 
@@ -175,7 +175,7 @@ impl TransactionCoordinator {
     /// Handles the result of a transition's append.
     fn settle(&mut self, env: &mut Env<'_>, id: &StrBytes, result: Result<(), ErrorCode>) {
         let entry = self.entry(id);
-        let Some(Pending { committed, step: Step::Append { next, is_written, caller } }) =
+        let Some(PendingTransition { committed, step: Step::Append { next, is_written, caller } }) =
             entry.pending.take()
         else {
             panic!("append completed, but none was pending");
@@ -189,7 +189,7 @@ impl TransactionCoordinator {
                 if is_written {
                     // The record is in the log and may still commit, so the transition stays pending.
                     let step = Step::Append { next, is_written, caller: Caller::Nobody };
-                    entry.pending = Some(Pending { committed, step });
+                    entry.pending = Some(PendingTransition { committed, step });
                 }
                 let is_forgotten = entry.logged.is_none() && entry.pending.is_none();
                 let is_unfinished = entry.is_busy();
@@ -221,16 +221,16 @@ impl TransactionCoordinator {
     }
 
     /// Retries appends that failed or timed out.
-    pub(super) fn append_again(&mut self, env: &mut Env<'_>) {
+    pub(super) fn retry_appends(&mut self, env: &mut Env<'_>) {
         for id in std::mem::take(&mut self.unwritten) {
             match self.entry(&id).pending.as_mut() {
                 // Committing the copy also commits the original before it.
-                Some(Pending { step: Step::Append { next, .. }, .. }) => {
+                Some(PendingTransition { step: Step::Append { next, .. }, .. }) => {
                     let next = next.as_ref().map(|next| &next.log);
                     let records = vec![record::encode(&id, next, transaction_version(env))];
                     self.push_append(vec![id], records);
                 }
-                Some(Pending { step: Step::ProducerId(_), .. }) => {
+                Some(PendingTransition { step: Step::ProducerId(_), .. }) => {
                     panic!("cannot allocate a producer id while retrying an append")
                 }
                 None => self.complete_if_marked(env, &id),
@@ -294,7 +294,7 @@ impl Coordinator for TransactionCoordinator {
             is_confirmed: true,
             ids: BTreeMap::new(),
             appends: BTreeMap::new(),
-            questions: BTreeMap::new(),
+            producer_id_requests: BTreeMap::new(),
             batches: BTreeMap::new(),
             markers: Markers::default(),
             timers: Timers::default(),
@@ -322,7 +322,7 @@ impl Coordinator for TransactionCoordinator {
         };
         entry.logged = logged;
         match &mut entry.pending {
-            Some(Pending { step: Step::Append { next, is_written, .. }, .. }) => {
+            Some(PendingTransition { step: Step::Append { next, is_written, .. }, .. }) => {
                 *is_written = true;
                 // Keep the fields that the log may not store in memory.
                 if let (Some(logged), Some(next)) = (&mut entry.logged, next) {
@@ -330,7 +330,7 @@ impl Coordinator for TransactionCoordinator {
                     logged.log.previous_producer_id = next.log.previous_producer_id;
                 }
             }
-            Some(Pending { step: Step::ProducerId(_), .. }) => {}
+            Some(PendingTransition { step: Step::ProducerId(_), .. }) => {}
             None if entry.logged.is_none() => {
                 self.ids.remove(id.as_bytes());
             }
@@ -397,33 +397,37 @@ impl Coordinator for TransactionCoordinator {
     }
 
     fn producer_id(&mut self, env: &mut Env<'_>, id: SendId, result: Result<ProducerId, ErrorCode>) {
-        let id = self.questions.remove(&id).expect("an allocation completes only once");
+        let id = self.producer_id_requests.remove(&id).expect("an allocation completes only once");
         let entry = self.entry(&id);
-        let Some(Pending { committed, step: Step::ProducerId(purpose) }) = entry.pending.take() else {
+        let Some(PendingTransition { committed, step: Step::ProducerId(purpose) }) = entry.pending.take()
+        else {
             panic!("received a producer id, but none was requested");
         };
         if committed.is_none() {
             self.ids.remove(&id);
         }
-        let (Purpose::Give { caller, .. } | Purpose::Decide { caller, .. } | Purpose::Fence { caller }) =
-            purpose;
+        let (ProducerIdPurpose::Give { caller, .. }
+        | ProducerIdPurpose::Decide { caller, .. }
+        | ProducerIdPurpose::Fence { caller }) = purpose;
         let producer_id = match result {
             Ok(producer_id) => producer_id,
             Err(error) => return self.answer(caller, Err(error)),
         };
         let now_ms = env.now.wall_ms;
         let next = match (purpose, committed) {
-            (Purpose::Give { timeout_ms, .. }, None) => {
+            (ProducerIdPurpose::Give { timeout_ms, .. }, None) => {
                 TransactionMetadata::new(producer_id, timeout_ms, now_ms)
             }
-            (Purpose::Give { timeout_ms, is_known, .. }, Some(known)) => {
+            (ProducerIdPurpose::Give { timeout_ms, is_known, .. }, Some(known)) => {
                 known.with_producer_id(producer_id, is_known, timeout_ms, now_ms)
             }
-            (Purpose::Decide { commit, .. }, Some(known)) => known.decided(commit, 2, producer_id, now_ms),
-            (Purpose::Fence { .. }, Some(known)) => {
+            (ProducerIdPurpose::Decide { commit, .. }, Some(known)) => {
+                known.decided(commit, 2, producer_id, now_ms)
+            }
+            (ProducerIdPurpose::Fence { .. }, Some(known)) => {
                 known.fenced(transaction_version(env), producer_id, now_ms)
             }
-            (Purpose::Decide { .. } | Purpose::Fence { .. }, None) => {
+            (ProducerIdPurpose::Decide { .. } | ProducerIdPurpose::Fence { .. }, None) => {
                 panic!("cannot end a transaction for an unknown transactional id")
             }
         };
@@ -449,12 +453,15 @@ impl Coordinator for TransactionCoordinator {
     }
 
     fn resign(&mut self) {
-        let pending: Vec<Pending> = self.ids.values_mut().filter_map(|entry| entry.pending.take()).collect();
-        for Pending { step, .. } in pending {
+        let pending: Vec<PendingTransition> =
+            self.ids.values_mut().filter_map(|entry| entry.pending.take()).collect();
+        for PendingTransition { step, .. } in pending {
             let caller = match step {
                 Step::Append { caller, .. }
                 | Step::ProducerId(
-                    Purpose::Give { caller, .. } | Purpose::Decide { caller, .. } | Purpose::Fence { caller },
+                    ProducerIdPurpose::Give { caller, .. }
+                    | ProducerIdPurpose::Decide { caller, .. }
+                    | ProducerIdPurpose::Fence { caller },
                 ) => caller,
             };
             self.answer(caller, Err(ErrorCode::NotCoordinator));

@@ -7,7 +7,7 @@ use trial_wire::{ErrorCode, StrBytes};
 
 use super::TransactionCoordinator;
 use super::answer::Caller;
-use super::coordinator::{Entry, Purpose, transaction_version};
+use super::coordinator::{Entry, ProducerIdPurpose, transaction_version};
 use super::metadata::{LAST_EPOCH, ProducerIdAndEpoch, TransactionMetadata};
 use crate::{CallId, Env};
 
@@ -50,7 +50,7 @@ impl TransactionCoordinator {
             (Ok(Decision::Take), known) => {
                 let known = known.expect("there is a transaction to decide");
                 if client_version >= 2 && known.is_exhausted() {
-                    return self.ask_producer_id(&id, Purpose::Decide { caller, commit });
+                    return self.request_producer_id(&id, ProducerIdPurpose::Decide { caller, commit });
                 }
                 let next = known.decided(commit, client_version, ProducerId::NONE, env.now.wall_ms);
                 self.append(env, &id, Some(next), caller);
@@ -89,7 +89,7 @@ fn decide_v2(entry: &Entry, producer: ProducerIdAndEpoch, commit: bool) -> Resul
     let Some(known) = entry.committed() else { return Err(ErrorCode::InvalidProducerIdMapping) };
     let is_complete =
         matches!(known.log.state, TransactionState::CompleteCommit | TransactionState::CompleteAbort);
-    let is_retry = is_complete && known.bumps_epoch() && is_before(known, producer);
+    let is_retry = is_complete && known.bumps_epoch() && has_previous_epoch(known, producer);
     if !is_retry && known.log.producer_id != producer.producer_id {
         return Err(ErrorCode::InvalidProducerIdMapping);
     }
@@ -109,7 +109,7 @@ fn decide_v2(entry: &Entry, producer: ProducerIdAndEpoch, commit: bool) -> Resul
 }
 
 /// Returns true if the producer has the id and epoch from before the last transaction ended.
-fn is_before(known: &TransactionMetadata, producer: ProducerIdAndEpoch) -> bool {
+fn has_previous_epoch(known: &TransactionMetadata, producer: ProducerIdAndEpoch) -> bool {
     let is_same = producer.producer_id == known.log.producer_id
         && i32::from(producer.producer_epoch.0) + 1 == i32::from(known.log.producer_epoch.0);
     let is_previous = producer.producer_id == known.log.previous_producer_id

@@ -7,7 +7,7 @@ use trial_wire::{ErrorCode, StrBytes};
 
 use super::TransactionCoordinator;
 use super::answer::Caller;
-use super::coordinator::{Purpose, transaction_version};
+use super::coordinator::{ProducerIdPurpose, transaction_version};
 use super::metadata::{NO_EPOCH, NextEpoch, ProducerIdAndEpoch};
 use crate::{CallId, Env};
 
@@ -55,14 +55,14 @@ impl TransactionCoordinator {
         let caller = Caller::InitProducerId { call, version };
         let is_known = expected.is_some();
         let Some(entry) = self.ids.get(id) else {
-            self.ask_producer_id(id, Purpose::Give { caller, timeout_ms, is_known });
+            self.request_producer_id(id, ProducerIdPurpose::Give { caller, timeout_ms, is_known });
             return Ok(());
         };
         if entry.pending.is_some() {
             return Err(ErrorCode::ConcurrentTransactions);
         }
         let known = entry.logged.as_ref().expect("an entry with no pending transition has logged state");
-        if expected.is_some_and(|expected| !known.knows(expected)) {
+        if expected.is_some_and(|expected| !known.accepts_producer_id(expected)) {
             return Err(ErrorCode::ProducerFenced);
         }
         match known.log.state {
@@ -80,7 +80,7 @@ impl TransactionCoordinator {
                     Ok(())
                 }
                 NextEpoch::Exhausted => {
-                    self.ask_producer_id(id, Purpose::Give { caller, timeout_ms, is_known });
+                    self.request_producer_id(id, ProducerIdPurpose::Give { caller, timeout_ms, is_known });
                     Ok(())
                 }
                 NextEpoch::Fenced => Err(ErrorCode::ProducerFenced),
@@ -94,7 +94,7 @@ impl TransactionCoordinator {
         let known = self.entry(id).logged.as_ref().expect("transaction is ongoing");
         // The fencing epoch must never be one that a producer uses (KAFKA-20090).
         if version >= 2 && known.is_exhausted() {
-            return self.ask_producer_id(id, Purpose::Fence { caller });
+            return self.request_producer_id(id, ProducerIdPurpose::Fence { caller });
         }
         let next = known.fenced(version, ProducerId::NONE, env.now.wall_ms);
         self.append(env, id, Some(next), caller);

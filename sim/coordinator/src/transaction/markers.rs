@@ -39,13 +39,13 @@ pub(super) struct Markers {
     ready: BTreeSet<(StrBytes, TopicPartition)>,
     /// Markers to retry after the backoff or a metadata change.
     delayed: BTreeSet<(StrBytes, TopicPartition)>,
-    sent: BTreeMap<SendId, Sent>,
+    sent: BTreeMap<SendId, InFlightMarkers>,
     /// Brokers with a request in flight.
     busy: BTreeSet<NodeId>,
 }
 
 #[derive(Clone, Debug)]
-struct Sent {
+struct InFlightMarkers {
     to: NodeId,
     markers: Vec<SentMarker>,
 }
@@ -148,7 +148,7 @@ impl TransactionCoordinator {
             let id = SendId(self.next_number());
             let wire = markers.iter().map(|marker| self.wire_marker(marker)).collect();
             let body = RequestKind::WriteTxnMarkers(WriteTxnMarkersRequest::default().with_markers(wire));
-            self.markers.sent.insert(id, Sent { to, markers });
+            self.markers.sent.insert(id, InFlightMarkers { to, markers });
             self.markers.busy.insert(to);
             self.outputs.push_back(Output::Send { id, to, version: VERSION, body });
         }
@@ -186,7 +186,8 @@ impl TransactionCoordinator {
         id: SendId,
         response: Option<ResponseKind>,
     ) {
-        let Sent { to, markers } = self.markers.sent.remove(&id).expect("a request is answered once");
+        let InFlightMarkers { to, markers } =
+            self.markers.sent.remove(&id).expect("a request is answered once");
         self.markers.busy.remove(&to);
         let results = match response {
             Some(ResponseKind::WriteTxnMarkers(response)) => response.markers,

@@ -76,7 +76,7 @@ impl TransactionMetadata {
 
     /// Returns true if the producer id in `expected` belongs to this transactional id (KIP-360).
     /// [`TransactionMetadata::next_epoch`] checks the epoch.
-    pub fn knows(&self, expected: ProducerIdAndEpoch) -> bool {
+    pub fn accepts_producer_id(&self, expected: ProducerIdAndEpoch) -> bool {
         // Accept the previous id too, since the response with the new one may have been lost.
         expected.producer_id == self.log.producer_id
             || expected.producer_id == self.log.previous_producer_id && expected.producer_epoch >= LAST_EPOCH

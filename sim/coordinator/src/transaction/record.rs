@@ -269,7 +269,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_written_is_read(id in "\\PC{0,20}", value in value()) {
+        fn records_round_trip(id in "\\PC{0,20}", value in value()) {
             let record = encode(&id, Some(&value), 2);
             prop_assert_eq!(decode_key(&record.key), Ok(Some(id.as_str())));
             prop_assert_eq!(decode_value(&record.value.unwrap()), Ok(Some(value.clone())));
@@ -295,7 +295,7 @@ mod tests {
 
     /// The expected bytes match Kafka's generated classes.
     #[test]
-    fn the_formats_are_kafkas() {
+    fn encoding_matches_kafka() {
         let value = TransactionLogValue {
             producer_id: ProducerId(1),
             previous_producer_id: ProducerId(1),

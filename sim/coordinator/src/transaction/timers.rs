@@ -48,7 +48,7 @@ impl TransactionCoordinator {
         let now = env.now.mono;
         if self.timers.retry.take_if(|due| *due <= now).is_some() {
             self.markers.retry_all();
-            self.append_again(env);
+            self.retry_appends(env);
         }
         if self.timers.abort.take_if(|due| *due <= now).is_some() {
             self.abort_timed_out(env);

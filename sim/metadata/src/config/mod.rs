@@ -6,14 +6,15 @@
 mod broker;
 mod client_metrics;
 mod group;
+mod ignored;
 mod parse;
 mod resolve;
-mod shown;
 mod topic;
 
 pub use broker::{BROKER_CONFIGS, BrokerConfig};
 pub use client_metrics::CLIENT_METRICS_CONFIGS;
 pub use group::GROUP_CONFIGS;
+pub use ignored::{FIXED_BROKER_CONFIGS, FIXED_TOPIC_CONFIGS, KEPT_BROKER_CONFIGS};
 pub(crate) use parse::suggestion;
 pub use parse::{ConfigDef, ConfigError, ConfigKind, ConfigLink, parse_ratio};
 pub(crate) use resolve::describe_topic_with;
@@ -21,7 +22,6 @@ pub use resolve::{
     ConfigEntry, ConfigSource, StaticConfig, describe_client_metrics, describe_group, describe_topic,
     topic_value,
 };
-pub use shown::{FIXED_BROKER_CONFIGS, FIXED_TOPIC_CONFIGS, KEPT_BROKER_CONFIGS};
 pub use topic::TOPIC_CONFIGS;
 
 /// Declares a config table and, optionally, a struct with the parsed value of each entry that names a field.

@@ -291,7 +291,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_default_is_valid_and_every_link_leads_somewhere() {
+    fn all_defaults_and_synonyms_are_valid() {
         let others = [CLIENT_METRICS_CONFIGS, FIXED_BROKER_CONFIGS, FIXED_TOPIC_CONFIGS, KEPT_BROKER_CONFIGS];
         for def in TOPIC_CONFIGS.iter().chain(BROKER_CONFIGS).chain(others.into_iter().flatten()) {
             assert_eq!(def.validate(def.default), Ok(()));
@@ -344,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn log_directories_are_folders_of_the_disk() {
+    fn log_dirs_must_be_top_level_directories() {
         let def = ConfigDef::find(BROKER_CONFIGS, "log.dirs").unwrap();
         for text in ["/", " /a ", "/a,/b", "/data-1, /data-2 ,/data.3"] {
             assert_eq!(def.validate(text), Ok(()), "{text}");
@@ -355,7 +355,7 @@ mod tests {
     }
 
     #[test]
-    fn super_users_say_that_they_are_users() {
+    fn super_users_need_the_user_prefix() {
         let check =
             |value| ConfigDef::find(BROKER_CONFIGS, "super.users").and_then(|def| def.validate(value));
         for good in ["", "User:admin", " User:admin ; User:CN=root,O=example;"] {

@@ -66,12 +66,12 @@ impl StaticConfig {
             values.insert(def.name, value.to_owned());
         }
         let config = StaticConfig { values };
-        config.check_together()?;
+        config.check_constraints()?;
         Ok(config)
     }
 
     /// Checks constraints between configs (`KafkaConfig.validateValues`).
-    fn check_together(&self) -> Result<(), ConfigError> {
+    fn check_constraints(&self) -> Result<(), ConfigError> {
         let image = MetadataImage::default();
         let broker = BrokerConfig::resolve(self, &image, NodeId::NONE);
         let ordered = [
@@ -293,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn nearer_sources_win() {
+    fn most_specific_source_wins() {
         let topic = TopicName(StrBytes::from("orders"));
         let node = NodeId(1);
         let mut image = MetadataImage::default();
@@ -334,7 +334,7 @@ mod tests {
     }
 
     #[test]
-    fn spaces_around_a_value_do_not_count() {
+    fn values_are_trimmed() {
         let topic = TopicName(StrBytes::from("orders"));
         let mut image = MetadataImage::default();
         let config = StaticConfig::parse([("min.insync.replicas", " 2"), ("num.partitions", " 3 ")]).unwrap();

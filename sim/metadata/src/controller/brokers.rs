@@ -190,7 +190,7 @@ impl QuorumController {
             .with_is_caught_up(caught_up)
             .with_is_fenced(fenced)
             .with_should_shut_down(next == BrokerState::ShutdownNow);
-        ControllerResult::separable(records, response)
+        ControllerResult::non_atomic(records, response)
     }
 
     fn next_state(
@@ -247,7 +247,7 @@ impl QuorumController {
         let gone = BrokerChange { unclean_shutdown: true, ..BrokerChange::removed(broker_id) };
         self.update_leaders_and_isrs(gone, in_isr_or_eligible(broker_id), &mut records);
         records.push(MetadataRecord::UnregisterBroker { broker_id, broker_epoch: registration.broker_epoch });
-        ControllerResult::separable(records, UnregisterBrokerResponse::default())
+        ControllerResult::non_atomic(records, UnregisterBrokerResponse::default())
     }
 
     /// Returns the broker's registration if the epoch matches.

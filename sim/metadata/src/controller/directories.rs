@@ -78,7 +78,7 @@ impl QuorumController {
             directories.push(DirectoryData::default().with_id(directory.id).with_topics(topics));
         }
         let response = AssignReplicasToDirsResponse::default().with_directories(directories);
-        ControllerResult::separable(records, response)
+        ControllerResult::non_atomic(records, response)
     }
 
     /// Builds the change that assigns a broker's replica to a directory.
@@ -96,7 +96,7 @@ impl QuorumController {
         if partition.directory(broker.broker_id) == directory {
             return Ok(None);
         }
-        if is_last_to_vouch(broker, partition) {
+        if lost_last_complete_replica(broker, partition) {
             return Err(ErrorCode::IneligibleReplica);
         }
         let mut moved = partition.clone();
@@ -121,7 +121,7 @@ impl QuorumController {
 /// Such a replica must not get a new directory: it could be elected with an empty log, and the others would
 /// truncate theirs. The partition stays offline until the directory returns or an unclean election is held.
 /// Single-replica partitions are exempt, as there is no other copy to protect.
-fn is_last_to_vouch(broker: &BrokerRegistration, partition: &PartitionRegistration) -> bool {
+fn lost_last_complete_replica(broker: &BrokerRegistration, partition: &PartitionRegistration) -> bool {
     let only_this = |ids: &[NodeId]| *ids == [broker.broker_id];
     let PartitionRegistration { replicas, isr, elr, last_known_elr, .. } = partition;
     let nobody = isr.is_empty() && elr.is_empty();

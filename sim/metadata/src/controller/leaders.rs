@@ -180,7 +180,7 @@ impl QuorumController {
             }
         }
         let response = ElectLeadersResponse::default().with_replica_election_results(results);
-        ControllerResult::separable(records, response)
+        ControllerResult::non_atomic(records, response)
     }
 
     fn elect_leader(
@@ -243,7 +243,7 @@ impl QuorumController {
                     .with_partitions(partitions.collect()),
             );
         }
-        ControllerResult::separable(records, AlterPartitionResponse::default().with_topics(topics))
+        ControllerResult::non_atomic(records, AlterPartitionResponse::default().with_topics(topics))
     }
 
     /// Returns the change to one partition, if any, and the resulting state.

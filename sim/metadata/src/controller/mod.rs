@@ -147,7 +147,7 @@ impl<T> ControllerResult<T> {
     }
 
     /// A result whose records may commit independently.
-    fn separable(records: Vec<MetadataRecord>, response: T) -> ControllerResult<T> {
+    fn non_atomic(records: Vec<MetadataRecord>, response: T) -> ControllerResult<T> {
         ControllerResult { records, is_atomic: false, response }
     }
 }
@@ -261,7 +261,7 @@ impl QuorumController {
             self.schedule_no_op(now);
             records.push(MetadataRecord::NoOp);
         }
-        ControllerResult::separable(records, ())
+        ControllerResult::non_atomic(records, ())
     }
 
     fn schedule_no_op(&mut self, now: Time) {

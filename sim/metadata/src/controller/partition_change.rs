@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_to_do_is_no_change() {
+    fn unchanged_partition_produces_no_record() {
         let partition = partition(&[1, 2, 3], 1);
         assert_eq!(
             PartitionChangeBuilder::new(ID, &partition, rules(Election::Online))
@@ -271,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn a_follower_that_leaves_the_isr_takes_no_leader_epoch() {
+    fn isr_shrink_does_not_bump_the_leader_epoch() {
         let partition = partition(&[1, 2, 3], 1);
         let builder = PartitionChangeBuilder {
             target_isr: nodes(&[1, 2]),
@@ -308,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unclean_election_makes_the_leader_the_isr_and_marks_it() {
+    fn unclean_election_resets_the_isr_and_starts_recovery() {
         let partition = partition(&[1], NodeId::NONE.0);
         let build = |election| {
             PartitionChangeBuilder::new(ID, &partition, rules(election))
@@ -325,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_preferred_election_moves_a_leader_that_can_stay() {
+    fn only_preferred_election_replaces_a_healthy_leader() {
         let partition = partition(&[1, 2, 3], 2);
         let build = |election| {
             PartitionChangeBuilder::new(ID, &partition, rules(election)).build(|_| true, no_directory)

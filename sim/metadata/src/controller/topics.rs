@@ -32,7 +32,7 @@ impl QuorumController {
     ) -> ControllerResult<CreateTopicsResponse> {
         let mut records = Vec::new();
         let mut results = Vec::new();
-        let names = Repeated::of(request.topics.iter().map(|topic| &topic.name));
+        let names = DuplicateNames::of(request.topics.iter().map(|topic| &topic.name));
         for (i, topic) in request.topics.iter().enumerate() {
             let created = if names.is_repeated(&topic.name) {
                 if request.topics[..i].iter().any(|before| before.name == topic.name) {
@@ -380,7 +380,7 @@ impl QuorumController {
     ) -> ControllerResult<CreatePartitionsResponse> {
         let mut records = Vec::new();
         let mut results = Vec::new();
-        let names = Repeated::of(request.topics.iter().map(|topic| &topic.name));
+        let names = DuplicateNames::of(request.topics.iter().map(|topic| &topic.name));
         for (i, topic) in request.topics.iter().enumerate() {
             let added = if names.is_repeated(&topic.name) {
                 if request.topics[..i].iter().any(|before| before.name == topic.name) {
@@ -447,12 +447,12 @@ impl QuorumController {
 }
 
 /// Topic names that appear more than once in a request.
-struct Repeated<'a>(BTreeSet<&'a TopicName>);
+struct DuplicateNames<'a>(BTreeSet<&'a TopicName>);
 
-impl<'a> Repeated<'a> {
-    fn of(names: impl Iterator<Item = &'a TopicName>) -> Repeated<'a> {
+impl<'a> DuplicateNames<'a> {
+    fn of(names: impl Iterator<Item = &'a TopicName>) -> DuplicateNames<'a> {
         let mut seen = BTreeSet::new();
-        Repeated(names.filter(|name| !seen.insert(*name)).collect())
+        DuplicateNames(names.filter(|name| !seen.insert(*name)).collect())
     }
 
     fn is_repeated(&self, name: &TopicName) -> bool {

@@ -68,7 +68,7 @@ impl MetadataImage {
             MetadataRecord::UnregisterBroker { broker_id, broker_epoch } => {
                 self.registered(*broker_id, *broker_epoch)?;
                 let gone = Arc::make_mut(&mut self.brokers).remove(broker_id);
-                self.account(gone.as_ref().map(Entity::Broker), None);
+                self.update_digest(gone.as_ref().map(Entity::Broker), None);
                 delta.brokers.insert(*broker_id);
             }
             MetadataRecord::Topic { name, topic_id } => self.replay_topic(name, *topic_id, delta)?,
@@ -120,13 +120,16 @@ impl MetadataImage {
             }
             MetadataRecord::AccessControlEntry { id, acl } => {
                 let before = Arc::make_mut(&mut self.acls).insert(*id, acl.clone());
-                self.account(before.as_ref().map(|acl| Entity::Acl(*id, acl)), Some(Entity::Acl(*id, acl)));
+                self.update_digest(
+                    before.as_ref().map(|acl| Entity::Acl(*id, acl)),
+                    Some(Entity::Acl(*id, acl)),
+                );
                 delta.acls.insert(*id);
             }
             MetadataRecord::RemoveAccessControlEntry { id } => {
                 let gone = Arc::make_mut(&mut self.acls).remove(id);
                 let gone = gone.ok_or(ReplayError::UnknownAcl { id: *id })?;
-                self.account(Some(Entity::Acl(*id, &gone)), None);
+                self.update_digest(Some(Entity::Acl(*id, &gone)), None);
                 delta.acls.insert(*id);
             }
             MetadataRecord::ClearElr { topic } => self.replay_clear_elr(topic.as_ref(), delta),
@@ -136,7 +139,7 @@ impl MetadataImage {
     }
 
     /// Updates the digest by subtracting the old entry and adding the new one.
-    fn account(&mut self, before: Option<Entity<'_>>, after: Option<Entity<'_>>) {
+    fn update_digest(&mut self, before: Option<Entity<'_>>, after: Option<Entity<'_>>) {
         if let Some(before) = before {
             self.digest = self.digest.wrapping_sub(digest::of(before));
         }
@@ -154,7 +157,7 @@ impl MetadataImage {
 
     fn replay_register_broker(&mut self, registration: &BrokerRegistration, delta: &mut MetadataDelta) {
         let before = Arc::make_mut(&mut self.brokers).insert(registration.broker_id, registration.clone());
-        self.account(before.as_ref().map(Entity::Broker), Some(Entity::Broker(registration)));
+        self.update_digest(before.as_ref().map(Entity::Broker), Some(Entity::Broker(registration)));
         delta.brokers.insert(registration.broker_id);
     }
 
@@ -181,7 +184,7 @@ impl MetadataImage {
             return Err(ReplayError::DuplicateTopic { name: name.clone() });
         }
         let topic = TopicImage { id: topic_id, name: name.clone(), partitions: BTreeMap::new() };
-        self.account(None, Some(Entity::Topic(&topic)));
+        self.update_digest(None, Some(Entity::Topic(&topic)));
         Arc::make_mut(&mut self.topic_ids).insert(name.clone(), topic_id);
         Arc::make_mut(&mut self.topics).insert(topic_id, Arc::new(topic));
         delta.created_topics.insert(topic_id);
@@ -203,7 +206,7 @@ impl MetadataImage {
     ) -> Result<(), ReplayError> {
         let before = self.topic_mut(id.topic_id)?.partitions.insert(id.partition, registration.clone());
         let before = before.as_ref().map(|before| Entity::Partition(id, before));
-        self.account(before, Some(Entity::Partition(id, registration)));
+        self.update_digest(before, Some(Entity::Partition(id, registration)));
         delta.partitions.insert(id);
         Ok(())
     }
@@ -236,17 +239,17 @@ impl MetadataImage {
         }
         let topic = Arc::make_mut(&mut self.topics).remove(&topic_id).expect("key was just checked");
         Arc::make_mut(&mut self.topic_ids).remove(&topic.name);
-        self.account(Some(Entity::Topic(&topic)), None);
+        self.update_digest(Some(Entity::Topic(&topic)), None);
         for (partition, registration) in &topic.partitions {
             let id = TopicIdPartition { topic_id, partition: *partition };
-            self.account(Some(Entity::Partition(id, registration)), None);
+            self.update_digest(Some(Entity::Partition(id, registration)), None);
             delta.partitions.remove(&id);
         }
         let resource = ConfigResource::Topic(topic.name.clone());
         if self.configs.contains_key(&resource) {
             let overrides = Arc::make_mut(&mut self.configs).remove(&resource).expect("key was just checked");
             for (name, value) in &overrides {
-                self.account(Some(Entity::Config(&resource, name, value)), None);
+                self.update_digest(Some(Entity::Config(&resource, name, value)), None);
             }
             delta.configs.insert(resource);
         }
@@ -291,7 +294,7 @@ impl MetadataImage {
         if configs.get(resource).is_some_and(BTreeMap::is_empty) {
             configs.remove(resource);
         }
-        self.account(
+        self.update_digest(
             before.as_ref().map(|before| Entity::Config(resource, name, before)),
             value.map(|value| Entity::Config(resource, name, value)),
         );
@@ -301,7 +304,7 @@ impl MetadataImage {
     fn replay_feature_level(&mut self, name: &StrBytes, level: i16) {
         let features = Arc::make_mut(&mut self.features);
         let before = if level == 0 { features.remove(name) } else { features.insert(name.clone(), level) };
-        self.account(
+        self.update_digest(
             before.map(|before| Entity::Feature(name, before)),
             (level != 0).then_some(Entity::Feature(name, level)),
         );
@@ -316,7 +319,7 @@ impl MetadataImage {
         if quotas.get(entity).is_some_and(BTreeMap::is_empty) {
             quotas.remove(entity);
         }
-        self.account(
+        self.update_digest(
             before.map(|before| Entity::Quota(entity, key, before)),
             value.map(|value| Entity::Quota(entity, key, value)),
         );
@@ -340,7 +343,7 @@ impl MetadataImage {
             users.remove(name);
         }
         let entity = |credential| Entity::ScramCredential(name, mechanism, credential);
-        self.account(before.as_ref().map(entity), credential.map(entity));
+        self.update_digest(before.as_ref().map(entity), credential.map(entity));
         Ok(())
     }
 
@@ -351,7 +354,7 @@ impl MetadataImage {
         }
         self.next_producer_id = next_producer_id;
         let known = |id| (id != ProducerId::default()).then_some(Entity::NextProducerId(id));
-        self.account(known(before), known(next_producer_id));
+        self.update_digest(known(before), known(next_producer_id));
         Ok(())
     }
 }

@@ -100,7 +100,7 @@ fn image(records: &[MetadataRecord]) -> MetadataImage {
 }
 
 #[test]
-fn history_does_not_show_in_the_digest() {
+fn digest_is_independent_of_history() {
     let a = image(&[topic(), partition(0), partition(1), config(Some("1")), broker(1), broker(2)]);
     let b = image(&[
         broker(2),
@@ -118,7 +118,7 @@ fn history_does_not_show_in_the_digest() {
 }
 
 #[test]
-fn everything_shows_in_the_digest() {
+fn digest_covers_all_contents() {
     let base = vec![topic(), partition(0), broker(1)];
     let registration_change = |fenced, in_controlled_shutdown| {
         MetadataRecord::BrokerRegistrationChange(BrokerRegistrationChange {
@@ -189,7 +189,7 @@ fn removing_everything_leads_back_to_the_empty_image() {
 }
 
 #[test]
-fn a_change_moves_the_epochs() {
+fn partition_change_bumps_the_epochs() {
     let image =
         image(&[topic(), partition(0), change(&[1], None), change(&[1], Some(1)), change(&[1, 2], None)]);
     let partition = image.partition(id(0)).unwrap();
@@ -197,7 +197,7 @@ fn a_change_moves_the_epochs() {
 }
 
 #[test]
-fn a_clone_stays_as_it_was() {
+fn clones_are_independent() {
     let before = image(&[topic(), partition(0), broker(1)]);
     let mut after = before.clone();
     let digest = before.digest();
@@ -209,7 +209,7 @@ fn a_clone_stays_as_it_was() {
 }
 
 #[test]
-fn records_that_do_not_fit_are_errors_and_change_nothing() {
+fn inconsistent_records_fail_and_change_nothing() {
     let base = [topic(), partition(0), broker(1)];
     let mut image = image(&base);
     let before = image.clone();

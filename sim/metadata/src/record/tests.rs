@@ -20,7 +20,7 @@ fn encoded(record: &MetadataRecord) -> Vec<u8> {
 
 /// The expected bytes are derived from Kafka's schemas.
 #[test]
-fn encodings_are_kafkas() {
+fn encoding_matches_kafka() {
     assert_eq!(encoded(&MetadataRecord::NoOp), [1, 20, 0, 0]);
     assert_eq!(
         encoded(&MetadataRecord::FeatureLevel { name: StrBytes::from("metadata.version"), level: 25 }),
@@ -54,7 +54,7 @@ fn encodings_are_kafkas() {
 }
 
 #[test]
-fn quotas_are_kafkas_and_come_back() {
+fn quota_records_match_kafka_and_round_trip() {
     let text = StrBytes::from_static_str;
     let entity = QuotaEntity {
         user: Some(QuotaName::Named(text("a"))),
@@ -288,7 +288,7 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn records_come_back_as_they_went(record in record()) {
+    fn records_round_trip(record in record()) {
         prop_assert_eq!(MetadataRecord::decode(&encoded(&record)), Ok(record));
     }
 

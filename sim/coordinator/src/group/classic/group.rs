@@ -8,9 +8,9 @@ use trial_wire::messages::describe_groups_response::{DescribedGroup, DescribedGr
 use trial_wire::primitive::Reader;
 use trial_wire::{ErrorCode, StrBytes};
 
-use super::member::{Member, Terms, span_ms};
+use super::member::{JoinParams, Member, span_ms};
 use crate::Record;
-use crate::group::context::{Context, owned};
+use crate::group::context::{GroupContext, owned};
 use crate::group::record::{GroupMetadata, GroupRecord, MemberMetadata, text};
 use crate::group::timers;
 
@@ -21,7 +21,7 @@ pub(in crate::group) const CONSUMER_PROTOCOL: &str = "consumer";
 #[derive(Clone, Debug)]
 pub(in crate::group) struct ClassicGroup {
     pub(super) id: StrBytes,
-    pub(super) logged: Option<Logged>,
+    pub(super) logged: Option<LoggedGeneration>,
     pub(super) state: State,
     /// Time of the last state change, in Unix milliseconds.
     pub(super) state_since_ms: Option<i64>,
@@ -44,7 +44,7 @@ pub(in crate::group) struct ClassicGroup {
 
 /// The last generation in the log.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Logged {
+pub(super) struct LoggedGeneration {
     pub(super) generation: i32,
     pub(super) members: usize,
 }
@@ -171,7 +171,7 @@ impl ClassicGroup {
 
     /// Visits the group as last logged, if it was. Only `rebalancing` comes from the in-memory state.
     pub(in crate::group) fn entries(&self, each: &mut dyn FnMut(CoordinatorEntry<'_>)) {
-        let Some(Logged { generation, members }) = self.logged else { return };
+        let Some(LoggedGeneration { generation, members }) = self.logged else { return };
         let rebalancing = !matches!(self.state, State::Empty | State::Stable);
         each(CoordinatorEntry::Group {
             group: &self.id,
@@ -213,9 +213,13 @@ impl ClassicGroup {
     }
 
     /// Treats an offset commit as a heartbeat.
-    pub(in crate::group) fn member_committed(&mut self, ctx: &mut Context<'_, '_>, member_id: &StrBytes) {
+    pub(in crate::group) fn member_committed(
+        &mut self,
+        ctx: &mut GroupContext<'_, '_>,
+        member_id: &StrBytes,
+    ) {
         if self.state == State::Stable || self.state.is_preparing() {
-            self.expect_heartbeat(ctx, member_id);
+            self.reset_session_timer(ctx, member_id);
         }
     }
 
@@ -237,15 +241,15 @@ impl ClassicGroup {
     }
 
     /// Returns true if the joining member supports an assignor that all current members support.
-    pub(super) fn supports(&self, protocol_type: &str, terms: &Terms) -> bool {
+    pub(super) fn supports(&self, protocol_type: &str, params: &JoinParams) -> bool {
         if self.is_empty() {
-            return !protocol_type.is_empty() && !terms.protocols.is_empty();
+            return !protocol_type.is_empty() && !params.protocols.is_empty();
         }
         self.protocol_type.as_deref() == Some(protocol_type)
-            && terms
+            && params
                 .protocols
                 .iter()
-                .any(|(name, _)| self.members.values().all(|member| member.terms.supports(name)))
+                .any(|(name, _)| self.members.values().all(|member| member.params.supports(name)))
     }
 
     pub(super) fn is_leader(&self, member_id: &str) -> bool {
@@ -262,16 +266,16 @@ impl ClassicGroup {
 
     /// The longest rebalance timeout of any member.
     pub(super) fn rebalance_timeout(&self) -> Span {
-        let longest = self.members.values().map(|member| member.terms.rebalance_timeout_ms).max();
+        let longest = self.members.values().map(|member| member.params.rebalance_timeout_ms).max();
         span_ms(longest.unwrap_or(0))
     }
 
     /// The assignor that most members prefer among those that all support.
     pub(super) fn select_protocol(&self) -> Option<StrBytes> {
-        let is_candidate = |name: &str| self.members.values().all(|member| member.terms.supports(name));
+        let is_candidate = |name: &str| self.members.values().all(|member| member.params.supports(name));
         let mut votes: BTreeMap<&StrBytes, usize> = BTreeMap::new();
         for member in self.members.values() {
-            if let Some((name, _)) = member.terms.protocols.iter().find(|(name, _)| is_candidate(name)) {
+            if let Some((name, _)) = member.params.protocols.iter().find(|(name, _)| is_candidate(name)) {
                 *votes.entry(name).or_default() += 1;
             }
         }
@@ -279,7 +283,7 @@ impl ClassicGroup {
         votes.into_iter().find(|(_, count)| *count == most).map(|(name, _)| name.clone())
     }
 
-    pub(super) fn enter(&mut self, ctx: &Context<'_, '_>, state: State) {
+    pub(super) fn enter(&mut self, ctx: &GroupContext<'_, '_>, state: State) {
         self.state = state;
         self.state_since_ms = Some(ctx.env.now.wall_ms);
     }
@@ -289,7 +293,7 @@ impl ClassicGroup {
     }
 
     /// Resets a member's session timer.
-    pub(super) fn expect_heartbeat(&self, ctx: &mut Context<'_, '_>, member_id: &StrBytes) {
+    pub(super) fn reset_session_timer(&self, ctx: &mut GroupContext<'_, '_>, member_id: &StrBytes) {
         if let Some(member) = self.members.get(member_id) {
             ctx.schedule(self.timer(super::Timer::Heartbeat(member_id.clone())), member.session_timeout());
         }
@@ -298,24 +302,25 @@ impl ClassicGroup {
     /// Encodes the current state of the group with the given assignments.
     pub(super) fn record(&self, assignment: impl Fn(&StrBytes, &Member) -> bytes::Bytes) -> Record {
         let protocol = self.protocol.as_deref();
-        let said: Vec<_> = self
+        let payloads: Vec<_> = self
             .members
             .iter()
             .map(|(id, member)| {
                 (protocol.map(|name| member.metadata(name)).unwrap_or_default(), assignment(id, member))
             })
             .collect();
-        let members =
-            self.members.iter().zip(&said).map(|((id, member), (subscription, assignment))| MemberMetadata {
+        let members = self.members.iter().zip(&payloads).map(|((id, member), (subscription, assignment))| {
+            MemberMetadata {
                 member_id: id,
                 group_instance_id: member.instance_id.as_deref(),
                 client_id: &member.client_id,
                 client_host: &member.client_host,
-                rebalance_timeout_ms: member.terms.rebalance_timeout_ms,
-                session_timeout_ms: member.terms.session_timeout_ms,
+                rebalance_timeout_ms: member.params.rebalance_timeout_ms,
+                session_timeout_ms: member.params.session_timeout_ms,
                 subscription,
                 assignment,
-            });
+            }
+        });
         let value = GroupMetadata {
             protocol_type: self.protocol_type.as_deref().unwrap_or_default(),
             generation: self.generation,

@@ -4,10 +4,10 @@ use trial_wire::messages::{JoinGroupRequest, JoinGroupResponse};
 use trial_wire::{ErrorCode, StrBytes};
 
 use super::group::{ClassicGroup, State};
-use super::member::{Member, Replaced, Terms, Waiting};
-use super::{Caller, Joining, Timer};
+use super::member::{JoinParams, Member, PendingJoin, StaticReplacement};
+use super::{Caller, DeferredJoin, Timer};
 use crate::Record;
-use crate::group::context::{Context, Then, owned};
+use crate::group::context::{AfterAppend, GroupContext, owned};
 use crate::group::coordinator::{Group, Groups};
 use crate::group::record::text::STRING_LENGTH_MAX;
 use crate::group::refusal::append_error;
@@ -26,19 +26,19 @@ const MEMBER_ID_SUFFIX: usize = 37;
 
 /// A JoinGroup request being processed.
 struct Join<'a> {
-    waiting: Waiting,
+    waiting: PendingJoin,
     client_id: &'a str,
     client_host: &'a str,
     member_id: StrBytes,
     instance_id: Option<StrBytes>,
     protocol_type: StrBytes,
-    terms: Terms,
+    params: JoinParams,
 }
 
 /// Handles JoinGroup.
 pub(in crate::group) fn join(
     groups: &mut Groups,
-    ctx: &mut Context<'_, '_>,
+    ctx: &mut GroupContext<'_, '_>,
     caller: Caller<'_>,
     body: JoinGroupRequest,
 ) {
@@ -50,11 +50,11 @@ pub(in crate::group) fn join(
 /// Resumes a JoinGroup once the append that creates its group has committed or failed.
 pub(super) fn group_created(
     groups: &mut Groups,
-    ctx: &mut Context<'_, '_>,
-    joining: Joining,
+    ctx: &mut GroupContext<'_, '_>,
+    joining: DeferredJoin,
     error: Option<ErrorCode>,
 ) {
-    let Joining { call, version, client_id, client_host, body } = joining;
+    let DeferredJoin { call, version, client_id, client_host, body } = joining;
     match error {
         None => join(
             groups,
@@ -78,7 +78,7 @@ pub(super) fn refusal(member_id: &str, error: ErrorCode) -> JoinGroupResponse {
 /// Joins the group, creating it if needed. On failure, returns the member id and error to respond with.
 fn join_or_create(
     groups: &mut Groups,
-    ctx: &mut Context<'_, '_>,
+    ctx: &mut GroupContext<'_, '_>,
     caller: Caller<'_>,
     body: JoinGroupRequest,
 ) -> Result<(), (StrBytes, ErrorCode)> {
@@ -98,7 +98,7 @@ fn join_or_create(
         Some(Group::Classic(group)) => {
             let record = group.join(ctx, Join::new(caller, body))?;
             if let Some(record) = record {
-                ctx.out.append(vec![record], Then::Nothing);
+                ctx.out.append(vec![record], AfterAppend::Nothing);
             }
             return Ok(());
         }
@@ -108,13 +108,13 @@ fn join_or_create(
         None => {}
     }
     let mut group = ClassicGroup::new(body.group_id.0.clone());
-    let joining = Joining::new(caller, body);
+    let joining = DeferredJoin::new(caller, body);
     if joining.body.protocol_type.is_empty() || joining.body.protocols.is_empty() {
         return Err((StrBytes::new(), ErrorCode::InconsistentGroupProtocol));
     }
     group.enter(ctx, State::Empty);
     records.push(group.record(|_, member| member.assignment.clone()));
-    ctx.out.append(records, Then::Classic(group.id, super::Then::Join(Box::new(joining))));
+    ctx.out.append(records, AfterAppend::Classic(group.id, super::AfterAppend::Join(Box::new(joining))));
     Ok(())
 }
 
@@ -131,13 +131,13 @@ impl<'a> Join<'a> {
     fn new(caller: Caller<'a>, body: JoinGroupRequest) -> Join<'a> {
         let Caller { call, version, client_id, client_host, .. } = caller;
         Join {
-            waiting: Waiting { call, version },
+            waiting: PendingJoin { call, version },
             client_id,
             client_host,
             member_id: body.member_id,
             instance_id: body.group_instance_id,
             protocol_type: body.protocol_type,
-            terms: Terms::new(body.protocols, body.rebalance_timeout_ms, body.session_timeout_ms),
+            params: JoinParams::new(body.protocols, body.rebalance_timeout_ms, body.session_timeout_ms),
         }
     }
 }
@@ -145,14 +145,14 @@ impl<'a> Join<'a> {
 impl ClassicGroup {
     fn join(
         &mut self,
-        ctx: &mut Context<'_, '_>,
+        ctx: &mut GroupContext<'_, '_>,
         join: Join<'_>,
     ) -> Result<Option<Record>, (StrBytes, ErrorCode)> {
         if !self.has_room_for(ctx, &join.member_id) {
             self.remove(ctx, &join.member_id);
             return Err((StrBytes::new(), ErrorCode::GroupMaxSizeReached));
         }
-        if !self.supports(&join.protocol_type, &join.terms) {
+        if !self.supports(&join.protocol_type, &join.params) {
             return Err((join.member_id, ErrorCode::InconsistentGroupProtocol));
         }
         if join.member_id.is_empty() {
@@ -169,7 +169,7 @@ impl ClassicGroup {
     }
 
     /// Checks the size limit. During the join phase, only members that have already joined hold a place.
-    fn has_room_for(&self, ctx: &Context<'_, '_>, member_id: &StrBytes) -> bool {
+    fn has_room_for(&self, ctx: &GroupContext<'_, '_>, member_id: &StrBytes) -> bool {
         let member = self.members.get(member_id);
         let max = ctx.config.max_size;
         match self.state {
@@ -184,7 +184,7 @@ impl ClassicGroup {
     /// Handles a join without a member id.
     fn join_unknown(
         &mut self,
-        ctx: &mut Context<'_, '_>,
+        ctx: &mut GroupContext<'_, '_>,
         join: Join<'_>,
     ) -> Result<Option<Record>, (StrBytes, ErrorCode)> {
         let name = join.instance_id.as_deref().unwrap_or(join.client_id);
@@ -196,7 +196,7 @@ impl ClassicGroup {
             });
         }
         if join.waiting.version >= MEMBER_ID_REQUIRED {
-            let session = super::member::span_ms(join.terms.session_timeout_ms);
+            let session = super::member::span_ms(join.params.session_timeout_ms);
             self.pending_join.insert(new_id.clone());
             ctx.schedule(self.timer(Timer::Heartbeat(new_id.clone())), session);
             return Err((new_id, ErrorCode::MemberIdRequired));
@@ -204,7 +204,7 @@ impl ClassicGroup {
         Ok(self.add(ctx, new_id, join))
     }
 
-    fn add(&mut self, ctx: &mut Context<'_, '_>, id: StrBytes, join: Join<'_>) -> Option<Record> {
+    fn add(&mut self, ctx: &mut GroupContext<'_, '_>, id: StrBytes, join: Join<'_>) -> Option<Record> {
         if let State::PreparingRebalance { initial: Some(delay) } = &mut self.state {
             delay.new_member_added = true;
         }
@@ -220,7 +220,7 @@ impl ClassicGroup {
             instance_id: join.instance_id,
             client_id: owned(join.client_id),
             client_host: owned(join.client_host),
-            terms: join.terms,
+            params: join.params,
             assignment: bytes::Bytes::new(),
             join: Some(join.waiting),
             sync: None,
@@ -232,9 +232,9 @@ impl ClassicGroup {
     }
 
     /// Handles a join from an existing member.
-    fn rejoin(&mut self, ctx: &mut Context<'_, '_>, join: Join<'_>) -> Option<Record> {
+    fn rejoin(&mut self, ctx: &mut GroupContext<'_, '_>, join: Join<'_>) -> Option<Record> {
         let member = self.members.get(&join.member_id).expect("member was validated");
-        let same = member.terms.protocols == join.terms.protocols;
+        let same = member.params.protocols == join.params.protocols;
         let leads = self.is_leader(&join.member_id);
         match self.state {
             // The member missed the response, so send it again.
@@ -251,16 +251,22 @@ impl ClassicGroup {
                 None
             }
             State::PreparingRebalance { .. } | State::CompletingRebalance | State::Stable => {
-                self.update(ctx, &join.member_id, join.terms, join.waiting);
+                self.update(ctx, &join.member_id, join.params, join.waiting);
                 self.rebalance_or_complete_join(ctx)
             }
             State::Empty => unreachable!("an empty group has no members"),
         }
     }
 
-    fn update(&mut self, ctx: &mut Context<'_, '_>, id: &StrBytes, terms: Terms, waiting: Waiting) {
+    fn update(
+        &mut self,
+        ctx: &mut GroupContext<'_, '_>,
+        id: &StrBytes,
+        params: JoinParams,
+        waiting: PendingJoin,
+    ) {
         let member = self.members.get_mut(id).expect("caller checked that the member exists");
-        member.terms = terms;
+        member.params = params;
         if let Some(before) = member.join.replace(waiting) {
             ctx.out.respond(before.call, refusal(id, ErrorCode::RebalanceInProgress));
         }
@@ -269,7 +275,7 @@ impl ClassicGroup {
     /// Replaces a restarted static member and fences its previous incarnation (KIP-345).
     fn replace(
         &mut self,
-        ctx: &mut Context<'_, '_>,
+        ctx: &mut GroupContext<'_, '_>,
         instance_id: StrBytes,
         old_id: StrBytes,
         new_id: StrBytes,
@@ -277,15 +283,15 @@ impl ClassicGroup {
     ) -> Option<Record> {
         let old_leader = self.leader.clone();
         self.rename(ctx, &instance_id, &old_id, &new_id);
-        let old_terms = self.members[&new_id].terms.clone();
-        self.update(ctx, &new_id, join.terms, join.waiting);
-        self.expect_heartbeat(ctx, &new_id);
+        let old_params = self.members[&new_id].params.clone();
+        self.update(ctx, &new_id, join.params, join.waiting);
+        self.reset_session_timer(ctx, &new_id);
         match self.state {
             State::Stable if self.select_protocol() == self.protocol => {
                 let record = self.record(|_, member| member.assignment.clone());
-                let replaced = Replaced { instance_id, old_id, new_id, old_terms, old_leader };
-                let then = super::Then::Replaced(Box::new(replaced));
-                ctx.out.append(vec![record], Then::Classic(self.id.clone(), then));
+                let replaced = StaticReplacement { instance_id, old_id, new_id, old_params, old_leader };
+                let then = super::AfterAppend::StaticReplacement(Box::new(replaced));
+                ctx.out.append(vec![record], AfterAppend::Classic(self.id.clone(), then));
                 None
             }
             // The leader may be assigning to the old id, leaving the new id nothing in this generation.
@@ -298,7 +304,7 @@ impl ClassicGroup {
     /// Changes a static member's id and fails any requests pending under the old one.
     fn rename(
         &mut self,
-        ctx: &mut Context<'_, '_>,
+        ctx: &mut GroupContext<'_, '_>,
         instance_id: &StrBytes,
         old_id: &StrBytes,
         new_id: &StrBytes,
@@ -324,11 +330,11 @@ impl ClassicGroup {
     /// Completes a static member's replacement, or rolls it back if the append failed.
     pub(super) fn static_member_replaced(
         &mut self,
-        ctx: &mut Context<'_, '_>,
-        replaced: Replaced,
+        ctx: &mut GroupContext<'_, '_>,
+        replaced: StaticReplacement,
         error: Option<ErrorCode>,
     ) {
-        let Replaced { instance_id, old_id, new_id, old_terms, old_leader } = replaced;
+        let StaticReplacement { instance_id, old_id, new_id, old_params, old_leader } = replaced;
         let leader = if self.is_leader(&new_id) { old_leader.clone() } else { self.leader.clone() };
         let Some(waiting) = self.members.get_mut(&new_id).and_then(|member| member.join.take()) else {
             return;
@@ -338,11 +344,11 @@ impl ClassicGroup {
             let error = append_error(&refusal.clone().into(), error);
             ctx.out.respond(waiting.call, refusal.with_error_code(error.code()));
             self.rename(ctx, &instance_id, &new_id, &old_id);
-            self.members.get_mut(&old_id).expect("member was just inserted").terms = old_terms;
-            self.expect_heartbeat(ctx, &old_id);
+            self.members.get_mut(&old_id).expect("member was just inserted").params = old_params;
+            self.reset_session_timer(ctx, &old_id);
             return;
         }
-        self.expect_heartbeat(ctx, &new_id);
+        self.reset_session_timer(ctx, &new_id);
         let leads = self.is_leader(&new_id);
         let response = if waiting.version >= SKIP_ASSIGNMENT {
             let members = if leads { self.subscriptions() } else { Vec::new() };

@@ -7,19 +7,19 @@ use trial_wire::{ErrorCode, StrBytes};
 
 use super::Caller;
 use super::group::{ClassicGroup, State};
-use crate::group::context::{Context, Then};
+use crate::group::context::{AfterAppend, GroupContext};
 use crate::group::coordinator::{Group, Groups};
 
 /// First version in which several members can leave at once, optionally by instance id (KIP-345).
 const BATCH_LEAVE: i16 = 3;
 
 /// A member named in LeaveGroup and its error, if any.
-pub(in crate::group) type Left = (MemberIdentity, Option<ErrorCode>);
+pub(in crate::group) type LeaveResult = (MemberIdentity, Option<ErrorCode>);
 
 /// Handles Heartbeat.
 pub(in crate::group) fn heartbeat(
     groups: &mut Groups,
-    ctx: &mut Context<'_, '_>,
+    ctx: &mut GroupContext<'_, '_>,
     caller: Caller<'_>,
     body: HeartbeatRequest,
 ) {
@@ -36,7 +36,7 @@ pub(in crate::group) fn heartbeat(
 /// Handles LeaveGroup.
 pub(in crate::group) fn leave(
     groups: &mut Groups,
-    ctx: &mut Context<'_, '_>,
+    ctx: &mut GroupContext<'_, '_>,
     caller: Caller<'_>,
     body: LeaveGroupRequest,
 ) {
@@ -63,12 +63,12 @@ pub(in crate::group) fn leave(
     };
     let response = response(caller.version, left);
     match records.is_empty() {
-        false => ctx.out.append(records, Then::Respond { call: caller.call, body: response.into() }),
+        false => ctx.out.append(records, AfterAppend::Respond { call: caller.call, body: response.into() }),
         true => ctx.out.respond(caller.call, response),
     }
 }
 
-fn response(version: i16, left: Vec<Left>) -> LeaveGroupResponse {
+fn response(version: i16, left: Vec<LeaveResult>) -> LeaveGroupResponse {
     let code = |error: Option<ErrorCode>| error.map_or(0, |error| error.code());
     if version < BATCH_LEAVE {
         let error = left.first().and_then(|(_, error)| *error);
@@ -84,21 +84,25 @@ fn response(version: i16, left: Vec<Left>) -> LeaveGroupResponse {
 }
 
 impl ClassicGroup {
-    fn heartbeat(&mut self, ctx: &mut Context<'_, '_>, body: &HeartbeatRequest) -> Result<(), ErrorCode> {
+    fn heartbeat(
+        &mut self,
+        ctx: &mut GroupContext<'_, '_>,
+        body: &HeartbeatRequest,
+    ) -> Result<(), ErrorCode> {
         self.validate_member(&body.member_id, body.group_instance_id.as_deref())?;
         if body.generation_id != self.generation {
             return Err(ErrorCode::IllegalGeneration);
         }
-        self.expect_heartbeat(ctx, &body.member_id);
+        self.reset_session_timer(ctx, &body.member_id);
         if self.state.is_preparing() { Err(ErrorCode::RebalanceInProgress) } else { Ok(()) }
     }
 
     /// Removes the members. Returns a result for each, plus a record to append if the group became empty.
     fn leave(
         &mut self,
-        ctx: &mut Context<'_, '_>,
+        ctx: &mut GroupContext<'_, '_>,
         members: Vec<MemberIdentity>,
-    ) -> (Vec<Left>, Option<crate::Record>) {
+    ) -> (Vec<LeaveResult>, Option<crate::Record>) {
         let left: Vec<_> = members
             .into_iter()
             .map(|member| {

@@ -2,9 +2,9 @@
 
 use bytes::Bytes;
 
-use super::group::{ClassicGroup, Logged, State};
-use super::member::{Member, Terms};
-use crate::group::context::{Context, Outbox, owned};
+use super::group::{ClassicGroup, LoggedGeneration, State};
+use super::member::{JoinParams, Member};
+use crate::group::context::{GroupContext, Outbox, owned};
 use crate::group::record::{GroupMetadata, MemberMetadata};
 use trial_wire::messages::SyncGroupResponse;
 use trial_wire::{ErrorCode, StrBytes};
@@ -12,7 +12,7 @@ use trial_wire::{ErrorCode, StrBytes};
 impl ClassicGroup {
     /// Applies a logged generation. A `live` group wrote the record itself, so it keeps its in-memory state.
     pub(in crate::group) fn replay(&mut self, value: &GroupMetadata<'_>, live: bool) {
-        self.logged = Some(Logged { generation: value.generation, members: value.members.len() });
+        self.logged = Some(LoggedGeneration { generation: value.generation, members: value.members.len() });
         if live {
             return;
         }
@@ -25,23 +25,23 @@ impl ClassicGroup {
         self.protocol_type = Some(value.protocol_type).filter(|name| !name.is_empty()).map(owned);
         self.protocol = value.protocol.map(owned);
         self.leader = value.leader.map(owned);
-        for said in &value.members {
-            let id = owned(said.member_id);
-            if let Some(instance) = said.group_instance_id {
+        for stored in &value.members {
+            let id = owned(stored.member_id);
+            if let Some(instance) = stored.group_instance_id {
                 self.static_members.insert(owned(instance), id.clone());
             }
-            self.members.insert(id, member(value.protocol, said));
+            self.members.insert(id, member(value.protocol, stored));
         }
         self.subscribed_topics = self.compute_subscribed_topics();
     }
 
     /// Starts every member's session timer after loading. Rebalances if the group exceeds the current size
     /// limit or has had no leader since a downgrade.
-    pub(in crate::group) fn activate(&mut self, ctx: &mut Context<'_, '_>) {
+    pub(in crate::group) fn activate(&mut self, ctx: &mut GroupContext<'_, '_>) {
         for id in self.members.keys() {
-            self.expect_heartbeat(ctx, id);
+            self.reset_session_timer(ctx, id);
         }
-        if self.members.len() > ctx.config.max_size || self.is_adopted() {
+        if self.members.len() > ctx.config.max_size || self.is_downgraded() {
             let record = self.prepare_rebalance(ctx);
             assert!(record.is_none(), "no member has joined yet");
         }
@@ -61,21 +61,24 @@ impl ClassicGroup {
     }
 }
 
-fn member(protocol: Option<&str>, said: &MemberMetadata<'_>) -> Member {
-    let protocols = protocol.map(|name| (owned(name), Bytes::copy_from_slice(said.subscription)));
+fn member(protocol: Option<&str>, stored: &MemberMetadata<'_>) -> Member {
+    let protocols = protocol.map(|name| (owned(name), Bytes::copy_from_slice(stored.subscription)));
     // Version 0 of the record has no rebalance timeout.
-    let rebalance_timeout_ms =
-        if said.rebalance_timeout_ms == -1 { said.session_timeout_ms } else { said.rebalance_timeout_ms };
+    let rebalance_timeout_ms = if stored.rebalance_timeout_ms == -1 {
+        stored.session_timeout_ms
+    } else {
+        stored.rebalance_timeout_ms
+    };
     Member {
-        instance_id: said.group_instance_id.map(|id| -> StrBytes { owned(id) }),
-        client_id: owned(said.client_id),
-        client_host: owned(said.client_host),
-        terms: Terms {
+        instance_id: stored.group_instance_id.map(|id| -> StrBytes { owned(id) }),
+        client_id: owned(stored.client_id),
+        client_host: owned(stored.client_host),
+        params: JoinParams {
             protocols: protocols.into_iter().collect(),
             rebalance_timeout_ms,
-            session_timeout_ms: said.session_timeout_ms,
+            session_timeout_ms: stored.session_timeout_ms,
         },
-        assignment: Bytes::copy_from_slice(said.assignment),
+        assignment: Bytes::copy_from_slice(stored.assignment),
         join: None,
         sync: None,
         is_new: false,

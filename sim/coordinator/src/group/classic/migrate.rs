@@ -5,22 +5,22 @@ use trial_wire::StrBytes;
 
 use super::group::{CONSUMER_PROTOCOL, ClassicGroup, State};
 use super::join::refusal;
-use super::member::{Member, Terms};
+use super::member::{JoinParams, Member};
 use crate::Record;
-use crate::group::context::Context;
-use crate::group::migrant::Migrant;
+use crate::group::context::GroupContext;
+use crate::group::migrant::MigratingMember;
 
 impl ClassicGroup {
     /// Returns the group id, generation and members for an upgrade to KIP-848.
-    pub(in crate::group) fn migrants(&self) -> (StrBytes, i32, Vec<Migrant>) {
-        let migrants = self.members.iter().map(|(id, member)| Migrant {
+    pub(in crate::group) fn migrants(&self) -> (StrBytes, i32, Vec<MigratingMember>) {
+        let migrants = self.members.iter().map(|(id, member)| MigratingMember {
             id: id.clone(),
             instance_id: member.instance_id.clone(),
             client_id: member.client_id.clone(),
             client_host: member.client_host.clone(),
-            rebalance_timeout_ms: member.terms.rebalance_timeout_ms,
-            session_timeout_ms: member.terms.session_timeout_ms,
-            protocols: member.terms.protocols.clone(),
+            rebalance_timeout_ms: member.params.rebalance_timeout_ms,
+            session_timeout_ms: member.params.session_timeout_ms,
+            protocols: member.params.protocols.clone(),
             assignment: member.assignment.clone(),
         });
         (self.id.clone(), self.generation, migrants.collect())
@@ -30,11 +30,11 @@ impl ClassicGroup {
     ///
     /// No member has run the assignor in this generation, so the record names no leader. That makes any
     /// coordinator that loads it start a rebalance.
-    pub(in crate::group) fn adopt(
-        ctx: &Context<'_, '_>,
+    pub(in crate::group) fn downgrade_record(
+        ctx: &GroupContext<'_, '_>,
         id: StrBytes,
         generation: i32,
-        migrants: Vec<Migrant>,
+        migrants: Vec<MigratingMember>,
     ) -> Record {
         let mut group = ClassicGroup::new(id);
         group.generation = generation;
@@ -44,7 +44,7 @@ impl ClassicGroup {
                 instance_id: migrant.instance_id,
                 client_id: migrant.client_id,
                 client_host: migrant.client_host,
-                terms: Terms {
+                params: JoinParams {
                     protocols: migrant.protocols,
                     rebalance_timeout_ms: migrant.rebalance_timeout_ms,
                     session_timeout_ms: migrant.session_timeout_ms,
@@ -63,23 +63,23 @@ impl ClassicGroup {
     }
 
     /// Returns true if the group was downgraded from KIP-848 and has not rebalanced since.
-    pub(in crate::group) fn is_adopted(&self) -> bool {
+    pub(in crate::group) fn is_downgraded(&self) -> bool {
         self.state == State::Stable && self.leader.is_none()
     }
 
     /// Starts the first rebalance after a downgrade.
-    pub(super) fn adopted(&mut self, ctx: &mut Context<'_, '_>) -> Option<Record> {
-        if !self.is_adopted() {
+    pub(super) fn rebalance_after_downgrade(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<Record> {
+        if !self.is_downgraded() {
             return None;
         }
         for id in self.members.keys() {
-            self.expect_heartbeat(ctx, id);
+            self.reset_session_timer(ctx, id);
         }
         self.prepare_rebalance(ctx)
     }
 
     /// Fails all pending JoinGroup and SyncGroup requests with `error`.
-    pub(in crate::group) fn refuse_waiting(&mut self, ctx: &mut Context<'_, '_>, error: ErrorCode) {
+    pub(in crate::group) fn refuse_waiting(&mut self, ctx: &mut GroupContext<'_, '_>, error: ErrorCode) {
         let mut refused = Vec::new();
         for (id, member) in &mut self.members {
             if let Some(waiting) = member.join.take() {
@@ -92,7 +92,7 @@ impl ClassicGroup {
             }
         }
         for id in refused {
-            self.expect_heartbeat(ctx, &id);
+            self.reset_session_timer(ctx, &id);
         }
     }
 }

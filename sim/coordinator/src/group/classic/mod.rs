@@ -20,11 +20,11 @@ use trial_wire::{ErrorCode, StrBytes, TopicName};
 
 pub(super) use group::{CONSUMER_PROTOCOL, ClassicGroup, Expiry};
 pub(super) use join::{MEMBER_ID_REQUIRED, join};
-pub(super) use leave::{Left, heartbeat, leave};
-use member::Replaced;
+pub(super) use leave::{LeaveResult, heartbeat, leave};
+use member::StaticReplacement;
 pub(super) use sync::sync;
 
-use super::context::{Context, owned};
+use super::context::{GroupContext, owned};
 use super::coordinator::{Group, Groups};
 use crate::CallId;
 
@@ -38,7 +38,7 @@ pub(super) enum Timer {
     /// A member's session expired, or a pending member never joined with its id.
     Heartbeat(StrBytes),
     /// The group was just downgraded from KIP-848 and must rebalance.
-    Adopted,
+    Downgraded,
 }
 
 impl Timer {
@@ -48,9 +48,9 @@ impl Timer {
 
 /// The action to take when a classic group's append completes.
 #[derive(Clone, Debug)]
-pub(super) enum Then {
+pub(super) enum AfterAppend {
     /// Resume the JoinGroup that created the group.
-    Join(Box<Joining>),
+    Join(Box<DeferredJoin>),
     /// Send the members their assignments.
     Synced {
         generation: i32,
@@ -58,12 +58,12 @@ pub(super) enum Then {
         assignments: Vec<(StrBytes, bytes::Bytes)>,
     },
     /// Let a replaced static member continue in the current generation under its new id.
-    Replaced(Box<Replaced>),
+    StaticReplacement(Box<StaticReplacement>),
 }
 
 /// A JoinGroup waiting for its group to be created.
 #[derive(Clone, Debug)]
-pub(super) struct Joining {
+pub(super) struct DeferredJoin {
     call: CallId,
     version: i16,
     client_id: StrBytes,
@@ -71,10 +71,10 @@ pub(super) struct Joining {
     body: JoinGroupRequest,
 }
 
-impl Joining {
-    pub(super) fn new(caller: Caller<'_>, body: JoinGroupRequest) -> Joining {
+impl DeferredJoin {
+    pub(super) fn new(caller: Caller<'_>, body: JoinGroupRequest) -> DeferredJoin {
         let Caller { call, version, client_id, client_host, .. } = caller;
-        Joining { call, version, client_id: owned(client_id), client_host: owned(client_host), body }
+        DeferredJoin { call, version, client_id: owned(client_id), client_host: owned(client_host), body }
     }
 }
 
@@ -92,30 +92,30 @@ pub(super) struct Caller<'a> {
 /// Continues after an append for group `id` has committed or failed with `error`.
 pub(super) fn appended(
     groups: &mut Groups,
-    ctx: &mut Context<'_, '_>,
+    ctx: &mut GroupContext<'_, '_>,
     id: &StrBytes,
-    then: Then,
+    then: AfterAppend,
     error: Option<ErrorCode>,
 ) {
     let then = match then {
-        Then::Join(joining) => return join::group_created(groups, ctx, *joining, error),
+        AfterAppend::Join(joining) => return join::group_created(groups, ctx, *joining, error),
         then => then,
     };
     let Some(Group::Classic(group)) = groups.get_mut(id) else { return };
     match then {
-        Then::Join(_) => unreachable!("dealt with above"),
-        Then::Synced { generation, assignments } => group.synced(ctx, generation, assignments, error),
-        Then::Replaced(replaced) => group.static_member_replaced(ctx, *replaced, error),
+        AfterAppend::Join(_) => unreachable!("dealt with above"),
+        AfterAppend::Synced { generation, assignments } => group.synced(ctx, generation, assignments, error),
+        AfterAppend::StaticReplacement(replaced) => group.static_member_replaced(ctx, *replaced, error),
     }
 }
 
 /// Fails the request waiting on an append when the coordinator resigns.
-pub(super) fn refuse_waiting(out: &mut super::context::Outbox, then: Then) {
+pub(super) fn refuse_waiting(out: &mut super::context::Outbox, then: AfterAppend) {
     match then {
-        Then::Join(joining) => {
+        AfterAppend::Join(joining) => {
             out.respond(joining.call, join::refusal(&joining.body.member_id, ErrorCode::NotCoordinator));
         }
         // `ClassicGroup::resign` fails these requests.
-        Then::Synced { .. } | Then::Replaced(_) => {}
+        AfterAppend::Synced { .. } | AfterAppend::StaticReplacement(_) => {}
     }
 }

@@ -11,28 +11,28 @@ use super::Timer;
 use super::group::{ClassicGroup, InitialDelay, State};
 use super::join::refusal;
 use crate::Record;
-use crate::group::context::{Context, Then};
+use crate::group::context::{AfterAppend, GroupContext};
 
 impl ClassicGroup {
-    pub(in crate::group) fn handle_timeout(&mut self, ctx: &mut Context<'_, '_>, timer: Timer) {
+    pub(in crate::group) fn handle_timeout(&mut self, ctx: &mut GroupContext<'_, '_>, timer: Timer) {
         let record = match timer {
             Timer::Join => self.join_timed_out(ctx),
             Timer::Sync => self.sync_timed_out(ctx),
             Timer::Heartbeat(member_id) => self.heartbeat_timed_out(ctx, &member_id),
-            Timer::Adopted => self.adopted(ctx),
+            Timer::Downgraded => self.rebalance_after_downgrade(ctx),
         };
         if let Some(record) = record {
-            ctx.out.append(vec![record], Then::Nothing);
+            ctx.out.append(vec![record], AfterAppend::Nothing);
         }
     }
 
     /// Starts a rebalance, or tries to complete the join phase if one is under way.
-    pub(super) fn rebalance_or_complete_join(&mut self, ctx: &mut Context<'_, '_>) -> Option<Record> {
+    pub(super) fn rebalance_or_complete_join(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<Record> {
         if self.state.is_preparing() { self.maybe_complete_join(ctx) } else { self.prepare_rebalance(ctx) }
     }
 
     /// Starts a rebalance, which requires every member to rejoin.
-    pub(super) fn prepare_rebalance(&mut self, ctx: &mut Context<'_, '_>) -> Option<Record> {
+    pub(super) fn prepare_rebalance(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<Record> {
         if self.state == State::CompletingRebalance {
             self.refuse_assignments(ctx, ErrorCode::RebalanceInProgress);
         }
@@ -55,7 +55,7 @@ impl ClassicGroup {
     }
 
     /// Completes the join phase if all members have joined. An initial rebalance always waits out its delay.
-    pub(super) fn maybe_complete_join(&mut self, ctx: &mut Context<'_, '_>) -> Option<Record> {
+    pub(super) fn maybe_complete_join(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<Record> {
         if self.state == (State::PreparingRebalance { initial: None }) && self.all_joined() {
             return self.complete_join(ctx);
         }
@@ -63,7 +63,7 @@ impl ClassicGroup {
     }
 
     /// Removes a member that left or timed out, and fails its pending requests.
-    pub(super) fn remove(&mut self, ctx: &mut Context<'_, '_>, member_id: &StrBytes) {
+    pub(super) fn remove(&mut self, ctx: &mut GroupContext<'_, '_>, member_id: &StrBytes) {
         self.pending_join.remove(member_id);
         self.pending_sync.remove(member_id);
         ctx.out.timers.cancel(&self.timer(Timer::Heartbeat(member_id.clone())));
@@ -84,7 +84,7 @@ impl ClassicGroup {
 
     /// Starts the next generation with the members that joined. Static members stay until their session
     /// expires (KIP-345). Returns a record if the group is now empty.
-    fn complete_join(&mut self, ctx: &mut Context<'_, '_>) -> Option<Record> {
+    fn complete_join(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<Record> {
         ctx.out.timers.cancel(&self.timer(Timer::Join));
         let missing = |member: &super::member::Member| member.join.is_none() && member.instance_id.is_none();
         let gone: Vec<_> =
@@ -112,13 +112,13 @@ impl ClassicGroup {
             generation: self.generation,
             members: self.members.len(),
         });
-        self.tell_generation(ctx);
+        self.send_join_responses(ctx);
         ctx.schedule(self.timer(Timer::Sync), self.rebalance_timeout());
         None
     }
 
     /// Answers all pending JoinGroup requests.
-    fn tell_generation(&mut self, ctx: &mut Context<'_, '_>) {
+    fn send_join_responses(&mut self, ctx: &mut GroupContext<'_, '_>) {
         let ids: Vec<_> = self.members.keys().cloned().collect();
         for id in ids {
             let members = if self.is_leader(&id) { self.subscriptions() } else { Vec::new() };
@@ -128,7 +128,7 @@ impl ClassicGroup {
             if let Some(waiting) = member.join.take() {
                 ctx.out.respond(waiting.call, response);
             }
-            self.expect_heartbeat(ctx, &id);
+            self.reset_session_timer(ctx, &id);
             self.pending_sync.insert(id);
         }
     }
@@ -170,7 +170,7 @@ impl ClassicGroup {
         }
     }
 
-    fn join_timed_out(&mut self, ctx: &mut Context<'_, '_>) -> Option<Record> {
+    fn join_timed_out(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<Record> {
         let State::PreparingRebalance { initial } = &mut self.state else { return None };
         match initial {
             Some(delay) if delay.new_member_added && delay.remaining.0 > 0 => {
@@ -186,7 +186,7 @@ impl ClassicGroup {
     }
 
     /// Removes members that joined but never sent SyncGroup.
-    fn sync_timed_out(&mut self, ctx: &mut Context<'_, '_>) -> Option<Record> {
+    fn sync_timed_out(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<Record> {
         let in_generation = matches!(self.state, State::CompletingRebalance | State::Stable);
         if !in_generation || self.pending_sync.is_empty() {
             return None;
@@ -197,10 +197,14 @@ impl ClassicGroup {
         self.prepare_rebalance(ctx)
     }
 
-    fn heartbeat_timed_out(&mut self, ctx: &mut Context<'_, '_>, member_id: &StrBytes) -> Option<Record> {
+    fn heartbeat_timed_out(
+        &mut self,
+        ctx: &mut GroupContext<'_, '_>,
+        member_id: &StrBytes,
+    ) -> Option<Record> {
         if self.pending_join.contains(member_id) {
             self.remove(ctx, member_id);
-        } else if self.members.get(member_id).is_some_and(|member| !member.is_excused()) {
+        } else if self.members.get(member_id).is_some_and(|member| !member.is_exempt_from_heartbeats()) {
             self.remove(ctx, member_id);
             if !self.state.is_preparing() {
                 return self.prepare_rebalance(ctx);

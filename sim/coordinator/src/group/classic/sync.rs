@@ -6,7 +6,7 @@ use trial_wire::{ErrorCode, StrBytes};
 
 use super::group::{ClassicGroup, State};
 use super::{Caller, Timer};
-use crate::group::context::{Context, Then};
+use crate::group::context::{AfterAppend, GroupContext};
 use crate::group::coordinator::{Group, Groups};
 use crate::group::refusal::append_error;
 
@@ -16,7 +16,7 @@ const PROTOCOL_REQUIRED: i16 = 5;
 /// Handles SyncGroup.
 pub(in crate::group) fn sync(
     groups: &mut Groups,
-    ctx: &mut Context<'_, '_>,
+    ctx: &mut GroupContext<'_, '_>,
     caller: Caller<'_>,
     body: SyncGroupRequest,
 ) {
@@ -46,7 +46,7 @@ pub(super) fn refusal(error: ErrorCode) -> SyncGroupResponse {
 impl ClassicGroup {
     fn sync(
         &mut self,
-        ctx: &mut Context<'_, '_>,
+        ctx: &mut GroupContext<'_, '_>,
         caller: Caller<'_>,
         body: SyncGroupRequest,
     ) -> Result<(), ErrorCode> {
@@ -54,8 +54,8 @@ impl ClassicGroup {
         if body.generation_id != self.generation {
             return Err(ErrorCode::IllegalGeneration);
         }
-        let differs = |said: &Option<StrBytes>, ours: &Option<StrBytes>| {
-            said.is_some() && ours.is_some() && said != ours
+        let differs = |requested: &Option<StrBytes>, ours: &Option<StrBytes>| {
+            requested.is_some() && ours.is_some() && requested != ours
         };
         if differs(&body.protocol_type, &self.protocol_type) || differs(&body.protocol_name, &self.protocol) {
             return Err(ErrorCode::InconsistentGroupProtocol);
@@ -68,14 +68,14 @@ impl ClassicGroup {
                 if let Some(before) = member.sync.replace(caller.call) {
                     ctx.out.respond(before, refusal(ErrorCode::RebalanceInProgress));
                 }
-                self.heard_sync(ctx, &body.member_id);
+                self.mark_synced(ctx, &body.member_id);
                 if self.is_leader(&body.member_id) {
                     self.log_assignments(ctx, body);
                 }
                 Ok(())
             }
             State::Stable => {
-                self.heard_sync(ctx, &body.member_id);
+                self.mark_synced(ctx, &body.member_id);
                 let response = self.synced_response(&body.member_id);
                 ctx.out.respond(caller.call, response);
                 Ok(())
@@ -83,7 +83,7 @@ impl ClassicGroup {
         }
     }
 
-    fn heard_sync(&mut self, ctx: &mut Context<'_, '_>, member_id: &StrBytes) {
+    fn mark_synced(&mut self, ctx: &mut GroupContext<'_, '_>, member_id: &StrBytes) {
         self.pending_sync.remove(member_id);
         if self.pending_sync.is_empty() {
             ctx.out.timers.cancel(&self.timer(Timer::Sync));
@@ -91,18 +91,18 @@ impl ClassicGroup {
     }
 
     /// Appends the leader's assignment. Members it omits get an empty assignment.
-    fn log_assignments(&mut self, ctx: &mut Context<'_, '_>, body: SyncGroupRequest) {
+    fn log_assignments(&mut self, ctx: &mut GroupContext<'_, '_>, body: SyncGroupRequest) {
         let given: Vec<_> =
             body.assignments.into_iter().map(|given| (given.member_id, given.assignment)).collect();
         let record = self.record(|id, _| assignment_of(&given, id));
-        let then = super::Then::Synced { generation: self.generation, assignments: given };
-        ctx.out.append(vec![record], Then::Classic(self.id.clone(), then));
+        let then = super::AfterAppend::Synced { generation: self.generation, assignments: given };
+        ctx.out.append(vec![record], AfterAppend::Classic(self.id.clone(), then));
     }
 
     /// Ends the sync phase once the generation's record has committed or failed.
     pub(super) fn synced(
         &mut self,
-        ctx: &mut Context<'_, '_>,
+        ctx: &mut GroupContext<'_, '_>,
         generation: i32,
         assignments: Vec<(StrBytes, Bytes)>,
         error: Option<ErrorCode>,
@@ -115,7 +115,7 @@ impl ClassicGroup {
             let error = append_error(&SyncGroupResponse::default().into(), error);
             self.refuse_assignments(ctx, error);
             if let Some(record) = self.prepare_rebalance(ctx) {
-                ctx.out.append(vec![record], Then::Nothing);
+                ctx.out.append(vec![record], AfterAppend::Nothing);
             }
             return;
         }
@@ -129,13 +129,13 @@ impl ClassicGroup {
             if let Some(call) = waiting {
                 let response = self.synced_response(&id);
                 ctx.out.respond(call, response);
-                self.expect_heartbeat(ctx, &id);
+                self.reset_session_timer(ctx, &id);
             }
         }
     }
 
     /// Clears the assignments and fails pending SyncGroup requests with `error`.
-    pub(super) fn refuse_assignments(&mut self, ctx: &mut Context<'_, '_>, error: ErrorCode) {
+    pub(super) fn refuse_assignments(&mut self, ctx: &mut GroupContext<'_, '_>, error: ErrorCode) {
         let mut refused = Vec::new();
         for (id, member) in &mut self.members {
             member.assignment = Bytes::new();
@@ -145,7 +145,7 @@ impl ClassicGroup {
             }
         }
         for id in refused {
-            self.expect_heartbeat(ctx, &id);
+            self.reset_session_timer(ctx, &id);
         }
     }
 

@@ -7,11 +7,11 @@ use trial_wire::{StrBytes, TopicName};
 
 use super::assignor::Partitions;
 use super::member::{Member, MemberAssignment, MemberMetadata};
-use super::regex::{InvalidRegex, Regexes, Resolving};
+use super::regex::{InvalidRegex, RegexResolution, Regexes};
 use super::target::Members;
 use super::{ConsumerGroup, TopicMetadata};
 use crate::Record;
-use crate::group::context::Context;
+use crate::group::context::GroupContext;
 
 /// The state of a heartbeat's sender before the heartbeat.
 pub(super) struct Sender<'g> {
@@ -62,7 +62,7 @@ pub(super) struct Change<'a, 'g> {
 }
 
 /// A group epoch and its subscription metadata.
-pub(super) struct Renewal<'g> {
+pub(super) struct EpochUpdate<'g> {
     pub(super) epoch: i32,
     /// The subscribed topics that exist.
     pub(super) topics: Cow<'g, BTreeMap<TopicName, TopicMetadata>>,
@@ -90,13 +90,13 @@ impl<'a, 'g: 'a> Change<'a, 'g> {
     /// Fails if the sender's regex is invalid.
     pub(super) fn epoch(
         &mut self,
-        ctx: &Context<'_, '_>,
-        resolving: Resolving<'_>,
-    ) -> Result<Renewal<'g>, InvalidRegex> {
+        ctx: &GroupContext<'_, '_>,
+        resolving: RegexResolution<'_>,
+    ) -> Result<EpochUpdate<'g>, InvalidRegex> {
         let group = self.group;
-        let bump = self.sender.is_new || !self.metadata.subscribes_as(&self.sender.metadata);
+        let bump = self.sender.is_new || !self.metadata.has_same_subscription(&self.sender.metadata);
         if !bump && !group.topics_outdated {
-            return Ok(Renewal {
+            return Ok(EpochUpdate {
                 epoch: group.epoch,
                 topics: Cow::Borrowed(&group.topics),
                 regexes: Cow::Borrowed(&group.regexes),
@@ -116,8 +116,8 @@ impl<'a, 'g: 'a> Change<'a, 'g> {
         if epoch != group.epoch {
             self.records.push(group.epoch_record(epoch));
         }
-        let all_resolved = regexes.is_empty() || matches!(resolving, Resolving::For(_));
-        Ok(Renewal {
+        let all_resolved = regexes.is_empty() || matches!(resolving, RegexResolution::For(_));
+        Ok(EpochUpdate {
             epoch,
             topics: Cow::Owned(topics),
             regexes,
@@ -127,9 +127,13 @@ impl<'a, 'g: 'a> Change<'a, 'g> {
 
     /// Returns the assignment epoch and the member's target partitions. Recomputes the target assignment
     /// first if it is behind the group epoch.
-    pub(super) fn target(&mut self, ctx: &Context<'_, '_>, renewal: &Renewal<'_>) -> (i32, Partitions) {
+    pub(super) fn target(
+        &mut self,
+        ctx: &GroupContext<'_, '_>,
+        epoch_update: &EpochUpdate<'_>,
+    ) -> (i32, Partitions) {
         let group = self.group;
-        if renewal.epoch <= group.target_epoch {
+        if epoch_update.epoch <= group.target_epoch {
             let before = self.sender.predecessor.unwrap_or(self.id);
             let target = group.targets.get(before).cloned().unwrap_or_default();
             if self.sender.predecessor.is_some() {
@@ -139,7 +143,7 @@ impl<'a, 'g: 'a> Change<'a, 'g> {
         }
         let members = self.members();
         let assignor = members.preferred_assignor(&ctx.config.consumer_assignors);
-        let mut targets = members.assign(assignor, &renewal.topics, &renewal.regexes);
+        let mut targets = members.assign(assignor, &epoch_update.topics, &epoch_update.regexes);
         for (&member, partitions) in &targets {
             let before = group.targets.get(member.as_bytes());
             // If the predecessor had the same id, this batch tombstones its target, so write it again.
@@ -148,8 +152,8 @@ impl<'a, 'g: 'a> Change<'a, 'g> {
                 self.records.push(group.target_record(member, partitions));
             }
         }
-        self.records.push(group.target_epoch_record(renewal.epoch));
-        (renewal.epoch, targets.remove(self.id.as_str()).unwrap_or_default())
+        self.records.push(group.target_epoch_record(epoch_update.epoch));
+        (epoch_update.epoch, targets.remove(self.id.as_str()).unwrap_or_default())
     }
 
     fn members(&self) -> Members<'a> {

@@ -11,14 +11,14 @@ use trial_wire::{ErrorCode, StrBytes, TopicName};
 
 use super::ConsumerGroup;
 use super::change::Sender;
-use super::heartbeat::Advance;
+use super::heartbeat::MemberUpdate;
 use super::member::{ClassicMember, Member, MemberMetadata, MemberState, each_of};
-use super::regex::Resolving;
+use super::regex::RegexResolution;
 use super::timeout::Timer;
 use crate::ClusterMetadata;
-use crate::group::classic::{CONSUMER_PROTOCOL, Caller, Joining, MEMBER_ID_REQUIRED};
-use crate::group::context::{Context, Then, owned};
-use crate::group::embedded::{self, Subscription};
+use crate::group::classic::{CONSUMER_PROTOCOL, Caller, DeferredJoin, MEMBER_ID_REQUIRED};
+use crate::group::consumer_protocol::{self, Subscription};
+use crate::group::context::{AfterAppend, GroupContext, owned};
 use crate::group::{classic, timers};
 
 use super::assignor::Partitions;
@@ -27,7 +27,7 @@ impl ConsumerGroup {
     /// Handles JoinGroup for a non-empty group. On failure, returns the member id and error to respond with.
     pub(in crate::group) fn join(
         &mut self,
-        ctx: &mut Context<'_, '_>,
+        ctx: &mut GroupContext<'_, '_>,
         caller: Caller<'_>,
         body: JoinGroupRequest,
     ) -> Result<(), (StrBytes, ErrorCode)> {
@@ -35,7 +35,7 @@ impl ConsumerGroup {
         if is_full && !self.members.contains_key(&body.member_id) {
             return Err((StrBytes::new(), ErrorCode::GroupMaxSizeReached));
         }
-        let Some(said) = self.read_subscription(&body) else {
+        let Some(reported) = self.read_subscription(&body) else {
             return Err((body.member_id, ErrorCode::InconsistentGroupProtocol));
         };
         let is_unknown = body.member_id.is_empty();
@@ -48,24 +48,27 @@ impl ConsumerGroup {
             return Err((id, ErrorCode::MemberIdRequired));
         }
         let sender = self
-            .joining(&id, body.group_instance_id.as_ref(), is_unknown, &said)
+            .joining(&id, body.group_instance_id.as_ref(), is_unknown, &reported)
             .map_err(|error| (body.member_id.clone(), error))?;
         if let Some(old) = sender.predecessor
             && self.downgrades_without(ctx.config, std::slice::from_ref(old))
         {
             // The last KIP-848 member is rejoining as a classic member. Downgrade the group, then join it.
             let records = self.downgrade(ctx, std::slice::from_ref(old));
-            let joining = Box::new(Joining::new(caller, body));
-            ctx.out.append(records, Then::Classic(self.group_id.clone(), classic::Then::Join(joining)));
+            let joining = Box::new(DeferredJoin::new(caller, body));
+            ctx.out.append(
+                records,
+                AfterAppend::Classic(self.group_id.clone(), classic::AfterAppend::Join(joining)),
+            );
             return Ok(());
         }
 
-        let metadata = joined_metadata(&sender.metadata, caller, &body, &said);
-        let holds = by_id(&said.owned, ctx.env.metadata);
+        let metadata = joined_metadata(&sender.metadata, caller, &body, &reported);
+        let holds = by_id(&reported.owned, ctx.env.metadata);
         // Do not resolve regexes here: the join may resume after an append, without the caller's permissions.
         // As in Kafka, members with a regex trigger resolution themselves.
-        let advance = self.advance(ctx, &id, (&sender, &metadata), Some(&holds), Resolving::Nothing);
-        let Advance { records, assignment, topics_confirmed } =
+        let advance = self.advance(ctx, &id, (&sender, &metadata), Some(&holds), RegexResolution::Nothing);
+        let MemberUpdate { records, assignment, topics_confirmed } =
             advance.expect("classic members have no regex");
         let protocol = metadata.classic.as_ref().and_then(ClassicMember::preferred);
         let response = JoinGroupResponse::default()
@@ -76,11 +79,11 @@ impl ConsumerGroup {
         self.topics_outdated &= !topics_confirmed;
         self.cancel(ctx, Timer::Join(id.clone()));
         self.expect(ctx, Timer::Sync(id.clone()), metadata.rebalance_timeout_ms);
-        self.expect_heartbeat(ctx, &id, &metadata);
+        self.reset_session_timer(ctx, &id, &metadata);
         if records.is_empty() {
             ctx.out.respond_once_committed(caller.call, response);
         } else {
-            ctx.out.append(records, Then::Respond { call: caller.call, body: response.into() });
+            ctx.out.append(records, AfterAppend::Respond { call: caller.call, body: response.into() });
         }
         Ok(())
     }
@@ -106,14 +109,14 @@ impl ConsumerGroup {
         id: &StrBytes,
         instance_id: Option<&StrBytes>,
         is_unknown: bool,
-        said: &Subscription<'_>,
+        reported: &Subscription<'_>,
     ) -> Result<Sender<'_>, ErrorCode> {
         let Some(instance_id) = instance_id else {
             return match self.members.get(id) {
                 Some(member) => Ok(Sender::known(member)),
                 // An unknown id normally means a new member, but new members own no partitions. This one was
                 // evicted and must drop its partitions, which may have been reassigned, before it rejoins.
-                None if said.owned.iter().any(|topic| !topic.partitions.is_empty()) => {
+                None if reported.owned.iter().any(|topic| !topic.partitions.is_empty()) => {
                     Err(ErrorCode::UnknownMemberId)
                 }
                 None => Ok(Sender::new()),
@@ -131,7 +134,7 @@ impl ConsumerGroup {
     /// Handles SyncGroup.
     pub(in crate::group) fn sync(
         &self,
-        ctx: &mut Context<'_, '_>,
+        ctx: &mut GroupContext<'_, '_>,
         caller: Caller<'_>,
         body: SyncGroupRequest,
     ) -> Result<(), ErrorCode> {
@@ -141,7 +144,9 @@ impl ConsumerGroup {
             return Err(ErrorCode::IllegalGeneration);
         }
         let protocol = metadata.classic.as_ref().and_then(ClassicMember::preferred);
-        let differs = |said: &Option<StrBytes>, ours: &str| said.as_deref().is_some_and(|said| said != ours);
+        let differs = |reported: &Option<StrBytes>, ours: &str| {
+            reported.as_deref().is_some_and(|reported| reported != ours)
+        };
         let name = protocol.map_or("", |(name, _)| name.as_str());
         if differs(&body.protocol_type, CONSUMER_PROTOCOL) || differs(&body.protocol_name, name) {
             return Err(ErrorCode::InconsistentGroupProtocol);
@@ -152,12 +157,12 @@ impl ConsumerGroup {
             return Err(ErrorCode::RebalanceInProgress);
         }
         self.cancel(ctx, Timer::Sync(body.member_id.clone()));
-        self.expect_heartbeat(ctx, &body.member_id, metadata);
-        let said = protocol.map_or(&[][..], |(_, said)| said);
+        self.reset_session_timer(ctx, &body.member_id, metadata);
+        let reported = protocol.map_or(&[][..], |(_, reported)| reported);
         let response = SyncGroupResponse::default()
             .with_protocol_type(body.protocol_type)
             .with_protocol_name(body.protocol_name)
-            .with_assignment(as_assignment(&assignment.assigned, said, ctx.env.metadata));
+            .with_assignment(as_assignment(&assignment.assigned, reported, ctx.env.metadata));
         ctx.out.respond_once_committed(caller.call, response);
         Ok(())
     }
@@ -169,7 +174,7 @@ impl ConsumerGroup {
     /// ILLEGAL_GENERATION.
     pub(in crate::group) fn classic_heartbeat(
         &self,
-        ctx: &mut Context<'_, '_>,
+        ctx: &mut GroupContext<'_, '_>,
         body: &HeartbeatRequest,
     ) -> Result<(), ErrorCode> {
         let member = self.classic_member(&body.member_id, body.group_instance_id.as_ref())?;
@@ -177,14 +182,14 @@ impl ConsumerGroup {
         if body.generation_id != assignment.epoch {
             return Err(ErrorCode::IllegalGeneration);
         }
-        self.expect_heartbeat(ctx, &body.member_id, metadata);
-        let shall_join = self.epoch > assignment.epoch
+        self.reset_session_timer(ctx, &body.member_id, metadata);
+        let must_rejoin = self.epoch > assignment.epoch
             || match assignment.state {
                 MemberState::Stable => false,
                 MemberState::UnrevokedPartitions => true,
                 MemberState::UnreleasedPartitions => !self.waits_for_others(&body.member_id, member),
             };
-        if shall_join {
+        if must_rejoin {
             self.expect_join(ctx, &body.member_id, metadata);
             return Err(ErrorCode::RebalanceInProgress);
         }
@@ -216,7 +221,7 @@ impl ConsumerGroup {
     }
 
     /// Starts a classic member's rejoin timer, unless it is already running.
-    fn expect_join(&self, ctx: &mut Context<'_, '_>, id: &StrBytes, metadata: &MemberMetadata) {
+    fn expect_join(&self, ctx: &mut GroupContext<'_, '_>, id: &StrBytes, metadata: &MemberMetadata) {
         let timer = Timer::Join(id.clone());
         if !ctx.out.timers.is_set(&timers::Timer::Consumer(self.group_id.clone(), timer.clone())) {
             self.expect(ctx, timer, metadata.rebalance_timeout_ms);
@@ -229,29 +234,33 @@ fn joined_metadata(
     before: &MemberMetadata,
     caller: Caller<'_>,
     body: &JoinGroupRequest,
-    said: &Subscription<'_>,
+    reported: &Subscription<'_>,
 ) -> MemberMetadata {
     let mut metadata = before.clone();
-    metadata.see(caller.client_id, caller.client_host);
+    metadata.set_client(caller.client_id, caller.client_host);
     if body.group_instance_id.is_some() {
         metadata.instance_id.clone_from(&body.group_instance_id);
     }
-    if let Some(rack_id) = said.rack_id {
+    if let Some(rack_id) = reported.rack_id {
         metadata.rack_id = Some(owned(rack_id));
     }
     // JoinGroup v0 has no rebalance timeout and uses the session timeout instead.
     metadata.rebalance_timeout_ms =
         if body.rebalance_timeout_ms < 0 { body.session_timeout_ms } else { body.rebalance_timeout_ms };
-    metadata.subscribed_topic_names = said.topics.iter().map(|name| TopicName(owned(name))).collect();
+    metadata.subscribed_topic_names = reported.topics.iter().map(|name| TopicName(owned(name))).collect();
     metadata.subscribed_topic_regex = None;
-    let protocols = body.protocols.iter().map(|said| (said.name.clone(), said.metadata.clone())).collect();
+    let protocols =
+        body.protocols.iter().map(|reported| (reported.name.clone(), reported.metadata.clone())).collect();
     metadata.classic = Some(ClassicMember { session_timeout_ms: body.session_timeout_ms, protocols });
     metadata
 }
 
 /// Converts topic names to ids, skipping unknown topics.
-pub(super) fn by_id(said: &[embedded::TopicPartitions<'_>], metadata: &dyn ClusterMetadata) -> Partitions {
-    let known = said.iter().filter_map(|topic| {
+pub(super) fn by_id(
+    reported: &[consumer_protocol::TopicPartitions<'_>],
+    metadata: &dyn ClusterMetadata,
+) -> Partitions {
+    let known = reported.iter().filter_map(|topic| {
         Some(each_of(metadata.topic_id(&TopicName(owned(topic.topic)))?, &topic.partitions))
     });
     known.flatten().collect()
@@ -260,13 +269,13 @@ pub(super) fn by_id(said: &[embedded::TopicPartitions<'_>], metadata: &dyn Clust
 /// Encodes an assignment for a classic member, skipping deleted topics.
 pub(super) fn as_assignment(
     partitions: &Partitions,
-    said: &[u8],
+    reported: &[u8],
     metadata: &dyn ClusterMetadata,
 ) -> bytes::Bytes {
     let topics = super::member::by_topic(partitions);
     let named = topics.iter().filter_map(|topic| {
         let name = metadata.topic_name(topic.topic_id)?;
-        Some(embedded::TopicPartitions { topic: name, partitions: topic.partitions.clone() })
+        Some(consumer_protocol::TopicPartitions { topic: name, partitions: topic.partitions.clone() })
     });
-    embedded::encode_assignment(&named.collect::<Vec<_>>(), said)
+    consumer_protocol::encode_assignment(&named.collect::<Vec<_>>(), reported)
 }

@@ -28,8 +28,8 @@ impl ConsumerGroup {
             let target = self.targets.get(id).unwrap_or(&nothing);
             describe_member(id, member, target, metadata)
         });
-        let wishes = self.members.values().filter_map(|member| member.metadata.server_assignor.as_ref());
-        let assignor = preferred_assignor(wishes, configured);
+        let preferences = self.members.values().filter_map(|member| member.metadata.server_assignor.as_ref());
+        let assignor = preferred_assignor(preferences, configured);
         DescribedGroup::default()
             .with_group_id(self.group_id.clone().into())
             .with_group_state(StrBytes::from_static_str(self.state_name()))
@@ -46,19 +46,19 @@ fn describe_member(
     target: &Partitions,
     metadata: &dyn ClusterMetadata,
 ) -> DescribedMember {
-    let said = &member.metadata;
+    let reported = &member.metadata;
     DescribedMember::default()
         .with_member_id(id.clone())
-        .with_instance_id(said.instance_id.clone())
-        .with_rack_id(said.rack_id.clone())
+        .with_instance_id(reported.instance_id.clone())
+        .with_rack_id(reported.rack_id.clone())
         .with_member_epoch(member.assignment.epoch)
-        .with_client_id(said.client_id.clone())
-        .with_client_host(said.client_host.clone())
-        .with_subscribed_topic_names(said.subscribed_topic_names.iter().cloned().collect())
-        .with_subscribed_topic_regex(said.subscribed_topic_regex.clone())
+        .with_client_id(reported.client_id.clone())
+        .with_client_host(reported.client_host.clone())
+        .with_subscribed_topic_names(reported.subscribed_topic_names.iter().cloned().collect())
+        .with_subscribed_topic_regex(reported.subscribed_topic_regex.clone())
         .with_assignment(describe_partitions(&member.assignment.assigned, metadata))
         .with_target_assignment(describe_partitions(target, metadata))
-        .with_member_type(if said.classic.is_some() { CLASSIC_MEMBER } else { CONSUMER_MEMBER })
+        .with_member_type(if reported.classic.is_some() { CLASSIC_MEMBER } else { CONSUMER_MEMBER })
 }
 
 /// Skips deleted topics, whose names are no longer known.

@@ -8,16 +8,16 @@ use trial_wire::{ErrorCode, StrBytes};
 
 use super::ConsumerGroup;
 use crate::Record;
-use crate::group::classic::Left;
-use crate::group::context::Context;
+use crate::group::classic::LeaveResult;
+use crate::group::context::GroupContext;
 
 impl ConsumerGroup {
     /// Returns a result per member, and the records that remove the known ones in a single epoch bump.
     pub(in crate::group) fn evict(
         &self,
-        ctx: &mut Context<'_, '_>,
+        ctx: &mut GroupContext<'_, '_>,
         members: Vec<MemberIdentity>,
-    ) -> (Vec<Left>, Vec<Record>) {
+    ) -> (Vec<LeaveResult>, Vec<Record>) {
         let mut out: Vec<StrBytes> = Vec::new();
         let left = members
             .into_iter()

@@ -12,11 +12,11 @@ use super::member::{
     each_of,
 };
 use super::reconcile::{Target, reconcile};
-use super::regex::{InvalidRegex, Resolving};
+use super::regex::{InvalidRegex, RegexResolution};
 use crate::Record;
 use crate::group::GroupConfig;
 use crate::group::classic::Caller;
-use crate::group::context::{Context, Then};
+use crate::group::context::{AfterAppend, GroupContext};
 use crate::group::record::text::STRING_LENGTH_MAX;
 
 /// First version in which the client generates its own member id (KIP-1082).
@@ -32,17 +32,17 @@ pub(in crate::group) struct Heartbeat<'a> {
 }
 
 /// The reason a heartbeat was rejected.
-struct Refusal {
+struct HeartbeatError {
     error: ErrorCode,
     message: String,
 }
 
-fn refused<T>(error: ErrorCode, message: impl Into<String>) -> Result<T, Refusal> {
-    Err(Refusal { error, message: message.into() })
+fn refused<T>(error: ErrorCode, message: impl Into<String>) -> Result<T, HeartbeatError> {
+    Err(HeartbeatError { error, message: message.into() })
 }
 
 /// The result of updating and reconciling a member.
-pub(super) struct Advance {
+pub(super) struct MemberUpdate {
     pub(super) records: Vec<Record>,
     /// The member's new assignment.
     pub(super) assignment: MemberAssignment,
@@ -63,7 +63,7 @@ struct Decision {
 /// `group` is `None` if the group does not exist or is an empty classic group.
 pub(in crate::group) fn heartbeat(
     group: Option<&mut ConsumerGroup>,
-    ctx: &mut Context<'_, '_>,
+    ctx: &mut GroupContext<'_, '_>,
     request: Heartbeat<'_>,
 ) -> bool {
     let call = request.caller.call;
@@ -75,10 +75,10 @@ pub(in crate::group) fn heartbeat(
         Ok(Decision { records, response, .. }) => {
             let mut all = request.before;
             all.extend(records);
-            ctx.out.append(all, Then::Respond { call, body: response.into() });
+            ctx.out.append(all, AfterAppend::Respond { call, body: response.into() });
             true
         }
-        Err(Refusal { error, message }) => {
+        Err(HeartbeatError { error, message }) => {
             let response = ConsumerGroupHeartbeatResponse::default()
                 .with_error_code(error.code())
                 .with_error_message(Some(StrBytes::from_string(message)));
@@ -90,9 +90,9 @@ pub(in crate::group) fn heartbeat(
 
 fn decide(
     group: Option<&mut ConsumerGroup>,
-    ctx: &mut Context<'_, '_>,
+    ctx: &mut GroupContext<'_, '_>,
     request: &Heartbeat<'_>,
-) -> Result<Decision, Refusal> {
+) -> Result<Decision, HeartbeatError> {
     let body = &request.body;
     validate(body, request.caller.version, ctx.config)?;
     match group {
@@ -109,7 +109,11 @@ fn decide(
     }
 }
 
-fn validate(body: &ConsumerGroupHeartbeatRequest, version: i16, config: &GroupConfig) -> Result<(), Refusal> {
+fn validate(
+    body: &ConsumerGroupHeartbeatRequest,
+    version: i16,
+    config: &GroupConfig,
+) -> Result<(), HeartbeatError> {
     let invalid = |message: &str| refused(ErrorCode::InvalidRequest, message);
     let is_empty = |text: &Option<StrBytes>| text.as_ref().is_some_and(|text| text.is_empty());
     if body.group_id.is_empty() {
@@ -155,7 +159,11 @@ fn validate(body: &ConsumerGroupHeartbeatRequest, version: i16, config: &GroupCo
 }
 
 impl ConsumerGroup {
-    fn heartbeat(&self, ctx: &mut Context<'_, '_>, request: &Heartbeat<'_>) -> Result<Decision, Refusal> {
+    fn heartbeat(
+        &self,
+        ctx: &mut GroupContext<'_, '_>,
+        request: &Heartbeat<'_>,
+    ) -> Result<Decision, HeartbeatError> {
         let body = &request.body;
         if self.members.len() >= ctx.config.consumer_max_size && !self.members.contains_key(&body.member_id) {
             return refused(
@@ -174,27 +182,29 @@ impl ConsumerGroup {
         let sender = self.sender(&id, body, owned.as_ref())?;
         let Caller { client_id, client_host, describes, .. } = request.caller;
         let metadata = sender.metadata.update(body, client_id, client_host);
-        let Advance { records, assignment: now, topics_confirmed } =
-            self.advance(ctx, &id, (&sender, &metadata), owned.as_ref(), Resolving::For(describes)).map_err(
-                |InvalidRegex(message)| Refusal { error: ErrorCode::InvalidRegularExpression, message },
-            )?;
+        let MemberUpdate { records, assignment: now, topics_confirmed } = self
+            .advance(ctx, &id, (&sender, &metadata), owned.as_ref(), RegexResolution::For(describes))
+            .map_err(|InvalidRegex(message)| HeartbeatError {
+                error: ErrorCode::InvalidRegularExpression,
+                message,
+            })?;
         if now.state == MemberState::UnrevokedPartitions && now != sender.assignment {
             self.expect_revocation(ctx, &id, metadata.rebalance_timeout_ms);
         }
-        self.expect_heartbeat(ctx, &id, &metadata);
+        self.reset_session_timer(ctx, &id, &metadata);
 
         let is_full = body.member_epoch == JOIN_EPOCH
             || (body.rebalance_timeout_ms != -1
                 && (body.subscribed_topic_names.is_some() || body.subscribed_topic_regex.is_some())
                 && owned.is_some());
-        let tells = is_full || now.assigned != sender.assignment.assigned;
+        let send_assignment = is_full || now.assigned != sender.assignment.assigned;
         let interval = ctx.env.metadata.group_config(&self.group_id, "consumer.heartbeat.interval.ms");
         let interval_ms = interval.unwrap_or(ctx.config.consumer_heartbeat_interval).as_millis();
         let response = ConsumerGroupHeartbeatResponse::default()
             .with_member_id(Some(id.clone()))
             .with_member_epoch(now.epoch)
             .with_heartbeat_interval_ms(i32::try_from(interval_ms).unwrap_or(i32::MAX))
-            .with_assignment(tells.then(|| assignment(&now.assigned)));
+            .with_assignment(send_assignment.then(|| assignment(&now.assigned)));
         Ok(Decision { records, response, topics_confirmed })
     }
 
@@ -204,16 +214,16 @@ impl ConsumerGroup {
     /// Fails if the member's regex is invalid.
     pub(super) fn advance(
         &self,
-        ctx: &Context<'_, '_>,
+        ctx: &GroupContext<'_, '_>,
         id: &StrBytes,
         (sender, metadata): (&Sender<'_>, &MemberMetadata),
         owned: Option<&Partitions>,
-        resolving: Resolving<'_>,
-    ) -> Result<Advance, InvalidRegex> {
+        resolving: RegexResolution<'_>,
+    ) -> Result<MemberUpdate, InvalidRegex> {
         let mut change = Change { group: self, id, sender, metadata, records: Vec::new() };
         change.member();
-        let renewal = change.epoch(ctx, resolving)?;
-        let (target_epoch, target) = change.target(ctx, &renewal);
+        let epoch_update = change.epoch(ctx, resolving)?;
+        let (target_epoch, target) = change.target(ctx, &epoch_update);
         let target = Target { epoch: target_epoch, partitions: &target };
         let step = reconcile(&sender.assignment, &target, owned, |partition| self.is_held(partition));
         let mut records = change.records;
@@ -221,7 +231,7 @@ impl ConsumerGroup {
             records.push(self.assignment_record(id, step));
         }
         let assignment = step.unwrap_or_else(|| sender.assignment.clone());
-        Ok(Advance { records, assignment, topics_confirmed: renewal.topics_confirmed })
+        Ok(MemberUpdate { records, assignment, topics_confirmed: epoch_update.topics_confirmed })
     }
 
     fn sender(
@@ -229,7 +239,7 @@ impl ConsumerGroup {
         id: &StrBytes,
         body: &ConsumerGroupHeartbeatRequest,
         owned: Option<&Partitions>,
-    ) -> Result<Sender<'_>, Refusal> {
+    ) -> Result<Sender<'_>, HeartbeatError> {
         let joins = body.member_epoch == JOIN_EPOCH;
         let unknown = |what: String| refused(ErrorCode::UnknownMemberId, what);
         let Some(instance_id) = &body.instance_id else {
@@ -268,9 +278,9 @@ impl ConsumerGroup {
 
     fn leave(
         &self,
-        ctx: &mut Context<'_, '_>,
+        ctx: &mut GroupContext<'_, '_>,
         body: &ConsumerGroupHeartbeatRequest,
-    ) -> Result<Decision, Refusal> {
+    ) -> Result<Decision, HeartbeatError> {
         let found = match &body.instance_id {
             None => self.members.get_key_value(&body.member_id),
             Some(instance_id) => self.static_member(instance_id),
@@ -302,7 +312,11 @@ impl ConsumerGroup {
 ///
 /// The previous epoch is also accepted, since the response with the new one may have been lost. In that case
 /// the member must own only assigned partitions, or it would keep reading another member's.
-fn validate_epoch(known: &MemberAssignment, epoch: i32, owned: Option<&Partitions>) -> Result<(), Refusal> {
+fn validate_epoch(
+    known: &MemberAssignment,
+    epoch: i32,
+    owned: Option<&Partitions>,
+) -> Result<(), HeartbeatError> {
     let is_behind =
         epoch == known.previous_epoch && owned.is_some_and(|owned| owned.is_subset(&known.assigned));
     if epoch == known.epoch || (epoch < known.epoch && is_behind) {
@@ -314,7 +328,7 @@ fn validate_epoch(known: &MemberAssignment, epoch: i32, owned: Option<&Partition
 }
 
 /// Checks that `member` owns the instance id.
-fn validate_instance(owner: &StrBytes, member: &StrBytes) -> Result<(), Refusal> {
+fn validate_instance(owner: &StrBytes, member: &StrBytes) -> Result<(), HeartbeatError> {
     if owner == member {
         return Ok(());
     }

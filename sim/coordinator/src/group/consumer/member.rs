@@ -106,17 +106,17 @@ impl MemberMetadata {
         client_host: &str,
     ) -> MemberMetadata {
         let mut metadata = self.clone();
-        for (known, said) in [
+        for (known, reported) in [
             (&mut metadata.instance_id, &heartbeat.instance_id),
             (&mut metadata.rack_id, &heartbeat.rack_id),
             (&mut metadata.server_assignor, &heartbeat.server_assignor),
         ] {
-            if said.is_some() {
-                known.clone_from(said);
+            if reported.is_some() {
+                known.clone_from(reported);
             }
         }
         metadata.classic = None;
-        metadata.see(client_id, client_host);
+        metadata.set_client(client_id, client_host);
         if heartbeat.rebalance_timeout_ms != -1 {
             metadata.rebalance_timeout_ms = heartbeat.rebalance_timeout_ms;
         }
@@ -130,7 +130,7 @@ impl MemberMetadata {
     }
 
     /// Updates the client id and host.
-    pub(super) fn see(&mut self, client_id: &str, client_host: &str) {
+    pub(super) fn set_client(&mut self, client_id: &str, client_host: &str) {
         if self.client_id.as_str() != client_id {
             self.client_id = owned(client_id);
         }
@@ -152,7 +152,11 @@ impl MemberMetadata {
             server_assignor: self.server_assignor.as_deref(),
             classic: self.classic.as_ref().map(|classic| ClassicMemberMetadata {
                 session_timeout_ms: classic.session_timeout_ms,
-                protocols: classic.protocols.iter().map(|(name, said)| (name.as_str(), &said[..])).collect(),
+                protocols: classic
+                    .protocols
+                    .iter()
+                    .map(|(name, reported)| (name.as_str(), &reported[..]))
+                    .collect(),
             }),
         }
     }
@@ -181,14 +185,14 @@ impl MemberMetadata {
                 protocols: classic
                     .protocols
                     .iter()
-                    .map(|(name, said)| (owned(name), Bytes::copy_from_slice(said)))
+                    .map(|(name, reported)| (owned(name), Bytes::copy_from_slice(reported)))
                     .collect(),
             }),
         }
     }
 
     /// Returns true if `other` has the same subscription.
-    pub(super) fn subscribes_as(&self, other: &MemberMetadata) -> bool {
+    pub(super) fn has_same_subscription(&self, other: &MemberMetadata) -> bool {
         self.subscribed_topic_names == other.subscribed_topic_names
             && self.subscribed_topic_regex == other.subscribed_topic_regex
     }

@@ -11,9 +11,9 @@ use super::assignor::Partitions;
 use super::classic::{as_assignment, by_id};
 use super::member::{ClassicMember, Member, MemberAssignment, MemberMetadata};
 use crate::group::classic::{self, ClassicGroup};
-use crate::group::context::{Context, owned};
-use crate::group::embedded::{self, Subscription};
-use crate::group::migrant::Migrant;
+use crate::group::consumer_protocol::{self, Subscription};
+use crate::group::context::{GroupContext, owned};
+use crate::group::migrant::MigratingMember;
 use crate::group::{GroupConfig, timers};
 use crate::{ClusterMetadata, Record};
 
@@ -25,7 +25,10 @@ impl ConsumerGroup {
     ///
     /// Returns `None` if the policy forbids upgrades, the group is too large, or its members are not
     /// consumers or have malformed metadata.
-    pub(in crate::group) fn upgraded(classic: &ClassicGroup, ctx: &Context<'_, '_>) -> Option<ConsumerGroup> {
+    pub(in crate::group) fn upgraded(
+        classic: &ClassicGroup,
+        ctx: &GroupContext<'_, '_>,
+    ) -> Option<ConsumerGroup> {
         let is_wanted = ctx.config.consumer_migration_policy.upgrades() && classic.uses_consumer_protocol();
         let (id, generation, migrants) = classic.migrants();
         if !is_wanted || migrants.len() > ctx.config.consumer_max_size {
@@ -37,7 +40,8 @@ impl ConsumerGroup {
         let mut claims = Vec::new();
         for migrant in migrants {
             let (metadata, claimed) = metadata_of(&migrant, ctx.env.metadata)?;
-            let assigned = by_id(&embedded::decode_assignment(&migrant.assignment).ok()?, ctx.env.metadata);
+            let assigned =
+                by_id(&consumer_protocol::decode_assignment(&migrant.assignment).ok()?, ctx.env.metadata);
             let assignment = MemberAssignment {
                 epoch: generation,
                 previous_epoch: generation,
@@ -69,9 +73,9 @@ impl ConsumerGroup {
     }
 
     /// Starts or resets every member's session timer.
-    pub(in crate::group) fn expect_all(&self, ctx: &mut Context<'_, '_>) {
+    pub(in crate::group) fn reset_session_timers(&self, ctx: &mut GroupContext<'_, '_>) {
         for (id, member) in &self.members {
-            self.expect_heartbeat(ctx, id, &member.metadata);
+            self.reset_session_timer(ctx, id, &member.metadata);
         }
     }
 
@@ -87,14 +91,14 @@ impl ConsumerGroup {
 
     /// Returns the records that convert the group, minus `gone`, to a classic group, and schedules a
     /// rebalance.
-    pub(super) fn downgrade(&self, ctx: &mut Context<'_, '_>, gone: &[StrBytes]) -> Vec<Record> {
+    pub(super) fn downgrade(&self, ctx: &mut GroupContext<'_, '_>, gone: &[StrBytes]) -> Vec<Record> {
         let migrants = self.members.iter().filter(|(id, _)| !gone.contains(id)).filter_map(|(id, member)| {
             let classic = member.metadata.classic.clone()?;
             let held = member.assignment.assigned.union(&member.assignment.pending_revocation);
             let held: Partitions = held.copied().collect();
-            let said = classic.preferred().map_or(&[][..], |(_, said)| said);
-            let assignment = as_assignment(&held, said, ctx.env.metadata);
-            Some(Migrant {
+            let subscription = classic.preferred().map_or(&[][..], |(_, subscription)| subscription);
+            let assignment = as_assignment(&held, subscription, ctx.env.metadata);
+            Some(MigratingMember {
                 id: id.clone(),
                 instance_id: member.metadata.instance_id.clone(),
                 client_id: member.metadata.client_id.clone(),
@@ -107,31 +111,39 @@ impl ConsumerGroup {
         });
         let mut records = Vec::new();
         self.tombstones(&mut records);
-        records.push(ClassicGroup::adopt(ctx, self.group_id.clone(), self.epoch, migrants.collect()));
+        records.push(ClassicGroup::downgrade_record(
+            ctx,
+            self.group_id.clone(),
+            self.epoch,
+            migrants.collect(),
+        ));
         // If the append fails, the timer finds no classic group and does nothing.
-        let timer = timers::Timer::Classic(self.group_id.clone(), classic::Timer::Adopted);
+        let timer = timers::Timer::Classic(self.group_id.clone(), classic::Timer::Downgraded);
         ctx.schedule(timer, Span::ZERO);
         records
     }
 }
 
 /// Returns a classic member's metadata and the partitions it reported owning.
-fn metadata_of(migrant: &Migrant, metadata: &dyn ClusterMetadata) -> Option<(MemberMetadata, Partitions)> {
-    let (_, said) = migrant.protocols.first()?;
-    let said = Subscription::decode(said).ok()?;
+fn metadata_of(
+    migrant: &MigratingMember,
+    metadata: &dyn ClusterMetadata,
+) -> Option<(MemberMetadata, Partitions)> {
+    let (_, subscription) = migrant.protocols.first()?;
+    let subscription = Subscription::decode(subscription).ok()?;
     let classic = ClassicMember {
         session_timeout_ms: migrant.session_timeout_ms,
         protocols: migrant.protocols.clone(),
     };
     let known = MemberMetadata {
         instance_id: migrant.instance_id.clone(),
-        rack_id: said.rack_id.map(owned),
+        rack_id: subscription.rack_id.map(owned),
         client_id: migrant.client_id.clone(),
         client_host: migrant.client_host.clone(),
-        subscribed_topic_names: said.topics.iter().map(|name| TopicName(owned(name))).collect(),
+        subscribed_topic_names: subscription.topics.iter().map(|name| TopicName(owned(name))).collect(),
         rebalance_timeout_ms: migrant.rebalance_timeout_ms,
         classic: Some(classic),
         ..MemberMetadata::default()
     };
-    Some((known, by_id(&said.owned, metadata)))
+    Some((known, by_id(&subscription.owned, metadata)))
 }

@@ -10,8 +10,10 @@
 //!   first record and drops it on replaying the ConsumerGroupMetadata tombstone.
 //! - Request and timer handlers read the current state and emit their records in a single
 //!   [`Outbox::append`](super::context::Outbox), with the response in
-//!   [`Then::Respond`](super::context::Then). The records are replayed before the group is called again.
-//! - Timers are set with [`Context::schedule`]. A timer for a removed group or member does nothing.
+//!   [`AfterAppend::Respond`](super::context::AfterAppend). The records are replayed before the group
+//!   is called again.
+//! - Timers are set with [`GroupContext::schedule`]. A timer for a removed group or member
+//!   does nothing.
 
 mod assignor;
 mod change;
@@ -37,7 +39,7 @@ use trial_wire::{ErrorCode, StrBytes, TopicName, Uuid};
 
 use self::assignor::Partitions;
 use self::member::{LEAVE_EPOCH, Member, MemberAssignment, MemberMetadata};
-use self::regex::{Regexes, Resolved};
+use self::regex::{Regexes, ResolvedRegex};
 use super::context::owned;
 use super::record::ConsumerGroupRecord;
 
@@ -128,7 +130,7 @@ impl ConsumerGroup {
                 }
             }
             ConsumerGroupRecord::RegularExpression { regex, value: Some(value), .. } => {
-                self.regexes.insert(owned(regex), Resolved::replayed(&value));
+                self.regexes.insert(owned(regex), ResolvedRegex::replayed(&value));
             }
             ConsumerGroupRecord::RegularExpression { regex, value: None, .. } => {
                 self.regexes.remove(regex.as_bytes());
@@ -190,13 +192,13 @@ impl ConsumerGroup {
         let names = |member: &Member| {
             member.metadata.subscribed_topic_names.iter().any(|name| name.as_str() == topic)
         };
-        let matches = |resolved: &Resolved| resolved.topics.iter().any(|name| name.as_str() == topic);
+        let matches = |resolved: &ResolvedRegex| resolved.topics.iter().any(|name| name.as_str() == topic);
         self.members.values().any(names) || self.regexes.values().any(matches)
     }
 
     /// Checks that the member may commit offsets in this epoch.
     ///
-    /// Non-members may commit to an empty group with a negative epoch. `tells_epochs` is false if the request
+    /// Non-members may commit to an empty group with a negative epoch. `supports_member_epoch` is false if the request
     /// version predates member epochs.
     ///
     /// # Errors
@@ -206,13 +208,13 @@ impl ConsumerGroup {
         &self,
         member_id: &str,
         member_epoch: i32,
-        tells_epochs: bool,
+        supports_member_epoch: bool,
     ) -> Result<(), ErrorCode> {
         if member_epoch < 0 && self.members.is_empty() {
             return Ok(());
         }
         let member = self.member(member_id).ok_or(ErrorCode::UnknownMemberId)?;
-        if !tells_epochs && member.metadata.classic.is_none() {
+        if !supports_member_epoch && member.metadata.classic.is_none() {
             return Err(ErrorCode::UnsupportedVersion);
         }
         member.validate_epoch(member_epoch)

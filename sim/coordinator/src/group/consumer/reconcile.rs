@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn a_member_stays_in_its_epoch_until_it_no_longer_holds_what_it_has_to_give_up() {
+    fn member_keeps_its_epoch_until_it_revokes_partitions() {
         use MemberState::*;
         let stable = member(Stable, (4, 3), &[0, 1, 2], &[]);
         let told = step(&stable, 5, &[0, 3], None, &[0, 1, 2]).unwrap();
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_to_give_up_needs_no_word_from_the_member() {
+    fn no_acknowledgement_is_needed_without_a_revocation() {
         use MemberState::*;
         let stable = member(Stable, (4, 3), &[0], &[]);
         assert_eq!(step(&stable, 4, &[0, 1], None, &[0]), None, "it has reached this target before");

@@ -6,7 +6,7 @@ use trial_wire::TopicName;
 
 use super::assignor::Partitions;
 use super::member::{MemberAssignment, MemberMetadata, by_topic};
-use super::regex::Resolved;
+use super::regex::ResolvedRegex;
 use super::{ConsumerGroup, TopicMetadata};
 use crate::Record;
 use crate::group::record::{self, ConsumerGroupRecord};
@@ -33,7 +33,7 @@ impl ConsumerGroup {
         ConsumerGroupRecord::MemberMetadata { group: &self.group_id, member, value }.encode()
     }
 
-    pub(super) fn regex_record(&self, regex: &str, resolved: &Resolved) -> Record {
+    pub(super) fn regex_record(&self, regex: &str, resolved: &ResolvedRegex) -> Record {
         let value = Some(resolved.record());
         ConsumerGroupRecord::RegularExpression { group: &self.group_id, regex, value }.encode()
     }

@@ -18,11 +18,11 @@ use crate::group::record::RegularExpression;
 use crate::{Env, Record, pattern};
 
 /// Resolved subscriptions, keyed by regex.
-pub(super) type Regexes = BTreeMap<StrBytes, Resolved>;
+pub(super) type Regexes = BTreeMap<StrBytes, ResolvedRegex>;
 
 /// The topics that match a regex.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Resolved {
+pub(super) struct ResolvedRegex {
     pub(super) topics: BTreeSet<TopicName>,
     /// The metadata offset at resolution.
     version: Offset,
@@ -32,7 +32,7 @@ pub(super) struct Resolved {
 
 /// Controls whether a request resolves new or stale regexes.
 #[derive(Clone, Copy)]
-pub(super) enum Resolving<'a> {
+pub(super) enum RegexResolution<'a> {
     /// Resolve them, filtering topics with the `describes` check of the [`Request`](crate::Request).
     For(Option<&'a dyn Fn(&TopicName) -> bool>),
     /// Leave them unchanged.
@@ -43,7 +43,7 @@ pub(super) enum Resolving<'a> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct InvalidRegex(pub(super) String);
 
-impl Resolved {
+impl ResolvedRegex {
     /// Converts to the log format.
     pub(super) fn record(&self) -> RegularExpression<'_> {
         RegularExpression {
@@ -54,8 +54,8 @@ impl Resolved {
     }
 
     /// Converts from the log format.
-    pub(super) fn replayed(record: &RegularExpression<'_>) -> Resolved {
-        Resolved {
+    pub(super) fn replayed(record: &RegularExpression<'_>) -> ResolvedRegex {
+        ResolvedRegex {
             topics: record.topics.iter().map(|name| TopicName(owned(name))).collect(),
             version: Offset(record.version),
             timestamp_ms: record.timestamp_ms,
@@ -73,7 +73,7 @@ impl ConsumerGroup {
         members: &Members<'_>,
         sender: &MemberMetadata,
         env: &Env<'_>,
-        resolving: Resolving<'_>,
+        resolving: RegexResolution<'_>,
         records: &mut Vec<Record>,
     ) -> Result<Cow<'_, Regexes>, InvalidRegex> {
         let wanted = members.regexes();
@@ -82,12 +82,13 @@ impl ConsumerGroup {
         }
         let mut regexes = self.regexes.clone();
         self.forget_regexes(members, &mut regexes, records);
-        let Resolving::For(describes) = resolving else { return Ok(Cow::Owned(regexes)) };
+        let RegexResolution::For(describes) = resolving else { return Ok(Cow::Owned(regexes)) };
         for regex in wanted {
             let known = regexes.get(regex);
             // Resolve once per change, or members with different permissions would keep overwriting each
             // other's result.
-            let is_right = |known: &Resolved| !self.topics_outdated || known.version >= self.topics_version;
+            let is_right =
+                |known: &ResolvedRegex| !self.topics_outdated || known.version >= self.topics_version;
             if known.is_some_and(is_right) {
                 continue;
             }
@@ -101,7 +102,7 @@ impl ConsumerGroup {
             };
             if known.is_none_or(|known| known.topics != topics) {
                 let (version, timestamp_ms) = (env.metadata.version(), env.now.wall_ms);
-                let resolved = Resolved { topics, version, timestamp_ms };
+                let resolved = ResolvedRegex { topics, version, timestamp_ms };
                 records.push(self.regex_record(regex, &resolved));
                 regexes.insert(regex.clone(), resolved);
             }

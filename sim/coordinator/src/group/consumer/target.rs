@@ -104,12 +104,12 @@ impl<'a> Members<'a> {
 
 /// See [`Members::preferred_assignor`].
 pub(super) fn preferred_assignor<'a>(
-    wishes: impl Iterator<Item = &'a StrBytes>,
+    preferences: impl Iterator<Item = &'a StrBytes>,
     configured: &[ServerAssignor],
 ) -> ServerAssignor {
     let mut votes = vec![0usize; configured.len()];
-    for wish in wishes {
-        if let Some(index) = configured.iter().position(|assignor| assignor.name() == wish.as_str()) {
+    for preference in preferences {
+        if let Some(index) = configured.iter().position(|assignor| assignor.name() == preference.as_str()) {
             votes[index] += 1;
         }
     }

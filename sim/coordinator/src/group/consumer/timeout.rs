@@ -7,7 +7,7 @@ use super::ConsumerGroup;
 use super::member::{MemberMetadata, MemberState};
 use super::target::Members;
 use crate::Record;
-use crate::group::context::{Context, Then};
+use crate::group::context::{AfterAppend, GroupContext};
 use crate::group::timers;
 
 /// Delay before rechecking a fenced member, in case the append failed.
@@ -35,10 +35,10 @@ impl Timer {
 
 impl ConsumerGroup {
     /// Starts every member's timers after loading.
-    pub(in crate::group) fn activate(&mut self, ctx: &mut Context<'_, '_>) {
+    pub(in crate::group) fn activate(&mut self, ctx: &mut GroupContext<'_, '_>) {
         self.topics_version = ctx.env.metadata.version();
         for (id, member) in &self.members {
-            self.expect_heartbeat(ctx, id, &member.metadata);
+            self.reset_session_timer(ctx, id, &member.metadata);
             let is_classic = member.metadata.classic.is_some();
             if !is_classic && member.assignment.state == MemberState::UnrevokedPartitions {
                 self.expect_revocation(ctx, id, member.metadata.rebalance_timeout_ms);
@@ -49,7 +49,7 @@ impl ConsumerGroup {
     /// Fences the member if the timer still applies.
     ///
     /// Timers are not cancelled when a member revokes its partitions or leaves, because that append may fail.
-    pub(in crate::group) fn handle_timeout(&mut self, ctx: &mut Context<'_, '_>, timer: Timer) {
+    pub(in crate::group) fn handle_timeout(&mut self, ctx: &mut GroupContext<'_, '_>, timer: Timer) {
         let (Timer::Session(id) | Timer::Rebalance(id) | Timer::Join(id) | Timer::Sync(id)) = &timer;
         let Some(member) = self.members.get(id) else { return };
         let is_classic = member.metadata.classic.is_some();
@@ -60,15 +60,15 @@ impl ConsumerGroup {
         };
         if due {
             let records = self.removal(ctx, std::slice::from_ref(id));
-            ctx.out.append(records, Then::Nothing);
+            ctx.out.append(records, AfterAppend::Nothing);
             ctx.schedule(timers::Timer::Consumer(self.group_id.clone(), timer), RETRY);
         }
     }
 
     /// Resets a member's session timer.
-    pub(super) fn expect_heartbeat(
+    pub(super) fn reset_session_timer(
         &self,
-        ctx: &mut Context<'_, '_>,
+        ctx: &mut GroupContext<'_, '_>,
         member: &StrBytes,
         metadata: &MemberMetadata,
     ) {
@@ -82,23 +82,28 @@ impl ConsumerGroup {
     }
 
     /// Starts a member's revocation timer.
-    pub(super) fn expect_revocation(&self, ctx: &mut Context<'_, '_>, member: &StrBytes, timeout_ms: i32) {
+    pub(super) fn expect_revocation(
+        &self,
+        ctx: &mut GroupContext<'_, '_>,
+        member: &StrBytes,
+        timeout_ms: i32,
+    ) {
         self.expect(ctx, Timer::Rebalance(member.clone()), timeout_ms);
     }
 
     /// Sets a timer, treating a negative timeout as zero.
-    pub(super) fn expect(&self, ctx: &mut Context<'_, '_>, timer: Timer, timeout_ms: i32) {
+    pub(super) fn expect(&self, ctx: &mut GroupContext<'_, '_>, timer: Timer, timeout_ms: i32) {
         let timer = timers::Timer::Consumer(self.group_id.clone(), timer);
         ctx.schedule(timer, Span::from_millis(u64::try_from(timeout_ms).unwrap_or(0)));
     }
 
-    pub(super) fn cancel(&self, ctx: &mut Context<'_, '_>, timer: Timer) {
+    pub(super) fn cancel(&self, ctx: &mut GroupContext<'_, '_>, timer: Timer) {
         ctx.out.timers.cancel(&timers::Timer::Consumer(self.group_id.clone(), timer));
     }
 
     /// Returns the records that remove `members`. The next heartbeat recomputes the target assignment. If
     /// only classic members remain, the group is downgraded.
-    pub(super) fn removal(&self, ctx: &mut Context<'_, '_>, members: &[StrBytes]) -> Vec<Record> {
+    pub(super) fn removal(&self, ctx: &mut GroupContext<'_, '_>, members: &[StrBytes]) -> Vec<Record> {
         if members.len() < self.members.len() && self.downgrades_without(ctx.config, members) {
             return self.downgrade(ctx, members);
         }

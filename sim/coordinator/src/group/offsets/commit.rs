@@ -12,7 +12,7 @@ use trial_wire::messages::{
 };
 use trial_wire::{ErrorCode, StrBytes, TopicName};
 
-use super::super::context::{Context, Then};
+use super::super::context::{AfterAppend, GroupContext};
 use super::super::coordinator::{Group, Groups};
 use super::super::record::text::STRING_LENGTH_MAX;
 use super::super::record::{GroupRecord, OffsetCommit, OffsetCommitKey};
@@ -28,7 +28,7 @@ const DEFAULT_RETENTION: i64 = -1;
 pub(in crate::group) fn commit(
     groups: &mut Groups,
     offsets: &mut Offsets,
-    ctx: &mut Context<'_, '_>,
+    ctx: &mut GroupContext<'_, '_>,
     (call, version): (CallId, i16),
     body: OffsetCommitRequest,
 ) {
@@ -40,13 +40,13 @@ pub(in crate::group) fn commit(
         Commits { group: &body.group_id, refused: valid, expire_timestamp_ms, records: Vec::new() };
     let mut topics = Vec::with_capacity(body.topics.len());
     for topic in &body.topics {
-        let said = topic.partitions.iter().map(|said| Said {
-            partition: said.partition_index,
-            offset: said.committed_offset,
-            leader_epoch: said.committed_leader_epoch,
-            metadata: said.committed_metadata.as_ref(),
+        let entry = topic.partitions.iter().map(|entry| PartitionCommit {
+            partition: entry.partition_index,
+            offset: entry.committed_offset,
+            leader_epoch: entry.committed_leader_epoch,
+            metadata: entry.committed_metadata.as_ref(),
         });
-        let partitions = commits.add_topic(offsets, ctx, &topic.name, said, |partition, code| {
+        let partitions = commits.add_topic(offsets, ctx, &topic.name, entry, |partition, code| {
             OffsetCommitResponsePartition::default().with_partition_index(partition).with_error_code(code)
         });
         let name = topic.name.clone();
@@ -55,7 +55,7 @@ pub(in crate::group) fn commit(
     let response = OffsetCommitResponse::default().with_topics(topics);
     match commits.records {
         records if records.is_empty() => ctx.out.respond(call, response),
-        records => ctx.out.append(records, Then::Respond { call, body: response.into() }),
+        records => ctx.out.append(records, AfterAppend::Respond { call, body: response.into() }),
     }
 }
 
@@ -63,7 +63,7 @@ pub(in crate::group) fn commit(
 pub(in crate::group) fn commit_in_transaction(
     groups: &Groups,
     offsets: &mut Offsets,
-    ctx: &mut Context<'_, '_>,
+    ctx: &mut GroupContext<'_, '_>,
     call: CallId,
     body: TxnOffsetCommitRequest,
 ) {
@@ -72,13 +72,13 @@ pub(in crate::group) fn commit_in_transaction(
         Commits { group: &body.group_id, refused: valid, expire_timestamp_ms: None, records: Vec::new() };
     let mut topics = Vec::with_capacity(body.topics.len());
     for topic in &body.topics {
-        let said = topic.partitions.iter().map(|said| Said {
-            partition: said.partition_index,
-            offset: said.committed_offset,
-            leader_epoch: said.committed_leader_epoch,
-            metadata: said.committed_metadata.as_ref(),
+        let entry = topic.partitions.iter().map(|entry| PartitionCommit {
+            partition: entry.partition_index,
+            offset: entry.committed_offset,
+            leader_epoch: entry.committed_leader_epoch,
+            metadata: entry.committed_metadata.as_ref(),
         });
-        let partitions = commits.add_topic(offsets, ctx, &topic.name, said, |partition, code| {
+        let partitions = commits.add_topic(offsets, ctx, &topic.name, entry, |partition, code| {
             TxnOffsetCommitResponsePartition::default().with_partition_index(partition).with_error_code(code)
         });
         let name = topic.name.clone();
@@ -89,7 +89,7 @@ pub(in crate::group) fn commit_in_transaction(
     match commits.records {
         records if records.is_empty() => ctx.out.respond(call, response),
         records => {
-            let then = Then::Respond { call, body: response.into() };
+            let then = AfterAppend::Respond { call, body: response.into() };
             ctx.out.append_in(Some(transaction), records, then);
         }
     }
@@ -98,7 +98,7 @@ pub(in crate::group) fn commit_in_transaction(
 /// Validates the commit. A valid commit also resets a classic member's session timer.
 fn validate(
     groups: &mut Groups,
-    ctx: &mut Context<'_, '_>,
+    ctx: &mut GroupContext<'_, '_>,
     version: i16,
     body: &OffsetCommitRequest,
 ) -> Result<(), ErrorCode> {
@@ -156,7 +156,7 @@ struct Commits<'a> {
 }
 
 /// One partition's entry in a commit request.
-struct Said<'a> {
+struct PartitionCommit<'a> {
     partition: i32,
     offset: i64,
     leader_epoch: i32,
@@ -168,21 +168,27 @@ impl Commits<'_> {
     fn add_topic<'s, R>(
         &mut self,
         offsets: &mut Offsets,
-        ctx: &Context<'_, '_>,
+        ctx: &GroupContext<'_, '_>,
         topic: &TopicName,
-        said: impl Iterator<Item = Said<'s>>,
+        entry: impl Iterator<Item = PartitionCommit<'s>>,
         answer: impl Fn(i32, i16) -> R,
     ) -> Vec<R> {
-        offsets.see(topic, ctx.env.metadata);
+        offsets.track_topic(topic, ctx.env.metadata);
         let count = ctx.env.metadata.partition_count(topic);
-        said.map(|said| answer(said.partition, self.add(ctx, topic, count, said))).collect()
+        entry.map(|entry| answer(entry.partition, self.add(ctx, topic, count, entry))).collect()
     }
 
     /// Adds a record and returns 0, or returns an error code. `count` is the topic's partition count.
-    fn add(&mut self, ctx: &Context<'_, '_>, topic: &TopicName, count: Option<i32>, said: Said<'_>) -> i16 {
-        let metadata = said.metadata.map_or("", |metadata| metadata.as_str());
+    fn add(
+        &mut self,
+        ctx: &GroupContext<'_, '_>,
+        topic: &TopicName,
+        count: Option<i32>,
+        entry: PartitionCommit<'_>,
+    ) -> i16 {
+        let metadata = entry.metadata.map_or("", |metadata| metadata.as_str());
         // Topic errors take precedence over group errors.
-        if !count.is_some_and(|count| (0..count).contains(&said.partition)) {
+        if !count.is_some_and(|count| (0..count).contains(&entry.partition)) {
             return ErrorCode::UnknownTopicOrPartition.code();
         }
         if let Some(error) = self.refused {
@@ -191,10 +197,10 @@ impl Commits<'_> {
         if metadata.len() > ctx.config.offset_metadata_max_bytes.min(STRING_LENGTH_MAX) {
             return ErrorCode::OffsetMetadataTooLarge.code();
         }
-        let key = OffsetCommitKey { group: self.group, topic, partition: said.partition };
+        let key = OffsetCommitKey { group: self.group, topic, partition: entry.partition };
         let value = OffsetCommit {
-            offset: Offset(said.offset),
-            leader_epoch: LeaderEpoch(said.leader_epoch),
+            offset: Offset(entry.offset),
+            leader_epoch: LeaderEpoch(entry.leader_epoch),
             metadata,
             commit_timestamp_ms: ctx.env.now.wall_ms,
             expire_timestamp_ms: self.expire_timestamp_ms,

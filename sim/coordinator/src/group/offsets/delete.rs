@@ -7,7 +7,7 @@ use trial_wire::messages::{OffsetDeleteRequest, OffsetDeleteResponse};
 use trial_wire::{ErrorCode, StrBytes, TopicName, Uuid};
 
 use super::super::classic::Expiry;
-use super::super::context::{Context, Then};
+use super::super::context::{AfterAppend, GroupContext};
 use super::super::coordinator::{Group, Groups};
 use super::super::record::OffsetCommitKey;
 use super::{CommittedOffset, GroupOffsets, Offsets, iter, tombstone};
@@ -17,7 +17,7 @@ use crate::{CallId, ClusterMetadata, Record};
 pub(in crate::group) fn delete(
     groups: &Groups,
     offsets: &Offsets,
-    ctx: &mut Context<'_, '_>,
+    ctx: &mut GroupContext<'_, '_>,
     call: CallId,
     body: OffsetDeleteRequest,
 ) {
@@ -61,7 +61,7 @@ pub(in crate::group) fn delete(
     if records.is_empty() {
         ctx.out.respond_once_committed(call, response);
     } else {
-        ctx.out.append(records, Then::Respond { call, body: response.into() });
+        ctx.out.append(records, AfterAppend::Respond { call, body: response.into() });
     }
 }
 
@@ -80,7 +80,7 @@ fn validate<'a>(groups: &'a Groups, body: &OffsetDeleteRequest) -> Result<&'a Gr
 }
 
 /// Deletes expired offsets, and groups that have neither members nor offsets.
-pub(in crate::group) fn expire(groups: &Groups, offsets: &Offsets, ctx: &mut Context<'_, '_>) {
+pub(in crate::group) fn expire(groups: &Groups, offsets: &Offsets, ctx: &mut GroupContext<'_, '_>) {
     let mut records = Vec::new();
     for (id, group) in groups {
         let nothing_left = match offsets.group(id) {
@@ -92,7 +92,7 @@ pub(in crate::group) fn expire(groups: &Groups, offsets: &Offsets, ctx: &mut Con
         }
     }
     if !records.is_empty() {
-        ctx.out.append(records, Then::Nothing);
+        ctx.out.append(records, AfterAppend::Nothing);
     }
 }
 
@@ -101,7 +101,7 @@ fn expire_group(
     id: &StrBytes,
     group: &Group,
     offsets: &GroupOffsets,
-    ctx: &Context<'_, '_>,
+    ctx: &GroupContext<'_, '_>,
     records: &mut Vec<Record>,
 ) -> bool {
     let expiry = match group {
@@ -122,7 +122,7 @@ fn expire_group(
     all
 }
 
-fn has_expired(expiry: Expiry, committed: &CommittedOffset, ctx: &Context<'_, '_>) -> bool {
+fn has_expired(expiry: Expiry, committed: &CommittedOffset, ctx: &GroupContext<'_, '_>) -> bool {
     let now_ms = ctx.env.now.wall_ms;
     let since_ms = match expiry {
         Expiry::Never => return false,
@@ -149,7 +149,7 @@ impl Offsets {
     }
 
     /// Records a topic's id if the topic exists.
-    pub(super) fn see(&mut self, topic: &TopicName, metadata: &dyn ClusterMetadata) {
+    pub(super) fn track_topic(&mut self, topic: &TopicName, metadata: &dyn ClusterMetadata) {
         if !self.topics.contains_key(&topic.0)
             && let Some(id) = metadata.topic_id(topic)
         {
@@ -159,7 +159,7 @@ impl Offsets {
 
     /// Deletes the offsets of deleted topics. Topics this broker has never seen are left alone, because its
     /// metadata may be lagging.
-    pub(in crate::group) fn metadata_changed(&mut self, ctx: &mut Context<'_, '_>) {
+    pub(in crate::group) fn metadata_changed(&mut self, ctx: &mut GroupContext<'_, '_>) {
         let metadata = ctx.env.metadata;
         // Forget topics without offsets too, or a new topic with the same name would lose its offsets.
         let is_gone =
@@ -173,7 +173,7 @@ impl Offsets {
         }
         self.activate(metadata);
         if !records.is_empty() {
-            ctx.out.append(records, Then::Nothing);
+            ctx.out.append(records, AfterAppend::Nothing);
         }
     }
 

@@ -108,7 +108,7 @@ impl Offsets {
                     }
                 }
             }
-            self.drop_if_nothing_is_left(&id);
+            self.remove_if_empty(&id);
         }
     }
 
@@ -159,11 +159,11 @@ impl Offsets {
                 }
             }
         }
-        self.drop_if_nothing_is_left(key.group);
+        self.remove_if_empty(key.group);
     }
 
     /// An open transaction keeps the entry alive until its marker arrives, even if its offsets were deleted.
-    fn drop_if_nothing_is_left(&mut self, group: &str) {
+    fn remove_if_empty(&mut self, group: &str) {
         let is_empty = |offsets: &GroupOffsets| offsets.committed.is_empty() && offsets.pending.is_empty();
         if self.groups.get(group.as_bytes()).is_some_and(is_empty) {
             self.groups.remove(group.as_bytes());

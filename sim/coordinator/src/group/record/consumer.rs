@@ -165,7 +165,7 @@ impl<'a> ConsumerGroupRecord<'a> {
     }
 
     /// Returns true if the record holds a classic member's metadata.
-    pub fn is_of_classic_member(&self) -> bool {
+    pub fn is_classic_member(&self) -> bool {
         matches!(self, ConsumerGroupRecord::MemberMetadata { value: Some(value), .. } if value.classic.is_some())
     }
 

@@ -12,7 +12,7 @@ fn text() -> impl Strategy<Value = String> {
     "[a-zä-]{0,9}"
 }
 
-fn written_is_read(record: &GroupRecord<'_>) {
+fn assert_round_trips(record: &GroupRecord<'_>) {
     let bytes = record.encode();
     let read = GroupRecord::decode(&bytes.key, bytes.value.as_deref());
     assert_eq!(read.as_ref(), Ok(&Some(record.clone())));
@@ -46,7 +46,7 @@ proptest! {
             expire_timestamp_ms: *expiry,
         });
         let key = OffsetCommitKey { group: &group, topic: &topic, partition };
-        written_is_read(&GroupRecord::Offset { key, value });
+        assert_round_trips(&GroupRecord::Offset { key, value });
     }
 
     #[test]
@@ -74,8 +74,8 @@ proptest! {
             current_state_timestamp_ms: at,
             members: members.collect(),
         };
-        written_is_read(&GroupRecord::Group { group: &group, value: Some(value) });
-        written_is_read(&GroupRecord::Group { group: &group, value: None });
+        assert_round_trips(&GroupRecord::Group { group: &group, value: Some(value) });
+        assert_round_trips(&GroupRecord::Group { group: &group, value: None });
     }
 
     #[test]
@@ -127,7 +127,7 @@ proptest! {
             ConsumerGroupRecord::Metadata { group, epoch: None },
             ConsumerGroupRecord::MemberMetadata { group, member, value: None },
         ] {
-            written_is_read(&GroupRecord::Consumer(part));
+            assert_round_trips(&GroupRecord::Consumer(part));
         }
     }
 
@@ -144,7 +144,7 @@ proptest! {
 }
 
 #[test]
-fn the_bytes_are_those_of_the_schemas() {
+fn encoding_matches_kafka_schemas() {
     let key = OffsetCommitKey { group: "g", topic: "t", partition: 2 };
     let value = OffsetCommit {
         offset: Offset(5),

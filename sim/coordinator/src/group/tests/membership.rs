@@ -32,7 +32,7 @@ fn last_generation<'a>(records: &'a [GroupRecord<'a>]) -> &'a GroupMetadata<'a> 
 }
 
 #[test]
-fn a_generation_begins_once_all_have_joined_and_is_told_once_it_is_committed() {
+fn join_waits_for_all_members_and_sync_waits_for_the_commit() {
     let mut driver = Driver::new();
     let first = driver.new_member_id();
     assert_eq!(driver.entries(), ["group billing classic true epoch 0 members 0"]);
@@ -81,7 +81,7 @@ fn a_generation_begins_once_all_have_joined_and_is_told_once_it_is_committed() {
 }
 
 #[test]
-fn a_generation_that_cannot_be_logged_is_refused_and_begins_anew() {
+fn failed_sync_append_restarts_the_rebalance() {
     let mut driver = Driver::new();
     let id = driver.new_member_id();
     let call = driver.join(9, join(&id, None));
@@ -98,7 +98,7 @@ fn a_generation_that_cannot_be_logged_is_refused_and_begins_anew() {
 }
 
 #[test]
-fn who_leaves_makes_the_others_join_anew_and_the_last_leaves_an_empty_group() {
+fn leaving_triggers_a_rebalance_or_empties_the_group() {
     let mut driver = Driver::new();
     let members = driver.stable_group(2);
     let end = driver.log_end();
@@ -127,7 +127,7 @@ fn who_leaves_makes_the_others_join_anew_and_the_last_leaves_an_empty_group() {
 }
 
 #[test]
-fn a_member_that_is_not_heard_of_is_missed_after_its_session() {
+fn silent_member_is_removed_after_its_session_timeout() {
     let mut driver = Driver::new();
     let members = driver.stable_group(2);
     driver.pass(Span::from_secs(9));
@@ -145,7 +145,7 @@ fn a_member_that_is_not_heard_of_is_missed_after_its_session() {
 }
 
 #[test]
-fn a_member_that_does_not_ask_for_its_assignment_is_out() {
+fn member_that_never_syncs_is_removed() {
     let mut driver = Driver::new();
     let members = driver.stable_group(2);
     let calls = [driver.join(9, join(&members[0], None)), driver.join(9, join(&members[1], None))];
@@ -162,7 +162,7 @@ fn a_member_that_does_not_ask_for_its_assignment_is_out() {
 }
 
 #[test]
-fn a_coordinator_that_is_loaded_knows_the_generation_and_gives_its_members_time() {
+fn failover_keeps_the_generation_and_resets_sessions() {
     let mut driver = Driver::new();
     let members = driver.stable_group(2);
     driver.pass(Span::from_secs(9));
@@ -179,7 +179,7 @@ fn a_coordinator_that_is_loaded_knows_the_generation_and_gives_its_members_time(
 }
 
 #[test]
-fn joins_that_cannot_be_are_refused() {
+fn invalid_joins_are_rejected() {
     let mut driver = Driver::with_config(GroupConfig { max_size: 1, ..GroupConfig::default() });
     let refused = |driver: &mut Driver, request| {
         let call = driver.join(9, request);

@@ -98,7 +98,7 @@ fn fetch_all(driver: &mut Driver, version: i16) -> Vec<(String, i32, i64)> {
 }
 
 #[test]
-fn only_members_of_the_present_generation_commit() {
+fn commits_require_the_current_generation() {
     let mut driver = Driver::new();
     let members = driver.stable_group(2);
     assert_eq!(fetch(&mut driver, true), (-1, 0));
@@ -117,7 +117,7 @@ fn only_members_of_the_present_generation_commit() {
 }
 
 #[test]
-fn a_commit_is_acknowledged_once_it_is_committed_and_keeps_the_session() {
+fn offset_commit_waits_for_the_log_and_renews_the_session() {
     let mut driver = Driver::new();
     let members = driver.stable_group(1);
     driver.hold = true;
@@ -136,7 +136,7 @@ fn a_commit_is_acknowledged_once_it_is_committed_and_keeps_the_session() {
 }
 
 #[test]
-fn whoever_is_in_no_group_commits_for_itself() {
+fn standalone_consumer_can_commit() {
     let mut driver = Driver::new();
     assert_eq!(commit(&mut driver, 3, 4, "somebody"), ErrorCode::GroupIdNotFound.code());
     assert_eq!(commit(&mut driver, 3, -1, ""), 0);
@@ -154,7 +154,7 @@ fn whoever_is_in_no_group_commits_for_itself() {
 }
 
 #[test]
-fn what_a_transaction_commits_counts_when_the_transaction_does() {
+fn transactional_offsets_take_effect_on_commit() {
     let mut driver = Driver::new();
     let members = driver.stable_group(1);
     assert_eq!(commit(&mut driver, 3, 1, &members[0]), 0);
@@ -181,7 +181,7 @@ fn what_a_transaction_commits_counts_when_the_transaction_does() {
 }
 
 #[test]
-fn a_transaction_of_a_former_generation_commits_nothing() {
+fn transactional_commit_with_a_stale_generation_is_rejected() {
     let mut driver = Driver::new();
     let members = driver.stable_group(1);
     let end = driver.log_end();
@@ -199,7 +199,7 @@ fn a_transaction_of_a_former_generation_commits_nothing() {
 }
 
 #[test]
-fn offsets_go_once_nobody_has_used_them_for_long() {
+fn unused_offsets_expire() {
     let week = Span::from_secs(7 * 86_400);
     let mut driver = Driver::new();
     let members = driver.stable_group(1);
@@ -219,7 +219,7 @@ fn offsets_go_once_nobody_has_used_them_for_long() {
 }
 
 #[test]
-fn offsets_go_with_their_topic_and_not_with_one_that_is_unknown_yet() {
+fn offsets_are_removed_for_deleted_topics_but_not_unknown_ones() {
     let mut driver = Driver::new();
     assert_eq!(commit(&mut driver, 5, -1, ""), 0);
     let topics = std::mem::take(&mut driver.topics.0);
@@ -241,7 +241,7 @@ fn offsets_go_with_their_topic_and_not_with_one_that_is_unknown_yet() {
 }
 
 #[test]
-fn a_topic_that_went_while_it_had_no_offsets_takes_none_of_its_successor_along() {
+fn recreated_topic_keeps_its_offsets_if_the_old_one_had_none() {
     let mut driver = Driver::new();
     assert_eq!(commit(&mut driver, 5, 3, "nobody"), ErrorCode::GroupIdNotFound.code());
     driver.topics.0.clear();
@@ -278,7 +278,7 @@ fn offsets_that_members_use_are_not_deleted() {
 
 /// Until Kafka 2.2, standalone consumers could commit with an empty group id.
 #[test]
-fn the_group_without_a_name_has_offsets_that_can_be_deleted() {
+fn offsets_of_the_empty_group_id_can_be_deleted() {
     let mut driver = Driver::new();
     driver.ask(2, commit_to("orders", 5, -1, "").with_group_id(text("").into()));
     assert_eq!(driver.entries().len(), 1);

@@ -29,7 +29,7 @@ fn beat(driver: &mut Driver, epoch: i32) -> ConsumerGroupHeartbeatResponse {
 }
 
 #[test]
-fn an_empty_group_takes_the_protocol_of_who_comes_and_keeps_its_offsets() {
+fn empty_group_switches_protocol_and_keeps_its_offsets() {
     let mut driver = Driver::new();
     let members = driver.stable_group(1);
     assert_eq!(commit(&mut driver, 5, 1, &members[0]), 0);
@@ -59,7 +59,7 @@ fn an_empty_group_takes_the_protocol_of_who_comes_and_keeps_its_offsets() {
 }
 
 #[test]
-fn what_no_record_can_hold_is_refused() {
+fn strings_too_long_for_a_record_are_rejected() {
     let config = GroupConfig { offset_metadata_max_bytes: 100_000, ..GroupConfig::default() };
     let mut driver = Driver::with_config(config);
     let long = text(&"x".repeat(32_768));

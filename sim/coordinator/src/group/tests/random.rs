@@ -73,7 +73,7 @@ impl Process {
 }
 
 #[test]
-fn every_request_is_answered_and_the_log_tells_all() {
+fn every_request_is_answered_and_state_survives_reload() {
     for seed in 0..60 {
         let mut rng = Rng::named(seed, "processes");
         let mut driver = Driver::new();

@@ -26,7 +26,7 @@ fn come_back(driver: &mut Driver) -> JoinGroupResponse {
 }
 
 #[test]
-fn a_bounce_keeps_the_generation_and_fences_the_process_before() {
+fn restart_keeps_the_generation_and_fences_the_old_process() {
     let mut driver = Driver::new();
     let old = group_of_one(&mut driver);
     let end = driver.log_end();
@@ -48,7 +48,7 @@ fn a_bounce_keeps_the_generation_and_fences_the_process_before() {
 }
 
 #[test]
-fn a_bounce_that_cannot_be_logged_has_not_happened() {
+fn replacement_is_rolled_back_if_the_append_fails() {
     let mut driver = Driver::new();
     let old = group_of_one(&mut driver);
     driver.fail = Some(ErrorCode::NotLeaderOrFollower);
@@ -57,7 +57,7 @@ fn a_bounce_that_cannot_be_logged_has_not_happened() {
 }
 
 #[test]
-fn a_static_member_is_missed_only_when_its_session_is_over_or_an_administrator_says_so() {
+fn static_member_is_removed_only_by_session_expiry_or_an_admin() {
     let mut driver = Driver::new();
     let one = group_of_one(&mut driver);
     let call = driver.join(9, join("", Some("two")));

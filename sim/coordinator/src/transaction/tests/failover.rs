@@ -2,31 +2,31 @@
 
 use trial_node::Span;
 
-use super::{Bench, NEW};
+use super::{Harness, NEW};
 
 const B0: &[(&str, &[i32])] = &[("b", &[0])];
 
 /// Builds a log that covers the lifecycles of two producers.
-fn life(transaction_version: i16) -> Bench {
-    let mut bench = Bench::new(transaction_version);
+fn life(transaction_version: i16) -> Harness {
+    let mut harness = Harness::new(transaction_version);
     let end = if transaction_version >= 2 { 5 } else { 4 };
-    let producer = bench.open(end - 1, B0);
-    bench.end(end, producer, true);
-    bench.settle();
-    bench.init(4, NEW);
-    bench.settle();
+    let producer = harness.open(end - 1, B0);
+    harness.end(end, producer, true);
+    harness.settle();
+    harness.init(4, NEW);
+    harness.settle();
     let producer = (1000, if transaction_version >= 2 { 2 } else { 1 });
-    bench.add(end - 1, producer, &[("a", &[0, 1])]);
-    bench.settle();
-    bench.init(4, NEW);
-    bench.settle();
-    bench.init(4, NEW);
-    bench.settle();
-    bench
+    harness.add(end - 1, producer, &[("a", &[0, 1])]);
+    harness.settle();
+    harness.init(4, NEW);
+    harness.settle();
+    harness.init(4, NEW);
+    harness.settle();
+    harness
 }
 
 #[test]
-fn a_coordinator_that_loads_the_log_knows_what_the_one_before_knew() {
+fn loading_the_log_restores_the_state() {
     for transaction_version in 0..3 {
         let lived = life(transaction_version);
         assert_eq!(lived.log.len(), 9);
@@ -38,57 +38,57 @@ fn a_coordinator_that_loads_the_log_knows_what_the_one_before_knew() {
 
 /// From any log prefix, a new coordinator completes prepared transactions and lets the producer continue.
 #[test]
-fn whatever_the_state_a_coordinator_goes_on() {
+fn failover_recovers_from_every_state() {
     for transaction_version in 0..3 {
         let lived = life(transaction_version);
         for records in 0..=lived.log.len() {
-            let (mut bench, lines) = lived.fail_over(records);
-            let open = bench.entries().iter().any(|entry| entry.contains("Ongoing"));
-            let prepared = bench.entries().iter().any(|entry| entry.contains("Prepare"));
+            let (mut harness, lines) = lived.fail_over(records);
+            let open = harness.entries().iter().any(|entry| entry.contains("Ongoing"));
+            let prepared = harness.entries().iter().any(|entry| entry.contains("Prepare"));
             assert_eq!(!lines.is_empty(), open || prepared, "{records}: {lines:?}");
-            bench.settle();
-            let entries = bench.entries();
+            harness.settle();
+            let entries = harness.entries();
             assert!(!entries.iter().any(|entry| entry.contains("Prepare")), "{records}: {entries:?}");
             if open {
-                bench.wait(Span::from_secs(90));
-                bench.settle();
-                assert!(bench.entries().iter().any(|entry| entry.contains("CompleteAbort")), "{records}");
+                harness.wait(Span::from_secs(90));
+                harness.settle();
+                assert!(harness.entries().iter().any(|entry| entry.contains("CompleteAbort")), "{records}");
             }
-            bench.init(4, NEW);
-            assert!(bench.settle()[0].starts_with("init ok"), "{records}");
+            harness.init(4, NEW);
+            assert!(harness.settle()[0].starts_with("init ok"), "{records}");
         }
     }
 }
 
 #[test]
-fn a_decision_is_carried_out_under_the_new_coordinator_epoch_once_it_is_known_to_be_committed() {
-    let mut bench = Bench::new(2);
-    let producer = bench.open(5, B0);
-    bench.end(5, producer, true);
+fn new_coordinator_confirms_the_log_before_sending_markers() {
+    let mut harness = Harness::new(2);
+    let producer = harness.open(5, B0);
+    harness.end(5, producer, true);
     // The leader dies before the prepare record commits, but the next leader has it.
-    let (mut bench, lines) = bench.fail_over(3);
+    let (mut harness, lines) = harness.fail_over(3);
     assert_eq!(lines, ["append t PrepareCommit 1000/1 b-0"]);
-    assert_eq!(bench.end(5, producer, true), ["end CoordinatorLoadInProgress"]);
-    assert_eq!(bench.add(5, producer, B0), ["add CoordinatorLoadInProgress"]);
-    assert_eq!(bench.verify(producer, B0), ["add CoordinatorLoadInProgress"]);
-    assert_eq!(bench.add_offsets(3, producer), ["offsets CoordinatorLoadInProgress"]);
-    assert_eq!(bench.init(5, NEW), ["init CoordinatorLoadInProgress"]);
-    assert_eq!(bench.time_out(), [""; 0]);
-    assert_eq!(bench.wait(Span::from_millis(50)), ["append t PrepareCommit 1000/1 b-0"]);
-    assert_eq!(bench.commit(), ["send 1: commit v2 1000/1 by 8 b-0"]);
-    assert_eq!(bench.settle(), ["append t CompleteCommit 1000/1"]);
-    assert_eq!(bench.end(5, producer, true), ["end ok 1000/1"]);
+    assert_eq!(harness.end(5, producer, true), ["end CoordinatorLoadInProgress"]);
+    assert_eq!(harness.add(5, producer, B0), ["add CoordinatorLoadInProgress"]);
+    assert_eq!(harness.verify(producer, B0), ["add CoordinatorLoadInProgress"]);
+    assert_eq!(harness.add_offsets(3, producer), ["offsets CoordinatorLoadInProgress"]);
+    assert_eq!(harness.init(5, NEW), ["init CoordinatorLoadInProgress"]);
+    assert_eq!(harness.time_out(), [""; 0]);
+    assert_eq!(harness.wait(Span::from_millis(50)), ["append t PrepareCommit 1000/1 b-0"]);
+    assert_eq!(harness.commit(), ["send 1: commit v2 1000/1 by 8 b-0"]);
+    assert_eq!(harness.settle(), ["append t CompleteCommit 1000/1"]);
+    assert_eq!(harness.end(5, producer, true), ["end ok 1000/1"]);
 }
 
 #[test]
-fn used_up_epochs_survive_a_fail_over() {
-    let mut bench = Bench::new(2);
-    bench.open(5, B0);
-    bench.set_epoch(32_766);
-    bench.end(5, (1000, 32_766), true);
-    let (mut bench, _) = bench.fail_over(3);
-    assert_eq!(bench.settle(), ["send 1: commit v2 1000/32767 by 8 b-0", "append t CompleteCommit 1001/0"]);
-    let (mut bench, lines) = bench.fail_over(5);
+fn epoch_exhaustion_survives_failover() {
+    let mut harness = Harness::new(2);
+    harness.open(5, B0);
+    harness.set_epoch(32_766);
+    harness.end(5, (1000, 32_766), true);
+    let (mut harness, _) = harness.fail_over(3);
+    assert_eq!(harness.settle(), ["send 1: commit v2 1000/32767 by 8 b-0", "append t CompleteCommit 1001/0"]);
+    let (mut harness, lines) = harness.fail_over(5);
     assert_eq!(lines, [""; 0]);
-    assert_eq!(bench.end(5, (1000, 32_766), true), ["end ok 1001/0"]);
+    assert_eq!(harness.end(5, (1000, 32_766), true), ["end ok 1001/0"]);
 }

@@ -66,7 +66,7 @@ impl ClusterMetadata for Metadata {
 type Producer = (i64, i16);
 
 #[derive(Clone)]
-struct Bench {
+struct Harness {
     coordinator: TransactionCoordinator,
     metadata: Metadata,
     rng: Rng,
@@ -89,16 +89,16 @@ struct Bench {
 
 const START_MS: i64 = 1_000_000;
 
-impl Bench {
+impl Harness {
     /// Topic `a` is led by brokers 1 and 2, `b` by broker 1, `__consumer_offsets` by broker 3.
-    fn new(transaction_version: i16) -> Bench {
+    fn new(transaction_version: i16) -> Harness {
         let leader = |ids: &[i32]| ids.iter().map(|id| Some(NodeId(*id))).collect();
         let leaders = [
             ("a".to_owned(), leader(&[1, 2])),
             ("b".to_owned(), leader(&[1])),
             ("__consumer_offsets".to_owned(), leader(&[3])),
         ];
-        let mut bench = Bench {
+        let mut harness = Harness {
             coordinator: TransactionCoordinator::new(TransactionConfig::default()),
             metadata: Metadata { leaders: leaders.into(), transaction_version },
             rng: Rng::named(1, "bench"),
@@ -113,8 +113,8 @@ impl Bench {
             calls: 0,
             waiting: BTreeSet::new(),
         };
-        assert_eq!(bench.with(|c, env| c.activate(env, LeaderEpoch(7))), [""; 0]);
-        bench
+        assert_eq!(harness.with(|c, env| c.activate(env, LeaderEpoch(7))), [""; 0]);
+        harness
     }
 
     fn with(&mut self, act: impl FnOnce(&mut TransactionCoordinator, &mut Env<'_>)) -> Vec<String> {
@@ -255,19 +255,19 @@ impl Bench {
     }
 
     /// Loads a new coordinator from the first `records` records, in the next leader epoch.
-    fn fail_over(&self, records: usize) -> (Bench, Vec<String>) {
-        let mut bench = self.clone();
-        bench.coordinator = TransactionCoordinator::new(TransactionConfig::default());
-        bench.uncommitted.clear();
-        bench.sent.clear();
-        bench.waiting.clear();
-        bench.log.truncate(records);
-        for (offset, record) in (0..).zip(&bench.log) {
-            bench.coordinator.replay(as_logged(Offset(offset), record)).unwrap();
+    fn fail_over(&self, records: usize) -> (Harness, Vec<String>) {
+        let mut harness = self.clone();
+        harness.coordinator = TransactionCoordinator::new(TransactionConfig::default());
+        harness.uncommitted.clear();
+        harness.sent.clear();
+        harness.waiting.clear();
+        harness.log.truncate(records);
+        for (offset, record) in (0..).zip(&harness.log) {
+            harness.coordinator.replay(as_logged(Offset(offset), record)).unwrap();
         }
         let epoch = LeaderEpoch(self.coordinator.coordinator_epoch.0 + 1);
-        let lines = bench.with(|c, env| c.activate(env, epoch));
-        (bench, lines)
+        let lines = harness.with(|c, env| c.activate(env, epoch));
+        (harness, lines)
     }
 
     fn entries(&self) -> Vec<String> {

@@ -74,7 +74,7 @@ fn another_incarnation_may_register_once_the_session_has_ended() {
 }
 
 #[test]
-fn registrations_that_do_not_fit_are_refused() {
+fn invalid_registrations_are_rejected() {
     let mut cluster = TestCluster::of(1, &[]);
     let refused = |request: BrokerRegistrationRequest| {
         let result = cluster.controller.register_broker(cluster.now, &request, Offset(100));
@@ -205,7 +205,7 @@ fn a_broker_that_leads_nothing_shuts_down_at_once() {
 }
 
 #[test]
-fn a_controlled_shutdown_goes_on_under_the_next_controller() {
+fn controlled_shutdown_survives_controller_failover() {
     let mut cluster = TestCluster::of(3, &[]);
     cluster.create_assigned("orders", &[&[1, 2, 0]], &[]);
     cluster.heartbeat(1, false, true);

@@ -93,7 +93,7 @@ fn bad_changes_are_refused_with_a_reason() {
 }
 
 #[test]
-fn a_resource_changes_wholly_or_not_at_all() {
+fn resource_is_updated_atomically() {
     let mut cluster = TestCluster::of(1, &[]);
     cluster.create_assigned("orders", &[&[0]], &[]);
     let set = |name: &'static str, value: &'static str| {
@@ -126,7 +126,7 @@ fn a_resource_changes_wholly_or_not_at_all() {
 }
 
 #[test]
-fn brokers_are_told_of_values_that_stay() {
+fn unchanged_broker_configs_are_still_written() {
     let mut cluster = TestCluster::of(1, &[]);
     let resource = ConfigResource::Broker(NodeId(0));
     for _ in 0..2 {

@@ -65,7 +65,7 @@ fn state(cluster: &TestCluster, id: Uuid) -> (i32, Vec<NodeId>) {
 }
 
 #[test]
-fn a_failed_directory_loses_its_leaderships_and_its_places_in_isrs() {
+fn replicas_in_a_failed_directory_lose_leadership_and_leave_the_isr() {
     let (mut cluster, id) = cluster();
     fail(&mut cluster, &[Y], false);
     assert_eq!(state(&cluster, id), (0, nodes(&[0, 1, 2])), "it is not there");
@@ -84,7 +84,7 @@ fn a_failed_directory_loses_its_leaderships_and_its_places_in_isrs() {
 }
 
 #[test]
-fn nobody_leads_from_a_directory_that_has_failed() {
+fn replica_in_a_failed_directory_cannot_lead() {
     let (mut cluster, id) = cluster();
     cluster.fence(1);
     cluster.fence(2);
@@ -99,7 +99,7 @@ fn nobody_leads_from_a_directory_that_has_failed() {
 }
 
 #[test]
-fn whoever_asks_to_be_unfenced_with_a_failed_directory_is_so_without_it() {
+fn broker_is_unfenced_without_its_failed_directory() {
     let (mut cluster, id) = cluster();
     cluster.fence(1);
     cluster.fence(2);
@@ -111,7 +111,7 @@ fn whoever_asks_to_be_unfenced_with_a_failed_directory_is_so_without_it() {
 }
 
 #[test]
-fn an_empty_directory_in_the_place_of_a_lost_one_does_not_make_its_broker_leader() {
+fn empty_replacement_directory_cannot_lead() {
     let (mut cluster, id) = cluster();
     cluster.fence(1);
     cluster.fence(2);
@@ -131,7 +131,7 @@ fn an_empty_directory_in_the_place_of_a_lost_one_does_not_make_its_broker_leader
 }
 
 #[test]
-fn an_orderly_shutdown_does_not_make_a_directory_that_is_gone_eligible() {
+fn clean_shutdown_does_not_make_a_lost_replica_eligible() {
     for others_are_eligible in [true, false] {
         let mut cluster = TestCluster::with_features(3, &[], &[("eligible.leader.replicas.version", 1)]);
         let min_isr = if others_are_eligible { "2" } else { "1" };
@@ -158,7 +158,7 @@ fn an_orderly_shutdown_does_not_make_a_directory_that_is_gone_eligible() {
 }
 
 #[test]
-fn the_only_replica_may_begin_anew_in_an_empty_directory() {
+fn sole_replica_may_restart_in_an_empty_directory() {
     let (mut cluster, _) = cluster();
     let id = cluster.create_assigned("b", &[&[0]], &[]);
     assert_eq!(assign(&mut cluster, id, X), 0);
@@ -170,7 +170,7 @@ fn the_only_replica_may_begin_anew_in_an_empty_directory() {
 }
 
 #[test]
-fn a_replica_that_turns_out_to_be_in_a_failed_directory_leads_no_more() {
+fn replica_assigned_to_a_failed_directory_loses_leadership() {
     let (mut cluster, _) = cluster();
     let id = cluster.create_assigned("b", &[&[0, 1]], &[]);
     fail(&mut cluster, &[Y], false);

@@ -26,7 +26,7 @@ fn listed(isr: &[i32], elr: &[i32], last_known: &[i32]) -> [Vec<NodeId>; 3] {
 }
 
 #[test]
-fn whoever_leaves_an_isr_that_is_too_small_to_commit_stays_eligible() {
+fn replica_leaving_an_undersized_isr_stays_eligible() {
     let (mut cluster, id) = cluster();
     cluster.fence(2);
     assert_eq!(lists(&cluster, id), listed(&[0, 1], &[], &[]), "two go on committing without it");
@@ -47,7 +47,7 @@ fn whoever_leaves_an_isr_that_is_too_small_to_commit_stays_eligible() {
 }
 
 #[test]
-fn who_may_have_lost_its_logs_end_is_not_eligible() {
+fn unclean_shutdown_removes_eligibility() {
     let (mut cluster, id) = cluster();
     for broker in [2, 1, 0] {
         cluster.fence(broker);
@@ -69,7 +69,7 @@ fn who_may_have_lost_its_logs_end_is_not_eligible() {
 }
 
 #[test]
-fn another_minimum_makes_nobody_eligible() {
+fn changing_min_isr_clears_the_elr() {
     let (mut cluster, id) = cluster();
     cluster.fence(2);
     cluster.fence(1);
@@ -81,7 +81,7 @@ fn another_minimum_makes_nobody_eligible() {
 }
 
 #[test]
-fn the_minimum_is_the_same_on_all_brokers() {
+fn min_isr_must_be_cluster_wide() {
     let cluster = TestCluster::with_features(
         1,
         &[("min.insync.replicas", "2")],
@@ -102,7 +102,7 @@ fn the_minimum_is_the_same_on_all_brokers() {
 }
 
 #[test]
-fn the_minimum_becomes_the_same_when_the_feature_is_turned_on_later() {
+fn enabling_elr_makes_min_isr_cluster_wide() {
     let mut cluster = TestCluster::of(1, &[("min.insync.replicas", "2")]);
     let broker = ConfigResource::Broker(NodeId(0));
     cluster.alter_config(&broker, 0, "min.insync.replicas", Some("1"));

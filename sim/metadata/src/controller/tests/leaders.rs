@@ -58,7 +58,7 @@ fn a_leader_shrinks_and_expands_its_isr_in_one_leader_epoch() {
 }
 
 #[test]
-fn alterations_are_fenced() {
+fn stale_or_invalid_isr_changes_are_rejected() {
     let mut cluster = TestCluster::of(3, &[]);
     let topic_id = cluster.create_assigned("orders", &[&[0, 1, 2]], &[]);
     cluster.fence(2);
@@ -175,7 +175,7 @@ fn operators_elect_leaders() {
 }
 
 #[test]
-fn leaderships_go_back_to_preferred_replicas_by_and_by() {
+fn leadership_eventually_returns_to_preferred_replicas() {
     for (enabled, leader) in [("true", 1), ("false", 2)] {
         let properties =
             [("auto.leader.rebalance.enable", enabled), ("leader.imbalance.check.interval.seconds", "30")];
@@ -192,7 +192,7 @@ fn leaderships_go_back_to_preferred_replicas_by_and_by() {
 }
 
 #[test]
-fn due_work_does_not_come_twice() {
+fn due_work_runs_only_once() {
     let mut cluster = TestCluster::of(1, &[("leader.imbalance.check.interval.seconds", "1")]);
     cluster.advance(Span::from_millis(400));
     assert!(cluster.controller.poll_timeout().unwrap() > cluster.now);

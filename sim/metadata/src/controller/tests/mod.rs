@@ -73,7 +73,7 @@ fn producer_ids_come_in_blocks_that_never_overlap() {
 }
 
 #[test]
-fn what_a_user_asks_for_is_atomic_and_what_follows_from_a_broker_is_not() {
+fn user_operations_are_atomic_and_broker_events_are_not() {
     let mut cluster = TestCluster::of(2, &[]);
     let create = CreateTopicsRequest::default()
         .with_topics(vec![CreatableTopic::default().with_name(topic_name("a")).with_num_partitions(2)]);

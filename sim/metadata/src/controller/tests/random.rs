@@ -322,7 +322,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 200, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn any_sequence_of_events_keeps_the_promises(events in prop::collection::vec(event(), 1..80), elr in 0..2_i16) {
+    fn invariants_hold_for_any_event_sequence(events in prop::collection::vec(event(), 1..80), elr in 0..2_i16) {
         let features = [("eligible.leader.replicas.version", elr)];
         let properties = [("leader.imbalance.check.interval.seconds", "20")];
         let mut cluster = TestCluster::with_features(BROKERS, &properties, &features);
@@ -361,7 +361,7 @@ proptest! {
 
 /// A broker that applies only the changes listed in each delta ends up with the same partitions.
 #[test]
-fn a_delta_is_enough_to_follow() {
+fn deltas_cover_all_partition_changes() {
     let mut runner = proptest::test_runner::TestRunner::deterministic();
     for _ in 0..50 {
         let events = prop::collection::vec(event(), 40).new_tree(&mut runner).unwrap().current();

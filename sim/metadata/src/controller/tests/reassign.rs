@@ -72,7 +72,7 @@ fn a_partition_moves_once_all_new_replicas_are_in_sync() {
 }
 
 #[test]
-fn a_replica_that_goes_takes_a_leader_epoch_even_if_the_leader_stays() {
+fn removing_a_replica_bumps_the_leader_epoch() {
     let mut cluster = TestCluster::of(3, &[]);
     let id = cluster.create_assigned("a", &[&[0, 1, 2]], &[]);
     assert_eq!(reassign(&mut cluster, Some(&[0, 1])), 0);
@@ -101,7 +101,7 @@ fn a_removed_replica_stays_until_somebody_else_is_in_sync() {
 }
 
 #[test]
-fn cancelling_goes_back_to_where_it_began() {
+fn cancelling_restores_the_original_replicas() {
     let mut cluster = TestCluster::of(5, &[]);
     let id = cluster.create_assigned("a", &[&[0, 1, 2]], &[]);
     assert_eq!(reassign(&mut cluster, None), code(ErrorCode::NoReassignmentInProgress));
@@ -142,7 +142,7 @@ fn a_newer_reassignment_replaces_the_older() {
 }
 
 #[test]
-fn what_cannot_be_is_refused() {
+fn invalid_reassignments_are_rejected() {
     let mut cluster = TestCluster::of(4, &[]);
     cluster.create_assigned("a", &[&[0, 1, 2]], &[]);
     let invalid = code(ErrorCode::InvalidReplicaAssignment);
@@ -162,7 +162,7 @@ fn what_cannot_be_is_refused() {
 }
 
 #[test]
-fn only_what_is_under_way_is_listed() {
+fn only_ongoing_reassignments_are_listed() {
     let mut cluster = TestCluster::of(5, &[]);
     cluster.create_assigned("a", &[&[0, 1]], &[]);
     cluster.create_assigned("b", &[&[0, 1]], &[]);

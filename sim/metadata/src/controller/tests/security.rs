@@ -64,7 +64,7 @@ fn acls(cluster: &TestCluster) -> Vec<Acl> {
 }
 
 #[test]
-fn acls_come_and_go_once() {
+fn acls_are_created_and_deleted_only_once() {
     let mut cluster = TestCluster::empty(&[]);
     let alice = || creation(TOPIC, "orders", "User:alice");
     assert_eq!(create(&mut cluster, vec![alice(), creation(TOPIC, "x", "User:bob"), alice()]), [0, 0, 0]);
@@ -76,7 +76,7 @@ fn acls_come_and_go_once() {
 }
 
 #[test]
-fn rules_that_make_no_sense_are_refused_by_themselves() {
+fn invalid_acls_are_rejected_individually() {
     let mut cluster = TestCluster::empty(&[]);
     let wrong = [
         creation(ANY, "orders", "User:alice"),
@@ -136,7 +136,7 @@ fn credentials_are_kept_in_place_of_passwords() {
 }
 
 #[test]
-fn changes_that_make_no_sense_are_refused_user_by_user() {
+fn invalid_credential_changes_are_rejected_per_user() {
     let mut cluster = TestCluster::empty(&[]);
     let deletions = vec![deletion("gone", 1), deletion("both", 9)];
     let upsertions = vec![

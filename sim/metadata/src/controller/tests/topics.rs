@@ -63,7 +63,7 @@ fn a_topic_comes_with_its_configs_and_partitions() {
 }
 
 #[test]
-fn the_answer_tells_what_was_created() {
+fn response_describes_the_created_topic() {
     let mut cluster = TestCluster::of(3, &[("num.partitions", "4"), ("default.replication.factor", "3")]);
     let response = cluster.create(topic("orders", -1, -1));
     let result = &response.topics[0];
@@ -83,7 +83,7 @@ fn fenced_replicas_start_outside_the_isr() {
 }
 
 #[test]
-fn topics_that_make_no_sense_are_refused() {
+fn invalid_topics_are_rejected() {
     let mut cluster = TestCluster::of(2, &[]);
     cluster.create_assigned("my.topic", &[&[0]], &[]);
     let long = "x".repeat(250);
@@ -146,7 +146,7 @@ fn topics_that_make_no_sense_are_refused() {
 }
 
 #[test]
-fn a_request_may_only_ask_whether_or_name_a_topic_twice() {
+fn handles_validate_only_and_duplicate_names() {
     let mut cluster = TestCluster::of(1, &[]);
     let request = CreateTopicsRequest::default()
         .with_topics(vec![topic("a", 1, 1), topic("b", 1, 1), topic("a", 2, 1)])

@@ -32,7 +32,7 @@ fn members(ids: &[&str], topics: &PartitionCounts) -> Members {
 }
 
 #[test]
-fn ranges_follow_each_other_and_static_members_come_first() {
+fn ranges_are_contiguous_and_static_members_come_first() {
     let topics = counts(&[5, 3]);
     let mut members = members(&["a", "b", "c"], &topics);
     members.get_mut("c").unwrap().0 = Some("host-1".into());
@@ -56,7 +56,7 @@ fn a_third_member_gets_its_part_and_nothing_else_moves() {
 }
 
 #[test]
-fn who_alone_is_subscribed_to_a_topic_gets_less_of_the_others() {
+fn sole_subscriber_of_a_topic_gets_fewer_shared_partitions() {
     let topics = counts(&[2, 4]);
     let mut members = members(&["a", "b"], &topics);
     members.get_mut("b").unwrap().1.remove(&topic(1));
@@ -129,7 +129,7 @@ proptest! {
     }
 
     #[test]
-    fn uniform_is_even_and_moves_no_more_than_it_must(
+    fn uniform_is_balanced_with_minimal_moves(
         partitions in prop::collection::vec(0..9i32, 1..4),
         more in 0..5i32,
         old in prop::collection::btree_set(0..8u8, 1..6),

@@ -66,7 +66,7 @@ fn the_first_member_gets_everything_at_once() {
 }
 
 #[test]
-fn a_second_member_gets_its_part_once_the_first_has_given_it_up() {
+fn second_member_gets_partitions_after_the_first_revokes_them() {
     let mut driver = driver();
     driver.beat(join("a"));
     let end = driver.log_end();
@@ -132,7 +132,7 @@ fn a_silent_member_is_fenced_and_may_come_back() {
 }
 
 #[test]
-fn what_cannot_be_written_has_not_happened_and_is_tried_again() {
+fn failed_append_changes_nothing_and_is_retried() {
     let mut driver = two_members();
     driver.refuses_appends = true;
     assert_eq!(error(&mut driver, join("c")), Some(ErrorCode::CoordinatorNotAvailable));
@@ -146,7 +146,7 @@ fn what_cannot_be_written_has_not_happened_and_is_tried_again() {
 }
 
 #[test]
-fn a_member_that_does_not_give_up_what_it_must_is_fenced() {
+fn member_that_does_not_revoke_in_time_is_fenced() {
     let mut driver = driver();
     driver.beat(join("a").with_rebalance_timeout_ms(10_000));
     driver.beat(join("b"));
@@ -162,7 +162,7 @@ fn a_member_that_does_not_give_up_what_it_must_is_fenced() {
 }
 
 #[test]
-fn an_answer_that_was_lost_is_given_again_and_any_other_epoch_is_fenced() {
+fn lost_response_is_repeated_and_other_epochs_are_fenced() {
     let mut driver = driver();
     driver.beat(join("a"));
     let end = driver.log_end();
@@ -180,7 +180,7 @@ fn an_answer_that_was_lost_is_given_again_and_any_other_epoch_is_fenced() {
 }
 
 #[test]
-fn a_static_member_that_comes_back_finds_its_partitions_as_it_left_them() {
+fn returning_static_member_keeps_its_partitions() {
     let mut driver = driver();
     assert_eq!(told(&driver.beat(static_join("a", "host-1"))), (1, Some(vec![0, 1, 2, 3])));
     let instance = |request: ConsumerGroupHeartbeatRequest| request.with_instance_id(Some(text("host-1")));
@@ -215,7 +215,7 @@ fn a_static_member_that_comes_back_finds_its_partitions_as_it_left_them() {
 }
 
 #[test]
-fn an_administrator_takes_a_static_member_out() {
+fn admin_can_remove_a_static_member() {
     let mut driver = driver();
     driver.beat(static_join("a", "host-1"));
     driver.beat(join("b"));
@@ -273,7 +273,7 @@ fn new_partitions_and_new_topics_are_assigned_at_the_next_heartbeat() {
 }
 
 #[test]
-fn another_subscription_bumps_the_epoch_and_the_same_again_does_not() {
+fn only_a_changed_subscription_bumps_the_epoch() {
     let mut driver = driver();
     driver.beat(join("a"));
     let names = |names: &[&str]| Some(names.iter().map(|name| TopicName(text(name))).collect());
@@ -288,7 +288,7 @@ fn another_subscription_bumps_the_epoch_and_the_same_again_does_not() {
 }
 
 #[test]
-fn range_is_taken_if_most_ask_for_it() {
+fn most_requested_assignor_is_selected() {
     let mut driver = driver();
     driver.beat(join("a").with_server_assignor(Some(text("range"))));
     driver.beat(join("b").with_server_assignor(Some(text("range"))));
@@ -304,7 +304,7 @@ fn range_is_taken_if_most_ask_for_it() {
 }
 
 #[test]
-fn a_description_shows_what_a_member_has_and_shall_have() {
+fn describe_shows_current_and_target_assignments() {
     let mut driver = driver();
     driver.beat(join("a"));
     driver.beat(join("b"));
@@ -319,7 +319,7 @@ fn a_description_shows_what_a_member_has_and_shall_have() {
 }
 
 #[test]
-fn commits_count_only_from_members_in_their_epoch() {
+fn commits_require_the_current_member_epoch() {
     let mut driver = two_members();
     let mut commit = |version, member: &str, epoch| {
         let partition =
@@ -365,7 +365,7 @@ fn commits_count_only_from_members_in_their_epoch() {
 }
 
 #[test]
-fn a_transaction_of_a_former_epoch_commits_nothing() {
+fn transactional_commit_with_a_stale_epoch_is_rejected() {
     let mut driver = two_members();
     let mut commit = |member: &str, epoch| {
         let topic = TxnOffsetCommitRequestTopic::default()
@@ -387,7 +387,7 @@ fn a_transaction_of_a_former_epoch_commits_nothing() {
 }
 
 #[test]
-fn what_makes_no_sense_is_refused_and_leaves_no_group() {
+fn invalid_heartbeat_is_rejected_and_creates_no_group() {
     let mut driver =
         Driver::new(GroupConfig { consumer_max_size: 1, ..GroupConfig::default() }, &[("orders", 1)]);
     let cases = [

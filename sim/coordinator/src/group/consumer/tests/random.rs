@@ -150,7 +150,7 @@ fn step() -> impl Strategy<Value = Step> {
 
 proptest! {
     #[test]
-    fn partitions_have_one_reader_and_in_the_end_all_are_read(steps in prop::collection::vec(step(), 1..80)) {
+    fn partitions_are_exclusive_and_eventually_assigned(steps in prop::collection::vec(step(), 1..80)) {
         let mut partitions = 5;
         let mut driver = Driver::new(GroupConfig::default(), &[("orders", partitions)]);
         let mut clients: Vec<Client> = (0..4).map(Client::new).collect();

@@ -23,7 +23,7 @@ fn count(response: &ConsumerGroupHeartbeatResponse) -> (i32, Option<usize>) {
 }
 
 #[test]
-fn an_expression_is_resolved_when_the_first_member_comes_with_it() {
+fn regex_is_resolved_when_its_first_subscriber_joins() {
     let mut driver = driver();
     assert_eq!(count(&driver.beat(joins("a", "orders-.*"))), (1, Some(3)));
     assert_eq!(
@@ -85,7 +85,7 @@ fn topics_that_come_and_go_are_noticed_at_the_next_heartbeat() {
 }
 
 #[test]
-fn an_expression_that_nobody_has_any_more_is_forgotten() {
+fn unused_regex_is_removed() {
     let mut driver = driver();
     driver.beat(joins("a", "orders-.*"));
     driver.beat(joins("b", "orders-.*"));
@@ -125,7 +125,7 @@ fn an_expression_that_nobody_has_any_more_is_forgotten() {
 }
 
 #[test]
-fn what_is_no_expression_is_refused_and_changes_nothing() {
+fn invalid_regex_is_rejected_and_changes_nothing() {
     let mut driver = driver();
     let response = driver.beat(joins("a", "(orders"));
     assert_eq!(response.error_code, ErrorCode::InvalidRegularExpression.code());
@@ -144,7 +144,7 @@ fn what_is_no_expression_is_refused_and_changes_nothing() {
 }
 
 #[test]
-fn nobody_is_given_what_they_may_not_describe() {
+fn regex_excludes_unauthorized_topics() {
     let mut driver = driver();
     driver.hidden = Some("orders-us");
     assert_eq!(count(&driver.beat(joins("a", "orders-.*"))), (1, Some(2)));
@@ -166,7 +166,7 @@ fn nobody_is_given_what_they_may_not_describe() {
 }
 
 #[test]
-fn a_classic_member_that_joins_resolves_nothing_and_the_next_heartbeat_does() {
+fn classic_join_leaves_regex_resolution_to_the_next_heartbeat() {
     let mut driver = driver();
     driver.beat(joins("a", "orders-.*"));
     driver.set_topic("orders-cn", Some(1));

@@ -15,7 +15,7 @@ use trial_wire::{ErrorCode, ResponseKind, StrBytes, TopicName, Uuid};
 use super::driver::{Driver, GROUP, join, subscription, sync, text};
 use super::offsets::commit;
 use crate::CallId;
-use crate::group::embedded::{TopicPartitions, decode_assignment, encode_assignment};
+use crate::group::consumer_protocol::{TopicPartitions, decode_assignment, encode_assignment};
 use crate::group::record::{ConsumerGroupRecord, GroupRecord};
 use crate::group::{GroupConfig, MigrationPolicy};
 
@@ -128,7 +128,7 @@ fn group(driver: &Driver) -> String {
 }
 
 #[test]
-fn a_classic_group_is_taken_over_with_all_that_its_members_have() {
+fn upgrade_preserves_assignments() {
     let mut driver = Driver::new();
     let [one, two] = classic_group(&mut driver);
     assert_eq!(commit(&mut driver, 5, 1, &one), 0);
@@ -192,7 +192,7 @@ fn a_classic_group_is_taken_over_with_all_that_its_members_have() {
 }
 
 #[test]
-fn with_its_last_kip_848_member_gone_a_group_is_a_classic_one_and_comes_together() {
+fn group_downgrades_and_rebalances_when_last_kip_848_member_leaves() {
     let mut driver = Driver::new();
     let [one, two] = classic_group(&mut driver);
     beat(&mut driver, ("new", None), 0, None);
@@ -237,7 +237,7 @@ fn with_its_last_kip_848_member_gone_a_group_is_a_classic_one_and_comes_together
 }
 
 #[test]
-fn who_waits_in_a_classic_group_is_told_to_join_the_other_one() {
+fn upgrade_makes_waiting_members_rejoin() {
     let mut driver = Driver::new();
     let [one, two] = classic_group(&mut driver);
     let waits = driver.join(9, join_holding(&one, None, &[0, 1]).with_rebalance_timeout_ms(50_000));
@@ -257,7 +257,7 @@ fn who_waits_in_a_classic_group_is_told_to_join_the_other_one() {
 }
 
 #[test]
-fn in_the_middle_of_a_rebalance_cooperative_members_keep_what_they_say_they_have() {
+fn upgrade_during_rebalance_preserves_cooperative_ownership() {
     let mut driver = Driver::new();
     let members = classic_group(&mut driver);
     for (holds, id) in [[0, 1], [2, 3]].iter().zip(&members) {
@@ -300,7 +300,7 @@ fn a_static_member_comes_back_with_the_other_protocol() {
 }
 
 #[test]
-fn a_classic_member_has_its_own_time_to_beat_to_join_and_to_sync() {
+fn classic_member_has_session_join_and_sync_timeouts() {
     let mixed = || {
         let mut driver = Driver::new();
         beat(&mut driver, ("new", None), 0, None);
@@ -343,7 +343,7 @@ fn a_classic_member_has_its_own_time_to_beat_to_join_and_to_sync() {
 }
 
 #[test]
-fn the_policy_says_which_way_groups_may_go() {
+fn migration_policy_is_enforced() {
     for (policy, up, down) in [
         (MigrationPolicy::Disabled, false, false),
         (MigrationPolicy::Upgrade, true, false),
@@ -367,7 +367,7 @@ fn the_policy_says_which_way_groups_may_go() {
 }
 
 #[test]
-fn a_group_stays_what_it_is_when_a_classic_member_leaves() {
+fn classic_member_leaving_does_not_downgrade_the_group() {
     let config = GroupConfig { max_size: 1, ..GroupConfig::default() };
     let mut driver = Driver::with_config(config);
     beat(&mut driver, ("new", None), 0, None);
@@ -384,7 +384,7 @@ fn a_group_stays_what_it_is_when_a_classic_member_leaves() {
 }
 
 #[test]
-fn a_member_that_was_thrown_out_drops_what_it_read_before_it_comes_back() {
+fn evicted_member_must_drop_its_partitions_before_rejoining() {
     let mut driver = Driver::new();
     let [one, two] = classic_group(&mut driver);
     beat(&mut driver, ("new", None), 0, None);
@@ -398,7 +398,7 @@ fn a_member_that_was_thrown_out_drops_what_it_read_before_it_comes_back() {
 }
 
 #[test]
-fn a_classic_member_that_the_others_could_not_go_on_with_is_refused() {
+fn incompatible_classic_member_is_rejected() {
     let mut driver = Driver::new();
     beat(&mut driver, ("new", None), 0, None);
     let id = driver.new_member_id();

@@ -18,7 +18,7 @@ use super::super::offsets::commit;
 use super::{ILLEGAL, REBALANCE, UNKNOWN, beat, given, group, holding, leave, read_assignment};
 use crate::CallId;
 use crate::group::GroupConfig;
-use crate::group::embedded::Subscription;
+use crate::group::consumer_protocol::Subscription;
 
 const PARTITIONS: i32 = 4;
 
@@ -284,7 +284,7 @@ fn step() -> impl Strategy<Value = Step> {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
     #[test]
-    fn partitions_have_one_reader_and_in_the_end_all_are_read(
+    fn partitions_are_exclusive_and_eventually_assigned(
         cooperative in any::<bool>(),
         begin in prop::array::uniform4(any::<bool>()),
         steps in prop::collection::vec(step(), 1..150),

@@ -118,7 +118,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_version_is_read_and_newer_ones_as_the_newest() {
+    fn decodes_all_known_and_future_versions() {
         let topics = b"\0\0\0\x01\0\x06orders";
         let user_data = b"\0\0\0\x02ab";
         let owned = b"\0\0\0\x01\0\x06orders\0\0\0\x02\0\0\0\x01\0\0\0\x03";
@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn an_assignment_is_in_the_version_of_the_subscription() {
+    fn assignment_uses_the_subscription_version() {
         let given = [TopicPartitions { topic: "orders", partitions: vec![0, 2] }];
         for (version, subscription) in [(0, &b"\0\0"[..]), (1, b"\0\x01"), (3, b"\0\x09")] {
             let bytes = encode_assignment(&given, subscription);
