@@ -1,8 +1,9 @@
 //! The log directories at the start of the process: whose they are, and which can be used.
 
+use trial_node::path_in;
 use trial_node::{Io, OpenError};
 use trial_storage::log_dir::{
-    MetaProperties, path_in, read_meta_properties, take_clean_shutdown, write_meta_properties,
+    MetaProperties, read_meta_properties, take_clean_shutdown, write_meta_properties,
 };
 
 use crate::BrokerConfig;

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use trial_node::path_in;
 use trial_node::{ConnId, Endpoint, Io, LeaderEpoch, NodeId, Now, OpenError, TraceEvent};
 use trial_raft::{Env, Output, Raft, RaftConfig, RequestId, RequestToken};
-use trial_storage::log_dir::path_in;
 use trial_wire::RequestKind;
 
 use crate::channel::{ChannelId, Completion, Purpose};

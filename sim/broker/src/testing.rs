@@ -1,7 +1,7 @@
 //! What unit tests of state machines need: surroundings, and the effects of one call.
 
+use trial_disk::SimDisk;
 use trial_node::{Effect, Io, Now, Rng, Time};
-use trial_storage::SimDisk;
 
 /// The surroundings of a node in a test.
 pub(crate) struct Surroundings {

@@ -4,8 +4,8 @@ mod harness;
 
 use harness::Cluster;
 use trial_broker::BROKER_PORT;
+use trial_disk::{DiskFault, DiskPart, FailingOps};
 use trial_node::{HaltReason, Rng, Span};
-use trial_storage::disk::fault::{DiskFault, DiskPart, FailingOps};
 use trial_wire::messages::create_topics_request::CreatableTopic;
 use trial_wire::messages::metadata_request::MetadataRequestTopic;
 use trial_wire::messages::metadata_response::MetadataResponsePartition;

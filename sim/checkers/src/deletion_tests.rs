@@ -1,12 +1,13 @@
 //! What may go is not missed; what may not is found to be gone.
 
 use bytes::Bytes;
+use trial_disk::SimDisk;
 use trial_node::view::BatchView;
 use trial_node::{
     ClientEvent, Content, LeaderEpoch, NodeId, Now, Offset, ProducerId, RecordId, Span, Time,
     TopicIdPartition, TopicPartition,
 };
-use trial_storage::{AppendOrigin, LogConfig, LogOpen, SimDisk, UnifiedLog};
+use trial_storage::{AppendOrigin, LogConfig, LogOpen, UnifiedLog};
 use trial_wire::{BatchBuilder, Compression, TopicName, Uuid};
 
 use crate::testing::{Fake, FakeReplica, TP, batch, evidence};

@@ -124,8 +124,9 @@ pub(crate) fn judge(now: Now, node: NodeId, live: &UnifiedLog, disk: &mut dyn Di
 
 #[cfg(test)]
 mod tests {
+    use trial_disk::SimDisk;
     use trial_node::Time;
-    use trial_storage::{AppendOrigin, LogConfig, SimDisk};
+    use trial_storage::{AppendOrigin, LogConfig};
     use trial_wire::{BatchBuilder, Compression};
 
     use super::*;

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
 pub use compare::Compare;
-use trial_net::TimeScale;
+use trial_server::TimeScale;
 
 /// Puts a Kafka cluster on trial.
 ///

@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use std::time::Instant;
 
 use anyhow::{Context, Result};
-use trial_net::session::{Checkpoint, Ending, ReplayError, Replayed, Session, replay as replay_session};
 use trial_reports::{RunRecord, Verdict};
+use trial_server::session::{Checkpoint, Ending, ReplayError, Replayed, Session, replay as replay_session};
 
 use crate::args::Replay;
 use crate::out::{complain, say};

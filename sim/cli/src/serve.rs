@@ -6,11 +6,11 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Error, Result, bail};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-use trial_net::session::{Entry, Journal, Outcome, RecordError, Recorded};
-use trial_net::{Certified, Cluster, Doors, Limits, Order, Server, Tally, TimeScale, Tls};
 use trial_reports::{RunRecord, Verdict};
 use trial_runner::DataDir;
 use trial_scenarios::Scenario;
+use trial_server::session::{Entry, Journal, Outcome, RecordError, Recorded};
+use trial_server::{Certified, Cluster, Doors, Limits, Order, Server, Tally, TimeScale, Tls};
 
 use crate::args::Serve;
 use crate::out::say;

@@ -3,11 +3,11 @@
 use anyhow::{Context, Result};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
-use trial_net::session::Checkpoint;
-use trial_net::{Cluster, FaultId, Order};
 use trial_node::{ConnId, Endpoint, Input, Request, Time};
 use trial_runner::{Run, RunError, RunOptions};
 use trial_scenarios::{GroupProtocol, Scenario, Variant};
+use trial_server::session::Checkpoint;
+use trial_server::{Cluster, FaultId, Order};
 use trial_wire::message::MessageError;
 
 /// All that decides what a session is, beside what comes in from outside: the header of its record.

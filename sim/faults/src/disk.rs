@@ -1,8 +1,8 @@
 //! Faults of disks, as a plan writes them: `disk_error = { on = "broker-1", partition = "orders-0", ops = ["read"] }`.
 
 use serde::{Deserialize, Serialize};
+use trial_disk::{DiskFault, DiskPart, FailingOps};
 use trial_node::quantity::{self, format_bytes};
-use trial_storage::disk::fault::{DiskFault, DiskPart, FailingOps};
 
 use crate::fault::{Fault, FaultKind};
 use crate::plan::{PlanError, value};

@@ -3,9 +3,9 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use trial_disk::{DiskFault, DiskPart};
 use trial_node::quantity::{format_bandwidth, format_signed_span};
 use trial_node::{Span, TopicPartition};
-use trial_storage::disk::fault::{DiskFault, DiskPart};
 
 use crate::disk;
 use crate::target::{Hosts, ResolveError, Roles, Target, parse_partition};

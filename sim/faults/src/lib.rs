@@ -18,4 +18,4 @@ pub use fault::{Commands, Fault, FaultKind, Leadership, Links, ResolvedFault};
 pub use nemesis::{Nemesis, NemesisError};
 pub use plan::{FaultEntry, FaultPlan, Moment, PlanError, Repeats, What};
 pub use target::{Hosts, ResolveError, Roles, Target, parse_partition};
-pub use trial_storage::disk::fault::{DiskFault, DiskPart, FailingOps};
+pub use trial_disk::{DiskFault, DiskPart, FailingOps};

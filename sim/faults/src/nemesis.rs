@@ -1,7 +1,7 @@
 //! A random plan from a seed.
 
+use trial_disk::{DiskFault, DiskPart, FailingOps};
 use trial_node::{Rng, Span};
-use trial_storage::disk::fault::{DiskFault, DiskPart, FailingOps};
 
 use crate::fault::{Fault, FaultKind, Leadership, Links};
 use crate::plan::{FaultEntry, FaultPlan};

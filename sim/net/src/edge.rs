@@ -10,7 +10,7 @@ use trial_wire::{ApiKey, RequestKind};
 
 /// Why a connection is closed for what came in on it.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum Refused {
+pub enum Refused {
     /// It is no request.
     #[error(transparent)]
     Frame(FrameError),
@@ -50,12 +50,12 @@ impl From<FrameError> for Refused {
 ///
 /// As in Kafka's socket server, a version of ApiVersions that we do not know is a request all the same, which the broker
 /// answers with what it knows (KIP-511); every other request that is not served ends the connection.
-pub(crate) fn request(frame: Bytes) -> Result<Request, Refused> {
+pub fn request(frame: Bytes) -> Result<Request, Refused> {
     read_request(frame, Some(Listener::Broker))
 }
 
 /// The same, of a frame to a certain listener, or to one of which only the node knows what it serves.
-pub(crate) fn read_request(mut frame: Bytes, listener: Option<Listener>) -> Result<Request, Refused> {
+pub fn read_request(mut frame: Bytes, listener: Option<Listener>) -> Result<Request, Refused> {
     let header = decode_request_header(&mut frame)?;
     let (api, version) = (header.api, header.version);
     let served = |line: &Api| listener.is_none_or(|listener| line.served_on(listener));
@@ -78,7 +78,7 @@ pub(crate) fn read_request(mut frame: Bytes, listener: Option<Listener>) -> Resu
 }
 
 /// Whether the request gets a response. Produce with `acks=0` does not.
-pub(crate) fn is_answered(request: &Request) -> bool {
+pub fn is_answered(request: &Request) -> bool {
     !matches!(&*request.body, RequestKind::Produce(produce) if produce.acks == 0)
 }
 

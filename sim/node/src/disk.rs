@@ -152,3 +152,8 @@ pub trait Disk {
     /// [`DiskError::Failed`].
     fn sync_folder(&mut self, folder: &str) -> Result<(), DiskError>;
 }
+
+/// Where `name` is that is directly in the log directory `dir`.
+pub fn path_in(dir: &str, name: &str) -> String {
+    if dir.is_empty() { name.to_owned() } else { format!("{dir}/{name}") }
+}

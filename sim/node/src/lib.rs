@@ -25,7 +25,7 @@ pub mod trace;
 pub mod view;
 
 pub use deadlines::Deadlines;
-pub use disk::{Disk, DiskError, FileId};
+pub use disk::{Disk, DiskError, FileId, path_in};
 pub use history::{
     ClientEvent, Content, GroupEvent, PolledRecord, RecordId, RunMark, TransactionEvent, TransactionId,
     TransactionOutcome,

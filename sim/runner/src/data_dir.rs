@@ -6,10 +6,10 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
+use trial_disk::FileDisk;
+use trial_disk::SimDisk;
 use trial_node::{DiskError, Span};
 use trial_scenarios::{Scenario, plan};
-use trial_storage::disk::file::FileDisk;
-use trial_storage::disk::sim::SimDisk;
 use trial_storage::log_dir::META_PROPERTIES;
 use trial_world::HostId;
 

@@ -195,7 +195,8 @@ impl Index<TimeEntry> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{SimDisk, whole_file};
+    use crate::whole_file;
+    use trial_disk::SimDisk;
 
     fn overwrite(disk: &mut SimDisk, content: &'static [u8]) {
         whole_file::write(disk, "i", Bytes::from_static(content)).unwrap();

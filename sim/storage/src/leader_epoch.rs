@@ -145,7 +145,7 @@ impl LeaderEpochCache {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::SimDisk;
+    use trial_disk::SimDisk;
 
     fn cache(entries: &[(i32, i64)]) -> LeaderEpochCache {
         let mut cache = LeaderEpochCache::default();

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use trial_node::path_in;
 use trial_node::{Disk, DiskError, NodeId, Offset, OpenError};
 use trial_wire::Uuid;
 
@@ -68,11 +69,6 @@ pub struct PartitionFolder {
     pub partition: i32,
     /// The topic's id, from `partition.metadata`; `None` if the file is missing.
     pub topic_id: Option<Uuid>,
-}
-
-/// Where `name` is that is directly in the log directory `dir`.
-pub fn path_in(dir: &str, name: &str) -> String {
-    if dir.is_empty() { name.to_owned() } else { format!("{dir}/{name}") }
 }
 
 /// Reads `meta.properties`; `None` in a log directory that was never formatted.
@@ -328,7 +324,8 @@ mod tests {
     use trial_node::Rng;
 
     use super::*;
-    use crate::{LogConfig, LogOpen, SimDisk, UnifiedLog};
+    use crate::{LogConfig, LogOpen, UnifiedLog};
+    use trial_disk::SimDisk;
 
     fn text(disk: &mut SimDisk, path: &str) -> String {
         String::from_utf8(whole_file::read(disk, path).unwrap().unwrap().to_vec()).unwrap()

@@ -76,7 +76,8 @@ impl Index<AbortedTxn> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{SimDisk, whole_file};
+    use crate::whole_file;
+    use trial_disk::SimDisk;
 
     fn txn(producer: i64, first: i64, last: i64, stable: i64) -> AbortedTxn {
         AbortedTxn {

@@ -1,7 +1,8 @@
 //! What appending takes of the heap: something for a batch, nothing for a record.
 
+use trial_disk::{FileDisk, SimDisk};
 use trial_node::{Disk, LeaderEpoch};
-use trial_storage::{AppendOrigin, FileDisk, LogConfig, LogOpen, SimDisk, UnifiedLog};
+use trial_storage::{AppendOrigin, LogConfig, LogOpen, UnifiedLog};
 use trial_wire::{Batch, BatchBuilder, Compression};
 
 const BATCHES: u64 = 200;

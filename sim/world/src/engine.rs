@@ -1,8 +1,8 @@
 //! What whoever carries out a scenario needs of the engine that it runs on.
 
+use trial_disk::SimDisk;
 use trial_faults::{Commands, Fault, ResolvedFault};
 use trial_node::{Node, Now, Time};
-use trial_storage::disk::sim::SimDisk;
 
 use crate::config::{HostSpec, MachineProfile};
 use crate::error::WorldError;

@@ -2,8 +2,8 @@
 
 use std::collections::VecDeque;
 
+use trial_disk::{DiskUsage, SimDisk};
 use trial_node::{CloseReason, Effect, Rng, Signal, Span, Time};
-use trial_storage::disk::sim::{DiskUsage, SimDisk};
 
 use crate::clock::WallClock;
 use crate::config::{CpuProfile, DiskProfile, MachineProfile};

@@ -3,8 +3,8 @@
 use std::fmt;
 use std::ops::ControlFlow;
 
+use trial_disk::SimDisk;
 use trial_node::{CloseReason, ConnId, Effect, HaltReason, Node, OpenError, Signal, Time};
-use trial_storage::disk::sim::SimDisk;
 use trial_wire::ApiKey;
 
 use crate::world::HostId;

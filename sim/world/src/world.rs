@@ -1,7 +1,7 @@
 //! The world itself: hosts, events, time.
 
+use trial_disk::SimDisk;
 use trial_node::{Effect, Node, Now, Time};
-use trial_storage::disk::sim::SimDisk;
 
 use crate::config::{HostSpec, LinkProfile, MachineProfile, WorldConfig};
 use crate::error::WorldError;

@@ -7,8 +7,9 @@
 use std::collections::BTreeSet;
 
 use trial_metadata::RESERVED_DIRECTORIES;
+use trial_node::path_in;
 use trial_node::{Disk, DiskError, NodeId, OpenError, TopicIdPartition, TraceEvent};
-use trial_storage::log_dir::{self, path_in};
+use trial_storage::log_dir::{self};
 use trial_storage::{ReadError, UnifiedLog};
 use trial_wire::{ErrorCode, Uuid};
 

@@ -5,12 +5,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use trial_broker::{Broker, BrokerConfig};
+use trial_disk::SimDisk;
 use trial_node::view::BrokerView;
 use trial_node::{
     CloseReason, ConnId, Effect, Endpoint, HaltReason, Input, Io, Message, Node, NodeId, Now, Request, Rng,
     Signal, Span, Time, TraceEvent,
 };
-use trial_storage::SimDisk;
 use trial_wire::api::latest;
 use trial_wire::message::request_api;
 use trial_wire::{ApiKey, RequestKind, ResponseKind, StrBytes};

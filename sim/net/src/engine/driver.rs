@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
+use trial_disk::SimDisk;
 use trial_faults::{Commands, Fault, ResolvedFault};
 use trial_node::{CloseReason, Effect, Node, Now, Span, Time};
-use trial_storage::SimDisk;
 use trial_world::{
     Checkpoint, Counters, Engine, EventRecord, FaultError, HostId, HostSpec, Kind, Observer, RunEnd,
     TraceHash, WorldConfig, WorldError,

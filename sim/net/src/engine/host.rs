@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
 use tokio::sync::mpsc::UnboundedSender;
+use trial_disk::SimDisk;
 use trial_node::{CloseReason, ConnId, Endpoint, Node, Rng, Signal, Time};
-use trial_storage::SimDisk;
 use trial_wire::ApiKey;
 use trial_world::{HostSpec, HostState, WallClock, WorldConfig};
 

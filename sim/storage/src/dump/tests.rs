@@ -5,7 +5,8 @@ use trial_wire::messages::EndTxnMarker;
 use trial_wire::{BatchBuilder, Compression};
 
 use super::*;
-use crate::{AppendOrigin, LogConfig, LogOpen, SimDisk, UnifiedLog, whole_file};
+use crate::{AppendOrigin, LogConfig, LogOpen, UnifiedLog, whole_file};
+use trial_disk::SimDisk;
 
 const NOW: i64 = 1_700_000_000_000;
 

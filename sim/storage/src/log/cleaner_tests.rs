@@ -10,7 +10,7 @@ use trial_wire::{Batch, BatchBuilder, Compression, ControlRecord};
 
 use super::model_tests::Stopping;
 use super::*;
-use crate::SimDisk;
+use trial_disk::SimDisk;
 
 const NOW: i64 = 1_700_000_000_000;
 const DAY: i64 = 24 * 3_600_000;

@@ -6,9 +6,11 @@ use trial_wire::batch::BatchBuilder;
 use trial_wire::{Compression, StrBytes};
 
 use super::{AppendOrigin, LogOpen, ReadError, RecoveryReport, UnifiedLog};
-use crate::disk::fault::{DiskFault, DiskPart};
-use crate::log_dir::{self, CheckpointFile, path_in};
-use crate::{LogConfig, SimDisk};
+use crate::LogConfig;
+use crate::log_dir::{self, CheckpointFile};
+use trial_disk::SimDisk;
+use trial_disk::{DiskFault, DiskPart};
+use trial_node::path_in;
 
 const FOLDER: &str = "orders-0";
 const BATCHES: u8 = 60;

@@ -12,7 +12,8 @@ use trial_wire::messages::EndTxnMarker;
 use trial_wire::{Batch, BatchBuilder, Batches, Compression, ControlRecord};
 
 use super::*;
-use crate::{FileDisk, SimDisk};
+use trial_disk::{FileDisk, SimDisk};
+
 use cleaning::Cleaning;
 pub(super) use disks::Stopping;
 use disks::TestDisk;

@@ -10,7 +10,8 @@ use trial_wire::batch::HEADER_LEN;
 use trial_wire::{Batch, BatchBuilder, Compression, ControlRecord, Uuid, messages::EndTxnMarker};
 
 use super::*;
-use crate::{SimDisk, TimestampType, whole_file};
+use crate::{TimestampType, whole_file};
+use trial_disk::SimDisk;
 
 const NOW: i64 = 1_700_000_000_000;
 

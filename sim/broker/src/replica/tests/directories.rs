@@ -1,6 +1,6 @@
 //! Log directories that fail.
 
-use trial_storage::disk::fault::{DiskFault, DiskPart, FailingOps};
+use trial_disk::{DiskFault, DiskPart, FailingOps};
 
 use trial_storage::log_dir::{MetaProperties, write_meta_properties};
 

@@ -13,11 +13,11 @@ mod transactions;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::Bytes;
+use trial_disk::SimDisk;
 use trial_node::view::BatchView;
 use trial_node::{
     ConnId, Endpoint, LeaderEpoch, NodeId, Now, Offset, Rng, Span, Time, TopicIdPartition, TraceEvent,
 };
-use trial_storage::SimDisk;
 use trial_wire::messages::alter_partition_response::{PartitionData, TopicData};
 use trial_wire::messages::fetch_request::{FetchPartition, FetchTopic};
 use trial_wire::messages::produce_request::{PartitionProduceData, TopicProduceData};

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use trial_node::{Disk, DiskError, FileId, Rng};
 
 use super::Crash;
-use crate::{FileDisk, SimDisk};
+use trial_disk::{FileDisk, SimDisk};
 
 /// A disk that refuses every change after the first few.
 pub(in crate::log) struct Stopping<'a> {

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use trial_net::session::{Ending, ReplayError, Replayed, Session, SessionError, replay};
+use trial_server::session::{Ending, ReplayError, Replayed, Session, SessionError, replay};
 
 use super::control::ask;
 use super::{Plain, Running, brokers, fetch, produce, values, with_topic};

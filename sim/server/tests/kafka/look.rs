@@ -11,8 +11,8 @@ use rcgen::{
 use trial_net::remote::{
     ClientProperties, ClusterAdmin, ClusterError, NewTopic, Obstacle, Security, bootstrap, look,
 };
-use trial_net::{Doors, TimeScale, Tls};
 use trial_node::Endpoint;
+use trial_server::{Doors, TimeScale, Tls};
 use trial_wire::ErrorCode;
 
 use super::{Plain, Running, brokers};

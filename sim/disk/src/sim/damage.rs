@@ -7,10 +7,10 @@ use bytes::{Bytes, BytesMut};
 use trial_node::{Disk, FileId, Rng};
 
 use super::{File, Kind, NameOp, SimDisk};
-use crate::disk::fault::{DiskPart, EVERY_FILE};
-use crate::disk::faulty::{Faults, SECTOR};
-use crate::disk::rope::Rope;
-use crate::log_dir::path_in;
+use crate::fault::{DiskPart, EVERY_FILE};
+use crate::faulty::{Faults, SECTOR};
+use crate::rope::Rope;
+use trial_node::path_in;
 
 impl File {
     /// Each sector of what was not synced is on the device or not by itself, up to where the length was written.
@@ -38,20 +38,20 @@ impl File {
 
 impl SimDisk {
     /// The path that an open file was opened with.
-    pub(in crate::disk) fn path(&self, file: FileId) -> &str {
+    pub(crate) fn path(&self, file: FileId) -> &str {
         &self.handle(file).path
     }
 
     #[inline]
-    pub(in crate::disk) fn faults(&self) -> Option<&Faults> {
+    pub(crate) fn faults(&self) -> Option<&Faults> {
         self.faults.as_deref()
     }
 
-    pub(in crate::disk) fn faults_mut(&mut self) -> &mut Faults {
+    pub(crate) fn faults_mut(&mut self) -> &mut Faults {
         self.faults.get_or_insert_default()
     }
 
-    pub(in crate::disk) fn forget_faults(&mut self) {
+    pub(crate) fn forget_faults(&mut self) {
         self.faults = None;
     }
 
@@ -80,13 +80,13 @@ impl SimDisk {
     }
 
     /// How many bytes the files in a folder have.
-    pub(in crate::disk) fn used(&self, folder: Option<&str>) -> u64 {
+    pub(crate) fn used(&self, folder: Option<&str>) -> u64 {
         self.files_in(folder).iter().filter_map(|(path, _)| Some(self.file_at(path)?.content.len())).sum()
     }
 
     /// The files in a folder that are called `name` or end with it behind a dot ([`EVERY_FILE`] for all), and of which `wanted` takes as much as is synced;
     /// sorted.
-    pub(in crate::disk) fn files_called(
+    pub(crate) fn files_called(
         &self,
         folder: Option<&str>,
         name: &str,
@@ -103,23 +103,23 @@ impl SimDisk {
     }
 
     /// How much of a file is on the device.
-    pub(in crate::disk) fn synced_len(&self, path: &str) -> u64 {
+    pub(crate) fn synced_len(&self, path: &str) -> u64 {
         self.file_at(path).map_or(0, |file| file.synced)
     }
 
-    pub(in crate::disk) fn content_len(&self, path: &str) -> u64 {
+    pub(crate) fn content_len(&self, path: &str) -> u64 {
         self.file_at(path).map_or(0, |file| file.content.len())
     }
 
     /// A byte of a file as the device has it, which must be there.
-    pub(in crate::disk) fn peek(&self, path: &str, position: u64) -> u8 {
+    pub(crate) fn peek(&self, path: &str, position: u64) -> u8 {
         let file = self.file_at(path).expect("the caller has found it");
         let written = || file.content.clone().read(position, 1)[0];
         file.damage.get(&position).copied().unwrap_or_else(written)
     }
 
     /// The device puts other bytes where a file has some. Who looks past the faults still sees what was written.
-    pub(in crate::disk) fn overwrite(&mut self, path: &str, position: u64, bytes: &[u8]) {
+    pub(crate) fn overwrite(&mut self, path: &str, position: u64, bytes: &[u8]) {
         let written = self.mirror.also(|folder| folder.overwrite(path, position, bytes));
         // It is kept for who comes next.
         drop(written);
@@ -129,7 +129,7 @@ impl SimDisk {
 
     /// What was read at `position` of an open file, as the device has it.
     #[inline]
-    pub(in crate::disk) fn as_on_device(&self, file: FileId, position: u64, bytes: Bytes) -> Bytes {
+    pub(crate) fn as_on_device(&self, file: FileId, position: u64, bytes: Bytes) -> Bytes {
         if !self.damaged || self.damage_at(file, position, bytes.len()).next().is_none() {
             return bytes;
         }
@@ -140,7 +140,7 @@ impl SimDisk {
 
     /// As [`SimDisk::as_on_device`], in place.
     #[inline]
-    pub(in crate::disk) fn damage_into(&self, file: FileId, position: u64, out: &mut [u8]) {
+    pub(crate) fn damage_into(&self, file: FileId, position: u64, out: &mut [u8]) {
         if self.damaged {
             self.damage_at(file, position, out.len()).for_each(|(at, byte)| out[at] = byte);
         }
@@ -159,7 +159,7 @@ impl SimDisk {
     }
 
     /// Takes a file's name away for good. Who has it open keeps it.
-    pub(in crate::disk) fn lose_file(&mut self, path: &str) {
+    pub(crate) fn lose_file(&mut self, path: &str) {
         let removed = self.mirror.also(|folder| folder.remove(path));
         // It is kept for who comes next.
         drop(removed);
@@ -191,7 +191,7 @@ impl SimDisk {
     }
 
     /// The device writes what it had said that it had written, except where it loses syncs still.
-    pub(in crate::disk) fn settle_lost_syncs(&mut self) {
+    pub(crate) fn settle_lost_syncs(&mut self) {
         let lost = self.nodes_that_lose_syncs();
         for id in (0..self.nodes.len() as u32).filter(|id| !lost.contains(id)) {
             match self.nodes[id as usize].as_mut().map(|node| &mut node.kind) {

@@ -10,8 +10,8 @@ use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedN
 use tokio_rustls::rustls::crypto::ring::default_provider;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use tokio_rustls::rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
-use trial_net::{Certified, Doors, TimeScale, Tls};
 use trial_node::Request;
+use trial_server::{Certified, Doors, TimeScale, Tls};
 use trial_wire::frame::{encode_request_frame, split};
 use trial_wire::messages::ApiVersionsRequest;
 use trial_wire::{RequestKind, StrBytes};

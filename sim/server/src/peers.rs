@@ -7,10 +7,10 @@ use trial_node::{ConnId, Endpoint, Input, Request};
 use trial_wire::frame::encode_request_frame;
 
 use crate::cluster::Cluster;
-use crate::edge::is_answered;
 use crate::limits::Limits;
 use crate::socket::{Event, Link, PeerId, Queued};
 use crate::tally::Tally;
+use trial_net::edge::is_answered;
 
 /// How many bytes may wait for a broker on a connection before its client is held back, where no response says that a
 /// request is done.

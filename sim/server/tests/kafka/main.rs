@@ -16,9 +16,9 @@ use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use trial_broker::{Broker, BrokerConfig};
-use trial_net::session::{Checkpoint, Entry, Journal, Outcome, Recorded};
-use trial_net::{Cluster, Doors, FaultId, Order, Server, Stop, Tally, TimeScale};
 use trial_node::{ConnId, Endpoint, Input, NodeId, Request, Span, Time};
+use trial_server::session::{Checkpoint, Entry, Journal, Outcome, Recorded};
+use trial_server::{Cluster, Doors, FaultId, Order, Server, Stop, Tally, TimeScale};
 use trial_wire::frame::{decode_response_frame, encode_request_frame, split};
 use trial_wire::message::{MessageError, request_api};
 use trial_wire::messages::create_topics_request::CreatableTopic;

@@ -22,6 +22,7 @@ use hyper::header::{ALLOW, CONTENT_TYPE, HeaderValue, ORIGIN};
 use hyper::service::service_fn;
 use hyper::{Method, Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
+use serde_json::json;
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 
@@ -94,7 +95,7 @@ async fn carry_out(wish: Wish, events: &Sender<Event>) -> Option<Result<String, 
         }
         Wish::Stop => {
             events.send(Event::Stop).ok()?;
-            Some(Ok("{\"stopping\":true}".to_owned()))
+            Some(Ok(json!({ "stopping": true }).to_string()))
         }
     }
 }
@@ -168,27 +169,6 @@ fn json(status: StatusCode, mut body: String) -> Response<Full<Bytes>> {
     response
 }
 
-/// An error as JSON.
-fn error(what: &str) -> String {
-    let mut text = String::from("{\"error\":\"");
-    for c in what.chars() {
-        match c {
-            '"' => text.push_str("\\\""),
-            '\\' => text.push_str("\\\\"),
-            '\n' => text.push_str("\\n"),
-            c if c < ' ' => text.push_str(&format!("\\u{:04x}", u32::from(c))),
-            c => text.push(c),
-        }
-    }
-    text + "\"}"
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_error_is_json_whatever_it_quotes() {
-        assert_eq!(error("no \"x\\y\"\n\u{1}"), r#"{"error":"no \"x\\y\"\n\u0001"}"#);
-    }
+fn error(message: &str) -> String {
+    json!({ "error": message }).to_string()
 }

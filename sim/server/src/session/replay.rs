@@ -7,7 +7,7 @@ use trial_node::{ConnId, Endpoint, Time};
 use super::entry::{Checkpoint, Entry, Outcome};
 use super::reader::{Session, SessionError};
 use crate::cluster::Cluster;
-use crate::edge;
+use trial_net::edge;
 
 /// A session that was done to a cluster.
 #[derive(Debug)]

@@ -3,7 +3,7 @@
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 
-use trial_net::{Doors, Server};
+use trial_server::{Doors, Server};
 
 use super::{Running, brokers};
 

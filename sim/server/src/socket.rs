@@ -17,11 +17,11 @@ use trial_wire::message::MessageError;
 use trial_wire::{ApiKey, RequestKind, ResponseKind};
 
 use crate::advertised::Advertised;
-use crate::edge::{self, Refused};
 use crate::limits::Seat;
 use crate::order::Order;
 use crate::outgoing::Outgoing;
 use crate::tls::Tls;
+use trial_net::edge::{self, Refused};
 
 /// `socket.request.max.bytes`: the largest request, in bytes.
 pub(crate) const REQUEST_MAX: usize = 100 << 20;

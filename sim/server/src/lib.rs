@@ -1,0 +1,35 @@
+//! The server behind `trial serve`: connects real clients to a simulated cluster.
+//!
+//! Each broker of a [`Cluster`] gets a TCP listener. Call [`Server::bind`], then [`Server::run`].
+//!
+//! One thread owns the cluster and keeps its clock in step with the real one. Each socket has a reading and a
+//! writing task, which reach that thread through channels.
+//!
+//! Architecture invariant: only requests reach the cluster, never ports or addresses. The same requests at
+//! the same virtual times therefore give the same run.
+
+#![allow(clippy::disallowed_types, reason = "engines and servers may read the real clock; nodes may not")]
+
+mod advertised;
+mod clock;
+mod cluster;
+mod control;
+mod limits;
+mod order;
+mod outgoing;
+mod peers;
+mod server;
+mod socket;
+mod tally;
+mod tls;
+
+pub mod session;
+
+pub use clock::TimeScale;
+pub use cluster::Cluster;
+pub use limits::Limits;
+pub use order::{FaultId, Order};
+pub use peers::{Certified, Doors};
+pub use server::{ListenError, Server, Stop};
+pub use tally::Tally;
+pub use tls::{Tls, TlsError};
