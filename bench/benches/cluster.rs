@@ -1,7 +1,7 @@
-//! How fast a whole cluster runs with all checkers on: `leader-crash` and, without load, `idle`.
+//! Benchmarks a whole cluster with all checkers on, under load (`leader-crash`) and without (`idle`).
 //!
-//! Criterion's elements per second are simulated RPCs per second for `leader-crash`, and simulated seconds per second for
-//! `idle`. `scripts/speed` prints both for both, and CPU time instead of wall time.
+//! Criterion's elements are simulated RPCs for `leader-crash` and simulated seconds for `idle`.
+//! `scripts/speed` prints both rates for both scenarios, using CPU time instead of wall time.
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use trial_runner::{Finished, Run, RunOptions};

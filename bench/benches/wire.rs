@@ -1,4 +1,4 @@
-//! What a record batch's life and a message's encoding cost.
+//! Benchmarks building, validating and reading record batches, and encoding messages.
 
 use bytes::{Bytes, BytesMut};
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
@@ -11,7 +11,7 @@ use trial_wire::{Batch, BatchBuilder, Compression, RequestKind, ResponseKind, Uu
 
 const CODECS: [Compression; 5] =
     [Compression::None, Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd];
-/// No batch here decompresses to more.
+/// Decompression limit in bytes, larger than any batch here.
 const LIMIT: usize = 1 << 20;
 const TOPIC: Uuid = Uuid::from_u128(7);
 const VERSION: i16 = 17;

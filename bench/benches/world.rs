@@ -1,6 +1,6 @@
-//! How fast the world itself is: two typed nodes that answer each other over a 100 µs link.
+//! Benchmarks the simulator itself: two nodes play ping-pong over a 100 µs link.
 //!
-//! Messages per second are criterion's elements per second: every delivered message counts, requests and responses.
+//! Criterion's elements are delivered messages, counting both requests and responses.
 
 use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
 use trial_node::{ConnId, Endpoint, Input, Io, Node, Now, OpenError, Request, Response, Span, Time};
@@ -9,18 +9,18 @@ use trial_wire::messages::{fetch_request, fetch_response};
 use trial_wire::{RequestKind, ResponseKind, StrBytes};
 use trial_world::{HostSpec, Ignore, MachineProfile, Wire, World, WorldConfig};
 
-/// What the nodes say to each other.
+/// The API that the nodes call.
 #[derive(Clone, Copy)]
 enum Talk {
-    /// A heartbeat: the smallest message of use.
+    /// The smallest realistic message.
     Heartbeat,
-    /// A fetch of one partition, empty, as an idle follower's.
+    /// An empty single-partition fetch, like an idle follower's.
     Fetch,
 }
 
 #[derive(Clone)]
 struct Config {
-    /// Whom to send requests to; `None` answers them.
+    /// The server to send requests to; `None` if this node is the server.
     to: Option<Endpoint>,
     talk: Talk,
 }

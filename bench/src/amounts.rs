@@ -1,4 +1,4 @@
-//! Rates, sizes and lengths of time as people type them on a command line.
+//! Parses rates, sizes and durations given on the command line.
 
 use trial_node::Span;
 
@@ -50,12 +50,13 @@ fn wrong(text: &str, wanted: &str) -> String {
     format!("{text:?} is not {wanted}")
 }
 
-/// A number, with points and thousands' separators as people write them, and what follows it. `scale` times the number.
+/// Parses a leading number, which may have a decimal point and thousands separators. Returns the number times
+/// `scale`, and the remaining text.
 fn number(text: &str, scale: u64) -> Option<(u64, &str)> {
     let text = text.trim_start();
     let end = text.find(|c: char| !(c.is_ascii_digit() || ".,_'".contains(c))).unwrap_or(text.len());
     let (digits, rest) = text.split_at(end);
-    // 1,000 is a thousand; 1,5 and 1,50 could be anything.
+    // 1,000 is a thousand; 1,5 and 1,50 are ambiguous.
     let groups: Vec<&str> = digits.split([',', '_', '\'']).collect();
     let (first, others) = groups.split_first()?;
     let last = others.len().checked_sub(1);
@@ -77,7 +78,7 @@ fn number(text: &str, scale: u64) -> Option<(u64, &str)> {
     Some((u64::try_from(value).ok()?, rest.trim_start()))
 }
 
-/// The factor of the unit that `text` begins with, in whatever letter case, and what follows it.
+/// Parses a leading unit, ignoring case. Returns its factor and the remaining text.
 fn unit<'a>(text: &'a str, units: &[(&str, u64)]) -> Option<(u64, &'a str)> {
     let end = text.find(|c: char| !c.is_alphabetic()).unwrap_or(text.len());
     let (name, rest) = text.split_at(end);
@@ -86,17 +87,18 @@ fn unit<'a>(text: &'a str, units: &[(&str, u64)]) -> Option<(u64, &'a str)> {
     Some((*factor, rest.trim_start()))
 }
 
-/// A number with a unit, and what follows.
+/// Parses a number with a unit. Returns the value and the remaining text.
 fn amount<'a>(text: &'a str, units: &[(&str, u64)]) -> Option<(u64, &'a str)> {
     let (_, rest) = number(text, 1)?;
     let (factor, after) = unit(rest, units)?;
     Some((number(text, factor)?.0, after))
 }
 
-/// Reads a rate, in records per 1,000 seconds, so that slow rates are whole numbers, too. Without a time it is per second.
+/// Parses a rate into records per 1,000 seconds, so that slow rates are integers too. A bare number means per
+/// second.
 ///
 /// # Errors
-/// What would be right.
+/// A message that shows the accepted format.
 pub fn rate(text: &str) -> Result<u64, String> {
     let parse = || {
         let lower = text.to_lowercase();
@@ -119,10 +121,10 @@ pub fn rate(text: &str) -> Result<u64, String> {
     parse().ok_or_else(|| wrong(text, RATE))
 }
 
-/// Reads a size in bytes.
+/// Parses a size into bytes.
 ///
 /// # Errors
-/// What would be right.
+/// A message that shows the accepted format.
 pub fn size(text: &str) -> Result<u64, String> {
     amount(text, &SIZES)
         .filter(|(_, rest)| rest.is_empty())
@@ -130,16 +132,16 @@ pub fn size(text: &str) -> Result<u64, String> {
         .ok_or_else(|| wrong(text, SIZE))
 }
 
-/// Reads a length of time; several parts are added.
+/// Parses a duration, which may have several parts (`1m30s`).
 ///
 /// # Errors
-/// What would be right.
+/// A message that shows the accepted format.
 pub fn span(text: &str) -> Result<Span, String> {
     let parse = || {
         let (mut total, mut rest) = (0u64, text.trim());
         while !rest.is_empty() {
             let (part, after) = amount(rest, &TIMES)?;
-            // A number alone is in seconds; beside others it could be anything.
+            // A bare number means seconds, but is ambiguous next to other parts.
             let has_unit = rest[..rest.len() - after.len()].contains(char::is_alphabetic);
             if !has_unit && (rest != text.trim() || !after.is_empty()) {
                 return None;

@@ -1,10 +1,10 @@
-//! Measures a cluster under load, simulated or real.
+//! Measures a simulated or real cluster under load.
 //!
-//! - [`Load`](load::Load): what the cluster is loaded with;
-//! - [`Session`](session::Session): clients at work on any engine, one stage after the other;
-//! - [`ask`](question::ask): the questions that a benchmark answers, and the stages that each takes;
-//! - [`openmessaging`]: the OpenMessaging Benchmark's own files;
-//! - [`rabbitmq`]: the same load on RabbitMQ.
+//! - [`Load`](load::Load) describes the topics, producers and consumers.
+//! - [`Session`](session::Session) runs the clients on any engine, one stage at a time.
+//! - [`ask`](question::ask) runs the stages needed to answer a question.
+//! - [`openmessaging`] reads and writes OpenMessaging Benchmark files.
+//! - [`rabbitmq`] runs the same load on RabbitMQ.
 
 pub mod amounts;
 pub mod load;

@@ -1,56 +1,56 @@
-//! What a benchmark loads a cluster with.
+//! Describes a benchmark load: topics, producers and consumer groups.
 
 use std::collections::BTreeMap;
 
 use trial_client::{Corpus, Keys, Pace};
 use trial_node::Span;
 
-/// Client configs, as Kafka names them.
+/// Client configs, keyed by their Kafka names.
 pub type Properties = BTreeMap<String, String>;
 
-/// Topics with the same producers and consumers; reported as one.
+/// Topics that share producer and consumer settings and are reported together.
 #[derive(Clone, Debug)]
 pub struct Load {
-    /// What reports call it.
+    /// The name shown in reports.
     pub name: String,
-    /// Its topics.
+    /// The topics to write and read.
     pub topics: Vec<Topic>,
-    /// How many producers each topic has.
+    /// Producers per topic.
     pub producers: u32,
-    /// How many records per time they send together.
+    /// Combined send rate of all producers.
     pub pace: Pace,
-    /// The records' keys.
+    /// Key distribution.
     pub keys: Keys,
-    /// The records' values.
+    /// Source of record values.
     pub values: Corpus,
-    /// The producers' configs.
+    /// Producer configs.
     pub producer: Properties,
-    /// How long a transaction is, if there are any.
+    /// Duration of each transaction; `None` if producers are not transactional.
     pub transaction: Option<Span>,
-    /// Who reads.
+    /// The consumer groups.
     pub groups: Vec<Group>,
 }
 
 /// A topic of a load.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Topic {
-    /// Its name.
+    /// Topic name.
     pub name: String,
-    /// How many partitions.
+    /// Number of partitions.
     pub partitions: u32,
-    /// How many replicas each.
+    /// Replicas per partition.
     pub replication_factor: u32,
-    /// Its configs.
+    /// Topic configs.
     pub config: Properties,
 }
 
 /// Consumers that read all topics of a load.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Group {
-    /// `group.id`; without one each consumer is assigned its partitions once and for all.
+    /// `group.id`; if `None`, each consumer gets a fixed assignment.
     pub id: Option<String>,
-    /// How many consumers each topic has.
+    /// Consumers per topic.
     pub consumers: u32,
-    /// The consumers' configs.
+    /// Consumer configs.
     pub config: Properties,
 }

@@ -1,27 +1,28 @@
-//! Machines by name, for simulated clusters: what their processor, disk and network can do.
+//! CPU, disk and network capacity of common cloud instance types, for simulated clusters.
 //!
-//! Sizes are those that providers publish (2026). What a message costs a processor comes from published runs of Apache Kafka 4.1 and
-//! 4.3 and is the same for every machine; no profile has been calibrated against a cluster yet.
+//! Capacities are the providers' published figures (2026). The CPU cost per message comes from published
+//! benchmarks of Apache Kafka 4.1 and 4.3 and is the same for every machine. No profile has been calibrated
+//! against a real cluster yet.
 
 use trial_node::{Span, nearest};
 use trial_world::{CpuProfile, DiskProfile, MachineProfile};
 
-/// A kind of machine.
+/// A cloud instance type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MachineKind {
-    /// As its provider calls it.
+    /// The provider's name for the type.
     pub name: &'static str,
-    /// Processors, as its provider counts them.
+    /// Number of vCPUs.
     pub cpus: u64,
-    /// Network, in Mbit/s, without bursts.
+    /// Baseline (non-burst) network bandwidth, in Mbit/s.
     pub network_mbit_s: u64,
-    /// What it writes to its disks, in MB/s.
+    /// Disk write throughput, in MB/s.
     pub disk_mb_s: u64,
-    /// Whether the disks are in the machine; else they are volumes in the network.
+    /// True for local disks, false for network volumes.
     pub local_disks: bool,
 }
 
-/// The machine that a simulated benchmark runs on unless another is named.
+/// The default machine for simulated benchmarks.
 pub const DEFAULT: &str = "m6i.2xlarge";
 
 const fn machine(
@@ -34,7 +35,7 @@ const fn machine(
     MachineKind { name, cpus, network_mbit_s, disk_mb_s, local_disks }
 }
 
-/// The machines that there are.
+/// All known machines.
 pub const MACHINES: &[MachineKind] = &[
     machine("m5.large", 2, 750, 81, false),
     machine("m5.xlarge", 4, 1_250, 143, false),
@@ -60,21 +61,22 @@ pub const MACHINES: &[MachineKind] = &[
     machine("D8s_v5", 8, 12_500, 290, false),
 ];
 
-/// What a request or response costs one processor, on either side.
+/// CPU time to send or receive one request or response.
 const PER_MESSAGE: Span = Span::from_micros(17);
-/// What a KiB of it costs, in ns.
+/// Additional CPU time per KiB of message.
 const NS_PER_KIB: u64 = 2_000;
 
-/// What a processor copies into the page cache.
+/// Rate at which a CPU copies data into the page cache.
 const PAGE_CACHE_BYTES_PER_S: u64 = 3_000_000_000;
-/// Real machines let writers get further ahead of their disks. Then nobody would see the limit within seconds.
+/// Limit on how far writers may run ahead of the disk. Real machines allow more, but that would hide the disk
+/// bottleneck in a run of a few seconds.
 const AHEAD_MAX: Span = Span::from_millis(300);
 
 impl MachineKind {
-    /// The machine of that name, in whatever letter case.
+    /// Looks up a machine by name, ignoring case.
     ///
     /// # Errors
-    /// There is none; says which there are.
+    /// The name is unknown. The message suggests a close match or lists the known machines.
     pub fn named(name: &str) -> Result<&'static MachineKind, String> {
         let found = MACHINES.iter().find(|machine| machine.name.eq_ignore_ascii_case(name.trim()));
         found.ok_or_else(|| {
@@ -89,9 +91,11 @@ impl MachineKind {
         })
     }
 
-    /// What it costs in the simulated world. A node has one thread there: several processors make it faster, not wider. `flushes`
-    /// says whether the cluster flushes records before it acknowledges them; else syncs are left to the background, as in Kafka, and
-    /// cost nothing.
+    /// Returns the machine's cost model. A simulated node is single-threaded, so extra CPUs make it faster
+    /// rather than parallel.
+    ///
+    /// Set `flushes` if the cluster flushes records before acknowledging them. Otherwise syncs run in the
+    /// background, as in Kafka, and cost nothing.
     pub fn profile(&self, flushes: bool) -> MachineProfile {
         let network = self.network_mbit_s * 1_000_000 / 8;
         let disk = self.disk_mb_s * 1_000_000;

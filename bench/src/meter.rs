@@ -1,4 +1,4 @@
-//! Makes figures of what clients measure, while they run.
+//! Aggregates client measurements into throughput and latency figures during a run.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::ControlFlow;
@@ -9,36 +9,38 @@ use trial_runner::Member;
 use trial_wire::TopicName;
 use trial_world::{HostId, Lifecycle, Observer, Step};
 
-/// The latencies of a batch's records are told apart down to this...
+/// Absolute resolution of latencies within a batch.
 const FINEST_NS: u64 = 10_000;
-/// ...or to this part of them, whichever is more: a batch has thousands of records, intended a few nanoseconds apart.
+/// Relative resolution (one part in this many), used when coarser than [`FINEST_NS`]. A batch can hold
+/// thousands of records scheduled a few nanoseconds apart.
 const FINEST_PART: u64 = 1_000;
-/// What was read and never acknowledged to a client of ours is another's, and forgotten after this time.
+/// A batch that was read but not acknowledged to our producers within this time came from another producer
+/// and is forgotten.
 const FOREIGN: Span = Span::from_secs(60);
 
-/// What the meter must know of a load before it runs.
+/// The names that the meter needs to track a load.
 #[derive(Clone, Debug)]
 pub struct Measured {
-    /// What reports call it.
+    /// The name shown in reports.
     pub name: String,
-    /// Its topics.
+    /// The load's topics.
     pub topics: Vec<TopicName>,
-    /// Its consumer groups; an empty name stands for consumers without one.
+    /// Group ids; an empty id stands for consumers without a group.
     pub groups: Vec<String>,
 }
 
-/// Collects what clients measure, for each load by itself.
+/// Collects client measurements, separately for each load.
 #[derive(Debug)]
 pub struct Meter {
     loads: Vec<Load>,
-    /// Whose topic it is, and its place there.
+    /// Maps each topic to its load index and its index within that load.
     topics: BTreeMap<TopicName, (usize, usize)>,
-    /// Which load and group each consumer belongs to, by its number.
+    /// Load and group index of each consumer, by consumer number.
     consumers: Vec<Option<(usize, usize)>>,
     measuring: bool,
-    /// The last complaints of clients, the newest last.
+    /// Recent client errors, newest last.
     complaints: VecDeque<String>,
-    /// A client that has stopped by itself, and why.
+    /// The first client that halted, with the reason.
     halted: Option<(HostId, String)>,
 }
 
@@ -46,7 +48,7 @@ pub struct Meter {
 struct Load {
     name: String,
     groups: Vec<String>,
-    /// By topic and partition.
+    /// Indexed by topic, then partition.
     partitions: Vec<Vec<Partition>>,
     /// Since the measurement began.
     total: Totals,
@@ -83,20 +85,20 @@ struct Latest {
     end_to_end: Histogram,
 }
 
-/// Batches of a partition that were acknowledged or read, and not yet both by everybody.
+/// Matches a partition's acknowledged batches with their reads, until every group has read them.
 #[derive(Debug, Default)]
 struct Partition {
     acked: BTreeMap<i64, Vec<Intended>>,
-    /// Read before the producer heard of its success: by which group, and when.
+    /// Batches read before the producer got the acknowledgement, with the group and time of each read.
     early: BTreeMap<i64, Vec<(usize, Time)>>,
-    /// Up to where each group has read; before that, where the load began.
+    /// Each group's position; initially the offset at which the load began.
     positions: Vec<i64>,
-    /// Up to where records were acknowledged.
+    /// End offset of the acknowledged records.
     end: i64,
 }
 
 impl Meter {
-    /// A meter for these loads.
+    /// Creates a meter for `loads`.
     pub fn new(loads: &[Measured]) -> Meter {
         let mut topics = BTreeMap::new();
         for (index, load) in loads.iter().enumerate() {
@@ -119,7 +121,7 @@ impl Meter {
         }
     }
 
-    /// Says which load and group consumers belong to that are about to start.
+    /// Registers the load and group of consumers that are about to start.
     pub fn consumers(&mut self, first: u32, count: u32, load: usize, group: usize) {
         let (first, end) = (first as usize, (first + count) as usize);
         if self.consumers.len() < end {
@@ -128,12 +130,12 @@ impl Meter {
         self.consumers[first..end].fill(Some((load, group)));
     }
 
-    /// A stage begins: what is left of the one before counts in no interval.
+    /// Begins a stage, discarding interval counts left over from the previous one.
     pub fn begin_stage(&mut self) {
         self.loads.iter_mut().for_each(|load| load.latest = Latest::default());
     }
 
-    /// How many acknowledged records each group of a load has still to read.
+    /// Returns each group's lag: the number of acknowledged records it has not read yet.
     pub fn lags(&self, load: usize) -> Vec<u64> {
         let load = &self.loads[load];
         let mut lags = vec![0; load.groups.len()];
@@ -145,7 +147,7 @@ impl Meter {
         lags
     }
 
-    /// Begins a measurement: what was before does not count.
+    /// Begins a measurement and resets the totals.
     pub fn begin(&mut self) {
         self.measuring = true;
         for load in &mut self.loads {
@@ -153,8 +155,7 @@ impl Meter {
         }
     }
 
-    /// Ends the measurement, and gives what came of each load. `offered` is in records per 1,000 seconds, where there is a rate;
-    /// backlog and lag are in records.
+    /// Ends the measurement and returns the result of each load.
     pub fn end(&mut self, outlook: &[Outlook]) -> Vec<LoadResult> {
         self.measuring = false;
         let result = |(load, outlook): (&mut Load, &Outlook)| {
@@ -186,7 +187,7 @@ impl Meter {
         self.loads.iter_mut().zip(outlook).map(result).collect()
     }
 
-    /// Ends an interval, and gives its figures for each load.
+    /// Ends an interval and returns its figures for each load.
     pub fn interval(&mut self, (from, now): (Time, Time), outlook: &[Outlook]) -> Vec<BenchInterval> {
         let measured = self.measuring;
         let close = |(load, outlook): (&mut Load, &Outlook)| {
@@ -220,12 +221,12 @@ impl Meter {
         self.loads.iter_mut().zip(outlook).map(close).collect()
     }
 
-    /// The last things that clients complained of, the newest last.
+    /// Returns recent client errors, newest last.
     pub fn complaints(&self) -> impl Iterator<Item = &str> {
         self.complaints.iter().map(String::as_str)
     }
 
-    /// A client that has stopped by itself, and why.
+    /// Returns the first client that halted, with the reason.
     pub fn halted(&self) -> Option<&(HostId, String)> {
         self.halted.as_ref()
     }
@@ -266,7 +267,7 @@ impl Meter {
                 }
                 let partition = &mut load.partitions[topic][tp.partition as usize];
                 if partition.end == 0 && partition.acked.is_empty() && partition.early.is_empty() {
-                    // What a topic had before is nobody's backlog.
+                    // Records that predate the load do not count as lag.
                     partition
                         .positions
                         .iter_mut()
@@ -282,7 +283,7 @@ impl Meter {
                 }
             }
             Measure::Failed { tp, intended, error, .. } => {
-                // A producer that has no partition yet still has a topic; with several loads nobody knows whose it was.
+                // Without a partition the failure cannot be traced to a load, so charge it to the first.
                 let load = match tp {
                     Some(tp) => self.topics.get(&tp.topic).map(|(load, _)| *load),
                     None => Some(0),
@@ -335,18 +336,18 @@ impl Load {
     }
 }
 
-/// What nobody sees from a single batch: how a load stands against its plan.
+/// A load's progress against its schedule, which individual batches do not show.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Outlook {
-    /// The rate that was asked for, in records per 1,000 seconds; `None` if it runs as fast as it can.
+    /// The offered rate, in records per 1,000 seconds; `None` if unthrottled.
     pub offered_per_1000_s: Option<u64>,
-    /// Records that were intended by now and are not acknowledged.
+    /// Records that are due but not yet acknowledged.
     pub backlog: u64,
-    /// Records that each group has still to read.
+    /// Each group's lag, in records.
     pub lags: Vec<u64>,
 }
 
-/// A histogram as an interval keeps it, if it has samples.
+/// Packs a histogram for storage in an interval; `None` if it is empty.
 fn packed(histogram: &Histogram) -> Option<PackedHistogram> {
     (histogram.count() > 0).then(|| PackedHistogram::from(histogram))
 }
@@ -355,7 +356,7 @@ fn count(intended: &[Intended]) -> u64 {
     intended.iter().map(|run| u64::from(run.records)).sum()
 }
 
-/// Records how long after each record's intended time `at` was, a few records at a time where they hardly differ.
+/// Records each record's latency from its intended send time to `at`, in bulk where latencies barely differ.
 fn record(histogram: &mut Histogram, at: Time, intended: &[Intended]) {
     for run in intended {
         let (longest, shortest) = (at.since(run.first).0, at.since(run.last).0);
@@ -367,7 +368,7 @@ fn record(histogram: &mut Histogram, at: Time, intended: &[Intended]) {
             }
             continue;
         }
-        // Equal parts of the batch, each counted at its middle record.
+        // Split the batch into equal parts and use the latency of each part's middle record.
         let (steps, records) = (steps as u32, run.records);
         for step in 0..steps {
             let share = |step: u32| (u64::from(records) * u64::from(step) / u64::from(steps)) as u32;
@@ -501,7 +502,7 @@ mod tests {
     #[test]
     fn a_group_that_does_not_read_falls_behind() {
         let mut meter = meter(&["billing", "audit"]);
-        // The topic had a hundred records before.
+        // The topic already had 100 records.
         meter.measure(Time(3), &acked(100, 5, 1, 2));
         assert_eq!(meter.lags(0), [5, 5]);
         meter.measure(Time(4), &read(0, 100, 5));

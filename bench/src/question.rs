@@ -1,4 +1,4 @@
-//! The questions that a benchmark answers, and how: which stages it runs, and what their figures mean.
+//! Answers benchmark questions: picks the stages to run and interprets their results.
 
 use std::collections::BTreeMap;
 
@@ -13,36 +13,36 @@ use crate::load::Properties;
 use crate::search::Search;
 use crate::session::{Audience, Session, SessionError, Stage};
 
-/// What somebody wants to know.
+/// The question that a benchmark should answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Question {
-    /// How long records take with the load as it is described.
+    /// Latency under the configured load.
     Latency,
-    /// The highest rate that holds, and how long records take at half of it.
+    /// The highest sustained rate, and the latency at half that rate.
     HighestRate {
-        /// It holds only if 99 % of all records are acknowledged within this time.
+        /// A rate only counts if its p99 produce latency is within this limit.
         p99: Option<Span>,
     },
-    /// What one setting of producers, or of consumers, changes.
+    /// The effect of varying one producer or consumer config.
     Sweep {
-        /// Whose it is.
+        /// The client that the config applies to.
         of: Side,
-        /// The config, as Kafka names it.
+        /// The Kafka config name.
         setting: String,
-        /// Its values, a run each.
+        /// The values to try, one run each.
         values: Vec<String>,
     },
-    /// What each codec and level makes of the records: size, throughput, latency and CPU time.
+    /// Size, throughput, latency and CPU time for each codec and level.
     Codecs,
-    /// How fast consumers catch up with what piled up in this time, and what that does to producers.
+    /// The time consumers need to drain a backlog, and the effect on producers.
     Backlog {
-        /// How long nobody reads.
+        /// The time for which the backlog builds up.
         after: Span,
     },
 }
 
 impl Question {
-    /// How many runs it takes; a search, mostly.
+    /// Returns the number of runs needed; an estimate for a rate search.
     pub fn runs(&self) -> u64 {
         match self {
             Question::Latency => 2,
@@ -54,7 +54,7 @@ impl Question {
     }
 }
 
-/// The two kinds of client that have settings.
+/// The kind of client that a config applies to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Side {
     /// Producers.
@@ -63,20 +63,20 @@ pub enum Side {
     Consumer,
 }
 
-/// An answer with the runs that gave it.
+/// An answer and the runs behind it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Answer {
-    /// What was asked, in a few words.
+    /// The question, in a few words.
     pub question: String,
     /// The answer, in one sentence.
     pub answer: String,
-    /// The runs, in their order.
+    /// The runs, in order.
     pub runs: Vec<BenchRun>,
-    /// The run that the answer is about.
+    /// Index of the run that the answer refers to.
     pub best: Option<usize>,
 }
 
-/// Codecs and levels that are compared, as `compression.type` and the config that sets the level.
+/// The codecs to compare: `compression.type`, and optionally the config that sets the level.
 const CODECS: [(&str, Option<(&str, &str)>); 13] = [
     ("none", None),
     ("lz4", None),
@@ -93,7 +93,7 @@ const CODECS: [(&str, Option<(&str, &str)>); 13] = [
     ("gzip", Some(("compression.gzip.level", "9"))),
 ];
 
-/// Finds out.
+/// Runs the stages needed to answer `question`.
 ///
 /// # Errors
 /// [`SessionError`].
@@ -110,7 +110,7 @@ pub fn ask<E: Engine<Member>>(
             let run = match as_described.paces.iter().filter_map(cycle).max() {
                 None => session.run(&as_described, audience)?,
                 Some(cycle) => {
-                    // A rate that changes is measured from its beginning to its end; consumers join their groups before.
+                    // A varying rate is measured from start to end, so let consumers join their groups first.
                     let calm = vec![Pace::Steady(Rate::per_second(100)); as_described.paces.len()];
                     let before =
                         Stage { name: "consumers join".to_owned(), paces: calm, ..as_described.clone() };
@@ -145,7 +145,7 @@ pub fn ask<E: Engine<Member>>(
                 let mut producer = Properties::from([("compression.type".to_owned(), (*codec).to_owned())]);
                 producer.extend(level.map(|(key, value)| (key.to_owned(), value.to_owned())));
                 let name = level.map_or((*codec).to_owned(), |(_, value)| format!("{codec} {value}"));
-                // Each batch is compressed, as an application would.
+                // Compress every batch, as a real application would.
                 Stage { name, producer, reuse: false, ..as_described.clone() }
             };
             let runs = all(session, CODECS.iter().map(with).collect(), audience)?;
@@ -156,16 +156,16 @@ pub fn ask<E: Engine<Member>>(
     }
 }
 
-/// How long consumers may take to join their groups.
+/// Time allowed for consumers to join their groups.
 const JOINS: Span = Span::from_secs(8);
 
-/// How long a pace takes whose rate changes.
+/// Returns the total length of a varying pace's stages.
 fn cycle(pace: &Pace) -> Option<Span> {
     let (Pace::Stages(stages) | Pace::Cycle(stages)) = pace else { return None };
     Some(stages.iter().fold(Span::ZERO, |sum, stage| sum + stage.length))
 }
 
-/// Runs stage after stage, until somebody interrupts.
+/// Runs the stages in order, stopping early if interrupted.
 fn all<E: Engine<Member>>(
     session: &mut Session<E>,
     stages: Vec<Stage>,
@@ -194,7 +194,7 @@ fn highest_rate<E: Engine<Member>>(
     let unlimited = vec![Pace::Unlimited; as_described.paces.len()];
     let ceiling = Stage { name: "as fast as it goes".to_owned(), paces: unlimited, ..as_described.clone() };
     let mut runs = vec![session.run(&ceiling, audience)?];
-    // Each load keeps its share of what came through.
+    // Each load keeps its share of the unthrottled throughput.
     let shares: Vec<u64> =
         runs[0].loads.iter().map(|load| acked_per_1000_s(&runs[0], load.acked_records)).collect();
     let total: u64 = shares.iter().sum();
@@ -210,7 +210,7 @@ fn highest_rate<E: Engine<Member>>(
     let mut best = None;
     while let Some(rate) = search.next().filter(|_| !audience.is_interrupted()) {
         let run = session.run(&at(rate), audience)?;
-        // Of few records the slowest must do.
+        // Use the maximum if there are too few samples for a p99.
         let slow = merged(&run).percentile(990_000).or(merged(&run).max());
         let within = |limit: Span| slow.is_some_and(|ns| ns <= limit.0);
         let held = was_reached(&run) && p99.is_none_or(within);
@@ -231,7 +231,7 @@ fn highest_rate<E: Engine<Member>>(
     let bytes: u64 =
         runs[place].loads.iter().map(|load| acked_per_1000_s(&runs[place], load.acked_bytes)).sum();
     let mut answer = format!("The cluster sustains {} ({})", rate_name(found), bytes_rate(bytes / 1_000));
-    // Where everything was tried at once, whatever is in the way is busiest.
+    // The bottleneck shows most clearly in the unthrottled run.
     answer += &limit(&runs[0]).map_or(String::new(), |what| format!("; the limit is {what}"));
     if !audience.is_interrupted() {
         let half = session.run(&at(found / 2), audience)?;
@@ -243,7 +243,7 @@ fn highest_rate<E: Engine<Member>>(
     Ok(Answer { question, answer: answer + ".", runs, best: Some(place) })
 }
 
-/// Lets records pile up, then lets consumers read them while producers go on.
+/// Builds a backlog, then lets consumers drain it while producers keep running.
 fn backlog<E: Engine<Member>>(
     session: &mut Session<E>,
     as_described: &Stage,
@@ -257,7 +257,7 @@ fn backlog<E: Engine<Member>>(
     let run = session.run_until_read(&together, most, audience)?;
     let lag: u64 = run.loads.iter().flat_map(|load| &load.groups).map(|group| group.lag).sum();
     let piled: u64 = before.loads.iter().map(|load| load.acked_records).sum();
-    // Members of a group need seconds to join: catching up begins with the first record that is read.
+    // Joining a group takes seconds, so time the catch-up from the first record read.
     let intervals = || run.loads.iter().flat_map(|load| &load.series);
     let began =
         intervals().filter(|interval| interval.read_records > 0).map(|interval| interval.from_ns).min();
@@ -283,14 +283,14 @@ fn backlog<E: Engine<Member>>(
     Ok(Answer { question, answer, runs: vec![before, run], best: Some(1) })
 }
 
-/// Whether the load came through, even if its figures never stood still.
+/// Returns true if the cluster kept up with the load, even without reaching a steady state.
 fn was_reached(run: &BenchRun) -> bool {
     matches!(run.state, RunState::Sustained | RunState::Unsteady)
 }
 
-/// The part of a simulated machine that holds the others up, if one does.
+/// Names the saturated resource of the simulated machines, if any.
 fn limit(run: &BenchRun) -> Option<String> {
-    /// From here on a part is busy nearly all the time.
+    /// Utilization, in permille, at which a resource counts as saturated.
     const BUSY: u64 = 850;
     let parts = run.machines.iter().flat_map(|machine| {
         let node = machine.cpu_permille + machine.disk_permille;
@@ -317,7 +317,7 @@ fn bytes_rate(per_s: u64) -> String {
     words::bytes_rate(per_s as f64)
 }
 
-/// The produce latencies of all loads together.
+/// Merges the produce latencies of all loads.
 fn merged(run: &BenchRun) -> Histogram {
     let mut all = Histogram::default();
     run.loads.iter().for_each(|load| all.merge(&load.produce));
@@ -346,8 +346,7 @@ fn latencies_of(run: &BenchRun) -> String {
     format!("{share} of all records are acknowledged within {}{read}", span(acked))
 }
 
-/// The run with the best figure, and the sentence that says so: the lowest p99 where all ran at one rate, else the highest
-/// throughput.
+/// Picks the best run and describes it: by lowest p99 if the rate was fixed, otherwise by highest throughput.
 fn best_of(runs: &[BenchRun]) -> (Option<usize>, String) {
     let at_a_rate = runs.iter().flat_map(|run| &run.loads).all(|load| load.offered_per_1000_s.is_some());
     let kept_up = |run: &&BenchRun| !at_a_rate || was_reached(run);
@@ -369,7 +368,7 @@ fn best_of(runs: &[BenchRun]) -> (Option<usize>, String) {
     (Some(*place), format!("With {}, the best of {}, {what}.", run.name, runs.len()))
 }
 
-/// The codec to take: of those that cost hardly any throughput the one that makes the smallest batches.
+/// Picks the codec with the smallest batches among those that reach 80 % of the best throughput.
 fn best_codec(runs: &[BenchRun]) -> (Option<usize>, String) {
     let at_a_rate = runs.iter().flat_map(|run| &run.loads).all(|load| load.offered_per_1000_s.is_some());
     let bytes = |run: &BenchRun| run.loads.iter().map(|load| load.acked_bytes).sum::<u64>();

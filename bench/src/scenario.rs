@@ -1,4 +1,5 @@
-//! A benchmark as a scenario: to simulate its cluster, and to run the same load again with faults.
+//! Converts between benchmark loads and scenarios, to simulate a benchmark's cluster or rerun its load with
+//! faults.
 
 use toml::{Table, Value};
 use trial_client::{Keys, Pace, ProduceEntry, Rate, Workload};
@@ -11,14 +12,14 @@ use crate::load::{Group, Load, Properties, Topic};
 /// The brokers of a simulated cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cluster {
-    /// How many.
+    /// Number of brokers.
     pub nodes: u32,
-    /// Their configs.
+    /// Broker configs.
     pub config: Properties,
 }
 
-/// The text of a scenario file with this cluster and these loads, each at its rate (in records per 1,000 seconds; `None` leaves its
-/// producers out).
+/// Renders a scenario file for `cluster` and `loads`. `rates` gives each load's rate in records per 1,000
+/// seconds; `None` omits its producers.
 pub fn text(cluster: &Cluster, loads: &[Load], rates: &[Option<u64>]) -> String {
     let mut scenario = Table::new();
     let mut put = |key: &str, value: Value| drop(scenario.insert(key.to_owned(), value));
@@ -94,21 +95,21 @@ fn config(config: &Properties) -> Value {
 /// A scenario whose load cannot be measured.
 #[derive(Debug, thiserror::Error)]
 pub enum LoadError {
-    /// A workload does something else than to write, or to read.
+    /// A workload is neither `produce` nor `consume`.
     #[error(
         "a {kind} workload cannot be measured, only produce and consume; run the scenario with `trial run`"
     )]
     Kind {
-        /// Its kind.
+        /// The workload's kind.
         kind: &'static str,
     },
-    /// Nobody could tell whose records are whose.
+    /// Workloads with different settings write to one topic, so their results cannot be separated.
     #[error("two produce workloads write {topic} with different settings; give each a topic of its own")]
     Mixed {
         /// The topic.
         topic: String,
     },
-    /// Nobody writes.
+    /// The scenario has no produce workload.
     #[error("no produce workload: there is nothing to measure")]
     Idle,
     /// Clients have to log in.
@@ -116,15 +117,16 @@ pub enum LoadError {
         "the scenario's clients have to log in, which a simulated benchmark does not do; leave users and authorizer out"
     )]
     Secured,
-    /// A rate is none.
+    /// A rate is invalid.
     #[error(transparent)]
     Rate(#[from] trial_client::RateError),
-    /// Records cannot be made.
+    /// Record values could not be generated.
     #[error(transparent)]
     Corpus(#[from] CorpusError),
 }
 
-/// The load of each topic that a scenario's workloads write, with what its records hold. `values` makes those of so many bytes.
+/// Returns a load and its record contents for each topic that the scenario writes to. `values` generates
+/// values of a given size in bytes.
 ///
 /// # Errors
 /// [`LoadError`].

@@ -1,13 +1,14 @@
-//! Finds the highest rate that holds.
+//! Searches for the highest rate that a cluster can sustain.
 
-/// Rates are told apart down to this part of them.
+/// The search stops once it has narrowed the rate down to one part in this many.
 const FINE: u64 = 20;
 /// The lowest rate worth trying, in records per 1,000 seconds.
 const LOWEST: u64 = 1_000;
 
-/// A search between rates that hold and rates that do not. Rates are in records per 1,000 seconds.
+/// A binary search over rates, in records per 1,000 seconds.
 ///
-/// How to drive it: ask for [`Search::next`], try that rate, tell [`Search::tried`], until there is no next one.
+/// Call [`Search::next`], run at that rate, and pass the result to [`Search::tried`]. Repeat until `next`
+/// returns `None`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Search {
     holds: Option<u64>,
@@ -16,17 +17,17 @@ pub struct Search {
 }
 
 impl Search {
-    /// The highest rate is about `ceiling` or below: so much comes through if producers send as fast as they can.
+    /// Starts a search below `ceiling`, the throughput of unthrottled producers.
     pub fn below(ceiling: u64) -> Search {
-        // A rate of just so much could hold.
+        // The ceiling itself may be sustainable.
         Search { holds: None, fails: ceiling + ceiling / FINE, tried: false }
     }
 
-    /// The next rate to try; `None` when it is known well enough, or no rate holds.
+    /// Returns the next rate to try; `None` once the search has converged or no rate is sustainable.
     pub fn next(&self) -> Option<u64> {
         match self.holds {
             None if self.fails <= LOWEST => None,
-            // Most clusters sustain nearly what they take; if not, a half, a quarter, ...
+            // Most clusters sustain nearly their peak throughput. If not, keep halving.
             None if self.tried => Some((self.fails / 2).max(LOWEST)),
             None => Some((self.fails / 10 * 9).max(LOWEST)),
             Some(holds) if self.fails - holds <= (self.fails / FINE).max(1) => None,
@@ -34,7 +35,7 @@ impl Search {
         }
     }
 
-    /// Takes in how a rate did.
+    /// Records whether `rate` was sustained.
     pub fn tried(&mut self, rate: u64, held: bool) {
         self.tried = true;
         if held {
@@ -45,12 +46,12 @@ impl Search {
         }
     }
 
-    /// The lowest rate that is known not to hold.
+    /// Returns the lowest rate known to be too high.
     pub fn fails(&self) -> u64 {
         self.fails
     }
 
-    /// The highest rate that held.
+    /// Returns the highest rate sustained so far.
     pub fn found(&self) -> Option<u64> {
         self.holds
     }

@@ -1,4 +1,4 @@
-//! Clients at work on a cluster, one stage after the other: started, warmed up, measured, stopped.
+//! Runs benchmark stages on a cluster. Each stage starts its clients, warms up, measures and stops.
 
 use std::sync::Arc;
 
@@ -14,87 +14,87 @@ use crate::load::{Load, Properties};
 use crate::meter::{Measured, Meter, Outlook};
 use crate::steady;
 
-/// How long the clients of a stage may take to come to an end.
+/// Time allowed for a stage's clients to stop.
 const STOPS: Span = Span::from_secs(20);
 
-/// A benchmark that cannot go on.
+/// The reason a benchmark cannot continue.
 #[derive(Debug, thiserror::Error)]
 pub enum SessionError {
-    /// The engine cannot go on.
+    /// The engine failed.
     #[error(transparent)]
     Engine(#[from] WorldError),
     /// A client could not be stopped.
     #[error(transparent)]
     Stop(#[from] FaultError),
-    /// A client stopped by itself.
+    /// A client halted.
     #[error("{client}: {why}")]
     Halted {
-        /// Its host's name.
+        /// The client's host name.
         client: String,
-        /// Why.
+        /// The reason.
         why: String,
     },
-    /// Nothing was acknowledged for so long.
+    /// No record was acknowledged during warm-up.
     #[error("nothing was acknowledged within {for_so_long}{complaint}")]
     Silent {
-        /// How long.
+        /// The time spent waiting.
         for_so_long: Span,
-        /// What clients said, if they said anything.
+        /// The last client error as a message suffix; empty if there was none.
         complaint: String,
     },
 }
 
-/// How long things take.
+/// The durations that apply to each stage.
 #[derive(Clone, Copy, Debug)]
 pub struct Timing {
-    /// The figures are looked at once in so much time.
+    /// Sampling interval.
     pub interval: Span,
-    /// Warming up takes no longer than this.
+    /// Maximum warm-up time.
     pub warmup_max: Span,
-    /// The measurement takes so long.
+    /// Measurement time.
     pub measured: Span,
 }
 
-/// One load of the cluster that is measured by itself.
+/// One combination of rates and configs, measured separately.
 #[derive(Clone, Debug, Default)]
 pub struct Stage {
-    /// What sets it apart from others, for reports.
+    /// The label that identifies the stage in reports.
     pub name: String,
-    /// How fast each load's producers send.
+    /// The send rate of each load.
     pub paces: Vec<Pace>,
-    /// Configs of producers that this stage changes.
+    /// Producer config overrides.
     pub producer: Properties,
-    /// Configs of consumers that this stage changes.
+    /// Consumer config overrides.
     pub consumer: Properties,
-    /// Whether consumers take part.
+    /// True if consumers run.
     pub consumes: bool,
-    /// Whether encoded and compressed batches may be sent again.
+    /// Allows producers to resend batches that are already encoded and compressed.
     pub reuse: bool,
 }
 
-/// Somebody who looks on while a benchmark runs.
+/// Receives a benchmark's progress and can interrupt it.
 pub trait Audience {
-    /// An interval is over.
+    /// Called at the end of each interval.
     fn interval(&mut self, stage: &Stage, phase: Phase, latest: &[BenchInterval]);
-    /// Whether to come to an end.
+    /// Returns true if the benchmark should stop.
     fn is_interrupted(&self) -> bool;
-    /// The CPU time that this process has used so far, in ns; `None` where clients are simulated.
+    /// Returns the CPU time used by this process, in ns; `None` if clients are simulated.
     fn cpu_ns(&self) -> Option<u64>;
 }
 
-/// What a stage is doing.
+/// The current phase of a stage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Phase {
-    /// Its figures still move.
+    /// Waiting for a steady state.
     WarmUp,
-    /// It counts; so much of the measurement is still to come.
+    /// Measuring.
     Measured {
-        /// Time that is left.
+        /// Remaining measurement time.
         left: Span,
     },
 }
 
-/// When a measurement ends.
+/// The condition that ends a measurement.
 #[derive(Clone, Copy, Debug)]
 enum End {
     After(Span),
@@ -106,9 +106,9 @@ struct Client {
     load: usize,
 }
 
-/// Clients on an engine that reaches the cluster.
+/// The benchmark's clients and the engine that connects them to the cluster.
 pub struct Session<E> {
-    /// What carries the clients, and the brokers if they are simulated.
+    /// Runs the clients, and also the brokers if they are simulated.
     pub engine: E,
     bootstrap: Vec<Endpoint>,
     loads: Vec<Load>,
@@ -116,16 +116,17 @@ pub struct Session<E> {
     meter: Meter,
     producers: Vec<Client>,
     consumers: Vec<Client>,
-    /// The configs of the consumers that run.
+    /// Config overrides of the running consumers, if any are running.
     consuming: Option<Properties>,
-    /// The numbers of the next producer and consumer, and how many hosts were started.
+    /// Next producer number, next consumer number, and number of hosts started.
     next: (u32, u32, u32),
-    /// Part `share.0` of `share.1` of every load.
+    /// This process runs part `share.0` of `share.1` of every load.
     share: (u32, u32),
 }
 
 impl<E: Engine<Member>> Session<E> {
-    /// A session without clients. `share` is `(0, 1)` unless several client machines share the load.
+    /// Creates a session with no clients yet. `share` is `(0, 1)` unless several client machines share the
+    /// load.
     pub fn new(
         engine: E,
         bootstrap: Vec<Endpoint>,
@@ -153,13 +154,13 @@ impl<E: Engine<Member>> Session<E> {
         }
     }
 
-    /// What the cluster is loaded with.
+    /// Returns the loads being measured.
     pub fn loads(&self) -> &[Load] {
         &self.loads
     }
 
-    /// Runs a stage: starts its clients, waits until the figures stand still, measures, and stops its producers. Consumers go on
-    /// to the next stage if that does not change their configs.
+    /// Runs a stage: starts its clients, waits for a steady state, measures, and stops its producers.
+    /// Consumers keep running into the next stage unless it changes their configs.
     ///
     /// # Errors
     /// [`SessionError`].
@@ -167,7 +168,7 @@ impl<E: Engine<Member>> Session<E> {
         self.carry_out(stage, self.timing.warmup_max, End::After(self.timing.measured), audience)
     }
 
-    /// Runs a stage for so long without warming up.
+    /// Runs a stage for `length`, without warm-up.
     ///
     /// # Errors
     /// [`SessionError`].
@@ -180,7 +181,7 @@ impl<E: Engine<Member>> Session<E> {
         self.carry_out(stage, Span::ZERO, End::After(length), audience)
     }
 
-    /// Runs a stage, without warming up, until consumers have read nearly all that there is, but not for longer than `most`.
+    /// Runs a stage without warm-up until consumers have nearly caught up or `most` has elapsed.
     ///
     /// # Errors
     /// [`SessionError`].
@@ -265,7 +266,7 @@ impl<E: Engine<Member>> Session<E> {
         })
     }
 
-    /// What the brokers' machines have done so far, if they are simulated.
+    /// Returns the resource usage of each simulated broker so far.
     fn work(&self) -> Vec<Worked> {
         let hosts = (0..self.engine.host_count() as u32).map(HostId);
         let brokers = hosts.filter(|host| matches!(self.engine.node(*host), Some(Member::Broker(_))));
@@ -276,7 +277,7 @@ impl<E: Engine<Member>> Session<E> {
         brokers.filter_map(worked).collect()
     }
 
-    /// Lets an interval pass, and writes its figures down.
+    /// Runs for one interval and records its figures.
     fn interval(
         &mut self,
         stage: &Stage,
@@ -306,7 +307,7 @@ impl<E: Engine<Member>> Session<E> {
         Ok(())
     }
 
-    /// How each load stands against its plan now.
+    /// Returns each load's offered rate, backlog and lag.
     fn outlook(&self, stage: &Stage) -> Vec<Outlook> {
         let mut outlook: Vec<Outlook> = self
             .loads
@@ -316,7 +317,7 @@ impl<E: Engine<Member>> Session<E> {
             .map(|(index, (load, pace))| Outlook {
                 offered_per_1000_s: offered(&part(pace, u64::from(self.share.1)), Span::from_secs(1_000)),
                 backlog: 0,
-                // What piles up while nobody is to read is no lag.
+                // Unread records are not lag if the stage has no consumers.
                 lags: if stage.consumes { self.meter.lags(index) } else { vec![0; load.groups.len()] },
             })
             .collect();
@@ -335,7 +336,7 @@ impl<E: Engine<Member>> Session<E> {
         }
     }
 
-    /// Starts a client process that does one thing.
+    /// Starts a client process with a single workload.
     fn start(&mut self, kind: &str, workload: Arc<dyn WorkloadConfig>) -> HostId {
         self.next.2 += 1;
         let name = format!("trial-bench-{kind}-{}", self.next.2);
@@ -423,7 +424,7 @@ impl<E: Engine<Member>> Session<E> {
         Ok(())
     }
 
-    /// Stops the stage's producers, and lets the consumers read what there is.
+    /// Stops the stage's producers and lets the consumers catch up.
     fn stop_producers(&mut self, stage: &Stage) -> Result<(), SessionError> {
         let stopping = std::mem::take(&mut self.producers);
         self.stop(&stopping)?;
@@ -436,13 +437,13 @@ impl<E: Engine<Member>> Session<E> {
         Ok(())
     }
 
-    /// Asks clients to come to their end, and waits for it.
+    /// Shuts the clients down and waits for them to exit.
     fn stop(&mut self, clients: &[Client]) -> Result<(), SessionError> {
         if clients.is_empty() {
             return Ok(());
         }
         let names = clients.iter().map(|client| self.engine.name(client.host).to_owned()).collect();
-        // A restart whose second half never comes is SIGTERM.
+        // Applying only the first half of a restart acts as SIGTERM.
         self.engine.apply(&Fault::Restart(Hosts::new(names)), &mut self.meter)?;
         let deadline = self.engine.now() + STOPS;
         while clients.iter().any(|client| self.engine.node(client.host).is_some())
@@ -464,7 +465,7 @@ impl<E: Engine<Member>> Session<E> {
     }
 }
 
-/// What a machine has done so far.
+/// A snapshot of a machine's cumulative resource usage.
 struct Worked {
     name: String,
     work: Work,
@@ -472,7 +473,7 @@ struct Worked {
 }
 
 impl Worked {
-    /// How busy the machine was from `before` until now, which was so long.
+    /// Returns the utilization since the snapshot `before`, taken `length` earlier.
     fn since(&self, before: &Worked, length: Span) -> MachineUse {
         let share = |used: Span| used.0 * 1_000 / length.0.max(1);
         let sent = |now: u64, then: u64, per_s: u64| {
@@ -490,18 +491,18 @@ impl Worked {
     }
 }
 
-/// Whether consumers read what is written right now, and nothing older.
+/// Returns true if consumers are reading the newest records.
 fn has_caught_up(series: &[BenchInterval]) -> bool {
     series.last().is_some_and(|latest| latest.read_records > 0 && latest.lag <= latest.acked_records / 5)
 }
 
-/// How many records a pace has in so much time, where that is always the same.
+/// Returns the number of records offered in `within`; `None` unless the rate is constant.
 fn offered(pace: &Pace, within: Span) -> Option<u64> {
     let Pace::Steady(rate) = pace else { return None };
     Some((u128::from(within.0) * u128::from(rate.records) / u128::from(rate.per.0.max(1))) as u64)
 }
 
-/// One of `parts` equal parts of a pace.
+/// Divides a pace's rate by `parts`.
 fn part(pace: &Pace, parts: u64) -> Pace {
     let slower = |rate: trial_client::Rate| trial_client::Rate { per: rate.per.times(parts), ..rate };
     let stages = |stages: &[trial_client::Stage]| {

@@ -1,4 +1,4 @@
-//! Every setting that applied, for reports.
+//! Lists a benchmark's effective settings for its report.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use trial_reports::{SHARE, Setting};
 
 use crate::load::{Load, Properties};
 
-/// What producers do unless they are told otherwise, where it matters to a benchmark.
+/// Producer defaults that affect benchmark results.
 const PRODUCER: [(&str, &str); 9] = [
     ("acks", "all"),
     ("batch.size", "16384"),
@@ -19,7 +19,7 @@ const PRODUCER: [(&str, &str); 9] = [
     ("max.request.size", "1048576"),
 ];
 
-/// The same for consumers.
+/// Consumer defaults that affect benchmark results.
 const CONSUMER: [(&str, &str); 6] = [
     ("auto.offset.reset", "earliest"),
     ("fetch.max.bytes", "52428800"),
@@ -29,7 +29,7 @@ const CONSUMER: [(&str, &str); 6] = [
     ("max.partition.fetch.bytes", "1048576"),
 ];
 
-/// The settings of these loads, those that were chosen first.
+/// Lists the settings of `loads`, explicit ones first.
 pub fn of(loads: &[Load], broker: &Properties, share: Option<(u32, u32)>) -> Vec<Setting> {
     let mut settings = Vec::new();
     let many = loads.len() > 1;
@@ -80,7 +80,7 @@ fn add(settings: &mut Vec<Setting>, of: &str, given: &Properties, defaults: &[(&
     let setting = |name: &str, value: &str, given| Setting {
         of: of.to_owned(),
         name: name.to_owned(),
-        // Reports are passed on.
+        // Reports get shared, so hide secrets.
         value: if name.contains("password") || name.contains("jaas") { "(hidden)" } else { value }.to_owned(),
         given,
     };

@@ -1,4 +1,4 @@
-//! A simulated cluster to measure.
+//! Starts a simulated cluster for a benchmark.
 
 use trial_runner::{Member, cluster};
 use trial_scenarios::{Scenario, ScenarioError};
@@ -11,32 +11,32 @@ use crate::scenario::{self, Cluster};
 /// A cluster that cannot be simulated.
 #[derive(Debug, thiserror::Error)]
 pub enum SimulatedError {
-    /// Its description makes no sense.
+    /// The cluster description is invalid.
     #[error(transparent)]
     Scenario(#[from] ScenarioError),
     /// A node has a bug.
     #[error(transparent)]
     World(#[from] WorldError),
-    /// It never got to work.
+    /// Some partitions never got a leader.
     #[error(
         "the cluster did not form: not every partition has a leader; are there enough brokers for its replicas?"
     )]
     NotFormed,
 }
 
-/// Memory holds all that topics keep: what is too much goes at once, and not after minutes.
+/// Simulated logs live in memory, so enforce retention right away rather than minutes later.
 const KEEPS_LITTLE: [(&str, &str); 2] =
     [("log.retention.check.interval.ms", "200"), ("log.segment.delete.delay.ms", "0")];
 
-/// Its world, with the loads' topics, and where clients find its brokers.
+/// A running simulated cluster with the loads' topics.
 pub struct Simulated {
     /// The world.
     pub world: World<Member>,
-    /// Where the brokers are.
+    /// The brokers' addresses.
     pub bootstrap: Vec<trial_node::Endpoint>,
 }
 
-/// Forms a cluster on machines of this kind, with the topics of these loads.
+/// Starts a cluster on the given machine type and creates the topics of `loads`.
 ///
 /// # Errors
 /// [`SimulatedError`].

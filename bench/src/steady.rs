@@ -1,20 +1,20 @@
-//! Whether a run's figures can be trusted: when it has warmed up, and whether it kept up with its load.
+//! Decides when a run has warmed up and whether it kept up with its load.
 
 use trial_reports::{BenchInterval, RunState};
 
-/// So many intervals in a row are compared: the earlier half with the later.
+/// Number of consecutive intervals examined; the first half is compared with the second.
 pub const COMPARED: usize = 6;
-/// Rates of both halves differ by at most this part of themselves...
+/// The two halves' rates may differ by one part in this many.
 const RATE_PART: u64 = 20;
-/// ...and latencies by this part...
+/// The two halves' latencies may differ by one part in this many.
 const LATENCY_PART: u64 = 5;
-/// ...or by this much, which nobody would call a change.
+/// Latency differences up to this size are always tolerated.
 const LATENCY_NS: u64 = 200_000;
-/// A load is kept up with if at most this part of it is missing in the end.
+/// A run keeps up if it falls short of its load by at most one part in this many.
 const MISSING_PART: u64 = 100;
 
-/// Whether the last intervals show neither more nor less than those just before them: the load has warmed up. `read` says
-/// whether somebody reads; members of a group begin seconds after producers.
+/// Returns true once throughput and latency have stopped changing. Set `read` if the load has consumers,
+/// since group members start seconds after producers.
 pub fn is_steady(intervals: &[BenchInterval], read: bool) -> bool {
     let Some(latest) = intervals.len().checked_sub(COMPARED).map(|from| &intervals[from..]) else {
         return false;
@@ -31,13 +31,13 @@ pub fn is_steady(intervals: &[BenchInterval], read: bool) -> bool {
         && alike(|interval| interval.produce_p50_ns.unwrap_or(0), LATENCY_PART, LATENCY_NS)
 }
 
-/// What a measurement amounts to: `offered` records were wanted in it, if it had one rate. `paced` is false for producers that send as
-/// much as they can, whose buffers are full at any time.
+/// Classifies a measurement. `offered` is the number of records scheduled, if the rate was constant. `paced`
+/// is false for unthrottled producers, whose buffers are always full.
 pub fn judge(measured: &[BenchInterval], offered: Option<u64>, paced: bool, steady: bool) -> RunState {
     let (Some(first), Some(last)) = (measured.first(), measured.last()) else { return RunState::Interrupted };
     let acked: u64 = measured.iter().map(|interval| interval.acked_records).sum();
     let allowed = offered.unwrap_or(acked) / MISSING_PART;
-    // What waits at a steady rate and latency is the same at any time.
+    // At a steady rate and latency, the number of waiting records is constant.
     let grew = |of: fn(&BenchInterval) -> u64| of(last).saturating_sub(of(first)) > allowed.max(1);
     let missing = offered.is_some_and(|offered| acked + allowed.max(1) < offered);
     if missing || (paced && grew(|interval| interval.backlog)) || grew(|interval| interval.lag) {

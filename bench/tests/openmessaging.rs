@@ -1,4 +1,4 @@
-//! The files of the OpenMessaging Benchmark: what is read of them, and what people are told who have made a mistake.
+//! Tests parsing of OpenMessaging Benchmark files and the errors for invalid ones.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -24,7 +24,7 @@ fn workloads_are_read_as_they_are() {
     }
 }
 
-/// The message for a workload and a driver in which one text is replaced by another.
+/// Replaces `find` in the sample files and returns the resulting error message.
 fn message(find: &str, replace: &str) -> String {
     let folder = tempfile::tempdir().expect("there is room");
     let mut found = false;

@@ -1,4 +1,4 @@
-//! Result files in the form of the OpenMessaging Benchmark.
+//! Tests exporting results in the OpenMessaging Benchmark format.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ fn histogram(ms: std::ops::RangeInclusive<u64>) -> Histogram {
     histogram
 }
 
-/// A load whose latencies grow by 100 ms each second, after two seconds to warm up.
+/// A load whose latencies grow by 100 ms per second after a two-second warm-up.
 fn load(name: &str, seconds: u64, keeps_latencies: bool) -> LoadResult {
     let latencies = |from: u64| histogram(100 * from + 1..=100 * from + 100);
     let packed = |from| keeps_latencies.then(|| PackedHistogram::from(&latencies(from)));
@@ -96,7 +96,7 @@ fn record(kind: TargetKind, runs: Vec<(&str, LoadResult)>) -> BenchRecord {
     }
 }
 
-/// The only result of a record, without the quantiles, a field a line.
+/// Formats a record's only result, one field per line, without the quantiles.
 fn fields(record: &BenchRecord) -> String {
     let files = results(record, "Kafka");
     let [(name, text)] = files.as_slice() else { panic!("{} files", files.len()) };

@@ -1,4 +1,4 @@
-//! Writes the reports of benchmarks made by hand into an existing folder, to look at them.
+//! Writes sample benchmark reports to an existing folder for visual inspection.
 
 #[path = "../tests/records/bench.rs"]
 mod bench;

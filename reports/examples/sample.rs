@@ -1,4 +1,4 @@
-//! Writes the reports of records made by hand into an existing folder, to look at them.
+//! Writes sample run reports to an existing folder for visual inspection.
 
 #[allow(dead_code, reason = "tests need the rest")]
 #[path = "../tests/records/mod.rs"]

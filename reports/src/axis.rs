@@ -1,10 +1,10 @@
-//! Where a value lies in a drawing. Every drawing along simulated time shares [`TimeAxis`], so that they line up on the page.
+//! Maps values to chart coordinates. All time-based charts share [`TimeAxis`], so they line up on the page.
 
-/// The width of every drawing, in its own units (CSS pixels at full size).
+/// Width of every chart, in SVG units (CSS pixels at full size).
 pub(crate) const WIDTH: u32 = 1120;
-/// What is left of the plot: the lanes' names, the axes' labels.
+/// Left margin, for lane names and axis labels.
 pub(crate) const LEFT: u32 = 136;
-/// What is right of the plot: room for half of the last label.
+/// Right margin, for half of the last label.
 pub(crate) const RIGHT: u32 = 20;
 
 /// Simulated time from the start of the run to its end.
@@ -22,19 +22,19 @@ impl TimeAxis {
         self.end_ns
     }
 
-    /// The instant's place; what is after the end lies at the end.
+    /// Returns the x coordinate of an instant, clamped to the end of the run.
     pub(crate) fn x(self, ns: u64) -> f64 {
         let share = ns.min(self.end_ns) as f64 / self.end_ns as f64;
         f64::from(LEFT) + share * f64::from(WIDTH - LEFT - RIGHT)
     }
 
-    /// A dozen round instants at most.
+    /// Returns round tick times, with at most 12 steps.
     pub(crate) fn ticks(self) -> Vec<u64> {
         let step = self.step();
         (0..=self.end_ns / step).map(|i| i * step).collect()
     }
 
-    /// A tick's label: seconds, minutes or whatever its steps are round in.
+    /// Formats a tick in the unit that suits the step size.
     pub(crate) fn label(self, ns: u64) -> String {
         let (unit, name) = match self.step() {
             3_600_000_000_000.. => (3_600_000_000_000, "h"),
@@ -59,19 +59,19 @@ impl TimeAxis {
     }
 }
 
-/// A value axis: its range in drawing space, and what is labelled.
+/// A value axis: its range and grid lines.
 #[derive(Clone, Debug)]
 pub(crate) struct ValueAxis {
     pub(crate) low: f64,
     pub(crate) high: f64,
-    /// Lines with a label.
+    /// Labelled grid lines.
     pub(crate) bold: Vec<f64>,
-    /// Lines without.
+    /// Unlabelled grid lines.
     pub(crate) light: Vec<f64>,
 }
 
 impl ValueAxis {
-    /// From 0 to a little above `max`, in a handful of round steps.
+    /// Creates an axis from 0 to just above `max`, in a few round steps.
     pub(crate) fn linear(max: f64) -> ValueAxis {
         let max = if max > 0.0 { max } else { 1.0 };
         let mut step = 0.1;
@@ -88,7 +88,8 @@ impl ValueAxis {
         ValueAxis { low: 0.0, high: steps * step, bold, light: Vec::new() }
     }
 
-    /// The decimal logarithm of values between `min` and `max`, both positive; widened to 1, 2 or 5 times a power of ten.
+    /// Creates a log10 axis that covers `min` to `max` (both positive), widened to 1, 2 or 5 times a power of
+    /// ten.
     pub(crate) fn log10(min: u64, max: u64) -> ValueAxis {
         let round: Vec<f64> =
             (0..20).flat_map(|e| [1.0, 2.0, 5.0].map(|lead| (lead * 10f64.powi(e)).log10())).collect();
@@ -97,7 +98,7 @@ impl ValueAxis {
         let high = round.iter().position(|r| *r >= max - 1e-9).unwrap_or(round.len() - 1).max(low + 1);
         let (low, high) = if high - low < 2 { (low.saturating_sub(1), high + 1) } else { (low, high) };
         let inside = &round[low..=high.min(round.len() - 1)];
-        // Over many powers of ten the labels in between would touch each other.
+        // Across many decades, the intermediate labels would overlap.
         let every_label = inside.len() <= 8;
         let (bold, light) = inside.iter().partition(|r| every_label || (*r - r.round()).abs() < 1e-9);
         ValueAxis { low: round[low], high: *inside.last().unwrap_or(&max), bold, light }

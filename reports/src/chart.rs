@@ -1,7 +1,7 @@
-//! Charts, drawn by plotters into inline SVG.
+//! Draws charts as inline SVG, using plotters.
 //!
-//! plotters knows fixed colours only, and the page has two sets (light and dark). So each ink is drawn in a colour of its own that
-//! means nothing, and becomes a CSS variable in the finished drawing.
+//! plotters only supports fixed colours, but the page has a light and a dark theme. So each [`Ink`] is drawn
+//! in a placeholder colour, which is then replaced by a CSS variable.
 
 use std::ops::Range;
 
@@ -13,22 +13,22 @@ use crate::FaultSpan;
 use crate::axis::{LEFT, RIGHT, TimeAxis, ValueAxis, WIDTH};
 use crate::markup::esc;
 
-/// What something is drawn with; `style.css` gives the colour.
+/// A colour role; `style.css` defines the actual colour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Ink {
-    /// Labels of axes.
+    /// Axis labels.
     Label,
-    /// Lines of the grid.
+    /// Grid lines.
     Grid,
-    /// The bands of faults.
+    /// Fault bands.
     Fault,
-    /// A quantity that the others are compared with.
+    /// The reference series.
     Base,
-    /// The first quantity.
+    /// The first series.
     First,
-    /// The second.
+    /// The second series.
     Second,
-    /// The third.
+    /// The third series.
     Third,
 }
 
@@ -53,7 +53,7 @@ impl Ink {
     }
 }
 
-/// How a line looks, besides its ink.
+/// A curve's line or fill style.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Look {
     Line(u32),
@@ -62,7 +62,7 @@ pub(crate) enum Look {
     Area,
 }
 
-/// A quantity: points in drawing space. A new stretch begins where there is nothing to show in between.
+/// A data series in axis coordinates, split wherever the data has a gap.
 pub(crate) struct Curve {
     pub(crate) ink: Ink,
     pub(crate) look: Look,
@@ -70,7 +70,8 @@ pub(crate) struct Curve {
 }
 
 impl Curve {
-    /// Steps: one value per interval, `None` where there is none. The last interval ends with the run.
+    /// Builds a step curve from one value per interval; `None` leaves a gap. The last interval is clipped to
+    /// the end of the run.
     pub(crate) fn steps(
         ink: Ink,
         look: Look,
@@ -98,7 +99,7 @@ impl Curve {
     }
 }
 
-/// An axis as plotters wants it, with our own choice of lines.
+/// Adapts a [`ValueAxis`] to plotters, keeping our grid lines.
 struct Scale(ValueAxis);
 
 impl Ranged for Scale {
@@ -119,7 +120,7 @@ impl Ranged for Scale {
     }
 }
 
-/// A chart along simulated time. `label` words a value of the axis.
+/// Draws a chart over time. `label` formats the y-axis values.
 pub(crate) fn along_time(
     what: &str,
     time: TimeAxis,
@@ -146,7 +147,7 @@ pub(crate) fn along_time(
     framed(svg, HEIGHT, what, &band_labels(time, faults, f64::from(TOP) - 5.0))
 }
 
-/// A latency at each percentile: x is the number of nines, -log10(1 - quantile).
+/// Draws latency by percentile. x is the number of nines, -log10(1 - quantile).
 pub(crate) fn by_percentile(
     what: &str,
     x: &ValueAxis,
@@ -163,7 +164,7 @@ pub(crate) fn by_percentile(
     framed(svg, HEIGHT, what, "")
 }
 
-/// The numbers of the faults above their bands, as long as they do not touch.
+/// Draws fault numbers above their bands, skipping any that would overlap.
 fn band_labels(time: TimeAxis, faults: &[FaultSpan], y: f64) -> String {
     let mut out = String::new();
     let mut free = 0.0;
@@ -179,7 +180,7 @@ fn band_labels(time: TimeAxis, faults: &[FaultSpan], y: f64) -> String {
     out
 }
 
-/// How dark a fault's band is: lighter where many lie over each other, so that what they cover stays visible.
+/// Returns the opacity of fault bands. It drops when many overlap, so that the chart stays visible.
 pub(crate) fn shade(faults: &[FaultSpan]) -> f64 {
     let starts = faults.iter().map(|f| (f.from_ns, 1));
     let mut changes: Vec<(u64, i32)> = starts.chain(faults.iter().map(|f| (f.to_ns, -1))).collect();
@@ -194,7 +195,7 @@ pub(crate) fn shade(faults: &[FaultSpan]) -> f64 {
 
 type Axis<'a> = (&'a ValueAxis, &'a dyn Fn(&f64) -> String);
 
-/// What surrounds a plot, and how dark its bands are.
+/// A plot's height, margins and fault band opacity.
 #[derive(Clone, Copy)]
 struct Frame {
     height: u32,
@@ -261,7 +262,7 @@ fn plot<'a>(
     Ok(())
 }
 
-/// Puts a finished drawing into a frame of our own, with the page's colours.
+/// Wraps plotters' output in our own `<svg>` element and substitutes the page's colours.
 fn framed(drawn: String, height: u32, what: &str, more: &str) -> String {
     let inside = drawn.split_once('>').map_or("", |(_, rest)| rest);
     let mut inside = inside.trim_end().trim_end_matches("</svg>").replace("\n</text>", "</text>");

@@ -1,6 +1,6 @@
-//! Numbers as a person reads them, with their units.
+//! Formats numbers and units for display.
 
-/// A length of time with three significant digits: `850 ns`, `12.3 µs`, `4.56 ms`, `1.20 s`, `130 s`.
+/// Formats a duration to three significant digits: `850 ns`, `12.3 µs`, `4.56 ms`, `1.20 s`, `130 s`.
 pub fn span(ns: u64) -> String {
     let (unit, name) = match ns {
         0..1_000 => return format!("{ns} ns"),
@@ -13,27 +13,27 @@ pub fn span(ns: u64) -> String {
     format!("{} {name}", grouped(format!("{value:.decimals$}")))
 }
 
-/// An instant of simulated time in seconds to the millisecond, without its unit: `20.134`.
+/// Formats a time as seconds with millisecond precision and no unit: `20.134`.
 pub(crate) fn seconds(ns: u64) -> String {
     grouped(format!("{}.{:03}", ns / 1_000_000_000, ns / 1_000_000 % 1_000))
 }
 
-/// An instant of simulated time in seconds to the microsecond, without its unit: `20.134512`.
+/// Formats a time as seconds with microsecond precision and no unit: `20.134512`.
 pub(crate) fn seconds_fine(ns: u64) -> String {
     format!("{}.{:06}", ns / 1_000_000_000, ns / 1_000 % 1_000_000)
 }
 
-/// A count: `59,873`.
+/// Formats a count: `59,873`.
 pub(crate) fn count(n: u64) -> String {
     grouped(n.to_string())
 }
 
-/// A count and its noun, in the plural where it is due: `1 fault`, `2 faults`.
+/// Formats a count with a singular or plural noun: `1 fault`, `2 faults`.
 pub(crate) fn counted(n: u64, noun: &str) -> String {
     format!("{} {noun}{}", count(n), if n == 1 { "" } else { "s" })
 }
 
-/// Bytes in decimal units, as network and disk makers count: `532 B`, `7.21 MB`.
+/// Formats bytes in decimal units, as network and disk vendors do: `532 B`, `7.21 MB`.
 pub fn bytes(n: u64) -> String {
     let mut value = n as f64;
     let mut unit = 0;
@@ -46,13 +46,13 @@ pub fn bytes(n: u64) -> String {
     format!("{value:.decimals$} {}", units[unit])
 }
 
-/// A rate per second, for an axis or a note: `0`, `2.5`, `1,200`.
+/// Formats a rate for an axis or a note: `0`, `2.5`, `1,200`.
 pub(crate) fn rate(per_second: f64) -> String {
     let decimals = usize::from(per_second < 10.0 && per_second.fract().abs() > 1e-9);
     grouped(format!("{per_second:.decimals$}"))
 }
 
-/// Puts a comma between groups of three digits before the decimal point.
+/// Inserts thousands separators.
 fn grouped(number: String) -> String {
     let whole = number.find('.').unwrap_or(number.len());
     let mut out = String::with_capacity(number.len() + whole / 3);

@@ -1,4 +1,4 @@
-//! The marks of notable events on the timeline.
+//! Draws the symbols that mark notable events on the timeline.
 
 /// An event that the timeline marks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -14,7 +14,7 @@ pub(crate) enum Mark {
 }
 
 impl Mark {
-    /// In the order of the legend.
+    /// All marks, in legend order.
     pub(crate) const ALL: [Mark; 8] = [
         Mark::LeaderElected,
         Mark::IsrShrunk,
@@ -26,8 +26,8 @@ impl Mark {
         Mark::UncleanElection,
     ];
 
-    /// The mark of a kind of trace event, if it has one. Fencing shows on the lane of the controller, which decided it, and on
-    /// the broker's own, when it learned of it.
+    /// Returns the mark for a trace event kind, if any. Fencing appears twice: on the controller's lane when
+    /// it is decided, and on the broker's when the broker finds out.
     pub(crate) fn of(kind: &str) -> Option<Mark> {
         Some(match kind {
             "leader-elected" => Mark::LeaderElected,
@@ -42,7 +42,7 @@ impl Mark {
         })
     }
 
-    /// What the legend says.
+    /// Returns the legend text.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Mark::LeaderElected => "partition leader elected",
@@ -56,7 +56,7 @@ impl Mark {
         }
     }
 
-    /// The mark centred at a point, 9 units high.
+    /// Draws the mark, 9 units high, centred on a point.
     pub(crate) fn draw(self, x: f64, y: f64, title: &str) -> String {
         let (class, path) = match self {
             Mark::LeaderElected => ("m-elected", "m0,-4.5 l4.5,4.5 -4.5,4.5 -4.5,-4.5z"),

@@ -1,17 +1,17 @@
-//! What a page says of a run on a cluster that others run.
+//! Renders the report section for a run against an external cluster.
 
 use crate::format::counted;
 use crate::markup::esc;
 use crate::{GuestRecord, RunRecord};
 
 impl GuestRecord {
-    /// The cluster in a few words: `Kafka 4.1 at broker:9092, 3 brokers`.
+    /// Describes the cluster: `Kafka 4.1 at broker:9092, 3 brokers`.
     pub fn cluster(&self) -> String {
         format!("{} at {}, {}", self.software, self.bootstrap, counted(u64::from(self.brokers), "broker"))
     }
 }
 
-/// What the run did not judge and did not do.
+/// Renders the cluster's description and lists anything that the run skipped or left behind.
 pub(crate) fn section(record: &RunRecord) -> String {
     let Some(guest) = &record.guest else { return String::new() };
     let mut out = String::from("<section id=\"guest\">\n<h2>The cluster</h2>\n");

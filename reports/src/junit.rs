@@ -1,4 +1,4 @@
-//! Runs as JUnit XML, the form that CI servers read.
+//! Exports runs as JUnit XML for CI servers.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -7,29 +7,31 @@ use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
 use crate::{RunRecord, Verdict};
 
-/// A run with the command that repeats it.
+/// A completed run.
 #[derive(Clone, Copy, Debug)]
 pub struct JunitRun<'a> {
-    /// The run.
+    /// The run's record.
     pub record: &'a RunRecord,
-    /// The one command that repeats it.
+    /// The command that reproduces the run.
     pub repeat: &'a str,
 }
 
-/// What was not carried to its end.
+/// A run that aborted or never started.
 #[derive(Clone, Copy, Debug)]
 pub struct JunitBroken<'a> {
-    /// The scenario, its variant in brackets if it has any; what the user named if there is none.
+    /// The scenario's name, with any variant in parentheses; the user's argument if no scenario was loaded.
     pub scenario: &'a str,
-    /// The run that broke off: its seed, and the one command that repeats it. `None` if it did not come to a run.
+    /// The aborted run's seed and the command that reproduces it; `None` if no run started.
     pub run: Option<(u64, &'a str)>,
-    /// Why.
+    /// The error message.
     pub error: &'a str,
 }
 
-/// The runs as JUnit XML: a test suite per scenario and variant, a test case per seed. What did not hold is the failure's text,
-/// with its evidence, the last trace lines and the command that repeats the run. Times are wall time, which is what CI servers
-/// take them for. What broke off, or never came to a run, is an error, not a failure.
+/// Renders JUnit XML with one test suite per scenario and variant, and one test case per seed.
+///
+/// A failure lists the violations and unmet expectations, their evidence, the last trace lines and the
+/// command to reproduce the run. A run that aborted or never started is an error, not a failure. Times are
+/// wall time, as CI servers expect.
 pub fn junit(runs: &[JunitRun<'_>], broken: Option<JunitBroken<'_>>) -> String {
     let mut suites: Vec<TestSuite> = Vec::new();
     let ended = runs.iter().map(|run| (suite_name(run.record), test_case(run)));
@@ -46,7 +48,7 @@ pub fn junit(runs: &[JunitRun<'_>], broken: Option<JunitBroken<'_>>) -> String {
             }
         }
     }
-    // Only now do the suites know how many cases they have, which the report adds up.
+    // Add the suites last, because the report sums their case counts when they are added.
     let mut report = Report::new("trial");
     report.add_test_suites(suites);
     report.to_string().expect("XML in memory has no errors but our own")
@@ -94,7 +96,7 @@ fn status(record: &RunRecord, repeat: &str) -> TestCaseStatus {
         first.get_or_insert((violation.property.as_str(), evidence.to_owned()));
         text += &format!("{} at {} ns\n", violation.property, violation.at_ns);
         violation.evidence.iter().for_each(|line| text += &format!("  {line}\n"));
-        // What is found at one instant has one trace.
+        // Violations found at the same instant share a trace.
         if traced.insert(&violation.trace) {
             text += "last trace lines:\n";
             violation.trace.iter().for_each(|line| text += &format!("  {line}\n"));

@@ -1,25 +1,25 @@
-//! One host's lane on the timeline.
+//! Draws a host's lane on the timeline.
 
 use crate::axis::{LEFT, TimeAxis};
 use crate::format::{count, seconds};
 use crate::markup::{esc, shortened};
 use crate::{HostState, Lane, StateSpan};
 
-/// A broker's lane with its rows.
+/// Height of a detailed broker lane.
 pub(crate) const BROKER_HEIGHT: f64 = 64.0;
-/// A lane with nothing but the state of the process.
+/// Height of a lane that shows only the process state.
 pub(crate) const PLAIN_HEIGHT: f64 = 15.0;
-/// Where the row of marks is in a broker's lane.
+/// Vertical offset of the event marks within a broker lane.
 pub(crate) const MARKS_Y: f64 = 54.0;
 
-/// The largest counts of a run, which a full bar stands for.
+/// The run's maximum counts, which correspond to a full-height bar.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Full {
     pub(crate) leads: u32,
     pub(crate) in_isr: u32,
 }
 
-/// A broker with all that is known of it: active controller, state and partitions led, ISRs.
+/// Draws a detailed broker lane: controller role, process state, partitions led and ISR membership.
 pub(crate) fn broker(lane: &Lane, time: TimeAxis, y: f64, full: Full) -> String {
     let mut out = host_name("host", &lane.host, y + 23.0, 11);
     for (row, at) in [("controller", 6.5), ("leads", 22.5), ("in ISR", 40.5), ("events", 57.5)] {
@@ -35,7 +35,7 @@ pub(crate) fn broker(lane: &Lane, time: TimeAxis, y: f64, full: Full) -> String 
     };
     out.extend(lane.states.iter().filter(|s| s.state == HostState::Up).map(state));
     out += &steps(&lane.leads, "leads", "leads", time, &running(lane), (top, 16.0), full.leads);
-    // A paused process may lead on, as others see it: its hatch lies over the bar.
+    // Others may still see a paused broker as the leader, so draw its hatching over the bar.
     out.extend(lane.states.iter().filter(|s| s.state != HostState::Up).map(state));
     out += &state_words(lane, time, top + 11.5);
     let known = [StateSpan { from_ns: 0, to_ns: time.end_ns(), state: HostState::Up }];
@@ -43,7 +43,7 @@ pub(crate) fn broker(lane: &Lane, time: TimeAxis, y: f64, full: Full) -> String 
     out
 }
 
-/// A host of which only the state of the process is shown.
+/// Draws a lane that shows only the process state.
 pub(crate) fn plain(lane: &Lane, time: TimeAxis, y: f64) -> String {
     let mut out = host_name("host plain", &lane.host, y + 8.5, 19);
     for (from, to) in &lane.controller {
@@ -57,7 +57,7 @@ pub(crate) fn plain(lane: &Lane, time: TimeAxis, y: f64) -> String {
     out
 }
 
-/// Many hosts in one lane: how many of them are up.
+/// Draws one lane for many hosts, showing how many are up.
 pub(crate) fn group(name: &str, lanes: &[&Lane], time: TimeAxis, y: f64) -> String {
     let mut changes: Vec<(u64, i64)> = Vec::new();
     for span in lanes.iter().flat_map(|l| &l.states).filter(|s| s.state == HostState::Up) {
@@ -83,12 +83,12 @@ pub(crate) fn group(name: &str, lanes: &[&Lane], time: TimeAxis, y: f64) -> Stri
     out
 }
 
-/// The stretches in which the process was there.
+/// Returns the spans in which the process was up or paused.
 fn running(lane: &Lane) -> Vec<StateSpan> {
     lane.states.iter().filter(|s| s.state != HostState::Down).cloned().collect()
 }
 
-/// Bars as high as the counts, with the count where there is room for it.
+/// Draws counts as bars, labelled where there is room.
 fn steps(
     counts: &[(u64, u32)],
     class: &str,
@@ -102,7 +102,7 @@ fn steps(
     let mut next = 0;
     for (i, (from, n)) in counts.iter().enumerate() {
         let to = counts.get(i + 1).map_or(time.end_ns(), |(next, _)| *next);
-        // Both lists are in order: what ended before this count began is of no use to later ones either.
+        // Both lists are sorted, so spans that ended before this count can be skipped for good.
         while within.get(next).is_some_and(|s| s.to_ns <= *from) {
             next += 1;
         }
@@ -128,7 +128,7 @@ fn steps(
     out
 }
 
-/// `down` and `paused` written into their bars, where there is room.
+/// Labels `down` and `paused` bars where there is room.
 fn state_words(lane: &Lane, time: TimeAxis, y: f64) -> String {
     let mut out = String::new();
     for span in lane.states.iter().filter(|s| s.state != HostState::Up) {
@@ -156,7 +156,7 @@ pub(crate) fn rect(
     )
 }
 
-/// What a pointer over a shape tells.
+/// Renders a shape's tooltip.
 pub(crate) fn title(what: &str, from_ns: u64, to_ns: u64) -> String {
     let what = esc(what);
     if from_ns == to_ns {
@@ -172,7 +172,7 @@ fn host_name(class: &str, name: &str, y: f64, max: usize) -> String {
     format!(r#"<text class="{class}" x="0" y="{y:.1}">{}{title}</text>"#, esc(&short))
 }
 
-/// A state's name, which is the class of its shapes too.
+/// Returns the state's name, which is also its CSS class.
 pub(crate) fn word(state: HostState) -> &'static str {
     match state {
         HostState::Up => "up",

@@ -1,14 +1,14 @@
-//! Throughput and latency: along simulated time, and as distributions.
+//! Charts a run's throughput and latency over time, and its latency distributions.
 
 use crate::axis::{TimeAxis, ValueAxis};
 use crate::chart::{Curve, Ink, Look, along_time, by_percentile};
 use crate::format::{bytes, count, rate, span};
 use crate::{Distribution, RunRecord};
 
-/// More intervals than this are joined, so that none is narrower than a pixel.
+/// Longer series are downsampled so that no interval is narrower than a pixel.
 const POINTS_MAX: usize = 1_000;
 
-/// Records per second along simulated time.
+/// Charts records per second over time.
 pub(crate) fn throughput(record: &RunRecord, time: TimeAxis) -> String {
     let series = &record.series;
     let mut out = String::from("<h3>Throughput <small>records/s</small></h3>\n");
@@ -29,7 +29,7 @@ pub(crate) fn throughput(record: &RunRecord, time: TimeAxis) -> String {
     };
     let quantities = [
         (Ink::Base, Look::Area, &series.sent, "sent (handed to producers)"),
-        // The wide one below the narrow one: both show where they are equal, which is most of the time.
+        // Draw the wide line under the narrow one. They usually coincide, and both should stay visible.
         (Ink::Second, Look::Line(5), &series.read, "read by consumers"),
         (Ink::First, Look::Line(2), &series.acked, "acknowledged"),
     ];
@@ -59,7 +59,7 @@ pub(crate) fn throughput(record: &RunRecord, time: TimeAxis) -> String {
     out
 }
 
-/// Both latencies along simulated time, on the same scale.
+/// Charts produce and end-to-end latency over time, on the same scale.
 pub(crate) fn along(record: &RunRecord, time: TimeAxis) -> String {
     let s = &record.series;
     let all = [
@@ -105,7 +105,7 @@ pub(crate) fn along(record: &RunRecord, time: TimeAxis) -> String {
     out
 }
 
-/// Both distributions by percentile, and their table.
+/// Renders the percentile chart and table for both latencies.
 pub(crate) fn distributions(record: &RunRecord) -> String {
     let both = [
         ("produce", "intended send time → acknowledgement", &record.latency_ns.produce, Ink::First),
@@ -144,12 +144,12 @@ pub(crate) fn distributions(record: &RunRecord) -> String {
     out + "</tbody>\n</table>\n</div>\n</section>\n"
 }
 
-/// How many neighbouring intervals are drawn as one.
+/// Returns the number of intervals per plotted point.
 fn joined(intervals: usize) -> usize {
     intervals.div_ceil(POINTS_MAX).max(1)
 }
 
-/// The axis of percentiles, as far as this many values can tell: x is -log10(1 - quantile).
+/// Builds a percentile axis with as many nines as `count` samples support. x is -log10(1 - quantile).
 pub(crate) fn nines(count: u64) -> (ValueAxis, impl Fn(&f64) -> String) {
     let high = (count.max(1) as f64).log10().ceil().clamp(2.0, 6.0);
     let half = 2f64.log10();
@@ -165,7 +165,7 @@ pub(crate) fn nines(count: u64) -> (ValueAxis, impl Fn(&f64) -> String) {
 }
 
 fn quantile_curve(d: &Distribution, ink: Ink, high: f64) -> Curve {
-    // Beyond one in `count` there is nothing but the largest value.
+    // Every quantile rarer than one in `count` equals the maximum.
     let last = (d.count as f64).log10().clamp(0.0, high);
     let named = [
         (0, d.min),
@@ -193,7 +193,7 @@ fn quantile_curve(d: &Distribution, ink: Ink, high: f64) -> Curve {
     Curve { ink, look: Look::Line(2), stretches: vec![points] }
 }
 
-/// A label of a logarithmic axis: 1, 2 or 5 times a power of ten, in ns.
+/// Formats a label on a logarithmic axis: 1, 2 or 5 times a power of ten, in ns.
 pub(crate) fn log_label(exponent: &f64) -> String {
     let ns = 10f64.powf(*exponent).round() as u64;
     match ns {

@@ -1,8 +1,9 @@
-//! Turns the record of a run into a page, tables and JSON.
+//! Turns a run's record into HTML, CSV and JSON reports.
 //!
-//! [`RunRecord`] is everything that is known about a run; `SCHEMA.md` describes its JSON form. [`write`] makes a folder of it:
-//! `report.html` (one self-contained page), `record.json`, `series.csv`, `latency.csv`, `timeline.csv` and `fault-plan.toml`.
-//! The same record always gives the same bytes: nothing here reads a clock or the environment.
+//! [`RunRecord`] holds all results of a run; `SCHEMA.md` describes its JSON form. [`write`] saves it to a
+//! folder as `report.html` (self-contained), `record.json`, `series.csv`, `latency.csv`, `timeline.csv` and
+//! `fault-plan.toml`. The same record always produces the same bytes, because this crate never reads a clock
+//! or the environment.
 
 mod axis;
 mod bench;
@@ -23,7 +24,7 @@ mod timeline;
 mod write;
 
 pub use bench::*;
-/// Numbers as people read them.
+/// Formats numbers for display.
 pub mod words {
     pub use crate::bench::{bytes_rate, rate};
     pub use crate::format::{bytes, span};

@@ -1,12 +1,12 @@
-//! Text from outside made safe for HTML.
+//! Escapes untrusted text for HTML.
 
 use std::fmt::{self, Write};
 
-/// Text that is displayed with everything escaped that means something in HTML, in text and in quoted attributes alike.
+/// Displays text with HTML escaping, safe for both element content and quoted attributes.
 #[derive(Clone, Copy)]
 pub(crate) struct Escaped<'a>(&'a str);
 
-/// Text from outside, to be put into a page.
+/// Escapes untrusted text.
 pub(crate) fn esc(text: &str) -> Escaped<'_> {
     Escaped(text)
 }
@@ -20,7 +20,7 @@ impl fmt::Display for Escaped<'_> {
                 '>' => f.write_str("&gt;")?,
                 '"' => f.write_str("&quot;")?,
                 '\'' => f.write_str("&#39;")?,
-                // HTML has no way to write these; a parser would complain.
+                // Control characters are invalid in HTML, even when escaped.
                 c if c.is_control() && !matches!(c, '\n' | '\t') => f.write_char('\u{fffd}')?,
                 c => f.write_char(c)?,
             }
@@ -29,7 +29,7 @@ impl fmt::Display for Escaped<'_> {
     }
 }
 
-/// At most `max` characters of a text, with an ellipsis where it is cut.
+/// Truncates text to `max` characters, ending with an ellipsis if it was cut.
 pub(crate) fn shortened(text: &str, max: usize) -> String {
     if text.chars().count() <= max {
         return text.to_owned();

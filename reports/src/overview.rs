@@ -1,4 +1,4 @@
-//! The top of the page: what was run, whether it held, and what did not.
+//! Renders the top of a run report: summary, verdict, violations and expectations.
 
 use std::collections::BTreeSet;
 
@@ -6,10 +6,10 @@ use crate::format::{bytes, count, counted, seconds, span};
 use crate::markup::esc;
 use crate::{RunRecord, Unavailability, Verdict};
 
-/// How many violations are shown with all they have.
+/// Maximum number of violations shown.
 const VIOLATIONS_MAX: usize = 50;
 
-/// Name, verdict, key numbers, and which run it is.
+/// Renders the scenario name, verdict, key figures and run metadata.
 pub(crate) fn header(record: &RunRecord) -> String {
     let (class, verdict) = match record.verdict {
         Verdict::Pass => ("pass", "✓ pass"),
@@ -46,7 +46,7 @@ pub(crate) fn header(record: &RunRecord) -> String {
     out
 }
 
-/// The run in three sentences.
+/// Summarizes the run in three sentences.
 fn story(record: &RunRecord) -> String {
     let brokers = record.timeline.lanes.iter().filter(|l| l.broker).count() as u64;
     let clients = record.timeline.lanes.len() as u64 - brokers;
@@ -124,12 +124,12 @@ fn tiles(record: &RunRecord) -> String {
     out + "</div>\n"
 }
 
-/// How long a partition took no writes; up to the end of the run if it never did again.
+/// Returns an outage's duration, counted to the end of the run if the partition never recovered.
 pub(crate) fn length(gap: &Unavailability, record: &RunRecord) -> u64 {
     gap.to_ns.unwrap_or(record.simulated_ns).saturating_sub(gap.from_ns)
 }
 
-/// The violations, each with its evidence.
+/// Renders the violations with their evidence.
 pub(crate) fn violations(record: &RunRecord) -> String {
     if record.violations.is_empty() {
         return String::new();
@@ -155,7 +155,7 @@ pub(crate) fn violations(record: &RunRecord) -> String {
             }
             out += "</ul>\n";
         }
-        // What is found at one instant has one trace; the first will do to look at unasked.
+        // Violations found at the same instant share a trace. Expand only the first unexpected one.
         if !violation.trace.is_empty() && traced.insert((violation.expected, &violation.trace)) {
             let shown = traced.iter().filter(|(expected, _)| !expected).count();
             let open = if !violation.expected && shown == 1 { " open" } else { "" };
@@ -176,7 +176,7 @@ pub(crate) fn violations(record: &RunRecord) -> String {
     out
 }
 
-/// What the scenario expects beyond its checkers.
+/// Renders the scenario's expectations and whether they were met.
 pub(crate) fn expectations(record: &RunRecord) -> String {
     if record.expectations.is_empty() {
         return String::new();
@@ -202,10 +202,10 @@ pub(crate) fn expectations(record: &RunRecord) -> String {
     out + "</ul>\n</section>\n"
 }
 
-/// The command that repeats the run.
+/// Renders the command that reproduces the run.
 pub(crate) fn command(record: &RunRecord) -> String {
     if record.outside.is_some() {
-        // What clients from outside did is in the record of the session, if there is one.
+        // External client traffic can only be reproduced from a session recording.
         return "<pre class=\"command\">trial replay SESSION</pre>\n<p>SESSION is what <code>trial serve --record</code> wrote.</p>\n"
             .to_owned();
     }

@@ -1,4 +1,4 @@
-//! The page as a whole: one HTML file that refers to nothing outside itself and runs no script.
+//! Renders a run as a self-contained HTML page without scripts.
 
 use crate::axis::TimeAxis;
 use crate::format::{bytes, count, counted, seconds, seconds_fine, span};
@@ -6,13 +6,13 @@ use crate::markup::esc;
 use crate::overview::{self, command, length};
 use crate::{RunRecord, Verdict, guest, latency, timeline};
 
-/// Rows that a table or list shows at most; the files beside the page hold all.
+/// Row limits for tables and lists. The JSON and CSV files hold the full data.
 const FAULTS_MAX: usize = 200;
 const GAPS_MAX: usize = 200;
 const EVENTS_MAX: usize = 1_000;
 const CHECKPOINTS_MAX: usize = 500;
 
-/// The page of a run.
+/// Renders a run's HTML report.
 pub fn to_html(record: &RunRecord) -> String {
     let time = TimeAxis::new(record.simulated_ns);
     let verdict = match record.verdict {
@@ -63,7 +63,7 @@ fn over_time(record: &RunRecord, time: TimeAxis) -> String {
     out + "</div>\n</section>\n"
 }
 
-/// What clients from outside did.
+/// Renders the traffic of external clients.
 fn outside(record: &RunRecord) -> String {
     let Some(outside) = &record.outside else { return String::new() };
     let mut out = String::from("<section id=\"outside\">\n<h2>Clients from outside</h2>\n");
@@ -98,7 +98,7 @@ fn outside(record: &RunRecord) -> String {
     out + "</p>\n</section>\n"
 }
 
-/// What pipelines promise and what they did, side by side.
+/// Renders each pipeline's delivery guarantee next to its results.
 fn pipelines(record: &RunRecord) -> String {
     let t = record.transactions;
     if record.pipelines.is_empty() && t == crate::Transactions::default() {
@@ -196,7 +196,7 @@ fn unavailability(record: &RunRecord) -> String {
 
 fn compression(record: &RunRecord) -> String {
     if record.guest.is_some() {
-        // Nobody has looked into the brokers' logs.
+        // An external cluster's logs are not inspected.
         return String::new();
     }
     let c = record.compression;
@@ -289,7 +289,7 @@ fn footer(record: &RunRecord) -> String {
     )
 }
 
-/// Says how many rows a table leaves out, and where they are.
+/// Renders a note under a truncated table, pointing to the file with all rows.
 fn left_out(rows: usize, max: usize, file: &str) -> String {
     if rows <= max {
         return String::new();

@@ -1,212 +1,213 @@
-//! The record of one run: everything that a report says, as data. `docs` of every field give its unit.
+//! The data behind a run report. Each field documents its unit.
 //!
-//! The JSON form of [`RunRecord`] is what `trial run --json` prints and `record.json` holds; [`SCHEMA`] names its version. Fields
-//! are only added within a version.
+//! `trial run --json` prints a [`RunRecord`] as JSON, and `record.json` contains the same. [`SCHEMA`] names
+//! the version. Within a version, fields are only ever added.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-/// The version of the JSON form.
+/// The JSON schema version.
 pub const SCHEMA: &str = "trial.run/1";
 
-/// Whether a run was as its scenario expects.
+/// The overall result of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Verdict {
     /// Every invariant and every expectation held.
     Pass,
-    /// One did not.
+    /// An invariant or expectation failed.
     Fail,
 }
 
-/// One run.
+/// The results of one run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct RunRecord {
     /// [`SCHEMA`].
     pub schema: String,
     /// The scenario's name.
     pub scenario: String,
-    /// What it is about, in one sentence.
+    /// The scenario's one-sentence description.
     pub about: String,
-    /// What carried the nodes: `world` or `turmoil` (simulated time), or `tcp` or `remote` (a cluster that runs elsewhere), where
-    /// every time that this record calls simulated is real.
+    /// The engine: `world` or `turmoil` (simulated time), `tcp`, or `remote` (an external cluster). With
+    /// `tcp` and `remote`, all "simulated" times in this record are real.
     pub engine: String,
-    /// The hardware profile that costs were charged by; `zero-cost` charges none.
+    /// The hardware cost profile; `zero-cost` makes all operations free.
     pub profile: String,
     /// The seed.
     pub seed: u64,
-    /// Which of the scenario's variants it was, e.g. `group.protocol=consumer, transaction.version=1`; empty if it has none.
+    /// The scenario variant, e.g. `group.protocol=consumer, transaction.version=1`; empty if there are none.
     #[serde(default)]
     pub variant: String,
     /// The commit that the binary was built from, or `unknown`.
     pub commit: String,
-    /// Whether the run was as expected.
+    /// Pass or fail.
     pub verdict: Verdict,
-    /// The rolling hash over every input and effect, 32 hex digits. In real time no other run has the same; on a cluster that runs
-    /// elsewhere there is none, and this is empty.
+    /// The rolling hash over every input and effect, as 32 hex digits. Not reproducible for real-time runs,
+    /// and empty for external clusters.
     pub trace_hash: String,
-    /// How far simulated time went, in ns of simulated time.
+    /// Duration of the run, in ns of simulated time.
     pub simulated_ns: u64,
-    /// How long the run took, in ns of wall time. The only wall-clock number here; never compare it with the others.
+    /// Duration of the run, in ns of wall time. This is the only wall-clock number here; never compare it
+    /// with the others.
     pub wall_ns: u64,
-    /// Steps of nodes.
+    /// Node steps executed.
     pub events: u64,
-    /// Requests that were sent.
+    /// Requests sent.
     pub rpcs: u64,
-    /// Records that the load plan had: rate times the time from warm-up to the end of load. More than were sent if producers
-    /// were blocked until the end, or their process was down.
+    /// Records scheduled: the rate times the time from warm-up to the end of the load. Exceeds `sent_records`
+    /// if producers were down, or blocked until the end.
     pub scheduled_records: u64,
     /// Records handed to producers.
     pub sent_records: u64,
     /// Records acknowledged.
     pub acked_records: u64,
-    /// Records whose producer gave up on them.
+    /// Records that producers gave up on.
     pub failed_records: u64,
-    /// Those by Kafka's name of the error.
+    /// Failed records, by Kafka error name.
     pub failures: BTreeMap<String, u64>,
-    /// Acknowledged records that were not in the log when it was read once more at the end, whatever `acks` promised. Those with
-    /// `acks=all` are violations, too.
+    /// Acknowledged records missing from the log in the final audit, regardless of `acks`. With `acks=all`
+    /// they are also violations.
     pub lost_records: u64,
-    /// Which they are.
+    /// The lost records, as ranges.
     #[serde(default)]
     pub lost: Vec<LostRecords>,
     /// Records that consumers read (a record read by two consumers counts twice).
     pub read_records: u64,
-    /// What became of transactions, as far as their clients know.
+    /// Transaction outcomes, as seen by clients.
     #[serde(default)]
     pub transactions: Transactions,
-    /// What became of the records that each pipeline read.
+    /// Results per pipeline.
     #[serde(default)]
     pub pipelines: Vec<PipelineRecord>,
-    /// What clients from outside did, in a session of `trial serve` or the replay of one.
+    /// External client traffic, for a `trial serve` session or its replay.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outside: Option<OutsideTraffic>,
-    /// The cluster, if it runs elsewhere.
+    /// The external cluster, if the run used one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub guest: Option<GuestRecord>,
     /// The violations, in the order in which they were found.
     pub violations: Vec<ViolationRecord>,
-    /// What the scenario expects beyond its checkers, and whether it was so.
+    /// The scenario's expectations and whether they were met.
     pub expectations: Vec<Expectation>,
-    /// The checkers that were on, by name.
+    /// Names of the enabled checkers.
     pub checkers: Vec<String>,
     /// Latencies in ns of simulated time, from the intended send time.
     pub latency_ns: Latencies,
-    /// What a producer's batches weigh.
+    /// Record and batch sizes.
     pub compression: Compression,
-    /// How long records of each partition waited around each fault while none was acknowledged.
+    /// Write outages per partition and fault.
     pub unavailability: Vec<Unavailability>,
     /// One entry per [`Series::interval_ns`] of simulated time.
     pub series: Series,
-    /// What the timeline shows.
+    /// Host states, faults and trace events over time.
     pub timeline: Timeline,
-    /// The fault plan that was carried out, in the form that a scenario file takes (TOML).
+    /// The executed fault plan, in scenario file syntax (TOML).
     pub fault_plan: String,
-    /// The trace hash at points along the way, to find where two runs part: (events, ns of simulated time, hash).
+    /// Intermediate trace hashes, for finding where two runs diverge: (events, ns of simulated time, hash).
     pub checkpoints: Vec<(u64, u64, String)>,
 }
 
-/// Records of one producer that were acknowledged at offsets one after the other, and are lost.
+/// A range of lost records from one producer, acknowledged at consecutive offsets.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LostRecords {
-    /// Their producer.
+    /// The producer's number.
     pub producer: u32,
-    /// The number of the first among the producer's records; the others follow without a gap.
+    /// The first record's number within the producer; the rest are consecutive.
     pub first: u64,
-    /// How many there are.
+    /// Number of records.
     pub count: u64,
-    /// Where they were, as `orders-0`.
+    /// The partition, such as `orders-0`.
     pub partition: String,
-    /// The first one's offset.
+    /// The first record's offset.
     pub offset: i64,
 }
 
-/// A run on a cluster that runs elsewhere, as a guest.
+/// Details of a run against an external cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GuestRecord {
-    /// Where clients found it.
+    /// Bootstrap servers.
     pub bootstrap: String,
-    /// Its id.
+    /// The cluster id.
     pub cluster_id: String,
-    /// What it runs, as far as it tells: `Kafka 4.1`.
+    /// The broker software, as far as it can be detected: `Kafka 4.1`.
     pub software: String,
-    /// How many brokers it had at the beginning.
+    /// Number of brokers at the start.
     pub brokers: u32,
-    /// What the names of the run's topics, groups and transactional ids began with.
+    /// Prefix of the run's topics, groups and transactional ids.
     pub prefix: String,
-    /// Checkers that did not take part, since they need a look into brokers.
+    /// Checkers skipped because they need access to broker internals.
     pub not_judged: Vec<String>,
-    /// What the scenario has and the run left out.
+    /// Parts of the scenario that were skipped.
     pub skipped: Vec<String>,
-    /// What could not be removed at the end, and why.
+    /// Resources that could not be cleaned up, with the reason.
     pub left_behind: Vec<String>,
 }
 
-/// What became of transactions, as far as their clients know.
+/// Transaction outcomes, as seen by clients.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Transactions {
-    /// Those that are committed.
+    /// Committed transactions.
     pub committed: u64,
-    /// Those that were aborted.
+    /// Aborted transactions.
     pub aborted: u64,
-    /// Those that were to be committed, and nobody told the client whether they are.
+    /// Commit attempts whose outcome the client never learned.
     pub unknown: u64,
 }
 
-/// What clients from outside did, as their requests and the responses to them tell. A record that was sent twice counts twice.
+/// External client traffic, counted from requests and responses. A record sent twice counts twice.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct OutsideTraffic {
-    /// Connections that they opened.
+    /// Connections opened.
     pub connections: u64,
-    /// Connections that the cluster ended.
+    /// Connections closed by the cluster.
     pub ended_connections: u64,
-    /// Requests that they sent.
+    /// Requests sent.
     pub requests: u64,
-    /// Responses that they got.
+    /// Responses received.
     pub responses: u64,
-    /// Records in their Produce requests.
+    /// Records in Produce requests.
     pub sent_records: u64,
-    /// Bytes of the batches that those were in.
+    /// Batch bytes in Produce requests.
     pub sent_bytes: u64,
-    /// Records that were acknowledged to them. With `acks=0` nothing is.
+    /// Records acknowledged; excludes those sent with `acks=0`.
     pub acked_records: u64,
-    /// Bytes of the batches that those were in.
+    /// Batch bytes acknowledged.
     pub acked_bytes: u64,
-    /// Records that were refused, by Kafka's name of the error.
+    /// Rejected records, by Kafka error name.
     pub failures: BTreeMap<String, u64>,
-    /// Records in the batches that were fetched.
+    /// Records in fetched batches.
     pub fetched_records: u64,
-    /// Bytes of those batches.
+    /// Batch bytes fetched.
     pub fetched_bytes: u64,
-    /// When the first Produce request came, in ns of simulated time.
+    /// Arrival of the first Produce request, in ns of simulated time.
     pub first_produce_ns: Option<u64>,
-    /// When the last came.
+    /// Arrival of the last Produce request, in ns of simulated time.
     pub last_produce_ns: Option<u64>,
-    /// From a Produce request to its response, in ns of simulated time.
+    /// Latency from Produce request to response, in ns of simulated time.
     pub produce_latency_ns: Distribution,
 }
 
-/// What became of the records that a pipeline read.
+/// The results of one pipeline.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PipelineRecord {
-    /// Its consumer group.
+    /// The pipeline's consumer group.
     pub group: String,
-    /// What it promises: `exactly-once`, `at-least-once` or `at-most-once`.
+    /// Delivery guarantee: `exactly-once`, `at-least-once` or `at-most-once`.
     pub semantics: String,
-    /// The topic that it reads.
+    /// Input topic.
     pub from: String,
-    /// The topic that it writes.
+    /// Output topic.
     pub to: String,
-    /// Records in the topic that it reads.
+    /// Records in the input topic.
     pub inputs: u64,
-    /// Those below the group's committed offsets.
+    /// Inputs below the group's committed offsets.
     pub committed: u64,
-    /// Records that it has written, those of aborted transactions left out.
+    /// Records written, excluding aborted transactions.
     pub outputs: u64,
     /// Inputs below the committed offset that have no output.
     pub lost: u64,
-    /// Inputs that have two outputs or more.
+    /// Inputs with more than one output.
     pub duplicated: u64,
     /// Inputs at or above the committed offset that have an output already.
     pub early: u64,
@@ -217,28 +218,28 @@ pub struct PipelineRecord {
 pub struct ViolationRecord {
     /// The property's name.
     pub property: String,
-    /// When it was found, in ns of simulated time.
+    /// Detection time, in ns of simulated time.
     pub at_ns: u64,
-    /// The facts that prove it.
+    /// The facts that prove the violation.
     pub evidence: Vec<String>,
-    /// The last trace lines before it.
+    /// The last trace lines before the violation.
     pub trace: Vec<String>,
-    /// Whether the scenario says that this property is violated.
+    /// True if the scenario expects this violation.
     pub expected: bool,
 }
 
-/// Something that a scenario expects.
+/// A scenario's expectation and its result.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Expectation {
-    /// What, in a person's words, e.g. `reaches leader-elected`.
+    /// A readable description, e.g. `reaches leader-elected`.
     pub what: String,
-    /// Whether it was so.
+    /// True if the expectation was met.
     pub met: bool,
-    /// What was the case.
+    /// The observed result.
     pub found: String,
 }
 
-/// The two latencies.
+/// Produce and end-to-end latency.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Latencies {
     /// From the intended send time to the acknowledgement.
@@ -250,69 +251,69 @@ pub struct Latencies {
 /// A distribution of times in ns of simulated time (HDR, three significant digits).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Distribution {
-    /// How many values.
+    /// Number of samples.
     pub count: u64,
-    /// The smallest.
+    /// Minimum.
     pub min: u64,
-    /// Half are at most this.
+    /// Median.
     pub p50: u64,
-    /// 90% are at most this.
+    /// 90th percentile.
     pub p90: u64,
-    /// 99% are at most this.
+    /// 99th percentile.
     pub p99: u64,
-    /// 99.9% are at most this.
+    /// 99.9th percentile.
     pub p99_9: u64,
-    /// 99.99% are at most this.
+    /// 99.99th percentile.
     pub p99_99: u64,
-    /// The largest.
+    /// Maximum.
     pub max: u64,
     /// Points of the whole curve: (quantile in millionths, value).
     pub curve: Vec<(u32, u64)>,
 }
 
-/// What the produced batches weigh.
+/// The size of the produced data before and after batching and compression.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Compression {
-    /// Keys and values as the workloads made them, in bytes, of the records that were acknowledged.
+    /// Uncompressed key and value bytes of the acknowledged records.
     pub record_bytes: u64,
-    /// The committed batches of the workloads' topics as one replica's log holds them, in bytes, headers included.
+    /// Bytes of committed batches, including headers, in one replica of the workloads' topics.
     pub batch_bytes: u64,
 }
 
 impl RunRecord {
-    /// Whether the run's time was real, and nothing of it can be repeated.
+    /// Returns true if the run used real time and so cannot be reproduced.
     pub fn in_real_time(&self) -> bool {
         matches!(self.engine.as_str(), "tcp" | "remote")
     }
 
-    /// What kind of time the run's was, for people.
+    /// Returns the label for this run's times: `simulated` or `real`.
     pub fn kind_of_time(&self) -> &'static str {
         if self.in_real_time() { "real" } else { "simulated" }
     }
 }
 
 impl Compression {
-    /// Bytes of records per byte of batches; 0 if nothing was produced.
+    /// Returns record bytes per batch byte; 0 if nothing was produced.
     pub fn ratio(&self) -> f64 {
         if self.batch_bytes == 0 { 0.0 } else { self.record_bytes as f64 / self.batch_bytes as f64 }
     }
 }
 
-/// A partition that took no writes for a while.
+/// A period in which a partition had records waiting but acknowledged none.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Unavailability {
-    /// The partition, as `topic-0`.
+    /// The partition, such as `topic-0`.
     pub partition: String,
-    /// The fault, as the timeline words it.
+    /// The fault, as described on the timeline.
     pub fault: String,
-    /// The last acknowledgement before the gap, or when a producer got the first record that waited, if that was later, in ns of simulated
-    /// time.
+    /// Start of the outage, in ns of simulated time: the last acknowledgement, or the time the first waiting
+    /// record was handed to a producer, whichever is later.
     pub from_ns: u64,
-    /// The first acknowledgement after it; `None` if none came.
+    /// The first acknowledgement after the outage; `None` if there was none.
     pub to_ns: Option<u64>,
 }
 
-/// Numbers along simulated time. Every vector has one entry per interval.
+/// Time series of a run. Every vector has one entry per interval.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Series {
     /// The length of an interval, in ns of simulated time.
@@ -325,26 +326,26 @@ pub struct Series {
     pub acked_bytes: Vec<u64>,
     /// Records read.
     pub read: Vec<u64>,
-    /// Produce latency of the records acknowledged in the interval: median, ns.
+    /// Median produce latency of the records acknowledged in the interval, in ns.
     pub produce_p50: Vec<u64>,
-    /// Likewise, 99%.
+    /// p99 produce latency, in ns.
     pub produce_p99: Vec<u64>,
-    /// Likewise, the largest.
+    /// Maximum produce latency, in ns.
     pub produce_max: Vec<u64>,
-    /// End-to-end latency of the records read in the interval: median, ns.
+    /// Median end-to-end latency of the records read in the interval, in ns.
     pub end_to_end_p50: Vec<u64>,
-    /// Likewise, 99%.
+    /// p99 end-to-end latency, in ns.
     pub end_to_end_p99: Vec<u64>,
-    /// Likewise, the largest.
+    /// Maximum end-to-end latency, in ns.
     pub end_to_end_max: Vec<u64>,
 }
 
-/// What happened when, lane by lane.
+/// Host states, faults and trace events over time.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Timeline {
-    /// One lane a host, brokers first.
+    /// One lane per host, brokers first.
     pub lanes: Vec<Lane>,
-    /// Faults with their time.
+    /// The injected faults.
     pub faults: Vec<FaultSpan>,
     /// Trace events, in order.
     pub events: Vec<TimelineEvent>,
@@ -355,30 +356,31 @@ pub struct Timeline {
 pub struct Lane {
     /// The host's name.
     pub host: String,
-    /// Whether it is a broker.
+    /// True if the host is a broker.
     pub broker: bool,
-    /// When the process was up, and in what state.
+    /// The process state over time.
     pub states: Vec<StateSpan>,
-    /// How many partitions it led: (from ns, count), until the next entry.
+    /// Number of partitions led: (from ns, count), valid until the next entry.
     pub leads: Vec<(u64, u32)>,
-    /// In how many ISRs it was, as leaders know: (from ns, count), until the next entry.
+    /// Number of ISRs that include this broker, according to the leaders: (from ns, count), valid until the
+    /// next entry.
     pub in_isr: Vec<(u64, u32)>,
-    /// When it was the active controller: (from ns, to ns).
+    /// Periods as the active controller: (from ns, to ns).
     pub controller: Vec<(u64, u64)>,
 }
 
-/// A stretch of a process's life.
+/// A period that a process spent in one state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StateSpan {
-    /// From, in ns of simulated time.
+    /// Start, in ns of simulated time.
     pub from_ns: u64,
-    /// To, in ns of simulated time.
+    /// End, in ns of simulated time.
     pub to_ns: u64,
-    /// What.
+    /// The state during the period.
     pub state: HostState,
 }
 
-/// What a host's process is doing.
+/// The state of a host's process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum HostState {
@@ -393,25 +395,25 @@ pub enum HostState {
 /// A fault on the timeline.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FaultSpan {
-    /// From, in ns of simulated time.
+    /// Start, in ns of simulated time.
     pub from_ns: u64,
-    /// To, in ns of simulated time; equal to `from_ns` for what happens at once.
+    /// End, in ns of simulated time; equal to `from_ns` for instantaneous faults.
     pub to_ns: u64,
-    /// The hosts that it strikes.
+    /// The affected hosts.
     pub hosts: Vec<String>,
-    /// What it is, in a sentence.
+    /// A one-sentence description.
     pub what: String,
 }
 
 /// A trace event on the timeline.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TimelineEvent {
-    /// When, in ns of simulated time.
+    /// Time of the event, in ns of simulated time.
     pub at_ns: u64,
-    /// The host that it comes from.
+    /// The host that emitted the event.
     pub host: String,
-    /// Its kind, e.g. `leader-elected`.
+    /// The event kind, e.g. `leader-elected`.
     pub kind: String,
-    /// The whole line.
+    /// The full trace line.
     pub what: String,
 }

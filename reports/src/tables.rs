@@ -1,8 +1,8 @@
-//! The tables of a run as CSV (RFC 4180), each with a header line. Units are in the column names.
+//! Exports a run's tables as CSV (RFC 4180). Each has a header line, with units in the column names.
 
 use crate::RunRecord;
 
-/// Numbers along simulated time: one row per interval.
+/// Renders `series.csv`: one row per interval.
 pub fn series_csv(record: &RunRecord) -> String {
     let s = &record.series;
     let header = [
@@ -40,7 +40,7 @@ pub fn series_csv(record: &RunRecord) -> String {
     table(&header, rows)
 }
 
-/// The quantile curves of the two latencies.
+/// Renders `latency.csv`: the quantile curves of produce and end-to-end latency.
 pub fn latency_csv(record: &RunRecord) -> String {
     let both = [("produce", &record.latency_ns.produce), ("end_to_end", &record.latency_ns.end_to_end)];
     let rows = both.iter().flat_map(|(name, distribution)| {
@@ -51,7 +51,7 @@ pub fn latency_csv(record: &RunRecord) -> String {
     table(&["distribution", "quantile_millionths", "ns"], rows)
 }
 
-/// The trace events, in order.
+/// Renders `timeline.csv`: the trace events, in order.
 pub fn timeline_csv(record: &RunRecord) -> String {
     let rows = record
         .timeline

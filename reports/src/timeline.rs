@@ -1,4 +1,4 @@
-//! The timeline: a lane per host along simulated time.
+//! Draws a run's timeline, with one lane per host.
 
 use std::collections::BTreeMap;
 
@@ -10,18 +10,18 @@ use crate::lanes::{self, BROKER_HEIGHT, Full, MARKS_Y, PLAIN_HEIGHT};
 use crate::markup::{esc, shortened};
 use crate::{FaultSpan, HostState, Lane, Timeline, TimelineEvent, ViolationRecord};
 
-/// Up to this many brokers get a lane with all rows; more get plain ones.
+/// With more brokers than this, lanes show only the process state.
 const BROKERS_IN_FULL_MAX: usize = 16;
-/// Up to this many clients get a lane of their own.
+/// With more clients than this, all clients share one lane.
 const CLIENTS_APART_MAX: usize = 12;
-/// Up to this many brokers get a lane at all; the others share one.
+/// Brokers beyond this number share one lane.
 const BROKERS_APART_MAX: usize = 48;
-/// Rows for the faults' words; a fault that finds no room has its number in the tables only.
+/// Maximum rows of fault labels. A label that does not fit is omitted; the tables still list its fault.
 const FAULT_ROWS_MAX: usize = 4;
-/// How many violations are marked; what came first matters most.
+/// Maximum number of violations marked; the earliest matter most.
 const VIOLATIONS_MAX: usize = 100;
 const FAULT_ROW: f64 = 15.0;
-/// How many events a mark's title lists.
+/// Maximum number of events in a mark's tooltip.
 const TITLE_EVENTS_MAX: usize = 6;
 
 /// Draws the timeline.
@@ -91,7 +91,7 @@ const HATCHES: &str = concat!(
     r#"<rect class="hatch-paused" width="3" height="6"/></pattern></defs>"#,
 );
 
-/// Lanes with nothing but the state; those beyond `apart` share one.
+/// Draws state-only lanes. Hosts after the first `apart` share one lane.
 fn plain_lanes<'a>(
     body: &mut String,
     places: &mut BTreeMap<&'a str, (f64, f64)>,
@@ -116,7 +116,7 @@ fn plain_lanes<'a>(
     y
 }
 
-/// The faults as bands over all lanes, with a frame around the lanes of the hosts that they strike.
+/// Draws faults as bands across all lanes, outlining the lanes of the affected hosts.
 fn bands(
     faults: &[FaultSpan],
     time: TimeAxis,
@@ -138,7 +138,7 @@ fn bands(
     out + "</g>"
 }
 
-/// The faults' words above their bands, in as few rows as they need; how many rows.
+/// Draws fault labels above their bands in as few rows as possible. Also returns the number of rows.
 fn fault_labels(faults: &[FaultSpan], time: TimeAxis) -> (String, usize) {
     let mut out = String::new();
     let mut free = Vec::new();
@@ -147,7 +147,7 @@ fn fault_labels(faults: &[FaultSpan], time: TimeAxis) -> (String, usize) {
         let width = 7.4 * words.chars().count() as f64 + 8.0;
         let right = f64::from(WIDTH - RIGHT);
         let from = time.x(fault.from_ns);
-        // A label near the right edge ends at its band's beginning instead.
+        // Near the right edge, put the label to the left of its band.
         let (start, end, class) =
             if from + width <= right { (from, from + width, "fl") } else { (from - width, from, "fl end") };
         let row = match free.iter().position(|free| start >= *free) {
@@ -167,7 +167,7 @@ fn fault_labels(faults: &[FaultSpan], time: TimeAxis) -> (String, usize) {
     (out, free.len())
 }
 
-/// The marks of notable events. Events of one kind that would cover each other share a mark, whose title lists them.
+/// Draws event marks. Overlapping events of the same kind share a mark, whose tooltip lists them.
 fn marks(events: &[TimelineEvent], time: TimeAxis, marks_y: &BTreeMap<&str, f64>) -> String {
     let mut clusters: Vec<(&str, Mark, Vec<&TimelineEvent>)> = Vec::new();
     let mut newest: BTreeMap<(&str, Mark), usize> = BTreeMap::new();
@@ -186,7 +186,7 @@ fn marks(events: &[TimelineEvent], time: TimeAxis, marks_y: &BTreeMap<&str, f64>
             }
         }
     }
-    // What must not be missed is drawn last.
+    // Draw the most important marks last, so that they end up on top.
     clusters.sort_by_key(|(_, mark, _)| Mark::ALL.iter().position(|m| m == mark));
     let mut out = String::new();
     for (host, mark, events) in clusters {
@@ -208,7 +208,7 @@ fn cluster_title(mark: Mark, events: &[&TimelineEvent]) -> String {
     format!("<title>{}</title>", lines.join("\n"))
 }
 
-/// What the shapes mean, of those that there are.
+/// Renders a legend for the shapes in this timeline.
 pub(crate) fn legend(timeline: &Timeline, violations: &[ViolationRecord]) -> String {
     let in_state = |state| timeline.lanes.iter().flat_map(|l| &l.states).any(|s| s.state == state);
     let swatches = [

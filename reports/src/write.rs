@@ -1,4 +1,4 @@
-//! Writing a report's files.
+//! Writes a run report to disk.
 
 use std::fs;
 use std::io;
@@ -12,13 +12,13 @@ use crate::{RunRecord, latency_csv, series_csv, timeline_csv, to_html};
 pub struct ReportError {
     /// The file.
     pub file: PathBuf,
-    /// What the operating system said.
+    /// The underlying I/O error.
     pub error: io::Error,
 }
 
-/// Writes the report of a run into an existing folder; gives the path of its page.
+/// Writes a run report to an existing folder and returns the path of the HTML page.
 ///
-/// Each file appears under its name only once it is whole. The page comes last: where it exists, the rest does.
+/// Each file is written atomically. The page is written last, so if it exists, the other files do too.
 ///
 /// # Errors
 /// [`ReportError`] for the first file that cannot be written.

@@ -1,4 +1,4 @@
-//! Reports of benchmarks made by hand.
+//! Tests benchmark reports against sample records.
 
 #[path = "records/markup.rs"]
 mod markup;
@@ -14,7 +14,7 @@ use trial_reports::{
     write_bench,
 };
 
-/// They take long to make.
+/// Shared because the samples are slow to build.
 static SWEEP: LazyLock<BenchRecord> = LazyLock::new(records::sweep);
 static SIMULATED: LazyLock<BenchRecord> = LazyLock::new(records::simulated);
 static INTERRUPTED: LazyLock<BenchRecord> = LazyLock::new(records::interrupted);

@@ -1,4 +1,4 @@
-//! Benchmarks side by side, and parts of one put together.
+//! Tests loading, comparing and merging benchmarks.
 
 #[path = "records/markup.rs"]
 mod markup;
@@ -170,7 +170,7 @@ fn results_of_the_openmessaging_benchmark_are_read() {
     assert!(compare(&[side("a", vec![record.clone()]), side("b", vec![record.clone()])]).is_ok());
 }
 
-/// A part of a load that began so many seconds after 14:00.
+/// One part of a load, started `began` seconds after 14:00.
 fn part(share: &str, began: u64, shape: Shape) -> BenchRecord {
     let mut record = record(shape, "5");
     let share = Setting { of: "load".into(), name: "share".into(), value: share.into(), given: true };

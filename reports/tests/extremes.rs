@@ -1,4 +1,4 @@
-//! Records with impossible numbers, as a damaged or hand-written file may have them.
+//! Tests that reports survive the impossible numbers that a corrupt or edited file may contain.
 
 #[path = "records/markup.rs"]
 mod markup;
@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 use trial_reports::*;
 
-/// The names of all fields that hold a number.
+/// Collects the names of all numeric fields.
 fn numbers(value: &Value, names: &mut BTreeSet<String>) {
     match value {
         Value::Object(fields) => {
@@ -27,12 +27,12 @@ fn numbers(value: &Value, names: &mut BTreeSet<String>) {
     }
 }
 
-/// Sets all numbers of that name, or all there are.
+/// Sets every numeric field called `name`, or all of them if `name` is `None`.
 fn set(value: &mut Value, name: Option<&str>, number: u64) {
     match value {
         Value::Object(fields) => {
             for (field_name, field) in fields {
-                // There are no so many brokers as that.
+                // `brokers` is a `u32` and cannot hold these values.
                 let fits = field_name != "brokers" && name.is_none_or(|name| name == field_name);
                 if field.is_number() && fits {
                     *field = number.into();

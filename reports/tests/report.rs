@@ -1,4 +1,4 @@
-//! Reports of records made by hand.
+//! Tests run reports against sample records.
 
 #[path = "records/history.rs"]
 mod history;

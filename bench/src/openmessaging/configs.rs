@@ -1,4 +1,4 @@
-//! The configs of Kafka's clients, and which of them Trial's clients have.
+//! Lists Kafka's client configs and checks which of them Trial's clients support.
 
 use std::collections::BTreeMap;
 
@@ -6,17 +6,17 @@ use trial_client::consumer::ConsumerConfig;
 use trial_client::producer::ProducerConfig;
 use trial_node::{OpenError, nearest};
 
-/// Configs by their names.
+/// Config values by name.
 pub(super) type Configs = BTreeMap<String, String>;
 
-/// Which client a config is for.
+/// The client that a config applies to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Client {
     Producer,
     Consumer,
 }
 
-/// Configs of Kafka 4.1 that only producers have.
+/// Producer-only configs of Kafka 4.1.
 const PRODUCER: &str = "acks batch.size buffer.memory compression.gzip.level compression.lz4.level compression.type \
     compression.zstd.level delivery.timeout.ms enable.idempotence key.serializer linger.ms max.block.ms \
     max.in.flight.requests.per.connection max.request.size metadata.max.idle.ms \
@@ -24,14 +24,15 @@ const PRODUCER: &str = "acks batch.size buffer.memory compression.gzip.level com
     partitioner.ignore.keys retries transaction.timeout.ms transaction.two.phase.commit.enable transactional.id \
     value.serializer";
 
-/// Configs of Kafka 4.1 that only consumers have.
+/// Consumer-only configs of Kafka 4.1.
 const CONSUMER: &str = "allow.auto.create.topics auto.commit.interval.ms auto.offset.reset check.crcs client.rack \
     default.api.timeout.ms enable.auto.commit exclude.internal.topics fetch.max.bytes fetch.max.wait.ms \
     fetch.min.bytes group.id group.instance.id group.protocol group.remote.assignor heartbeat.interval.ms \
     isolation.level key.deserializer max.partition.fetch.bytes max.poll.interval.ms max.poll.records \
     partition.assignment.strategy session.timeout.ms share.acknowledgement.mode value.deserializer";
 
-/// Configs of Kafka 4.1 that both have, without those of [`is_connection`], and `auto.include.jmx.reporter` of Kafka 3.
+/// Kafka 4.1 configs common to both clients, except those matched by [`is_connection`]. Also includes Kafka
+/// 3's `auto.include.jmx.reporter`.
 const BOTH: &str = "auto.include.jmx.reporter bootstrap.servers client.dns.lookup client.id connections.max.idle.ms \
     enable.metrics.push interceptor.classes metadata.max.age.ms metadata.recovery.rebootstrap.trigger.ms \
     metadata.recovery.strategy metric.reporters metrics.num.samples metrics.recording.level \
@@ -39,13 +40,13 @@ const BOTH: &str = "auto.include.jmx.reporter bootstrap.servers client.dns.looku
     retry.backoff.max.ms retry.backoff.ms send.buffer.bytes socket.connection.setup.timeout.max.ms \
     socket.connection.setup.timeout.ms";
 
-/// Whether a config says how to reach and log in to a cluster.
+/// Returns true for TLS, SASL and other security configs.
 pub(super) fn is_connection(name: &str) -> bool {
     ["security.", "ssl.", "sasl."].iter().any(|start| name.starts_with(start))
 }
 
 impl Client {
-    /// Whether Kafka's client has the config.
+    /// Returns true if Kafka's client has the config.
     pub fn has_in_kafka(self, name: &str) -> bool {
         let own = match self {
             Client::Producer => PRODUCER,
@@ -54,9 +55,9 @@ impl Client {
         [own, BOTH].iter().any(|names| names.split_whitespace().any(|known| known == name))
     }
 
-    /// Whether Trial's client has it, too.
+    /// Returns true if Trial's client supports the config.
     pub fn has_in_trial(self, name: &str) -> bool {
-        // A client names every config that it does not have, and has none that is called like the second.
+        // A config is unsupported if it causes the same error as a made-up name.
         let error = |name: &str| match self.check(&Configs::from([(name.to_owned(), "\0".to_owned())])) {
             Err(OpenError::Config { what, .. }) => Some(what),
             _ => None,
@@ -65,7 +66,7 @@ impl Client {
         error(name).and_then(beginning) != error("no such config").and_then(beginning)
     }
 
-    /// Lets Trial's client read the configs.
+    /// Validates the configs with the parser of Trial's client.
     pub fn check(self, configs: &Configs) -> Result<(), OpenError> {
         match self {
             Client::Producer => ProducerConfig::from_properties(configs).map(drop),
@@ -74,7 +75,7 @@ impl Client {
     }
 }
 
-/// The config that was probably meant.
+/// Suggests a correction for a misspelled config name.
 pub(super) fn meant(name: &str) -> Option<&'static str> {
     nearest(name, [PRODUCER, CONSUMER, BOTH].into_iter().flat_map(str::split_whitespace))
 }

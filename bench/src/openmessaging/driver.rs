@@ -1,4 +1,4 @@
-//! The benchmark's driver files for Kafka.
+//! Reads OpenMessaging driver files for Kafka.
 
 use std::path::Path;
 
@@ -10,10 +10,10 @@ use super::configs::{Client, Configs, is_connection, meant};
 use super::fields::Fields;
 use super::properties::properties;
 
-/// The benchmark's class for Kafka.
+/// OpenMessaging's driver class for Kafka.
 const KAFKA: &str = "KafkaBenchmarkDriver";
 
-/// What a driver file says. [`super::Openmessaging`] tells what each field means.
+/// A parsed driver file. The fields are documented on [`super::Openmessaging`].
 #[derive(Debug)]
 pub(super) struct Driver {
     pub name: String,
@@ -28,7 +28,7 @@ pub(super) struct Driver {
     pub ignored: Vec<String>,
 }
 
-/// A config with its place.
+/// A config and its location in the file.
 struct Setting {
     field: &'static str,
     line: usize,
@@ -54,7 +54,7 @@ impl Default for Driver {
 }
 
 impl Driver {
-    /// Whether a file is one for a driver, of whatever system.
+    /// Returns true for a driver file of any messaging system.
     pub fn is_one(fields: &Fields<'_>) -> bool {
         fields.has("driverClass")
     }
@@ -106,7 +106,7 @@ impl Driver {
         Ok(driver)
     }
 
-    /// Takes a config of the topics.
+    /// Adds a topic config.
     fn topic(&mut self, file: &Path, setting: Setting) -> Result<(), OpenmessagingError> {
         let Setting { name, value, .. } = &setting;
         let tables = [TOPIC_CONFIGS, FIXED_TOPIC_CONFIGS];
@@ -122,7 +122,7 @@ impl Driver {
         Ok(())
     }
 
-    /// Takes a config of one or both clients.
+    /// Adds a config for one or both clients.
     fn client(
         &mut self,
         file: &Path,
@@ -148,7 +148,7 @@ impl Driver {
                 self.client_id = Some(value.clone());
                 return Ok(());
             }
-            // The benchmark sets them itself, whatever is given.
+            // OpenMessaging always overrides these.
             "group.id" | "key.serializer" | "value.serializer" | "key.deserializer"
             | "value.deserializer" => {
                 return Ok(());
@@ -173,7 +173,7 @@ impl Driver {
         Ok(())
     }
 
-    /// Lets the clients look at what they are to be given.
+    /// Validates the collected producer and consumer configs.
     fn check(&self, file: &Path, settings: &[Setting]) -> Result<(), OpenmessagingError> {
         let mut consumer = self.consumer.clone();
         consumer.insert("group.id".to_owned(), "a subscription".to_owned());
@@ -203,7 +203,7 @@ impl Setting {
     }
 }
 
-/// The configs that a field's text has.
+/// Parses a field's text as a list of configs.
 fn settings(
     file: &Path,
     fields: &Fields<'_>,

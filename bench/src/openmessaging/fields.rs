@@ -1,4 +1,4 @@
-//! The fields of a YAML file that is one flat mapping, each with its place.
+//! Reads a flat YAML mapping, keeping each field's line number for error messages.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -8,21 +8,21 @@ use trial_node::{Span, nearest};
 
 use super::OpenmessagingError;
 
-/// The benchmark's whole numbers are Java's.
+/// OpenMessaging uses Java `int`s.
 pub(super) const INT_MAX: u64 = i32::MAX as u64;
 
-/// A field's value as it is written.
+/// A field's raw value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Value {
-    /// The line on which it begins, from 1.
+    /// The line where the value starts, 1-based.
     pub line: usize,
-    /// Its text; for a list or a mapping, which of them it is.
+    /// The scalar's text, or "a list" or "a mapping" if it is not a scalar.
     text: Result<String, &'static str>,
-    /// Whether each of its lines is one of the file's: those after [`Value::line`].
+    /// True for a literal block, whose lines match the file's lines after [`Value::line`].
     pub is_literal: bool,
 }
 
-/// What a file says.
+/// The fields of one file.
 #[derive(Debug)]
 pub(super) struct Fields<'a> {
     file: &'a Path,
@@ -30,13 +30,12 @@ pub(super) struct Fields<'a> {
 }
 
 impl<'a> Fields<'a> {
-    /// Reads a file.
     pub fn read(file: &'a Path) -> Result<Fields<'a>, OpenmessagingError> {
         let text = trial_scenarios::corpus::read_text(file);
         Fields::parse(file, &text.map_err(|error| OpenmessagingError::new(file, None, error.what))?)
     }
 
-    /// Reads the text of `file`.
+    /// Parses `text`; `file` is only used in errors.
     pub fn parse(file: &'a Path, text: &str) -> Result<Fields<'a>, OpenmessagingError> {
         let mut fields = Fields { file, given: Vec::new() };
         let mut parser = Parser::new_from_str(text);
@@ -108,7 +107,7 @@ impl<'a> Fields<'a> {
                     Some(Value { line, text: Err(kind), is_literal: false })
                 }
             };
-            // A field without a value is as good as none, but its name counts.
+            // An empty field counts as absent, but its name is still checked.
             let value = value.unwrap_or(Value { line, text: Err(""), is_literal: false });
             fields.given.push((key, value));
         }
@@ -124,18 +123,17 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// Whether the field is in the file.
     pub fn has(&self, name: &str) -> bool {
         self.given.iter().any(|(given, _)| given == name)
     }
 
-    /// An error about a field: at its place, if the file has it.
+    /// Builds an error about a field, with its line number if the field is present.
     pub fn wrong(&self, name: &str, what: impl std::fmt::Display) -> OpenmessagingError {
         let line = self.given.iter().find(|(given, _)| given == name).map(|(_, value)| value.line);
         OpenmessagingError::new(self.file, line, format!("{name}: {what}"))
     }
 
-    /// The value of `name`, if there is one.
+    /// Returns the value of `name`, if set.
     pub fn value(&self, name: &str) -> Result<Option<(&Value, &str)>, OpenmessagingError> {
         match self.given.iter().find(|(given, _)| given == name) {
             None | Some((_, Value { text: Err(""), .. })) => Ok(None),
@@ -149,13 +147,12 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// The text of `name`, if there is one.
+    /// Returns the text of `name`, if set.
     pub fn text(&self, name: &str) -> Result<Option<String>, OpenmessagingError> {
         Ok(self.value(name)?.map(|(_, text)| text.to_owned()))
     }
 
-    /// The whole number that is given for `name`, from `low` to `high`; `default` if there is none, and if there is no default an
-    /// error.
+    /// Parses `name` as an integer in `low..=high`. The field is required unless there is a `default`.
     pub fn number(
         &self,
         name: &str,
@@ -167,7 +164,7 @@ impl<'a> Fields<'a> {
             return default.ok_or_else(|| self.wrong(name, format!("missing; give {expected}")));
         };
         let digits = text.trim().replace('_', "");
-        // Numbers such as 1e6 and 1000.0 are whole as well.
+        // Accept integers written as 1e6 or 1000.0.
         let whole =
             |number: f64| (number.fract() == 0.0 && (0.0..9e15).contains(&number)).then_some(number as u64);
         let number = digits.parse::<u64>().ok().or_else(|| digits.parse().ok().and_then(whole));
@@ -176,7 +173,7 @@ impl<'a> Fields<'a> {
             .ok_or_else(|| self.wrong(name, format!("expected {expected}; found {text:?}")))
     }
 
-    /// The share that is given for `name`, from 0 to 1.
+    /// Parses `name` as a fraction from 0 to 1.
     pub fn share(&self, name: &str, default: f64) -> Result<f64, OpenmessagingError> {
         let Some(text) = self.text(name)? else { return Ok(default) };
         let share = text.trim().parse().ok().filter(|share| (0.0..=1.0).contains(share));
@@ -185,7 +182,7 @@ impl<'a> Fields<'a> {
         })
     }
 
-    /// The number of minutes that is given for `name`; zero is allowed.
+    /// Parses `name` as a number of minutes, which may be zero.
     pub fn minutes(&self, name: &str, default: Span) -> Result<Span, OpenmessagingError> {
         let Some(text) = self.text(name)? else { return Ok(default) };
         let minutes = text.trim().parse::<f64>().ok().filter(|minutes| (0.0..=1e6).contains(minutes));
@@ -194,7 +191,7 @@ impl<'a> Fields<'a> {
             .ok_or_else(|| self.wrong(name, format!("expected minutes, such as 5 or 0.5; found {text:?}")))
     }
 
-    /// Whether `name` is said to be true.
+    /// Parses `name` as a boolean; false if absent.
     pub fn flag(&self, name: &str) -> Result<bool, OpenmessagingError> {
         let Some(text) = self.text(name)? else { return Ok(false) };
         match text.trim().to_ascii_lowercase().as_str() {
@@ -204,7 +201,7 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// Refuses every field that is none of `known`.
+    /// Rejects any field that is not in `known`.
     pub fn only(&self, known: &[&str]) -> Result<(), OpenmessagingError> {
         let Some((name, value)) = self.given.iter().find(|(name, _)| !known.contains(&name.as_str())) else {
             return Ok(());
@@ -217,7 +214,8 @@ impl<'a> Fields<'a> {
     }
 }
 
-/// The name that was probably meant: the same in other letters, as in `producer_rate`, or else the nearest.
+/// Suggests a known name: one that differs only in case and separators (`producer_rate`), or else the
+/// closest.
 fn meant<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
     let plain = |name: &str| name.replace(['_', '-', ' ', '.'], "").to_ascii_lowercase();
     let same = known.iter().copied().find(|known| plain(known) == plain(name));

@@ -1,7 +1,8 @@
-//! The files of the OpenMessaging Benchmark: what it measures, read as it is, and its results, written from ours.
+//! Reads unmodified OpenMessaging Benchmark files and writes results in that benchmark's format.
 //!
-//! A workload file says what load there is, a driver file how Kafka's clients are set. [`Openmessaging::read`] makes one value of
-//! both, in the terms of Trial's own loads; [`results`] writes what the benchmark's chart script draws.
+//! A workload file describes the load, and a driver file configures the Kafka clients.
+//! [`Openmessaging::read`] translates both into Trial's terms. [`results`] produces the input for
+//! OpenMessaging's chart script.
 
 mod configs;
 mod driver;
@@ -26,15 +27,15 @@ pub use properties::{Property, PropertyError, properties};
 pub use results::results;
 pub use workload::Backlog;
 
-/// A file that makes no sense.
+/// An invalid workload or driver file.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{}{}: {what}", file.display(), line.map_or(String::new(), |line| format!(":{line}")))]
 pub struct OpenmessagingError {
-    /// The file, as the user named it.
+    /// The path as the user gave it.
     pub file: PathBuf,
-    /// The line, from 1; `None` if the whole file is meant.
+    /// The 1-based line; `None` if the error concerns the whole file.
     pub line: Option<usize>,
-    /// What is wrong, and what would be right.
+    /// The problem and how to fix it.
     pub what: String,
 }
 
@@ -44,64 +45,68 @@ impl OpenmessagingError {
     }
 }
 
-/// What a workload file and a driver file of the benchmark ask for, checked.
+/// The validated contents of a workload file and a driver file.
 #[derive(Clone, Debug)]
 pub struct Openmessaging {
-    /// The workload's name (`name`), or that of its file: the benchmark's charts have one for each.
+    /// The workload's `name`, or else its file name. OpenMessaging draws separate charts for each workload.
     pub name: String,
-    /// The driver's name (`name`), `Kafka` if it has none: the benchmark's charts have a line for each.
+    /// The driver's `name`, `Kafka` by default. OpenMessaging's charts have one line per driver.
     pub driver: String,
-    /// The topics to create, with their numbers of partitions (`topics`, `partitionsPerTopic`). The names are the benchmark's
-    /// without their random ends: whoever creates them on a real cluster sees to it that they are new.
+    /// The topics to create, with partition counts (`topics`, `partitionsPerTopic`). The names lack
+    /// OpenMessaging's random suffix, so on a real cluster the caller must make them unique.
     pub topics: Vec<(String, u32)>,
-    /// The topics' replicas (`replicationFactor`); `None` for the cluster's default.
+    /// `replicationFactor`; `None` for the cluster's default.
     pub replication_factor: Option<u16>,
-    /// The topics' configs (`topicConfig`).
+    /// Topic configs (`topicConfig`).
     pub topic_config: BTreeMap<String, String>,
-    /// More of the topics' configs, with values that Trial's own brokers refuse: for a real cluster only.
+    /// Topic configs whose values Trial's brokers reject; applied only on a real cluster.
     pub real_topic_config: BTreeMap<String, String>,
-    /// How many producers each topic has (`producersPerTopic`), 1 and up. A producer writes to one topic.
+    /// Producers per topic (`producersPerTopic`), at least 1. Each producer writes to one topic.
     pub producers_per_topic: u32,
-    /// How many consumer groups each topic has (`subscriptionsPerTopic`). A group reads one topic, and all of its records.
+    /// Consumer groups per topic (`subscriptionsPerTopic`). Each group reads all records of one topic.
     pub subscriptions_per_topic: u32,
-    /// How many members each of these groups has (`consumerPerSubscription`).
+    /// Members per group (`consumerPerSubscription`).
     pub consumers_per_subscription: u32,
-    /// How many records all producers of all topics send together (`producerRate`); `None` to find the highest sustained rate.
+    /// Total send rate across all producers and topics (`producerRate`); `None` to find the highest sustained
+    /// rate.
     pub rate: Option<Rate>,
-    /// The records' keys (`keyDistributor`). The benchmark has 10,000 different ones; taken in turn or by chance, each is as
-    /// frequent as any other.
+    /// Key distribution (`keyDistributor`). OpenMessaging uses 10,000 keys, which are equally frequent
+    /// whether chosen round-robin or at random.
     pub keys: Keys,
-    /// The records' values: the file (`payloadFile`), or that many (`randomizedPayloadPoolSize`) with this share of random bytes
-    /// (`randomBytesRatio`).
+    /// Record values: a file (`payloadFile`), or a pool of payloads (`randomizedPayloadPoolSize`) with a
+    /// given fraction of random bytes (`randomBytesRatio`).
     pub contents: Contents,
     /// The size of each value (`messageSize`), in bytes.
     pub value_bytes: u32,
-    /// How long the load runs before it is measured (`warmupDurationMinutes`); a minute if the file does not say.
+    /// Warm-up duration (`warmupDurationMinutes`); one minute by default.
     pub warmup: Span,
-    /// How long it is measured (`testDurationMinutes`), after the backlog is drained if there is one; `None` if the file sets no
-    /// end.
+    /// Measurement duration (`testDurationMinutes`), counted after any backlog is drained; `None` if the file
+    /// sets no end.
     pub measured: Option<Span>,
-    /// The backlog to build after warming up, and to drain while producers go on (`consumerBacklogSizeGB`, `backlogDrainRatio`).
+    /// The backlog to build after warm-up and drain while producers keep running (`consumerBacklogSizeGB`,
+    /// `backlogDrainRatio`).
     pub backlog: Option<Backlog>,
-    /// The cluster's addresses as `host:port` (`bootstrap.servers`). They are what the file says, and no consent to use that cluster.
+    /// `bootstrap.servers`, as `host:port`. An address in the file does not mean that the user agreed to put
+    /// load on that cluster.
     pub bootstrap: Vec<String>,
     /// `client.id`, for quotas.
     pub client_id: Option<String>,
-    /// What is needed to connect to the real cluster: the configs that begin with `security.`, `ssl.` and `sasl.`.
+    /// The `security.*`, `ssl.*` and `sasl.*` configs, needed to connect to a real cluster.
     pub connection: BTreeMap<String, String>,
-    /// The producers' other configs (`commonConfig`, `producerConfig`), as far as Trial's producer has them.
+    /// The remaining producer configs that Trial supports (`commonConfig`, `producerConfig`).
     pub producer: BTreeMap<String, String>,
-    /// The consumers' other configs (`commonConfig`, `consumerConfig`), as far as Trial's consumer has them.
+    /// The remaining consumer configs that Trial supports (`commonConfig`, `consumerConfig`).
     pub consumer: BTreeMap<String, String>,
-    /// What the driver file says and Trial does not do, a sentence each. Worth a note in the report.
+    /// One note for the report for each driver setting that Trial ignores.
     pub ignored: Vec<String>,
 }
 
 impl Openmessaging {
-    /// Reads a workload file and a driver file, in either order. Without a driver file clients and topics have their defaults.
+    /// Reads a workload file and a driver file, in either order. Without a driver file, clients and topics
+    /// use their defaults.
     ///
     /// # Errors
-    /// [`OpenmessagingError`] with the first thing that is wrong.
+    /// [`OpenmessagingError`] for the first problem found.
     pub fn read(workload: &Path, driver: Option<&Path>) -> Result<Openmessaging, OpenmessagingError> {
         let mut workload = (workload, Fields::read(workload)?);
         let mut driver = driver.map(|file| Fields::read(file).map(|fields| (file, fields))).transpose()?;

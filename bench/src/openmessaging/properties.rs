@@ -1,33 +1,33 @@
-//! Text in the format of Java's properties files.
+//! Parses Java properties files.
 
 use std::str::Chars;
 
-/// A key with its value.
+/// A key-value pair.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Property {
-    /// The line on which it begins, from 1.
+    /// The line where the property starts, 1-based.
     pub line: usize,
     /// The key.
     pub key: String,
-    /// The value, without white space around it.
+    /// The value, trimmed.
     pub value: String,
 }
 
-/// A line that is no property.
+/// A malformed property.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}: {what}")]
 pub struct PropertyError {
-    /// The line, from 1.
+    /// The 1-based line.
     pub line: usize,
-    /// What is wrong, and what would be right.
+    /// The problem and how to fix it.
     pub what: String,
 }
 
 /// White space within a line.
 const BLANK: [char; 3] = [' ', '\t', '\x0c'];
 
-/// Reads properties as `java.util.Properties` does, in their order: `key=value`, `key: value` or `key value` in a line each; `#` and `!`
-/// begin comments, a backslash at its end continues a line.
+/// Parses properties like `java.util.Properties`, keeping their order. Each line is `key=value`, `key: value`
+/// or `key value`. `#` and `!` start comments, and a trailing backslash continues the line.
 ///
 /// # Errors
 /// [`PropertyError`] for `\u` without four hexadecimal digits.
@@ -57,21 +57,21 @@ pub fn properties(text: &str) -> Result<Vec<Property>, PropertyError> {
     Ok(properties)
 }
 
-/// Whether a line ends in a backslash that is no part of `\\`.
+/// Returns true if the line ends in an unescaped backslash.
 fn goes_on(line: &str) -> bool {
     let backslashes = line.len() - line.trim_end_matches('\\').len();
     backslashes % 2 == 1
 }
 
-/// What follows a key, without the white space and the one `=` or `:` between them.
+/// Skips the whitespace and the single `=` or `:` that follow a key.
 fn value_of(rest: &str) -> &str {
     let rest = rest.trim_start_matches(BLANK);
     rest.strip_prefix(['=', ':']).unwrap_or(rest)
 }
 
-/// Takes text up to its end, or up to what ends a key; `None` if an escape makes no sense.
+/// Unescapes up to the end of the text, or of the key if `is_key`. Returns `None` for an invalid escape.
 fn unescaped(rest: &mut Chars<'_>, is_key: bool) -> Option<String> {
-    // Java's characters: an escape can be half of one.
+    // Collect UTF-16 code units, because an escape can be half of a surrogate pair.
     let mut units: Vec<u16> = Vec::new();
     loop {
         let here = rest.clone();

@@ -1,13 +1,13 @@
-//! The benchmark's result files, made of our records: its scripts draw them and make tables of them.
+//! Converts a benchmark record into result files for OpenMessaging's chart and table scripts.
 
 use serde_json::{Map, Value, json};
 use trial_reports::{BenchInterval, BenchRecord, BenchRun, Histogram, LoadResult, PackedHistogram, RunState};
 
-/// The benchmark has an entry every ten seconds; its charts rely on that.
+/// OpenMessaging's charts assume one entry every ten seconds.
 const ENTRY_NS: u64 = 10_000_000_000;
-/// Of a name, a file's name has so many characters.
+/// Maximum number of characters that a file name takes from a workload name.
 const NAME_MAX: usize = 60;
-/// The latencies that the benchmark tells, by the ends of the fields' names; the mean and the longest come on top.
+/// The quantiles that OpenMessaging reports besides mean and maximum, by field name suffix.
 const QUANTILES: [(&str, f64); 6] = [
     ("50pct", 0.5),
     ("75pct", 0.75),
@@ -17,16 +17,18 @@ const QUANTILES: [(&str, f64); 6] = [
     ("9999pct", 0.9999),
 ];
 
-/// A result file for each workload of each run that has measured anything: its name, and its text. `driver` is what the charts call
-/// the line of a result, [`super::Openmessaging::driver`] for example; the run's name goes before it, and
-/// behind it that times are simulated, or that the run was overloaded.
+/// Returns the name and contents of a result file for each workload of each run that has measurements.
+///
+/// `driver` labels the result's line in the charts, for example [`super::Openmessaging::driver`]. The label
+/// is prefixed with the run's name, and gets a suffix if the run was simulated or not sustained.
 ///
 /// - `publishLatency` (ms) counts from the intended send time, not from when the producer got the record.
-/// - `publishDelayLatency` (µs) is the time until the batch was sent, so it has `linger.ms` in it.
-/// - An entry whose intervals have not kept their latencies has those of the whole measurement. That holds for every
-///   `publishDelayLatency`, and for `publishErrorRate`.
-/// - `topics` and `partitions` are settings of the `topic`, `producersPerTopic` and `consumersPerTopic` come from `producers` and
-///   `consumers` of the `load`; what is no setting of the record is 0.
+/// - `publishDelayLatency` (µs) is the time until the batch was sent, so it includes `linger.ms`.
+/// - An entry without per-interval histograms uses the values of the whole measurement. `publishDelayLatency`
+///   and `publishErrorRate` always do.
+/// - `topics` and `partitions` come from the record's `topic` settings. `producersPerTopic` and
+///   `consumersPerTopic` come from its `load` settings `producers` and `consumers`. A missing setting becomes
+///   0.
 pub fn results(record: &BenchRecord, driver: &str) -> Vec<(String, String)> {
     let mut files = Vec::new();
     for (run, number) in record.runs.iter().zip(1..) {
@@ -98,14 +100,15 @@ fn result(
     Some(result)
 }
 
-/// Intervals that make one entry of the benchmark's series; at least one.
+/// The intervals that make up one entry of an OpenMessaging series; never empty.
 type Entry<'a> = Vec<&'a BenchInterval>;
 
 fn length(entry: &Entry<'_>) -> u64 {
     entry.iter().map(|at| at.length_ns).sum::<u64>().max(1)
 }
 
-/// The measured intervals, ten seconds together. What is left at the end is an entry if it is more than half of one, or all there is.
+/// Groups the measured intervals into ten-second entries. A remainder of five seconds or less joins the
+/// previous entry, if any.
 fn entries(series: &[BenchInterval]) -> Vec<Entry<'_>> {
     let mut entries: Vec<Entry<'_>> = Vec::new();
     for at in series.iter().filter(|at| at.measured && at.length_ns > 0) {
@@ -128,7 +131,7 @@ enum Unit {
 }
 
 impl Unit {
-    /// A latency as the benchmark writes it: to the microsecond.
+    /// Converts a latency to this unit, with OpenMessaging's microsecond precision.
     fn of(self, ns: u64) -> Value {
         match self {
             Unit::Ms => json!((ns / 1_000) as f64 / 1e3),
@@ -137,7 +140,7 @@ impl Unit {
     }
 }
 
-/// Adds the series of a latency, and the same over the whole measurement.
+/// Adds a latency's time series and its aggregate over the whole measurement.
 fn latencies(
     result: &mut Map<String, Value>,
     name: &str,
@@ -159,7 +162,7 @@ fn latencies(
     };
     add("Avg", &|histogram| match unit {
         Unit::Ms => unit.of(histogram.mean().unwrap_or(0)),
-        // The only one of these fields that is no whole number.
+        // The only microsecond field that is not an integer.
         Unit::Us => json!(histogram.mean().unwrap_or(0) as f64 / 1e3),
     });
     for (end, quantile) in QUANTILES {
@@ -167,14 +170,14 @@ fn latencies(
     }
     add("Max", &|histogram| unit.of(histogram.max().unwrap_or(0)));
     let steps = all.hdr().iter_quantiles(100);
-    // A nine more or less at the end is the last bit of a fraction.
+    // Round away floating-point noise.
     let percentile = |quantile: f64| (quantile * 1e11).round() / 1e9;
     let steps =
         steps.map(|at| (percentile(at.quantile_iterated_to()).to_string(), unit.of(at.value_iterated_to())));
     result.insert(format!("{total}Quantiles"), Value::Object(steps.collect()));
 }
 
-/// How many topics and clients a load had.
+/// Topic and client counts of a load.
 struct Shape {
     topics: u64,
     partitions: u64,
@@ -185,7 +188,7 @@ struct Shape {
 impl Shape {
     fn of(record: &BenchRecord, load: &LoadResult) -> Shape {
         let setting = |of: &str, name: &str| {
-            // Where there are several loads, each has settings of its own.
+            // With several loads, each has its own settings.
             let own = format!("{of} of {}", load.name);
             let mut found = record.settings.iter().filter(|s| s.name == name && (s.of == of || s.of == own));
             found.next().and_then(|setting| setting.value.replace(',', "").parse::<u64>().ok()).unwrap_or(0)
@@ -202,7 +205,7 @@ impl Shape {
     }
 }
 
-/// A name that every file system takes.
+/// Makes a name safe for any file system.
 fn file_name(name: &str) -> String {
     let words = name.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
     let name: String = words.collect::<Vec<_>>().join("-").chars().take(NAME_MAX).collect();

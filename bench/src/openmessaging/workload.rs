@@ -1,4 +1,4 @@
-//! The benchmark's workload files.
+//! Reads OpenMessaging workload files.
 
 use std::path::{Path, PathBuf};
 
@@ -9,13 +9,13 @@ use trial_scenarios::corpus::{self, Contents};
 use super::OpenmessagingError;
 use super::fields::{Fields, INT_MAX};
 
-/// The benchmark has so many different keys.
+/// Number of distinct keys that OpenMessaging uses.
 const KEYS: u64 = 10_000;
-/// More topics than this no cluster has.
+/// More topics than any real cluster has.
 const TOPICS_MAX: u64 = 1_000_000;
 const GB: u64 = 1 << 30;
 
-/// Every field that the benchmark knows.
+/// All fields of a workload file.
 const KNOWN: [&str; 17] = [
     "name",
     "topics",
@@ -36,7 +36,7 @@ const KNOWN: [&str; 17] = [
     "warmupDurationMinutes",
 ];
 
-/// What a workload file says. [`super::Openmessaging`] tells what each field means.
+/// A parsed workload file. The fields are documented on [`super::Openmessaging`].
 #[derive(Debug)]
 pub(super) struct Workload {
     pub name: String,
@@ -54,13 +54,13 @@ pub(super) struct Workload {
     pub measured: Option<Span>,
 }
 
-/// A backlog that is built up before it is drained.
+/// A backlog to build up and then drain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Backlog {
-    /// Consumers pause until the values that they have not read take so many bytes, counted once for each subscription.
+    /// Consumers pause until the unread values, summed over all subscriptions, reach this size.
     pub bytes: u64,
-    /// Then they read on, until so many millionths of the backlog are gone. The benchmark counts it as drained as well when it
-    /// is down to 1,000 records.
+    /// The share of the backlog to drain, in parts per million. OpenMessaging also considers it drained once
+    /// it is down to 1,000 records.
     pub drained_ppm: u32,
 }
 
@@ -110,7 +110,7 @@ impl Workload {
     }
 }
 
-/// Where values come from.
+/// The source of record values.
 enum Payload {
     Random { percent: u8, different: u32 },
     File(String),
@@ -159,8 +159,8 @@ impl Payload {
     }
 }
 
-/// The benchmark looks for payloads from the folder that it is started in, its own: the one that has `workloads`. Here the
-/// command may run anywhere.
+/// Locates a payload file. OpenMessaging resolves the path from its working directory, the parent of
+/// `workloads`. Trial can run anywhere, so it also tries the workload file's directory and its parent.
 fn payload_file(workload: &Path, named: &str) -> PathBuf {
     let folder = workload.parent().unwrap_or(Path::new(""));
     let above = match folder.file_name() {

@@ -1,4 +1,4 @@
-//! What a report says of a benchmark on RabbitMQ: its settings, and how far it compares with one on Kafka.
+//! Report content for a RabbitMQ benchmark: its settings, and caveats for comparing it with Kafka.
 
 use trial_client::Keys;
 use trial_reports::{BenchRun, Setting};
@@ -8,7 +8,7 @@ use super::topology::{Topology, left_out};
 use crate::load::Load;
 use crate::question::Answer;
 
-/// Every setting that applied, those that were chosen first.
+/// Lists the effective settings, explicit ones first.
 pub fn settings(address: &Address, loads: &[Load], topology: &Topology) -> Vec<Setting> {
     let setting = |of: &str, name: &str, value: String, given: bool| Setting {
         of: of.to_owned(),
@@ -33,7 +33,7 @@ pub fn settings(address: &Address, loads: &[Load], topology: &Topology) -> Vec<S
     settings
 }
 
-/// Says so if the client took so much of this machine that a broker on it had to do with less.
+/// Returns a warning if the client used enough CPU to starve a broker on the same machine.
 pub fn client_note(answer: &Answer, processors: u64) -> Option<String> {
     let share = |run: &BenchRun| {
         run.client_cpu_ns.map_or(0, |used| u128::from(used) * 10 / u128::from(run.measured_ns.max(1)))
@@ -49,7 +49,7 @@ pub fn client_note(answer: &Answer, processors: u64) -> Option<String> {
     })
 }
 
-/// How the load was put on RabbitMQ, and what must not be compared with Kafka.
+/// Explains how the load was mapped onto RabbitMQ and what is not comparable with Kafka.
 pub fn notes(loads: &[Load]) -> Vec<String> {
     let turns = if loads.iter().all(|load| load.keys == Keys::None) {
         "a producer takes the queues of a topic in turn"

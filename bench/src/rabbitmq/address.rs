@@ -1,70 +1,70 @@
-//! Where a RabbitMQ is, as people write it, with the settings of its clients behind it.
+//! Parses a RabbitMQ address, including the client settings in its query string.
 
 use std::fmt;
 
 use lapin::uri::{AMQPScheme, AMQPUri};
 use trial_node::nearest;
 
-/// What an address looks like.
+/// The address format, for error messages.
 const FORM: &str = "amqp://user:password@host:5672/vhost";
-/// The settings of Trial's clients, with their defaults and limits.
+/// Trial's client settings: name, default and maximum.
 const OURS: [(&str, u32, u32); 2] = [("prefetch", 300, 65_535), ("unconfirmed", 1_000, 1_000_000)];
-/// The settings of connections, as RabbitMQ's own clients name them.
+/// Connection settings, named as in RabbitMQ's own clients.
 const THEIRS: [&str; 5] = ["auth_mechanism", "channel_max", "connection_timeout", "frame_max", "heartbeat"];
 
-/// A RabbitMQ broker and who its clients are. Shown without the password.
+/// A RabbitMQ broker's address and credentials. `Display` omits the password.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Address {
     pub(super) uri: AMQPUri,
-    /// How many messages a consumer takes ahead of its acknowledgements.
+    /// Maximum unacknowledged messages per consumer.
     pub prefetch: Setting,
-    /// How many messages of a producer wait for their confirm at most.
+    /// Maximum unconfirmed messages per producer.
     pub unconfirmed: Setting,
 }
 
-/// A setting, and whether somebody chose it.
+/// A client setting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Setting {
-    /// Its value.
+    /// The effective value.
     pub value: u32,
-    /// Whether the address has it; else it is the default.
+    /// True if set in the address, false if defaulted.
     pub given: bool,
 }
 
-/// A text that is no address of a RabbitMQ. The text itself is not repeated: it may have a password.
+/// An invalid RabbitMQ address. Messages do not quote the address because it may contain a password.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AddressError {
-    /// It is the address of something else that RabbitMQ has.
+    /// The address is an HTTP URL, presumably of the management UI.
     #[error("this is the address of RabbitMQ's web page; write {FORM}, with the port for AMQP")]
     WebPage,
-    /// It asks for TLS.
+    /// The address requires TLS.
     #[error("amqps: is not supported; write {FORM}, with the port for AMQP without TLS")]
     Tls,
-    /// There are several.
+    /// The address lists several hosts.
     #[error("write one address: each node of a RabbitMQ cluster reaches all queues")]
     Several,
-    /// It cannot be read.
+    /// The address is malformed.
     #[error(
         "{what}; write {FORM}, and in user, password and vhost %40 for @, %3A for :, %2F for /, %23 for #, %25 for %"
     )]
     Form {
-        /// What is wrong.
+        /// The parser's message.
         what: String,
     },
-    /// There is no such setting.
+    /// A setting is unknown.
     #[error("there is no setting {name:?}{}", hint(.name))]
     Unknown {
-        /// Its name.
+        /// The setting's name.
         name: String,
     },
-    /// A setting's value makes no sense.
+    /// A setting has an invalid value.
     #[error("{name} is a number from 1 to {most}, not {value:?}")]
     Value {
         /// The setting.
         name: &'static str,
-        /// Its highest value.
+        /// The maximum allowed.
         most: u32,
-        /// What was written.
+        /// The value given.
         value: String,
     },
 }
@@ -78,8 +78,9 @@ fn hint(name: &str) -> String {
 }
 
 impl Address {
-    /// Reads an address. What is missing is RabbitMQ's default: `localhost` is `amqp://guest:guest@localhost:5672/%2F`. Settings
-    /// follow a question mark: `?prefetch=100&unconfirmed=5000`.
+    /// Parses an address. Missing parts take RabbitMQ's defaults, so `localhost` means
+    /// `amqp://guest:guest@localhost:5672/%2F`. Settings go in the query string:
+    /// `?prefetch=100&unconfirmed=5000`.
     ///
     /// # Errors
     /// [`AddressError`].
@@ -92,7 +93,7 @@ impl Address {
             Some(_) => text.to_owned(),
             None => format!("amqp://{text}"),
         };
-        // The user may have a comma, if somebody has not written it as %2C.
+        // Check only the host: the credentials may contain an unescaped comma.
         let authority = text.split_once("://").map_or("", |(_, rest)| rest).split(['/', '?']).next();
         if authority.and_then(|authority| authority.rsplit('@').next()).is_some_and(|host| host.contains(','))
         {
@@ -102,7 +103,7 @@ impl Address {
         if uri.scheme != AMQPScheme::AMQP {
             return Err(AddressError::Tls);
         }
-        // Only a purist has a virtual host without a name; everybody else has typed a slash too many.
+        // An empty virtual host is legal, but almost always just a stray trailing slash.
         if uri.vhost.is_empty() {
             uri.vhost = "/".to_owned();
         }
@@ -137,7 +138,7 @@ impl Address {
         }
     }
 
-    /// Who the clients are.
+    /// The user name.
     pub fn user(&self) -> &str {
         &self.uri.authority.userinfo.username
     }

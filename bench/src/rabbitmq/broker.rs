@@ -1,4 +1,4 @@
-//! What a guest does on a broker: connects, makes its queues, and takes them away.
+//! Connects to RabbitMQ, and creates and deletes the benchmark's exchanges and queues.
 
 use lapin::options::{
     ExchangeDeclareOptions, ExchangeDeleteOptions, QueueBindOptions, QueueDeclareOptions, QueueDeleteOptions,
@@ -14,7 +14,7 @@ use super::look::ANSWERS;
 use super::topology::{Queue, Topology};
 use crate::session::Audience;
 
-/// Opens a connection, which RabbitMQ lists by this name.
+/// Opens a connection that RabbitMQ lists under `name`.
 pub(super) async fn connect(address: &Address, name: &str) -> Result<Connection, RabbitError> {
     let properties = ConnectionProperties::default().with_connection_name(name.into());
     let connecting = Connection::connect_uri(address.uri.clone(), properties);
@@ -23,7 +23,7 @@ pub(super) async fn connect(address: &Address, name: &str) -> Result<Connection,
     connected.map_err(|error| RabbitError::of(address, error))
 }
 
-/// Makes exchanges and queues. Several are made whether or not the last one is: [`delete`] takes away what there is.
+/// Creates the exchanges and queues. A failure can leave some behind; [`delete`] removes them.
 pub(super) async fn declare(
     address: &Address,
     connection: &Connection,
@@ -34,7 +34,7 @@ pub(super) async fn declare(
     let of = |error| RabbitError::of(address, error);
     let channel = connection.create_channel().await.map_err(of)?;
     for exchange in &topology.exchanges {
-        // It goes with its last queue.
+        // The exchange is deleted with its last queue.
         let options = ExchangeDeclareOptions { auto_delete: true, ..ExchangeDeclareOptions::default() };
         let name = exchange.name.as_str().into();
         let declared =
@@ -71,7 +71,7 @@ fn arguments(queue: &Queue, planned: Span) -> FieldTable {
     arguments
 }
 
-/// Takes away all exchanges and queues, also if the connection that made them is gone.
+/// Deletes the benchmark's exchanges and queues, reconnecting if necessary.
 pub(super) async fn delete(
     address: &Address,
     connection: &Connection,

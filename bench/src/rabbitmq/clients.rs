@@ -1,4 +1,4 @@
-//! Producers and consumers of RabbitMQ.
+//! RabbitMQ producers and consumers.
 
 use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -18,7 +18,7 @@ use trial_node::{Rng, Time};
 use super::schedule::{Clock, Schedule};
 use super::tally::{Confirmed, Tally};
 
-/// What the clients of a load share.
+/// State shared by the clients of a load.
 #[derive(Debug)]
 pub(super) struct Shared {
     pub clock: Clock,
@@ -32,27 +32,27 @@ impl Shared {
         Shared { clock, keys, values, tally: Mutex::new(Tally::new(groups)) }
     }
 
-    /// The load's figures. Nobody waits for anything while it has them.
+    /// Locks the load's counters. Never block or await while holding the guard.
     pub fn tally(&self) -> MutexGuard<'_, Tally> {
         self.tally.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// A producer with a channel on which messages are confirmed.
+/// A producer whose channel has publisher confirms enabled.
 #[derive(Clone, Debug)]
 pub(super) struct Producer {
     pub channel: Channel,
     pub exchange: ShortString,
     /// The routing keys of the topic's partitions.
     pub partitions: Arc<[ShortString]>,
-    /// Its place among the load's producers.
+    /// Index among the load's producers.
     pub index: u64,
-    /// How many messages may wait for their confirm.
+    /// Maximum number of messages awaiting a confirm.
     pub unconfirmed_max: usize,
 }
 
 impl Producer {
-    /// Sends what the schedule has for it, until that is stopped and everything is confirmed.
+    /// Sends this producer's messages until the schedule stops and all confirms have arrived.
     pub async fn run(self, load: Arc<Shared>, schedule: Arc<Schedule>) -> lapin::Result<()> {
         let mut next = self.index;
         let mut turn = self.index as usize;
@@ -105,7 +105,7 @@ impl Producer {
         value: Bytes,
         intended: Time,
     ) -> lapin::Result<Option<Confirmed>> {
-        // The consumers are in this process, too: the property says for which of its instants the message was intended.
+        // Consumers share this process's clock, so the timestamp can carry the intended send time.
         let mut properties = BasicProperties::default().with_timestamp(intended.0);
         if let Some(key) = key {
             let mut headers = FieldTable::default();
@@ -123,19 +123,19 @@ impl Producer {
     }
 }
 
-/// A consumer of one queue, with a channel of its own: it acknowledges several messages at once.
+/// Consumes one queue. Has its own channel because it acknowledges several messages at once.
 #[derive(Debug)]
 pub(super) struct Consumer {
     pub channel: Channel,
     pub queue: ShortString,
-    /// Its group, by its place in the load.
+    /// Index of the group within the load.
     pub group: usize,
-    /// After how many messages it acknowledges, even if there are more.
+    /// Maximum number of messages per acknowledgement.
     pub acknowledge_after: usize,
 }
 
 impl Consumer {
-    /// Reads until the queue is gone.
+    /// Consumes until the queue is deleted.
     pub async fn run(self, load: Arc<Shared>) -> lapin::Result<()> {
         let Consumer { channel, queue, group, acknowledge_after } = self;
         let options = BasicConsumeOptions::default();
@@ -155,8 +155,8 @@ impl Consumer {
                 let mut tally = load.tally();
                 arrived.drain(..).for_each(|(intended, at)| tally.read(group, intended, at));
             }
-            // The channel keeps the order in which this is polled for the first time; `Acker` does not, and whoever acknowledges
-            // several messages after later ones is thrown out.
+            // The channel sends acks in the order they are first polled. `Acker` does not, and RabbitMQ drops
+            // a consumer that sends cumulative acks out of order.
             acknowledged.push(channel.basic_ack(last.delivery_tag, BasicAckOptions { multiple: true }));
             while let Some(Some(sent)) = acknowledged.next().now_or_never() {
                 sent?;
@@ -166,7 +166,8 @@ impl Consumer {
     }
 }
 
-/// Notes when a message was intended and when it came. One without a time is not ours.
+/// Records a message's intended send time and arrival time. Skips messages without a timestamp, which are not
+/// ours.
 fn note(arrived: &mut Vec<(Time, Time)>, delivery: &Delivery, clock: Clock) {
     let intended = delivery.properties.timestamp();
     arrived.extend(intended.map(|intended| (Time(intended), clock.now())));

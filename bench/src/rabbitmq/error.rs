@@ -1,4 +1,4 @@
-//! What is in the way of a benchmark on RabbitMQ, in words for whoever runs it.
+//! User-facing errors of a RabbitMQ benchmark.
 
 use trial_node::Span;
 
@@ -7,34 +7,34 @@ use super::look::Software;
 use super::question::Unasked;
 use super::topology::Untranslatable;
 
-/// The names that a benchmark's queues and exchanges begin with, as a pattern of permissions.
+/// Permission pattern that matches the benchmark's queues and exchanges.
 const OWN: &str = "^trial-bench-";
-/// Reply codes of AMQP.
+/// AMQP reply codes.
 const ACCESS_REFUSED: u16 = 403;
 const NOT_ALLOWED: u16 = 530;
 
-/// A benchmark on RabbitMQ that cannot begin or go on.
+/// The reason a RabbitMQ benchmark cannot start or continue.
 #[derive(Debug, thiserror::Error)]
 pub enum RabbitError {
-    /// The load cannot be put on it.
+    /// The load cannot run on RabbitMQ.
     #[error(transparent)]
     Load(#[from] Untranslatable),
-    /// The question is not answered.
+    /// The question is not supported on RabbitMQ.
     #[error(transparent)]
     Question(#[from] Unasked),
-    /// The system gives this process no threads.
+    /// The runtime's threads could not be started.
     #[error("threads: {0}")]
     Threads(std::io::Error),
-    /// Somebody ended it before anything was measured.
+    /// The user interrupted before anything was measured.
     #[error("it was interrupted before anything was measured")]
     Interrupted,
-    /// No machine has that name.
+    /// The host name does not resolve.
     #[error("there is no machine called {host}: check the name")]
     NoSuchHost {
-        /// The name.
+        /// The host name.
         host: String,
     },
-    /// Its port is closed.
+    /// The connection was refused.
     #[error(
         "nothing listens at {at}: start RabbitMQ, or give the port that it has for AMQP (rabbitmq-diagnostics listeners)"
     )]
@@ -42,21 +42,21 @@ pub enum RabbitError {
         /// The address.
         at: String,
     },
-    /// There is no way to it.
+    /// The host is unreachable.
     #[error("{at} cannot be reached: {error}")]
     Unreachable {
         /// The address.
         at: String,
-        /// What the system says.
+        /// The OS error.
         error: std::io::Error,
     },
-    /// It does not answer.
+    /// The server did not respond in time.
     #[error("{at} does not answer: check host and port, and whether a firewall is between")]
     Silent {
         /// The address.
         at: String,
     },
-    /// It is something else.
+    /// The server does not speak AMQP 0-9-1.
     #[error(
         "what listens at {at} does not speak AMQP 0-9-1: RabbitMQ's port for that is 5672; 5671 is for TLS, 15672 for its web page"
     )]
@@ -64,12 +64,12 @@ pub enum RabbitError {
         /// The address.
         at: String,
     },
-    /// It has no replicated queues.
+    /// The broker does not support quorum queues.
     #[error(
         "{software} has no quorum queues, which are what Kafka's partitions compare with: RabbitMQ has them from 3.8 on"
     )]
     NoQuorumQueues {
-        /// What it is.
+        /// The broker's product and version.
         software: Software,
     },
     /// The user or the password is wrong.
@@ -78,13 +78,13 @@ pub enum RabbitError {
         /// The user.
         user: String,
     },
-    /// There is no such virtual host.
+    /// The virtual host does not exist.
     #[error("there is no virtual host {vhost:?}: rabbitmqctl list_vhosts shows which there are")]
     NoSuchVhost {
-        /// Its name.
+        /// The virtual host.
         vhost: String,
     },
-    /// The user may not do that there.
+    /// The user lacks a permission on the virtual host.
     #[error(
         "{user} may not: {said}; allow it with: rabbitmqctl set_permissions -p {} {} '{OWN}' '{OWN}' '{OWN}'",
         quoted(.vhost),
@@ -95,34 +95,34 @@ pub enum RabbitError {
         user: String,
         /// The virtual host.
         vhost: String,
-        /// What RabbitMQ says.
+        /// RabbitMQ's error message.
         said: String,
     },
-    /// It takes no messages.
+    /// A memory or disk alarm is blocking publishers.
     #[error(
         "RabbitMQ takes no messages at present, since its memory or disk is nearly full: rabbitmq-diagnostics alarms says which"
     )]
     Blocked,
-    /// Nothing was confirmed for so long.
+    /// No message was confirmed during warm-up.
     #[error("RabbitMQ confirmed nothing within {for_so_long}: its log may say why")]
     Unconfirmed {
-        /// How long.
+        /// The time spent waiting.
         for_so_long: Span,
     },
-    /// A queue that is measured was deleted.
+    /// A queue was deleted during the benchmark.
     #[error("somebody has deleted a queue that was being measured: run it again")]
     QueueGone,
-    /// It ended the connection, or refused something.
+    /// RabbitMQ closed the connection or rejected an operation.
     #[error("RabbitMQ: {}", said(.0))]
     Broken(lapin::Error),
 }
 
-/// As one word of a shell command.
+/// Quotes `text` as one shell word.
 fn quoted(text: &str) -> String {
     format!("'{}'", text.replace('\'', r"'\''"))
 }
 
-/// RabbitMQ's own words, if it said something.
+/// Returns RabbitMQ's own error message if there is one, or else the client's.
 fn said(error: &lapin::Error) -> String {
     match error.kind() {
         lapin::ErrorKind::ProtocolError(refusal) => refusal.get_message().to_string(),
@@ -135,7 +135,7 @@ fn guest(user: &str) -> &'static str {
 }
 
 impl RabbitError {
-    /// What an error of the client means for whoever has given this address.
+    /// Translates an AMQP client error into one that the user can act on.
     pub(super) fn of(address: &Address, error: lapin::Error) -> RabbitError {
         let lapin::ErrorKind::ProtocolError(refusal) = error.kind() else {
             return RabbitError::Broken(error);
@@ -159,7 +159,7 @@ mod tests {
 
     use super::*;
 
-    /// What is made of a refusal, with RabbitMQ 3.10's words.
+    /// Translates an AMQP error. The tests use the wording of RabbitMQ 3.10.
     fn of(code: u16, said: &str) -> String {
         let address = Address::parse("amqp://o'neil:secret@localhost/orders").unwrap();
         let error = AMQPError::from_id(code, said.into()).unwrap();

@@ -1,4 +1,4 @@
-//! A first look at what listens at an address: whether it is a RabbitMQ, and which.
+//! Probes an address to find out whether RabbitMQ is listening, and which version.
 
 use std::fmt;
 use std::io::ErrorKind;
@@ -14,28 +14,28 @@ use tokio::time::timeout;
 use super::address::Address;
 use super::error::RabbitError;
 
-/// A broker that is there answers within this time.
+/// A running broker responds within this time.
 pub(super) const ANSWERS: Duration = Duration::from_secs(10);
-/// What a client of AMQP 0-9-1 says first.
+/// The AMQP 0-9-1 protocol header, which a client sends first.
 const HELLO: &[u8; 8] = b"AMQP\0\0\x09\x01";
-/// The type of a frame with a method, what comes before a frame's content, and the most that RabbitMQ says of itself.
+/// The method frame type, the frame header size, and the size limit for the server's greeting.
 const METHOD: u8 = 1;
 const HEAD: usize = 7;
 const CONTENT_MAX: usize = 64 * 1_024;
 /// The first version with quorum queues.
 const QUORUM_QUEUES: [u32; 2] = [3, 8];
 
-/// What a broker says it is.
+/// The product and version that a broker reports.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Software {
-    /// `RabbitMQ`, or one that speaks its protocol.
+    /// `RabbitMQ`, or the name of another AMQP broker.
     pub product: String,
-    /// As in `3.10.8`; empty if it does not say.
+    /// For example `3.10.8`; empty if not reported.
     pub version: String,
 }
 
 impl Software {
-    /// Whether it has queues that are replicated as Kafka's partitions are.
+    /// Returns true if the broker has quorum queues, which are replicated like Kafka partitions.
     pub fn has_quorum_queues(&self) -> bool {
         let mut numbers = self.version.split(['.', '-', '+']).map_while(|part| part.parse::<u32>().ok());
         let version = [numbers.next().unwrap_or(0), numbers.next().unwrap_or(0)];
@@ -49,10 +49,10 @@ impl fmt::Display for Software {
     }
 }
 
-/// Looks at what listens there.
+/// Identifies the server at `address`.
 ///
 /// # Errors
-/// Nothing does, or it is no RabbitMQ, or one without quorum queues.
+/// Nothing is listening, the server is not RabbitMQ, or it has no quorum queues.
 pub async fn look(address: &Address) -> Result<Software, RabbitError> {
     let at = address.endpoint();
     let silent = || RabbitError::Silent { at: at.clone() };
@@ -69,7 +69,7 @@ pub async fn look(address: &Address) -> Result<Software, RabbitError> {
     if software.has_quorum_queues() { Ok(software) } else { Err(RabbitError::NoQuorumQueues { software }) }
 }
 
-/// Says hello, and reads the answer; `None` if it is not that of a broker.
+/// Sends the protocol header and reads the reply; `None` if the reply is not AMQP.
 async fn greet(stream: &mut TcpStream) -> std::io::Result<Option<Software>> {
     stream.write_all(HELLO).await?;
     let mut head = [0; HEAD];
@@ -100,7 +100,7 @@ mod tests {
 
     use super::*;
 
-    /// What is said of a server that answers like this.
+    /// Probes a server that replies with `answer` and returns the resulting message.
     fn looked_at(answer: &'static [u8]) -> String {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = format!("localhost:{}", listener.local_addr().unwrap().port());

@@ -1,8 +1,8 @@
-//! The same load on RabbitMQ, to compare it with Kafka.
+//! Runs a benchmark load on RabbitMQ, for comparison with Kafka.
 //!
-//! - [`Address`]: where it is;
-//! - [`Topology`]: what a load's topics, partitions and groups become there;
-//! - [`measure`]: everything from the first look to the last queue that is deleted.
+//! - [`Address`] locates the broker.
+//! - [`Topology`] maps topics, partitions and groups to exchanges and queues.
+//! - [`measure`] runs the whole benchmark, from probing the broker to deleting the queues.
 
 #![allow(
     clippy::disallowed_types,
@@ -35,28 +35,28 @@ use crate::load::Load;
 use crate::question::{Answer, Question};
 use crate::session::{Audience, Timing};
 
-/// No benchmark takes more runs than this.
+/// Upper bound on the number of runs in a benchmark.
 const RUNS_MAX: u64 = 24;
-/// AMQP's code for a connection that ends as it should.
+/// AMQP reply code for a normal close.
 const GOODBYE: u16 = 200;
-/// How long the threads of a benchmark that is over may take to end.
+/// Time allowed for the runtime's threads to exit.
 const ENDS: Duration = Duration::from_secs(2);
 
-/// What came of a benchmark on RabbitMQ.
+/// The result of a RabbitMQ benchmark.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Outcome {
-    /// What was measured.
+    /// The broker's product and version.
     pub software: Software,
     /// The answer and its runs.
     pub answer: Answer,
-    /// Every setting that applied.
+    /// The effective settings.
     pub settings: Vec<Shown>,
-    /// What one must know to compare the figures with Kafka's.
+    /// Caveats for comparing the results with Kafka's.
     pub notes: Vec<String>,
 }
 
-/// Measures these loads. Queues and exchanges have a prefix of their own, and are deleted at the end, whatever happens; if this
-/// process is killed, RabbitMQ does it within minutes.
+/// Measures `loads` on RabbitMQ. Queues and exchanges get a unique prefix and are deleted at the end, even
+/// after an error. If this process is killed, RabbitMQ expires them within minutes.
 ///
 /// # Errors
 /// [`RabbitError`].
@@ -81,7 +81,7 @@ pub fn measure(
     Ok(Outcome { software, answer, settings, notes })
 }
 
-/// Comes as a guest, finds out, and leaves nothing behind.
+/// Creates the queues, answers the question and cleans up.
 async fn visit(
     address: &Address,
     loads: &[Load],
@@ -100,14 +100,14 @@ async fn visit(
     };
     let answer = answer.await;
     let deleted = broker::delete(address, &connection, topology).await;
-    // Whether it says goodbye changes nothing any more.
+    // A failed close no longer affects the result.
     drop(connection.close(GOODBYE, "".into()).await);
     let answer = answer?;
     deleted?;
     Ok((software, answer))
 }
 
-/// A prefix that no other benchmark has.
+/// Returns a name prefix unique to this benchmark.
 fn prefix() -> String {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     format!("trial-bench-{:x}-{:x}", now.as_millis(), std::process::id())

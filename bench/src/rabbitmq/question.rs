@@ -1,4 +1,4 @@
-//! The questions that Trial answers of RabbitMQ: those of [`crate::question`] that do not ask for what only Kafka has.
+//! Answers the questions from [`crate::question`] that also apply to RabbitMQ.
 
 use trial_client::{Pace, Rate};
 use trial_node::Span;
@@ -11,25 +11,25 @@ use crate::question::{Answer, Question};
 use crate::search::Search;
 use crate::session::{Audience, Stage};
 
-/// A question that makes no sense of RabbitMQ, or is not answered.
+/// A question that Trial cannot answer for RabbitMQ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Unasked {
-    /// It does not compress.
+    /// RabbitMQ does not compress messages.
     #[error(
         "RabbitMQ has no codecs to compare; ask for the highest rate (--max) or the latency at a rate (--rate)"
     )]
     Codecs,
-    /// The setting is one of Kafka's.
+    /// Sweeps vary Kafka client configs.
     #[error(
         "a sweep changes settings of Kafka's clients; RabbitMQ's stand in its address: run once with ?prefetch=100 and once with ?prefetch=1000"
     )]
     Sweep,
-    /// It is not measured.
+    /// Backlog draining is only measured on Kafka.
     #[error("how a backlog drains is measured on Kafka only; ask for the latency at a rate (--rate)")]
     Backlog,
 }
 
-/// Whether a question is answered.
+/// Checks that the question is supported on RabbitMQ.
 ///
 /// # Errors
 /// [`Unasked`].
@@ -42,7 +42,7 @@ pub fn check(question: &Question) -> Result<(), Unasked> {
     }
 }
 
-/// Finds out.
+/// Runs the stages needed to answer `question`.
 ///
 /// # Errors
 /// [`RabbitError`].
@@ -79,7 +79,7 @@ async fn highest_rate(
     let unlimited = vec![Pace::Unlimited; as_described.paces.len()];
     let ceiling = Stage { name: "as fast as it goes".to_owned(), paces: unlimited, ..as_described.clone() };
     let mut runs = vec![session.run(&ceiling, audience).await?];
-    // Each load keeps its share of what came through.
+    // Each load keeps its share of the unthrottled throughput.
     let shares: Vec<u64> = runs[0].loads.iter().map(|load| load.acked_records).collect();
     let total: u64 = shares.iter().sum();
     let at = |per_1000_s: u64| {

@@ -1,4 +1,4 @@
-//! When each message of a stage is to be sent.
+//! Schedules the send time of each message in a stage.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
@@ -8,44 +8,42 @@ use tokio::sync::Notify;
 use trial_client::{Pace, Timetable};
 use trial_node::{Span, Time};
 
-/// Producers are not woken more often than this: a message that is due a little earlier waits for the next.
+/// Minimum time between producer wake-ups. A message due in between waits for the next one.
 const FINEST: Span = Span::from_micros(100);
-/// A pace with a long pause looks up now and then.
+/// Maximum sleep, even if the pace has a longer pause.
 const LONGEST: Span = Span::from_secs(1);
 
-/// This process's clock, from the beginning of the session.
+/// A monotonic clock that starts with the session.
 #[derive(Clone, Copy, Debug)]
 pub struct Clock(Instant);
 
 impl Clock {
-    /// A clock that begins now.
     pub fn start() -> Clock {
         Clock(Instant::now())
     }
 
-    /// The time.
     pub fn now(self) -> Time {
         Time(u64::try_from(self.0.elapsed().as_nanos()).unwrap_or(u64::MAX))
     }
 }
 
-/// The schedule of a load's producers. Message `n` belongs to producer `n mod` their number. A producer that stalls does not move
-/// it.
+/// The send schedule of a load. Message `n` belongs to producer `n % producers`. A stalled producer does not
+/// shift the schedule.
 #[derive(Debug)]
 pub struct Schedule {
     clock: Clock,
     /// None if the pace is unlimited.
     timetable: Option<Timetable>,
-    /// How many messages are due.
+    /// Number of messages due so far.
     due: AtomicU64,
-    /// How many messages producers have taken.
+    /// Number of messages that producers have taken.
     taken: AtomicU64,
     stopped: AtomicBool,
     producers: Vec<Notify>,
 }
 
 impl Schedule {
-    /// The schedule of so many producers, from now on.
+    /// Creates a schedule that starts now.
     pub fn new(clock: Clock, pace: &Pace, producers: u32) -> Schedule {
         Schedule {
             clock,
@@ -57,12 +55,12 @@ impl Schedule {
         }
     }
 
-    /// How many producers there are.
     pub fn producers(&self) -> u64 {
         self.producers.len() as u64
     }
 
-    /// When message `n` is intended, if it is due. With an unlimited pace that is now.
+    /// Takes message `n` if it is due and returns its intended send time. With an unlimited pace, that time
+    /// is now.
     pub fn take(&self, n: u64) -> Option<Time> {
         if self.is_stopped() {
             return None;
@@ -76,7 +74,7 @@ impl Schedule {
         Some(intended)
     }
 
-    /// How many messages were to be sent by now.
+    /// Returns the number of messages that should have been sent by now.
     pub fn intended(&self) -> u64 {
         self.due.load(Ordering::Acquire).max(self.taken.load(Ordering::Relaxed))
     }
@@ -86,8 +84,8 @@ impl Schedule {
         self.producers[index as usize].notified().await;
     }
 
-    /// Lets messages become due, until the sender of `stop` is dropped. Blocks its thread: an asynchronous timer has only whole
-    /// milliseconds.
+    /// Advances the schedule until the sender of `stop` is dropped. Blocks the thread, because async timers
+    /// only have millisecond resolution.
     pub fn run(&self, stop: &Receiver<()>) {
         let Some(timetable) = &self.timetable else { return };
         loop {
@@ -101,7 +99,7 @@ impl Schedule {
         }
     }
 
-    /// Makes all messages before number `due` due, and wakes those who have one of them.
+    /// Marks all messages below `due` as due and wakes their producers.
     fn advance(&self, due: u64) {
         let before = self.due.swap(due, Ordering::AcqRel);
         for n in before..due.min(before + self.producers()) {
@@ -109,13 +107,12 @@ impl Schedule {
         }
     }
 
-    /// Lets producers take nothing more.
+    /// Stops handing out messages.
     pub fn stop(&self) {
         self.stopped.store(true, Ordering::Release);
         self.producers.iter().for_each(Notify::notify_one);
     }
 
-    /// Whether producers take nothing more.
     pub fn is_stopped(&self) -> bool {
         self.stopped.load(Ordering::Acquire)
     }

@@ -1,4 +1,4 @@
-//! Clients at work on RabbitMQ, one stage after the other: warmed up, measured, stopped.
+//! Runs benchmark stages on RabbitMQ. Each stage warms up, measures and then stops its producers.
 
 use std::sync::Arc;
 use std::sync::mpsc::Sender;
@@ -23,14 +23,14 @@ use crate::load::Load;
 use crate::session::{Audience, Phase, Stage, Timing};
 use crate::steady;
 
-/// Clients have a connection each, as long as there are not more than this.
+/// Each client gets its own connection up to this limit; beyond it, clients share.
 const CONNECTIONS_MAX: usize = 32;
-/// How long clients may take to come to an end, and consumers to read what is left.
+/// Time allowed for producers to stop, and for consumers to read what is left.
 const STOPS: Duration = Duration::from_secs(20);
-/// Whoever takes no messages for so long will not begin to.
+/// Give up if RabbitMQ blocks publishers for this long.
 const BLOCKED: Span = Span::from_secs(5);
 
-/// Clients with connections to a broker whose queues exist.
+/// Clients connected to a broker on which the queues already exist.
 pub struct Session<'a> {
     address: &'a Address,
     topology: &'a Topology,
@@ -40,11 +40,11 @@ pub struct Session<'a> {
     shared: Vec<Arc<Shared>>,
     producers: Vec<Vec<Producer>>,
     consumers: JoinSet<lapin::Result<()>>,
-    /// Those of producers: RabbitMQ stops reading from them when it is short of memory or disk.
+    /// Producer connections, which RabbitMQ blocks when it is low on memory or disk.
     producing: Vec<Connection>,
     /// Kept open for the consumers.
     _consuming: Vec<Connection>,
-    /// For what is neither producing nor consuming.
+    /// Channel for administrative operations.
     channel: Channel,
 }
 
@@ -52,12 +52,12 @@ pub struct Session<'a> {
 struct Work {
     schedules: Vec<Arc<Schedule>>,
     producers: JoinSet<lapin::Result<()>>,
-    /// Time goes on for the schedules until this is dropped.
+    /// Dropping these stops the schedules' timer threads.
     _time: Vec<Sender<()>>,
 }
 
 impl<'a> Session<'a> {
-    /// Opens the clients' connections, and lets consumers begin.
+    /// Opens the client connections and starts the consumers.
     ///
     /// # Errors
     /// [`RabbitError`].
@@ -127,12 +127,11 @@ impl<'a> Session<'a> {
         })
     }
 
-    /// What RabbitMQ is loaded with.
     pub fn loads(&self) -> &[Load] {
         self.loads
     }
 
-    /// Runs a stage: starts its producers, waits until the figures stand still, measures, and stops them.
+    /// Runs a stage: starts its producers, waits for a steady state, measures, and stops them.
     ///
     /// # Errors
     /// [`RabbitError`].
@@ -208,7 +207,7 @@ impl<'a> Session<'a> {
             }
             let (time, stopped) = std::sync::mpsc::channel();
             let passing = schedule.clone();
-            // It ends when the work does.
+            // The task ends when `work` is dropped.
             drop(tokio::task::spawn_blocking(move || passing.run(&stopped)));
             work._time.push(time);
             work.schedules.push(schedule);
@@ -216,7 +215,7 @@ impl<'a> Session<'a> {
         work
     }
 
-    /// Lets an interval pass, and writes its figures down.
+    /// Waits for one interval and records its figures.
     async fn interval(
         &mut self,
         stage: &Stage,
@@ -244,7 +243,7 @@ impl<'a> Session<'a> {
         Ok(())
     }
 
-    /// Says so if a client has come to an end before it was asked to.
+    /// Fails if a client has exited early.
     fn check(&mut self, producers: &mut JoinSet<lapin::Result<()>>) -> Result<(), RabbitError> {
         let ended = producers.try_join_next().or_else(|| self.consumers.try_join_next());
         match ended {
@@ -255,12 +254,12 @@ impl<'a> Session<'a> {
         }
     }
 
-    /// Whether RabbitMQ has said that it takes no messages.
+    /// Returns true if RabbitMQ has blocked a producer connection.
     fn is_blocked(&self) -> bool {
         self.producing.iter().any(|connection| connection.status().blocked())
     }
 
-    /// Stops the stage's producers, lets consumers read what there is, and throws away what they do not get to.
+    /// Stops the stage's producers, lets consumers catch up, and purges anything they do not read in time.
     async fn stop(&mut self, mut work: Work, audience: &dyn Audience) -> Result<(), RabbitError> {
         work.schedules.iter().for_each(|schedule| schedule.stop());
         let all = async { while work.producers.join_next().await.is_some() {} };
@@ -292,7 +291,7 @@ impl<'a> Session<'a> {
     }
 }
 
-/// Connections for so many clients.
+/// Opens one connection per client, up to [`CONNECTIONS_MAX`].
 async fn connections(address: &Address, of: &str, clients: usize) -> Result<Vec<Connection>, RabbitError> {
     let mut connections = Vec::new();
     for n in 0..clients.min(CONNECTIONS_MAX) {
@@ -305,13 +304,12 @@ fn is_silent(series: &[Vec<BenchInterval>]) -> bool {
     series.iter().flatten().all(|interval| interval.acked_records == 0)
 }
 
-/// How many messages a pace has in so much time, where that is always the same.
+/// Returns the number of messages offered in `within`; `None` unless the rate is constant.
 fn offered(pace: &Pace, within: Span) -> Option<u64> {
     let Pace::Steady(rate) = pace else { return None };
     Some((u128::from(within.0) * u128::from(rate.records) / u128::from(rate.per.0.max(1))) as u64)
 }
 
-/// The state that says less for a run.
 fn worse(one: RunState, other: RunState) -> RunState {
     let order = [RunState::Sustained, RunState::Unsteady, RunState::Overloaded, RunState::Interrupted];
     let rank = |state| order.iter().position(|other| *other == state);

@@ -1,20 +1,20 @@
-//! Figures of one load, from what its clients see.
+//! Counts the messages and latencies of one load on RabbitMQ.
 
 use std::collections::BTreeMap;
 
 use trial_node::Time;
 use trial_reports::{BenchInterval, GroupResult, Histogram, LoadResult, PackedHistogram};
 
-/// A message that RabbitMQ has taken.
+/// A message that RabbitMQ has confirmed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Confirmed {
-    /// When it was to be sent.
+    /// Intended send time.
     pub intended: Time,
-    /// When it was on its way.
+    /// Actual send time.
     pub sent: Time,
-    /// When the producer had the confirm.
+    /// Arrival time of the confirm.
     pub at: Time,
-    /// Key and value, in bytes.
+    /// Size of key and value.
     pub bytes: u64,
 }
 
@@ -24,11 +24,11 @@ pub struct Tally {
     measuring: bool,
     total: Totals,
     latest: Latest,
-    /// Messages confirmed or given up since the stage began.
+    /// Messages confirmed or rejected since the stage began.
     answered: u64,
-    /// Messages confirmed since the session began...
+    /// Messages confirmed since the session began.
     stored: u64,
-    /// ...and of those, read by each group or thrown away unread.
+    /// Messages read or purged since the session began, per group.
     gone: Vec<u64>,
 }
 
@@ -39,7 +39,7 @@ struct Totals {
     failed: BTreeMap<String, u64>,
     produce: Histogram,
     waiting: Histogram,
-    /// Each group's number of messages, and how long they took to it.
+    /// Message count and end-to-end latency, per group.
     read: Vec<(u64, Histogram)>,
 }
 
@@ -59,7 +59,6 @@ impl Totals {
 }
 
 impl Tally {
-    /// For a load with so many consumer groups.
     pub fn new(groups: usize) -> Tally {
         Tally {
             measuring: false,
@@ -71,7 +70,7 @@ impl Tally {
         }
     }
 
-    /// Takes in that a message was confirmed.
+    /// Records a confirmed message.
     pub fn confirmed(&mut self, message: &Confirmed) {
         let Confirmed { intended, sent, at, bytes } = *message;
         let took = at.since(intended).0;
@@ -88,7 +87,7 @@ impl Tally {
         }
     }
 
-    /// Takes in that RabbitMQ could not store a message.
+    /// Records a message that RabbitMQ could not store.
     pub fn refused(&mut self) {
         self.answered += 1;
         if self.measuring {
@@ -96,7 +95,7 @@ impl Tally {
         }
     }
 
-    /// Takes in that a consumer of this group has a message.
+    /// Records a delivery to a consumer in `group`.
     pub fn read(&mut self, group: usize, intended: Time, at: Time) {
         let took = at.since(intended).0;
         self.gone[group] += 1;
@@ -109,34 +108,34 @@ impl Tally {
         }
     }
 
-    /// Takes in that messages were thrown away before this group had them.
+    /// Records messages that were purged before `group` read them.
     pub fn purged(&mut self, group: usize, messages: u64) {
         self.gone[group] += messages;
     }
 
-    /// How many messages each group has still to read.
+    /// Returns each group's number of unread messages.
     pub fn lags(&self) -> impl Iterator<Item = u64> {
-        // A message can be read before its producer hears of it.
+        // A message can be read before its producer gets the confirm.
         self.gone.iter().map(|gone| self.stored.saturating_sub(*gone))
     }
 
-    /// How many of so many messages have no answer yet.
+    /// Returns how many of the `intended` messages are neither confirmed nor rejected yet.
     pub fn backlog(&self, intended: u64) -> u64 {
         intended.saturating_sub(self.answered)
     }
 
-    /// Begins a stage, with messages that are counted anew.
+    /// Begins a stage and resets the backlog count.
     pub fn begin_stage(&mut self) {
         self.answered = 0;
     }
 
-    /// Begins a measurement: what was before does not count.
+    /// Begins a measurement and resets the totals.
     pub fn begin(&mut self) {
         self.measuring = true;
         self.total = Totals::new(self.gone.len());
     }
 
-    /// Ends an interval of the stage; `intended` messages were to be sent since the stage began.
+    /// Ends an interval. `intended` is the number of messages due since the stage began.
     pub fn interval(&mut self, (from, now): (Time, Time), intended: u64) -> BenchInterval {
         let latest = std::mem::take(&mut self.latest);
         let at = |histogram: &Histogram, quantile| {
@@ -164,7 +163,7 @@ impl Tally {
         }
     }
 
-    /// Ends the measurement. Nothing is said of batches: there are none.
+    /// Ends the measurement. The batch counters are zero because RabbitMQ has no batches.
     pub fn end(&mut self, name: &str, groups: &[String], intended: u64) -> LoadResult {
         self.measuring = false;
         let lags: Vec<u64> = self.lags().collect();

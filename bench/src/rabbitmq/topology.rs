@@ -1,101 +1,103 @@
-//! A load's topics, partitions and groups as exchanges and queues.
+//! Maps a load's topics, partitions and groups to exchanges and queues.
 //!
-//! A topic becomes an exchange, and each of its partitions a quorum queue; the partition's number is the routing key. A queue gives
-//! each message to one consumer and then deletes it, so each consumer group needs queues of its own: the exchange puts a message
-//! into one queue of every group.
+//! A topic becomes an exchange and each partition a quorum queue, with the partition number as routing key. A
+//! queue delivers each message to one consumer and then deletes it, so each consumer group needs its own
+//! queues. The exchange copies a message to one queue per group.
 
 use trial_node::Span;
 
 use crate::load::Load;
 
-/// Each quorum queue is a Raft group with a log of its own.
+/// Limited because each quorum queue is a Raft group with its own log.
 const QUEUES_MAX: u64 = 1_000;
 const PRODUCERS_MAX: u64 = 2_000;
-/// A queue that nobody reads keeps so much of its newest messages.
+/// Size limit for a queue without consumers; it keeps the newest messages.
 const UNREAD_BYTES: i64 = 64 << 20;
-/// RabbitMQ deletes a queue by itself once it had no consumer for so long: whatever ends this process, nothing stays.
+/// RabbitMQ deletes a queue after this long without a consumer, so even a killed benchmark leaves nothing
+/// behind.
 const UNUSED: Span = Span::from_secs(10 * 60);
 
-/// A load that cannot be put on RabbitMQ.
+/// A load that cannot run on RabbitMQ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Untranslatable {
-    /// It has transactions.
+    /// The load uses transactions.
     #[error("quorum queues have no transactions: leave them out (--transactions)")]
     Transactions,
-    /// There are too many queues.
+    /// The load needs too many queues.
     #[error(
         "each partition of each consumer group is a quorum queue of its own, which makes {queues}; at most {QUEUES_MAX} are measured: choose fewer topics, partitions or groups"
     )]
     Queues {
-        /// How many there would be.
+        /// The number needed.
         queues: u64,
     },
-    /// There are too many producers.
+    /// The load needs too many producers.
     #[error("there would be {producers} producers; at most {PRODUCERS_MAX} are measured: choose fewer")]
     Producers {
-        /// How many there would be.
+        /// The number needed.
         producers: u64,
     },
 }
 
-/// Everything that is made in RabbitMQ for some loads.
+/// The exchanges and queues to create for a set of loads.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Topology {
-    /// One for each topic, those of the first load first.
+    /// One exchange per topic, in load order.
     pub exchanges: Vec<Exchange>,
     /// All queues.
     pub queues: Vec<Queue>,
 }
 
-/// What stands for a topic.
+/// The equivalent of a topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Exchange {
-    /// Its name.
+    /// Exchange name.
     pub name: String,
-    /// The load that it belongs to, by its place.
+    /// Index of the load.
     pub load: usize,
-    /// How many routing keys it has: `0` and up.
+    /// Number of routing keys, counting from `0`.
     pub partitions: u32,
 }
 
-/// What stands for a partition, for one consumer group.
+/// The equivalent of a partition, for one consumer group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Queue {
-    /// Its name.
+    /// Queue name.
     pub name: String,
-    /// The exchange that fills it, by its place.
+    /// Index of the exchange that the queue is bound to.
     pub exchange: usize,
     /// The partition, which is the routing key of its messages.
     pub partition: u32,
-    /// On how many nodes it is, if there are as many.
+    /// Number of replicas, if the cluster has enough nodes.
     pub replicas: u32,
-    /// Who reads it.
+    /// The queue's consumer, if any.
     pub reader: Option<Reader>,
 }
 
 /// A consumer of a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Reader {
-    /// Its group, by its place in the load.
+    /// Index of the group within the load.
     pub group: usize,
-    /// Its place among all consumers of all loads.
+    /// Index among the consumers of all loads.
     pub consumer: usize,
 }
 
 impl Queue {
-    /// How many bytes of messages it keeps at most, if there is a limit.
+    /// Returns the queue's size limit, if any.
     pub fn bytes_max(&self) -> Option<i64> {
         self.reader.is_none().then_some(UNREAD_BYTES)
     }
 
-    /// After what time without a consumer RabbitMQ deletes it. `planned` is how long all runs take at most.
+    /// Returns how long the queue survives without a consumer. `planned` is the maximum duration of all runs
+    /// together.
     pub fn expires(&self, planned: Span) -> Span {
         if self.reader.is_some() { UNUSED } else { planned + UNUSED }
     }
 }
 
 impl Topology {
-    /// The exchanges and queues of these loads, with names that begin with `prefix`.
+    /// Builds the topology for `loads`. All names start with `prefix`.
     ///
     /// # Errors
     /// [`Untranslatable`].
@@ -137,7 +139,7 @@ impl Topology {
         Ok(topology)
     }
 
-    /// How many consumers have something to read.
+    /// Returns the number of consumers that have a queue.
     pub fn consumers(&self) -> usize {
         let readers = self.queues.iter().filter_map(|queue| queue.reader);
         readers.map(|reader| reader.consumer + 1).max().unwrap_or(0)
@@ -163,7 +165,7 @@ fn check(loads: &[Load]) -> Result<(), Untranslatable> {
     Ok(())
 }
 
-/// Settings of the loads that say something of Kafka alone.
+/// Lists the loads' settings that only apply to Kafka.
 pub fn left_out(loads: &[Load]) -> Vec<String> {
     let same = |(name, value): &(&String, &String)| {
         name.as_str() == "acks" && ["all", "-1"].contains(&value.as_str())

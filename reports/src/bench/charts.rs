@@ -1,4 +1,4 @@
-//! The charts of a benchmark, drawn as those of a run's report are.
+//! Draws benchmark charts in the same style as run reports.
 
 use super::figures::{rate, total};
 use super::tables::curve;
@@ -10,18 +10,18 @@ use crate::format::count;
 use crate::latency::{legend, log_label, nines};
 use crate::markup::{esc, shortened};
 
-/// More intervals than this are joined.
+/// Longer series are downsampled by merging intervals.
 const POINTS_MAX: usize = 300;
-/// The width of a letter on an axis, in px.
+/// Width of a character in an axis label, in px.
 const LETTER: usize = 8;
 
-/// Neighbouring intervals that are drawn as one.
+/// Adjacent intervals drawn as one point.
 type Joined<'a> = &'a [BenchInterval];
 
-/// A quantity along time: how it is drawn, its name, and its value.
+/// A time series: colour, style, name and value function.
 type Quantity<'a> = (Ink, Look, &'a str, &'a dyn Fn(Joined<'_>) -> Option<f64>);
 
-/// Throughput, latency, backlog and lag of a workload along the run's time.
+/// Charts a workload's throughput, latency, backlog and lag over time.
 pub(crate) fn along(run: &BenchRun, load: &LoadResult, kind_of_time: &str) -> String {
     let time = TimeAxis::new(run.end_ns());
     let series = &load.series;
@@ -60,7 +60,7 @@ pub(crate) fn along(run: &BenchRun, load: &LoadResult, kind_of_time: &str) -> St
             (Ink::First, Look::Line(2), "p50", &|at| worst(at, |at| at.end_to_end_p50_ns)),
         ),
     ];
-    // Both on one scale, so that they can be compared.
+    // Use one scale for both latencies, to make them comparable.
     let all = || {
         let each = |at: &BenchInterval| {
             [at.produce_p50_ns, at.produce_p99_ns, at.end_to_end_p50_ns, at.end_to_end_p99_ns]
@@ -87,7 +87,7 @@ pub(crate) fn along(run: &BenchRun, load: &LoadResult, kind_of_time: &str) -> St
     out
 }
 
-/// How busy the client process was along the run's time; empty if nobody measured it.
+/// Charts client CPU usage over time; empty if it was not measured.
 pub(crate) fn client(run: &BenchRun) -> String {
     let series = run.loads.first().map_or(&[][..], |load| &load.series);
     if series.iter().all(|at| at.client_cpu_permille.is_none()) {
@@ -104,7 +104,7 @@ pub(crate) fn client(run: &BenchRun) -> String {
     out
 }
 
-/// The latencies of a workload by percentile.
+/// Charts a workload's latencies by percentile.
 pub(crate) fn percentiles(load: &LoadResult) -> String {
     let mut groups: Vec<_> = load.groups.iter().filter(|group| group.end_to_end.count() > 0).collect();
     groups.sort_by_key(|group| group.end_to_end.hdr().value_at_quantile(0.99));
@@ -116,7 +116,7 @@ pub(crate) fn percentiles(load: &LoadResult) -> String {
         (Ink::Base, Look::Line(2), "waiting to be sent".to_owned(), &load.waiting),
         (Ink::First, Look::Line(2), "produce".to_owned(), &load.produce),
     ];
-    // Colours are few: of many groups the extremes.
+    // There are few colours, so show only the fastest and slowest group.
     if let [fastest, .., slowest] = groups[..] {
         let which = |which| {
             if groups.len() > 2 { format!(" ({which} of {} groups)", groups.len()) } else { String::new() }
@@ -130,10 +130,10 @@ pub(crate) fn percentiles(load: &LoadResult) -> String {
     quantile_curves(&curves.collect::<Vec<_>>())
 }
 
-/// A latency by percentile: how it is drawn, its name as HTML, and its points (quantile in millionths, ns).
+/// A percentile curve: colour, style, name as HTML, and points (quantile in millionths, ns).
 pub(crate) type QuantileCurve = (Ink, Look, String, Vec<(u32, u64)>);
 
-/// Latencies by percentile.
+/// Draws percentile curves in one chart.
 pub(crate) fn quantile_curves(curves: &[QuantileCurve]) -> String {
     let points = || curves.iter().flat_map(|(.., points)| points);
     let (Some(min), Some(max)) = (points().map(|(_, ns)| *ns).min(), points().map(|(_, ns)| *ns).max())
@@ -159,7 +159,7 @@ pub(crate) fn quantile_curves(curves: &[QuantileCurve]) -> String {
     )
 }
 
-/// Throughput and latency of a workload over the runs, with what sets them apart on the x axis.
+/// Charts a workload's throughput and latency across runs, with the varied setting on the x axis.
 pub(crate) fn sweep(record: &BenchRecord, workload: &str) -> String {
     let runs: Vec<(&BenchRun, &LoadResult)> = record
         .runs
@@ -219,7 +219,7 @@ pub(crate) fn sweep(record: &BenchRecord, workload: &str) -> String {
     out
 }
 
-/// An axis with a place for each run, their labels, and what the labels are of.
+/// Returns an axis with one slot per run, the slots' labels, and the name of the varied setting.
 fn settings_axis(runs: &[(&BenchRun, &LoadResult)]) -> (ValueAxis, Vec<String>, String) {
     let names: Vec<&str> = runs.iter().map(|(run, _)| run.name.as_str()).collect();
     let setting = names.first().and_then(|name| name.split_once('=')).map(|(setting, _)| setting);
@@ -230,7 +230,7 @@ fn settings_axis(runs: &[(&BenchRun, &LoadResult)]) -> (ValueAxis, Vec<String>, 
         _ => (names, "run".to_owned()),
     };
     let room = (WIDTH - LEFT - RIGHT) as usize / values.len().max(1);
-    // A label needs some letters to say anything.
+    // Skip labels rather than shorten them until they are unreadable.
     let every = (6 * LETTER).div_ceil(room.max(1)).max(1);
     let letters = (room * every / LETTER).max(4);
     let labels = values.iter().map(|value| shortened(&plain(value), letters)).collect();
@@ -239,7 +239,7 @@ fn settings_axis(runs: &[(&BenchRun, &LoadResult)]) -> (ValueAxis, Vec<String>, 
     (axis, labels, setting)
 }
 
-/// A rate on an axis: round ones need no digits behind the point.
+/// Formats a rate for an axis, without trailing zeros after the decimal point.
 fn axis_rate(per_second: f64) -> String {
     match rate(per_second).split_once(' ') {
         Some((value, unit)) if value.contains('.') => {
@@ -250,12 +250,12 @@ fn axis_rate(per_second: f64) -> String {
     }
 }
 
-/// How many neighbouring intervals are drawn as one.
+/// Returns the number of intervals per plotted point.
 fn joined(series: &[BenchInterval]) -> usize {
     series.len().div_ceil(POINTS_MAX).max(1)
 }
 
-/// Quantities on a scale that begins at 0.
+/// Charts quantities on a linear scale from 0.
 fn linear(
     what: &str,
     time: TimeAxis,

@@ -1,4 +1,4 @@
-//! Runs of several clients as one.
+//! Combines the results of several client machines into one run.
 
 use std::collections::BTreeMap;
 
@@ -9,11 +9,11 @@ use super::{BenchInterval, BenchRun, GroupResult, Histogram, LoadResult, PackedH
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Part<'a> {
     pub(crate) run: &'a BenchRun,
-    /// How long after the first client it began, in ns.
+    /// Start time relative to the first client, in ns.
     pub(crate) offset: u64,
 }
 
-/// How much of the longest measurement was common to all parts, in per cent.
+/// Returns the overlap of all parts' measurements, as a percentage of the longest.
 pub(crate) fn together_percent(parts: &[Part<'_>]) -> u64 {
     let from = |part: &Part<'_>| part.offset.saturating_add(part.run.warmup_ns);
     let latest = parts.iter().map(from).max().unwrap_or(0);
@@ -23,11 +23,12 @@ pub(crate) fn together_percent(parts: &[Part<'_>]) -> u64 {
     if longest == 0 { 100 } else { (first_end.saturating_sub(latest) as f64 * 100.0 / longest as f64) as u64 }
 }
 
-/// All parts of a run as one. They have the same number of loads.
+/// Combines the parts of a run, which must have the same number of loads.
 pub(crate) fn run(parts: &[Part<'_>]) -> BenchRun {
     let first = parts[0].run;
     let records = |part: &Part<'_>| total(part.run.loads.iter().map(|load| load.acked_records));
-    // Such that the rate is the sum of the parts' rates, whatever their lengths.
+    // Choose the duration so that the combined rate is the sum of the parts' rates, even if their durations
+    // differ.
     let all = total(parts.iter().map(records));
     let rates: f64 = parts.iter().map(|part| part.run.per_second(records(part))).sum();
     let measured = if rates > 0.0 { (all as f64 * 1e9 / rates).round() as u64 } else { first.measured_ns };
@@ -83,7 +84,7 @@ fn load(parts: &[Part<'_>], load: usize) -> LoadResult {
     }
 }
 
-/// Intervals that were at the same time, as one. An interval is measured if every client measured it.
+/// Merges concurrent intervals. A merged interval counts as measured only if every client measured it.
 fn series(parts: &[(&[BenchInterval], u64)]) -> Vec<BenchInterval> {
     let length =
         parts.iter().flat_map(|(series, _)| *series).map(|at| at.length_ns).max().unwrap_or(0).max(1);
@@ -105,7 +106,7 @@ fn series(parts: &[(&[BenchInterval], u64)]) -> Vec<BenchInterval> {
         };
         let produce = histogram(|at| at.acked_records, |at| at.produce.as_ref());
         let end_to_end = histogram(|at| at.read_records, |at| at.end_to_end.as_ref());
-        // Without the latencies themselves: no client's percentile was longer than this, so that of all is not either.
+        // Without histograms, use the worst client's percentile, which is an upper bound on the combined one.
         let percentile = |all: &Option<Histogram>, q, worst: Option<u64>| {
             all.as_ref().filter(|all| all.count() > 0).map(|all| all.hdr().value_at_quantile(q)).or(worst)
         };
@@ -133,12 +134,11 @@ fn series(parts: &[(&[BenchInterval], u64)]) -> Vec<BenchInterval> {
     places.into_iter().map(together).collect()
 }
 
-/// The sum of counts; `None` if one is missing.
+/// Sums the counts; `None` if any is missing.
 fn total_if_all(counts: impl Iterator<Item = Option<u64>>) -> Option<u64> {
     counts.collect::<Option<Vec<u64>>>().map(total)
 }
 
-/// All histograms as one.
 pub(crate) fn merged<'a>(histograms: impl Iterator<Item = &'a Histogram>) -> Histogram {
     histograms.fold(Histogram::default(), |mut all, histogram| {
         all.merge(histogram);

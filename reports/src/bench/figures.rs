@@ -1,9 +1,9 @@
-//! Figures that follow from a record, and their wording.
+//! Derives figures from a benchmark record and formats them.
 
 use super::{BenchRecord, BenchRun, GroupResult, Histogram, LoadResult, RunState};
 use crate::format::{bytes, count, span};
 
-/// Shown where there is no figure.
+/// Placeholder for a missing figure.
 pub(crate) const NONE: &str = "–";
 /// Marks latencies of overloaded runs.
 pub(crate) const OVERLOADED_MARK: char = '*';
@@ -12,7 +12,7 @@ pub(crate) const OVERLOADED_NOTE: &str =
     "overloaded: the backlog grew, so latencies say how long the run lasted, not how fast the cluster is";
 
 impl RunState {
-    /// The word for it, as in JSON.
+    /// Returns the state's name, as used in JSON.
     pub fn name(self) -> &'static str {
         match self {
             RunState::Sustained => "sustained",
@@ -24,13 +24,14 @@ impl RunState {
 }
 
 impl LoadResult {
-    /// The group whose records came latest, by the 99th percentile.
+    /// Returns the group with the highest p99 end-to-end latency.
     pub(crate) fn slowest_group(&self) -> Option<&GroupResult> {
         let measured = self.groups.iter().filter(|group| group.end_to_end.count() > 0);
         measured.max_by_key(|group| group.end_to_end.hdr().value_at_quantile(0.99))
     }
 
-    /// Bytes of records per byte of batches: above 1 if compression saved more than headers take.
+    /// Returns record bytes per batch byte. The ratio is above 1 if compression saves more than the headers
+    /// add.
     pub(crate) fn compression(&self) -> Option<f64> {
         (self.batch_bytes > 0 && self.acked_bytes > 0)
             .then(|| self.acked_bytes as f64 / self.batch_bytes as f64)
@@ -38,25 +39,26 @@ impl LoadResult {
 }
 
 impl BenchRun {
-    /// A count over the measured time, per second.
+    /// Converts a count into a rate over the measured time.
     pub(crate) fn per_second(&self, n: u64) -> f64 {
         if self.measured_ns == 0 { 0.0 } else { n as f64 * 1e9 / self.measured_ns as f64 }
     }
 
-    /// The client's CPU time for a million bytes of acknowledged keys and values, over all workloads, in ns.
+    /// Returns client CPU time per MB of acknowledged keys and values, across all workloads.
     pub(crate) fn cpu_ns_per_mb(&self) -> Option<u64> {
         let bytes = total(self.loads.iter().map(|load| load.acked_bytes));
         let cpu = u128::from(self.client_cpu_ns?);
         (bytes > 0).then(|| u64::try_from(cpu * 1_000_000 / u128::from(bytes)).unwrap_or(u64::MAX))
     }
 
-    /// When its last interval ended, in ns from its start.
+    /// Returns the end of the last interval, relative to the start of the run.
     pub(crate) fn end_ns(&self) -> u64 {
         let intervals = self.loads.iter().flat_map(|load| &load.series);
         intervals.map(|interval| interval.from_ns.saturating_add(interval.length_ns)).max().unwrap_or(0)
     }
 
-    /// A latency's percentile in words: a dash if there are too few samples, marked if the run was overloaded.
+    /// Formats a latency percentile. Shows a dash if there are too few samples, and adds a mark if the run
+    /// was overloaded.
     pub(crate) fn latency(&self, histogram: &Histogram, ppm: u32) -> String {
         match (histogram.percentile(ppm), self.state) {
             (None, _) => NONE.to_owned(),
@@ -67,7 +69,7 @@ impl BenchRun {
 }
 
 impl BenchRecord {
-    /// Each workload of each run, with a name that sets it apart from the others.
+    /// Returns a labelled row for each workload of each run.
     pub(crate) fn rows(&self) -> Vec<Row<'_>> {
         let mut rows = Vec::new();
         for (index, run) in self.runs.iter().enumerate() {
@@ -83,7 +85,7 @@ impl BenchRecord {
         rows
     }
 
-    /// The first line of everything that is read: what was measured, and in which time.
+    /// Returns the first line of every report: the target, and whether times are simulated or real.
     pub(crate) fn headline(&self) -> String {
         let profile = match &self.target.profile {
             Some(profile) if !self.target.name.contains(profile.as_str()) => format!(" on {profile}"),
@@ -95,22 +97,19 @@ impl BenchRecord {
 
 /// A workload in a run.
 pub(crate) struct Row<'a> {
-    /// Its name.
     pub(crate) name: String,
-    /// Whether the answer is about its run, and there are others.
+    /// True if there are several runs and the answer refers to this one.
     pub(crate) best: bool,
-    /// Its run.
     pub(crate) run: &'a BenchRun,
-    /// The workload.
     pub(crate) load: &'a LoadResult,
 }
 
-/// The sum of counts. A damaged file may have any; they end where numbers do.
+/// Sums counts, saturating because a corrupt file can contain any number.
 pub(crate) fn total(counts: impl IntoIterator<Item = u64>) -> u64 {
     counts.into_iter().fold(0, u64::saturating_add)
 }
 
-/// Records per second with three digits: `980/s`, `50.0 k/s`, `1.25 M/s`.
+/// Formats records per second to three digits: `980/s`, `50.0 k/s`, `1.25 M/s`.
 pub fn rate(per_second: f64) -> String {
     let (value, unit) = match per_second {
         n if n < 99.95 => {
@@ -126,12 +125,12 @@ pub fn rate(per_second: f64) -> String {
     format!("{value:.decimals$} {unit}/s")
 }
 
-/// Bytes per second: `98.4 MB/s`.
+/// Formats bytes per second: `98.4 MB/s`.
 pub fn bytes_rate(per_second: f64) -> String {
     format!("{}/s", bytes(per_second.round() as u64))
 }
 
-/// A share with three digits: `26.0 %`.
+/// Formats a fraction to three digits: `26.0 %`.
 pub(crate) fn percent(share: f64) -> String {
     let value = share * 100.0;
     let decimals = if value.abs() < 9.995 { 2 } else { usize::from(value.abs() < 99.95) };

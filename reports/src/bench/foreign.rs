@@ -1,4 +1,5 @@
-//! Records of other kinds as benchmarks: of `trial run`, and of the OpenMessaging Benchmark. What they do not tell is missing.
+//! Converts `trial run` records and OpenMessaging results into benchmark records. Fields that the source
+//! lacks stay empty.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +15,7 @@ use crate::{Distribution, RunRecord};
 /// The OpenMessaging Benchmark takes a sample every ten seconds.
 const SAMPLE_NS: u64 = 10_000_000_000;
 
-/// A result file of the OpenMessaging Benchmark, as far as it is needed. Rates are per second, latencies ms.
+/// The fields we need from an OpenMessaging result file. Rates are per second and latencies are in ms.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 #[derive(Default)]
@@ -33,12 +34,12 @@ pub(crate) struct OpenMessagingResult {
     end_to_end_p50: Vec<f64>,
     #[serde(rename = "endToEndLatency99pct")]
     end_to_end_p99: Vec<f64>,
-    /// From per cent to ms.
+    /// Maps percentile to latency.
     aggregated_publish_latency_quantiles: BTreeMap<String, f64>,
     aggregated_end_to_end_latency_quantiles: BTreeMap<String, f64>,
 }
 
-/// A run of a scenario as a benchmark.
+/// Converts a scenario run.
 pub(crate) fn from_run(record: &RunRecord) -> BenchRecord {
     let s = &record.series;
     let at = |values: &[u64], i: usize| values.get(i).copied().unwrap_or(0);
@@ -89,7 +90,7 @@ pub(crate) fn from_run(record: &RunRecord) -> BenchRecord {
     }
 }
 
-/// A result of the OpenMessaging Benchmark.
+/// Converts an OpenMessaging result.
 pub(crate) fn from_openmessaging(result: &OpenMessagingResult) -> BenchRecord {
     let at = |values: &[f64], i: usize| values.get(i).copied().unwrap_or(0.0);
     let ns = |values: &[f64], i: usize| values.get(i).map(|ms| (ms * 1e6) as u64).filter(|ns| *ns > 0);
@@ -140,7 +141,7 @@ pub(crate) fn from_openmessaging(result: &OpenMessagingResult) -> BenchRecord {
     }
 }
 
-/// A benchmark of one run.
+/// Wraps a load in a single-run benchmark.
 fn benchmark(load: LoadResult) -> BenchRecord {
     let measured = total(load.series.iter().filter(|at| at.measured).map(|at| at.length_ns));
     let run = BenchRun {
@@ -166,7 +167,7 @@ fn benchmark(load: LoadResult) -> BenchRecord {
     }
 }
 
-/// A load of which only its intervals are known.
+/// Builds a load's result from its intervals alone.
 fn load(name: &str, series: Vec<BenchInterval>) -> LoadResult {
     let sum = |n: fn(&BenchInterval) -> u64| total(series.iter().filter(|at| at.measured).map(n));
     LoadResult {
@@ -198,7 +199,7 @@ fn histogram(distribution: &Distribution) -> Histogram {
     from_points(distribution.count, &points.collect::<Vec<_>>())
 }
 
-/// Samples that have these quantiles.
+/// Builds a histogram of `count` samples with the given quantiles.
 fn from_points(count: u64, points: &[(f64, u64)]) -> Histogram {
     let mut histogram = Histogram::default();
     let mut before = 0;

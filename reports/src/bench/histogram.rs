@@ -1,20 +1,21 @@
-//! Latencies that can be merged: percentiles are taken from all samples together, never averaged.
+//! A mergeable latency histogram. Percentiles are computed from the merged samples, never averaged.
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use hdrhistogram::serialization::{Deserializer, Serializer as _, V2DeflateSerializer};
 use serde::{Deserialize, Serialize};
 
-/// The longest latency that is told apart: an hour.
+/// Latencies are capped at one hour.
 const LONGEST_NS: u64 = 3_600_000_000_000;
-/// A percentile needs at least so many samples above it.
+/// Minimum number of samples above a percentile for it to be reported.
 const SAMPLES_ABOVE: u64 = 10;
 
-/// Latencies in nanoseconds, to three digits. In JSON it is the text that HdrHistogram's own tools read (V2, deflated, base64).
+/// Latencies in nanoseconds, to three significant digits. Serializes to HdrHistogram's own format (V2,
+/// deflated, base64).
 #[derive(Clone, Debug, PartialEq)]
 pub struct Histogram(hdrhistogram::Histogram<u64>);
 
-/// A text that is no histogram.
+/// An invalid encoded histogram.
 #[derive(Debug, thiserror::Error)]
 #[error("not an HdrHistogram in base64: {0}")]
 pub struct HistogramError(String);
@@ -37,18 +38,18 @@ impl Histogram {
         self.0.saturating_record_n(ns, times);
     }
 
-    /// Adds all samples of another.
+    /// Adds all samples of `other`.
     pub fn merge(&mut self, other: &Histogram) {
         self.0.add(&other.0).expect("all histograms have one range");
     }
 
-    /// How many samples there are.
+    /// Returns the number of samples.
     pub fn count(&self) -> u64 {
         self.0.len()
     }
 
-    /// The latency that so many of a million samples do not exceed, in ns; `None` if fewer than ten samples are above it: the
-    /// next run would give another. The median needs no more than one sample.
+    /// Returns the latency in ns at a quantile given in millionths. Returns `None` if fewer than ten samples
+    /// lie above it, because the value would not be repeatable. The median needs only one sample.
     pub fn percentile(&self, ppm: u32) -> Option<u64> {
         let above = self.count() * u64::from(1_000_000 - ppm.min(1_000_000)) / 1_000_000;
         let enough = if ppm <= 500_000 { self.count() > 0 } else { above >= SAMPLES_ABOVE };
@@ -65,28 +66,28 @@ impl Histogram {
         (self.count() > 0).then(|| self.0.max())
     }
 
-    /// The histogram in HdrHistogram's own type.
+    /// Returns the underlying HdrHistogram.
     pub fn hdr(&self) -> &hdrhistogram::Histogram<u64> {
         &self.0
     }
 
-    /// As HdrHistogram's tools read it.
+    /// Encodes the histogram for HdrHistogram's tools.
     pub fn to_base64(&self) -> String {
         let mut bytes = Vec::new();
         V2DeflateSerializer::new().serialize(&self.0, &mut bytes).expect("memory takes everything");
         BASE64_STANDARD.encode(bytes)
     }
 
-    /// Reads what [`Histogram::to_base64`] wrote.
+    /// Decodes the output of [`Histogram::to_base64`].
     ///
     /// # Errors
-    /// [`HistogramError`]: it is something else.
+    /// [`HistogramError`] if the text is not an encoded histogram.
     pub fn from_base64(text: &str) -> Result<Histogram, HistogramError> {
         let wrong = |what: &dyn std::fmt::Display| HistogramError(what.to_string());
         let bytes = BASE64_STANDARD.decode(text).map_err(|error| wrong(&error))?;
         let read: hdrhistogram::Histogram<u64> =
             Deserializer::new().deserialize(&mut bytes.as_slice()).map_err(|error| wrong(&error))?;
-        // Whatever its range was: samples beyond ours count as the longest.
+        // The source may have a different range; clamp its samples to ours.
         let mut histogram = Histogram::default();
         for value in read.iter_recorded() {
             histogram.record_n(value.value_iterated_to(), value.count_at_value());

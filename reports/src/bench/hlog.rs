@@ -1,4 +1,4 @@
-//! Interval logs, as HdrHistogram's log processor and plotters read them.
+//! Writes interval logs for HdrHistogram's log processor and plotters.
 
 use std::fmt::Write as _;
 
@@ -6,11 +6,11 @@ use super::combine::merged;
 use super::text::plain;
 use super::{BenchRecord, BenchRun, Histogram, LoadResult, PackedHistogram};
 
-/// A log is named after its run and workload; of their names so many characters.
+/// Maximum number of characters that a file name takes from a run or workload name.
 const NAME_MAX: usize = 40;
 
-/// A log for each latency of each workload of each run, with its file's name. Only what was measured is in them, so that merging
-/// all intervals, as tools do, gives the percentiles of the report.
+/// Returns a file name and log for each latency, workload and run. The logs exclude warm-up, so a tool that
+/// merges all intervals gets the same percentiles as the report.
 pub fn interval_logs(record: &BenchRecord) -> Vec<(String, String)> {
     let mut logs = Vec::new();
     for (index, run) in record.runs.iter().enumerate() {
@@ -45,7 +45,7 @@ fn head(about: &str, record: &BenchRecord) -> String {
     )
 }
 
-/// A line an interval; a single one for all if the intervals' latencies were not kept.
+/// Writes one line per interval, or a single line if there are no per-interval histograms.
 fn lines(
     run: &BenchRun,
     load: &LoadResult,
@@ -66,13 +66,13 @@ fn lines(
 
 fn line(out: &mut String, (from, length): (u64, u64), max: Option<u64>, histogram: &str) {
     let seconds = |ns: u64| ns as f64 / 1e9;
-    // By custom the longest is in ms.
+    // By convention, the maximum is in ms.
     let max = max.unwrap_or(0) as f64 / 1e6;
     writeln!(out, "{:.3},{:.3},{max:.3},{histogram}", seconds(from), seconds(length))
         .expect("a string takes every line");
 }
 
-/// A part of a file's name that every system takes.
+/// Makes text safe for use in a file name.
 fn file_name(text: &str) -> String {
     let plain = |c: char| if c.is_ascii_alphanumeric() || "._=".contains(c) { c } else { '_' };
     text.chars().take(NAME_MAX).map(plain).collect()

@@ -1,7 +1,8 @@
-//! One record of a load that ran on several client machines.
+//! Merges the records of a load that was split across several client machines.
 //!
-//! Each part was started with its share of the load (`--share 2/4`), and tells it as a setting. Rates are added and histograms
-//! merged, so the parts must have run at the same time; their series are aligned by when they began.
+//! Each part is started with its share of the load (`--share 2/4`) and records it as a setting. Rates are
+//! added and histograms merged, so the parts must have run at the same time. Their series are aligned by
+//! start time.
 
 use std::collections::BTreeMap;
 
@@ -10,26 +11,26 @@ use super::figures::{bytes_rate, rate, total};
 use super::{BenchRecord, BenchRun, RunState, Setting, TargetKind};
 use crate::format::span;
 
-/// The setting that tells a part's share of the load: `2/4`.
+/// The setting that holds a part's share of the load, such as `2/4`.
 pub const SHARE: &str = "share";
-/// At least so many per cent of the measured time must be common to all parts.
+/// Minimum overlap of the parts' measurements, in percent.
 const TOGETHER_MIN: u64 = 50;
 
-/// Parts that make no whole.
+/// The parts cannot be merged.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{reason}")]
 pub struct MergeError {
-    /// The part that does not belong to the others, as an index into what was to be merged, if it is one.
+    /// Index of the offending part, if a single part is at fault.
     pub part: Option<usize>,
-    /// Why, and what to do.
+    /// The problem and how to fix it.
     pub reason: String,
 }
 
-/// Puts the parts of a load together, in whatever order they are.
+/// Merges the parts of a load, given in any order.
 ///
 /// # Errors
-/// [`MergeError`]: a share is missing or there twice, or a part has another target, other settings or other runs, or ran at
-/// another time.
+/// [`MergeError`] if a share is missing or duplicated, if the parts differ in target, settings or runs, or if
+/// they did not run at the same time.
 pub fn merge(parts: &[BenchRecord]) -> Result<BenchRecord, MergeError> {
     let order = in_order(parts)?;
     let first = &parts[order[0]];
@@ -88,7 +89,7 @@ pub fn merge(parts: &[BenchRecord]) -> Result<BenchRecord, MergeError> {
     })
 }
 
-/// The parts in the order of their shares.
+/// Returns the parts' indexes, ordered by share.
 fn in_order(parts: &[BenchRecord]) -> Result<Vec<usize>, MergeError> {
     let wrong = |part, reason| Err(MergeError { part, reason });
     let mut found: BTreeMap<u32, usize> = BTreeMap::new();
@@ -116,7 +117,7 @@ fn in_order(parts: &[BenchRecord]) -> Result<Vec<usize>, MergeError> {
     let Some(whole) = whole else {
         return wrong(None, "there is nothing to merge: name the folder of each part's report".to_owned());
     };
-    // Somebody may have typed --share 1/4000000000: what is missing is named, not listed.
+    // Name only the first missing share: with --share 1/4000000000 a full list would be huge.
     let missing = (1..=whole).find(|nth| !found.contains_key(nth));
     match missing {
         Some(nth) => {
@@ -132,7 +133,7 @@ fn is_share(setting: &Setting) -> bool {
     setting.of == "load" && setting.name.trim_start_matches('-') == SHARE
 }
 
-/// Whether a part is of the same benchmark as the first.
+/// Checks that `part` is from the same benchmark as `first`.
 fn belongs(first: &BenchRecord, part: &BenchRecord) -> Result<(), String> {
     if first.target.kind == TargetKind::Simulated || part.target.kind == TargetKind::Simulated {
         return Err("each part simulated a cluster of its own; shares are for real clusters".to_owned());
@@ -166,12 +167,12 @@ fn belongs(first: &BenchRecord, part: &BenchRecord) -> Result<(), String> {
     Ok(())
 }
 
-/// When a part began, in ns since 1970.
+/// Returns a part's start time, in ns since the Unix epoch.
 fn began_ns(part: &BenchRecord) -> Option<i64> {
     chrono::DateTime::parse_from_rfc3339(part.started.as_deref()?).ok()?.timestamp_nanos_opt()
 }
 
-/// All notes, once each; with the share if they are not about all parts.
+/// Merges and deduplicates notes. A note that only some parts have is prefixed with the share.
 fn notes(parts: &[BenchRecord], order: &[usize]) -> Vec<String> {
     let mut notes: Vec<String> = Vec::new();
     for (nth, part) in order.iter().enumerate() {
@@ -190,7 +191,7 @@ fn notes(parts: &[BenchRecord], order: &[usize]) -> Vec<String> {
     notes
 }
 
-/// The answer of all parts together.
+/// Summarizes the merged result in one sentence.
 fn answer(parts: usize, run: Option<&BenchRun>) -> String {
     let Some(run) = run else { return "Nothing was measured.".to_owned() };
     let sum = |n: fn(&super::LoadResult) -> u64| run.per_second(total(run.loads.iter().map(n)));

@@ -1,4 +1,4 @@
-//! What a benchmark has measured, and what people read of it.
+//! Benchmark records, and the reports and comparisons built from them.
 
 mod charts;
 mod combine;

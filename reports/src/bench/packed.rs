@@ -1,21 +1,22 @@
-//! Histograms kept as text: one of a second takes a kilobyte so, and a quarter of a megabyte as counters.
+//! Stores histograms in encoded form. One second's histogram takes about 1 kB encoded, versus 250 kB as
+//! counters.
 
 use serde::{Deserialize, Serialize};
 
 use super::{Histogram, HistogramError};
 
-/// A [`Histogram`] as HdrHistogram's tools read it, for records that hold many.
+/// An encoded [`Histogram`], for records that hold many.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(transparent)]
 pub struct PackedHistogram(String);
 
 impl PackedHistogram {
-    /// The histogram.
+    /// Decodes the histogram.
     pub fn unpack(&self) -> Histogram {
         Histogram::from_base64(&self.0).expect("the text was checked when it came in")
     }
 
-    /// Its text: V2, deflated, base64.
+    /// Returns the encoded form: V2, deflated, base64.
     pub fn as_base64(&self) -> &str {
         &self.0
     }

@@ -1,4 +1,4 @@
-//! The page of a benchmark: one HTML file that refers to nothing outside itself and runs no script.
+//! Renders a benchmark as a self-contained HTML page without scripts.
 
 use super::charts;
 use super::figures::{NONE, OVERLOADED_MARK, OVERLOADED_NOTE, bytes_rate, percent, rate, total};
@@ -6,19 +6,19 @@ use super::{BenchRecord, BenchRun, GroupResult, LoadResult, RunState, Setting};
 use crate::format::{bytes, count, counted, seconds, span};
 use crate::markup::esc;
 
-/// Workloads that are shown with all their charts, over all runs; the tables have all.
+/// Maximum number of workloads with full charts, across all runs. The tables include the rest.
 const CHARTED_MAX: usize = 24;
-/// Workloads whose figures are charted over the runs.
+/// Maximum number of workloads with charts that compare runs.
 const SWEPT_MAX: usize = 12;
-/// Rows of the table of runs.
+/// Maximum number of rows in the table of runs.
 const ROWS_MAX: usize = 500;
-/// Consumer groups that a table shows.
+/// Maximum number of consumer groups per table.
 const GROUPS_MAX: usize = 200;
 /// Percentiles that tables show, in millionths.
 const PERCENTILES: [(u32, &str); 5] =
     [(500_000, "p50"), (900_000, "p90"), (990_000, "p99"), (999_000, "p99.9"), (999_900, "p99.99")];
 
-/// The page of a benchmark.
+/// Renders a benchmark's HTML report.
 pub fn bench_html(record: &BenchRecord) -> String {
     let mut out = head(&format!("{}: {}", record.question, record.target.name));
     out += &header(record);
@@ -35,7 +35,7 @@ pub fn bench_html(record: &BenchRecord) -> String {
     out + "</main>\n</body>\n</html>\n"
 }
 
-/// The beginning of a page, up to where its contents go.
+/// Renders the start of a page, up to `<main>`.
 pub(crate) fn head(title: &str) -> String {
     format!(
         "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
@@ -65,7 +65,7 @@ pub(crate) fn unbroken(text: &str) -> String {
     out
 }
 
-/// What one must know to read the page.
+/// Renders the list of caveats.
 pub(crate) fn notes(notes: &[String]) -> String {
     if notes.is_empty() {
         return String::new();
@@ -100,7 +100,7 @@ fn header(record: &BenchRecord) -> String {
     out + "</dl>\n</header>\n"
 }
 
-/// The key figures of the run that the answer is about.
+/// Renders a run's key figures.
 fn tiles(run: &BenchRun) -> String {
     let mut tiles: Vec<(String, String, String)> = Vec::new();
     if let [load] = &run.loads[..] {
@@ -143,7 +143,7 @@ fn tiles(run: &BenchRun) -> String {
     out
 }
 
-/// A table of all runs, and charts over them if there are several.
+/// Renders the table of runs, plus comparison charts if there are several.
 fn runs(record: &BenchRecord) -> String {
     if record.runs.is_empty() {
         return "<section id=\"runs\">\n<h2>Runs</h2>\n<p class=\"none\">It ended before anything was measured.</p>\n</section>\n"
@@ -167,7 +167,7 @@ fn runs(record: &BenchRecord) -> String {
     out += "<div class=\"scroll\">\n<table class=\"numbers\">\n<thead><tr><th class=\"text\">run</th><th class=\"state\">state</th><th>offered</th><th>records</th><th>bytes</th>";
     PERCENTILES.iter().for_each(|(_, name)| out += &format!("<th>{name}</th>"));
     out += "<th>max</th><th>compression</th><th>backlog</th>";
-    // Room is scarce, and failures are rare.
+    // Failures are rare, so only spend a column on them when needed.
     let any_failed = record.runs.iter().flat_map(|run| &run.loads).any(|load| !load.failed.is_empty());
     out += if any_failed { "<th>failed</th></tr></thead>\n<tbody>\n" } else { "</tr></thead>\n<tbody>\n" };
     let rows = record.rows();
@@ -205,7 +205,7 @@ fn runs(record: &BenchRecord) -> String {
     out + "</p>\n</section>\n"
 }
 
-/// Cells with the percentiles and the longest of a latency.
+/// Renders table cells for a latency's percentiles and maximum.
 fn latencies(run: &BenchRun, histogram: &super::Histogram) -> String {
     let class = if run.state == RunState::Overloaded { " class=\"doubt\"" } else { "" };
     let percentiles = PERCENTILES.iter().map(|(ppm, _)| run.latency(histogram, *ppm));
@@ -214,7 +214,7 @@ fn latencies(run: &BenchRun, histogram: &super::Histogram) -> String {
     percentiles.chain([max]).map(|text| format!("<td{class}>{text}</td>")).collect()
 }
 
-/// Everything about one run.
+/// Renders all charts and tables of one run.
 fn details(record: &BenchRecord, run: &BenchRun) -> String {
     let time = record.target.kind.time();
     let mut out = format!(
@@ -292,7 +292,7 @@ fn failures(load: &LoadResult) -> String {
     format!("<p class=\"doubt\">Records that producers gave up on: {}.</p>\n", each.join(", "))
 }
 
-/// How busy the machines of a simulated cluster were.
+/// Renders the utilization of the simulated machines.
 fn machines(run: &BenchRun) -> String {
     if run.machines.is_empty() {
         return String::new();
@@ -317,7 +317,7 @@ fn machines(run: &BenchRun) -> String {
     out + "</tbody>\n</table>\n</div>\n"
 }
 
-/// The runs that the answer is not about, folded.
+/// Renders the remaining runs as collapsed sections.
 fn others(record: &BenchRecord, shown: usize) -> String {
     if record.runs.len() < 2 {
         return String::new();
@@ -348,7 +348,7 @@ fn others(record: &BenchRecord, shown: usize) -> String {
     out + "</section>\n"
 }
 
-/// Every setting that applied: chosen ones first, defaults folded.
+/// Renders the explicit settings, followed by the defaults in a collapsed section.
 fn settings(settings: &[Setting]) -> String {
     if settings.is_empty() {
         return String::new();

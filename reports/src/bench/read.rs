@@ -1,4 +1,4 @@
-//! Reading records back, as people have them: folders of reports, files, several of both.
+//! Loads benchmark records from files and report folders.
 
 use std::fs;
 use std::io::ErrorKind;
@@ -12,24 +12,24 @@ use super::foreign::{OpenMessagingResult, from_openmessaging, from_run};
 use super::{BENCH_SCHEMA, BenchRecord};
 use crate::SCHEMA;
 
-/// Files that hold a record, by which a folder is known.
+/// A folder that contains one of these files is a report.
 const RECORDS: [&str; 2] = ["bench.json", "record.json"];
 
-/// Records that cannot be read.
+/// An error loading records.
 #[derive(Debug, thiserror::Error)]
 #[error("{}: {why}", file.display())]
 pub struct ReadError {
     /// The file or folder.
     pub file: PathBuf,
-    /// The reason, and what would be right.
+    /// The problem and how to fix it.
     pub why: String,
 }
 
-/// Reads the records of a benchmark: of a report's folder, of a folder of such folders, or of a file. Files are what `trial bench
-/// --json` and `trial run --json` print, or results of the OpenMessaging Benchmark.
+/// Loads records from a report folder, a folder of report folders, or a file. A file can hold the output of
+/// `trial bench --json` or `trial run --json`, or an OpenMessaging Benchmark result.
 ///
 /// # Errors
-/// [`ReadError`]: there is no such record.
+/// [`ReadError`] if the records are missing or invalid.
 pub fn read_bench(path: &Path) -> Result<Vec<BenchRecord>, ReadError> {
     let wrong = |file: &Path, why: String| ReadError { file: file.to_owned(), why };
     if !path.is_dir() {
@@ -58,7 +58,7 @@ pub fn read_bench(path: &Path) -> Result<Vec<BenchRecord>, ReadError> {
     Ok(records?.into_iter().flatten().collect())
 }
 
-/// What tells whose record it is.
+/// The fields that identify a file's format.
 #[derive(Deserialize)]
 struct Probe {
     schema: Option<String>,
@@ -87,7 +87,7 @@ fn records(text: &str) -> Result<Vec<BenchRecord>, String> {
     }
 }
 
-/// All objects of a text, one after the other.
+/// Parses a sequence of concatenated JSON objects.
 fn all<T: DeserializeOwned>(text: &str) -> Result<Vec<T>, String> {
     let each = serde_json::Deserializer::from_str(text).into_iter::<T>();
     each.collect::<Result<_, _>>().map_err(damage)
@@ -101,7 +101,7 @@ fn damage(error: serde_json::Error) -> String {
     }
 }
 
-/// Text as editors and shells write it: with or without a byte order mark, in UTF-8 or UTF-16.
+/// Decodes text as editors and shells write it: UTF-8 with or without a byte order mark, or UTF-16 with one.
 fn decoded(bytes: Vec<u8>) -> String {
     let units = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
         let units: Vec<u16> = bytes.chunks_exact(2).map(|pair| unit([pair[0], pair[1]])).collect();

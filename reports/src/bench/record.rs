@@ -1,7 +1,7 @@
-//! The record of a benchmark: everything that its report says, as data.
+//! The data behind a benchmark report.
 //!
-//! The JSON form of [`BenchRecord`] is what `trial bench --json` prints and `bench.json` holds; [`BENCH_SCHEMA`] names its
-//! version. Fields are only added within a version.
+//! `trial bench --json` prints a [`BenchRecord`] as JSON, and `bench.json` contains the same.
+//! [`BENCH_SCHEMA`] names the version. Within a version, fields are only ever added.
 
 use std::collections::BTreeMap;
 
@@ -9,52 +9,52 @@ use serde::{Deserialize, Serialize};
 
 use super::{Histogram, PackedHistogram};
 
-/// The version of the JSON form.
+/// The JSON schema version.
 pub const BENCH_SCHEMA: &str = "trial.bench/1";
 
-/// One benchmark: a question, its answer, and the runs that gave it.
+/// One benchmark: a question, its answer, and the runs behind it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct BenchRecord {
     /// [`BENCH_SCHEMA`].
     pub schema: String,
     /// The commit that the binary was built from, or `unknown`.
     pub commit: String,
-    /// When it began, in UTC (RFC 3339). Only where times are real.
+    /// Start time in UTC (RFC 3339); `None` for simulated benchmarks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub started: Option<String>,
-    /// What was measured.
+    /// The system under test.
     pub target: Target,
-    /// What was asked, in a few words: `the highest sustained rate`.
+    /// The question in a few words, such as `the highest sustained rate`.
     pub question: String,
     /// The answer, in one sentence.
     pub answer: String,
-    /// What one must know to read the figures, the most important first: that the client was the bottleneck, that a run never
-    /// became steady, that contents were made up, that a machine profile is not calibrated.
+    /// Caveats, most important first. Examples: the client was the bottleneck, a run never became steady,
+    /// payloads were synthetic, or a machine profile is not calibrated.
     pub notes: Vec<String>,
-    /// Every setting that applied.
+    /// The effective settings.
     pub settings: Vec<Setting>,
-    /// The runs, in the order in which they were made. At least one, unless it was interrupted before.
+    /// The runs, in order. Empty only if the benchmark was interrupted before the first.
     pub runs: Vec<BenchRun>,
-    /// The run that the answer is about, as an index into [`BenchRecord::runs`].
+    /// The run that the answer refers to, as an index into [`BenchRecord::runs`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub best: Option<usize>,
 }
 
-/// What a benchmark measures.
+/// The system under test.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Target {
-    /// What kind of target it is.
+    /// The kind of system.
     pub kind: TargetKind,
-    /// The target in a few words, for the first line: `Apache Kafka at localhost:9092, 3 brokers`.
+    /// A short description for the headline: `Apache Kafka at localhost:9092, 3 brokers`.
     pub name: String,
-    /// How many brokers there were at the start.
+    /// Number of brokers at the start.
     pub brokers: u32,
     /// The machine profile that a simulated cluster runs on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub profile: Option<String>,
 }
 
-/// What kind of target a benchmark measures.
+/// The kind of system under test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum TargetKind {
@@ -62,14 +62,14 @@ pub enum TargetKind {
     Simulated,
     /// Trial's own brokers, over TCP.
     Served,
-    /// A Kafka cluster at an address.
+    /// An external Kafka cluster.
     Real,
     /// A RabbitMQ broker or cluster.
     Rabbitmq,
 }
 
 impl TargetKind {
-    /// The word that every time of it is labelled with: `simulated` or `real`.
+    /// Returns the label for times measured on this target: `simulated` or `real`.
     pub fn time(self) -> &'static str {
         match self {
             TargetKind::Simulated => "simulated",
@@ -78,150 +78,152 @@ impl TargetKind {
     }
 }
 
-/// A setting that applied.
+/// An effective setting.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Setting {
-    /// Whose it is: `producer`, `consumer`, `topic`, `broker`, `load`, `machine`.
+    /// The component it applies to: `producer`, `consumer`, `topic`, `broker`, `load` or `machine`.
     pub of: String,
-    /// Its name, as Kafka or the command line names it.
+    /// The Kafka config or command-line name.
     pub name: String,
-    /// Its value.
+    /// The value.
     pub value: String,
-    /// Whether somebody chose it; else it is the default.
+    /// True if set explicitly, false if defaulted.
     pub given: bool,
 }
 
 /// One run: one load at one rate with one choice of settings.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct BenchRun {
-    /// What sets it apart from the others: `50000/s`, `batch.size=65536`, `zstd 3`. Empty if it is the only one.
+    /// A distinguishing label, such as `50000/s`, `batch.size=65536` or `zstd 3`. Empty if this is the only
+    /// run.
     pub name: String,
-    /// Whether its figures can be trusted.
+    /// Indicates whether the figures can be trusted.
     pub state: RunState,
-    /// How long it ran before it was measured, in ns.
+    /// Warm-up time, in ns.
     pub warmup_ns: u64,
-    /// How long it was measured, in ns.
+    /// Measurement time, in ns.
     pub measured_ns: u64,
-    /// Each workload by itself, in the order of their description.
+    /// Results per workload, in the order the workloads were defined.
     pub loads: Vec<LoadResult>,
-    /// The CPU time of the client process while it was measured, in ns; always real. `None` for simulated clients.
+    /// Real CPU time of the client process during the measurement, in ns; `None` for simulated clients.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client_cpu_ns: Option<u64>,
-    /// How busy the machines of a simulated cluster were, a broker each.
+    /// Utilization of each broker's machine, for a simulated cluster.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub machines: Vec<MachineUse>,
 }
 
-/// Whether a run's figures can be trusted.
+/// Indicates whether a run's figures can be trusted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum RunState {
     /// The rate was reached, and no backlog grew.
     Sustained,
-    /// The load was more than client or cluster could take: latencies say how long it ran, not how fast the cluster is.
+    /// The client or cluster could not keep up. Latencies reflect the length of the run, not the speed of the
+    /// cluster.
     Overloaded,
-    /// The figures kept moving until the time for warming up was over.
+    /// The figures were still changing when warm-up timed out.
     Unsteady,
-    /// Somebody ended it early.
+    /// The user stopped the run early.
     Interrupted,
 }
 
-/// What came of one workload.
+/// The results of one workload.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct LoadResult {
-    /// Its name: its topic's, unless it was given one.
+    /// The workload's name; its topic's name by default.
     pub name: String,
-    /// The records per 1,000 seconds that were asked for; `None` if it ran as fast as it could.
+    /// Offered rate in records per 1,000 seconds; `None` if unthrottled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub offered_per_1000_s: Option<u64>,
-    /// Records that were acknowledged while it was measured.
+    /// Records acknowledged during the measurement.
     pub acked_records: u64,
-    /// Their keys and values, in bytes.
+    /// Key and value bytes of the acknowledged records.
     pub acked_bytes: u64,
-    /// Their batches.
+    /// Batches acknowledged.
     pub batches: u64,
-    /// Those batches as they were sent, in bytes: less than the records if they were compressed.
+    /// Size of the acknowledged batches as sent, after compression.
     pub batch_bytes: u64,
-    /// Records that producers gave up on, by Kafka's name of the error.
+    /// Failed records, by Kafka error name.
     pub failed: BTreeMap<String, u64>,
-    /// Records that were intended and not acknowledged at the end of the measurement.
+    /// Records due but not acknowledged at the end of the measurement.
     pub backlog: u64,
-    /// From the intended send time to the acknowledgement.
+    /// Latency from intended send time to acknowledgement.
     pub produce: Histogram,
-    /// From the intended send time until the batch was sent: what the client itself took.
+    /// Time spent in the client, from intended send time until the batch was sent.
     pub waiting: Histogram,
-    /// Each consumer group, or the consumers without one.
+    /// Results per consumer group, including consumers without a group.
     pub groups: Vec<GroupResult>,
     /// One entry per [`BenchInterval::length_ns`].
     pub series: Vec<BenchInterval>,
 }
 
-/// What came of one group of consumers.
+/// The results of one consumer group.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct GroupResult {
     /// `group.id`; empty for consumers without one.
     pub name: String,
-    /// Records that they read while they were measured.
+    /// Records read during the measurement.
     pub read_records: u64,
-    /// The batches that those were in, as they were fetched, in bytes.
+    /// Size of the batches as fetched.
     pub batch_bytes: u64,
-    /// Records that were acknowledged and not read at the end of the measurement.
+    /// Records acknowledged but not read at the end of the measurement.
     pub lag: u64,
-    /// From the intended send time until the application had the record. Without samples if it could not be measured.
+    /// Latency from intended send time to delivery to the application. Empty if it could not be measured.
     pub end_to_end: Histogram,
 }
 
-/// A stretch of a run, warm-up included.
+/// One sampling interval of a run, during warm-up or measurement.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct BenchInterval {
-    /// When it began, in ns from the start of the run.
+    /// Start, in ns since the run began.
     pub from_ns: u64,
-    /// How long it was, in ns.
+    /// Duration, in ns.
     pub length_ns: u64,
-    /// Whether it belongs to the measurement.
+    /// False during warm-up.
     pub measured: bool,
     /// Records acknowledged.
     pub acked_records: u64,
-    /// Their keys and values, in bytes.
+    /// Key and value bytes of the acknowledged records.
     pub acked_bytes: u64,
     /// Records read, over all groups.
     pub read_records: u64,
-    /// Records that were intended and not acknowledged at its end.
+    /// Records due but not acknowledged at the end of the interval.
     pub backlog: u64,
-    /// Records that were acknowledged and not read at its end, over all groups.
+    /// Records acknowledged but not read at the end of the interval, summed over all groups.
     pub lag: u64,
-    /// The median from intended to acknowledged, in ns; `None` if nothing was acknowledged.
+    /// Median produce latency, in ns; `None` if nothing was acknowledged.
     pub produce_p50_ns: Option<u64>,
-    /// The 99th percentile of the same, in ns; of few samples, the longest.
+    /// p99 produce latency, in ns; the maximum if there are few samples.
     pub produce_p99_ns: Option<u64>,
-    /// The median from intended to read, in ns.
+    /// Median end-to-end latency, in ns.
     pub end_to_end_p50_ns: Option<u64>,
-    /// The 99th percentile of the same, in ns.
+    /// p99 end-to-end latency, in ns.
     pub end_to_end_p99_ns: Option<u64>,
-    /// How busy the client process was, in thousandths of one core; `None` for simulated clients.
+    /// Client CPU usage, in thousandths of a core; `None` for simulated clients.
     pub client_cpu_permille: Option<u64>,
-    /// The acknowledged batches as they were sent, in bytes; 0 if that was not kept.
+    /// Size of the acknowledged batches as sent; 0 if not recorded.
     #[serde(default)]
     pub batch_bytes: u64,
-    /// All latencies from intended to acknowledged. Interval logs and comparisons need them; `None` if they were not kept.
+    /// Produce latency histogram, for interval logs and comparisons; `None` if not recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub produce: Option<PackedHistogram>,
-    /// All latencies from intended to read, over all groups.
+    /// End-to-end latency histogram, across all groups.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub end_to_end: Option<PackedHistogram>,
 }
 
-/// How busy a simulated machine was, in thousandths of what it can do.
+/// Utilization of a simulated machine, in thousandths of its capacity.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MachineUse {
-    /// Its host's name.
+    /// Host name.
     pub name: String,
-    /// Its processor.
+    /// CPU utilization.
     pub cpu_permille: u64,
-    /// Its disk.
+    /// Disk utilization.
     pub disk_permille: u64,
-    /// Its network card, in.
+    /// Inbound network utilization.
     pub network_in_permille: u64,
-    /// Its network card, out.
+    /// Outbound network utilization.
     pub network_out_permille: u64,
 }

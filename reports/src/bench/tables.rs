@@ -1,10 +1,10 @@
-//! The tables of a benchmark as CSV (RFC 4180), each with a header line. Units are in the column names.
+//! Exports a benchmark's tables as CSV (RFC 4180). Each has a header line, with units in the column names.
 
 use super::figures::total;
 use super::{BenchRecord, Histogram};
 use crate::tables::table;
 
-/// The percentiles of a row, in millionths, and what their columns end with.
+/// The exported percentiles, in millionths, with their column name suffixes.
 const PERCENTILES: [(u32, &str); 5] = [
     (500_000, "p50_ns"),
     (900_000, "p90_ns"),
@@ -13,7 +13,7 @@ const PERCENTILES: [(u32, &str); 5] = [
     (999_900, "p99_99_ns"),
 ];
 
-/// A row for each workload of each run.
+/// Renders `runs.csv`: one row per run and workload.
 pub fn runs_csv(record: &BenchRecord) -> String {
     let mut header: Vec<String> = [
         "run",
@@ -64,7 +64,7 @@ pub fn runs_csv(record: &BenchRecord) -> String {
     table(&header.iter().map(String::as_str).collect::<Vec<_>>(), rows)
 }
 
-/// A row for each consumer group of each workload of each run.
+/// Renders `groups.csv`: one row per run, workload and consumer group.
 pub fn groups_csv(record: &BenchRecord) -> String {
     let mut header: Vec<String> =
         ["run", "name", "workload", "group", "read_records", "batch_bytes", "lag_records"]
@@ -90,7 +90,7 @@ pub fn groups_csv(record: &BenchRecord) -> String {
     table(&header.iter().map(String::as_str).collect::<Vec<_>>(), rows)
 }
 
-/// A row for each interval of each workload of each run, warm-up included.
+/// Renders `series.csv`: one row per run, workload and interval, including warm-up.
 pub fn bench_series_csv(record: &BenchRecord) -> String {
     let header = [
         "run",
@@ -139,7 +139,7 @@ pub fn bench_series_csv(record: &BenchRecord) -> String {
     table(&header, rows)
 }
 
-/// The quantile curve of every latency of every run.
+/// Renders `latency.csv`: the quantile curves of every run.
 pub fn bench_latency_csv(record: &BenchRecord) -> String {
     let mut rows = Vec::new();
     for (index, run) in record.runs.iter().enumerate() {
@@ -165,7 +165,7 @@ pub fn bench_latency_csv(record: &BenchRecord) -> String {
     table(&["run", "name", "workload", "latency", "group", "quantile_millionths", "ns"], rows.into_iter())
 }
 
-/// Points of a quantile curve: (quantile in millionths, ns), as far as there are enough samples.
+/// Returns (quantile in millionths, ns) points, up to the highest quantile with enough samples.
 pub(crate) fn curve(histogram: &Histogram) -> Vec<(u32, u64)> {
     let steps = histogram.hdr().iter_quantiles(5);
     let points = steps.map(|step| (step.quantile_iterated_to() * 1e6).round() as u32);
@@ -179,12 +179,12 @@ fn columns(latency: &str) -> impl Iterator<Item = String> {
     PERCENTILES.iter().map(move |(_, name)| format!("{latency}_{name}"))
 }
 
-/// Cells of a latency; empty where there are too few samples.
+/// Returns one cell per percentile, empty if there are too few samples.
 fn percentiles(histogram: &Histogram) -> impl Iterator<Item = String> {
     PERCENTILES.iter().map(|(ppm, _)| histogram.percentile(*ppm).map_or(String::new(), |ns| ns.to_string()))
 }
 
-/// Text from outside as a cell. A spreadsheet would carry out what begins like a formula; behind an apostrophe it is text.
+/// Escapes untrusted text. A leading apostrophe keeps spreadsheets from evaluating it as a formula.
 fn cell(text: &str) -> String {
     let formula = |c: char| "=+-@\t\r\n＝＋－＠".contains(c);
     let begins = text.trim_start_matches(' ').starts_with(formula);

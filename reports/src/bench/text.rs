@@ -1,10 +1,10 @@
-//! A benchmark's outcome for the terminal.
+//! Renders a benchmark's result for the terminal.
 
 use super::figures::{NONE, OVERLOADED_MARK, OVERLOADED_NOTE, Row, bytes_rate, rate};
 use super::{BenchRecord, RunState};
 use crate::format::span;
 
-/// The outcome in a few lines: the target, the answer, what one must know to read it, and a table.
+/// Renders a short summary: target, answer, caveats and a table.
 pub fn to_text(record: &BenchRecord) -> String {
     let mut out = format!("{}\n{}\n", plain(&record.headline()), plain(&record.answer));
     if !record.notes.is_empty() {
@@ -31,7 +31,7 @@ pub fn to_text(record: &BenchRecord) -> String {
 
 type Column = (&'static str, fn(&Row<'_>) -> String);
 
-/// A line a workload. A column that says the same of every run, or nothing, is left out.
+/// Renders one line per workload, omitting columns that add no information.
 fn table(rows: &[Row<'_>]) -> String {
     let mut columns: Vec<Column> = vec![
         ("", |row| format!("{} {}", if row.best { '>' } else { ' ' }, plain(&row.name))),
@@ -63,7 +63,7 @@ fn table(rows: &[Row<'_>]) -> String {
     aligned([head].into_iter().chain(body).collect())
 }
 
-/// Lines of cells in columns: the first to the left, the others to the right.
+/// Lays out a table with the first column left-aligned and the others right-aligned.
 pub(crate) fn aligned(lines: Vec<Vec<String>>) -> String {
     let width = |cell: &String| cell.chars().count();
     let columns = lines.iter().map(Vec::len).max().unwrap_or(0);
@@ -83,7 +83,7 @@ pub(crate) fn aligned(lines: Vec<Vec<String>>) -> String {
     out
 }
 
-/// Text from outside on one line, without anything that steers a terminal.
+/// Flattens untrusted text to one line and replaces terminal control characters.
 pub(crate) fn plain(text: &str) -> String {
     let breaks = |c: char| matches!(c, '\n' | '\r' | '\t');
     let shown = |c: char| {

@@ -1,4 +1,4 @@
-//! Writing the files of a benchmark's report.
+//! Writes a benchmark report to disk.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,12 +9,12 @@ use super::{
 use crate::ReportError;
 use crate::write::put;
 
-/// The folder of the interval logs, within that of the report.
+/// The report's subfolder for interval logs.
 const LOGS: &str = "hlog";
 
-/// Writes the report of a benchmark into an existing folder; gives the path of its page.
+/// Writes a benchmark report to an existing folder and returns the path of the HTML page.
 ///
-/// Each file appears under its name only once it is whole. The page comes last: where it exists, the rest does.
+/// Each file is written atomically. The page is written last, so if it exists, the other files do too.
 ///
 /// # Errors
 /// [`ReportError`] for the first file that cannot be written.
@@ -26,7 +26,7 @@ pub fn write_bench(record: &BenchRecord, folder: &Path) -> Result<PathBuf, Repor
     put(folder, "latency.csv", &bench_latency_csv(record))?;
     let logs = folder.join(LOGS);
     let failed = |error| ReportError { file: logs.clone(), error };
-    // An earlier report may have had other runs; their logs would pass for this one's.
+    // Remove logs left by an earlier report, which could be mistaken for this one's.
     if logs.is_dir() {
         for entry in fs::read_dir(&logs).map_err(failed)? {
             let file = entry.map_err(failed)?.path();

@@ -1,16 +1,20 @@
-//! The history in the form of Jepsen's Kafka workload (`jepsen.tests.kafka`), so that its checker, or Elle, can judge it.
+//! Exports the history in the format of Jepsen's Kafka workload (`jepsen.tests.kafka`), for its checker or
+//! for Elle.
 //!
-//! An operation is a pair of maps, `:invoke` and then `:ok`, `:fail` or `:info`, of one process; `:f` is `:send`, `:poll`,
-//! `:txn` or `:assign`, the value a vector of `[:send k [offset v]]` and `[:poll {k [[offset v] …]}]`. A key stands for a
-//! partition; comments at the top say which. What differs from a Jepsen run:
-//! - a producer has many records in flight, a Jepsen process one operation; so each send that is not part of a transaction takes
-//!   a process that is free;
-//! - a record that was never acknowledged and never read has a partition that nobody knows: it is left out, for no anomaly can
-//!   involve it;
-//! - members of a group show as `:assign`, whenever their partitions change, and so does a position that jumps. One that reads
-//!   within transactions does so as their producer's process; what happens to it during a transaction shows after it;
-//! - who reads what is not committed, from a topic with transactions, is left out: that workload knows only
-//!   `isolation.level=read_committed`, and would call every such read an anomaly.
+//! An operation is a pair of maps from one process: `:invoke`, then `:ok`, `:fail` or `:info`. `:f` is
+//! `:send`, `:poll`, `:txn` or `:assign`. The value is a vector of `[:send k [offset v]]` and `[:poll {k
+//! [[offset v] …]}]`. Each key stands for a partition, listed in comments at the top of the file.
+//!
+//! Differences from a Jepsen run:
+//! - A producer has many records in flight, but a Jepsen process has only one operation. So each
+//!   non-transactional send uses any idle process.
+//! - A record that was neither acknowledged nor read has no known partition. It cannot be part of an anomaly,
+//!   so it is omitted.
+//! - Changes to a group member's assignment appear as `:assign`, and so do position jumps. A consumer that
+//!   reads inside transactions uses the producer's process; its changes during a transaction appear after
+//!   that transaction.
+//! - `read_uncommitted` consumers of transactional records are omitted. Jepsen's workload assumes
+//!   `isolation.level=read_committed` and would report their reads as anomalies.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -20,7 +24,8 @@ use trial_node::{
     TransactionId, TransactionOutcome,
 };
 
-/// The history, a map a line. `read_uncommitted` names the consumers with that `isolation.level`.
+/// Renders the history as EDN, one map per line. `read_uncommitted` lists the consumers with that
+/// `isolation.level`.
 pub fn history_edn(history: &[(Time, ClientEvent)], read_uncommitted: &BTreeSet<u32>) -> String {
     let known = Known::of(history, read_uncommitted);
     let mut writer = Writer::new(&known);
@@ -43,17 +48,17 @@ pub fn history_edn(history: &[(Time, ClientEvent)], read_uncommitted: &BTreeSet<
     text
 }
 
-/// What is known of partitions and records once the run is over.
+/// Lookup tables built from the complete history.
 struct Known {
     keys: BTreeMap<TopicPartition, u32>,
     records: BTreeMap<RecordId, Place>,
-    /// The producers within whose transactions consumers read.
+    /// Maps each consumer that reads inside transactions to the transactions' producer.
     transactors: BTreeMap<u32, u32>,
-    /// Consumers that read what is not committed.
+    /// Consumers omitted because they read transactional records with `read_uncommitted`.
     left_out: BTreeSet<u32>,
 }
 
-/// Where a record went.
+/// A record's partition key and offset.
 #[derive(Clone, Copy)]
 struct Place {
     key: u32,
@@ -190,20 +195,20 @@ impl Micro {
     }
 }
 
-/// Who does operations, one at a time.
+/// A client that performs one operation at a time.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Actor {
     Consumer(u32),
     Producer(u32),
 }
 
-/// A transaction that is not over.
+/// A transaction in progress.
 struct Open {
     invoked: usize,
     process: u32,
     consumer: Option<u32>,
     micros: Vec<Micro>,
-    /// Polls while it ends.
+    /// Polls made while the transaction was committing.
     late: Vec<Micro>,
     committing: bool,
 }
@@ -212,18 +217,18 @@ struct Writer<'a> {
     known: &'a Known,
     ops: Vec<Op>,
     processes: BTreeMap<Actor, u32>,
-    /// Processes that are free for a send.
+    /// Idle processes, available for sends.
     free: BTreeSet<u32>,
     next_process: u32,
-    /// Sends that are not over, with their process.
+    /// In-flight sends and their processes.
     sends: BTreeMap<RecordId, u32>,
     open: BTreeMap<u32, (TransactionId, Open)>,
     assigned: BTreeMap<u32, BTreeSet<u32>>,
-    /// By producer: what its transaction's consumer was assigned since the transaction began.
+    /// Consumer assignment changes held back until the transaction ends, by producer.
     deferred: BTreeMap<u32, Vec<Vec<u32>>>,
 }
 
-/// A record's value: as unique as its id, and within what Clojure calls a long.
+/// Packs a record id into a unique value that fits a Clojure long.
 fn value(id: RecordId) -> u64 {
     (u64::from(id.producer) << 40) | (id.sequence & ((1 << 40) - 1))
 }
@@ -258,7 +263,7 @@ impl<'a> Writer<'a> {
                 let poll = Micro::Poll { key: self.known.keys[tp], records: values.collect() };
                 match self.open.values_mut().find(|(_, open)| open.consumer == Some(*consumer)) {
                     Some((_, open)) if !open.committing => open.micros.push(poll),
-                    // Its process is busy: the transaction ends.
+                    // The process is busy committing.
                     Some((_, open)) => open.late.push(poll),
                     None => {
                         self.whole(at, self.actor(*consumer), "poll", &|| Value::Micro(vec![poll.clone()]))
@@ -359,7 +364,8 @@ impl<'a> Writer<'a> {
         }
     }
 
-    /// Whoever has polled within a transaction that failed has gone on all the same, where Jepsen's clients go back.
+    /// Reassigns the partitions polled in a failed transaction. Jepsen expects a consumer to rewind after a
+    /// failure, but ours keep their position.
     fn goes_on(&mut self, at: Time, consumer: u32, polled: &BTreeSet<u32>) {
         self.assign(at, consumer, |keys| {
             let before = keys.len();
@@ -387,20 +393,20 @@ impl<'a> Writer<'a> {
     fn sent(&mut self, at: Time, producer: u32, sequences: &[u64], kind: Kind) {
         for &sequence in sequences {
             let id = RecordId { producer, sequence };
-            // Those of transactions end with them.
+            // Transactional sends complete with their transaction.
             let Some(process) = self.sends.remove(&id) else { continue };
             let place = self.known.records[&id];
             let offset = place.offset.filter(|_| kind == Kind::Ok);
             let value = Value::Micro(vec![Micro::Send { key: place.key, value: value(id), offset }]);
             self.ops.push(Op { process, kind, f: "send", at, value });
-            // In Jepsen a process whose operation has no certain end does no other.
+            // Jepsen never reuses a process after an indeterminate operation.
             if kind != Kind::Info {
                 self.free.insert(process);
             }
         }
     }
 
-    /// An operation that begins and ends in one instant.
+    /// Writes an operation that completes instantly.
     fn whole(&mut self, at: Time, actor: Actor, f: &'static str, value: &dyn Fn() -> Value) {
         let process = self.process(actor);
         self.ops.push(Op { process, kind: Kind::Invoke, f, at, value: value() });
@@ -424,12 +430,14 @@ impl<'a> Writer<'a> {
         }
     }
 
-    /// Who does what a consumer does: where one process polls and another has the assignments, no jump is explained.
+    /// Returns the actor for a consumer's operations. Polls and assignments must share a process, or Jepsen
+    /// cannot account for offset jumps.
     fn actor(&self, consumer: u32) -> Actor {
         self.known.transactors.get(&consumer).map_or(Actor::Consumer(consumer), |p| Actor::Producer(*p))
     }
 
-    /// A producer's process began anew: what it had begun has no certain end, unless it had not asked to commit.
+    /// Handles a producer restart. In-flight sends and commits become indeterminate; a transaction that was
+    /// not yet committing fails.
     fn restarted(&mut self, at: Time, producer: u32) {
         let committing = self.open.get(&producer).is_some_and(|(_, open)| open.committing);
         self.end(at, producer, if committing { Kind::Info } else { Kind::Fail });

@@ -1,4 +1,4 @@
-//! What clients did and saw, as files that other tools read.
+//! Exports the client history for external tools.
 
 mod edn;
 mod ndjson;

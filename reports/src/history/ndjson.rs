@@ -1,10 +1,10 @@
-//! The history as newline-delimited JSON: an object a line, in the order of the events.
+//! Exports the history as newline-delimited JSON, one event per line, in order.
 
 use serde_json::{Value, json};
 use trial_node::{ClientEvent, Content, GroupEvent, Offset, Time, TransactionEvent, TransactionOutcome};
 use trial_node::{TopicPartition, TransactionId};
 
-/// The history, a JSON object a line. `SCHEMA.md` describes the fields.
+/// Renders the history as one JSON object per line. `SCHEMA.md` describes the fields.
 pub fn history_ndjson(history: &[(Time, ClientEvent)]) -> String {
     let mut text = String::new();
     for (at, event) in history {
@@ -156,7 +156,7 @@ fn group(event: &GroupEvent) -> Value {
     }
 }
 
-/// `null` where no offset is known.
+/// Maps an unknown offset to `null`.
 fn known(offset: Offset) -> Option<i64> {
     (offset != Offset::UNKNOWN).then_some(offset.0)
 }

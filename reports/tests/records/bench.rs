@@ -1,4 +1,4 @@
-//! Records of benchmarks made by hand.
+//! Sample benchmark records for tests and examples.
 
 use std::collections::BTreeMap;
 
@@ -7,18 +7,18 @@ use trial_reports::*;
 const MS: u64 = 1_000_000;
 const S: u64 = 1_000_000_000;
 
-/// What a workload of the samples does, and how well.
+/// The parameters of a sample workload.
 #[derive(Clone, Copy)]
 pub struct Shape {
     pub records_per_s: u64,
     pub record_bytes: u64,
-    /// The batches' size, in thousandths of the records'.
+    /// Batch size, in thousandths of the record size.
     pub size_permille: u64,
-    /// The median from intended to acknowledged.
+    /// Median produce latency.
     pub p50_ns: u64,
-    /// Records that come in each second beyond what is acknowledged.
+    /// Backlog growth, in records per second.
     pub too_many: u64,
-    /// The client's CPU, in thousandths of a core; `None` for simulated ones.
+    /// Client CPU usage, in thousandths of a core; `None` for simulated clients.
     pub cpu_permille: Option<u64>,
     pub warmup: u64,
     pub measured: u64,
@@ -41,7 +41,7 @@ impl Default for Shape {
     }
 }
 
-/// A sweep over the batch size on a real cluster; the smallest batches are more than it can take.
+/// A batch size sweep on a real cluster, which the smallest batches overload.
 pub fn sweep() -> BenchRecord {
     let small = Shape {
         records_per_s: 171_300,
@@ -136,7 +136,7 @@ pub fn simulated() -> BenchRecord {
     }
 }
 
-/// One that was ended before it measured anything.
+/// A benchmark interrupted before it measured anything.
 pub fn interrupted() -> BenchRecord {
     BenchRecord {
         answer: "It was interrupted before anything was measured.".into(),
@@ -148,7 +148,7 @@ pub fn interrupted() -> BenchRecord {
     }
 }
 
-/// One run of several workloads: each has a name, what it does, and its consumer groups.
+/// Builds a run from each workload's name, parameters and consumer groups.
 pub fn run(name: &str, loads: &[(&str, Shape, &[&str])]) -> BenchRun {
     let shape = loads[0].1;
     BenchRun {
@@ -187,7 +187,7 @@ fn load(name: &str, shape: Shape, groups: &[&str]) -> LoadResult {
         let measured = second >= shape.warmup;
         let acked = shape.records_per_s - 200 + noise.below(400);
         let backlog = shape.too_many * (second + 1) + noise.below(900);
-        // What waits in front of a record is a part of its latency.
+        // Queueing behind the backlog adds to a record's latency.
         let late = shape.too_many * (second + 1) * S / shape.records_per_s;
         let warm = if second < 2 { 3 } else { 1 };
         let produce = latencies(&mut noise, acked, warm * shape.p50_ns + late);
@@ -241,7 +241,7 @@ fn load(name: &str, shape: Shape, groups: &[&str]) -> LoadResult {
     result
 }
 
-/// Latencies as clusters have them: most near the median, one of a hundred several times as long.
+/// Generates realistic latencies: most near the median, and 1 % several times as long.
 fn latencies(noise: &mut Noise, records: u64, median: u64) -> Histogram {
     const STEPS: u64 = 200;
     let mut histogram = Histogram::default();

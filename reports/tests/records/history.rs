@@ -1,4 +1,4 @@
-//! A small history with everything in it that changes its written forms.
+//! A small sample history that covers every case the exporters handle.
 
 use trial_node::history::PolledRecord;
 use trial_node::{
@@ -7,9 +7,12 @@ use trial_node::{
 };
 use trial_wire::TopicName;
 
-/// Two sends of producer 0 (one acknowledged, one in doubt but read), one that failed and one of which nothing is known; three
-/// transactions of producer 1 (committed, aborted, cut off by a crash); consumer 0 in a group, consumer 1 within the
-/// transactions; consumer 4 reads what is not committed.
+/// Builds the sample history.
+///
+/// - Producer 0 has four sends: acknowledged, in doubt but read, failed, and unknown.
+/// - Producer 1 has three transactions: committed, aborted, and cut off by a crash.
+/// - Consumer 0 is in a group, consumer 1 reads inside the transactions, and consumer 4 reads uncommitted
+///   records.
 pub fn history() -> Vec<(Time, ClientEvent)> {
     let id = |producer, sequence| RecordId { producer, sequence };
     let tp = |partition| TopicPartition::new("orders", partition);

@@ -1,6 +1,6 @@
-//! What holds for every page.
+//! Assertions that apply to every HTML page.
 
-/// A page is well-formed, and refers to nothing outside itself.
+/// Asserts that a page is well-formed and self-contained.
 pub fn assert_page(html: &str) {
     assert_balanced(html);
     for word in ["http:", "https:", "<script", "src=", "@import", "NaN", "inf\""] {
@@ -13,7 +13,7 @@ pub fn assert_page(html: &str) {
     }
 }
 
-/// Every element that is opened is closed, in order. Knows the elements that close themselves.
+/// Asserts that tags are properly nested and closed, allowing for void and self-closing elements.
 pub fn assert_balanced(html: &str) {
     const VOID: [&str; 4] = ["meta", "link", "!doctype", "br"];
     let mut open: Vec<&str> = Vec::new();

@@ -1,4 +1,4 @@
-//! Records made by hand, for tests and the example.
+//! Sample run records for tests and examples.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use trial_reports::*;
 pub const MS: u64 = 1_000_000;
 pub const S: u64 = 1_000_000_000;
 
-/// A run as a leader's power loss leaves it: 3 brokers, 6 clients, 60 s under load, broker-2 off from 20 s to 30 s.
+/// A leader loses power: 3 brokers, 6 clients, 60 s of load, broker-2 down from 20 s to 30 s.
 pub fn leader_crash() -> RunRecord {
     let end = 64 * S;
     let mut noise = Noise(7);
@@ -114,7 +114,7 @@ pub fn leader_crash() -> RunRecord {
     }
 }
 
-/// A run in which something was lost.
+/// A run that lost records.
 pub fn unclean() -> RunRecord {
     let mut record = leader_crash();
     record.scenario = "unclean-election".into();
@@ -166,7 +166,7 @@ pub fn unclean() -> RunRecord {
     record
 }
 
-/// The smallest run there is: nothing was sent, nothing failed.
+/// An empty run: nothing was sent and nothing failed.
 pub fn empty() -> RunRecord {
     RunRecord {
         simulated_ns: 0,
@@ -187,7 +187,7 @@ pub fn empty() -> RunRecord {
     }
 }
 
-/// A run on a cluster that runs elsewhere, whose names are not ours.
+/// A run against an external cluster, with untrusted names.
 pub fn guest() -> RunRecord {
     let guest = GuestRecord {
         bootstrap: "kafka-1:9092,<b>:1".into(),
@@ -211,7 +211,7 @@ pub fn guest() -> RunRecord {
     }
 }
 
-/// A run with more of everything than a page should show.
+/// A run that exceeds the page's size limits.
 pub fn crowd() -> RunRecord {
     let mut record = leader_crash();
     let template = record.timeline.lanes.clone();
@@ -233,7 +233,7 @@ pub fn crowd() -> RunRecord {
     record
 }
 
-/// A run with few of everything, whose text tries to be markup.
+/// A small run whose strings attempt HTML injection.
 pub fn small() -> RunRecord {
     let mut record = leader_crash();
     record.scenario = "small & <b>bold</b>".into();

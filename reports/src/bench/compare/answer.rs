@@ -1,10 +1,11 @@
-//! The outcome of a comparison in a sentence.
+//! Summarizes a comparison in one sentence per side.
 
 use super::pairs::Matched;
 use super::text::change;
 use super::{ComparedLoad, Difference, Figure, Judgement, letter};
 
-/// For each side but the first, in which figures it differs: those of the runs that the sides' answers are about.
+/// Lists the figures in which each side differs from the baseline. Considers only the runs that the sides'
+/// answers refer to.
 pub(crate) fn answers(cases: &[Matched<'_>], loads: &[ComparedLoad]) -> Vec<String> {
     let any_answers = cases.iter().any(|case| case.answers);
     let judged =
@@ -15,7 +16,7 @@ pub(crate) fn answers(cases: &[Matched<'_>], loads: &[ComparedLoad]) -> Vec<Stri
         let mut real = Vec::new();
         let mut open = false;
         for load in judged() {
-            // Bytes tell no more than records, unless those had other sizes.
+            // Byte throughput is redundant unless the record size changed.
             let changed = |nth: usize| load.figures.get(nth)?.differences[side - 1]?.change;
             let same_sizes = changed(0).zip(changed(1)).is_some_and(|(a, b)| (a - b).abs() < 0.01);
             for figure in load.figures.iter().filter(|figure| !(same_sizes && figure.figure == Figure::Bytes))

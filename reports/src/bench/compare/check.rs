@@ -1,20 +1,20 @@
-//! Whether conditions hold for a comparison.
+//! Evaluates failure conditions against a comparison.
 
 use super::pairs::{Matched, matched};
 use super::text::change;
 use super::{Bound, CompareError, ComparedFigure, Condition, Judgement, Side, figure_of};
 
-/// What came of the conditions: a line for each figure.
+/// The result of evaluating conditions, one line per figure.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Checked {
-    /// Where a condition holds.
+    /// Conditions that were met.
     pub holds: Vec<String>,
-    /// Where nobody can say whether it does, with the reason.
+    /// Conditions that could not be evaluated, with the reason.
     pub undecided: Vec<String>,
 }
 
-/// Checks conditions. They are about the runs that the sides' answers are about, and about every side but the first; with a
-/// single side, about that. A change counts only if it is more than noise.
+/// Evaluates `conditions` for every side except the baseline, or for the baseline if it is the only side.
+/// Considers only the runs that the sides' answers refer to. A change counts only if it exceeds noise.
 ///
 /// # Errors
 /// [`CompareError`], as for [`super::compare`].
@@ -41,7 +41,7 @@ pub fn check(sides: &[Side], conditions: &[Condition]) -> Result<Checked, Compar
     Ok(checked)
 }
 
-/// What was found if the condition holds; the reason if nobody can say.
+/// Returns the observed value if the condition is met, or `Err` with the reason if it cannot be evaluated.
 fn holds(
     load: &Matched<'_>,
     condition: &Condition,
@@ -78,7 +78,7 @@ fn holds(
         }
     };
     if overloaded {
-        // Its latency is at least as bad as it seems.
+        // An overloaded run's latency is a lower bound.
         return if beyond && condition.above {
             Ok(Some(format!("{found}, and the run was overloaded")))
         } else {

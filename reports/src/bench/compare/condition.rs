@@ -1,32 +1,32 @@
-//! Conditions under which a comparison fails, as people type them: `p99 > +10%`, `throughput < 100MB/s`.
+//! Parses the conditions that make a comparison fail, such as `p99 > +10%` or `throughput < 100MB/s`.
 
 use std::fmt;
 
 use super::figure::{ALL, Figure};
 
-/// A condition: it holds if a figure is beyond a bound.
+/// A condition that is met when a figure crosses a bound.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Condition {
-    /// As it was typed.
+    /// The original text.
     pub text: String,
     /// The figure.
     pub figure: Figure,
-    /// Whether it holds above the bound, and not below it.
+    /// True for `>`, false for `<`.
     pub above: bool,
     /// The bound.
     pub bound: Bound,
 }
 
-/// Where a condition begins to hold.
+/// A condition's threshold.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Bound {
-    /// A share of the first side's figure: 0.1 is 10 % more.
+    /// A change relative to the baseline: 0.1 means 10 % more.
     Change(f64),
     /// A value in the figure's unit.
     Value(f64),
 }
 
-/// A text that is no condition.
+/// An invalid condition.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct ConditionError(String);
@@ -60,7 +60,7 @@ impl fmt::Display for Condition {
     }
 }
 
-/// A figure by any of the names that people have for it.
+/// Parses a figure's name, accepting common synonyms.
 fn figure(name: &str) -> Option<Figure> {
     let lower = name.to_lowercase();
     let words: Vec<&str> = lower.split([' ', '_', '-', '\t']).filter(|word| !word.is_empty()).collect();
@@ -90,7 +90,7 @@ fn figure(name: &str) -> Option<Figure> {
     }
 }
 
-/// `p99.9`, `99.9%`, `p999` or `99.9th` in millionths.
+/// Parses `p99.9`, `99.9%`, `p999` or `99.9th` into millionths.
 fn quantile(word: &str) -> Option<u32> {
     match word {
         "median" => return Some(500_000),
@@ -109,7 +109,7 @@ fn quantile(word: &str) -> Option<u32> {
     (nines.len() <= 4 && whole.len() <= 2 && ppm > 0).then_some(ppm)
 }
 
-/// A bound for a figure. One of throughput may be in records or in bytes.
+/// Parses a bound. For throughput, the unit selects between records and bytes.
 fn bound(figure: Figure, above: bool, text: &str) -> Result<(Figure, Bound), String> {
     let sign = text.starts_with(['+', '-', '−', '–']);
     let (number, unit) =
@@ -163,7 +163,8 @@ fn example(figure: Figure) -> &'static str {
     }
 }
 
-/// A number and what follows it. A comma before three digits groups them, else it is a decimal one.
+/// Parses a leading number and returns the rest. A comma before three digits is a thousands separator;
+/// otherwise it is a decimal comma.
 fn number(text: &str) -> Option<(f64, &str)> {
     let end = text.find(|c: char| !(c.is_ascii_digit() || "+-−–.,_'".contains(c))).unwrap_or(text.len());
     let (number, unit) = text.split_at(end);
@@ -175,7 +176,7 @@ fn number(text: &str) -> Option<(f64, &str)> {
     Some((number.parse().ok().filter(|n: &f64| n.is_finite())?, unit))
 }
 
-/// How many ns a unit of time has.
+/// Returns the length of a time unit in ns.
 fn duration(unit: &str) -> Option<f64> {
     Some(match unit {
         "ns" => 1.0,
@@ -187,7 +188,7 @@ fn duration(unit: &str) -> Option<f64> {
     })
 }
 
-/// What a unit of throughput is multiplied by, and whether it counts bytes. Lower case.
+/// Returns the factor of a lower-case throughput unit, and whether it counts bytes.
 fn per_second(unit: &str) -> Option<(f64, bool)> {
     let amount =
         ["/s", "/sec", "/second", "persecond", "ps"].iter().find_map(|end| unit.strip_suffix(end))?;

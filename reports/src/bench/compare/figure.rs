@@ -1,4 +1,4 @@
-//! The figures that are compared, and how they are taken from runs.
+//! Defines the figures to compare and computes them from runs.
 
 use super::noise::{Measured, STRETCHES};
 use crate::bench::combine::merged;
@@ -6,23 +6,23 @@ use crate::bench::figures::{bytes_rate, rate, total};
 use crate::bench::{BenchInterval, BenchRun, Histogram, LoadResult, PackedHistogram};
 use crate::format::span;
 
-/// All of a million: the longest latency.
+/// The 100th percentile (the maximum), in millionths.
 pub(crate) const ALL: u32 = 1_000_000;
 
-/// Something that is measured of a load.
+/// A metric of a load.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Figure {
     /// Acknowledged records per second.
     Records,
     /// Acknowledged keys and values per second, in bytes.
     Bytes,
-    /// From intended to acknowledged: the latency that so many of a million do not exceed.
+    /// Latency from intended send time to acknowledgement, at a quantile given in millionths.
     Produce(u32),
-    /// From intended to read, over all groups.
+    /// Latency from intended send time to read, across all groups, at a quantile given in millionths.
     EndToEnd(u32),
-    /// The client's CPU time for a million bytes of keys and values, over all workloads.
+    /// Client CPU time per MB of keys and values, across all workloads.
     Cpu,
-    /// Bytes of records per byte of batches.
+    /// Compression ratio: record bytes per batch byte.
     Compression,
 }
 
@@ -34,7 +34,7 @@ pub(crate) struct Case<'a> {
 }
 
 impl Figure {
-    /// What every comparison shows.
+    /// The figures that every comparison shows.
     pub(crate) const SHOWN: [Figure; 10] = [
         Figure::Records,
         Figure::Bytes,
@@ -48,7 +48,7 @@ impl Figure {
         Figure::Compression,
     ];
 
-    /// Its name: `produce p99.9`.
+    /// Returns the display name, such as `produce p99.9`.
     pub fn name(self) -> String {
         match self {
             Figure::Records => "throughput".to_owned(),
@@ -60,7 +60,7 @@ impl Figure {
         }
     }
 
-    /// The unit of its values in JSON.
+    /// Returns the unit used in JSON.
     pub(crate) fn unit(self) -> &'static str {
         match self {
             Figure::Records => "records/s",
@@ -71,7 +71,7 @@ impl Figure {
         }
     }
 
-    /// A value as people read it.
+    /// Formats a value for display.
     pub(crate) fn word(self, value: f64) -> String {
         match self {
             Figure::Records => rate(value),
@@ -81,18 +81,17 @@ impl Figure {
         }
     }
 
-    /// Whether more of it is better.
     pub(crate) fn more_is_better(self) -> bool {
         matches!(self, Figure::Records | Figure::Bytes | Figure::Compression)
     }
 
-    /// Whether an overloaded run says nothing about it.
+    /// Returns true for latencies, which are meaningless in an overloaded run.
     pub(crate) fn is_latency(self) -> bool {
         matches!(self, Figure::Produce(_) | Figure::EndToEnd(_))
     }
 
-    /// By how much it may change from run to run where no repetition tells. Runs of one simulated load with other seeds differ
-    /// by 6 % at p99 (standard deviation), those on real machines hardly by less.
+    /// Returns the run-to-run variation to assume when there are no repetitions. Across seeds, the p99 of a
+    /// simulated load has a standard deviation of 6 %, and real machines are hardly steadier.
     pub(crate) fn changes_between_runs(self) -> f64 {
         match self {
             Figure::Compression => 0.0,
@@ -101,7 +100,7 @@ impl Figure {
         }
     }
 
-    /// Its value over all repetitions together; `None` if nobody measured it, or too few samples.
+    /// Computes the figure across all repetitions; `None` if it was not measured or has too few samples.
     pub(crate) fn of(self, repetitions: &[Case<'_>]) -> Option<f64> {
         let at = |all: Histogram, ppm| {
             if ppm == ALL { all.max() } else { all.percentile(ppm) }.map(|ns| ns as f64)
@@ -122,7 +121,7 @@ impl Figure {
         }
     }
 
-    /// What it is the quotient of, over a whole run.
+    /// Returns the figure's numerator and denominator over a whole run.
     fn ratio(self, Case { run, load }: Case<'_>) -> Option<(f64, f64)> {
         let seconds = run.measured_ns as f64 / 1e9;
         match self {
@@ -139,12 +138,12 @@ impl Figure {
         }
     }
 
-    /// Its value in one run, and what that is made of.
+    /// Computes the figure for a whole run and for each of its windows.
     pub(crate) fn measured(self, case: Case<'_>) -> Option<Measured> {
         Some(Measured { value: self.of(&[case])?, stretches: self.stretches(case) })
     }
 
-    /// Its value in each stretch of a run; empty if it is not known of all.
+    /// Computes the figure for each window of a run; empty if any window lacks it.
     fn stretches(self, Case { run, load }: Case<'_>) -> Vec<f64> {
         let each = |of: &dyn Fn(&[&BenchInterval]) -> Option<f64>| {
             cut(load).iter().map(|stretch| of(stretch)).collect::<Option<Vec<f64>>>().unwrap_or_default()
@@ -162,7 +161,7 @@ impl Figure {
             Figure::Records => quotient(&|at| Some(at.acked_records as f64), &seconds),
             Figure::Bytes => quotient(&|at| Some(at.acked_bytes as f64), &seconds),
             Figure::Compression => quotient(&|at| Some(at.acked_bytes as f64), &|at| at.batch_bytes as f64),
-            // The process is one, its workloads are several.
+            // Process CPU time cannot be attributed to one of several workloads.
             Figure::Cpu if run.loads.len() > 1 => Vec::new(),
             Figure::Cpu => {
                 quotient(&|at| Some(at.client_cpu_permille? as f64 * at.length_ns as f64 / 1e3), &|at| {
@@ -182,12 +181,12 @@ impl Figure {
     }
 }
 
-/// The latencies of producing of all repetitions.
+/// Merges the produce latencies of all repetitions.
 pub(crate) fn produce(repetitions: &[Case<'_>]) -> Histogram {
     merged(repetitions.iter().map(|case| &case.load.produce))
 }
 
-/// The measured intervals in stretches of about equal length.
+/// Splits the measured intervals into windows of roughly equal length.
 fn cut(load: &LoadResult) -> Vec<Vec<&BenchInterval>> {
     let measured: Vec<&BenchInterval> = load.series.iter().filter(|at| at.measured).collect();
     let stretches = measured.len().min(STRETCHES);
@@ -195,8 +194,8 @@ fn cut(load: &LoadResult) -> Vec<Vec<&BenchInterval>> {
     (0..stretches).map(|i| measured[at(i)..at(i + 1)].to_vec()).collect()
 }
 
-/// The latency that so many of a million in a stretch do not exceed. If not all latencies were kept, the interval in the middle
-/// stands for the stretch, as far as its median and 99th percentile go.
+/// Returns a window's latency at quantile `ppm`. Without histograms, only p50 and p99 are available,
+/// estimated as the median of the per-interval values.
 fn quantile(
     ppm: u32,
     stretch: &[&BenchInterval],
@@ -218,7 +217,7 @@ fn quantile(
     values.get(values.len() / 2).map(|ns| *ns as f64)
 }
 
-/// `p99.9` for 999,000 of a million.
+/// Formats a quantile in millionths: 999,000 becomes `p99.9`.
 fn percentile_name(ppm: u32) -> String {
     match ppm {
         ALL => "max".to_owned(),

@@ -1,4 +1,4 @@
-//! Benchmarks side by side: what differs, and whether that is more than noise.
+//! Compares benchmarks and decides which differences exceed noise.
 
 mod answer;
 mod check;
@@ -23,111 +23,111 @@ pub use page::compare_html;
 use pairs::Matched;
 pub use text::compare_text;
 
-/// The version of the JSON form.
+/// The JSON schema version.
 pub const COMPARE_SCHEMA: &str = "trial.compare/1";
 
-/// How differences are judged.
+/// The explanation of the significance test shown in reports.
 const METHOD: &str = "A difference is real if it shows in 9 of 10 pairs of stretches, one from each side, and exceeds what \
                       changes between repetitions. Without repetitions, that is taken to be 10 %, and 20 % from p95 on.";
 
 /// A benchmark to compare, or repetitions of it.
 #[derive(Clone, Debug)]
 pub struct Side {
-    /// What people know it by: its folder or file.
+    /// Display name: the folder or file.
     pub name: String,
-    /// Its records: one, or several of the same load on the same target.
+    /// One record, or several repetitions of the same load on the same target.
     pub records: Vec<BenchRecord>,
 }
 
-/// Benchmarks side by side. All lists of values are in the order of [`Comparison::sides`].
+/// A comparison of benchmarks. All value lists are in the order of [`Comparison::sides`].
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Comparison {
     /// [`COMPARE_SCHEMA`].
     pub schema: String,
-    /// What was compared; the first is what the others are measured by.
+    /// The benchmarks compared; the first is the baseline.
     pub sides: Vec<ComparedSide>,
-    /// In which figures the others differ from the first by more than noise: a sentence each.
+    /// One sentence for each side after the baseline, listing the differences that exceed noise.
     pub answers: Vec<String>,
-    /// What one must know to read the figures.
+    /// Caveats for interpreting the figures.
     pub notes: Vec<String>,
-    /// Settings that are not the same everywhere.
+    /// Settings that differ between sides.
     pub settings: Vec<DifferentSetting>,
-    /// The workloads that all sides have, run by run.
+    /// The workloads common to all sides, one entry per run.
     pub loads: Vec<ComparedLoad>,
-    /// How differences are judged; empty if there is one side.
+    /// An explanation of the significance test; empty if there is only one side.
     pub method: String,
 }
 
-/// One side.
+/// A description of one side of a comparison.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct ComparedSide {
-    /// Its folder or file.
+    /// The folder or file.
     pub name: String,
-    /// What was measured, and whether times are simulated or real.
+    /// The target, and whether times are simulated or real.
     pub target: String,
-    /// Its own answer.
+    /// The benchmark's own answer.
     pub answer: String,
-    /// The commit that measured it.
+    /// The Trial commit that ran the benchmark.
     pub commit: String,
-    /// When it began; not if times are simulated.
+    /// Start time; `None` for simulated benchmarks.
     pub started: Option<String>,
 }
 
-/// A setting that is not the same everywhere.
+/// A setting that differs between sides.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct DifferentSetting {
-    /// Whose it is.
+    /// The component that the setting applies to.
     pub of: String,
-    /// Its name.
+    /// The setting's name.
     pub name: String,
-    /// Its values; `None` where the side does not tell.
+    /// The value on each side; `None` if not recorded.
     pub values: Vec<Option<String>>,
 }
 
-/// A workload in runs that belong together.
+/// One workload, compared across matching runs.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct ComparedLoad {
-    /// What sets it apart from the others; empty if there is one.
+    /// A distinguishing label; empty if there is only one workload.
     pub name: String,
-    /// How often each side ran it.
+    /// The number of runs on each side.
     pub repetitions: Vec<usize>,
-    /// Which sides were overloaded.
+    /// True for each side that was overloaded.
     pub overloaded: Vec<bool>,
-    /// What was measured.
+    /// The compared figures.
     pub figures: Vec<ComparedFigure>,
-    /// Each side's latency of producing as points: quantile in millionths, ns.
+    /// Each side's produce latency curve: (quantile in millionths, ns).
     pub produce_ns: Vec<Vec<(u32, u64)>>,
 }
 
-/// A figure of all sides.
+/// One figure, compared across all sides.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct ComparedFigure {
     /// [`Figure::name`].
     pub name: String,
     /// The unit of the values.
     pub unit: &'static str,
-    /// Its values; `None` where it was not measured, or with too few samples.
+    /// The value on each side; `None` if it was not measured or has too few samples.
     pub values: Vec<Option<f64>>,
-    /// How each side but the first differs from the first.
+    /// The difference from the baseline, for each of the other sides.
     pub differences: Vec<Option<Difference>>,
-    /// What it is.
+    /// The figure being compared.
     #[serde(skip)]
     pub figure: Figure,
 }
 
-/// How a figure differs from that of the first side.
+/// A figure's difference from the baseline.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub struct Difference {
-    /// By how much, as a share of the first: 0.1 is 10 % more. `None` if the first is 0.
+    /// Relative change: 0.1 means 10 % more. `None` if the baseline is 0.
     pub change: Option<f64>,
-    /// Whether it is more than noise.
+    /// The result of the significance test.
     pub judgement: Judgement,
 }
 
 /// Benchmarks that cannot be compared.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CompareError {
-    /// A side has measured nothing.
+    /// A side has no measurements.
     #[error("{0}: nothing was measured: {1}")]
     Empty(String, String),
     /// A side's records are not repetitions of one benchmark.
@@ -140,10 +140,10 @@ pub enum CompareError {
     NothingInCommon(String, String, String, String),
 }
 
-/// Puts benchmarks side by side; the first is what the others are measured by.
+/// Compares benchmarks, using the first as the baseline.
 ///
 /// # Errors
-/// [`CompareError`]: a side has no runs, or none that belongs to one of the first.
+/// [`CompareError`] if a side has no runs, or none that matches a baseline run.
 pub fn compare(sides: &[Side]) -> Result<Comparison, CompareError> {
     let cases = pairs::matched(sides)?;
     let about = |side: &Side| {
@@ -179,7 +179,7 @@ fn compared(matched: &Matched<'_>) -> ComparedLoad {
     }
 }
 
-/// A figure of all sides; `None` if nobody measured it.
+/// Compares one figure across all sides; `None` if no side measured it.
 pub(crate) fn figure_of(matched: &Matched<'_>, figure: Figure) -> Option<ComparedFigure> {
     let values: Vec<Option<f64>> = matched.sides.iter().map(|cases| figure.of(cases)).collect();
     if values.iter().all(Option::is_none) {
@@ -196,7 +196,7 @@ pub(crate) fn figure_of(matched: &Matched<'_>, figure: Figure) -> Option<Compare
         let judgement = match (&first, measured(side)) {
             _ if incomparable => Judgement::Incomparable,
             (Some(a), Some(b)) => judge(a, &b, single_least),
-            // A repetition has too few samples for this percentile, all together have enough.
+            // The repetitions have enough samples for this percentile together, but not individually.
             _ => Judgement::Unknown,
         };
         Some(Difference { change: (a != 0.0).then(|| (b - a) / a), judgement })
@@ -205,7 +205,7 @@ pub(crate) fn figure_of(matched: &Matched<'_>, figure: Figure) -> Option<Compare
     Some(ComparedFigure { name: figure.name(), unit: figure.unit(), values, differences, figure })
 }
 
-/// What a side is called where there is little room: A, B, C.
+/// Returns a side's short label: A, B, C.
 pub(crate) fn letter(side: usize) -> String {
     match u8::try_from(side) {
         Ok(side @ 0..26) => char::from(b'A' + side).to_string(),

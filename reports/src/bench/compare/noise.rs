@@ -1,55 +1,56 @@
-//! Whether two measurements differ by more than noise.
+//! Tests whether two measurements differ by more than noise.
 //!
-//! Latencies are anything but normally distributed, so only ranks count (Mann and Whitney's test). Neighbouring intervals are
-//! alike, so a measurement is cut into a few stretches of many intervals. It is not enough that a difference is unlikely to be
-//! chance: whoever measures for long enough finds one between any two runs. It has to show in nearly every pair of stretches.
+//! Latencies are far from normally distributed, so this uses the rank-based Mann-Whitney test. Adjacent
+//! intervals are correlated, so each measurement is split into a few long windows. Statistical significance
+//! alone is not enough, because any two runs differ significantly if measured for long enough. The difference
+//! must also appear in nearly every pair of windows.
 //!
-//! What changes from run to run shows only between repetitions. With four a side or more, their ranks alone decide; with fewer,
-//! the sides have to be further apart than their repetitions are.
+//! Only repetitions reveal run-to-run variation. With at least four per side, their ranks alone decide. With
+//! fewer, the gap between the sides must exceed the spread within each side.
 
 use serde::{Deserialize, Serialize};
 
-/// How many stretches a run is cut into, if it has as many intervals.
+/// Number of windows per run, if it has enough intervals.
 pub(crate) const STRETCHES: usize = 10;
-/// A difference has to show in this share of all pairs of stretches, one of each side.
+/// Fraction of window pairs, one window from each side, that must show the difference.
 const PAIRS: f64 = 0.9;
-/// As many pairs, or more, agree by chance with at most this probability.
+/// Significance level for comparing windows.
 const CHANCE_OF_STRETCHES: f64 = 0.01;
-/// Likewise for whole runs, of which there are few.
+/// Significance level for comparing whole runs, of which there are few.
 const CHANCE_OF_RUNS: f64 = 0.05;
-/// Smaller differences are not worth a word.
+/// Smaller relative differences always count as noise.
 const LEAST: f64 = 0.005;
 
 /// A figure of one run.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Measured {
     pub(crate) value: f64,
-    /// The same figure of each stretch; empty if nobody knows.
+    /// The figure's value in each window; empty if unknown.
     pub(crate) stretches: Vec<f64>,
 }
 
-/// Whether a difference is one.
+/// The result of testing a difference for significance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Judgement {
-    /// It is more than noise.
+    /// The difference exceeds noise.
     Real,
-    /// The same load, measured again, may differ as much.
+    /// Repeating the same load could produce a difference this large.
     Noise,
     /// There are too few intervals and repetitions to tell.
     Unknown,
-    /// The two figures do not say the same thing.
+    /// The two figures do not measure the same thing.
     Incomparable,
 }
 
-/// Judges the difference between the repetitions of one side and those of another. Without repetitions, less than
-/// `single_least` is noise: that much changes from run to run.
+/// Tests the difference between two sides' repetitions. Without repetitions, a relative change below
+/// `single_least` counts as run-to-run noise.
 pub(crate) fn judge(a: &[Measured], b: &[Measured], single_least: f64) -> Judgement {
     let word = |real| if real { Judgement::Real } else { Judgement::Noise };
     let values = |side: &[Measured]| side.iter().map(|run| run.value).collect::<Vec<_>>();
     let (runs_a, runs_b) = (values(a), values(b));
     let change = (mean(&runs_b) / mean(&runs_a)).ln();
-    // Not a number if both are 0.
+    // NaN if both means are 0.
     if change.is_nan() || change.abs() < LEAST {
         return Judgement::Noise;
     }
@@ -72,11 +73,11 @@ pub(crate) fn judge(a: &[Measured], b: &[Measured], single_least: f64) -> Judgem
     word(beyond_runs && shows)
 }
 
-/// How the values of one side lie among those of another.
+/// The Mann-Whitney U statistic of two samples.
 #[derive(Clone, Copy, Debug)]
 struct Ranks {
     sizes: (usize, usize),
-    /// Pairs in which the second side's value is larger; equal ones count half.
+    /// Number of pairs in which the second sample's value is larger; ties count as half.
     larger: f64,
 }
 
@@ -99,31 +100,33 @@ impl Ranks {
         self.larger * 2.0 > self.pairs()
     }
 
-    /// In how many of all pairs the difference shows.
+    /// Returns the fraction of pairs that agree with the majority.
     fn share(self) -> f64 {
         self.larger.max(self.pairs() - self.larger) / self.pairs()
     }
 
-    /// The probability that as many pairs agree if there is no difference.
+    /// Returns the two-sided p-value.
     fn chance(self) -> f64 {
         let against = self.larger.min(self.pairs() - self.larger);
         two_sided(self.sizes, against.ceil() as usize)
     }
 
-    /// Whether there are enough values to see anything as unlikely.
+    /// Returns true if the samples are large enough to reach the given significance level.
     fn can_tell(self, chance: f64) -> bool {
         self.sizes.0 > 0 && self.sizes.1 > 0 && two_sided(self.sizes, 0) <= chance
     }
 }
 
-/// The probability that at most so many pairs are against the majority, if every order of the values is equally likely.
+/// Returns the probability that at most `against` pairs disagree with the majority, if all orderings are
+/// equally likely.
 fn two_sided((a, b): (usize, usize), against: usize) -> f64 {
-    // orders[j][u]: orders of the first i values of one side and j of the other with u pairs against.
+    // After i rounds, orders[j][u] counts the orderings of i values from `a` and j from `b` with u
+    // disagreeing pairs.
     let mut orders = vec![vec![0.0; against + 1]; b + 1];
     orders.iter_mut().for_each(|of| of[0] = 1.0);
     for _ in 0..a {
         for j in 1..=b {
-            // The largest value is of the one side, and beyond j of the other, or it is of the other.
+            // The largest value either comes from `a`, and beats all j values from `b`, or comes from `b`.
             let with_j = (0..=against).map(|u| if u >= j { orders[j][u - j] } else { 0.0 });
             let with_j: Vec<f64> = with_j.collect();
             orders[j] = (0..=against).map(|u| with_j[u] + orders[j - 1][u]).collect();
@@ -147,7 +150,7 @@ fn spread(values: &[f64]) -> f64 {
     high - low
 }
 
-/// How far two sides are apart; negative if they overlap.
+/// Returns the gap between two sides; negative if they overlap.
 fn distance(a: &[f64], b: &[f64]) -> f64 {
     let (a, b) = (ends(a), ends(b));
     (b.0 - a.1).max(a.0 - b.1)
@@ -157,7 +160,7 @@ fn distance(a: &[f64], b: &[f64]) -> f64 {
 mod tests {
     use super::*;
 
-    /// Noise of a plain generator, from 0 to 1.
+    /// A simple pseudo-random generator of values from 0 to 1.
     struct Noise(u64);
 
     impl Noise {
@@ -171,14 +174,14 @@ mod tests {
         Measured { value: mean(&stretches), stretches }
     }
 
-    /// A run with a few long values, as latencies have them.
+    /// A run with a long tail, like real latencies.
     fn noisy(noise: &mut Noise, level: f64) -> Measured {
         run((0..STRETCHES).map(|_| level / noise.next().max(0.02).powf(0.3)).collect())
     }
 
     #[test]
     fn chances_are_those_of_the_tables() {
-        // Mann and Whitney's critical values: for 10 and 10 at 1 %, 16; for 8 and 5 at 5 %, 6; for 4 and 4 at 5 %, 0.
+        // Mann-Whitney critical values: (sample sizes, U, significance level).
         for (sizes, critical, level) in
             [((10, 10), 16, 0.01), ((8, 5), 6, 0.05), ((4, 4), 0, 0.05), ((20, 20), 105, 0.01)]
         {
@@ -215,7 +218,7 @@ mod tests {
 
     #[test]
     fn what_differs_from_run_to_run_is_noise() {
-        // Each run is steady in itself.
+        // Each run has little variation of its own.
         let steady = |level: f64| run((0..10).map(|i| level + f64::from(i) / 10.0).collect());
         let (a, b) = ([100.0, 120.0].map(steady), [125.0, 150.0].map(steady));
         assert_eq!(judge(&a, &b, 0.1), Judgement::Noise);

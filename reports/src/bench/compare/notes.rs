@@ -1,11 +1,11 @@
-//! What one must know before comparing.
+//! Collects the caveats and differing settings shown with a comparison.
 
 use super::pairs::Matched;
 use super::{DifferentSetting, Side, letter};
 use crate::bench::figures::rate;
 use crate::bench::{RunState, Setting, TargetKind};
 
-/// What one must know to read the figures, the most important first.
+/// Lists caveats for interpreting the figures, most important first.
 pub(crate) fn notes(sides: &[Side], loads: &[Matched<'_>]) -> Vec<String> {
     let mut notes = Vec::new();
     let kinds: Vec<TargetKind> = sides.iter().map(|side| side.records[0].target.kind).collect();
@@ -76,8 +76,8 @@ pub(crate) fn notes(sides: &[Side], loads: &[Matched<'_>]) -> Vec<String> {
     notes
 }
 
-/// The settings that are not the same everywhere. One that a side does not know, as RabbitMQ has no `acks`, counts only if
-/// somebody chose it elsewhere.
+/// Lists the settings that differ. A setting that one side lacks (RabbitMQ has no `acks`) counts only if
+/// another side set it explicitly.
 pub(crate) fn settings(sides: &[Side]) -> Vec<DifferentSetting> {
     let settings: Vec<&Vec<Setting>> = sides.iter().map(|side| &side.records[0].settings).collect();
     let mut seen: Vec<(&str, &str)> = Vec::new();

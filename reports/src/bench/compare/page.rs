@@ -1,4 +1,4 @@
-//! A comparison as a page.
+//! Renders a comparison as HTML.
 
 use super::text::{about, change, judgement, value};
 use super::{ComparedFigure, ComparedLoad, Comparison, Difference, Judgement, letter};
@@ -8,10 +8,10 @@ use crate::bench::page::{head, notes, unbroken};
 use crate::chart::{Ink, Look};
 use crate::markup::esc;
 
-/// How the first sides are drawn; the others are in the tables only.
+/// Colours of the first four sides; further sides appear only in tables.
 const INKS: [Ink; 4] = [Ink::First, Ink::Second, Ink::Third, Ink::Base];
 
-/// The page of a comparison: one HTML file that refers to nothing outside itself and runs no script.
+/// Renders a comparison as a self-contained HTML page without scripts.
 pub fn compare_html(comparison: &Comparison) -> String {
     let names: Vec<&str> = comparison.sides.iter().map(|side| side.name.as_str()).collect();
     let mut out = head(&format!("Comparison of {}", names.join(", ")));
@@ -63,7 +63,7 @@ fn table(load: &ComparedLoad) -> String {
     out + &quantile_curves(&curves.collect::<Vec<_>>())
 }
 
-/// The colour of a difference: whether it is real, and good or bad.
+/// Returns the CSS class that marks a difference as better, worse or insignificant.
 fn class(figure: &ComparedFigure, difference: Difference) -> &'static str {
     match (difference.judgement, difference.change) {
         (Judgement::Real, Some(share)) if (share > 0.0) == figure.figure.more_is_better() => "better",

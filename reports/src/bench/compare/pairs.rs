@@ -1,19 +1,19 @@
-//! Which runs of the sides belong together.
+//! Matches up corresponding runs across the sides of a comparison.
 
 use super::figure::Case;
 use super::{CompareError, Side, letter};
 use crate::bench::{BenchRecord, BenchRun, LoadResult, RunState, Setting};
 
-/// A workload that all sides ran, with the repetitions of each.
+/// A workload that all sides ran, with each side's repetitions.
 pub(crate) struct Matched<'a> {
     pub(crate) name: String,
-    /// Whether the sides' answers are about it.
+    /// True if the sides' answers refer to this run.
     pub(crate) answers: bool,
     pub(crate) sides: Vec<Vec<Case<'a>>>,
 }
 
 impl Matched<'_> {
-    /// Whether a side was overloaded, at least once.
+    /// Returns true if any of the side's repetitions was overloaded.
     pub(crate) fn overloaded(&self, side: usize) -> bool {
         self.sides[side].iter().any(|case| case.run.state == RunState::Overloaded)
     }
@@ -22,8 +22,8 @@ impl Matched<'_> {
 /// Repetitions of a run: same name, same side.
 type Repeated<'a> = (&'a str, Vec<&'a BenchRun>);
 
-/// The workloads that all sides ran. Runs go by their names. The runs that the sides' answers are about belong together whatever
-/// their names: a search for the highest rate ends at another one each time.
+/// Finds the workloads that all sides ran, matching runs by name. The runs that the answers refer to always
+/// match, because a rate search ends at a different rate, and so a different name, each time.
 pub(crate) fn matched(sides: &[Side]) -> Result<Vec<Matched<'_>>, CompareError> {
     for side in sides {
         if let Some(difference) =
@@ -71,7 +71,8 @@ pub(crate) fn matched(sides: &[Side]) -> Result<Vec<Matched<'_>>, CompareError> 
     Ok(matched)
 }
 
-/// Why two records are not repetitions of one benchmark. Those of a simulated one have other seeds.
+/// Describes the first difference that keeps two records from being repetitions of one benchmark. Seeds may
+/// differ.
 fn difference(a: &BenchRecord, b: &BenchRecord) -> Option<String> {
     if a.target.kind != b.target.kind {
         return Some(format!("{}, {}", a.target.name, b.target.name));
@@ -85,7 +86,7 @@ fn difference(a: &BenchRecord, b: &BenchRecord) -> Option<String> {
     Some(format!("{} {} is {}, {} {} is {}", one.of, one.name, one.value, other.of, other.name, other.value))
 }
 
-/// The runs of a side that measured anything, by their names.
+/// Groups a side's runs by name, skipping those without measurements.
 fn runs(side: &Side) -> Vec<Repeated<'_>> {
     let mut runs: Vec<Repeated<'_>> = Vec::new();
     for run in side.records.iter().flat_map(|record| &record.runs).filter(|run| run.measured_ns > 0) {
@@ -97,7 +98,7 @@ fn runs(side: &Side) -> Vec<Repeated<'_>> {
     runs
 }
 
-/// The runs that the side's answer is about.
+/// Returns the runs that the side's answer refers to.
 fn answer<'a>(side: &'a Side, runs: &[Repeated<'a>]) -> Option<Repeated<'a>> {
     if let [only] = runs {
         return Some(only.clone());
@@ -113,7 +114,8 @@ fn answer<'a>(side: &'a Side, runs: &[Repeated<'a>]) -> Option<Repeated<'a>> {
     }
 }
 
-/// Adds each workload of runs that belong together: by its name, or by its place if topics have other names each time.
+/// Adds each workload of matching runs. Workloads match by name, or by position if topic names differ between
+/// runs.
 fn loads<'a>(matched: &mut Vec<Matched<'a>>, run: &str, answers: bool, sides: &[&[&'a BenchRun]]) {
     let described = &sides[0][0].loads;
     for (place, load) in described.iter().enumerate() {

@@ -1,13 +1,13 @@
-//! A comparison for the terminal.
+//! Renders a comparison for the terminal.
 
 use super::{ComparedFigure, Comparison, Difference, Judgement, letter};
 use crate::bench::figures::{NONE, OVERLOADED_MARK};
 use crate::bench::text::{aligned, plain};
 
-/// Settings that the terminal shows.
+/// Maximum number of settings shown.
 const SETTINGS_MAX: usize = 30;
 
-/// The comparison as a table.
+/// Renders a comparison as a text table.
 pub fn compare_text(comparison: &Comparison) -> String {
     let mut out = String::new();
     let sides = comparison.sides.iter().enumerate();
@@ -52,32 +52,31 @@ pub fn compare_text(comparison: &Comparison) -> String {
     out
 }
 
-/// A side in a line.
+/// Describes a side in one line.
 pub(crate) fn about(side: &super::ComparedSide) -> String {
     let started = side.started.as_ref().map_or(String::new(), |at| format!(", {at}"));
     plain(&format!("{}: {}{started}", side.name, side.target))
 }
 
-/// A figure of one side; the latency of an overloaded run is marked.
+/// Formats one side's value, marking latencies of overloaded runs.
 pub(crate) fn value(figure: &ComparedFigure, side: usize, overloaded: bool) -> String {
     let mark =
         if overloaded && figure.figure.is_latency() { OVERLOADED_MARK.to_string() } else { String::new() };
     figure.values[side].map_or(NONE.to_owned(), |value| figure.figure.word(value) + &mark)
 }
 
-/// A change in per cent: `+12.3 %`.
+/// Formats a relative change: `+12.3 %`.
 pub(crate) fn change(share: f64) -> String {
     let percent = share * 100.0;
     match percent.abs() {
         size if size < 0.05 => "0.0 %".to_owned(),
         size if size < 99.95 => format!("{percent:+.1} %"),
         size if size < 999.5 => format!("{percent:+.0} %"),
-        // Beyond that, per cent are hard to read.
+        // Larger percentages are hard to read.
         _ => format!("{:.0} times", share + 1.0),
     }
 }
 
-/// The word for a judgement.
 pub(crate) fn judgement(difference: Difference) -> &'static str {
     match difference.judgement {
         _ if difference.change == Some(0.0) => "same",
