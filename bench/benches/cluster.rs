@@ -9,8 +9,8 @@ use trial_scenarios::{Scenario, catalog};
 
 fn run(scenario: &Scenario) -> Finished {
     let options = RunOptions { seed: 1, ..RunOptions::default() };
-    let run = Run::new(scenario.clone(), options).expect("the built-in corpus is good");
-    run.finish(&mut |_| ()).expect("the scenario can be carried out")
+    let run = Run::new(scenario.clone(), options).expect("the built-in corpus is valid");
+    run.finish(&mut |_| ()).expect("the scenario runs")
 }
 
 fn cluster(criterion: &mut Criterion) {
@@ -18,12 +18,12 @@ fn cluster(criterion: &mut Criterion) {
     group.sample_size(10);
 
     let leader_crash =
-        catalog::load("leader-crash").expect("it is in the catalog").expect("it is well formed");
+        catalog::load("leader-crash").expect("built-in scenario").expect("valid scenario");
     group.throughput(Throughput::Elements(run(&leader_crash).record.rpcs));
     group.bench_function("leader_crash", |bencher| bencher.iter(|| run(&leader_crash)));
 
     let idle = Scenario::from_toml("idle.toml", include_str!("../../scenarios/idle.toml"));
-    let idle = idle.expect("it is well formed");
+    let idle = idle.expect("valid scenario");
     group.throughput(Throughput::Elements(idle.duration.0 / 1_000_000_000));
     group.bench_function("idle", |bencher| bencher.iter(|| run(&idle)));
     group.finish();

@@ -33,14 +33,14 @@ fn batches(c: &mut Criterion) {
             let batch = builder.build();
             group.bench_function(format!("build, {}", codec.name()), |b| b.iter(|| builder.build()));
             group.bench_function(format!("check, {}", codec.name()), |b| {
-                b.iter(|| Batch::parse(black_box(batch.bytes().clone())).expect("it was just built"));
+                b.iter(|| Batch::parse(black_box(batch.bytes().clone())).expect("valid batch"));
             });
             group.bench_function(format!("read, {}", codec.name()), |b| {
                 b.iter(|| {
                     let each = batch.for_each_record(LIMIT, |record| {
                         black_box(record.headers.find(b"trial-id"));
                     });
-                    each.expect("it was just built");
+                    each.expect("valid batch");
                 });
             });
         }

@@ -101,7 +101,7 @@ fn world(wire: Wire, talk: Talk) -> World<Talker> {
         let host = world.add_host(HostSpec { name: name.to_owned(), ports, profile, config });
         world.start(host, &mut Ignore);
     }
-    world.run_until(Time(1_000_000), &mut Ignore).expect("the talkers are right");
+    world.run_until(Time(1_000_000), &mut Ignore).expect("the nodes do not fail");
     world
 }
 
@@ -122,8 +122,8 @@ fn ping_pong(criterion: &mut Criterion) {
             bencher.iter(|| {
                 let before = world.counters().messages;
                 let until = world.now() + Span::from_micros(100).times(MESSAGES);
-                world.run_until(until, &mut Ignore).expect("the talkers are right");
-                assert_eq!(world.counters().messages - before, MESSAGES, "each 100 us one message");
+                world.run_until(until, &mut Ignore).expect("the nodes do not fail");
+                assert_eq!(world.counters().messages - before, MESSAGES, "expected one message every 100 us");
             });
         });
     }
