@@ -1,17 +1,18 @@
-//! The text of a scenario: where in it something is wrong, and what, in words for people.
+//! Parses scenario files and turns parser errors into plain messages with a position.
 
 use serde::Deserialize;
 use toml::Spanned;
+use toml::de::{DeTable, DeValue};
 use trial_client::Workload;
 use trial_faults::{FaultEntry, Target};
 use trial_node::nearest;
 
 use crate::model::Scenario;
 
-/// Reads a scenario's text.
+/// Parses a scenario.
 ///
 /// # Errors
-/// Where in the text something is wrong, as an offset, and what.
+/// The byte offset and description of the first problem.
 pub(crate) fn parse(text: &str) -> Result<Scenario, (usize, String)> {
     toml::from_str(text).map_err(|error| {
         if let Some(wrong) = wrong_workload(text) {
@@ -19,16 +20,15 @@ pub(crate) fn parse(text: &str) -> Result<Scenario, (usize, String)> {
         }
         let offset = error.span().map_or(0, |span| span.start);
         if error.message() == "duplicate key" && table_at(text, offset) {
-            let what = "there is one already; each of several is written in double brackets, as in [[topic]]";
+            let what = "this table appears twice; to repeat a table, use double brackets, as in [[topic]]";
             return (offset, what.to_owned());
         }
         let offset = wrong_fault(text, offset).unwrap_or(offset);
-        (offset, of_key(key_before(text, offset), explain(error.message())))
+        (offset, of_key(key_before(text, offset).as_deref(), explain(error.message())))
     })
 }
 
-/// Where the first fault is wrong that makes no sense as a whole: the reader of the whole file only says that one does not, and
-/// points to the first of all.
+/// Finds the first invalid `[[fault]]`. The parser's own error always points at the first table in the list.
 fn wrong_fault(text: &str, offset: usize) -> Option<usize> {
     #[derive(Deserialize)]
     struct Faults {
@@ -48,30 +48,43 @@ fn wrong_fault(text: &str, offset: usize) -> Option<usize> {
     faults.list.iter().find_map(of_fault)
 }
 
-/// Whether the line at `offset` begins a table of its own.
+/// Returns true if the line at `offset` is a table header.
 fn table_at(text: &str, offset: usize) -> bool {
     let line = text.get(..offset).and_then(|before| before.rsplit('\n').next()).unwrap_or_default();
     line.trim_start().starts_with('[') || text.get(offset..).is_some_and(|rest| rest.starts_with('['))
 }
 
-/// Where a word stands, behind `from`: as the key of a value or the last of a table's name, or else anywhere.
+/// Returns the offset of the first key named `word` at or after `from`. Falls back to the first mention of
+/// `word`, then to `from`.
 pub(crate) fn place(text: &str, from: usize, word: &str) -> usize {
-    let rest = &text[from..];
-    let is_key = |at: usize| {
-        let line = rest[..at].rsplit('\n').next().unwrap_or_default();
-        let behind = rest[at + word.len()..].trim_start_matches(['"', '\'']).trim_start_matches([' ', '\t']);
-        if line.starts_with('[') {
-            return behind.starts_with(']');
-        }
-        let begins = !line.ends_with(|c: char| c.is_alphanumeric() || "_-.".contains(c));
-        begins && !line.contains('#') && behind.starts_with('=')
-    };
-    let key = rest.match_indices(word).map(|(at, _)| at).find(|at| !word.is_empty() && is_key(*at));
-    from + key.or_else(|| rest.find(word)).unwrap_or(0)
+    let keys = keys(text).into_iter().filter(|key| key.name == word && key.start >= from);
+    keys.map(|key| key.start).min().unwrap_or_else(|| from + text[from..].find(word).unwrap_or(0))
 }
 
-/// The first workload that cannot be read, if there is one: where the word is that is wrong, and the message. What a kind of workload
-/// does not know is only found once the kind is, and by then the reader of the whole file has forgotten which workload it was.
+/// A key, with its offset and the offset of its value.
+struct Key {
+    name: String,
+    start: usize,
+    value_start: usize,
+}
+
+/// Lists the keys at every depth, as far as the text parses.
+fn keys(text: &str) -> Vec<Key> {
+    let root = DeValue::Table(DeTable::parse_recoverable(text).0.into_inner());
+    let (mut pending, mut keys) = (vec![&root], Vec::new());
+    while let Some(value) = pending.pop() {
+        pending.extend(value.as_array().into_iter().flatten().map(Spanned::get_ref));
+        for (key, value) in value.as_table().into_iter().flatten() {
+            let (start, value_start) = (key.span().start, value.span().start);
+            keys.push(Key { name: key.get_ref().to_string(), start, value_start });
+            pending.push(value.get_ref());
+        }
+    }
+    keys
+}
+
+/// Finds the first invalid `[[workload]]`. Serde buffers tagged enums, so its own error has lost the
+/// position.
 fn wrong_workload(text: &str) -> Option<(usize, String)> {
     #[derive(Deserialize)]
     struct Workloads {
@@ -83,7 +96,7 @@ fn wrong_workload(text: &str) -> Option<(usize, String)> {
         let message = |table: toml::Table| Some(Workload::deserialize(table).err()?.message().to_owned());
         let (start, table) = (spanned.span().start, spanned.get_ref());
         let wrong = message(table.clone())?;
-        // Without its kind nothing is right: that comes last.
+        // Removing `kind` changes every error, so try it last.
         let (kind, others): (Vec<&String>, Vec<&String>) = table.keys().partition(|key| *key == "kind");
         let key = culprit(others.into_iter().chain(kind), &wrong, |key| {
             let mut rest = table.clone();
@@ -97,7 +110,7 @@ fn wrong_workload(text: &str) -> Option<(usize, String)> {
     })
 }
 
-/// The key whose value is the reason for an error: without it there is none, or another.
+/// Finds the key that causes an error: the first one whose removal makes the error change or go away.
 pub fn culprit<'a>(
     keys: impl IntoIterator<Item = &'a String>,
     error: &str,
@@ -106,15 +119,12 @@ pub fn culprit<'a>(
     keys.into_iter().map(String::as_str).find(|key| error_without(key).is_none_or(|other| other != error))
 }
 
-/// The key whose value begins at `offset`.
-fn key_before(text: &str, offset: usize) -> Option<&str> {
-    let line = text.get(..offset)?.rsplit('\n').next()?;
-    let key = line.trim_end().strip_suffix('=')?.trim_end().trim_end_matches(['"', '\'']);
-    let key = key.rsplit(|c: char| !(c.is_alphanumeric() || "_-.".contains(c))).next();
-    key.filter(|key| !key.is_empty())
+/// Returns the key whose value starts at `offset`.
+fn key_before(text: &str, offset: usize) -> Option<String> {
+    keys(text).into_iter().find(|key| key.start < offset && key.value_start == offset).map(|key| key.name)
 }
 
-/// The message, with the key that it is about before it.
+/// Prefixes a message with the key it concerns.
 pub fn of_key(key: Option<&str>, message: String) -> String {
     const SEVERAL: &str = "wanted exactly 1 element";
     const RATE: &str = "records per time in quotes, as in \"1000/s\" or \"3/10ms\"";
@@ -135,7 +145,7 @@ pub fn of_key(key: Option<&str>, message: String) -> String {
     }
 }
 
-/// What serde says, in plain words. It lists what it expects after an unknown field; the nearest of them is what was probably meant.
+/// Rewords a serde error, and suggests the closest name for an unknown field.
 pub fn explain(message: &str) -> String {
     if message.starts_with("unknown ") {
         let quoted: Vec<&str> = message.split('`').skip(1).step_by(2).collect();
@@ -171,7 +181,7 @@ pub fn explain(message: &str) -> String {
     format!("expected {expected}; found {found}")
 }
 
-/// The end of a message that suggests a name.
+/// Formats the "did you mean" suffix of a message.
 pub(crate) fn meant(nearest: Option<&str>) -> String {
     nearest.map_or(String::new(), |name| format!("; did you mean {name:?}?"))
 }
@@ -185,7 +195,7 @@ mod tests {
         let text =
             "# rate = 1\n[[workload]]\ntopic = \"separate\"\nconfig = { \"max.rate\" = 1 }\nrate = \"1/s\"\n";
         assert_eq!(text[place(text, 0, "rate")..].lines().next(), Some("rate = \"1/s\""));
-        assert!(text[place(text, 0, "max.rate")..].starts_with("max.rate\" = 1"));
+        assert!(text[place(text, 0, "max.rate")..].starts_with("\"max.rate\" = 1"));
         assert!(text[place(text, 0, "separate")..].starts_with("separate\"\n"));
         let table = "config = { \"super.users\" = \"\" }\n[cluster.users]\nalice = \"secret\"\n";
         assert!(table[place(table, 0, "users")..].starts_with("users]"));
@@ -194,15 +204,13 @@ mod tests {
     }
 
     #[test]
-    fn the_key_of_a_value_is_found_whatever_its_letters() {
+    fn finds_the_key_of_a_value() {
         for (text, key) in [
-            ("at = ", Some("at")),
-            ("config = { \"max.rate\" = ", Some("max.rate")),
-            ("users = { \"a→b\" = ", Some("b")),
-            ("users = { \"a→\" = ", None),
-            ("at ", None),
+            ("at = 7", Some("at")),
+            ("config = { \"größe.max\" = 7 }", Some("größe.max")),
+            ("list = [1, 7]", None),
         ] {
-            assert_eq!(key_before(text, text.len()), key, "{text}");
+            assert_eq!(key_before(text, text.find('7').unwrap()).as_deref(), key, "{text}");
         }
     }
 
