@@ -4,8 +4,9 @@ use serde::{Deserialize, Serialize};
 use trial_disk::{DiskFault, DiskPart, FailingOps};
 use trial_node::quantity::{self, format_bytes};
 
-use crate::fault::{Fault, FaultKind};
+use crate::fault::Fault;
 use crate::plan::{PlanError, value};
+use crate::syntax::FaultKind;
 use crate::target::parse_partition;
 
 /// The table of any fault of a disk. Which keys belong to which fault is checked when it becomes one.
@@ -56,19 +57,6 @@ pub(crate) fn describe(what: &DiskFault, part: &DiskPart, on: &impl std::fmt::Di
         }
         DiskFault::MisdirectedWrite => format!("misdirect the next write to a log in {part} of {on}"),
         DiskFault::FileLost { file } => format!("lose a file called {file} in {part} of {on}"),
-    }
-}
-
-/// The kind of a disk's fault.
-pub(crate) fn kind(what: &DiskFault) -> FaultKind {
-    match what {
-        DiskFault::Error(_) => FaultKind::DiskError,
-        DiskFault::Full(_) => FaultKind::DiskFull,
-        DiskFault::TornWrite => FaultKind::TornWrite,
-        DiskFault::LostFsync => FaultKind::LostFsync,
-        DiskFault::BitRot { .. } => FaultKind::BitRot,
-        DiskFault::MisdirectedWrite => FaultKind::MisdirectedWrite,
-        DiskFault::FileLost { .. } => FaultKind::FileLost,
     }
 }
 

@@ -1,4 +1,7 @@
-//! One thing that goes wrong.
+//! The faults that can be injected.
+//!
+//! To add one, add a variant to [`Fault`]. The compiler then asks for its timeline text here, its row in
+//! `syntax.rs`, and its effect in `sim/world/src/faults.rs`.
 
 use std::fmt;
 
@@ -8,11 +11,11 @@ use trial_node::quantity::{format_bandwidth, format_signed_span};
 use trial_node::{Span, TopicPartition};
 
 use crate::disk;
-use crate::target::{Hosts, ResolveError, Roles, Target, parse_partition};
+use crate::target::{Hosts, ResolveError, Roles, Target};
 
-/// One thing that goes wrong, to hosts that `T` names.
+/// A fault on the hosts that `T` names.
 ///
-/// Its `Display` is the sentence of a run's timeline.
+/// Its `Display` text appears in the timeline and is part of the trace hash.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fault<T = Target> {
     /// SIGKILL: the process dies, its page cache stays. Healing starts it again.
@@ -21,70 +24,70 @@ pub enum Fault<T = Target> {
     PowerOff(T),
     /// SIGTERM: the process stops in an orderly way. Healing starts it again, once it has stopped.
     Restart(T),
-    /// SIGSTOP: the process does nothing, its kernel still takes what arrives. Healing is SIGCONT.
+    /// SIGSTOP: the process freezes, but its kernel still accepts data. Healing is SIGCONT.
     Pause(T),
     /// Nothing gets through.
     Partition(Links<T>),
-    /// What gets through takes longer.
+    /// Messages take longer.
     LinkDelay {
-        /// Where.
+        /// The affected links.
         on: Links<T>,
-        /// How much longer each way, at least.
+        /// The extra delay in each direction.
         add: Span,
-        /// Up to how much more than that, drawn anew for each message.
+        /// The maximum further delay, drawn per message.
         jitter: Span,
     },
-    /// Links carry no more than so much, in each direction.
+    /// Links have limited bandwidth in each direction.
     LinkBandwidth {
-        /// Where.
+        /// The affected links.
         on: Links<T>,
         /// Bytes per second, at least 1.
         limit: u64,
     },
-    /// Everything that a disk does takes longer.
+    /// Every disk operation takes longer.
     SlowDisk {
-        /// Whose.
+        /// The affected hosts.
         on: T,
-        /// How many times as long, at least 1. A disk without any modelled cost stays without.
+        /// The multiplier, at least 1. It has no effect on a disk without modelled costs.
         factor: u32,
     },
     /// No fsync returns before the fault heals.
     FsyncStall(T),
-    /// The wall clock, and only that, is wrong. Healing sets it right at once, which may be a jump back.
+    /// The wall clock is wrong; the monotonic clock is not. Healing corrects it at once, possibly backwards.
     ClockSkew {
-        /// Whose.
+        /// The affected hosts.
         on: T,
-        /// By how much it jumps at first, in nanoseconds.
+        /// The initial jump, in nanoseconds.
         offset: i64,
-        /// How much faster than right it runs, in parts per million.
+        /// The drift, in parts per million.
         ppm: i32,
     },
     /// An operator moves leadership elsewhere.
     TransferLeadership(Leadership<T>),
-    /// Something is wrong with what a disk holds, or with what it does.
+    /// A disk fails or corrupts data.
     Disk {
-        /// Whose.
+        /// The affected hosts.
         on: T,
-        /// Which part of it.
+        /// The affected files.
         part: DiskPart,
-        /// What.
+        /// The kind of damage.
         what: DiskFault,
     },
-    /// Commands of the user's, for a cluster that runs elsewhere. No engine carries them out.
+    /// A user's shell commands for a real cluster. The runner executes them, not an engine.
     Exec(Commands),
 }
 
-/// What the user's shell is given, as it stands.
+/// Shell commands, passed on unchanged.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Commands {
-    /// Makes something go wrong.
+    /// Injects the fault.
     pub run: String,
-    /// Puts it right again. Without it that happens by itself, if at all.
+    /// Heals the fault.
     pub heal: Option<String>,
 }
 
 impl Commands {
-    /// Why no cluster that Trial runs itself has such faults.
+    /// The reason that engines give for refusing commands.
     pub const REFUSED: &str = "a command cannot reach a cluster that Trial runs itself; use kill, restart or another fault, or run \
                                the scenario on a real cluster (trial run --bootstrap)";
 }
@@ -98,10 +101,10 @@ impl fmt::Display for Commands {
     }
 }
 
-/// A fault whose roles have become names of hosts: what happened, and what a replay does.
+/// A fault whose roles have been resolved to host names.
 pub type ResolvedFault = Fault<Hosts>;
 
-/// Which links a fault touches. A host's link to itself is never touched.
+/// The links that a fault affects. A host's link to itself is never affected.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Links<T = Target> {
     /// Both ways between any two hosts of different groups. Hosts in no group are not touched.
@@ -118,95 +121,13 @@ pub enum Links<T = Target> {
     Into(T),
 }
 
-/// Which leadership is moved.
+/// The leadership to move.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Leadership<T = Target> {
-    /// The quorum leader gives up; the others elect one of themselves.
+    /// The quorum leader resigns, and the other voters elect a new one.
     Quorum(T),
     /// A partition goes to its preferred leader (ElectLeaders, which an admin client must send: the world does not).
     Partition(TopicPartition),
-}
-
-/// A fault's kind, as TOML and the nemesis name it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-#[allow(missing_docs, reason = "as in Fault")]
-pub enum FaultKind {
-    Kill,
-    PowerOff,
-    Restart,
-    Pause,
-    Partition,
-    LinkDelay,
-    LinkBandwidth,
-    SlowDisk,
-    FsyncStall,
-    ClockSkew,
-    TransferLeadership,
-    DiskError,
-    DiskFull,
-    TornWrite,
-    LostFsync,
-    BitRot,
-    MisdirectedWrite,
-    FileLost,
-    Exec,
-}
-
-impl FaultKind {
-    /// Every kind there is.
-    pub const ALL: [FaultKind; 19] = [
-        FaultKind::Kill,
-        FaultKind::PowerOff,
-        FaultKind::Restart,
-        FaultKind::Pause,
-        FaultKind::Partition,
-        FaultKind::LinkDelay,
-        FaultKind::LinkBandwidth,
-        FaultKind::SlowDisk,
-        FaultKind::FsyncStall,
-        FaultKind::ClockSkew,
-        FaultKind::TransferLeadership,
-        FaultKind::DiskError,
-        FaultKind::DiskFull,
-        FaultKind::TornWrite,
-        FaultKind::LostFsync,
-        FaultKind::BitRot,
-        FaultKind::MisdirectedWrite,
-        FaultKind::FileLost,
-        FaultKind::Exec,
-    ];
-
-    /// Whether a replica may lose what it had synced, or its directory until somebody repairs it.
-    pub fn harms_disks(self) -> bool {
-        use FaultKind::{BitRot, DiskError, DiskFull, FileLost, LostFsync, MisdirectedWrite, TornWrite};
-        matches!(self, DiskError | DiskFull | TornWrite | LostFsync | BitRot | MisdirectedWrite | FileLost)
-    }
-
-    /// Its name in TOML.
-    pub fn name(self) -> &'static str {
-        match self {
-            FaultKind::Kill => "kill",
-            FaultKind::PowerOff => "power_off",
-            FaultKind::Restart => "restart",
-            FaultKind::Pause => "pause",
-            FaultKind::Partition => "partition",
-            FaultKind::LinkDelay => "link_delay",
-            FaultKind::LinkBandwidth => "link_bandwidth",
-            FaultKind::SlowDisk => "slow_disk",
-            FaultKind::FsyncStall => "fsync_stall",
-            FaultKind::ClockSkew => "clock_skew",
-            FaultKind::TransferLeadership => "transfer_leadership",
-            FaultKind::DiskError => "disk_error",
-            FaultKind::DiskFull => "disk_full",
-            FaultKind::TornWrite => "torn_write",
-            FaultKind::LostFsync => "lost_fsync",
-            FaultKind::BitRot => "bit_rot",
-            FaultKind::MisdirectedWrite => "misdirected_write",
-            FaultKind::FileLost => "file_lost",
-            FaultKind::Exec => "exec",
-        }
-    }
 }
 
 impl<T> Links<T> {
@@ -221,8 +142,8 @@ impl<T> Links<T> {
 }
 
 impl Links<Hosts> {
-    /// The directed links, each from one host to another, among hosts that are numbered from 0 to `hosts` - 1 and that `find`
-    /// knows by name. A link between hosts that two groups name appears as often.
+    /// Lists the affected links as (from, to) pairs of host numbers below `hosts`. A link that several groups
+    /// select appears once for each.
     pub fn directed(&self, hosts: u32, find: impl Fn(&str) -> Option<u32>) -> Vec<(u32, u32)> {
         let ids = |hosts: &Hosts| hosts.names().iter().filter_map(|name| find(name)).collect::<Vec<_>>();
         let others = |ids: &[u32]| (0..hosts).filter(|id| !ids.contains(id)).collect::<Vec<_>>();
@@ -251,10 +172,10 @@ impl Links<Hosts> {
 }
 
 impl<T> Fault<T> {
-    /// The same fault with every target replaced by what `f` makes of it, in the order in which the fault holds them.
+    /// Replaces every target with the result of `f`, in order.
     ///
     /// # Errors
-    /// The first of `f`.
+    /// The first error from `f`.
     pub fn map<U, E>(&self, mut f: impl FnMut(&T) -> Result<U, E>) -> Result<Fault<U>, E> {
         Ok(match self {
             Fault::Kill(on) => Fault::Kill(f(on)?),
@@ -284,26 +205,7 @@ impl<T> Fault<T> {
         })
     }
 
-    /// Its kind.
-    pub fn kind(&self) -> FaultKind {
-        match self {
-            Fault::Kill(_) => FaultKind::Kill,
-            Fault::PowerOff(_) => FaultKind::PowerOff,
-            Fault::Restart(_) => FaultKind::Restart,
-            Fault::Pause(_) => FaultKind::Pause,
-            Fault::Partition(_) => FaultKind::Partition,
-            Fault::LinkDelay { .. } => FaultKind::LinkDelay,
-            Fault::LinkBandwidth { .. } => FaultKind::LinkBandwidth,
-            Fault::SlowDisk { .. } => FaultKind::SlowDisk,
-            Fault::FsyncStall(_) => FaultKind::FsyncStall,
-            Fault::ClockSkew { .. } => FaultKind::ClockSkew,
-            Fault::TransferLeadership(_) => FaultKind::TransferLeadership,
-            Fault::Disk { what, .. } => disk::kind(what),
-            Fault::Exec(_) => FaultKind::Exec,
-        }
-    }
-
-    /// Whether the fault is over as soon as it has happened: there is nothing to heal.
+    /// Returns true if the fault has no duration and so nothing to heal.
     pub fn is_instant(&self) -> bool {
         match self {
             Fault::TransferLeadership(_) => true,
@@ -314,11 +216,11 @@ impl<T> Fault<T> {
 }
 
 impl Fault<Target> {
-    /// The fault with names instead of roles, as the roles are played now.
+    /// Replaces roles with the hosts that currently hold them.
     ///
     /// # Errors
-    /// [`ResolveError`]: a name or index that does not exist is a wrong plan; a role that nobody plays now
-    /// ([`ResolveError::Vacant`]) means that there is nothing to inject.
+    /// [`ResolveError`]. An unknown name or index is a mistake in the plan; [`ResolveError::Vacant`] only
+    /// means that there is nothing to inject.
     pub fn resolve(&self, roles: &impl Roles) -> Result<ResolvedFault, ResolveError> {
         self.map(|target| target.resolve(roles))
     }
@@ -336,7 +238,7 @@ impl Fault<Target> {
 }
 
 impl ResolvedFault {
-    /// The names of all hosts that the fault mentions, sorted, each once: the timeline's lanes that it is drawn in.
+    /// The sorted, distinct names of all hosts that the fault mentions.
     pub fn hosts(&self) -> Hosts {
         let mut names = Vec::new();
         let walked: Result<Fault<()>, std::convert::Infallible> = self.map(|hosts| {
@@ -394,35 +296,6 @@ impl<T: fmt::Display> fmt::Display for Fault<T> {
             }
             Fault::Disk { on, part, what } => f.write_str(&disk::describe(what, part, on)),
             Fault::Exec(commands) => commands.fmt(f),
-        }
-    }
-}
-
-/// How a leadership is written: `{ quorum = <target> }` or `{ partition = "orders-0" }`.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) enum LeadershipForm<T> {
-    #[serde(rename = "quorum")]
-    Quorum(T),
-    #[serde(rename = "partition")]
-    Partition(String),
-}
-
-impl<T> TryFrom<LeadershipForm<T>> for Leadership<T> {
-    type Error = String;
-
-    fn try_from(form: LeadershipForm<T>) -> Result<Self, String> {
-        Ok(match form {
-            LeadershipForm::Quorum(on) => Leadership::Quorum(on),
-            LeadershipForm::Partition(text) => Leadership::Partition(parse_partition(&text)?),
-        })
-    }
-}
-
-impl<T> From<Leadership<T>> for LeadershipForm<T> {
-    fn from(leadership: Leadership<T>) -> Self {
-        match leadership {
-            Leadership::Quorum(on) => LeadershipForm::Quorum(on),
-            Leadership::Partition(tp) => LeadershipForm::Partition(tp.to_string()),
         }
     }
 }

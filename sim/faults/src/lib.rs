@@ -12,10 +12,12 @@ mod disk;
 mod fault;
 mod nemesis;
 mod plan;
+mod syntax;
 mod target;
 
-pub use fault::{Commands, Fault, FaultKind, Leadership, Links, ResolvedFault};
+pub use fault::{Commands, Fault, Leadership, Links, ResolvedFault};
 pub use nemesis::{Nemesis, NemesisError};
 pub use plan::{FaultEntry, FaultPlan, Moment, PlanError, Repeats, What};
+pub use syntax::FaultKind;
 pub use target::{Hosts, ResolveError, Roles, Target, parse_partition};
 pub use trial_disk::{DiskFault, DiskPart, FailingOps};

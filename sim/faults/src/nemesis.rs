@@ -3,8 +3,9 @@
 use trial_disk::{DiskFault, DiskPart, FailingOps};
 use trial_node::{Rng, Span};
 
-use crate::fault::{Fault, FaultKind, Leadership, Links};
+use crate::fault::{Fault, Leadership, Links};
 use crate::plan::{FaultEntry, FaultPlan};
+use crate::syntax::FaultKind;
 use crate::target::Target;
 
 /// What kind of trouble to make. The plan is data like any other: it can be replayed, edited and shrunk.

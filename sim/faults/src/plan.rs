@@ -1,10 +1,10 @@
 //! A fault plan: faults with their times, in the form of a scenario's `[[fault]]` tables.
 
 use serde::{Deserialize, Serialize};
-use trial_node::{Span, Time, quantity};
+use trial_node::{Span, Time};
 
-use crate::disk::{self, DiskForm};
-use crate::fault::{Commands, Fault, FaultKind, Leadership, LeadershipForm, Links};
+use crate::fault::Fault;
+use crate::syntax::{EntryForm, FaultKind};
 use crate::target::{Hosts, Target};
 
 /// One fault of a plan: what, when, for how long, how often.
@@ -22,22 +22,23 @@ use crate::target::{Hosts, Target};
     bound(deserialize = "T: Deserialize<'de>", serialize = "T: Clone + Serialize")
 )]
 pub struct FaultEntry<T = Target> {
-    /// When it is injected first, from the start of the run.
+    /// The time of the first injection, from the start of the run.
     pub at: Span,
-    /// What goes wrong.
+    /// The fault to inject.
     pub fault: Fault<T>,
-    /// How long until it heals. Without it, it never does; a restart starts again as soon as it has stopped.
+    /// The time until it heals. `None` means never, except that a restart continues as soon as the process
+    /// has stopped.
     pub lasts: Option<Span>,
-    /// Injected how often in all, at least once, and how long from one injection to the next.
+    /// The repetition schedule, if any.
     pub repeats: Option<Repeats>,
 }
 
 /// A fault that is injected several times.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Repeats {
-    /// From one injection to the next. Not shorter than the fault lasts.
+    /// The interval between injections; at least as long as the fault lasts.
     pub every: Span,
-    /// How often in all, at least 1.
+    /// The total number of injections, at least 1.
     pub times: u32,
 }
 
@@ -50,20 +51,20 @@ pub struct FaultPlan<T = Target> {
     pub entries: Vec<FaultEntry<T>>,
 }
 
-/// Something to do at one instant of a run.
+/// A scheduled injection or healing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Moment {
-    /// When.
+    /// The scheduled time.
     pub at: Time,
-    /// Which entry of the plan.
+    /// The index of the plan entry.
     pub entry: usize,
-    /// Which of its injections, from 0.
+    /// The repetition, counted from 0.
     pub repetition: u32,
-    /// What to do.
+    /// The action to take.
     pub what: What,
 }
 
-/// What to do with an injection.
+/// The action of a [`Moment`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum What {
     /// Heal what was injected.
@@ -72,18 +73,18 @@ pub enum What {
     Inject,
 }
 
-/// A `[[fault]]` table that makes no sense.
+/// An invalid `[[fault]]` table.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PlanError {
-    /// It names no fault.
-    #[error("no fault: one of {}", FaultKind::ALL.map(FaultKind::name).join(", "))]
+    /// The table names no fault.
+    #[error("this table names no fault; add one of {}", FaultKind::ALL.map(FaultKind::name).join(", "))]
     NoFault,
-    /// It names several.
+    /// The table names several faults.
     #[error("{first} and {second} in one fault: give each its own [[fault]] table")]
     TwoFaults {
-        /// One.
+        /// The first fault's key.
         first: &'static str,
-        /// Another.
+        /// The second fault's key.
         second: &'static str,
     },
     /// `every` without `times`, or the other way round.
@@ -94,7 +95,7 @@ pub enum PlanError {
     Value {
         /// The key.
         key: &'static str,
-        /// What is wrong, and what would be right.
+        /// The problem and its fix.
         what: String,
     },
 }
@@ -113,8 +114,7 @@ impl<T> FaultEntry<T> {
 }
 
 impl<T> FaultPlan<T> {
-    /// Everything that there is to do, in order of time. At one instant what heals comes first; after that the order is
-    /// that of the plan.
+    /// Lists all injections and healings by time. Ties go to healings, then follow plan order.
     pub fn schedule(&self) -> Vec<Moment> {
         let mut moments = Vec::new();
         for (entry, fault) in self.entries.iter().enumerate() {
@@ -143,14 +143,14 @@ impl<T> FaultPlan<T> {
         moments
     }
 
-    /// When the last fault heals; what lasts for ever does not count. Zero for an empty plan.
+    /// The time of the last injection or healing; zero for an empty plan.
     pub fn last_heal(&self) -> Time {
         self.schedule().last().map_or(Time::ZERO, |moment| moment.at)
     }
 }
 
 impl<T: Clone + Serialize> FaultPlan<T> {
-    /// The plan as people write it: each fault in one line of its `[[fault]]` table.
+    /// Formats the plan as `[[fault]]` tables, with each fault on one line.
     pub fn to_toml(&self) -> String {
         let mut text = String::new();
         for entry in &self.entries {
@@ -179,209 +179,16 @@ impl From<FaultPlan<Hosts>> for FaultPlan<Target> {
     }
 }
 
-/// The table as it is written: the fault's kind is a key beside its times.
-#[derive(Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields, bound(deserialize = "T: Deserialize<'de>", serialize = "T: Clone + Serialize"))]
-struct EntryForm<T> {
-    #[serde(with = "quantity::span")]
-    at: Span,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    kill: Option<T>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    power_off: Option<T>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    restart: Option<T>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pause: Option<T>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    partition: Option<Links<T>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    link_delay: Option<LinkDelayForm<T>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    link_bandwidth: Option<LinkBandwidthForm<T>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    slow_disk: Option<SlowDiskForm<T>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    fsync_stall: Option<T>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    clock_skew: Option<ClockSkewForm<T>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    transfer_leadership: Option<LeadershipForm<T>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    disk_error: Option<DiskForm<T>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    disk_full: Option<DiskForm<T>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    torn_write: Option<DiskForm<T>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    lost_fsync: Option<DiskForm<T>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    bit_rot: Option<DiskForm<T>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    misdirected_write: Option<DiskForm<T>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    file_lost: Option<DiskForm<T>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    exec: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    heal: Option<String>,
-    #[serde(
-        rename = "for",
-        default,
-        with = "quantity::span::option",
-        skip_serializing_if = "Option::is_none"
-    )]
-    lasts: Option<Span>,
-    #[serde(default, with = "quantity::span::option", skip_serializing_if = "Option::is_none")]
-    every: Option<Span>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    times: Option<u32>,
-}
-
-#[derive(Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct LinkDelayForm<T> {
-    on: Links<T>,
-    #[serde(with = "quantity::span")]
-    add: Span,
-    #[serde(default, with = "quantity::span", skip_serializing_if = "is_zero")]
-    jitter: Span,
-}
-
-#[derive(Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct LinkBandwidthForm<T> {
-    on: Links<T>,
-    #[serde(with = "quantity::bandwidth")]
-    limit: u64,
-}
-
-#[derive(Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct SlowDiskForm<T> {
-    on: T,
-    factor: u32,
-}
-
-#[derive(Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct ClockSkewForm<T> {
-    on: T,
-    #[serde(default, with = "quantity::signed_span", skip_serializing_if = "is_none")]
-    offset: i64,
-    #[serde(default, skip_serializing_if = "is_right")]
-    ppm: i32,
-}
-
-fn is_zero(span: &Span) -> bool {
-    *span == Span::ZERO
-}
-
-fn is_none(offset: &i64) -> bool {
-    *offset == 0
-}
-
-fn is_right(ppm: &i32) -> bool {
-    *ppm == 0
-}
-
-impl<T> EntryForm<T> {
-    /// The table without any fault.
-    fn bare(at: Span, lasts: Option<Span>, repeats: Option<Repeats>) -> Self {
-        EntryForm {
-            at,
-            kill: None,
-            power_off: None,
-            restart: None,
-            pause: None,
-            partition: None,
-            link_delay: None,
-            link_bandwidth: None,
-            slow_disk: None,
-            fsync_stall: None,
-            clock_skew: None,
-            transfer_leadership: None,
-            disk_error: None,
-            disk_full: None,
-            torn_write: None,
-            lost_fsync: None,
-            bit_rot: None,
-            misdirected_write: None,
-            file_lost: None,
-            exec: None,
-            heal: None,
-            lasts,
-            every: repeats.map(|r| r.every),
-            times: repeats.map(|r| r.times),
-        }
-    }
-}
-
 pub(crate) fn value(key: &'static str, what: impl Into<String>) -> PlanError {
     PlanError::Value { key, what: what.into() }
-}
-
-fn checked_links<T>(key: &'static str, on: Links<T>) -> Result<Links<T>, PlanError> {
-    match &on {
-        Links::Between(groups) if groups.len() < 2 => {
-            Err(value(key, "between needs at least two groups, as in between = [\"broker-1\", \"broker-2\"]"))
-        }
-        _ => Ok(on),
-    }
 }
 
 impl<T> TryFrom<EntryForm<T>> for FaultEntry<T> {
     type Error = PlanError;
 
-    fn try_from(form: EntryForm<T>) -> Result<Self, PlanError> {
-        let delay = form.link_delay.map(|d| -> Result<_, PlanError> {
-            Ok(Fault::LinkDelay { on: checked_links("link_delay", d.on)?, add: d.add, jitter: d.jitter })
-        });
-        let bandwidth = form.link_bandwidth.map(|b| -> Result<_, PlanError> {
-            Ok(Fault::LinkBandwidth { on: checked_links("link_bandwidth", b.on)?, limit: b.limit })
-        });
-        let slow = form.slow_disk.map(|s| match s.factor {
-            0 => Err(value("slow_disk", "factor must be at least 1")),
-            factor => Ok(Fault::SlowDisk { on: s.on, factor }),
-        });
-        let skew = form.clock_skew.map(|c| match (c.offset, c.ppm) {
-            (0, 0) => Err(value("clock_skew", "give offset, ppm or both, as in offset = \"-5s\"")),
-            (offset, ppm) if ppm > -1_000_000 => Ok(Fault::ClockSkew { on: c.on, offset, ppm }),
-            _ => Err(value("clock_skew", "ppm must be above -1000000: clocks do not run backwards")),
-        });
-        let transfer = form.transfer_leadership.map(Leadership::try_from).transpose();
-        let transfer = transfer.map_err(|what| value("transfer_leadership", what))?;
-        let disk =
-            |kind: FaultKind, form: Option<DiskForm<T>>| form.map(|form| form.checked(kind)).transpose();
-        let partition = form.partition.map(|on| checked_links("partition", on)).transpose()?;
-        if form.exec.as_ref().is_some_and(|run| run.trim().is_empty()) {
-            return Err(value("exec", "write a command, as in exec = \"kubectl delete pod kafka-1\""));
-        }
-        let exec = form.exec.map(|run| Commands { run, heal: form.heal.clone() });
-        let mut faults = [
-            form.kill.map(Fault::Kill),
-            form.power_off.map(Fault::PowerOff),
-            form.restart.map(Fault::Restart),
-            form.pause.map(Fault::Pause),
-            partition.map(Fault::Partition),
-            delay.transpose()?,
-            bandwidth.transpose()?,
-            slow.transpose()?,
-            form.fsync_stall.map(Fault::FsyncStall),
-            skew.transpose()?,
-            transfer.map(Fault::TransferLeadership),
-            disk(FaultKind::DiskError, form.disk_error)?,
-            disk(FaultKind::DiskFull, form.disk_full)?,
-            disk(FaultKind::TornWrite, form.torn_write)?,
-            disk(FaultKind::LostFsync, form.lost_fsync)?,
-            disk(FaultKind::BitRot, form.bit_rot)?,
-            disk(FaultKind::MisdirectedWrite, form.misdirected_write)?,
-            disk(FaultKind::FileLost, form.file_lost)?,
-            exec.map(Fault::Exec),
-        ]
-        .into_iter()
-        .flatten();
-        let fault = faults.next().ok_or(PlanError::NoFault)?;
+    fn try_from(mut form: EntryForm<T>) -> Result<Self, PlanError> {
+        let mut faults = form.take_faults()?.into_iter();
+        let mut fault = faults.next().ok_or(PlanError::NoFault)?;
         if let Some(other) = faults.next() {
             return Err(PlanError::TwoFaults { first: fault.kind().name(), second: other.kind().name() });
         }
@@ -399,11 +206,11 @@ impl<T> TryFrom<EntryForm<T>> for FaultEntry<T> {
                 return Err(value("every", "must not be shorter than for"));
             }
         }
-        match (&form.heal, &fault) {
+        match (form.heal, &mut fault) {
             (None, _) => {}
-            (Some(_), Fault::Exec(_)) if form.lasts.is_some() => {}
+            (heal, Fault::Exec(commands)) if form.lasts.is_some() => commands.heal = heal,
             (Some(_), Fault::Exec(_)) => {
-                return Err(value("heal", "say after how long it comes, as in for = \"10s\""));
+                return Err(value("heal", "needs a duration, as in for = \"10s\""));
             }
             (Some(_), fault) => {
                 let what =
@@ -412,7 +219,7 @@ impl<T> TryFrom<EntryForm<T>> for FaultEntry<T> {
             }
         }
         if fault.is_instant() && form.lasts.is_some() {
-            return Err(value("for", "this fault is over at once: leave it out"));
+            return Err(value("for", "this fault has no duration; remove `for`"));
         }
         Ok(FaultEntry { at: form.at, fault, lasts: form.lasts, repeats })
     }
@@ -420,33 +227,8 @@ impl<T> TryFrom<EntryForm<T>> for FaultEntry<T> {
 
 impl<T> From<FaultEntry<T>> for EntryForm<T> {
     fn from(entry: FaultEntry<T>) -> Self {
-        let mut form = EntryForm::bare(entry.at, entry.lasts, entry.repeats);
-        match entry.fault {
-            Fault::Kill(on) => form.kill = Some(on),
-            Fault::PowerOff(on) => form.power_off = Some(on),
-            Fault::Restart(on) => form.restart = Some(on),
-            Fault::Pause(on) => form.pause = Some(on),
-            Fault::Partition(on) => form.partition = Some(on),
-            Fault::LinkDelay { on, add, jitter } => form.link_delay = Some(LinkDelayForm { on, add, jitter }),
-            Fault::LinkBandwidth { on, limit } => form.link_bandwidth = Some(LinkBandwidthForm { on, limit }),
-            Fault::SlowDisk { on, factor } => form.slow_disk = Some(SlowDiskForm { on, factor }),
-            Fault::FsyncStall(on) => form.fsync_stall = Some(on),
-            Fault::ClockSkew { on, offset, ppm } => form.clock_skew = Some(ClockSkewForm { on, offset, ppm }),
-            Fault::TransferLeadership(leadership) => form.transfer_leadership = Some(leadership.into()),
-            Fault::Disk { on, part, what } => {
-                let place = match disk::kind(&what) {
-                    FaultKind::DiskFull => &mut form.disk_full,
-                    FaultKind::TornWrite => &mut form.torn_write,
-                    FaultKind::LostFsync => &mut form.lost_fsync,
-                    FaultKind::BitRot => &mut form.bit_rot,
-                    FaultKind::MisdirectedWrite => &mut form.misdirected_write,
-                    FaultKind::FileLost => &mut form.file_lost,
-                    _ => &mut form.disk_error,
-                };
-                *place = Some(DiskForm::of(on, part, what));
-            }
-            Fault::Exec(Commands { run, heal }) => (form.exec, form.heal) = (Some(run), heal),
-        }
-        form
+        let heal = if let Fault::Exec(commands) = &entry.fault { commands.heal.clone() } else { None };
+        let (every, times) = entry.repeats.map(|repeats| (repeats.every, repeats.times)).unzip();
+        EntryForm { heal, lasts: entry.lasts, every, times, ..EntryForm::new(entry.at, entry.fault) }
     }
 }

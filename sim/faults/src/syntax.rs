@@ -1,0 +1,349 @@
+//! The `[[fault]]` syntax: one row per fault, with its key, documentation and conversion to and from TOML.
+
+use serde::{Deserialize, Serialize};
+use trial_disk::DiskFault;
+use trial_node::{Span, quantity};
+
+use crate::disk::DiskForm;
+use crate::fault::{Commands, Fault, Leadership, Links};
+use crate::plan::{PlanError, value};
+use crate::target::parse_partition;
+
+/// Derives [`FaultKind`] and [`EntryForm`] from the table below. The `write` patterns form one `match`, so a
+/// [`Fault`] without a row does not compile.
+macro_rules! faults {
+    ($(
+        $(#[doc = $doc:literal])+
+        $kind:ident {
+            $key:ident: $form:ty,
+            example: $example:literal,
+            read: $parsed:pat => $read:expr,
+            write: $fault:pat => $write:expr,
+        }
+    )*) => {
+        /// The kind of a fault, named after its key in a scenario file.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+        #[serde(rename_all = "snake_case")]
+        pub enum FaultKind {
+            $( $(#[doc = $doc])+ $kind, )*
+        }
+
+        impl FaultKind {
+            /// Every kind.
+            pub const ALL: [FaultKind; [$($example),*].len()] = [$(FaultKind::$kind),*];
+
+            /// The key in a scenario file.
+            pub fn name(self) -> &'static str {
+                match self { $(FaultKind::$kind => stringify!($key),)* }
+            }
+
+            /// An example value for the key; `T` stands for a target.
+            pub fn example(self) -> &'static str {
+                match self { $(FaultKind::$kind => $example,)* }
+            }
+
+            /// The description in the manual.
+            pub fn about(self) -> &'static str {
+                match self { $(FaultKind::$kind => concat!($($doc),+).trim(),)* }
+            }
+        }
+
+        impl<T> Fault<T> {
+            /// The kind of this fault.
+            #[allow(unused_variables, reason = "the patterns are shared with `EntryForm::new`")]
+            pub fn kind(&self) -> FaultKind {
+                match self { $($fault => FaultKind::$kind,)* }
+            }
+        }
+
+        /// A `[[fault]]` table as written: the fault's key stands next to its timing.
+        #[derive(Clone, Serialize, Deserialize)]
+        #[serde(deny_unknown_fields)]
+        #[serde(bound(deserialize = "T: Deserialize<'de>", serialize = "T: Clone + Serialize"))]
+        pub(crate) struct EntryForm<T> {
+            #[serde(with = "quantity::span")]
+            pub at: Span,
+            $( #[serde(skip_serializing_if = "Option::is_none")] pub $key: Option<$form>, )*
+            #[serde(skip_serializing_if = "Option::is_none")]
+            pub heal: Option<String>,
+            #[serde(rename = "for")]
+            #[serde(default, with = "quantity::span::option", skip_serializing_if = "Option::is_none")]
+            pub lasts: Option<Span>,
+            #[serde(default, with = "quantity::span::option", skip_serializing_if = "Option::is_none")]
+            pub every: Option<Span>,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            pub times: Option<u32>,
+        }
+
+        impl<T> EntryForm<T> {
+            pub(crate) fn new(at: Span, fault: Fault<T>) -> Self {
+                let mut form = Self { at, $($key: None,)* heal: None, lasts: None, every: None, times: None };
+                match fault { $($fault => form.$key = Some($write),)* }
+                form
+            }
+
+            /// Validates and removes every fault that the table names.
+            pub(crate) fn take_faults(&mut self) -> Result<Vec<Fault<T>>, PlanError> {
+                let mut faults = Vec::new();
+                $( if let Some($parsed) = self.$key.take() { faults.push($read); } )*
+                Ok(faults)
+            }
+        }
+    };
+}
+
+faults! {
+    /// The process dies (SIGKILL); the page cache survives.
+    Kill {
+        kill: T,
+        example: "T",
+        read: on => Fault::Kill(on),
+        write: Fault::Kill(on) => on,
+    }
+    /// The machine loses power. Unsynced data is lost or torn, and peers hear nothing.
+    PowerOff {
+        power_off: T,
+        example: "T",
+        read: on => Fault::PowerOff(on),
+        write: Fault::PowerOff(on) => on,
+    }
+    /// The process gets SIGTERM, shuts down cleanly and starts again.
+    Restart {
+        restart: T,
+        example: "T",
+        read: on => Fault::Restart(on),
+        write: Fault::Restart(on) => on,
+    }
+    /// The process freezes (SIGSTOP).
+    Pause {
+        pause: T,
+        example: "T",
+        read: on => Fault::Pause(on),
+        write: Fault::Pause(on) => on,
+    }
+    /// Nothing gets through. `around = T` and `between = [T, T]` cut both directions; `out_of = T` and
+    /// `into = T` cut one.
+    Partition {
+        partition: Links<T>,
+        example: "{ around = T }",
+        read: on => Fault::Partition(checked_links("partition", on)?),
+        write: Fault::Partition(on) => on,
+    }
+    /// Messages take longer. `on` selects links as in `partition`.
+    LinkDelay {
+        link_delay: LinkDelayForm<T>,
+        example: r#"{ on = { around = T }, add = "50ms", jitter = "10ms" }"#,
+        read: LinkDelayForm { on, add, jitter } =>
+            Fault::LinkDelay { on: checked_links("link_delay", on)?, add, jitter },
+        write: Fault::LinkDelay { on, add, jitter } => LinkDelayForm { on, add, jitter },
+    }
+    /// Links carry at most `limit` in each direction. `on` selects links as in `partition`.
+    LinkBandwidth {
+        link_bandwidth: LinkBandwidthForm<T>,
+        example: r#"{ on = { around = T }, limit = "10MB/s" }"#,
+        read: LinkBandwidthForm { on, limit } =>
+            Fault::LinkBandwidth { on: checked_links("link_bandwidth", on)?, limit },
+        write: Fault::LinkBandwidth { on, limit } => LinkBandwidthForm { on, limit },
+    }
+    /// Every disk cost set in `[machine]` is multiplied by `factor`.
+    SlowDisk {
+        slow_disk: SlowDiskForm<T>,
+        example: "{ on = T, factor = 10 }",
+        read: SlowDiskForm { on, factor } => match factor {
+            0 => return Err(value("slow_disk", "factor must be at least 1")),
+            _ => Fault::SlowDisk { on, factor },
+        },
+        write: Fault::SlowDisk { on, factor } => SlowDiskForm { on, factor },
+    }
+    /// No fsync returns. A broker is single-threaded, so it stalls at its next fsync.
+    FsyncStall {
+        fsync_stall: T,
+        example: "T",
+        read: on => Fault::FsyncStall(on),
+        write: Fault::FsyncStall(on) => on,
+    }
+    /// The wall clock jumps by `offset` and drifts by `ppm` parts per million.
+    ClockSkew {
+        clock_skew: ClockSkewForm<T>,
+        example: r#"{ on = T, offset = "5s", ppm = 200 }"#,
+        read: ClockSkewForm { on, offset, ppm } => match (offset, ppm) {
+            (0, 0) => return Err(value("clock_skew", "give offset, ppm or both, as in offset = \"-5s\"")),
+            (_, -999_999..) => Fault::ClockSkew { on, offset, ppm },
+            _ => return Err(value("clock_skew", "ppm must be above -1000000: clocks do not run backwards")),
+        },
+        write: Fault::ClockSkew { on, offset, ppm } => ClockSkewForm { on, offset, ppm },
+    }
+    /// A preferred leader election runs. With `{ quorum = "controller" }`, the quorum leader resigns.
+    TransferLeadership {
+        transfer_leadership: LeadershipForm<T>,
+        example: r#"{ partition = "orders-0" }"#,
+        read: form =>
+            Fault::TransferLeadership(form.try_into().map_err(|why| value("transfer_leadership", why))?),
+        write: Fault::TransferLeadership(leadership) => leadership.into(),
+    }
+    /// The listed operations (by default all) fail with EIO. A broker with one log directory stops and
+    /// needs a `restart`.
+    DiskError {
+        disk_error: DiskForm<T>,
+        example: r#"{ on = T, ops = ["read", "write", "sync"] }"#,
+        read: form => form.checked(FaultKind::DiskError)?,
+        write: Fault::Disk { on, part, what: what @ DiskFault::Error(_) } => DiskForm::of(on, part, what),
+    }
+    /// Writes beyond `capacity` fail with ENOSPC; without it, the disk is full at once. The broker reacts
+    /// as it does to `disk_error`.
+    DiskFull {
+        disk_full: DiskForm<T>,
+        example: r#"{ on = T, capacity = "64MB" }"#,
+        read: form => form.checked(FaultKind::DiskFull)?,
+        write: Fault::Disk { on, part, what: what @ DiskFault::Full(_) } => DiskForm::of(on, part, what),
+    }
+    /// On power loss, each unsynced sector independently survives or is lost.
+    TornWrite {
+        torn_write: DiskForm<T>,
+        example: "{ on = T }",
+        read: form => form.checked(FaultKind::TornWrite)?,
+        write: Fault::Disk { on, part, what: what @ DiskFault::TornWrite } => DiskForm::of(on, part, what),
+    }
+    /// Fsync reports success but does nothing. A power loss takes everything since the last real fsync.
+    LostFsync {
+        lost_fsync: DiskForm<T>,
+        example: "{ on = T }",
+        read: form => form.checked(FaultKind::LostFsync)?,
+        write: Fault::Disk { on, part, what: what @ DiskFault::LostFsync } => DiskForm::of(on, part, what),
+    }
+    /// Bits flip in a file on the device. `file` is a name or a suffix. Takes no `for`.
+    BitRot {
+        bit_rot: DiskForm<T>,
+        example: r#"{ on = T, file = "log", bits = 1 }"#,
+        read: form => form.checked(FaultKind::BitRot)?,
+        write: Fault::Disk { on, part, what: what @ DiskFault::BitRot { .. } } => DiskForm::of(on, part, what),
+    }
+    /// The next segment write lands elsewhere in a segment of the same folder and leaves zeros in its
+    /// place. Takes no `for`.
+    MisdirectedWrite {
+        misdirected_write: DiskForm<T>,
+        example: "{ on = T }",
+        read: form => form.checked(FaultKind::MisdirectedWrite)?,
+        write: Fault::Disk { on, part, what: what @ DiskFault::MisdirectedWrite } => DiskForm::of(on, part, what),
+    }
+    /// A file disappears, except for a process that has it open. `"*"` removes all files, like a replaced
+    /// disk. Takes no `for`.
+    FileLost {
+        file_lost: DiskForm<T>,
+        example: r#"{ on = T, file = "log" }"#,
+        read: form => form.checked(FaultKind::FileLost)?,
+        write: Fault::Disk { on, part, what: what @ DiskFault::FileLost { .. } } => DiskForm::of(on, part, what),
+    }
+    /// A shell command runs; `heal` names the command that undoes it. Only on a real cluster.
+    Exec {
+        exec: String,
+        example: r#""kubectl delete pod kafka-1""#,
+        read: run => match run.trim() {
+            "" => return Err(value("exec", "write a command, as in exec = \"kubectl delete pod kafka-1\"")),
+            _ => Fault::Exec(Commands { run, heal: None }),
+        },
+        write: Fault::Exec(commands) => commands.run,
+    }
+}
+
+impl FaultKind {
+    /// Returns true if the fault can destroy synced data or take a log directory offline.
+    pub fn harms_disks(self) -> bool {
+        use FaultKind::{BitRot, DiskError, DiskFull, FileLost, LostFsync, MisdirectedWrite, TornWrite};
+        matches!(self, DiskError | DiskFull | TornWrite | LostFsync | BitRot | MisdirectedWrite | FileLost)
+    }
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct LinkDelayForm<T> {
+    on: Links<T>,
+    #[serde(with = "quantity::span")]
+    add: Span,
+    #[serde(default, with = "quantity::span", skip_serializing_if = "is_default")]
+    jitter: Span,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct LinkBandwidthForm<T> {
+    on: Links<T>,
+    #[serde(with = "quantity::bandwidth")]
+    limit: u64,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct SlowDiskForm<T> {
+    on: T,
+    factor: u32,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ClockSkewForm<T> {
+    on: T,
+    #[serde(default, with = "quantity::signed_span", skip_serializing_if = "is_default")]
+    offset: i64,
+    #[serde(default, skip_serializing_if = "is_default")]
+    ppm: i32,
+}
+
+/// Either `{ quorum = <target> }` or `{ partition = "orders-0" }`.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum LeadershipForm<T> {
+    #[serde(rename = "quorum")]
+    Quorum(T),
+    #[serde(rename = "partition")]
+    Partition(String),
+}
+
+impl<T> TryFrom<LeadershipForm<T>> for Leadership<T> {
+    type Error = String;
+
+    fn try_from(form: LeadershipForm<T>) -> Result<Self, String> {
+        Ok(match form {
+            LeadershipForm::Quorum(on) => Leadership::Quorum(on),
+            LeadershipForm::Partition(text) => Leadership::Partition(parse_partition(&text)?),
+        })
+    }
+}
+
+impl<T> From<Leadership<T>> for LeadershipForm<T> {
+    fn from(leadership: Leadership<T>) -> Self {
+        match leadership {
+            Leadership::Quorum(on) => LeadershipForm::Quorum(on),
+            Leadership::Partition(tp) => LeadershipForm::Partition(tp.to_string()),
+        }
+    }
+}
+
+fn checked_links<T>(key: &'static str, on: Links<T>) -> Result<Links<T>, PlanError> {
+    match &on {
+        Links::Between(groups) if groups.len() < 2 => {
+            Err(value(key, "between needs at least two groups, as in between = [\"broker-1\", \"broker-2\"]"))
+        }
+        _ => Ok(on),
+    }
+}
+
+fn is_default<V: Default + PartialEq>(value: &V) -> bool {
+    *value == V::default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::FaultPlan;
+
+    #[test]
+    fn every_example_parses_and_round_trips() {
+        for kind in FaultKind::ALL {
+            let example = kind.example().replace('T', "\"broker-1\"");
+            let text = format!("[[fault]]\nat = \"1s\"\n{} = {example}", kind.name());
+            let plan: FaultPlan = toml::from_str(&text).unwrap();
+            assert_eq!(plan.entries[0].fault.kind(), kind);
+            assert_eq!(toml::from_str(&plan.to_toml()), Ok(plan));
+        }
+    }
+}
