@@ -6,7 +6,8 @@ use trial_node::{Node, Now, Time};
 
 use crate::config::{HostSpec, MachineProfile};
 use crate::error::WorldError;
-use crate::faults::FaultError;
+use crate::faults::{self, FaultError};
+use crate::lifecycle::HostControl;
 use crate::machine::Work;
 use crate::observer::Observer;
 use crate::trace::{Checkpoint, EventRecord};
@@ -16,7 +17,7 @@ use crate::world::{Counters, HostId, RunEnd, World};
 ///
 /// [`World`] models all of it; other engines put the same nodes on sockets. Whatever the engine, an observer sees the same
 /// steps and fates of hosts, and cannot influence them.
-pub trait Engine<N: Node> {
+pub trait Engine<N: Node>: HostControl<N> {
     /// As the command line and reports name it.
     const NAME: &'static str;
     /// Whether it models what machines and links cost: bandwidth, disks, processors, latencies below a millisecond. If not,
@@ -29,29 +30,27 @@ pub trait Engine<N: Node> {
     /// As [`World::add_host`].
     fn add_host(&mut self, spec: HostSpec<N::Config>) -> HostId;
 
-    /// As [`World::start`].
-    fn start(&mut self, host: HostId, observer: &mut impl Observer<N>);
-
     /// As [`World::run_until`].
     ///
     /// # Errors
     /// [`WorldError`]: the run cannot go on.
     fn run_until(&mut self, until: Time, observer: &mut impl Observer<N>) -> Result<RunEnd, WorldError>;
 
-    /// As [`World::apply`].
+    /// Injects a fault now. Faults may overlap: a host that two faults keep down starts when both have healed.
     ///
     /// # Errors
-    /// [`FaultError`]; nothing has happened then.
-    fn apply(&mut self, fault: &ResolvedFault, observer: &mut impl Observer<N>) -> Result<(), FaultError>;
+    /// [`FaultError`]; the fault then has no effect.
+    fn apply(&mut self, fault: &ResolvedFault, observer: &mut impl Observer<N>) -> Result<(), FaultError> {
+        faults::set(self, fault, true, observer)
+    }
 
-    /// As [`World::heal`].
+    /// Heals a fault that [`Engine::apply`] injected.
     ///
     /// # Errors
-    /// [`FaultError`]; nothing has happened then.
-    fn heal(&mut self, fault: &ResolvedFault, observer: &mut impl Observer<N>) -> Result<(), FaultError>;
-
-    /// The instant that the run is at.
-    fn now(&self) -> Time;
+    /// As for [`Engine::apply`].
+    fn heal(&mut self, fault: &ResolvedFault, observer: &mut impl Observer<N>) -> Result<(), FaultError> {
+        faults::set(self, fault, false, observer)
+    }
 
     /// Both clocks of a host.
     fn clocks(&self, host: HostId) -> Now;
@@ -109,24 +108,8 @@ impl<N: Node> Engine<N> for World<N> {
         World::add_host(self, spec)
     }
 
-    fn start(&mut self, host: HostId, observer: &mut impl Observer<N>) {
-        World::start(self, host, observer);
-    }
-
     fn run_until(&mut self, until: Time, observer: &mut impl Observer<N>) -> Result<RunEnd, WorldError> {
         World::run_until(self, until, observer)
-    }
-
-    fn apply(&mut self, fault: &ResolvedFault, observer: &mut impl Observer<N>) -> Result<(), FaultError> {
-        World::apply(self, fault, observer)
-    }
-
-    fn heal(&mut self, fault: &ResolvedFault, observer: &mut impl Observer<N>) -> Result<(), FaultError> {
-        World::heal(self, fault, observer)
-    }
-
-    fn now(&self) -> Time {
-        World::now(self)
     }
 
     fn clocks(&self, host: HostId) -> Now {

@@ -2,9 +2,9 @@
 //!
 //! How to use it:
 //! 1. [`World::new`] with a [`WorldConfig`]; [`World::add_host`] for each machine; [`World::set_link`] where links differ;
-//! 2. [`World::start`] the hosts;
-//! 3. [`World::run_until`] an instant, with an [`Observer`] that sees every step; between two calls [`World::apply`] and
-//!    [`World::heal`] faults, look at nodes, or [`Clone`] the world to come back to this instant.
+//! 2. [`HostControl::start`] the hosts;
+//! 3. [`World::run_until`] an instant, with an [`Observer`] that sees every step; between two calls [`Engine::apply`] and
+//!    [`Engine::heal`] faults, look at nodes, or [`Clone`] the world to come back to this instant.
 //!
 //! Who is not a node can take part by way of [`World::add_outside`].
 //!
@@ -16,12 +16,14 @@ mod cpu;
 mod engine;
 mod error;
 mod faults;
+mod host;
 mod lifecycle;
 mod machine;
 mod messages;
 mod net;
 mod observer;
 mod outside;
+mod platform;
 mod queue;
 mod sim;
 mod step;
@@ -35,11 +37,12 @@ pub use config::{
 pub use engine::Engine;
 pub use error::WorldError;
 pub use faults::FaultError;
+pub use host::HostCore;
+pub use lifecycle::HostControl;
 pub use machine::Work;
 pub use observer::{Ignore, Lifecycle, Observer, Step, StepInput};
 pub use outside::Arrival;
+pub use platform::{Exit, LinkFault, Platform};
 pub use step::hash_notice;
-pub use trace::{
-    Checkpoint, Divergence, EventRecord, Kind, TraceHash, diff_checkpoints, diff_events, put_text,
-};
+pub use trace::{Checkpoint, Divergence, EventRecord, Kind, TraceHash, diff_checkpoints, diff_events};
 pub use world::{Counters, HostId, HostState, RunEnd, World};

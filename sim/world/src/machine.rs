@@ -2,11 +2,11 @@
 
 use std::collections::VecDeque;
 
-use trial_disk::{DiskUsage, SimDisk};
+use trial_disk::DiskUsage;
 use trial_node::{CloseReason, Effect, Rng, Signal, Span, Time};
 
-use crate::clock::WallClock;
 use crate::config::{CpuProfile, DiskProfile, MachineProfile};
+use crate::host::HostCore;
 use crate::net::{ConnTable, Nic};
 use crate::world::HostState;
 
@@ -57,36 +57,16 @@ pub(crate) enum Busy {
     Paid,
 }
 
-/// What faults hold a machine down by. Each counts, so that faults may overlap.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Holds {
-    pub(crate) down: u32,
-    pub(crate) off: u32,
-    pub(crate) paused: u32,
-    pub(crate) stalled: u32,
-    /// Factors by which its disk is slower.
-    pub(crate) slow: Vec<u32>,
-}
-
 /// A machine without its node.
 #[derive(Clone, Debug)]
 pub(crate) struct Machine {
-    pub(crate) name: String,
-    pub(crate) ports: Vec<u16>,
+    pub(crate) core: HostCore,
     pub(crate) profile: MachineProfile,
     /// Whether its processor costs anything.
     pub(crate) computes: bool,
-    pub(crate) state: HostState,
     /// Its node is outside of the world.
     pub(crate) outside: bool,
-    pub(crate) holds: Holds,
-    /// A restart has asked the process to stop, and it has not yet.
-    pub(crate) terminating: bool,
-    /// Start the node as soon as it has halted.
-    pub(crate) restarts: bool,
-    pub(crate) clock: WallClock,
 
-    pub(crate) disk: SimDisk,
     device_free_at: Time,
     /// Whether the kernel is going to write back dirty pages.
     pub(crate) writes_back: bool,
@@ -95,7 +75,6 @@ pub(crate) struct Machine {
     pub(crate) work: Work,
     pub(crate) nic: Nic,
     pub(crate) conns: ConnTable,
-    pub(crate) last_conn: u64,
 
     pub(crate) inbox: VecDeque<Pending>,
     /// When the timer event that is scheduled comes.
@@ -109,11 +88,7 @@ pub(crate) struct Machine {
     pub(crate) unpaid: Vec<Effect>,
     pub(crate) unpaid_sizes: Vec<u32>,
 
-    pub(crate) node_rng: Rng,
     pub(crate) net_rng: Rng,
-    pub(crate) disk_rng: Rng,
-    /// Where faults of the disk strike.
-    pub(crate) fault_rng: Rng,
 }
 
 impl Machine {
@@ -124,29 +99,19 @@ impl Machine {
         profile: MachineProfile,
         wall_ms: i64,
     ) -> Machine {
-        let stream = |what: &str| Rng::named(seed, &format!("host/{name}/{what}"));
-        let (node_rng, net_rng, disk_rng) = (stream("node"), stream("net"), stream("disk"));
-        let fault_rng = stream("disk/faults");
+        let net_rng = Rng::named(seed, &format!("host/{name}/net"));
         let nic = Nic::new(profile.nic_out_bytes_per_s, profile.nic_in_bytes_per_s);
         Machine {
-            name,
-            ports,
+            core: HostCore::new(seed, name, ports, wall_ms),
             profile,
             computes: profile.cpu != CpuProfile::default(),
-            state: HostState::Down,
             outside: false,
-            holds: Holds::default(),
-            terminating: false,
-            restarts: false,
-            clock: WallClock::new(wall_ms),
-            disk: SimDisk::new(),
             device_free_at: Time::ZERO,
             writes_back: false,
             disk_epoch: 0,
             work: Work::default(),
             nic,
             conns: ConnTable::default(),
-            last_conn: 0,
             inbox: VecDeque::new(),
             timer_at: None,
             timer_epoch: 0,
@@ -155,19 +120,12 @@ impl Machine {
             step_epoch: 0,
             unpaid: Vec::new(),
             unpaid_sizes: Vec::new(),
-            node_rng,
             net_rng,
-            disk_rng,
-            fault_rng,
         }
     }
 
     pub(crate) fn is_off(&self) -> bool {
         self.state == HostState::Off
-    }
-
-    pub(crate) fn has_process(&self) -> bool {
-        matches!(self.state, HostState::Running | HostState::Paused)
     }
 
     /// Whether its node can take an input now.
@@ -239,8 +197,6 @@ impl Machine {
         self.timer_at = None;
         self.timer_epoch += 1;
         self.timer_fired = false;
-        self.terminating = false;
-        self.disk.crash_process();
     }
 
     /// What a stopped machine's device still had to do is no longer anybody's concern.

@@ -73,7 +73,6 @@ impl Sim {
     /// A machine loses power.
     pub(crate) fn switch_off(&mut self, host: u32) {
         let machine = &mut self.machines[host as usize];
-        machine.disk.lose_power(&mut machine.disk_rng);
         machine.device_is_idle();
         machine.writes_back = false;
         machine.disk_epoch += 1;

@@ -287,7 +287,7 @@ impl<N: Node> World<N> {
         effects.clear();
         self.effects = effects;
         match halted {
-            Some(reason) => self.halted(host, reason, observer),
+            Some(reason) => self.halted(HostId(host), reason, observer),
             None => self.arm_timer(host),
         }
     }

@@ -142,6 +142,12 @@ impl TraceHash {
         self.roll(at, xxh3_128(&head));
     }
 
+    /// Hashes an event by its text.
+    pub(crate) fn text(&mut self, at: Time, host: u32, kind: Kind, event: &impl fmt::Display) {
+        put_text(self.begin(at, host, kind, 0, 0), event);
+        self.finish(at);
+    }
+
     /// Begins an event that has a body; the caller appends it to what this returns and calls [`TraceHash::finish`].
     pub fn begin(&mut self, at: Time, host: u32, kind: Kind, a: u64, b: u64) -> &mut BytesMut {
         let head = self.head(at, host, kind, a, b);
@@ -232,7 +238,7 @@ impl TraceHash {
 }
 
 /// Appends what something looks like to people.
-pub fn put_text(out: &mut BytesMut, what: &impl fmt::Display) {
+pub(crate) fn put_text(out: &mut BytesMut, what: &impl fmt::Display) {
     write!(out, "{what}").expect("a buffer grows");
 }
 

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use trial_disk::SimDisk;
-use trial_faults::{Commands, Fault, ResolvedFault};
+use trial_faults::{Commands, Fault};
 use trial_node::{CloseReason, Effect, Node, Now, Span, Time};
 use trial_world::{
-    Checkpoint, Counters, Engine, EventRecord, FaultError, HostId, HostSpec, Kind, Observer, RunEnd,
+    Checkpoint, Counters, Engine, EventRecord, HostControl, HostId, HostSpec, Kind, Observer, RunEnd,
     TraceHash, WorldConfig, WorldError,
 };
 
@@ -42,6 +42,8 @@ pub struct Driver<N: Node, F> {
     pub(super) stopped: bool,
     /// How many steps there were at this instant.
     pub(super) steps_now: u64,
+    /// True if the kernels may have work from the driver since their last pass.
+    pub(super) sockets_used: bool,
 }
 
 impl<N: Node, F: Fabric> Driver<N, F> {
@@ -65,6 +67,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
             failed: None,
             stopped: false,
             steps_now: 0,
+            sockets_used: false,
         }
     }
 
@@ -75,6 +78,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
 
     /// Sorts what kernels have told, to whom it concerns.
     fn take_in(&mut self, event: Event) {
+        self.sockets_used = true;
         let (host, waiting) = match event {
             Event::Accepted { host, process, port, socket } => {
                 (host, Waiting::Accepted { process, port, socket })
@@ -125,7 +129,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
         for host in 0..self.hosts.len() as u32 {
             let h = &self.hosts[host as usize];
             if h.restarts && !h.has_process() {
-                self.start_host(host, observer);
+                self.start(HostId(host), observer);
             }
             let h = &mut self.hosts[host as usize];
             if h.write_back_at <= self.now {
@@ -166,12 +170,10 @@ impl<N: Node, F: Fabric> Engine<N> for Driver<N, F> {
         HostId(id)
     }
 
-    fn start(&mut self, host: HostId, observer: &mut impl Observer<N>) {
-        self.start_host(host.0, observer);
-    }
-
     fn run_until(&mut self, until: Time, observer: &mut impl Observer<N>) -> Result<RunEnd, WorldError> {
         self.stopped = false;
+        // The caller may have started hosts or injected faults.
+        self.sockets_used = true;
         loop {
             self.steps_now = 0;
             self.step_all(observer);
@@ -183,6 +185,10 @@ impl<N: Node, F: Fabric> Engine<N> for Driver<N, F> {
             }
             if self.now >= until {
                 return Ok(RunEnd::Reached);
+            }
+            if !std::mem::take(&mut self.sockets_used) && self.fabric.idle() {
+                self.now = self.fabric.now();
+                continue;
             }
             let next = self.next_timeout().map_or(until, |at| at.min(until));
             match self.fabric.pass(next, &mut self.events) {
@@ -196,18 +202,6 @@ impl<N: Node, F: Fabric> Engine<N> for Driver<N, F> {
                 self.take_in(event);
             }
         }
-    }
-
-    fn apply(&mut self, fault: &ResolvedFault, observer: &mut impl Observer<N>) -> Result<(), FaultError> {
-        self.apply_fault(fault, observer)
-    }
-
-    fn heal(&mut self, fault: &ResolvedFault, observer: &mut impl Observer<N>) -> Result<(), FaultError> {
-        self.heal_fault(fault, observer)
-    }
-
-    fn now(&self) -> Time {
-        self.now
     }
 
     fn clocks(&self, host: HostId) -> Now {

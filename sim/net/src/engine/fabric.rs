@@ -52,6 +52,12 @@ pub trait Fabric {
     /// What is wrong, if nothing more can happen.
     fn pass(&mut self, until: Time, events: &mut UnboundedReceiver<Event>) -> Result<Option<Event>, String>;
 
+    /// Advances the clock a little without running the kernels, if nothing is in flight. Called instead of
+    /// [`Fabric::pass`] when no socket was used since the last pass. Returns false if a pass is needed anyway.
+    fn idle(&mut self) -> bool {
+        false
+    }
+
     /// A peer has sent what is no message. If nothing else is said, the connection is closed.
     ///
     /// # Errors

@@ -4,10 +4,9 @@ use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
 use tokio::sync::mpsc::UnboundedSender;
-use trial_disk::SimDisk;
-use trial_node::{CloseReason, ConnId, Endpoint, Node, Rng, Signal, Time};
+use trial_node::{CloseReason, ConnId, Endpoint, Node, Signal, Time};
 use trial_wire::ApiKey;
-use trial_world::{HostSpec, HostState, WallClock, WorldConfig};
+use trial_world::{HostCore, HostSpec, WorldConfig};
 
 use super::kernel::{Call, Socket, SocketId};
 
@@ -76,39 +75,17 @@ impl Ends {
     }
 }
 
-/// What faults hold a host down by. Each counts, so that faults may overlap.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Holds {
-    pub(super) down: u32,
-    pub(super) off: u32,
-    pub(super) paused: u32,
-}
-
 pub(super) struct Host<N: Node> {
-    pub(super) name: String,
-    pub(super) ports: Vec<u16>,
+    pub(super) core: HostCore,
     pub(super) config: N::Config,
     pub(super) node: Option<N>,
-    pub(super) state: HostState,
-    pub(super) holds: Holds,
-    /// A restart has asked the process to stop, and it has not yet.
-    pub(super) terminating: bool,
-    /// Start the node as soon as it has halted.
-    pub(super) restarts: bool,
     /// How many processes there were.
     pub(super) process: u32,
-    pub(super) clock: WallClock,
-    pub(super) disk: SimDisk,
     /// When the operating system writes back what has been in the page cache for long.
     pub(super) write_back_at: Time,
     pub(super) kernel: UnboundedSender<Call>,
     pub(super) ends: Ends,
-    pub(super) last_conn: u64,
     pub(super) waiting: VecDeque<Waiting>,
-    pub(super) node_rng: Rng,
-    pub(super) disk_rng: Rng,
-    /// Where faults of the disk strike.
-    pub(super) fault_rng: Rng,
 }
 
 impl<N: Node> Host<N> {
@@ -117,34 +94,16 @@ impl<N: Node> Host<N> {
         spec: HostSpec<N::Config>,
         kernel: UnboundedSender<Call>,
     ) -> Host<N> {
-        // The names of the streams are the world's: the same seed loads the cluster in the same way.
-        let stream = |what: &str| Rng::named(config.seed, &format!("host/{}/{what}", spec.name));
-        let (node_rng, disk_rng, fault_rng) = (stream("node"), stream("disk"), stream("disk/faults"));
         Host {
-            name: spec.name,
-            ports: spec.ports,
+            core: HostCore::new(config.seed, spec.name, spec.ports, config.wall_start_ms),
             config: spec.config,
             node: None,
-            state: HostState::Down,
-            holds: Holds::default(),
-            terminating: false,
-            restarts: false,
             process: 0,
-            clock: WallClock::new(config.wall_start_ms),
-            disk: SimDisk::new(),
             write_back_at: Time::ZERO,
             kernel,
             ends: Ends::default(),
-            last_conn: 0,
             waiting: VecDeque::new(),
-            node_rng,
-            disk_rng,
-            fault_rng,
         }
-    }
-
-    pub(super) fn has_process(&self) -> bool {
-        matches!(self.state, HostState::Running | HostState::Paused)
     }
 
     /// Asks the kernel for something. One that is switched off does nothing.

@@ -14,12 +14,11 @@
 
 mod driver;
 pub(crate) mod fabric;
-mod fate;
-mod faults;
 mod frames;
 mod host;
 pub(crate) mod kernel;
 pub(crate) mod links;
+mod platform;
 mod step;
 mod tcp;
 mod turmoil;

@@ -195,6 +195,8 @@ impl<N: Node, F: Fabric> Driver<N, F> {
         let mut frames = std::mem::take(&mut self.frames);
         let mut halted = None;
         for effect in effects.drain(..) {
+            self.sockets_used |=
+                !matches!(effect, Effect::Trace(_) | Effect::History(_) | Effect::Measure(_));
             let h = &mut self.hosts[host as usize];
             match effect {
                 Effect::Send { conn, message } => {
@@ -230,7 +232,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
         frames.clear();
         (self.effects, self.frames) = (effects, frames);
         if let Some(reason) = halted {
-            self.halted(host, reason, observer);
+            self.halted(HostId(host), reason, observer);
         }
     }
 }

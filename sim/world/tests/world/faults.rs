@@ -178,6 +178,6 @@ fn what_the_world_cannot_do_is_an_error_and_changes_nothing() {
         trial_wire::StrBytes::from_static_str("orders"),
         0,
     )));
-    assert!(matches!(world.apply(&transfer, &mut Ignore), Err(FaultError::NotOfTheWorld(_))));
+    assert!(matches!(world.apply(&transfer, &mut Ignore), Err(FaultError::NeedsAdminClient(_))));
     assert_eq!(world.hash(), before);
 }
