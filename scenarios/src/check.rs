@@ -6,7 +6,7 @@ use trial_checkers::PROPERTIES;
 use trial_client::{Corpus, Misfit, Rate, Workload, errors};
 use trial_faults::{DiskPart, Fault, FaultPlan, Leadership, Repeats, Target};
 use trial_metadata::BootstrapFeatures;
-use trial_metadata::config::{BROKER_CONFIGS, ConfigDef, ConfigError, StaticConfig, TOPIC_CONFIGS};
+use trial_metadata::config::{ConfigDef, ConfigError, StaticConfig, TOPIC_CONFIGS, broker_configs};
 use trial_node::config::{Value, properties};
 use trial_node::{Span, TopicPartition, TraceEvent, nearest};
 
@@ -96,7 +96,7 @@ impl Scenario {
             );
         }
         for (key, value) in properties(&self.cluster.config) {
-            if let Some(what) = wrong_config(BROKER_CONFIGS, &key, &value) {
+            if let Some(what) = wrong_config(broker_configs(), &key, &value) {
                 return complain(0, &key, format!("cluster.config: {what}"));
             }
         }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use trial_client::{Misfit, Pipeline, ProducerRole, Rate, Workload};
-use trial_metadata::config::{BROKER_CONFIGS, ConfigDef};
+use trial_metadata::config::{ConfigDef, broker_configs};
 use trial_node::Time;
 use trial_node::config::Value;
 
@@ -149,7 +149,7 @@ impl Scenario {
 
     /// The effective value of a broker's config.
     fn limit(&self, key: &str) -> u64 {
-        let default = ConfigDef::find(BROKER_CONFIGS, key).ok().and_then(|def| def.default.parse().ok());
+        let default = ConfigDef::find(broker_configs(), key).ok().and_then(|def| def.default.parse().ok());
         number(&self.cluster.config, key).or(default).expect("it is a number with a default")
     }
 }

@@ -25,7 +25,7 @@ pub use plan::OUTSIDE;
 pub use text::{culprit, explain, of_key};
 pub use trial_checkers::PROPERTIES;
 pub use trial_client::Workload;
-pub use trial_metadata::config::{BROKER_CONFIGS, TOPIC_CONFIGS};
+pub use trial_metadata::config::{TOPIC_CONFIGS, broker_configs};
 pub use trial_node::config::{Value, properties};
 pub use variant::{GroupProtocol, NoSuchVariant, Variant, Variants};
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use trial_client::admin::{AdminCall, AlterConfig, AlterQuota, ConfigResource, ElectionType};
 use trial_faults::{Fault, Leadership, What, parse_partition};
-use trial_metadata::config::{BROKER_CONFIGS, ConfigDef, TOPIC_CONFIGS};
+use trial_metadata::config::{ConfigDef, TOPIC_CONFIGS, broker_configs};
 use trial_metadata::quota::QuotaKey;
 use trial_node::config::{Value, properties};
 use trial_node::{NodeId, Span, Time, TopicPartition, nearest, quantity};
@@ -70,7 +70,7 @@ impl AdminEntry {
             .chain(&self.cancel_reassignment)
             .find_map(|name| unknown_partition(scenario, name))
             .or_else(|| self.reassign.values().find_map(|names| wrong_replicas(&brokers, names)))
-            .or_else(|| first_wrong_config(BROKER_CONFIGS, &self.broker_config))
+            .or_else(|| first_wrong_config(broker_configs(), &self.broker_config))
             .or_else(|| {
                 let mut keys = self.client_quota.values().flat_map(BTreeMap::keys);
                 keys.find_map(|key| wrong_quota(key).map(|what| (key.clone(), what)))

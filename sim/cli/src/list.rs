@@ -16,7 +16,7 @@ pub fn list(list: &List) -> Result<bool> {
     }
     if list.configs {
         let tables = [
-            ("Brokers: [cluster] config, and broker_config of [[admin]]", trial_scenarios::BROKER_CONFIGS),
+            ("Brokers: [cluster] config, and broker_config of [[admin]]", trial_scenarios::broker_configs()),
             ("Topics: config of [[topic]], and topic_config of [[admin]]", trial_scenarios::TOPIC_CONFIGS),
         ];
         for (index, (title, table)) in tables.into_iter().enumerate() {

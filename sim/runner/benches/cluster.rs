@@ -17,12 +17,11 @@ fn cluster(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("cluster");
     group.sample_size(10);
 
-    let leader_crash =
-        catalog::load("leader-crash").expect("built-in scenario").expect("valid scenario");
+    let leader_crash = catalog::load("leader-crash").expect("built-in scenario").expect("valid scenario");
     group.throughput(Throughput::Elements(run(&leader_crash).record.rpcs));
     group.bench_function("leader_crash", |bencher| bencher.iter(|| run(&leader_crash)));
 
-    let idle = Scenario::from_toml("idle.toml", include_str!("../../scenarios/idle.toml"));
+    let idle = Scenario::from_toml("idle.toml", include_str!("../../../scenarios/idle.toml"));
     let idle = idle.expect("valid scenario");
     group.throughput(Throughput::Elements(idle.duration.0 / 1_000_000_000));
     group.bench_function("idle", |bencher| bencher.iter(|| run(&idle)));

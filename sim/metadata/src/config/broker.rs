@@ -1,22 +1,38 @@
 //! Broker configs (`KafkaConfig` and its parts in Kafka's source).
 
+use std::sync::LazyLock;
+
 use trial_node::Span;
 
-use super::configs;
-use super::parse::ConfigDef;
 use super::parse::ConfigKind::{Bool, Int, ListOf, LogDirs, Long, OneOf, Ratio, SubsetOf, Users};
-use super::parse::ConfigLink::{Dynamic, ReadOnly};
+use super::parse::ConfigLink::{Broker, Dynamic, ReadOnly};
+use super::parse::{ConfigDef, Millionths};
+use super::{TOPIC_CONFIGS, configs};
+
+/// All supported broker configs, including the defaults of topic configs, sorted by name.
+pub fn broker_configs() -> &'static [ConfigDef] {
+    static ALL: LazyLock<Vec<ConfigDef>> = LazyLock::new(|| {
+        let topic_defaults = TOPIC_CONFIGS.iter().filter_map(|def| match def.link {
+            Broker(name) => Some(ConfigDef { name, link: Dynamic, ..*def }),
+            _ => None,
+        });
+        let mut all: Vec<ConfigDef> = topic_defaults.chain(BROKER_ONLY_CONFIGS.iter().copied()).collect();
+        all.sort_unstable_by_key(|def| def.name);
+        all
+    });
+    &ALL
+}
 
 configs! {
     /// The parsed effective configs of one broker. Configs that only provide topic defaults have no field
     /// here.
     struct BrokerConfig;
-    /// All supported broker configs.
-    table BROKER_CONFIGS;
+    /// The broker configs other than topic defaults.
+    table BROKER_ONLY_CONFIGS;
 
-    #[doc = "whether everybody may do what no ACL is about, if there is an authorizer."]
+    #[doc = "whether the authorizer allows access to resources that have no ACL."]
     "allow.everyone.if.no.acl.found" allow_everyone_if_no_acl_found: bool = "false", Bool, ReadOnly;
-    #[doc = "what decides who may do what: nothing, or the ACLs in the cluster's metadata."]
+    #[doc = "the authorizer; empty allows everything."]
     "authorizer.class.name" authorizer_class_name: String = "", OneOf(&["", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"]), ReadOnly;
     #[doc = "whether asking for the metadata of an unknown topic may create it."]
     "auto.create.topics.enable" auto_create_topics_enable: bool = "true", Bool, ReadOnly;
@@ -26,23 +42,15 @@ configs! {
     "broker.heartbeat.interval.ms" broker_heartbeat_interval: Span = "2000", Int(1, i32::MAX), ReadOnly;
     #[doc = "how long a broker may be silent before the controller fences it, in milliseconds."]
     "broker.session.timeout.ms" broker_session_timeout: Span = "9000", Int(1, i32::MAX), ReadOnly;
-    #[doc = "the level of gzip, from 1 to 9, when a leader compresses anew (KIP-390); -1 for the codec's own."]
-    "compression.gzip.level" = "-1", Int(-1, 9), Dynamic;
-    #[doc = "the level of LZ4, from 1 to 17, when a leader compresses anew (KIP-390)."]
-    "compression.lz4.level" = "9", Int(1, 17), Dynamic;
-    #[doc = "the codec that batches are stored in: one that a leader compresses anew with if need be, or what the producer sent."]
-    "compression.type" = "producer", OneOf(&["gzip", "lz4", "producer", "snappy", "uncompressed", "zstd"]), Dynamic;
-    #[doc = "the level of Zstandard when a leader compresses anew (KIP-390)."]
-    "compression.zstd.level" = "3", Int(-131072, 22), Dynamic;
     #[doc = "how long a client whose authentication failed waits for the answer, in milliseconds."]
     "connection.failed.authentication.delay.ms" connection_failed_authentication_delay: Span = "100", Int(0, i32::MAX), ReadOnly;
-    #[doc = "how long a SASL client may use a connection until it authenticates again (KIP-368), in milliseconds; 0 for ever."]
+    #[doc = "how long a SASL client may use a connection until it authenticates again (KIP-368), in milliseconds; 0 for no limit."]
     "connections.max.reauth.ms" connections_max_reauth: Span = "0", Long(0, i64::MAX), ReadOnly;
     #[doc = "whether SIGTERM makes a broker hand over its leaderships first."]
     "controlled.shutdown.enable" controlled_shutdown_enable: bool = "true", Bool, ReadOnly;
-    #[doc = "how long the quorum's leader collects records before it writes them, in milliseconds."]
+    #[doc = "how long the quorum leader collects records before it writes them, in milliseconds."]
     "controller.quorum.append.linger.ms" controller_quorum_append_linger: Span = "25", Int(0, i32::MAX), ReadOnly;
-    #[doc = "how long the last in line waits before it stands for election when the quorum's leader resigns, in milliseconds."]
+    #[doc = "the longest election backoff after the quorum leader resigns, in milliseconds."]
     "controller.quorum.election.backoff.max.ms" controller_quorum_election_backoff_max: Span = "1000", Int(0, i32::MAX), ReadOnly;
     #[doc = "how long a quorum election may take before a new one begins, in milliseconds."]
     "controller.quorum.election.timeout.ms" controller_quorum_election_timeout: Span = "1000", Int(1, i32::MAX), ReadOnly;
@@ -56,103 +64,67 @@ configs! {
     "controller.quota.window.num" controller_quota_window_num: i32 = "11", Int(2, i32::MAX), ReadOnly;
     #[doc = "how long each sample of a client's mutations is, in seconds."]
     "controller.quota.window.size.seconds" controller_quota_window_size_seconds: i32 = "1", Int(1, i32::MAX), ReadOnly;
-    #[doc = "the replication factor of topics whose creator does not say."]
+    #[doc = "the replication factor for topics created without one."]
     "default.replication.factor" default_replication_factor: i32 = "1", Int(1, 32767), ReadOnly;
     #[doc = "whether topics may be deleted."]
     "delete.topic.enable" delete_topic_enable: bool = "true", Bool, ReadOnly;
     #[doc = "the most bytes that one fetch returns, whatever it asks for."]
     "fetch.max.bytes" fetch_max_bytes: i32 = "57671680", Int(1024, i32::MAX), ReadOnly;
-    #[doc = "how many bytes of throttled replicas a second this broker fetches as a follower that is not in sync (KIP-73)."]
+    #[doc = "how many bytes per second of throttled replicas this broker fetches as a follower that is not in sync (KIP-73)."]
     "follower.replication.throttled.rate" follower_replication_throttled_rate: i64 = "9223372036854775807", Long(0, i64::MAX), Dynamic;
-    #[doc = "the assignors that KIP-848 groups may choose from; the first is the one of those that do not choose."]
+    #[doc = "the assignors that KIP-848 groups may choose from; the first is the default."]
     "group.consumer.assignors" group_consumer_assignors: Vec<String> = "uniform,range", ListOf(&["range", "uniform"]), ReadOnly;
     #[doc = "how often members of a KIP-848 group send heartbeats, in milliseconds."]
     "group.consumer.heartbeat.interval.ms" group_consumer_heartbeat_interval: Span = "5000", Int(1, i32::MAX), ReadOnly;
-    #[doc = "the largest that group.consumer.heartbeat.interval.ms may be, in milliseconds."]
+    #[doc = "the upper limit of group.consumer.heartbeat.interval.ms, in milliseconds."]
     "group.consumer.max.heartbeat.interval.ms" group_consumer_max_heartbeat_interval: Span = "15000", Int(1, i32::MAX), ReadOnly;
-    #[doc = "the largest that group.consumer.session.timeout.ms may be, in milliseconds."]
+    #[doc = "the upper limit of group.consumer.session.timeout.ms, in milliseconds."]
     "group.consumer.max.session.timeout.ms" group_consumer_max_session_timeout: Span = "60000", Int(1, i32::MAX), ReadOnly;
     #[doc = "how many members a KIP-848 group may have."]
     "group.consumer.max.size" group_consumer_max_size: i32 = "2147483647", Int(1, i32::MAX), ReadOnly;
     #[doc = "which groups change from the classic protocol to KIP-848's, and back, while they have members."]
     "group.consumer.migration.policy" group_consumer_migration_policy: String = "bidirectional", OneOf(&["bidirectional", "disabled", "downgrade", "upgrade"]), ReadOnly;
-    #[doc = "the smallest that group.consumer.heartbeat.interval.ms may be, in milliseconds."]
+    #[doc = "the lower limit of group.consumer.heartbeat.interval.ms, in milliseconds."]
     "group.consumer.min.heartbeat.interval.ms" group_consumer_min_heartbeat_interval: Span = "5000", Int(1, i32::MAX), ReadOnly;
-    #[doc = "the smallest that group.consumer.session.timeout.ms may be, in milliseconds."]
+    #[doc = "the lower limit of group.consumer.session.timeout.ms, in milliseconds."]
     "group.consumer.min.session.timeout.ms" group_consumer_min_session_timeout: Span = "45000", Int(1, i32::MAX), ReadOnly;
-    #[doc = "how long a member of a KIP-848 group may be silent before it is thrown out, in milliseconds."]
+    #[doc = "how long a member of a KIP-848 group may be silent before it is removed, in milliseconds."]
     "group.consumer.session.timeout.ms" group_consumer_session_timeout: Span = "45000", Int(1, i32::MAX), ReadOnly;
     #[doc = "how long the first rebalance of a new group waits for more members, in milliseconds."]
     "group.initial.rebalance.delay.ms" group_initial_rebalance_delay: Span = "3000", Int(0, i32::MAX), ReadOnly;
-    #[doc = "the longest session time-out that a member of a classic group may ask for, in milliseconds."]
+    #[doc = "the longest session timeout that a member of a classic group may ask for, in milliseconds."]
     "group.max.session.timeout.ms" group_max_session_timeout: Span = "1800000", Int(0, i32::MAX), ReadOnly;
     #[doc = "how many members a classic group may have."]
     "group.max.size" group_max_size: i32 = "2147483647", Int(1, i32::MAX), ReadOnly;
-    #[doc = "the shortest session time-out that a member of a classic group may ask for, in milliseconds."]
+    #[doc = "the shortest session timeout that a member of a classic group may ask for, in milliseconds."]
     "group.min.session.timeout.ms" group_min_session_timeout: Span = "6000", Int(0, i32::MAX), ReadOnly;
     #[doc = "how often the controller looks for leaders that are not preferred, in seconds."]
     "leader.imbalance.check.interval.seconds" leader_imbalance_check_interval_seconds: i64 = "300", Long(1, i64::MAX), ReadOnly;
-    #[doc = "how many bytes of throttled replicas a second this broker sends to followers that are not in sync (KIP-73)."]
+    #[doc = "how many bytes per second of throttled replicas this broker sends to followers that are not in sync (KIP-73)."]
     "leader.replication.throttled.rate" leader_replication_throttled_rate: i64 = "9223372036854775807", Long(0, i64::MAX), Dynamic;
-    #[doc = "how often logs are looked at for whether to compact them, in milliseconds."]
+    #[doc = "how often the cleaner checks for logs to compact, in milliseconds."]
     "log.cleaner.backoff.ms" log_cleaner_backoff: Span = "15000", Long(1, i64::MAX), Dynamic;
-    #[doc = "how many bytes of memory each cleaning of a log has for keys, 24 for each key; what does not fit is cleaned the next time. What is more than 2 GiB is not used."]
+    #[doc = "how many bytes of memory each cleaning of a log has for keys, 24 for each key; keys that do not fit wait for the next pass. At most 2 GiB is used."]
     "log.cleaner.dedupe.buffer.size" log_cleaner_dedupe_buffer_size: i64 = "134217728", Long((1 << 20) + 1, i64::MAX), Dynamic;
-    #[doc = "how many milliseconds a tombstone or a transaction's marker stays after the first cleaning that could have removed it."]
-    "log.cleaner.delete.retention.ms" = "86400000", Long(0, i64::MAX), Dynamic;
     #[doc = "how full the memory for keys may get: from 0 to 1."]
-    "log.cleaner.io.buffer.load.factor" log_cleaner_io_buffer_load_factor: String = "0.9", Ratio, Dynamic;
-    #[doc = "how many milliseconds a record may stay uncompacted in a compacted topic."]
-    "log.cleaner.max.compaction.lag.ms" = "9223372036854775807", Long(1, i64::MAX), Dynamic;
-    #[doc = "how large the part of a log that has not been compacted must be, of what could be, for a cleaning: from 0 to 1."]
-    "log.cleaner.min.cleanable.ratio" = "0.5", Ratio, Dynamic;
-    #[doc = "how many milliseconds a record stays uncompacted at least."]
-    "log.cleaner.min.compaction.lag.ms" = "0", Long(0, i64::MAX), Dynamic;
-    #[doc = "what becomes of old data: deleted as retention.ms and retention.bytes say, compacted, or both."]
-    "log.cleanup.policy" = "delete", ListOf(&["compact", "delete"]), Dynamic;
-    #[doc = "how long the controller may not hear of a log directory that has failed before the broker stops, in milliseconds."]
+    "log.cleaner.io.buffer.load.factor" log_cleaner_io_buffer_load_factor: Millionths = "0.9", Ratio, Dynamic;
+    #[doc = "how long a broker tries to report a failed log directory to the controller before it stops, in milliseconds."]
     "log.dir.failure.timeout.ms" log_dir_failure_timeout: Span = "30000", Long(1, i64::MAX), ReadOnly;
     #[doc = "the log directories (JBOD): all of the node's disk, or folders in it; the metadata log is in the first."]
     "log.dirs" log_dirs: Vec<String> = "/", LogDirs, ReadOnly;
-    #[doc = "how many records may be appended before a log is flushed to the device."]
-    "log.flush.interval.messages" = "9223372036854775807", Long(1, i64::MAX), Dynamic;
-    #[doc = "how often recovery points are written down, in milliseconds."]
+    #[doc = "how often recovery points are checkpointed, in milliseconds."]
     "log.flush.offset.checkpoint.interval.ms" log_flush_offset_checkpoint_interval: Span = "60000", Int(1, i32::MAX), ReadOnly;
-    #[doc = "how many bytes of records lie between two entries of an offset index."]
-    "log.index.interval.bytes" = "4096", Int(0, i32::MAX), Dynamic;
-    #[doc = "the size in bytes that an index may grow to before a new segment is begun."]
-    "log.index.size.max.bytes" = "10485760", Int(4, i32::MAX), Dynamic;
-    #[doc = "how many milliseconds a record's timestamp may be ahead of the leader's clock (KIP-937)."]
-    "log.message.timestamp.after.max.ms" = "3600000", Long(0, i64::MAX), Dynamic;
-    #[doc = "how many milliseconds a record's timestamp may be behind the leader's clock (KIP-937)."]
-    "log.message.timestamp.before.max.ms" = "9223372036854775807", Long(0, i64::MAX), Dynamic;
-    #[doc = "whether records keep the producer's timestamps or get the broker's."]
-    "log.message.timestamp.type" = "CreateTime", OneOf(&["CreateTime", "LogAppendTime"]), Dynamic;
-    #[doc = "how many bytes a partition's log may have before its oldest segments go; -1 for any number."]
-    "log.retention.bytes" = "-1", Long(-1, i64::MAX), Dynamic;
-    #[doc = "how often old segments are looked for, in milliseconds."]
+    #[doc = "how often to check for old segments, in milliseconds."]
     "log.retention.check.interval.ms" log_retention_check_interval: Span = "300000", Long(1, i64::MAX), ReadOnly;
-    #[doc = "how many milliseconds a record is kept before its segment may go; -1 for ever."]
-    "log.retention.ms" = "604800000", Long(-1, i64::MAX), Dynamic;
-    #[doc = "how many milliseconds earlier than segment.ms says a new segment may be begun, so that not all logs begin one at once."]
-    "log.roll.jitter.ms" = "0", Long(0, i64::MAX), Dynamic;
-    #[doc = "how many milliseconds of records a segment may span before a new one is begun."]
-    "log.roll.ms" = "604800000", Long(1, i64::MAX), Dynamic;
-    #[doc = "the size in bytes at which a new segment is begun."]
-    "log.segment.bytes" = "1073741824", Int(14, i32::MAX), Dynamic;
-    #[doc = "how many milliseconds a deleted segment's files stay, renamed, before they go."]
-    "log.segment.delete.delay.ms" = "60000", Long(0, i64::MAX), Dynamic;
     #[doc = "how many connections a broker's real listener takes at once; others wait until one is closed."]
     "max.connections" max_connections: i32 = "2147483647", Int(0, i32::MAX), ReadOnly;
     #[doc = "how many connections from one address a broker's real listener takes at once; others are closed."]
     "max.connections.per.ip" max_connections_per_ip: i32 = "2147483647", Int(0, i32::MAX), ReadOnly;
     #[doc = "how many fetch sessions a broker keeps."]
-    "max.incremental.fetch.session.cache.slots" max_incremental_fetch_session_cache_slots: i32 = "1000", Int(0, i32::MAX), ReadOnly;
-    #[doc = "how many partitions one answer to DescribeTopicPartitions tells of at most (KIP-966)."]
+    "max.incremental.fetch.session.cache.slots" max_incremental_fetch_session_cache_slots: usize = "1000", Int(0, i32::MAX), ReadOnly;
+    #[doc = "how many partitions one answer to DescribeTopicPartitions may list (KIP-966)."]
     "max.request.partition.size.limit" max_request_partition_size_limit: i32 = "2000", Int(1, i32::MAX), ReadOnly;
-    #[doc = "the largest record batch, in bytes, that may be appended."]
-    "message.max.bytes" = "1048588", Int(0, i32::MAX), Dynamic;
-    #[doc = "how many bytes of metadata records are written before a new snapshot is; the log before the snapshot goes at once (Kafka keeps up to metadata.max.retention.bytes of both)."]
+    #[doc = "how many bytes of metadata records are written between snapshots; the log before the snapshot is deleted at once (Kafka keeps up to metadata.max.retention.bytes of both)."]
     "metadata.log.max.record.bytes.between.snapshots" metadata_log_max_record_bytes_between_snapshots: i64 = "20971520", Long(1, i64::MAX), ReadOnly;
     #[doc = "how long until a new metadata snapshot is written if there are new records, in milliseconds; 0 for never."]
     "metadata.log.max.snapshot.interval.ms" metadata_log_max_snapshot_interval: Span = "3600000", Long(0, i64::MAX), ReadOnly;
@@ -160,9 +132,7 @@ configs! {
     "metadata.log.segment.bytes" metadata_log_segment_bytes: i32 = "1073741824", Int(8388608, i32::MAX), ReadOnly;
     #[doc = "how often the active controller writes a NoOp record, in milliseconds; 0 for never."]
     "metadata.max.idle.interval.ms" metadata_max_idle_interval: Span = "500", Int(0, i32::MAX), ReadOnly;
-    #[doc = "how many replicas must be in sync for a write with acks=all to be accepted."]
-    "min.insync.replicas" = "1", Int(1, i32::MAX), Dynamic;
-    #[doc = "the number of partitions of topics whose creator does not say."]
+    #[doc = "the number of partitions for topics created without one."]
     "num.partitions" num_partitions: i32 = "1", Int(1, i32::MAX), ReadOnly;
     #[doc = "how many bytes of metadata may go with a committed offset."]
     "offset.metadata.max.bytes" offset_metadata_max_bytes: i32 = "4096", Int(0, i32::MAX), ReadOnly;
@@ -170,7 +140,7 @@ configs! {
     "offsets.commit.timeout.ms" offsets_commit_timeout: Span = "5000", Int(1, i32::MAX), ReadOnly;
     #[doc = "how many bytes of __consumer_offsets are read at once when a broker begins to coordinate groups."]
     "offsets.load.buffer.size" offsets_load_buffer_size: i32 = "5242880", Int(1, i32::MAX), ReadOnly;
-    #[doc = "how often offsets that have expired are looked for, in milliseconds."]
+    #[doc = "how often to check for offsets that have expired, in milliseconds."]
     "offsets.retention.check.interval.ms" offsets_retention_check_interval: Span = "600000", Long(1, i64::MAX), ReadOnly;
     #[doc = "how long offsets are kept once their group is empty, or their topic is not subscribed to any more, in minutes."]
     "offsets.retention.minutes" offsets_retention_minutes: i32 = "10080", Int(1, i32::MAX), ReadOnly;
@@ -180,7 +150,7 @@ configs! {
     "offsets.topic.replication.factor" offsets_topic_replication_factor: i32 = "3", Int(1, 32767), ReadOnly;
     #[doc = "the segment size in bytes that __consumer_offsets is created with."]
     "offsets.topic.segment.bytes" offsets_topic_segment_bytes: i32 = "104857600", Int(14, i32::MAX), ReadOnly;
-    #[doc = "how often producers that have expired are looked for, in milliseconds."]
+    #[doc = "how often to check for producers that have expired, in milliseconds."]
     "producer.id.expiration.check.interval.ms" producer_id_expiration_check_interval: Span = "600000", Int(1, i32::MAX), ReadOnly;
     #[doc = "how long a partition's leader remembers a producer that writes nothing, in milliseconds."]
     "producer.id.expiration.ms" producer_id_expiration: Span = "86400000", Int(1, i32::MAX), ReadOnly;
@@ -198,29 +168,29 @@ configs! {
     "replica.fetch.response.max.bytes" replica_fetch_response_max_bytes: i32 = "10485760", Int(0, i32::MAX), ReadOnly;
     #[doc = "how long a leader may hold a follower's fetch, in milliseconds."]
     "replica.fetch.wait.max.ms" replica_fetch_wait_max: Span = "500", Int(0, i32::MAX), ReadOnly;
-    #[doc = "how often high watermarks are written down, in milliseconds."]
+    #[doc = "how often high watermarks are checkpointed, in milliseconds."]
     "replica.high.watermark.checkpoint.interval.ms" replica_high_watermark_checkpoint_interval: Span = "5000", Int(1, i32::MAX), ReadOnly;
     #[doc = "how long a follower may lag before the leader takes it out of the ISR, in milliseconds."]
     "replica.lag.time.max.ms" replica_lag_time_max: Span = "30000", Long(1, i64::MAX), ReadOnly;
-    #[doc = "who decides from which replica a consumer reads: nobody, so that all read from leaders; or the rack-aware selector (KIP-392)."]
+    #[doc = "the policy that picks the replica a consumer reads from: the leader by default, or one in its rack (KIP-392)."]
     "replica.selector.class" replica_selector_class: String = "", OneOf(&["", "org.apache.kafka.common.replica.LeaderSelector", "org.apache.kafka.common.replica.RackAwareReplicaSelector"]), ReadOnly;
     #[doc = "how long a follower waits for a leader's response, in milliseconds."]
     "replica.socket.timeout.ms" replica_socket_timeout: Span = "30000", Int(1, i32::MAX), ReadOnly;
     #[doc = "how long a broker waits for a response to its own requests, in milliseconds."]
     "request.timeout.ms" request_timeout: Span = "30000", Int(1, i32::MAX), ReadOnly;
-    #[doc = "the SASL mechanisms that clients can log in with; if there are any, clients have to."]
+    #[doc = "the SASL mechanisms that clients can log in with; if any are set, clients must log in."]
     "sasl.enabled.mechanisms" sasl_enabled_mechanisms: Vec<String> = "", SubsetOf(&["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"]), ReadOnly;
-    #[doc = "the largest request in bytes that a broker's real listener takes from a client that has not logged in, if it has to."]
+    #[doc = "the largest request in bytes that a broker's real listener takes from a client that has yet to log in."]
     "sasl.server.max.receive.size" sasl_server_max_receive_size: i32 = "524288", Int(0, i32::MAX), ReadOnly;
     #[doc = "principals that may do everything, separated by semicolons, such as User:admin."]
     "super.users" super_users: String = "", Users, ReadOnly;
-    #[doc = "how often transactions that have timed out are looked for, in milliseconds."]
+    #[doc = "how often to check for transactions that have timed out, in milliseconds."]
     "transaction.abort.timed.out.transaction.cleanup.interval.ms" transaction_abort_timed_out_interval: Span = "10000", Int(1, i32::MAX), ReadOnly;
-    #[doc = "the longest time-out that a transactional producer may ask for, in milliseconds."]
+    #[doc = "the longest timeout that a transactional producer may ask for, in milliseconds."]
     "transaction.max.timeout.ms" transaction_max_timeout_ms: i32 = "900000", Int(1, i32::MAX), ReadOnly;
     #[doc = "whether a leader asks the coordinator if a partition belongs to a transaction before it appends the first record of one (KIP-890)."]
     "transaction.partition.verification.enable" transaction_partition_verification_enable: bool = "true", Bool, ReadOnly;
-    #[doc = "how often transactional ids that have expired are looked for, in milliseconds."]
+    #[doc = "how often to check for transactional ids that have expired, in milliseconds."]
     "transaction.remove.expired.transaction.cleanup.interval.ms" transaction_remove_expired_interval: Span = "3600000", Int(1, i32::MAX), ReadOnly;
     #[doc = "how many bytes of __transaction_state are read at once when a broker begins to coordinate transactions."]
     "transaction.state.log.load.buffer.size" transaction_state_log_load_buffer_size: i32 = "5242880", Int(1, i32::MAX), ReadOnly;
@@ -232,8 +202,6 @@ configs! {
     "transaction.state.log.replication.factor" transaction_state_log_replication_factor: i32 = "3", Int(1, 32767), ReadOnly;
     #[doc = "the segment size in bytes that __transaction_state is created with."]
     "transaction.state.log.segment.bytes" transaction_state_log_segment_bytes: i32 = "104857600", Int(14, i32::MAX), ReadOnly;
-    #[doc = "how long a transactional id is remembered that has no transaction, in milliseconds."]
+    #[doc = "how long an idle transactional id is kept, in milliseconds."]
     "transactional.id.expiration.ms" transactional_id_expiration_ms: i32 = "604800000", Int(1, i32::MAX), ReadOnly;
-    #[doc = "whether a replica that is not in sync may become leader when no other can, losing data."]
-    "unclean.leader.election.enable" = "false", Bool, Dynamic;
 }

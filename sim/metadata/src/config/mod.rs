@@ -11,39 +11,48 @@ mod parse;
 mod resolve;
 mod topic;
 
-pub use broker::{BROKER_CONFIGS, BrokerConfig};
+pub use broker::{BrokerConfig, broker_configs};
 pub use client_metrics::CLIENT_METRICS_CONFIGS;
 pub use group::GROUP_CONFIGS;
 pub use ignored::{FIXED_BROKER_CONFIGS, FIXED_TOPIC_CONFIGS, KEPT_BROKER_CONFIGS};
 pub(crate) use parse::suggestion;
-pub use parse::{ConfigDef, ConfigError, ConfigKind, ConfigLink, parse_ratio};
+pub use parse::{ConfigDef, ConfigError, ConfigKind, ConfigLink, Millionths};
 pub(crate) use resolve::describe_topic_with;
 pub use resolve::{
     ConfigEntry, ConfigSource, StaticConfig, describe_client_metrics, describe_group, describe_topic,
     topic_value,
 };
-pub use topic::TOPIC_CONFIGS;
+pub use topic::{TOPIC_CONFIGS, TopicConfig};
 
-/// Declares a config table and, optionally, a struct with the parsed value of each entry that names a field.
+/// Declares a config table and, optionally, a struct with the parsed value of each entry.
+///
+/// An entry reads: description (with its KIP), name, field and type, default, range, link.
 macro_rules! configs {
     (
         $(#[$struct_doc:meta])* struct $name:ident;
         $(#[$table_doc:meta])* table $table:ident;
-        $( #[doc = $doc:literal] $key:literal $($field:ident: $type:ty)? = $default:literal, $kind:expr, $link:expr; )*
+        $( #[doc = $doc:literal] $key:literal $field:ident: $type:ty = $default:literal, $kind:expr, $link:expr; )*
     ) => {
         $(#[$struct_doc])*
         #[derive(Clone, Debug, PartialEq, Eq)]
         pub struct $name {
-            $( $( #[doc = concat!("`", $key, "`: ", $doc)] pub $field: $type, )? )*
+            $( #[doc = concat!("`", $key, "`: ", $doc)] pub $field: $type, )*
         }
 
         impl $name {
             /// Parses every value; `value_of` gives the effective, validated text of each.
-            pub(super) fn from_values<'a>(value_of: impl Fn(&'static ConfigDef) -> &'a str) -> $name {
+            pub fn from_values<'a>(value_of: impl Fn(&'static ConfigDef) -> &'a str) -> $name {
                 let text = |key| value_of(ConfigDef::find($table, key).expect("every field has a table entry"));
                 $name {
-                    $( $( $field: <$type as crate::config::parse::FromConfig>::from_config(text($key)), )? )*
+                    $( $field: <$type as crate::config::parse::FromConfig>::from_config(text($key)), )*
                 }
+            }
+        }
+
+        /// Kafka's defaults.
+        impl Default for $name {
+            fn default() -> $name {
+                $name::from_values(|def| def.default)
             }
         }
 

@@ -43,7 +43,7 @@ pub enum ConfigKind {
     Int(i32, i32),
     /// A 64-bit number.
     Long(i64, i64),
-    /// A decimal fraction from 0 to 1, as [`parse_ratio`] reads it.
+    /// A decimal fraction from 0 to 1.
     Ratio,
     /// A decimal number above 0.
     Double,
@@ -68,6 +68,10 @@ pub enum ConfigKind {
     /// Any text.
     Text,
 }
+
+/// The value of a [`ConfigKind::Ratio`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Millionths(pub u32);
 
 /// An invalid config name or value.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -103,7 +107,7 @@ pub enum ConfigError {
         at_most: u64,
     },
     /// The config accepts only its default.
-    #[error("config {name} cannot be anything but its default, {default}: nothing here obeys another value")]
+    #[error("config {name} only supports its default value, {default}")]
     Fixed {
         /// The config.
         name: &'static str,
@@ -198,7 +202,7 @@ fn are_log_dirs(text: &str) -> bool {
 
 /// Parses a decimal from 0 to 1, such as `0.5`, into millionths, ignoring further digits. Returns `None` for
 /// invalid input. Using integers keeps results identical across machines.
-pub fn parse_ratio(text: &str) -> Option<u32> {
+fn parse_ratio(text: &str) -> Option<u32> {
     const ONE: u32 = 1_000_000;
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let digits = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit());
@@ -255,14 +259,21 @@ impl FromConfig for bool {
         text.trim().eq_ignore_ascii_case("true")
     }
 }
-impl FromConfig for i32 {
-    fn from_config(text: &str) -> i32 {
-        text.trim().parse().expect(VALIDATED)
-    }
+macro_rules! numbers_from_config {
+    ($($type:ty),*) => {$(
+        impl FromConfig for $type {
+            fn from_config(text: &str) -> $type {
+                let number: i64 = text.trim().parse().expect(VALIDATED);
+                <$type>::try_from(number).expect("a config's range fits its field")
+            }
+        }
+    )*};
 }
-impl FromConfig for i64 {
-    fn from_config(text: &str) -> i64 {
-        text.trim().parse().expect(VALIDATED)
+numbers_from_config!(i32, i64, u32, usize);
+
+impl FromConfig for Millionths {
+    fn from_config(text: &str) -> Millionths {
+        Millionths(parse_ratio(text.trim()).expect(VALIDATED))
     }
 }
 impl FromConfig for Vec<String> {
@@ -285,23 +296,23 @@ impl FromConfig for Span {
 #[cfg(test)]
 mod tests {
     use super::super::{
-        BROKER_CONFIGS, CLIENT_METRICS_CONFIGS, FIXED_BROKER_CONFIGS, FIXED_TOPIC_CONFIGS,
-        KEPT_BROKER_CONFIGS, TOPIC_CONFIGS,
+        CLIENT_METRICS_CONFIGS, FIXED_BROKER_CONFIGS, FIXED_TOPIC_CONFIGS, KEPT_BROKER_CONFIGS,
+        TOPIC_CONFIGS, broker_configs,
     };
     use super::*;
 
     #[test]
     fn all_defaults_and_synonyms_are_valid() {
         let others = [CLIENT_METRICS_CONFIGS, FIXED_BROKER_CONFIGS, FIXED_TOPIC_CONFIGS, KEPT_BROKER_CONFIGS];
-        for def in TOPIC_CONFIGS.iter().chain(BROKER_CONFIGS).chain(others.into_iter().flatten()) {
+        for def in TOPIC_CONFIGS.iter().chain(broker_configs()).chain(others.into_iter().flatten()) {
             assert_eq!(def.validate(def.default), Ok(()));
             if let ConfigLink::Broker(name) = def.link {
-                let broker = ConfigDef::find(BROKER_CONFIGS, name).unwrap();
+                let broker = ConfigDef::find(broker_configs(), name).unwrap();
                 assert_eq!((broker.kind, broker.default), (def.kind, def.default), "{name}");
                 assert_eq!(broker.link, ConfigLink::Dynamic, "{name}");
             }
         }
-        for table in [TOPIC_CONFIGS, BROKER_CONFIGS].into_iter().chain(others) {
+        for table in [TOPIC_CONFIGS, broker_configs()].into_iter().chain(others) {
             assert!(table.is_sorted_by(|a, b| a.name < b.name));
         }
     }
@@ -345,7 +356,7 @@ mod tests {
 
     #[test]
     fn log_dirs_must_be_top_level_directories() {
-        let def = ConfigDef::find(BROKER_CONFIGS, "log.dirs").unwrap();
+        let def = ConfigDef::find(broker_configs(), "log.dirs").unwrap();
         for text in ["/", " /a ", "/a,/b", "/data-1, /data-2 ,/data.3"] {
             assert_eq!(def.validate(text), Ok(()), "{text}");
         }
@@ -357,14 +368,14 @@ mod tests {
     #[test]
     fn super_users_need_the_user_prefix() {
         let check =
-            |value| ConfigDef::find(BROKER_CONFIGS, "super.users").and_then(|def| def.validate(value));
+            |value| ConfigDef::find(broker_configs(), "super.users").and_then(|def| def.validate(value));
         for good in ["", "User:admin", " User:admin ; User:CN=root,O=example;"] {
             assert_eq!(check(good), Ok(()), "{good}");
         }
         for wrong in ["admin", "User:", "User:admin,admin;bob", "Group:ops"] {
             assert!(check(wrong).is_err(), "{wrong}");
         }
-        let authorizer = ConfigDef::find(BROKER_CONFIGS, "authorizer.class.name").unwrap();
+        let authorizer = ConfigDef::find(broker_configs(), "authorizer.class.name").unwrap();
         assert_eq!(
             authorizer.kind.to_string(),
             "org.apache.kafka.metadata.authorizer.StandardAuthorizer, or nothing"

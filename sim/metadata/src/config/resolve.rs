@@ -6,8 +6,8 @@ use trial_node::NodeId;
 use trial_wire::{StrBytes, TopicName};
 
 use super::{
-    BROKER_CONFIGS, BrokerConfig, CLIENT_METRICS_CONFIGS, ConfigDef, ConfigError, ConfigLink,
-    FIXED_BROKER_CONFIGS, FIXED_TOPIC_CONFIGS, GROUP_CONFIGS, KEPT_BROKER_CONFIGS, TOPIC_CONFIGS,
+    BrokerConfig, CLIENT_METRICS_CONFIGS, ConfigDef, ConfigError, ConfigLink, FIXED_BROKER_CONFIGS,
+    FIXED_TOPIC_CONFIGS, GROUP_CONFIGS, KEPT_BROKER_CONFIGS, TOPIC_CONFIGS, TopicConfig, broker_configs,
 };
 use crate::image::{MetadataImage, Overrides};
 use crate::record::ConfigResource;
@@ -61,7 +61,7 @@ impl StaticConfig {
     ) -> Result<StaticConfig, ConfigError> {
         let mut values = BTreeMap::new();
         for (name, value) in properties {
-            let def = ConfigDef::find(BROKER_CONFIGS, name)?;
+            let def = ConfigDef::find(broker_configs(), name)?;
             def.validate(value)?;
             values.insert(def.name, value.to_owned());
         }
@@ -135,7 +135,7 @@ impl BrokerConfig {
         identity: &BTreeMap<&'static str, String>,
     ) -> Vec<ConfigEntry> {
         let layers = Layers::new(static_config, image, node, None);
-        let tables = [BROKER_CONFIGS, KEPT_BROKER_CONFIGS, FIXED_BROKER_CONFIGS].into_iter().flatten();
+        let tables = [broker_configs(), KEPT_BROKER_CONFIGS, FIXED_BROKER_CONFIGS].into_iter().flatten();
         let entry = |def: &'static ConfigDef| match identity.get(def.name) {
             Some(value) => ConfigEntry {
                 def,
@@ -146,6 +146,20 @@ impl BrokerConfig {
             None => layers.entry(def),
         };
         tables.map(entry).collect()
+    }
+}
+
+impl TopicConfig {
+    /// The effective configs of `topic` on broker `node`.
+    pub fn resolve(
+        static_config: &StaticConfig,
+        image: &MetadataImage,
+        node: NodeId,
+        topic: &TopicName,
+    ) -> TopicConfig {
+        let overrides = image.config(&ConfigResource::Topic(topic.clone()));
+        let layers = Layers::new(static_config, image, node, overrides);
+        TopicConfig::from_values(|def| layers.effective(def))
     }
 }
 

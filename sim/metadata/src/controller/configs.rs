@@ -14,8 +14,8 @@ use trial_wire::{ErrorCode, StrBytes};
 
 use super::{ApiError, ControllerResult, QuorumController};
 use crate::config::{
-    BROKER_CONFIGS, CLIENT_METRICS_CONFIGS, ConfigDef, ConfigError, ConfigKind, ConfigLink,
-    FIXED_BROKER_CONFIGS, FIXED_TOPIC_CONFIGS, GROUP_CONFIGS, KEPT_BROKER_CONFIGS, TOPIC_CONFIGS,
+    CLIENT_METRICS_CONFIGS, ConfigDef, ConfigError, ConfigKind, ConfigLink, FIXED_BROKER_CONFIGS,
+    FIXED_TOPIC_CONFIGS, GROUP_CONFIGS, KEPT_BROKER_CONFIGS, TOPIC_CONFIGS, broker_configs,
 };
 use crate::image::Overrides;
 use crate::record::{ConfigResource, MetadataRecord};
@@ -278,7 +278,7 @@ fn definition(resource: &ConfigResource, name: &str) -> Result<&'static ConfigDe
         ConfigResource::Group(_) => (GROUP_CONFIGS, &[]),
         ConfigResource::ClientMetrics(_) => (CLIENT_METRICS_CONFIGS, &[]),
         ConfigResource::Broker(_) | ConfigResource::BrokerDefault => {
-            (BROKER_CONFIGS, &[KEPT_BROKER_CONFIGS, FIXED_BROKER_CONFIGS])
+            (broker_configs(), &[KEPT_BROKER_CONFIGS, FIXED_BROKER_CONFIGS])
         }
     };
     let other = others.iter().find_map(|table| ConfigDef::find(table, name).ok());

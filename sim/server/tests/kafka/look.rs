@@ -207,7 +207,7 @@ fn whoever_speaks_another_way_than_the_port_is_told() {
     let to = server.addresses[0];
     assert_eq!(obstacle(to, ""), Obstacle::WantsTls);
     let nobody =
-        include_str!("../../src/remote/store/samples/client.pem").replace('\r', "").replace('\n', " ");
+        include_str!("../../../net/src/remote/store/samples/client.pem").replace('\r', "").replace('\n', " ");
     let untrusting = format!("security.protocol=SSL\nssl.ca.pem={nobody}\n");
     let untrusted = obstacle(to, &untrusting).to_string();
     assert!(
