@@ -2,9 +2,9 @@
 
 use trial_node::Span;
 
-const RATE: &str = "records per time, as in 50000/s, 200k/s, 1.5M/s or 3000/min";
-const SIZE: &str = "a size, as in 100B, 1KiB, 64kB or 1.5MB (kB is 1,000 bytes, KiB is 1,024)";
-const SPAN: &str = "a length of time, as in 250ms, 30s, 1m30s or 2h";
+const RATE: &str = "a rate such as 50000/s, 200k/s, 1.5M/s or 3000/min";
+const SIZE: &str = "a size such as 100B, 1KiB, 64kB or 1.5MB (kB is 1,000 bytes, KiB is 1,024)";
+const SPAN: &str = "a duration such as 250ms, 30s, 1m30s or 2h";
 
 const TIMES: [(&str, u64); 18] = [
     ("ns", 1),

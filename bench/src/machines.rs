@@ -82,9 +82,9 @@ impl MachineKind {
         found.ok_or_else(|| {
             let names = || MACHINES.iter().map(|machine| machine.name);
             match nearest(name, names()) {
-                Some(near) => format!("there is no machine {name:?}; did you mean {near:?}?"),
+                Some(near) => format!("unknown machine {name:?}; did you mean {near:?}?"),
                 None => format!(
-                    "there is no machine {name:?}; there are {}",
+                    "unknown machine {name:?}; choose one of {}",
                     names().collect::<Vec<_>>().join(", ")
                 ),
             }
@@ -130,8 +130,8 @@ mod tests {
     #[test]
     fn machines_are_found_as_people_type_them() {
         assert_eq!(MachineKind::named("M6I.2xlarge").expect("it is there").name, DEFAULT);
-        let unknown = MachineKind::named("m6i.2xlrge").expect_err("it is not");
-        assert_eq!(unknown, "there is no machine \"m6i.2xlrge\"; did you mean \"m6i.2xlarge\"?");
-        assert!(MachineKind::named("toaster").expect_err("it is not").contains("i3en.2xlarge"));
+        let unknown = MachineKind::named("m6i.2xlrge").expect_err("unknown machine");
+        assert_eq!(unknown, "unknown machine \"m6i.2xlrge\"; did you mean \"m6i.2xlarge\"?");
+        assert!(MachineKind::named("toaster").expect_err("unknown machine").contains("i3en.2xlarge"));
     }
 }

@@ -119,7 +119,7 @@ pub fn ask<E: Engine<Member>>(
                 }
             };
             Ok(Answer {
-                question: "how long records take".to_owned(),
+                question: "record latency".to_owned(),
                 answer: latencies(&run),
                 runs: vec![run],
                 best: Some(0),
@@ -138,7 +138,7 @@ pub fn ask<E: Engine<Member>>(
             let stages = values.iter().map(with).collect();
             let runs = all(session, stages, audience)?;
             let (best, answer) = best_of(&runs);
-            Ok(Answer { question: format!("what {setting} changes"), answer, runs, best })
+            Ok(Answer { question: format!("the effect of {setting}"), answer, runs, best })
         }
         Question::Codecs => {
             let with = |(codec, level): &(&str, Option<(&str, &str)>)| {
@@ -188,8 +188,8 @@ fn highest_rate<E: Engine<Member>>(
     audience: &mut dyn Audience,
 ) -> Result<Answer, SessionError> {
     let question = match p99 {
-        None => "the highest rate that holds".to_owned(),
-        Some(p99) => format!("the highest rate that holds with a p99 of at most {}", span(p99.0)),
+        None => "the highest sustained rate".to_owned(),
+        Some(p99) => format!("the highest sustained rate with a p99 of at most {}", span(p99.0)),
     };
     let unlimited = vec![Pace::Unlimited; as_described.paces.len()];
     let ceiling = Stage { name: "as fast as it goes".to_owned(), paces: unlimited, ..as_described.clone() };
@@ -222,9 +222,9 @@ fn highest_rate<E: Engine<Member>>(
     }
     let Some((found, place)) = search.found().zip(best) else {
         let answer = if audience.is_interrupted() {
-            "It was interrupted before a rate was found that holds.".to_owned()
+            "Interrupted before a sustainable rate was found.".to_owned()
         } else {
-            format!("No rate holds: even {} was too much.", rate_name(search.fails()))
+            format!("No rate was sustained: even {} was too high.", rate_name(search.fails()))
         };
         return Ok(Answer { question, answer, runs, best: None });
     };
@@ -236,7 +236,7 @@ fn highest_rate<E: Engine<Member>>(
     if !audience.is_interrupted() {
         let half = session.run(&at(found / 2), audience)?;
         if was_reached(&half) {
-            answer += &format!("; at half of that, {}", latencies_of(&half));
+            answer += &format!("; at half that rate, {}", latencies_of(&half));
         }
         runs.push(half);
     }
@@ -265,9 +265,9 @@ fn backlog<E: Engine<Member>>(
     let took = began.zip(ended).map(|(began, ended)| Span(ended - began)).filter(|_| lag < piled / 10);
     let read: u64 = run.loads.iter().flat_map(|load| &load.groups).map(|group| group.read_records).sum();
     let (calm, busy) = (merged(&before).percentile(990_000), merged(&run).percentile(990_000));
-    let question = format!("how fast consumers catch up with {}", span(after.0));
+    let question = format!("how fast consumers catch up on a backlog of {}", span(after.0));
     let answer = match took {
-        _ if audience.is_interrupted() => "It was interrupted before consumers had caught up.".to_owned(),
+        _ if audience.is_interrupted() => "Interrupted before consumers caught up.".to_owned(),
         Some(took) => {
             let per_s = u128::from(read) * 1_000_000_000 / u128::from(took.0.max(1));
             let effect = match (calm, busy) {
@@ -294,11 +294,11 @@ fn limit(run: &BenchRun) -> Option<String> {
     const BUSY: u64 = 850;
     let parts = run.machines.iter().flat_map(|machine| {
         let node = machine.cpu_permille + machine.disk_permille;
-        let slower = if machine.cpu_permille >= machine.disk_permille { "processor" } else { "disk" };
+        let slower = if machine.cpu_permille >= machine.disk_permille { "CPU" } else { "disk" };
         [
             (node, slower),
-            (machine.network_in_permille, "network, on the way in"),
-            (machine.network_out_permille, "network, on the way out"),
+            (machine.network_in_permille, "inbound network"),
+            (machine.network_out_permille, "outbound network"),
         ]
     });
     let (permille, what) = parts.max()?;
@@ -328,7 +328,7 @@ fn latencies(run: &BenchRun) -> String {
     let acked: u64 = run.loads.iter().map(|load| acked_per_1000_s(run, load.acked_records)).sum();
     match run.state {
         RunState::Overloaded => {
-            format!("The load is too much: {} came through, and the rest piled up.", rate_name(acked))
+            format!("The load is too high: throughput reached {} and the backlog grew.", rate_name(acked))
         }
         _ => format!("At {}, {}.", rate_name(acked), latencies_of(run)),
     }
@@ -362,9 +362,10 @@ fn best_of(runs: &[BenchRun]) -> (Option<usize>, String) {
         candidates.iter().max_by_key(|(_, run)| acked(run))
     };
     let Some((place, run)) = best else {
-        return (None, "The load was too much with every value.".to_owned());
+        return (None, "The load was too high for every value.".to_owned());
     };
-    let what = if at_a_rate { latencies_of(run) } else { format!("{} come through", bytes_rate(acked(run))) };
+    let what =
+        if at_a_rate { latencies_of(run) } else { format!("throughput is {}", bytes_rate(acked(run))) };
     (Some(*place), format!("With {}, the best of {}, {what}.", run.name, runs.len()))
 }
 
@@ -380,18 +381,18 @@ fn best_codec(runs: &[BenchRun]) -> (Option<usize>, String) {
         bytes(run) > 0 && (!at_a_rate || was_reached(run)) && per_s(run) * 10 >= fastest * 8
     });
     let Some((place, best)) = fast_enough.min_by_key(|(_, run)| percent(run)) else {
-        return (None, "The load was too much with every codec.".to_owned());
+        return (None, "The load was too high for every codec.".to_owned());
     };
     let smallest = runs.iter().filter(|run| bytes(run) > 0).min_by_key(|run| percent(run)).unwrap_or(best);
     let mut answer = format!(
-        "{} is the best choice: {} % of the size at {}",
+        "{} is the best choice: {} % of the original size at {}",
         best.name,
         percent(best),
         bytes_rate(per_s(best))
     );
     if smallest.name != best.name && percent(smallest) < percent(best) {
         answer += &format!(
-            "; {} makes it {} %, at {}",
+            "; {} compresses to {} % at {}",
             smallest.name,
             percent(smallest),
             bytes_rate(per_s(smallest))

@@ -97,14 +97,14 @@ fn config(config: &Properties) -> Value {
 pub enum LoadError {
     /// A workload is neither `produce` nor `consume`.
     #[error(
-        "a {kind} workload cannot be measured, only produce and consume; run the scenario with `trial run`"
+        "only produce and consume workloads can be benchmarked, not {kind}; run the scenario with `trial run`"
     )]
     Kind {
         /// The workload's kind.
         kind: &'static str,
     },
     /// Workloads with different settings write to one topic, so their results cannot be separated.
-    #[error("two produce workloads write {topic} with different settings; give each a topic of its own")]
+    #[error("two produce workloads write to {topic} with different settings; give each its own topic")]
     Mixed {
         /// The topic.
         topic: String,
@@ -114,7 +114,7 @@ pub enum LoadError {
     Idle,
     /// Clients have to log in.
     #[error(
-        "the scenario's clients have to log in, which a simulated benchmark does not do; leave users and authorizer out"
+        "simulated benchmarks do not support authentication; remove the users and the authorizer from the scenario"
     )]
     Secured,
     /// A rate is invalid.

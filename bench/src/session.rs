@@ -216,8 +216,7 @@ impl<E: Engine<Member>> Session<E> {
         let silent = |load: &Vec<BenchInterval>| load.iter().all(|interval| interval.acked_records == 0);
         if !steady && series.iter().all(silent) && !audience.is_interrupted() {
             let complaint = self.meter.complaints().last();
-            let complaint =
-                complaint.map_or(String::new(), |what| format!("; the last thing a client said: {what}"));
+            let complaint = complaint.map_or(String::new(), |what| format!("; last client error: {what}"));
             return Err(SessionError::Silent { for_so_long: warmup_max, complaint });
         }
         let (from, first) = (self.engine.now(), series.first().map_or(0, Vec::len));

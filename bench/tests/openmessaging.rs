@@ -15,7 +15,7 @@ fn workloads_are_read_as_they_are() {
     let driver = here("kafka.yaml");
     for (name, driver) in [("orders", Some(&driver)), ("highest-rate", None), ("backlog", None)] {
         let workload = here("workloads").join(name).with_extension("yaml");
-        let read = Openmessaging::read(&workload, driver.map(PathBuf::as_path)).expect("it makes sense");
+        let read = Openmessaging::read(&workload, driver.map(PathBuf::as_path)).expect("valid input");
         expect_file![here(name).with_extension("txt")].assert_eq(&format!("{read:#?}\n"));
         if let Some(driver) = driver {
             let swapped = Openmessaging::read(driver, Some(&workload)).expect("the order does not matter");
@@ -26,14 +26,14 @@ fn workloads_are_read_as_they_are() {
 
 /// Replaces `find` in the sample files and returns the resulting error message.
 fn message(find: &str, replace: &str) -> String {
-    let folder = tempfile::tempdir().expect("there is room");
+    let folder = tempfile::tempdir().expect("the temp folder is writable");
     let mut found = false;
     for name in ["workloads/orders.yaml", "kafka.yaml", "payload/order.data"] {
         let text = fs::read_to_string(here(name)).expect("it is there");
         found |= text.contains(find);
         let file = folder.path().join(name);
-        fs::create_dir_all(file.parent().expect("it is in the folder")).expect("there is room");
-        fs::write(file, text.replacen(find, replace, 1)).expect("there is room");
+        fs::create_dir_all(file.parent().expect("it is in the folder")).expect("the temp folder is writable");
+        fs::write(file, text.replacen(find, replace, 1)).expect("the temp folder is writable");
     }
     assert!(found, "{find:?} is in no file");
     let [workload, driver] = ["workloads/orders.yaml", "kafka.yaml"].map(|name| folder.path().join(name));
@@ -94,22 +94,22 @@ fn mistakes_are_named_with_their_place_and_the_way_out() {
         workloads/orders.yaml:6: not YAML (mapping values are not allowed in this context); write fields as in `topics: 1`
         workloads/orders.yaml:6: not YAML (simple key expect ':'); write fields as in `topics: 1`
         workloads/orders.yaml:16: producerRate: expected a whole number from 0 to 2147483647; found "50k"
-        workloads/orders.yaml:17: consumerBacklogSizeGB: a backlog needs a rate; give producerRate, which is 0
+        workloads/orders.yaml:17: consumerBacklogSizeGB: a backlog needs a rate; set producerRate above 0
         workloads/orders.yaml:19: testDurationMinutes: expected minutes, such as 5 or 0.5; found "5m"
-        workloads/orders.yaml:21: a second document begins here; put it in a file of its own
+        workloads/orders.yaml:21: a second YAML document starts here; move it to a separate file
         workloads/orders.yaml:7: keyDistributor: there is no "ROUND_ROBIN"; did you mean KEY_ROUND_ROBIN?
-        workloads/orders.yaml:10: payloadFile: payload/order.data has 64 bytes, and messageSize is 100; change one of them
+        workloads/orders.yaml:10: payloadFile: payload/order.data has 64 bytes, but messageSize is 100; change one of them
         workloads/orders.yaml:9: messageSize: a producer sends at most 1048576 bytes; raise max.request.size in producerConfig
-        workloads/orders.yaml: randomizedPayloadPoolSize: missing or 0; say how many different payloads there are to be, 1000 for example
-        workloads/orders.yaml: payloadFile: missing; name a file, or say `useRandomizedPayloads: true`
+        workloads/orders.yaml: randomizedPayloadPoolSize: missing or 0; set the number of distinct payloads, e.g. 1000
+        workloads/orders.yaml: payloadFile: missing; specify a file or set `useRandomizedPayloads: true`
         workloads/orders.yaml:10: payloadFile: payload/orders.data: there is no such file or folder; did you mean "payload/order.data"?
-        kafka.yaml:2: driverClass: io.openmessaging.benchmark.driver.pulsar.PulsarBenchmarkDriver is for another system than Kafka; choose a file of driver-kafka
+        kafka.yaml:2: driverClass: io.openmessaging.benchmark.driver.pulsar.PulsarBenchmarkDriver is not a Kafka driver; use a file from `driver-kafka`
         kafka.yaml:4: unknown key `replicas`; there are name, driverClass, replicationFactor, topicConfig, commonConfig, producerConfig, consumerConfig, reset
         kafka.yaml:23: not YAML (simple key expect ':'); write fields as in `topics: 1`
         kafka.yaml:22: producerConfig: unknown config `linger.msec`; did you mean `linger.ms`?
         kafka.yaml:22: producerConfig: linger.ms: "10ms" is not a whole number from 0 to 2147483647
         kafka.yaml:22: producerConfig: \u must be followed by four hexadecimal digits; write \\ for a backslash
-        kafka.yaml:22: producerConfig: security.protocol has two values in this file; all of Trial's clients connect in the same way
+        kafka.yaml:22: producerConfig: security.protocol has two different values; use the same one for producers and consumers
         kafka.yaml:29: consumerConfig: enable.auto.commit: "never" is neither true nor false
         kafka.yaml:8: topicConfig: unknown config `min.insync.replica`; did you mean `min.insync.replicas`?
         kafka.yaml:8: topicConfig: config min.insync.replicas: invalid value "two": must be a 32-bit number of at least 1
@@ -119,7 +119,7 @@ fn mistakes_are_named_with_their_place_and_the_way_out() {
 #[test]
 fn files_that_are_none_of_the_benchmarks_are_refused() {
     let read = |workload: &Path, driver: Option<&Path>| {
-        let error = Openmessaging::read(workload, driver).expect_err("it makes no sense").to_string();
+        let error = Openmessaging::read(workload, driver).expect_err("invalid input").to_string();
         error.replace(&format!("{}/", here("").display()), "").replace(&here("").display().to_string(), "")
             + "\n"
     };
@@ -134,9 +134,9 @@ fn files_that_are_none_of_the_benchmarks_are_refused() {
         read(Path::new("/dev/null"), Some(&driver)),
     ];
     expect![[r#"
-        kafka.yaml: is a driver file; name a workload file as well, such as those in the benchmark's `workloads`
-        kafka.yaml: is a driver file; name a workload file as well, such as those in the benchmark's `workloads`
-        workloads/orders.yaml: is a workload file; name one for the driver, such as those in the benchmark's `driver-kafka`
+        kafka.yaml: this is a driver file; also pass a workload file, e.g. from OpenMessaging's `workloads` folder
+        kafka.yaml: this is a driver file; also pass a workload file, e.g. from OpenMessaging's `workloads` folder
+        workloads/orders.yaml: expected a driver file, found a workload file; see OpenMessaging's `driver-kafka` folder
         payload/order.data:1: unknown key `order`; there are name, topics, partitionsPerTopic, keyDistributor, messageSize, useRandomizedPayloads, randomBytesRatio, randomizedPayloadPoolSize, payloadFile, subscriptionsPerTopic, producersPerTopic, consumerPerSubscription, producerRate, consumerBacklogSizeGB, backlogDrainRatio, testDurationMinutes, warmupDurationMinutes
         workloads/order.yaml: there is no such file or folder; did you mean "workloads/orders.yaml"?
         workloads: is a folder; name a file

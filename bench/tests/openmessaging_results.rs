@@ -100,7 +100,7 @@ fn record(kind: TargetKind, runs: Vec<(&str, LoadResult)>) -> BenchRecord {
 fn fields(record: &BenchRecord) -> String {
     let files = results(record, "Kafka");
     let [(name, text)] = files.as_slice() else { panic!("{} files", files.len()) };
-    let result: BTreeMap<String, Value> = serde_json::from_str(text).expect("it is JSON");
+    let result: BTreeMap<String, Value> = serde_json::from_str(text).expect("valid JSON");
     let fields = result.iter().filter(|(name, _)| !name.ends_with("Quantiles"));
     std::iter::once(format!("{name}\n"))
         .chain(fields.map(|(name, value)| format!("{name}: {value}\n")))
@@ -180,7 +180,7 @@ fn without_latencies_of_intervals_entries_have_those_of_all() {
     let kept = record(TargetKind::Real, vec![("", load("orders", 20, true))]);
     let not_kept = record(TargetKind::Real, vec![("", load("orders", 20, false))]);
     let field = |record: &BenchRecord, name: &str| {
-        let result: Value = serde_json::from_str(&results(record, "Kafka")[0].1).expect("it is JSON");
+        let result: Value = serde_json::from_str(&results(record, "Kafka")[0].1).expect("valid JSON");
         result[name].clone()
     };
     let all = field(&kept, "aggregatedPublishLatency99pct");
@@ -191,7 +191,7 @@ fn without_latencies_of_intervals_entries_have_those_of_all() {
 #[test]
 fn quantiles_end_with_the_longest() {
     let record = record(TargetKind::Real, vec![("", load("orders", 20, true))]);
-    let result: Value = serde_json::from_str(&results(&record, "Kafka")[0].1).expect("it is JSON");
+    let result: Value = serde_json::from_str(&results(&record, "Kafka")[0].1).expect("valid JSON");
     let quantiles = result["aggregatedPublishLatencyQuantiles"].as_object().expect("a map");
     assert_eq!(quantiles["100"], result["aggregatedPublishLatencyMax"]);
     let [step, median] =
@@ -219,7 +219,7 @@ fn each_run_that_has_measured_anything_has_a_file() {
     let files = results(&record, "Kafka");
     let names: Vec<&str> = files.iter().map(|(name, _)| name.as_str()).collect();
     assert_eq!(names, ["a-b-run-1.json", "a-b-run-2.json"]);
-    let second: Value = serde_json::from_str(&files[1].1).expect("it is JSON");
+    let second: Value = serde_json::from_str(&files[1].1).expect("valid JSON");
     assert_eq!(
         (&second["workload"], &second["driver"]),
         (&"a/b: ü".into(), &"linger.ms=5, Kafka, overloaded".into())

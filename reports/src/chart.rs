@@ -92,7 +92,7 @@ impl Curve {
                 stretches.push(Vec::new());
             }
             open = true;
-            let stretch = stretches.last_mut().expect("one was just begun");
+            let stretch = stretches.last_mut().expect("a segment was started");
             stretch.extend([(from as f64, value), (to as f64, value)]);
         }
         Curve { ink, look, stretches }
@@ -206,8 +206,8 @@ struct Frame {
 
 fn draw(svg: &mut String, frame: Frame, x: Axis<'_>, y: Axis<'_>, bands: &[(f64, f64)], curves: &[Curve]) {
     let area = SVGBackend::with_string(svg, (WIDTH, frame.height)).into_drawing_area();
-    plot(&area, frame, x, y, bands, curves).expect("a string takes every drawing");
-    area.present().expect("a string takes every drawing");
+    plot(&area, frame, x, y, bands, curves).expect("drawing to a String cannot fail");
+    area.present().expect("drawing to a String cannot fail");
 }
 
 fn plot<'a>(

@@ -16,14 +16,14 @@ pub(crate) fn section(record: &RunRecord) -> String {
     let Some(guest) = &record.guest else { return String::new() };
     let mut out = String::from("<section id=\"guest\">\n<h2>The cluster</h2>\n");
     out += &format!(
-        "<p>{}. The names of the run's topics, groups and transactional ids began with <code>{}</code>.</p>\n",
+        "<p>{}. The run's topics, groups and transactional ids used the prefix <code>{}</code>.</p>\n",
         esc(&guest.cluster()),
         esc(&guest.prefix)
     );
     for (about, list) in [
         ("Could not be removed", &guest.left_behind),
-        ("Left out: only a cluster that Trial runs itself has it", &guest.skipped),
-        ("Checkers that did not take part: they need a look into brokers", &guest.not_judged),
+        ("Skipped: needs a cluster run by Trial", &guest.skipped),
+        ("Checkers skipped: they need access to broker internals", &guest.not_judged),
     ] {
         if !list.is_empty() {
             let items: String = list.iter().map(|item| format!("<li>{}</li>\n", esc(item))).collect();

@@ -51,7 +51,7 @@ pub fn junit(runs: &[JunitRun<'_>], broken: Option<JunitBroken<'_>>) -> String {
     // Add the suites last, because the report sums their case counts when they are added.
     let mut report = Report::new("trial");
     report.add_test_suites(suites);
-    report.to_string().expect("XML in memory has no errors but our own")
+    report.to_string().expect("writing XML to memory cannot fail")
 }
 
 fn suite_name(record: &RunRecord) -> String {

@@ -54,7 +54,7 @@ fn story(record: &RunRecord) -> String {
     let cluster = match &record.guest {
         Some(guest) => esc(&guest.cluster()).to_string(),
         None if record.in_real_time() => {
-            format!("A Kafka cluster on loopback sockets of {}", counted(brokers, "broker"))
+            format!("A Kafka cluster of {} on loopback sockets", counted(brokers, "broker"))
         }
         None => format!("A simulated Kafka cluster of {}", counted(brokers, "broker")),
     };
@@ -63,20 +63,20 @@ fn story(record: &RunRecord) -> String {
         counted(clients, "client"),
         seconds(record.simulated_ns),
         record.kind_of_time(),
-        if faults == 0 { "no fault".to_owned() } else { counted(faults, "fault") },
+        if faults == 0 { "no faults".to_owned() } else { counted(faults, "fault") },
     );
     out += &format!(
-        "Of {} sent, {} were acknowledged and {} given up. ",
+        "Of {} sent, {} were acknowledged and {} failed. ",
         counted(record.sent_records, "record"),
         count(record.acked_records),
         count(record.failed_records),
     );
     let found = match record.violations.len() as u64 {
-        0 => "no violation".to_owned(),
+        0 => "no violations".to_owned(),
         n => counted(n, "violation"),
     };
     out += &match record.checkers.len() as u64 {
-        0 => "No checker was on.".to_owned(),
+        0 => "No checkers were enabled.".to_owned(),
         n => format!("The {} that watched the run found {found}.", counted(n, "checker")),
     };
     out
@@ -159,7 +159,7 @@ pub(crate) fn violations(record: &RunRecord) -> String {
         if !violation.trace.is_empty() && traced.insert((violation.expected, &violation.trace)) {
             let shown = traced.iter().filter(|(expected, _)| !expected).count();
             let open = if !violation.expected && shown == 1 { " open" } else { "" };
-            out += &format!("<details{open}><summary>The last trace lines before it</summary>\n<pre>");
+            out += &format!("<details{open}><summary>Trace leading up to the violation</summary>\n<pre>");
             for line in &violation.trace {
                 out += &format!("{}\n", esc(line));
             }
@@ -171,8 +171,7 @@ pub(crate) fn violations(record: &RunRecord) -> String {
         let more = (record.violations.len() - VIOLATIONS_MAX) as u64;
         out += &format!("<p class=\"note\">{} more are in record.json.</p>\n", count(more));
     }
-    out +=
-        &format!("<p>This command repeats the run, violation included:</p>\n{}</section>\n", command(record));
+    out += &format!("<p>To reproduce the violation, run:</p>\n{}</section>\n", command(record));
     out
 }
 
@@ -186,10 +185,10 @@ pub(crate) fn expectations(record: &RunRecord) -> String {
     );
     let violated = record.violations.iter().filter(|v| !v.expected).count() as u64;
     let held = match violated {
-        0 => "none was found".to_owned(),
+        0 => "none found".to_owned(),
         n => format!("{} found", count(n)),
     };
-    let own = [("no violation that the scenario does not expect", violated == 0, held.as_str())];
+    let own = [("no unexpected violations", violated == 0, held.as_str())];
     let listed = record.expectations.iter().map(|e| (e.what.as_str(), e.met, e.found.as_str()));
     for (what, met, found) in own.into_iter().chain(listed) {
         let (class, mark, word) = if met { ("met", "✓", "") } else { ("unmet", "✗", "not met: ") };
@@ -206,7 +205,7 @@ pub(crate) fn expectations(record: &RunRecord) -> String {
 pub(crate) fn command(record: &RunRecord) -> String {
     if record.outside.is_some() {
         // External client traffic can only be reproduced from a session recording.
-        return "<pre class=\"command\">trial replay SESSION</pre>\n<p>SESSION is what <code>trial serve --record</code> wrote.</p>\n"
+        return "<pre class=\"command\">trial replay SESSION</pre>\n<p>SESSION is the recording that <code>trial serve --record</code> wrote.</p>\n"
             .to_owned();
     }
     let plain = |c: char| c.is_ascii_alphanumeric() || "-_./".contains(c);

@@ -48,7 +48,7 @@ pub fn to_html(record: &RunRecord) -> String {
 fn over_time(record: &RunRecord, time: TimeAxis) -> String {
     let mut out = String::from("<section id=\"time\">\n<h2>What happened</h2>\n");
     out += &format!(
-        "<p>Everything here shares one axis: {} time since the start of the run. Shaded bands are faults. Point at a shape for its details.</p>\n",
+        "<p>Everything here shares one axis: {} time since the start of the run. Shaded bands are faults. Hover over a shape for details.</p>\n",
         record.kind_of_time()
     );
     out += "<div class=\"scroll\">\n<h3>Hosts</h3>\n";
@@ -66,9 +66,9 @@ fn over_time(record: &RunRecord, time: TimeAxis) -> String {
 /// Renders the traffic of external clients.
 fn outside(record: &RunRecord) -> String {
     let Some(outside) = &record.outside else { return String::new() };
-    let mut out = String::from("<section id=\"outside\">\n<h2>Clients from outside</h2>\n");
+    let mut out = String::from("<section id=\"outside\">\n<h2>External clients</h2>\n");
     out += &format!(
-        "<p>They opened {} ({} ended by the cluster), sent {} and got {}.",
+        "<p>They opened {} ({} closed by the cluster), sent {} and received {}.",
         counted(outside.connections, "connection"),
         count(outside.ended_connections),
         counted(outside.requests, "request"),
@@ -77,7 +77,7 @@ fn outside(record: &RunRecord) -> String {
     if outside.sent_records > 0 {
         let latency = &outside.produce_latency_ns;
         out += &format!(
-            " Of {} that they produced ({}), {} were acknowledged; Produce requests took {} in the median and {} at the 99th percentile.",
+            " Of {} that they produced ({}), {} were acknowledged; produce latency was {} at p50 and {} at p99.",
             counted(outside.sent_records, "record"),
             bytes(outside.sent_bytes),
             count(outside.acked_records),
@@ -107,7 +107,7 @@ fn pipelines(record: &RunRecord) -> String {
     let mut out = String::from("<section id=\"pipelines\">\n<h2>Pipelines and transactions</h2>\n");
     if t != crate::Transactions::default() {
         out += &format!(
-            "<p>Of the transactions that clients began, {} were committed and {} aborted; of {} their clients do not know the end.</p>\n",
+            "<p>Transactions as seen by clients: {} committed, {} aborted, {} with unknown outcome.</p>\n",
             count(t.committed),
             count(t.aborted),
             count(t.unknown)
@@ -116,8 +116,8 @@ fn pipelines(record: &RunRecord) -> String {
     if record.pipelines.is_empty() {
         return out + "</section>\n";
     }
-    out += "<p>A pipeline reads a topic as a consumer group, and writes one record for each that it has read. Lost are records below the committed offset of its group without an output, duplicated are those with two or more. Counted is what a <code>read_committed</code> consumer finds at the end.</p>\n";
-    out += "<div class=\"scroll\">\n<table class=\"numbers\">\n<thead><tr><th class=\"text\">group</th><th class=\"text\">promises</th><th class=\"text\">from → to</th><th>inputs</th><th>committed</th><th>outputs</th><th>lost</th><th>duplicated</th></tr></thead>\n<tbody>\n";
+    out += "<p>A pipeline reads a topic as a consumer group and writes one output record per input. An input is lost if it is below the group's committed offset and has no output, and duplicated if it has more than one. The counts are what a <code>read_committed</code> consumer sees at the end.</p>\n";
+    out += "<div class=\"scroll\">\n<table class=\"numbers\">\n<thead><tr><th class=\"text\">group</th><th class=\"text\">guarantee</th><th class=\"text\">from → to</th><th>inputs</th><th>committed</th><th>outputs</th><th>lost</th><th>duplicated</th></tr></thead>\n<tbody>\n";
     for p in &record.pipelines {
         out += &format!(
             "<tr><th class=\"text\">{}</th><td class=\"text\">{}</td><td class=\"text\">{} → {}</td><td>{}</td><td>{}</td><td>{}</td><td>{}</td><td>{}</td></tr>\n",
@@ -138,14 +138,14 @@ fn pipelines(record: &RunRecord) -> String {
 fn faults(record: &RunRecord) -> String {
     let faults = &record.timeline.faults;
     if faults.is_empty() {
-        return "<section id=\"faults\">\n<h2>Faults</h2>\n<p class=\"none\">Nothing was made to fail.</p>\n</section>\n".to_owned();
+        return "<section id=\"faults\">\n<h2>Faults</h2>\n<p class=\"none\">No faults were injected.</p>\n</section>\n".to_owned();
     }
     let mut out = String::from(
         "<section id=\"faults\">\n<h2>Faults</h2>\n<div class=\"scroll\">\n<table class=\"numbers\">\n<thead><tr><th></th><th class=\"text\">what</th><th class=\"text\">hosts</th><th>from (s)</th><th>to (s)</th><th>length</th></tr></thead>\n<tbody>\n",
     );
     for (i, fault) in faults.iter().take(FAULTS_MAX).enumerate() {
         let (to, length) = if fault.to_ns <= fault.from_ns {
-            ("–".to_owned(), "at once".to_owned())
+            ("–".to_owned(), "instant".to_owned())
         } else {
             (seconds(fault.to_ns), span(fault.to_ns - fault.from_ns))
         };
@@ -164,10 +164,9 @@ fn faults(record: &RunRecord) -> String {
 
 fn unavailability(record: &RunRecord) -> String {
     let mut out = String::from("<section id=\"unavailability\">\n<h2>Unavailability</h2>\n");
-    out += "<p>The longest stretch of each partition around each fault in which a record waited and none was acknowledged.</p>\n";
+    out += "<p>For each fault and partition, the longest period in which records were waiting but none was acknowledged.</p>\n";
     if record.unavailability.is_empty() {
-        out +=
-            "<p class=\"none\">No partition was without acknowledgements for long enough to be listed.</p>\n";
+        out += "<p class=\"none\">No partition was unavailable for long enough to be listed.</p>\n";
         return out + "</section>\n";
     }
     let longest = record.unavailability.iter().map(|u| length(u, record)).max().unwrap_or(0).max(1);
@@ -179,7 +178,7 @@ fn unavailability(record: &RunRecord) -> String {
         before = Some(&gap.fault);
         let (to, length_text) = match gap.to_ns {
             Some(to) => (seconds(to), span(length)),
-            None => ("none came".to_owned(), format!("{} or more", span(length))),
+            None => ("never".to_owned(), format!("{} or more", span(length))),
         };
         let percent = (u128::from(length) * 100 / u128::from(longest)).max(1);
         out += &format!(
@@ -205,7 +204,7 @@ fn compression(record: &RunRecord) -> String {
         return out + "<p class=\"none\">No batch was committed.</p>\n</section>\n";
     }
     out += &format!(
-        "<p><b class=\"figure\">{:.2}</b> bytes of records per byte of log: {} ({} bytes) of keys and values that were acknowledged lie in {} ({} bytes) of committed batches in one replica's log, their headers included. A ratio below 1 means that headers outweigh what the codec saved.</p>\n",
+        "<p><b class=\"figure\">{:.2}</b> bytes of records per byte of log: {} ({} bytes) of acknowledged keys and values take up {} ({} bytes) of committed batches in one replica's log, including headers. A ratio below 1 means that headers outweigh what the codec saved.</p>\n",
         c.ratio(),
         bytes(c.record_bytes),
         count(c.record_bytes),
@@ -219,7 +218,7 @@ fn details(record: &RunRecord) -> String {
     let mut out = String::from("<section id=\"details\">\n<h2>Details</h2>\n");
     let plan = if record.fault_plan.trim().is_empty() { "# no fault\n" } else { &record.fault_plan };
     out += &format!(
-        "<details><summary>Fault plan <small>as it was carried out, in the form that a scenario file takes; also in fault-plan.toml</small></summary>\n<pre>{}</pre></details>\n",
+        "<details><summary>Fault plan <small>as executed, in scenario file syntax; also in fault-plan.toml</small></summary>\n<pre>{}</pre></details>\n",
         esc(plan)
     );
     let events = &record.timeline.events;
@@ -244,7 +243,7 @@ fn details(record: &RunRecord) -> String {
     }
     out += "</details>\n";
     out += &format!(
-        "<details><summary>Checkers that were on <small>{}</small></summary>\n<ul class=\"names\">\n",
+        "<details><summary>Enabled checkers <small>{}</small></summary>\n<ul class=\"names\">\n",
         count(record.checkers.len() as u64)
     );
     for checker in &record.checkers {
@@ -252,7 +251,7 @@ fn details(record: &RunRecord) -> String {
     }
     out += "</ul></details>\n";
     out += &format!(
-        "<details><summary>Hash checkpoints <small>to find where two runs part</small></summary>\n<div class=\"scroll\">\n<table class=\"numbers\">\n<thead><tr><th>events</th><th>{} time (s)</th><th class=\"text\">trace hash</th></tr></thead>\n<tbody>\n",
+        "<details><summary>Hash checkpoints <small>to find where two runs diverge</small></summary>\n<div class=\"scroll\">\n<table class=\"numbers\">\n<thead><tr><th>events</th><th>{} time (s)</th><th class=\"text\">trace hash</th></tr></thead>\n<tbody>\n",
         record.kind_of_time()
     );
     for (events, at, hash) in record.checkpoints.iter().take(CHECKPOINTS_MAX) {
@@ -267,7 +266,7 @@ fn details(record: &RunRecord) -> String {
     out += &left_out(record.checkpoints.len(), CHECKPOINTS_MAX, "record.json");
     out += "</details>\n";
     out += &format!(
-        "<p class=\"note\">{} of nodes and {} make up this run. Beside this page lie record.json (everything), series.csv, latency.csv, timeline.csv and fault-plan.toml.</p>\n",
+        "<p class=\"note\">The nodes executed {} and sent {}. This folder also contains record.json (everything), series.csv, latency.csv, timeline.csv and fault-plan.toml.</p>\n",
         counted(record.events, "step"),
         counted(record.rpcs, "RPC")
     );
@@ -278,13 +277,13 @@ fn footer(record: &RunRecord) -> String {
     let wall = if record.wall_ns == 0 { "not measured".to_owned() } else { span(record.wall_ns) };
     if record.in_real_time() {
         return format!(
-            "<footer>\n<h2>Run it again</h2>\n{}<p>In real time no two runs are the same.</p>\n</footer>\n",
+            "<footer>\n<h2>Run it again</h2>\n{}<p>Real-time runs cannot be reproduced exactly.</p>\n</footer>\n",
             command(record)
         );
     }
     format!(
         "<footer>\n<h2>Repeat it</h2>\n{}<p>The same binary, scenario and seed give the same trace hash, on every machine.</p>\n\
-         <aside><b>Wall clock</b> The run took {wall} of real time. That is a property of the machine that simulated it, and no number above depends on it.</aside>\n</footer>\n",
+         <aside><b>Wall clock</b> The run took {wall} of real time. This depends on the machine that ran the simulation and affects none of the numbers above.</aside>\n</footer>\n",
         command(record)
     )
 }
@@ -295,7 +294,7 @@ fn left_out(rows: usize, max: usize, file: &str) -> String {
         return String::new();
     }
     format!(
-        "<p class=\"note\">These are the first {}; all {} are in {file}.</p>\n",
+        "<p class=\"note\">Showing the first {}; all {} are in {file}.</p>\n",
         count(max as u64),
         count(rows as u64)
     )

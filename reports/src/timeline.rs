@@ -70,14 +70,14 @@ pub(crate) fn draw(timeline: &Timeline, violations: &[ViolationRecord], time: Ti
     for violation in violations.iter().take(VIOLATIONS_MAX) {
         let x = time.x(violation.at_ns);
         let what = esc(&violation.property);
-        let title = format!("<title>{what} found violated at {} s</title>", seconds(violation.at_ns));
+        let title = format!("<title>{what} violation found at {} s</title>", seconds(violation.at_ns));
         out += &format!(r#"<path class="violated" d="M{x:.1},{top:.1} V{bottom:.1}">{title}</path>"#);
     }
     out += &format!(
         r#"<line class="axis" x1="{LEFT}" y1="{bottom:.1}" x2="{}" y2="{bottom:.1}"/>"#,
         WIDTH - RIGHT
     );
-    let what = "Timeline: what each host did, along the run's time";
+    let what = "Timeline: what each host did during the run";
     format!(
         "<svg class=\"timeline\" viewBox=\"0 0 {WIDTH} {:.0}\" role=\"img\" aria-label=\"{what}\">{HATCHES}{out}</svg>\n",
         bottom + 24.0
@@ -214,7 +214,7 @@ pub(crate) fn legend(timeline: &Timeline, violations: &[ViolationRecord]) -> Str
     let swatches = [
         ("controller", "active controller", true),
         ("leads", "partitions led", true),
-        ("isr", "ISRs it is in", true),
+        ("isr", "ISR memberships", true),
         (lanes::word(HostState::Down), "down", in_state(HostState::Down)),
         (lanes::word(HostState::Paused), "paused", in_state(HostState::Paused)),
         ("fault", "fault", !timeline.faults.is_empty()),

@@ -85,7 +85,7 @@ fn names_are_text_wherever_they_show() {
     name.clone_into(&mut record.settings[0].value);
     let html = bench_html(&record);
     markup::assert_balanced(&html);
-    assert!(!html.contains("<img") && !html.contains("</svg><img"), "it is markup");
+    assert!(!html.contains("<img") && !html.contains("</svg><img"), "the name was not escaped");
     assert!(runs_csv(&record).contains("\"</svg><img src=x onerror=alert(1)>&\"\"'\""));
 }
 

@@ -110,7 +110,7 @@ fn what_has_nothing_in_common_is_refused() {
     expect!["c: nothing was measured: It was interrupted before anything was measured."]
         .assert_eq(&refused(&[acks, side("c", vec![records::interrupted()])]));
     let mixed = side("reports", vec![record(SMALL, "5"), record(SMALL, "0")]);
-    expect!["reports holds different benchmarks (producer linger.ms is 5, producer linger.ms is 0); name the folder of each, or move one away"]
+    expect!["reports holds different benchmarks (producer linger.ms is 5, producer linger.ms is 0); pass each folder separately, or move one out"]
         .assert_eq(&refused(&[mixed.clone(), mixed]));
 }
 
@@ -142,17 +142,17 @@ fn records_are_read_as_people_have_them() {
         std::fs::write(folder.join("wrong"), text).unwrap();
         read_bench(&folder.join("wrong")).unwrap_err().why
     };
-    assert!(refused("  \n").starts_with("it is empty"));
-    assert!(refused("hello").starts_with("it is no JSON: "));
-    assert!(refused("{}").starts_with("it is neither a record of `trial bench`"));
-    assert!(refused("[1]").starts_with("it is damaged"));
+    assert!(refused("  \n").starts_with("the file is empty"));
+    assert!(refused("hello").starts_with("invalid JSON: "));
+    assert!(refused("{}").starts_with("unknown format"));
+    assert!(refused("[1]").starts_with("the file is corrupt"));
     let newer = refused(r#"{"schema": "trial.bench/2"}"#);
-    assert!(newer.starts_with("its schema is \"trial.bench/2\", and this version"), "{newer}");
-    assert!(refused(&json[..json.len() / 2]).starts_with("it is cut short"));
+    assert!(newer.starts_with("the file has schema \"trial.bench/2\", but this version"), "{newer}");
+    assert!(refused(&json[..json.len() / 2]).starts_with("the file is truncated"));
     let none = read_bench(&folder.join("nothing")).unwrap_err().to_string();
     assert!(none.contains("nothing: "), "{none}");
     std::fs::create_dir(folder.join("empty")).unwrap();
-    assert!(read_bench(&folder.join("empty")).unwrap_err().why.starts_with("there is no bench.json in it"));
+    assert!(read_bench(&folder.join("empty")).unwrap_err().why.starts_with("no bench.json in this folder"));
 }
 
 #[test]
@@ -237,16 +237,16 @@ fn parts_that_do_not_belong_together_are_refused() {
         other(|part| part.runs[0].name = "50000/s".into()),
     ];
     expect![[r#"
-        None: there is nothing to merge: name the folder of each part's report
+        None: nothing to merge; pass each part's report folder
         None: the share 2/2 is missing; there are 1 of 2
         Some(1): the share 1/2 is there twice
         Some(1): it is a part of 3, and others are parts of 2
         None: the share 2/4000000000 and 3999999998 more is missing; there are 1 of 4000000000
-        Some(1): it is no part of a load: run each part with its share, as in --share 1/2
+        Some(1): not part of a shared load; run each part with its share, e.g. --share 1/2
         None: the parts ran together for 0 % of their measured time only, so their rates do not add up; start all of them at once
-        Some(1): it is no part of a load: run each part with its share, as in --share 1/2
-        Some(1): it had other settings: producer linger.ms is 0, not 5
-        Some(1): it measured another target: Apache Kafka at elsewhere:9092, not Apache Kafka at localhost:9092, 3 brokers
-        Some(1): each part simulated a cluster of its own; shares are for real clusters
-        Some(1): it made other runs: what is searched for cannot be searched for in parts; give a rate, or the values of a sweep"#]].assert_eq(&all.join("\n"));
+        Some(1): not part of a shared load; run each part with its share, e.g. --share 1/2
+        Some(1): this part used different settings: producer linger.ms is 0, not 5
+        Some(1): this part measured a different target: Apache Kafka at elsewhere:9092, not Apache Kafka at localhost:9092, 3 brokers
+        Some(1): each part simulated its own cluster; shares only work with real clusters
+        Some(1): this part has different runs; a rate search cannot be split, so use a fixed rate or a sweep"#]].assert_eq(&all.join("\n"));
 }

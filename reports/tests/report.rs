@@ -52,8 +52,8 @@ fn what_was_found_at_one_instant_shows_one_trace() {
     later.trace.push("31.500 s broker-3 leader-elected orders-1".into());
     record.violations = vec![found.clone(), found, later];
     let html = to_html(&record);
-    assert_eq!(html.matches("The last trace lines before it").count(), 2);
-    assert_eq!(html.matches("<details open><summary>The last trace lines").count(), 1);
+    assert_eq!(html.matches("Trace leading up to the violation").count(), 2);
+    assert_eq!(html.matches("<details open><summary>Trace leading up").count(), 1);
     let xml = junit(&[JunitRun { record: &record, repeat: "trial run this" }], None);
     assert_eq!(
         (xml.matches("leader-completeness at").count(), xml.matches("last trace lines").count()),

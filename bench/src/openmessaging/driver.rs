@@ -62,11 +62,12 @@ impl Driver {
     /// Reads the fields of `file`.
     pub fn read(file: &Path, fields: &Fields<'_>) -> Result<Driver, OpenmessagingError> {
         if !Driver::is_one(fields) && fields.has("topics") {
-            let what = "is a workload file; name one for the driver, such as those in the benchmark's `driver-kafka`";
+            let what =
+                "expected a driver file, found a workload file; see OpenMessaging's `driver-kafka` folder";
             return Err(OpenmessagingError::new(file, None, what));
         }
         if let Some(class) = fields.text("driverClass")?.filter(|class| !class.trim().ends_with(KAFKA)) {
-            let what = format!("{class} is for another system than Kafka; choose a file of driver-kafka");
+            let what = format!("{class} is not a Kafka driver; use a file from `driver-kafka`");
             return Err(fields.wrong("driverClass", what));
         }
         fields.only(&[
@@ -87,7 +88,7 @@ impl Driver {
             driver.replication_factor = (factor > 0).then_some(factor);
         }
         if fields.flag("reset")? {
-            driver.ignored.push("reset: Trial deletes no topics but its own".to_owned());
+            driver.ignored.push("reset: Trial only deletes its own topics".to_owned());
         }
         for setting in settings(file, fields, "topicConfig")? {
             driver.topic(file, setting)?;
@@ -133,7 +134,7 @@ impl Driver {
         if is_connection(name) {
             let before = self.connection.insert(name.clone(), value.clone());
             if before.is_some_and(|before| before != *value) {
-                let what = "has two values in this file; all of Trial's clients connect in the same way";
+                let what = "has two different values; use the same one for producers and consumers";
                 return Err(setting.wrong(file, format!("{name} {what}")));
             }
             return Ok(());
@@ -168,7 +169,7 @@ impl Driver {
             is_used = true;
         }
         if !is_used {
-            self.ignored.push(format!("{name}={value}: Trial's clients have no such config"));
+            self.ignored.push(format!("{name}={value}: not supported by Trial's clients"));
         }
         Ok(())
     }
@@ -198,7 +199,9 @@ impl Setting {
     }
 
     fn unknown(&self, file: &Path, near: Option<&str>) -> OpenmessagingError {
-        let fix = near.map_or("Kafka has none".to_owned(), |near| format!("did you mean `{near}`?"));
+        let fix = near.map_or("check the name in Kafka's documentation".to_owned(), |near| {
+            format!("did you mean `{near}`?")
+        });
         self.wrong(file, format!("unknown config `{}`; {fix}", self.name))
     }
 }

@@ -44,7 +44,7 @@ impl<'a> Fields<'a> {
                 Some(Ok((Event::StreamStart | Event::DocumentStart(_) | Event::Nothing, _))) => {}
                 Some(Ok((event, span))) => return Ok((event, span.start.line())),
                 Some(Err(error)) => {
-                    let what = format!("not YAML ({}); write fields as in `topics: 1`", error.info());
+                    let what = format!("invalid YAML ({}); expected fields like `topics: 1`", error.info());
                     return Err(OpenmessagingError::new(file, error.marker().line(), what));
                 }
                 None => return Ok((Event::StreamEnd, 0)),
@@ -56,14 +56,14 @@ impl<'a> Fields<'a> {
                 return Err(OpenmessagingError::new(
                     file,
                     None,
-                    "is empty; it should have fields, as in `topics: 1`",
+                    "the file is empty; expected fields like `topics: 1`",
                 ));
             }
             (_, line) => {
                 return Err(OpenmessagingError::new(
                     file,
                     line,
-                    "not a field; write its name, a colon and a plain space first",
+                    "expected `name: value`, with a regular space after the colon",
                 ));
             }
         }
@@ -73,11 +73,11 @@ impl<'a> Fields<'a> {
                 (Event::Scalar(key, ..), line) => (key.into_owned(), line),
                 (Event::MappingEnd, _) => break,
                 (_, line) => {
-                    return Err(OpenmessagingError::new(file, line, "a field's name must be a word"));
+                    return Err(OpenmessagingError::new(file, line, "field names must be plain text"));
                 }
             };
             if let Some((_, before)) = fields.given.iter().find(|(given, _)| *given == key) {
-                let what = format!("`{key}` is there already, in line {}; leave one out", before.line);
+                let what = format!("`{key}` is already set on line {}; remove one", before.line);
                 return Err(OpenmessagingError::new(file, line, what));
             }
             let (value, line) = next()?;
@@ -116,7 +116,7 @@ impl<'a> Fields<'a> {
                 (Event::DocumentEnd, _) => {}
                 (Event::StreamEnd, _) => return Ok(fields),
                 (_, line) => {
-                    let what = "a second document begins here; put it in a file of its own";
+                    let what = "a second YAML document starts here; move it to a separate file";
                     return Err(OpenmessagingError::new(file, line, what));
                 }
             }
@@ -140,7 +140,7 @@ impl<'a> Fields<'a> {
             Some((_, value)) => match &value.text {
                 Ok(text) => Ok(Some((value, text))),
                 Err(kind) if name.ends_with("Config") => {
-                    Err(self.wrong(name, format!("expected text; found {kind}: put `|` behind the colon")))
+                    Err(self.wrong(name, format!("expected text; found {kind}: put `|` after the colon")))
                 }
                 Err(kind) => Err(self.wrong(name, format!("expected one value; found {kind}"))),
             },
@@ -161,7 +161,7 @@ impl<'a> Fields<'a> {
     ) -> Result<u64, OpenmessagingError> {
         let expected = format!("a whole number from {low} to {high}");
         let Some(text) = self.text(name)? else {
-            return default.ok_or_else(|| self.wrong(name, format!("missing; give {expected}")));
+            return default.ok_or_else(|| self.wrong(name, format!("missing; expected {expected}")));
         };
         let digits = text.trim().replace('_', "");
         // Accept integers written as 1e6 or 1000.0.
@@ -208,7 +208,7 @@ impl<'a> Fields<'a> {
         };
         let meant = match meant(name, known) {
             Some(near) => format!("did you mean `{near}`?"),
-            None => format!("there are {}", known.join(", ")),
+            None => format!("expected one of {}", known.join(", ")),
         };
         Err(OpenmessagingError::new(self.file, value.line, format!("unknown key `{name}`; {meant}")))
     }
@@ -236,7 +236,7 @@ mod tests {
     fn numbers_are_read_as_people_write_them() {
         let fields =
             parse("a: 1_000\nb: 1e3\nc: '1000'\nd: 1000.0\ne: &x 1000\nf: *x\ng: !!int 1000\nh: ~\ni:\n");
-        let fields = fields.expect("it is YAML");
+        let fields = fields.expect("valid YAML");
         for name in ["a", "b", "c", "d", "e", "f", "g"] {
             assert_eq!(fields.number(name, (0, 1_000), None), Ok(1_000), "{name}");
             assert!(fields.number(name, (0, 999), None).is_err(), "{name}");
@@ -249,7 +249,7 @@ mod tests {
 
     #[test]
     fn minutes_can_be_parts_of_one() {
-        let fields = parse("a: 0.5\nb: 90\nc: -1\nd: NaN\n").expect("it is YAML");
+        let fields = parse("a: 0.5\nb: 90\nc: -1\nd: NaN\n").expect("valid YAML");
         let minutes = |name| fields.minutes(name, Span::ZERO).ok();
         assert_eq!(
             ["a", "b", "c", "d"].map(minutes),

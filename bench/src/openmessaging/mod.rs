@@ -117,7 +117,7 @@ impl Openmessaging {
         }
         let (file, fields) = workload;
         if Driver::is_one(&fields) {
-            let what = "is a driver file; name a workload file as well, such as those in the benchmark's `workloads`";
+            let what = "this is a driver file; also pass a workload file, e.g. from OpenMessaging's `workloads` folder";
             return Err(OpenmessagingError::new(file, None, what));
         }
         let workload = Workload::read(file, &fields)?;

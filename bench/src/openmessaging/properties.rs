@@ -107,7 +107,7 @@ mod tests {
     use super::*;
 
     fn pairs(text: &str) -> Vec<(usize, String, String)> {
-        properties(text).expect("it is well formed").into_iter().map(|p| (p.line, p.key, p.value)).collect()
+        properties(text).expect("valid scenario").into_iter().map(|p| (p.line, p.key, p.value)).collect()
     }
 
     #[test]

@@ -34,7 +34,7 @@ pub fn results(record: &BenchRecord, driver: &str) -> Vec<(String, String)> {
     for (run, number) in record.runs.iter().zip(1..) {
         for load in &run.loads {
             let Some(result) = result(record, run, load, driver) else { continue };
-            let text = serde_json::to_string_pretty(&result).expect("its keys are text") + "\n";
+            let text = serde_json::to_string_pretty(&result).expect("all keys are strings") + "\n";
             let place = files.len() + 1;
             let name = match record.runs.len() {
                 1 => file_name(&load.name),

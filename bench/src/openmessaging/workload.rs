@@ -84,11 +84,11 @@ impl Workload {
         let warmup = fields.minutes("warmupDurationMinutes", Span::from_secs(60))?;
         let measured = fields.minutes("testDurationMinutes", Span::ZERO)?;
         if backlog_bytes > 0 && rate == 0 {
-            let what = "a backlog needs a rate; give producerRate, which is 0";
+            let what = "a backlog needs a rate; set producerRate above 0";
             return Err(fields.wrong("consumerBacklogSizeGB", what));
         }
         if backlog_bytes > 0 && subscriptions.min(consumers) == 0 {
-            let what = "a backlog needs consumers; give subscriptionsPerTopic and consumerPerSubscription";
+            let what = "a backlog needs consumers; set subscriptionsPerTopic and consumerPerSubscription";
             return Err(fields.wrong("consumerBacklogSizeGB", what));
         }
         let contents = payload.contents(file, value_bytes, fields)?;
@@ -124,13 +124,14 @@ impl Payload {
         let different = fields.number("randomizedPayloadPoolSize", (0, INT_MAX), Some(0))? as u32;
         match file {
             _ if is_random && different == 0 => {
-                let what = "missing or 0; say how many different payloads there are to be, 1000 for example";
+                let what = "missing or 0; set the number of distinct payloads, e.g. 1000";
                 Err(fields.wrong("randomizedPayloadPoolSize", what))
             }
             _ if is_random => Ok(Payload::Random { percent, different }),
             Some(file) => Ok(Payload::File(file)),
             None => {
-                Err(fields.wrong("payloadFile", "missing; name a file, or say `useRandomizedPayloads: true`"))
+                Err(fields
+                    .wrong("payloadFile", "missing; specify a file or set `useRandomizedPayloads: true`"))
             }
         }
     }
@@ -152,7 +153,7 @@ impl Payload {
         let bytes = contents.corpus.value(0).len();
         if bytes != value_bytes as usize {
             let what =
-                format!("{named} has {bytes} bytes, and messageSize is {value_bytes}; change one of them");
+                format!("{named} has {bytes} bytes, but messageSize is {value_bytes}; change one of them");
             return Err(fields.wrong("payloadFile", what));
         }
         Ok(contents)
@@ -187,7 +188,7 @@ fn keys(fields: &Fields<'_>) -> Result<Keys, OpenmessagingError> {
     let kinds = KINDS.map(|(kind, _)| kind);
     let fix = match nearest(&name, kinds) {
         Some(near) => format!("did you mean {near}?"),
-        None => format!("there are {}", kinds.join(", ")),
+        None => format!("expected one of {}", kinds.join(", ")),
     };
-    Err(fields.wrong("keyDistributor", format!("there is no {text:?}; {fix}")))
+    Err(fields.wrong("keyDistributor", format!("unknown value {text:?}; {fix}")))
 }

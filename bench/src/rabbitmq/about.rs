@@ -45,33 +45,33 @@ pub fn client_note(answer: &Answer, processors: u64) -> Option<String> {
     let tenths = runs.iter().map(share).max()?;
     (tenths * 2 >= u128::from(processors) * 10).then(|| {
         let used = format!("{}.{}", tenths / 10, tenths % 10);
-        format!("The client took {used} of this machine's {processors} processors: it may be what limits RabbitMQ.")
+        format!("The client used {used} of this machine's {processors} CPUs and may be the bottleneck.")
     })
 }
 
 /// Explains how the load was mapped onto RabbitMQ and what is not comparable with Kafka.
 pub fn notes(loads: &[Load]) -> Vec<String> {
     let turns = if loads.iter().all(|load| load.keys == Keys::None) {
-        "a producer takes the queues of a topic in turn"
+        "producers write to a topic's queues round-robin"
     } else {
-        "a message's queue follows from its key, by Kafka's hash"
+        "Kafka's key hash selects the queue"
     };
     let mut notes = vec![format!(
-        "Each partition is a quorum queue, each record a message with a confirm of its own; {turns}."
+        "Each partition is a quorum queue, and each record an individually confirmed message; {turns}."
     )];
     let groups = loads.iter().map(|load| load.groups.len()).max().unwrap_or(0);
     if groups > 1 {
         notes.push(format!(
-            "Each of the {groups} consumer groups has queues of its own, which an exchange fills: RabbitMQ stores a message {groups} times, Kafka once, and confirms it when all queues have it."
+            "Each of the {groups} consumer groups has its own queues, fed by an exchange. RabbitMQ stores each message {groups} times (Kafka stores it once) and confirms it when all queues have it."
         ));
     }
     notes.push(
-        "Not to be compared with Kafka: RabbitMQ deletes a message once it is acknowledged, so nothing can be read again and there are neither retention nor offsets; it sends messages one by one, not in compressed batches; and it keeps their order only while a queue has one consumer and nothing is delivered twice."
+        "Unlike Kafka, RabbitMQ deletes acknowledged messages, so it has no replay, retention or offsets. It sends messages one by one, not in compressed batches. It preserves order only while a queue has one consumer and nothing is redelivered."
             .to_owned(),
     );
     let left = left_out(loads);
     if !left.is_empty() {
-        notes.push(format!("RabbitMQ has no counterpart of these settings: {}.", left.join(", ")));
+        notes.push(format!("RabbitMQ has no equivalent for these settings: {}.", left.join(", ")));
     }
     notes
 }
@@ -96,7 +96,7 @@ mod tests {
         let answer =
             Answer { question: String::new(), answer: String::new(), runs: vec![run], best: Some(0) };
         let note = client_note(&answer, 2).unwrap();
-        assert!(note.starts_with("The client took 1.3 of this machine's 2 processors"), "{note}");
+        assert!(note.starts_with("The client used 1.3 of this machine's 2 CPUs"), "{note}");
         assert_eq!(client_note(&answer, 4), None);
     }
 }

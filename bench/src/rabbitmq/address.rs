@@ -35,30 +35,30 @@ pub struct Setting {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AddressError {
     /// The address is an HTTP URL, presumably of the management UI.
-    #[error("this is the address of RabbitMQ's web page; write {FORM}, with the port for AMQP")]
+    #[error("this looks like RabbitMQ's management UI; use {FORM} with the AMQP port")]
     WebPage,
     /// The address requires TLS.
-    #[error("amqps: is not supported; write {FORM}, with the port for AMQP without TLS")]
+    #[error("amqps: is not supported; use {FORM} with the non-TLS AMQP port")]
     Tls,
     /// The address lists several hosts.
-    #[error("write one address: each node of a RabbitMQ cluster reaches all queues")]
+    #[error("give only one address; any node of a RabbitMQ cluster can reach all queues")]
     Several,
     /// The address is malformed.
     #[error(
-        "{what}; write {FORM}, and in user, password and vhost %40 for @, %3A for :, %2F for /, %23 for #, %25 for %"
+        "{what}; expected {FORM}; in the user, password and vhost, write %40 for @, %3A for :, %2F for /, %23 for #, %25 for %"
     )]
     Form {
         /// The parser's message.
         what: String,
     },
     /// A setting is unknown.
-    #[error("there is no setting {name:?}{}", hint(.name))]
+    #[error("unknown setting {name:?}{}", hint(.name))]
     Unknown {
         /// The setting's name.
         name: String,
     },
     /// A setting has an invalid value.
-    #[error("{name} is a number from 1 to {most}, not {value:?}")]
+    #[error("{name} must be a number from 1 to {most}, not {value:?}")]
     Value {
         /// The setting.
         name: &'static str,
@@ -73,7 +73,7 @@ fn hint(name: &str) -> String {
     let names = || OURS.iter().map(|(name, ..)| *name).chain(THEIRS);
     match nearest(name, names()) {
         Some(near) => format!("; did you mean {near}?"),
-        None => format!("; there are {}", names().collect::<Vec<_>>().join(", ")),
+        None => format!("; expected one of {}", names().collect::<Vec<_>>().join(", ")),
     }
 }
 
@@ -186,17 +186,14 @@ mod tests {
         let address = Address::parse("amqp://localhost?Prefetch=1,000&heartbeat=10").unwrap();
         assert_eq!(address.prefetch, Setting { value: 1_000, given: true });
         assert_eq!(address.unconfirmed, Setting { value: 1_000, given: false });
-        assert_eq!(
-            refused("localhost?prefetsh=3"),
-            "there is no setting \"prefetsh\"; did you mean prefetch?"
-        );
-        assert_eq!(refused("localhost?prefetch=0"), "prefetch is a number from 1 to 65535, not \"0\"");
+        assert_eq!(refused("localhost?prefetsh=3"), "unknown setting \"prefetsh\"; did you mean prefetch?");
+        assert_eq!(refused("localhost?prefetch=0"), "prefetch must be a number from 1 to 65535, not \"0\"");
     }
 
     #[test]
     fn refusals_name_the_way_out_and_no_password() {
-        assert!(refused("http://localhost:15672/#/queues").contains("web page"));
-        assert!(refused("amqps://localhost").contains("without TLS"));
+        assert!(refused("http://localhost:15672/#/queues").contains("management UI"));
+        assert!(refused("amqps://localhost").contains("non-TLS"));
         assert!(refused("a:5672,b:5672").contains("one address"));
         for text in ["amqp://me:sec/ret@host", "amqp://me:sec#ret@host/", "amqp://me:secret@host:port"] {
             let error = refused(text);

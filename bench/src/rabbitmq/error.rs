@@ -23,20 +23,20 @@ pub enum RabbitError {
     #[error(transparent)]
     Question(#[from] Unasked),
     /// The runtime's threads could not be started.
-    #[error("threads: {0}")]
+    #[error("cannot start threads: {0}")]
     Threads(std::io::Error),
     /// The user interrupted before anything was measured.
-    #[error("it was interrupted before anything was measured")]
+    #[error("interrupted before anything was measured")]
     Interrupted,
     /// The host name does not resolve.
-    #[error("there is no machine called {host}: check the name")]
+    #[error("cannot resolve {host}; check the host name")]
     NoSuchHost {
         /// The host name.
         host: String,
     },
     /// The connection was refused.
     #[error(
-        "nothing listens at {at}: start RabbitMQ, or give the port that it has for AMQP (rabbitmq-diagnostics listeners)"
+        "nothing is listening at {at}; start RabbitMQ, or find its AMQP port with `rabbitmq-diagnostics listeners`"
     )]
     Refused {
         /// The address.
@@ -51,14 +51,14 @@ pub enum RabbitError {
         error: std::io::Error,
     },
     /// The server did not respond in time.
-    #[error("{at} does not answer: check host and port, and whether a firewall is between")]
+    #[error("{at} is not responding; check the host, the port and any firewall")]
     Silent {
         /// The address.
         at: String,
     },
     /// The server does not speak AMQP 0-9-1.
     #[error(
-        "what listens at {at} does not speak AMQP 0-9-1: RabbitMQ's port for that is 5672; 5671 is for TLS, 15672 for its web page"
+        "the server at {at} does not speak AMQP 0-9-1; RabbitMQ uses port 5672 for AMQP (5671 is TLS, 15672 is the management UI)"
     )]
     Foreign {
         /// The address.
@@ -66,27 +66,27 @@ pub enum RabbitError {
     },
     /// The broker does not support quorum queues.
     #[error(
-        "{software} has no quorum queues, which are what Kafka's partitions compare with: RabbitMQ has them from 3.8 on"
+        "{software} has no quorum queues, which stand in for Kafka's partitions; use RabbitMQ 3.8 or later"
     )]
     NoQuorumQueues {
         /// The broker's product and version.
         software: Software,
     },
     /// The user or the password is wrong.
-    #[error("RabbitMQ does not let {user} in: check user and password{}", guest(.user))]
+    #[error("RabbitMQ refused the login for {user}; check the user name and password{}", guest(.user))]
     Login {
         /// The user.
         user: String,
     },
     /// The virtual host does not exist.
-    #[error("there is no virtual host {vhost:?}: rabbitmqctl list_vhosts shows which there are")]
+    #[error("there is no virtual host {vhost:?}; list them with `rabbitmqctl list_vhosts`")]
     NoSuchVhost {
         /// The virtual host.
         vhost: String,
     },
     /// The user lacks a permission on the virtual host.
     #[error(
-        "{user} may not: {said}; allow it with: rabbitmqctl set_permissions -p {} {} '{OWN}' '{OWN}' '{OWN}'",
+        "permission denied for {user}: {said}; grant it with: rabbitmqctl set_permissions -p {} {} '{OWN}' '{OWN}' '{OWN}'",
         quoted(.vhost),
         quoted(.user)
     )]
@@ -100,17 +100,17 @@ pub enum RabbitError {
     },
     /// A memory or disk alarm is blocking publishers.
     #[error(
-        "RabbitMQ takes no messages at present, since its memory or disk is nearly full: rabbitmq-diagnostics alarms says which"
+        "RabbitMQ is blocking publishers because it is low on memory or disk; see `rabbitmq-diagnostics alarms`"
     )]
     Blocked,
     /// No message was confirmed during warm-up.
-    #[error("RabbitMQ confirmed nothing within {for_so_long}: its log may say why")]
+    #[error("RabbitMQ confirmed nothing within {for_so_long}; check its log")]
     Unconfirmed {
         /// The time spent waiting.
         for_so_long: Span,
     },
     /// A queue was deleted during the benchmark.
-    #[error("somebody has deleted a queue that was being measured: run it again")]
+    #[error("a queue was deleted during the measurement; run the benchmark again")]
     QueueGone,
     /// RabbitMQ closed the connection or rejected an operation.
     #[error("RabbitMQ: {}", said(.0))]
@@ -131,7 +131,7 @@ fn said(error: &lapin::Error) -> String {
 }
 
 fn guest(user: &str) -> &'static str {
-    if user == "guest" { "; unless RabbitMQ allows more, guest works only on its own machine" } else { "" }
+    if user == "guest" { "; by default, guest can only connect from localhost" } else { "" }
 }
 
 impl RabbitError {
@@ -169,7 +169,7 @@ mod tests {
     #[test]
     fn refusals_become_advice() {
         let login = "ACCESS_REFUSED - Login was refused using authentication mechanism PLAIN. For details see the broker logfile.";
-        assert_eq!(of(403, login), "RabbitMQ does not let o'neil in: check user and password");
+        assert_eq!(of(403, login), "RabbitMQ refused the login for o'neil; check the user name and password");
         let vhost = of(530, "NOT_ALLOWED - vhost orders not found");
         assert!(vhost.starts_with("there is no virtual host \"orders\""), "{vhost}");
         let forbidden =

@@ -4,10 +4,7 @@
 //! - [`Topology`] maps topics, partitions and groups to exchanges and queues.
 //! - [`measure`] runs the whole benchmark, from probing the broker to deleting the queues.
 
-#![allow(
-    clippy::disallowed_types,
-    reason = "this drives a real broker: it has the clock that nodes have not"
-)]
+#![allow(clippy::disallowed_types, reason = "driving a real broker needs the real clock")]
 
 mod about;
 mod address;

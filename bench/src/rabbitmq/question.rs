@@ -21,11 +21,11 @@ pub enum Unasked {
     Codecs,
     /// Sweeps vary Kafka client configs.
     #[error(
-        "a sweep changes settings of Kafka's clients; RabbitMQ's stand in its address: run once with ?prefetch=100 and once with ?prefetch=1000"
+        "sweeps only vary Kafka client configs; for RabbitMQ, run once per value and set it in the address, e.g. ?prefetch=100, then ?prefetch=1000"
     )]
     Sweep,
     /// Backlog draining is only measured on Kafka.
-    #[error("how a backlog drains is measured on Kafka only; ask for the latency at a rate (--rate)")]
+    #[error("backlog draining can only be measured on Kafka; ask for the latency at a rate (--rate)")]
     Backlog,
 }
 
@@ -60,10 +60,12 @@ pub async fn ask(
     let run = session.run(&as_described, audience).await?;
     let came = rate(per_s(&run, records(&run)));
     let answer = match run.state {
-        RunState::Overloaded => format!("The load is too much: {came} came through, and the rest piled up."),
+        RunState::Overloaded => {
+            format!("The load is too high: throughput reached {came} and the backlog grew.")
+        }
         _ => format!("At {came}, {}.", latencies(&run)),
     };
-    Ok(Answer { question: "how long messages take".to_owned(), answer, runs: vec![run], best: Some(0) })
+    Ok(Answer { question: "message latency".to_owned(), answer, runs: vec![run], best: Some(0) })
 }
 
 async fn highest_rate(
@@ -73,8 +75,8 @@ async fn highest_rate(
     audience: &mut dyn Audience,
 ) -> Result<Answer, RabbitError> {
     let question = match p99 {
-        None => "the highest rate that holds".to_owned(),
-        Some(p99) => format!("the highest rate that holds with a p99 of at most {}", span(p99.0)),
+        None => "the highest sustained rate".to_owned(),
+        Some(p99) => format!("the highest sustained rate with a p99 of at most {}", span(p99.0)),
     };
     let unlimited = vec![Pace::Unlimited; as_described.paces.len()];
     let ceiling = Stage { name: "as fast as it goes".to_owned(), paces: unlimited, ..as_described.clone() };
@@ -103,9 +105,9 @@ async fn highest_rate(
     }
     let Some((found, place)) = search.found().zip(best) else {
         let answer = if audience.is_interrupted() {
-            "It was interrupted before a rate was found that holds.".to_owned()
+            "Interrupted before a sustainable rate was found.".to_owned()
         } else {
-            format!("No rate holds: even {} was too much.", name(search.fails()))
+            format!("No rate was sustained: even {} was too high.", name(search.fails()))
         };
         return Ok(Answer { question, answer, runs, best: None });
     };
@@ -114,7 +116,7 @@ async fn highest_rate(
     let mut answer = format!("RabbitMQ sustains {} ({bytes})", name(found));
     if !audience.is_interrupted() {
         let half = session.run(&at(found / 2), audience).await?;
-        answer += &format!("; at half of that, {}", latencies(&half));
+        answer += &format!("; at half that rate, {}", latencies(&half));
         runs.push(half);
     }
     Ok(Answer { question, answer: answer + ".", runs, best: Some(place) })

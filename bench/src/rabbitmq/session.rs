@@ -98,7 +98,7 @@ impl<'a> Session<'a> {
             let mut of_load = Vec::new();
             for producer in 0..count(load) {
                 let exchange = exchanges[producer % exchanges.len()];
-                let line = lines.next().expect("there is a connection where there is a producer");
+                let line = lines.next().expect("producers have at least one connection");
                 let channel = line.create_channel().await.map_err(of)?;
                 channel.confirm_select(ConfirmSelectOptions::default()).await.map_err(of)?;
                 of_load.push(Producer {

@@ -21,18 +21,18 @@ const UNUSED: Span = Span::from_secs(10 * 60);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Untranslatable {
     /// The load uses transactions.
-    #[error("quorum queues have no transactions: leave them out (--transactions)")]
+    #[error("quorum queues do not support transactions; remove --transactions")]
     Transactions,
     /// The load needs too many queues.
     #[error(
-        "each partition of each consumer group is a quorum queue of its own, which makes {queues}; at most {QUEUES_MAX} are measured: choose fewer topics, partitions or groups"
+        "this load needs {queues} quorum queues (one per partition and consumer group), but the limit is {QUEUES_MAX}; use fewer topics, partitions or groups"
     )]
     Queues {
         /// The number needed.
         queues: u64,
     },
     /// The load needs too many producers.
-    #[error("there would be {producers} producers; at most {PRODUCERS_MAX} are measured: choose fewer")]
+    #[error("this load needs {producers} producers, but the limit is {PRODUCERS_MAX}; use fewer")]
     Producers {
         /// The number needed.
         producers: u64,

@@ -80,7 +80,7 @@ pub(crate) fn along(run: &BenchRun, load: &LoadResult, kind_of_time: &str) -> St
     let last = |joined: Joined<'_>, n: fn(&BenchInterval) -> u64| joined.last().map(|at| n(at) as f64);
     let backlog: [Quantity<'_>; 2] = [
         (Ink::Second, Look::Line(2), "acknowledged, not read yet (lag)", &|at| last(at, |at| at.lag)),
-        (Ink::First, Look::Line(2), "intended, not acknowledged yet", &|at| last(at, |at| at.backlog)),
+        (Ink::First, Look::Line(2), "due, not acknowledged yet", &|at| last(at, |at| at.backlog)),
     ];
     let consumed = !load.groups.is_empty();
     out += &linear("Backlog", time, series, &backlog[usize::from(!consumed)..], &|v| count(*v as u64));
@@ -96,9 +96,7 @@ pub(crate) fn client(run: &BenchRun) -> String {
     let most =
         |at: Joined<'_>| at.iter().filter_map(|at| at.client_cpu_permille).max().map(|n| n as f64 / 1e3);
     let busy: [Quantity<'_>; 1] = [(Ink::First, Look::Line(2), "cores in use", &most)];
-    let mut out =
-        "<h3>The client's own CPU <small>cores in use by the process that made the load</small></h3>\n"
-            .to_owned();
+    let mut out = "<h3>Client CPU <small>cores used by the load generator</small></h3>\n".to_owned();
     let label = |cores: &f64| format!("{cores:.1}");
     out += &linear("Cores in use by the client", TimeAxis::new(run.end_ns()), series, &busy, &label);
     out
@@ -288,7 +286,10 @@ fn drawn(
                 stretches.push(Vec::new());
             }
             ended = Some(to);
-            stretches.last_mut().expect("one was begun").extend([(from as f64, value), (to as f64, value)]);
+            stretches
+                .last_mut()
+                .expect("a segment was started")
+                .extend([(from as f64, value), (to as f64, value)]);
         }
         Curve { ink, look, stretches }
     };

@@ -9,7 +9,7 @@ pub(crate) const NONE: &str = "–";
 pub(crate) const OVERLOADED_MARK: char = '*';
 /// Explains [`OVERLOADED_MARK`].
 pub(crate) const OVERLOADED_NOTE: &str =
-    "overloaded: the backlog grew, so latencies say how long the run lasted, not how fast the cluster is";
+    "overloaded: the backlog grew, so latencies reflect the length of the run, not the speed of the cluster";
 
 impl RunState {
     /// Returns the state's name, as used in JSON.

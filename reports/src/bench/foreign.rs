@@ -75,9 +75,7 @@ pub(crate) fn from_run(record: &RunRecord) -> BenchRecord {
         },
         commit: record.commit.clone(),
         answer: record.about.clone(),
-        notes: vec![
-            "it is a run of a scenario: faults and the time after them are in its figures".to_owned(),
-        ],
+        notes: vec!["this is a scenario run, so its figures include faults and recovery".to_owned()],
         settings: settings.map(|(name, value)| setting("run", name, value)).into(),
         ..benchmark(LoadResult {
             acked_bytes: record.compression.record_bytes,
@@ -129,13 +127,13 @@ pub(crate) fn from_openmessaging(result: &OpenMessagingResult) -> BenchRecord {
     BenchRecord {
         target: Target {
             kind: if result.driver.to_lowercase().contains("rabbit") { TargetKind::Rabbitmq } else { TargetKind::Real },
-            name: format!("{}, by the OpenMessaging Benchmark", result.driver),
+            name: format!("{}, measured by the OpenMessaging Benchmark", result.driver),
             brokers: 0,
             profile: None,
         },
         answer: result.workload.clone(),
         notes: vec![
-            "the OpenMessaging Benchmark counts produce latency from when a record was sent, not from when it was meant to be".to_owned(),
+            "the OpenMessaging Benchmark counts produce latency from the actual send time, not the intended one".to_owned(),
         ],
         ..benchmark(LoadResult { produce, groups: vec![group(read, end_to_end)], ..load })
     }

@@ -40,7 +40,7 @@ impl Histogram {
 
     /// Adds all samples of `other`.
     pub fn merge(&mut self, other: &Histogram) {
-        self.0.add(&other.0).expect("all histograms have one range");
+        self.0.add(&other.0).expect("all histograms have the same range");
     }
 
     /// Returns the number of samples.
@@ -74,7 +74,7 @@ impl Histogram {
     /// Encodes the histogram for HdrHistogram's tools.
     pub fn to_base64(&self) -> String {
         let mut bytes = Vec::new();
-        V2DeflateSerializer::new().serialize(&self.0, &mut bytes).expect("memory takes everything");
+        V2DeflateSerializer::new().serialize(&self.0, &mut bytes).expect("writing to a Vec cannot fail");
         BASE64_STANDARD.encode(bytes)
     }
 

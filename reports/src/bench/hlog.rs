@@ -69,7 +69,7 @@ fn line(out: &mut String, (from, length): (u64, u64), max: Option<u64>, histogra
     // By convention, the maximum is in ms.
     let max = max.unwrap_or(0) as f64 / 1e6;
     writeln!(out, "{:.3},{:.3},{max:.3},{histogram}", seconds(from), seconds(length))
-        .expect("a string takes every line");
+        .expect("writing to a String cannot fail");
 }
 
 /// Makes text safe for use in a file name.

@@ -59,7 +59,7 @@ pub fn merge(parts: &[BenchRecord]) -> Result<BenchRecord, MergeError> {
             return Err(MergeError {
                 part: None,
                 reason: format!(
-                    "the parts{about} ran together for {common} % of their measured time only, so their rates do not add up; start all of them at once"
+                    "the parts{about} overlapped for only {common} % of the measurement, so their rates cannot be added; start them at the same time"
                 ),
             });
         }
@@ -72,7 +72,7 @@ pub fn merge(parts: &[BenchRecord]) -> Result<BenchRecord, MergeError> {
     let mut notes = notes(parts, &order);
     if !known {
         notes.push(
-            "not every part tells when it began: series are aligned as if all had begun at once".to_owned(),
+            "some parts have no start time, so series are aligned as if all started together".to_owned(),
         );
     }
     let best = first.best.filter(|_| order.iter().all(|part| parts[*part].best == first.best));
@@ -103,19 +103,22 @@ fn in_order(parts: &[BenchRecord]) -> Result<Vec<usize>, MergeError> {
         let Some((nth, of)) = share.filter(|(nth, of)| (1..=*of).contains(nth)) else {
             return wrong(
                 Some(part),
-                "it is no part of a load: run each part with its share, as in --share 1/2".to_owned(),
+                "not part of a shared load; run each part with its share, e.g. --share 1/2".to_owned(),
             );
         };
         if *whole.get_or_insert(of) != of {
             let other = whole.unwrap_or(of);
-            return wrong(Some(part), format!("it is a part of {of}, and others are parts of {other}"));
+            return wrong(
+                Some(part),
+                format!("this part splits the load into {of} shares, but others split it into {other}"),
+            );
         }
         if found.insert(nth, part).is_some() {
-            return wrong(Some(part), format!("the share {nth}/{of} is there twice"));
+            return wrong(Some(part), format!("share {nth}/{of} appears twice"));
         }
     }
     let Some(whole) = whole else {
-        return wrong(None, "there is nothing to merge: name the folder of each part's report".to_owned());
+        return wrong(None, "nothing to merge; pass each part's report folder".to_owned());
     };
     // Name only the first missing share: with --share 1/4000000000 a full list would be huge.
     let missing = (1..=whole).find(|nth| !found.contains_key(nth));
@@ -123,7 +126,7 @@ fn in_order(parts: &[BenchRecord]) -> Result<Vec<usize>, MergeError> {
         Some(nth) => {
             let (there, missing) = (found.len(), whole as usize - found.len());
             let others = if missing > 1 { format!(" and {} more", missing - 1) } else { String::new() };
-            wrong(None, format!("the share {nth}/{whole}{others} is missing; there are {there} of {whole}"))
+            wrong(None, format!("missing share {nth}/{whole}{others}; found {there} of {whole}"))
         }
         None => Ok(found.into_values().collect()),
     }
@@ -136,19 +139,25 @@ fn is_share(setting: &Setting) -> bool {
 /// Checks that `part` is from the same benchmark as `first`.
 fn belongs(first: &BenchRecord, part: &BenchRecord) -> Result<(), String> {
     if first.target.kind == TargetKind::Simulated || part.target.kind == TargetKind::Simulated {
-        return Err("each part simulated a cluster of its own; shares are for real clusters".to_owned());
+        return Err("each part simulated its own cluster; shares only work with real clusters".to_owned());
     }
     if first.target != part.target {
-        return Err(format!("it measured another target: {}, not {}", part.target.name, first.target.name));
+        return Err(format!(
+            "this part measured a different target: {}, not {}",
+            part.target.name, first.target.name
+        ));
     }
     let value = |record: &BenchRecord, setting: &Setting| {
         let same = |other: &&Setting| other.of == setting.of && other.name == setting.name;
-        record.settings.iter().find(same).map_or("not there".to_owned(), |setting| setting.value.clone())
+        record.settings.iter().find(same).map_or("unset".to_owned(), |setting| setting.value.clone())
     };
     for setting in first.settings.iter().chain(&part.settings).filter(|setting| !is_share(setting)) {
         let (a, b) = (value(first, setting), value(part, setting));
         if a != b {
-            return Err(format!("it had other settings: {} {} is {b}, not {a}", setting.of, setting.name));
+            return Err(format!(
+                "this part used different settings: {} {} is {b}, not {a}",
+                setting.of, setting.name
+            ));
         }
     }
     let names = |record: &BenchRecord| {
@@ -157,7 +166,7 @@ fn belongs(first: &BenchRecord, part: &BenchRecord) -> Result<(), String> {
     };
     if names(first) != names(part) {
         return Err(
-            "it made other runs: what is searched for cannot be searched for in parts; give a rate, or the values of a sweep"
+            "this part has different runs; a rate search cannot be split, so use a fixed rate or a sweep"
                 .to_owned(),
         );
     }
@@ -199,7 +208,7 @@ fn answer(parts: usize, run: Option<&BenchRun>) -> String {
     let mut produce = super::Histogram::default();
     run.loads.iter().for_each(|load| produce.merge(&load.produce));
     let latency = match (run.state, produce.percentile(990_000)) {
-        (RunState::Overloaded, _) => ", which was more than client or cluster could take".to_owned(),
+        (RunState::Overloaded, _) => ", but the clients or the cluster were overloaded".to_owned(),
         (_, Some(p99)) => format!(", 99 % of them within {}", span(p99)),
         _ => String::new(),
     };

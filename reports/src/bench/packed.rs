@@ -13,7 +13,7 @@ pub struct PackedHistogram(String);
 impl PackedHistogram {
     /// Decodes the histogram.
     pub fn unpack(&self) -> Histogram {
-        Histogram::from_base64(&self.0).expect("the text was checked when it came in")
+        Histogram::from_base64(&self.0).expect("validated on construction")
     }
 
     /// Returns the encoded form: V2, deflated, base64.

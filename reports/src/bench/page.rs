@@ -113,7 +113,7 @@ fn tiles(run: &BenchRun) -> String {
             tiles.push(("end-to-end p99".to_owned(), p99, median(&group.end_to_end)));
         }
         if let Some(ratio) = load.compression() {
-            let what = "bytes of records per byte of batches";
+            let what = "record bytes per batch byte";
             tiles.push(("compression".to_owned(), format!("{ratio:.2}"), what.to_owned()));
         }
     } else {
@@ -146,7 +146,7 @@ fn tiles(run: &BenchRun) -> String {
 /// Renders the table of runs, plus comparison charts if there are several.
 fn runs(record: &BenchRecord) -> String {
     if record.runs.is_empty() {
-        return "<section id=\"runs\">\n<h2>Runs</h2>\n<p class=\"none\">It ended before anything was measured.</p>\n</section>\n"
+        return "<section id=\"runs\">\n<h2>Runs</h2>\n<p class=\"none\">The benchmark ended before anything was measured.</p>\n</section>\n"
             .to_owned();
     }
     let mut out = String::from("<section id=\"runs\">\n<h2>Runs</h2>\n");
@@ -173,7 +173,7 @@ fn runs(record: &BenchRecord) -> String {
     let rows = record.rows();
     for row in rows.iter().take(ROWS_MAX) {
         let (run, load) = (row.run, row.load);
-        let offered = load.offered_per_1000_s.map_or("all it takes".to_owned(), |n| rate(n as f64 / 1e3));
+        let offered = load.offered_per_1000_s.map_or("unlimited".to_owned(), |n| rate(n as f64 / 1e3));
         out += &format!(
             "<tr{}><th class=\"run\">{}</th><td class=\"state{}\">{}</td><td>{offered}</td><td>{}</td><td>{}</td>",
             if row.best { " class=\"best\"" } else { "" },
@@ -196,7 +196,7 @@ fn runs(record: &BenchRecord) -> String {
     }
     out += "</tbody>\n</table>\n</div>\n";
     out += &format!(
-        "<p class=\"note\">Latency of producing, from the intended send time to the acknowledgement, in {} time. {NONE}: too few samples for this percentile.",
+        "<p class=\"note\">Produce latency, from the intended send time to the acknowledgement, in {} time. {NONE}: too few samples for this percentile.",
         record.target.kind.time()
     );
     if rows.iter().any(|row| row.run.state == RunState::Overloaded) {
@@ -234,7 +234,7 @@ fn details(record: &BenchRecord, run: &BenchRun) -> String {
     }
     if run.loads.len() > CHARTED_MAX {
         out += &format!(
-            "<p class=\"note\">These are the first {CHARTED_MAX} workloads; series.csv has all.</p>\n"
+            "<p class=\"note\">Showing the first {CHARTED_MAX} workloads; see series.csv for the rest.</p>\n"
         );
     }
     out += &charts::client(run);
@@ -264,7 +264,7 @@ fn latency_table(run: &BenchRun, load: &LoadResult) -> String {
     out += "</tbody>\n</table>\n</div>\n";
     if load.groups.len() > GROUPS_MAX {
         out += &format!(
-            "<p class=\"note\">These are the first {GROUPS_MAX} consumer groups; all {} are in groups.csv.</p>\n",
+            "<p class=\"note\">Showing the first {GROUPS_MAX} consumer groups; all {} are in groups.csv.</p>\n",
             count(load.groups.len() as u64)
         );
     }
@@ -298,7 +298,7 @@ fn machines(run: &BenchRun) -> String {
         return String::new();
     }
     let mut out = String::from(
-        "<h3>Machines <small>how busy each broker's was, on average</small></h3>\n<div class=\"scroll\">\n<table class=\"numbers\">\n<thead><tr><th class=\"text\">broker</th><th>processor</th><th>disk</th><th>network in</th><th>network out</th></tr></thead>\n<tbody>\n",
+        "<h3>Machines <small>average utilization per broker</small></h3>\n<div class=\"scroll\">\n<table class=\"numbers\">\n<thead><tr><th class=\"text\">broker</th><th>CPU</th><th>disk</th><th>network in</th><th>network out</th></tr></thead>\n<tbody>\n",
     );
     for machine in &run.machines {
         out += &format!("<tr><th>{}</th>", esc(&machine.name));
@@ -343,7 +343,7 @@ fn others(record: &BenchRecord, shown: usize) -> String {
     }
     let left = record.runs.len() - 1 - charted.len();
     if left > 0 {
-        out += &format!("<p class=\"note\">{} more: series.csv has them.</p>\n", counted(left as u64, "run"));
+        out += &format!("<p class=\"note\">{} not shown; see series.csv.</p>\n", counted(left as u64, "run"));
     }
     out + "</section>\n"
 }
@@ -366,13 +366,13 @@ fn settings(settings: &[Setting]) -> String {
         };
         let rows: String = settings.iter().map(row).collect();
         format!(
-            "<div class=\"scroll\">\n<table>\n<thead><tr><th class=\"text\">of</th><th class=\"text\">setting</th><th class=\"text\">value</th></tr></thead>\n<tbody>\n{rows}</tbody>\n</table>\n</div>\n"
+            "<div class=\"scroll\">\n<table>\n<thead><tr><th class=\"text\">applies to</th><th class=\"text\">setting</th><th class=\"text\">value</th></tr></thead>\n<tbody>\n{rows}</tbody>\n</table>\n</div>\n"
         )
     };
     let mut out = String::from("<section id=\"settings\">\n<h2>Settings</h2>\n");
     out += &match given.len() {
-        0 => "<p class=\"none\">Nobody chose any; all are defaults.</p>\n".to_owned(),
-        _ => format!("<h3>Chosen</h3>\n{}", table(&given)),
+        0 => "<p class=\"none\">All settings are at their defaults.</p>\n".to_owned(),
+        _ => format!("<h3>Set explicitly</h3>\n{}", table(&given)),
     };
     if !defaults.is_empty() {
         out += &format!(
@@ -389,7 +389,7 @@ fn footer(record: &BenchRecord) -> String {
     let records = total(loads().map(|load| load.acked_records));
     let sent = total(loads().map(|load| load.acked_bytes));
     format!(
-        "<footer>\n<p class=\"note\">{} ({}) were acknowledged while it was measured. Beside this page lie bench.json (everything), runs.csv, groups.csv, series.csv, latency.csv, and hlog/ with interval logs for HdrHistogram's tools.</p>\n</footer>\n",
+        "<footer>\n<p class=\"note\">{} ({}) were acknowledged during the measurement. This folder also contains bench.json (everything), runs.csv, groups.csv, series.csv, latency.csv, and hlog/ with interval logs for HdrHistogram's tools.</p>\n</footer>\n",
         counted(records, "record"),
         bytes(sent)
     )

@@ -34,7 +34,7 @@ pub fn read_bench(path: &Path) -> Result<Vec<BenchRecord>, ReadError> {
     let wrong = |file: &Path, why: String| ReadError { file: file.to_owned(), why };
     if !path.is_dir() {
         let failed = |error: std::io::Error| match error.kind() {
-            ErrorKind::NotFound => "there is no such file or folder; give the folder of a report".to_owned(),
+            ErrorKind::NotFound => "no such file or folder; pass a report folder".to_owned(),
             _ => error.to_string(),
         };
         let bytes = fs::read(path).map_err(|error| wrong(path, failed(error)))?;
@@ -50,7 +50,7 @@ pub fn read_bench(path: &Path) -> Result<Vec<BenchRecord>, ReadError> {
     reports.sort();
     if reports.is_empty() {
         let why =
-            "there is no bench.json in it, nor in the folders in it; give what `trial bench --report` wrote";
+            "no bench.json in this folder or its subfolders; pass a folder written by `trial bench --report`";
         return Err(wrong(path, why.to_owned()));
     }
     let records: Result<Vec<Vec<BenchRecord>>, ReadError> =
@@ -68,21 +68,21 @@ struct Probe {
 
 fn records(text: &str) -> Result<Vec<BenchRecord>, String> {
     if text.trim().is_empty() {
-        return Err("it is empty; a run that was stopped early may have left it".to_owned());
+        return Err("the file is empty; the run that wrote it may have been interrupted".to_owned());
     }
     let probe = serde_json::Deserializer::from_str(text).into_iter::<Probe>().next();
-    let probe = probe.expect("it is not empty").map_err(damage)?;
+    let probe = probe.expect("the text is not empty").map_err(damage)?;
     match probe.schema.as_deref() {
         Some(BENCH_SCHEMA) => all(text),
         Some(SCHEMA) => Ok(all(text)?.iter().map(from_run).collect()),
         Some(other) => Err(format!(
-            "its schema is {other:?}, and this version of trial reads {BENCH_SCHEMA} and {SCHEMA}; use the version that wrote it"
+            "the file has schema {other:?}, but this version of trial reads {BENCH_SCHEMA} and {SCHEMA}; use the version that wrote it"
         )),
         None if probe.publish_rate.is_some() => {
             Ok(all::<OpenMessagingResult>(text)?.iter().map(from_openmessaging).collect())
         }
         None => Err(format!(
-            "it is neither a record of `trial bench` or `trial run` ({BENCH_SCHEMA}, {SCHEMA}) nor a result of the OpenMessaging Benchmark"
+            "unknown format; expected a `trial bench` or `trial run` record ({BENCH_SCHEMA}, {SCHEMA}) or an OpenMessaging Benchmark result"
         )),
     }
 }
@@ -95,9 +95,9 @@ fn all<T: DeserializeOwned>(text: &str) -> Result<Vec<T>, String> {
 
 fn damage(error: serde_json::Error) -> String {
     match error.classify() {
-        Category::Eof => format!("it is cut short: {error}"),
-        Category::Data => format!("it is damaged, or was changed by hand: {error}"),
-        Category::Syntax | Category::Io => format!("it is no JSON: {error}"),
+        Category::Eof => format!("the file is truncated: {error}"),
+        Category::Data => format!("the file is corrupt or was edited: {error}"),
+        Category::Syntax | Category::Io => format!("invalid JSON: {error}"),
     }
 }
 

@@ -24,7 +24,7 @@ pub fn to_text(record: &BenchRecord) -> String {
         out += &format!("{OVERLOADED_MARK} {OVERLOADED_NOTE}\n");
     }
     if rows.iter().any(|row| row.load.groups.len() > 1) {
-        out += "end to end: of the slowest group\n";
+        out += "end to end: shows the slowest group\n";
     }
     out
 }

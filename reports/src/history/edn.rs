@@ -36,11 +36,11 @@ pub fn history_edn(history: &[(Time, ClientEvent)], read_uncommitted: &BTreeSet<
     writer.finish(end);
     let mut text = String::new();
     for (tp, key) in &known.keys {
-        writeln!(text, "; key {key} is {tp}").expect("a string grows");
+        writeln!(text, "; key {key} is {tp}").expect("writing to a String cannot fail");
     }
     for consumer in &known.left_out {
-        writeln!(text, "; consumer {consumer} is left out: it reads what is not committed")
-            .expect("a string grows");
+        writeln!(text, "; consumer {consumer} is omitted: it reads uncommitted records")
+            .expect("writing to a String cannot fail");
     }
     for (index, op) in writer.ops.iter().enumerate() {
         op.write(index, &mut text);
@@ -160,7 +160,7 @@ impl Op {
         };
         let (process, at, f) = (self.process, self.at.0, self.f);
         write!(out, "{{:index {index}, :time {at}, :process {process}, :type :{kind}, :f :{f}, :value [")
-            .expect("a string grows");
+            .expect("writing to a String cannot fail");
         match &self.value {
             Value::Keys(keys) => {
                 let keys: Vec<String> = keys.iter().map(u32::to_string).collect();
@@ -191,7 +191,7 @@ impl Micro {
                 write!(out, "[:poll {{{key} [{}]}}]", records.join(" "))
             }
         };
-        written.expect("a string grows");
+        written.expect("writing to a String cannot fail");
     }
 }
 

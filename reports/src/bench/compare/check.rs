@@ -60,7 +60,7 @@ fn holds(
         Bound::Value(bound) => (beyond(value, bound), word(value), Judgement::Real),
         Bound::Change(bound) => {
             if side == 0 {
-                return Err("cannot be judged: a change needs something to compare with".to_owned());
+                return Err("cannot be judged: a relative bound needs a second benchmark".to_owned());
             }
             let first = value_of(0)?;
             if condition.figure.is_latency() && load.overloaded(0) {

@@ -32,7 +32,7 @@ pub enum Bound {
 pub struct ConditionError(String);
 
 const EXAMPLES: &str =
-    "write a figure, > or <, and a bound, as in 'p99 > +10%', 'p99.9 > 20ms' or 'throughput < 100MB/s'";
+    "expected a figure, > or <, and a bound, such as 'p99 > +10%', 'p99.9 > 20ms' or 'throughput < 100MB/s'";
 const FIGURES: &str = "throughput, p50, p99, p99.9 (any percentile), max, end to end p99, CPU, compression";
 
 impl std::str::FromStr for Condition {
@@ -48,7 +48,7 @@ impl std::str::FromStr for Condition {
             return Err(ConditionError(EXAMPLES.to_owned()));
         }
         let figure = figure(name)
-            .ok_or_else(|| ConditionError(format!("there is no figure {name:?}; there are {FIGURES}")))?;
+            .ok_or_else(|| ConditionError(format!("unknown figure {name:?}; expected one of {FIGURES}")))?;
         let (figure, bound) = self::bound(figure, above, bound).map_err(ConditionError)?;
         Ok(Condition { text: text.trim().to_owned(), figure, above, bound })
     }
@@ -113,25 +113,22 @@ fn quantile(word: &str) -> Option<u32> {
 fn bound(figure: Figure, above: bool, text: &str) -> Result<(Figure, Bound), String> {
     let sign = text.starts_with(['+', '-', '−', '–']);
     let (number, unit) =
-        number(text).ok_or_else(|| format!("{text:?} is no number with a unit; {EXAMPLES}"))?;
+        number(text).ok_or_else(|| format!("{text:?} is not a number with a unit; {EXAMPLES}"))?;
     let unit: String = unit.chars().filter(|c| !c.is_whitespace()).collect::<String>().to_lowercase();
     if matches!(unit.as_str(), "%" | "percent" | "pct" | "％") {
         let fits = if sign { text.starts_with('+') == above } else { above || number == 0.0 };
         if !fits {
             let (name, size) = (figure.name(), number.abs());
             return Err(if above {
-                format!("write '{name} > +{size}%' if it must not be {size} % higher than the first")
+                format!("write '{name} > +{size}%' to fail when it is over {size} % higher than the baseline")
             } else {
-                format!("write '{name} < -{size}%' if it must not be {size} % lower than the first")
+                format!("write '{name} < -{size}%' to fail when it is over {size} % lower than the baseline")
             });
         }
         return Ok((figure, Bound::Change(number / 100.0)));
     }
     if sign {
-        return Err(format!(
-            "a sign is for changes in per cent, as in '+10%'; for a bound write {}",
-            example(figure)
-        ));
+        return Err(format!("only a percentage can have a sign; write {}", example(figure)));
     }
     let scale = match figure {
         Figure::Produce(_) | Figure::EndToEnd(_) => duration(&unit),
@@ -143,22 +140,22 @@ fn bound(figure: Figure, above: bool, text: &str) -> Result<(Figure, Bound), Str
                 (Some((scale, false)), Figure::Records) => {
                     Ok((Figure::Records, Bound::Value(number * scale)))
                 }
-                _ => Err(format!("{text:?} is no rate; write {}", example(figure))),
+                _ => Err(format!("{text:?} is not a rate; write {}", example(figure))),
             };
         }
     };
     match scale {
         Some(scale) => Ok((figure, Bound::Value(number * scale))),
         None if unit.is_empty() => Err(format!("{text:?} needs a unit: write {}", example(figure))),
-        None => Err(format!("{text:?} does not fit {}: write {}", figure.name(), example(figure))),
+        None => Err(format!("{text:?} has the wrong unit for {}: write {}", figure.name(), example(figure))),
     }
 }
 
 fn example(figure: Figure) -> &'static str {
     match figure {
         Figure::Produce(_) | Figure::EndToEnd(_) => "a time such as 20ms, or a change such as +10%",
-        Figure::Cpu => "a time for a MB such as 5ms, or a change such as +10%",
-        Figure::Compression => "bytes of records per byte of batches such as 3.5, or a change such as -5%",
+        Figure::Cpu => "a time per MB such as 5ms, or a change such as +10%",
+        Figure::Compression => "a ratio such as 3.5, or a change such as -5%",
         Figure::Records | Figure::Bytes => "100MB/s, 50k/s, or a change such as -5%",
     }
 }
@@ -268,19 +265,19 @@ mod tests {
     fn what_is_none_is_told_what_would_be() {
         let error = |text: &str| text.parse::<Condition>().unwrap_err().to_string();
         for text in ["", "p99", "p99 10%", "> 10%", "p99 >", "p99 = 10%"] {
-            assert!(error(text).contains("as in 'p99 > +10%'"), "{}", error(text));
+            assert!(error(text).contains("such as 'p99 > +10%'"), "{}", error(text));
         }
-        assert!(error("p98x > 1ms").contains("there is no figure \"p98x\"; there are throughput, p50"));
+        assert!(error("p98x > 1ms").contains("unknown figure \"p98x\"; expected one of throughput, p50"));
         assert!(error("p99 > 20").contains("needs a unit: write a time such as 20ms"));
-        assert!(error("p99 > 20MB/s").contains("does not fit produce p99: write a time"));
-        assert!(error("p99 > ms").contains("is no number with a unit"));
-        assert!(error("p99 > +20ms").contains("a sign is for changes"));
-        assert!(error("throughput < 5ms").contains("is no rate; write 100MB/s"));
-        assert!(error("throughput < +5%").contains("write 'throughput < -5%' if it must not"));
-        assert!(error("p99 > -10%").contains("write 'produce p99 > +10%' if it must not"));
+        assert!(error("p99 > 20MB/s").contains("has the wrong unit for produce p99: write a time"));
+        assert!(error("p99 > ms").contains("is not a number with a unit"));
+        assert!(error("p99 > +20ms").contains("only a percentage can have a sign"));
+        assert!(error("throughput < 5ms").contains("is not a rate; write 100MB/s"));
+        assert!(error("throughput < +5%").contains("write 'throughput < -5%' to fail when"));
+        assert!(error("p99 > -10%").contains("write 'produce p99 > +10%' to fail when"));
         assert!(
             error("throughput < 95%").contains("write 'throughput < -95%'"),
-            "nobody knows what was meant"
+            "an unsigned lower bound is ambiguous"
         );
         assert_eq!(read("throughput < 0%").2, Bound::Change(0.0));
     }

@@ -27,8 +27,8 @@ pub use text::compare_text;
 pub const COMPARE_SCHEMA: &str = "trial.compare/1";
 
 /// The explanation of the significance test shown in reports.
-const METHOD: &str = "A difference is real if it shows in 9 of 10 pairs of stretches, one from each side, and exceeds what \
-                      changes between repetitions. Without repetitions, that is taken to be 10 %, and 20 % from p95 on.";
+const METHOD: &str = "A difference is real if it appears in 9 of 10 pairs of time windows, one from each side, and exceeds the \
+                      variation between repetitions. Without repetitions, that variation is assumed to be 10 % (20 % for p95 and above).";
 
 /// A benchmark to compare, or repetitions of it.
 #[derive(Clone, Debug)]
@@ -131,11 +131,11 @@ pub enum CompareError {
     #[error("{0}: nothing was measured: {1}")]
     Empty(String, String),
     /// A side's records are not repetitions of one benchmark.
-    #[error("{0} holds different benchmarks ({1}); name the folder of each, or move one away")]
+    #[error("{0} holds different benchmarks ({1}); pass each folder separately, or move one out")]
     Mixed(String, String),
     /// Two sides have no run in common.
     #[error(
-        "{0} and {1} have no run in common: {2} there, {3} here; compare two benchmarks of the same load"
+        "{0} and {1} have no run in common: the first has {2}, the second has {3}; compare two benchmarks of the same load"
     )]
     NothingInCommon(String, String, String, String),
 }

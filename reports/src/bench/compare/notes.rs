@@ -20,13 +20,13 @@ pub(crate) fn notes(sides: &[Side], loads: &[Matched<'_>]) -> Vec<String> {
         let simulated = those(&|side| kinds[side].time() == "simulated");
         let real = those(&|side| kinds[side].time() == "real");
         notes.push(format!(
-            "times are simulated in {simulated} and real in {real}: differences may lie in the model, not in the cluster"
+            "times are simulated in {simulated} and real in {real}: differences may come from the model rather than the cluster"
         ));
     }
     let rabbit = those(&|side| kinds[side] == TargetKind::Rabbitmq);
     if !rabbit.is_empty() && kinds.iter().any(|kind| *kind != TargetKind::Rabbitmq) {
         notes.push(format!(
-            "{rabbit} is RabbitMQ: throughput and latency mean the same there; partitions, batches and consumer groups do not exist"
+            "{rabbit} is RabbitMQ: throughput and latency are comparable, but it has no partitions, batches or consumer groups"
         ));
     }
     for load in loads {
@@ -36,10 +36,10 @@ pub(crate) fn notes(sides: &[Side], loads: &[Matched<'_>]) -> Vec<String> {
             (
                 "overloaded",
                 state(RunState::Overloaded),
-                "latencies say how long it ran, and are not compared",
+                "latencies reflect the length of the run and are not compared",
             ),
-            ("never steady", state(RunState::Unsteady), "figures depend on when it was measured"),
-            ("interrupted", state(RunState::Interrupted), "figures are of what was measured until then"),
+            ("never steady", state(RunState::Unsteady), "figures depend on when the measurement began"),
+            ("interrupted", state(RunState::Interrupted), "figures cover only part of the run"),
         ] {
             if !sides.is_empty() {
                 notes.push(format!("{what}: {sides}{about}; {means}"));
@@ -49,9 +49,9 @@ pub(crate) fn notes(sides: &[Side], loads: &[Matched<'_>]) -> Vec<String> {
             load.sides.iter().map(|side| side[0].load.offered_per_1000_s).collect();
         if offered.iter().any(|rate| *rate != offered[0]) {
             let word =
-                |offered: &Option<u64>| offered.map_or("all it takes".to_owned(), |n| rate(n as f64 / 1e3));
+                |offered: &Option<u64>| offered.map_or("unlimited".to_owned(), |n| rate(n as f64 / 1e3));
             let each: Vec<String> = offered.iter().map(word).collect();
-            notes.push(format!("the loads differ{about}: {} were offered", each.join(", ")));
+            notes.push(format!("the offered rates differ{about}: {}", each.join(", ")));
         }
     }
     let own: Vec<&Vec<String>> = sides.iter().map(|side| &side.records[0].notes).collect();
@@ -65,12 +65,12 @@ pub(crate) fn notes(sides: &[Side], loads: &[Matched<'_>]) -> Vec<String> {
     }
     let silent = those(&|side| sides[side].records[0].settings.is_empty());
     if !silent.is_empty() {
-        notes.push(format!("no settings are known of {silent}"));
+        notes.push(format!("no settings were recorded for {silent}"));
     }
     if sides.len() > 1 && loads.iter().any(|load| load.sides.iter().any(|side| side.len() == 1)) {
         let single = those(&|side| loads.iter().any(|load| load.sides[side].len() == 1));
         notes.push(format!(
-            "one run only of {single}: what changes from run to run does not show; to be sure, measure again and compare folders of reports"
+            "only one run of {single}, so run-to-run variation is unknown; repeat the benchmark and compare folders of reports"
         ));
     }
     notes

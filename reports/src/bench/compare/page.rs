@@ -77,7 +77,7 @@ fn settings(comparison: &Comparison) -> String {
     if comparison.settings.is_empty() {
         return out + "<p class=\"none\">None.</p>\n</section>\n";
     }
-    out += "<div class=\"scroll\">\n<table>\n<thead><tr><th class=\"text\">of</th><th class=\"text\">setting</th>";
+    out += "<div class=\"scroll\">\n<table>\n<thead><tr><th class=\"text\">applies to</th><th class=\"text\">setting</th>";
     (0..comparison.sides.len()).for_each(|side| out += &format!("<th class=\"text\">{}</th>", letter(side)));
     out += "</tr></thead>\n<tbody>\n";
     for setting in &comparison.settings {

@@ -27,7 +27,8 @@ pub fn compare_text(comparison: &Comparison) -> String {
         let rows = comparison.settings.iter().take(SETTINGS_MAX).map(row);
         out += &format!("\n{}", aligned([head].into_iter().chain(rows).collect()));
         if comparison.settings.len() > SETTINGS_MAX {
-            out += &format!("  and {} more; --json has all\n", comparison.settings.len() - SETTINGS_MAX);
+            out +=
+                &format!("  and {} more; use --json to see all\n", comparison.settings.len() - SETTINGS_MAX);
         }
     }
     for load in &comparison.loads {
