@@ -158,7 +158,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rates_are_read_as_people_type_them() {
+    fn parses_rates() {
         for text in [
             "200k/s",
             "200000/s",
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn sizes_are_read_as_people_type_them() {
+    fn parses_sizes() {
         let sizes = [
             ("1KiB", 1_024),
             ("1 kib", 1_024),
@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn lengths_of_time_are_read_as_people_type_them() {
+    fn parses_durations() {
         for text in ["90s", "1m30s", "1m 30s", "1.5 min", "90", "90000ms", "90 Seconds"] {
             assert_eq!(span(text), Ok(Span::from_secs(90)), "{text}");
         }

@@ -128,7 +128,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn machines_are_found_as_people_type_them() {
+    fn lookup_ignores_case_and_suggests_names() {
         assert_eq!(MachineKind::named("M6I.2xlarge").expect("it is there").name, DEFAULT);
         let unknown = MachineKind::named("m6i.2xlrge").expect_err("unknown machine");
         assert_eq!(unknown, "unknown machine \"m6i.2xlrge\"; did you mean \"m6i.2xlarge\"?");

@@ -16,11 +16,11 @@ const FINEST_NS: u64 = 10_000;
 const FINEST_PART: u64 = 1_000;
 /// A batch that was read but not acknowledged to our producers within this time came from another producer
 /// and is forgotten.
-const FOREIGN: Span = Span::from_secs(60);
+const UNMATCHED_READ_TTL: Span = Span::from_secs(60);
 
 /// The names that the meter needs to track a load.
 #[derive(Clone, Debug)]
-pub struct Measured {
+pub struct LoadNames {
     /// The name shown in reports.
     pub name: String,
     /// The load's topics.
@@ -39,7 +39,7 @@ pub struct Meter {
     consumers: Vec<Option<(usize, usize)>>,
     measuring: bool,
     /// Recent client errors, newest last.
-    complaints: VecDeque<String>,
+    client_errors: VecDeque<String>,
     /// The first client that halted, with the reason.
     halted: Option<(HostId, String)>,
 }
@@ -99,7 +99,7 @@ struct Partition {
 
 impl Meter {
     /// Creates a meter for `loads`.
-    pub fn new(loads: &[Measured]) -> Meter {
+    pub fn new(loads: &[LoadNames]) -> Meter {
         let mut topics = BTreeMap::new();
         for (index, load) in loads.iter().enumerate() {
             topics.extend(load.topics.iter().cloned().zip((0..).map(|place| (index, place))));
@@ -116,7 +116,7 @@ impl Meter {
             topics,
             consumers: Vec::new(),
             measuring: false,
-            complaints: VecDeque::new(),
+            client_errors: VecDeque::new(),
             halted: None,
         }
     }
@@ -156,20 +156,20 @@ impl Meter {
     }
 
     /// Ends the measurement and returns the result of each load.
-    pub fn end(&mut self, outlook: &[Outlook]) -> Vec<LoadResult> {
+    pub fn end(&mut self, status: &[LoadStatus]) -> Vec<LoadResult> {
         self.measuring = false;
-        let result = |(load, outlook): (&mut Load, &Outlook)| {
+        let result = |(load, status): (&mut Load, &LoadStatus)| {
             let total = std::mem::replace(&mut load.total, Totals::new(load.groups.len()));
-            let groups = load.groups.iter().zip(total.groups).zip(&outlook.lags);
+            let groups = load.groups.iter().zip(total.groups).zip(&status.lags);
             LoadResult {
                 name: load.name.clone(),
-                offered_per_1000_s: outlook.offered_per_1000_s,
+                offered_per_1000_s: status.offered_per_1000_s,
                 acked_records: total.acked_records,
                 acked_bytes: total.acked_bytes,
                 batches: total.batches,
                 batch_bytes: total.batch_bytes,
                 failed: total.failed,
-                backlog: outlook.backlog,
+                backlog: status.backlog,
                 produce: total.produce,
                 waiting: total.waiting,
                 groups: groups
@@ -184,15 +184,15 @@ impl Meter {
                 series: Vec::new(),
             }
         };
-        self.loads.iter_mut().zip(outlook).map(result).collect()
+        self.loads.iter_mut().zip(status).map(result).collect()
     }
 
     /// Ends an interval and returns its figures for each load.
-    pub fn interval(&mut self, (from, now): (Time, Time), outlook: &[Outlook]) -> Vec<BenchInterval> {
+    pub fn interval(&mut self, (from, now): (Time, Time), status: &[LoadStatus]) -> Vec<BenchInterval> {
         let measured = self.measuring;
-        let close = |(load, outlook): (&mut Load, &Outlook)| {
+        let close = |(load, status): (&mut Load, &LoadStatus)| {
             let latest = std::mem::take(&mut load.latest);
-            let forgotten = Time(now.0.saturating_sub(FOREIGN.0));
+            let forgotten = Time(now.0.saturating_sub(UNMATCHED_READ_TTL.0));
             for partition in load.partitions.iter_mut().flatten() {
                 partition.early.retain(|_, reads| reads.iter().any(|(_, at)| *at >= forgotten));
             }
@@ -206,8 +206,8 @@ impl Meter {
                 acked_records: latest.acked_records,
                 acked_bytes: latest.acked_bytes,
                 read_records: latest.read_records,
-                backlog: outlook.backlog,
-                lag: outlook.lags.iter().sum(),
+                backlog: status.backlog,
+                lag: status.lags.iter().sum(),
                 produce_p50_ns: at(&latest.produce, 0.5),
                 produce_p99_ns: at(&latest.produce, 0.99),
                 end_to_end_p50_ns: at(&latest.end_to_end, 0.5),
@@ -218,12 +218,12 @@ impl Meter {
                 end_to_end: packed(&latest.end_to_end),
             }
         };
-        self.loads.iter_mut().zip(outlook).map(close).collect()
+        self.loads.iter_mut().zip(status).map(close).collect()
     }
 
     /// Returns recent client errors, newest last.
-    pub fn complaints(&self) -> impl Iterator<Item = &str> {
-        self.complaints.iter().map(String::as_str)
+    pub fn client_errors(&self) -> impl Iterator<Item = &str> {
+        self.client_errors.iter().map(String::as_str)
     }
 
     /// Returns the first client that halted, with the reason.
@@ -338,7 +338,7 @@ impl Load {
 
 /// A load's progress against its schedule, which individual batches do not show.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Outlook {
+pub struct LoadStatus {
     /// The offered rate, in records per 1,000 seconds; `None` if unthrottled.
     pub offered_per_1000_s: Option<u64>,
     /// Records that are due but not yet acknowledged.
@@ -384,10 +384,10 @@ impl Observer<Member> for Meter {
             match effect {
                 Effect::Measure(measure) => self.measure(step.at, measure),
                 Effect::Trace(TraceEvent::ClientError { what }) => {
-                    if self.complaints.len() == 5 {
-                        self.complaints.pop_front();
+                    if self.client_errors.len() == 5 {
+                        self.client_errors.pop_front();
                     }
-                    self.complaints.push_back(what.clone());
+                    self.client_errors.push_back(what.clone());
                 }
                 _ => {}
             }
@@ -414,7 +414,7 @@ mod tests {
     fn meter(groups: &[&str]) -> Meter {
         let topics = vec![TopicPartition::new("orders", 0).topic];
         let groups = groups.iter().map(|group| (*group).to_owned()).collect();
-        let mut meter = Meter::new(&[Measured { name: "orders".to_owned(), topics, groups }]);
+        let mut meter = Meter::new(&[LoadNames { name: "orders".to_owned(), topics, groups }]);
         for consumer in 0..meter.loads[0].groups.len() {
             meter.consumers(consumer as u32, 1, 0, consumer);
         }
@@ -439,7 +439,7 @@ mod tests {
     }
 
     fn ended(meter: &mut Meter, groups: usize) -> LoadResult {
-        meter.end(&[Outlook { lags: vec![0; groups], ..Outlook::default() }]).remove(0)
+        meter.end(&[LoadStatus { lags: vec![0; groups], ..LoadStatus::default() }]).remove(0)
     }
 
     #[test]
@@ -463,7 +463,7 @@ mod tests {
     }
 
     #[test]
-    fn who_reads_before_the_acknowledgement_counts_from_then() {
+    fn a_read_before_the_ack_keeps_its_own_time() {
         let mut meter = meter(&[""]);
         meter.begin();
         meter.measure(Time(2_000_000), &read(0, 0, 1));
@@ -489,10 +489,11 @@ mod tests {
     }
 
     #[test]
-    fn what_comes_before_the_measurement_does_not_count() {
+    fn warm_up_is_not_counted() {
         let mut meter = meter(&[]);
         meter.measure(Time(3), &acked(0, 5, 1, 2));
-        let interval = meter.interval((Time(0), Time(10)), &[Outlook { backlog: 7, ..Outlook::default() }]);
+        let interval =
+            meter.interval((Time(0), Time(10)), &[LoadStatus { backlog: 7, ..LoadStatus::default() }]);
         assert_eq!((interval[0].acked_records, interval[0].measured, interval[0].backlog), (5, false, 7));
         meter.begin();
         meter.measure(Time(13), &acked(5, 1, 11, 11));

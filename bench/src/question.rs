@@ -104,18 +104,18 @@ pub fn ask<E: Engine<Member>>(
     audience: &mut dyn Audience,
 ) -> Result<Answer, SessionError> {
     let paces: Vec<Pace> = session.loads().iter().map(|load| load.pace.clone()).collect();
-    let as_described = Stage { paces, consumes: true, reuse, ..Stage::default() };
+    let base_stage = Stage { paces, consumes: true, reuse, ..Stage::default() };
     match question {
         Question::Latency => {
-            let run = match as_described.paces.iter().filter_map(cycle).max() {
-                None => session.run(&as_described, audience)?,
+            let run = match base_stage.paces.iter().filter_map(cycle).max() {
+                None => session.run(&base_stage, audience)?,
                 Some(cycle) => {
                     // A varying rate is measured from start to end, so let consumers join their groups first.
-                    let calm = vec![Pace::Steady(Rate::per_second(100)); as_described.paces.len()];
+                    let calm = vec![Pace::Steady(Rate::per_second(100)); base_stage.paces.len()];
                     let before =
-                        Stage { name: "consumers join".to_owned(), paces: calm, ..as_described.clone() };
-                    session.run_for(&before, JOINS, audience)?;
-                    session.run_for(&as_described, cycle, audience)?
+                        Stage { name: "consumers join".to_owned(), paces: calm, ..base_stage.clone() };
+                    session.run_for(&before, JOIN_TIME, audience)?;
+                    session.run_for(&base_stage, cycle, audience)?
                 }
             };
             Ok(Answer {
@@ -125,14 +125,14 @@ pub fn ask<E: Engine<Member>>(
                 best: Some(0),
             })
         }
-        Question::HighestRate { p99 } => highest_rate(session, &as_described, *p99, audience),
+        Question::HighestRate { p99 } => highest_rate(session, &base_stage, *p99, audience),
         Question::Sweep { of, setting, values } => {
             let with = |value: &String| {
                 let config = Properties::from([(setting.clone(), value.clone())]);
                 let name = format!("{setting}={value}");
                 match of {
-                    Side::Producer => Stage { name, producer: config, ..as_described.clone() },
-                    Side::Consumer => Stage { name, consumer: config, ..as_described.clone() },
+                    Side::Producer => Stage { name, producer: config, ..base_stage.clone() },
+                    Side::Consumer => Stage { name, consumer: config, ..base_stage.clone() },
                 }
             };
             let stages = values.iter().map(with).collect();
@@ -146,18 +146,18 @@ pub fn ask<E: Engine<Member>>(
                 producer.extend(level.map(|(key, value)| (key.to_owned(), value.to_owned())));
                 let name = level.map_or((*codec).to_owned(), |(_, value)| format!("{codec} {value}"));
                 // Compress every batch, as a real application would.
-                Stage { name, producer, reuse: false, ..as_described.clone() }
+                Stage { name, producer, reuse: false, ..base_stage.clone() }
             };
             let runs = all(session, CODECS.iter().map(with).collect(), audience)?;
             let (best, answer) = best_codec(&runs);
             Ok(Answer { question: "the best codec for these records".to_owned(), answer, runs, best })
         }
-        Question::Backlog { after } => backlog(session, &as_described, *after, audience),
+        Question::Backlog { after } => backlog(session, &base_stage, *after, audience),
     }
 }
 
 /// Time allowed for consumers to join their groups.
-const JOINS: Span = Span::from_secs(8);
+const JOIN_TIME: Span = Span::from_secs(8);
 
 /// Returns the total length of a varying pace's stages.
 fn cycle(pace: &Pace) -> Option<Span> {
@@ -183,7 +183,7 @@ fn all<E: Engine<Member>>(
 
 fn highest_rate<E: Engine<Member>>(
     session: &mut Session<E>,
-    as_described: &Stage,
+    base_stage: &Stage,
     p99: Option<Span>,
     audience: &mut dyn Audience,
 ) -> Result<Answer, SessionError> {
@@ -191,8 +191,8 @@ fn highest_rate<E: Engine<Member>>(
         None => "the highest sustained rate".to_owned(),
         Some(p99) => format!("the highest sustained rate with a p99 of at most {}", span(p99.0)),
     };
-    let unlimited = vec![Pace::Unlimited; as_described.paces.len()];
-    let ceiling = Stage { name: "as fast as it goes".to_owned(), paces: unlimited, ..as_described.clone() };
+    let unlimited = vec![Pace::Unlimited; base_stage.paces.len()];
+    let ceiling = Stage { name: "as fast as it goes".to_owned(), paces: unlimited, ..base_stage.clone() };
     let mut runs = vec![session.run(&ceiling, audience)?];
     // Each load keeps its share of the unthrottled throughput.
     let shares: Vec<u64> =
@@ -204,7 +204,7 @@ fn highest_rate<E: Engine<Member>>(
             Pace::Steady(Rate { records: records.max(1) as u64, per: Span::from_secs(1_000) })
         };
         let name = rate_name(rate);
-        Stage { name, paces: shares.iter().map(of_load).collect(), ..as_described.clone() }
+        Stage { name, paces: shares.iter().map(of_load).collect(), ..base_stage.clone() }
     };
     let mut search = Search::below(total);
     let mut best = None;
@@ -246,13 +246,13 @@ fn highest_rate<E: Engine<Member>>(
 /// Builds a backlog, then lets consumers drain it while producers keep running.
 fn backlog<E: Engine<Member>>(
     session: &mut Session<E>,
-    as_described: &Stage,
+    base_stage: &Stage,
     after: Span,
     audience: &mut dyn Audience,
 ) -> Result<Answer, SessionError> {
-    let alone = Stage { name: "nobody reads".to_owned(), consumes: false, ..as_described.clone() };
+    let alone = Stage { name: "nobody reads".to_owned(), consumes: false, ..base_stage.clone() };
     let before = session.run_for(&alone, after, audience)?;
-    let together = Stage { name: "consumers catch up".to_owned(), ..as_described.clone() };
+    let together = Stage { name: "consumers catch up".to_owned(), ..base_stage.clone() };
     let most = after.times(10).max(Span::from_secs(60));
     let run = session.run_until_read(&together, most, audience)?;
     let lag: u64 = run.loads.iter().flat_map(|load| &load.groups).map(|group| group.lag).sum();

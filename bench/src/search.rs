@@ -1,7 +1,7 @@
 //! Searches for the highest rate that a cluster can sustain.
 
 /// The search stops once it has narrowed the rate down to one part in this many.
-const FINE: u64 = 20;
+const PRECISION: u64 = 20;
 /// The lowest rate worth trying, in records per 1,000 seconds.
 const LOWEST: u64 = 1_000;
 
@@ -20,7 +20,7 @@ impl Search {
     /// Starts a search below `ceiling`, the throughput of unthrottled producers.
     pub fn below(ceiling: u64) -> Search {
         // The ceiling itself may be sustainable.
-        Search { holds: None, fails: ceiling + ceiling / FINE, tried: false }
+        Search { holds: None, fails: ceiling + ceiling / PRECISION, tried: false }
     }
 
     /// Returns the next rate to try; `None` once the search has converged or no rate is sustainable.
@@ -30,7 +30,7 @@ impl Search {
             // Most clusters sustain nearly their peak throughput. If not, keep halving.
             None if self.tried => Some((self.fails / 2).max(LOWEST)),
             None => Some((self.fails / 10 * 9).max(LOWEST)),
-            Some(holds) if self.fails - holds <= (self.fails / FINE).max(1) => None,
+            Some(holds) if self.fails - holds <= (self.fails / PRECISION).max(1) => None,
             Some(holds) => Some(holds + (self.fails - holds) / 2),
         }
     }
@@ -73,7 +73,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_that_holds_what_it_takes_is_found_out_quickly() {
+    fn converges_quickly_when_the_ceiling_is_sustainable() {
         let (found, tries) = search(100_000_000, 100_000_000);
         assert!(found.is_some_and(|found| (95_000_000..=100_000_000).contains(&found)), "{found:?}");
         assert!(tries <= 4, "{tries}");

@@ -11,11 +11,11 @@ use trial_wire::{StrBytes, TopicName};
 use trial_world::{Engine, FaultError, HostId, HostSpec, MachineProfile, Work, WorldError};
 
 use crate::load::{Load, Properties};
-use crate::meter::{Measured, Meter, Outlook};
+use crate::meter::{LoadNames, LoadStatus, Meter};
 use crate::steady;
 
 /// Time allowed for a stage's clients to stop.
-const STOPS: Span = Span::from_secs(20);
+const STOP_TIMEOUT: Span = Span::from_secs(20);
 
 /// The reason a benchmark cannot continue.
 #[derive(Debug, thiserror::Error)]
@@ -35,12 +35,12 @@ pub enum SessionError {
         why: String,
     },
     /// No record was acknowledged during warm-up.
-    #[error("nothing was acknowledged within {for_so_long}{complaint}")]
+    #[error("nothing was acknowledged within {waited}{last_error}")]
     Silent {
         /// The time spent waiting.
-        for_so_long: Span,
+        waited: Span,
         /// The last client error as a message suffix; empty if there was none.
-        complaint: String,
+        last_error: String,
     },
 }
 
@@ -134,7 +134,7 @@ impl<E: Engine<Member>> Session<E> {
         timing: Timing,
         share: (u32, u32),
     ) -> Session<E> {
-        let measured = |load: &Load| Measured {
+        let measured = |load: &Load| LoadNames {
             name: load.name.clone(),
             topics: load.topics.iter().map(|topic| topic_name(&topic.name)).collect(),
             groups: load.groups.iter().map(|group| group.id.clone().unwrap_or_default()).collect(),
@@ -165,7 +165,7 @@ impl<E: Engine<Member>> Session<E> {
     /// # Errors
     /// [`SessionError`].
     pub fn run(&mut self, stage: &Stage, audience: &mut dyn Audience) -> Result<BenchRun, SessionError> {
-        self.carry_out(stage, self.timing.warmup_max, End::After(self.timing.measured), audience)
+        self.run_stage(stage, self.timing.warmup_max, End::After(self.timing.measured), audience)
     }
 
     /// Runs a stage for `length`, without warm-up.
@@ -178,7 +178,7 @@ impl<E: Engine<Member>> Session<E> {
         length: Span,
         audience: &mut dyn Audience,
     ) -> Result<BenchRun, SessionError> {
-        self.carry_out(stage, Span::ZERO, End::After(length), audience)
+        self.run_stage(stage, Span::ZERO, End::After(length), audience)
     }
 
     /// Runs a stage without warm-up until consumers have nearly caught up or `most` has elapsed.
@@ -191,10 +191,10 @@ impl<E: Engine<Member>> Session<E> {
         most: Span,
         audience: &mut dyn Audience,
     ) -> Result<BenchRun, SessionError> {
-        self.carry_out(stage, Span::ZERO, End::Read { most }, audience)
+        self.run_stage(stage, Span::ZERO, End::Read { most }, audience)
     }
 
-    fn carry_out(
+    fn run_stage(
         &mut self,
         stage: &Stage,
         warmup_max: Span,
@@ -215,9 +215,9 @@ impl<E: Engine<Member>> Session<E> {
         }
         let silent = |load: &Vec<BenchInterval>| load.iter().all(|interval| interval.acked_records == 0);
         if !steady && series.iter().all(silent) && !audience.is_interrupted() {
-            let complaint = self.meter.complaints().last();
-            let complaint = complaint.map_or(String::new(), |what| format!("; last client error: {what}"));
-            return Err(SessionError::Silent { for_so_long: warmup_max, complaint });
+            let last_error = self.meter.client_errors().last();
+            let last_error = last_error.map_or(String::new(), |what| format!("; last client error: {what}"));
+            return Err(SessionError::Silent { waited: warmup_max, last_error });
         }
         let (from, first) = (self.engine.now(), series.first().map_or(0, Vec::len));
         let (cpu_before, work_before) = (audience.cpu_ns(), self.work());
@@ -241,8 +241,8 @@ impl<E: Engine<Member>> Session<E> {
             .zip(&work_before)
             .map(|(after, before)| after.since(before, measured))
             .collect();
-        let outlook = self.outlook(stage);
-        let mut loads = self.meter.end(&outlook);
+        let status = self.status(stage);
+        let mut loads = self.meter.end(&status);
         let mut state = RunState::Sustained;
         for ((load, series), pace) in loads.iter_mut().zip(series).zip(&stage.paces) {
             let offered = offered(&part(pace, u64::from(self.share.1)), measured);
@@ -266,12 +266,12 @@ impl<E: Engine<Member>> Session<E> {
     }
 
     /// Returns the resource usage of each simulated broker so far.
-    fn work(&self) -> Vec<Worked> {
+    fn work(&self) -> Vec<UsageSnapshot> {
         let hosts = (0..self.engine.host_count() as u32).map(HostId);
         let brokers = hosts.filter(|host| matches!(self.engine.node(*host), Some(Member::Broker(_))));
         let worked = |host| {
             let (work, profile) = self.engine.work(host)?;
-            Some(Worked { name: self.engine.name(host).to_owned(), work, profile })
+            Some(UsageSnapshot { name: self.engine.name(host).to_owned(), work, profile })
         };
         brokers.filter_map(worked).collect()
     }
@@ -294,9 +294,9 @@ impl<E: Engine<Member>> Session<E> {
             });
         }
         let now = self.engine.now();
-        let outlook = self.outlook(stage);
+        let status = self.status(stage);
         let since = |at: Time| Time(at.since(begun).0);
-        let mut latest = self.meter.interval((since(from), since(now)), &outlook);
+        let mut latest = self.meter.interval((since(from), since(now)), &status);
         let used = audience.cpu_ns().zip(cpu_before).map(|(after, before)| after - before);
         for interval in &mut latest {
             interval.client_cpu_permille = used.map(|ns| ns * 1_000 / interval.length_ns.max(1));
@@ -307,13 +307,13 @@ impl<E: Engine<Member>> Session<E> {
     }
 
     /// Returns each load's offered rate, backlog and lag.
-    fn outlook(&self, stage: &Stage) -> Vec<Outlook> {
-        let mut outlook: Vec<Outlook> = self
+    fn status(&self, stage: &Stage) -> Vec<LoadStatus> {
+        let mut status: Vec<LoadStatus> = self
             .loads
             .iter()
             .zip(&stage.paces)
             .enumerate()
-            .map(|(index, (load, pace))| Outlook {
+            .map(|(index, (load, pace))| LoadStatus {
                 offered_per_1000_s: offered(&part(pace, u64::from(self.share.1)), Span::from_secs(1_000)),
                 backlog: 0,
                 // Unread records are not lag if the stage has no consumers.
@@ -323,9 +323,9 @@ impl<E: Engine<Member>> Session<E> {
         for client in &self.producers {
             let view = self.view(client.host);
             let waiting = view.producers.iter().map(|producer| producer.outstanding + producer.behind);
-            outlook[client.load].backlog += waiting.sum::<u64>();
+            status[client.load].backlog += waiting.sum::<u64>();
         }
-        outlook
+        status
     }
 
     fn view(&self, host: HostId) -> ClientView {
@@ -427,9 +427,9 @@ impl<E: Engine<Member>> Session<E> {
     fn stop_producers(&mut self, stage: &Stage) -> Result<(), SessionError> {
         let stopping = std::mem::take(&mut self.producers);
         self.stop(&stopping)?;
-        let deadline = self.engine.now() + STOPS;
+        let deadline = self.engine.now() + STOP_TIMEOUT;
         let unread =
-            |session: &Self| session.outlook(stage).iter().any(|load| load.lags.iter().any(|lag| *lag > 0));
+            |session: &Self| session.status(stage).iter().any(|load| load.lags.iter().any(|lag| *lag > 0));
         while unread(self) && self.engine.now() < deadline {
             self.engine.run_until(self.engine.now() + Span::from_millis(50), &mut self.meter)?;
         }
@@ -444,7 +444,7 @@ impl<E: Engine<Member>> Session<E> {
         let names = clients.iter().map(|client| self.engine.name(client.host).to_owned()).collect();
         // Applying only the first half of a restart acts as SIGTERM.
         self.engine.apply(&Fault::Restart(Hosts::new(names)), &mut self.meter)?;
-        let deadline = self.engine.now() + STOPS;
+        let deadline = self.engine.now() + STOP_TIMEOUT;
         while clients.iter().any(|client| self.engine.node(client.host).is_some())
             && self.engine.now() < deadline
         {
@@ -465,15 +465,15 @@ impl<E: Engine<Member>> Session<E> {
 }
 
 /// A snapshot of a machine's cumulative resource usage.
-struct Worked {
+struct UsageSnapshot {
     name: String,
     work: Work,
     profile: MachineProfile,
 }
 
-impl Worked {
+impl UsageSnapshot {
     /// Returns the utilization since the snapshot `before`, taken `length` earlier.
-    fn since(&self, before: &Worked, length: Span) -> MachineUse {
+    fn since(&self, before: &UsageSnapshot, length: Span) -> MachineUse {
         let share = |used: Span| used.0 * 1_000 / length.0.max(1);
         let sent = |now: u64, then: u64, per_s: u64| {
             let able = u128::from(per_s) * u128::from(length.0) / 1_000_000_000;

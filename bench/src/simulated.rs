@@ -25,7 +25,7 @@ pub enum SimulatedError {
 }
 
 /// Simulated logs live in memory, so enforce retention right away rather than minutes later.
-const KEEPS_LITTLE: [(&str, &str); 2] =
+const EAGER_RETENTION: [(&str, &str); 2] =
     [("log.retention.check.interval.ms", "200"), ("log.segment.delete.delay.ms", "0")];
 
 /// A running simulated cluster with the loads' topics.
@@ -47,7 +47,7 @@ pub fn form(
     seed: u64,
 ) -> Result<Simulated, SimulatedError> {
     let mut described = described.clone();
-    for (name, value) in KEEPS_LITTLE {
+    for (name, value) in EAGER_RETENTION {
         described.config.entry(name.to_owned()).or_insert_with(|| value.to_owned());
     }
     let text = scenario::text(&described, loads, &vec![None; loads.len()]);

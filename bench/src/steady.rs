@@ -65,7 +65,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_is_warm_once_its_figures_stand_still() {
+    fn warm_up_ends_when_figures_stabilize() {
         let steady: Vec<_> = (0..6).map(|n| interval(1_000 + n % 3, 5, 0, 0)).collect();
         assert!(is_steady(&steady, true));
         assert!(!is_steady(&steady[1..], true), "five are too few");

@@ -11,7 +11,7 @@ fn here(name: &str) -> PathBuf {
 }
 
 #[test]
-fn workloads_are_read_as_they_are() {
+fn reads_unmodified_workloads() {
     let driver = here("kafka.yaml");
     for (name, driver) in [("orders", Some(&driver)), ("highest-rate", None), ("backlog", None)] {
         let workload = here("workloads").join(name).with_extension("yaml");
@@ -44,7 +44,7 @@ fn message(find: &str, replace: &str) -> String {
 }
 
 #[test]
-fn mistakes_are_named_with_their_place_and_the_way_out() {
+fn errors_give_the_location_and_a_fix() {
     let messages: String = [
         ("producerRate", "producer_rate"),
         ("partitionsPerTopic", "partitionPerTopic"),
@@ -117,7 +117,7 @@ fn mistakes_are_named_with_their_place_and_the_way_out() {
 }
 
 #[test]
-fn files_that_are_none_of_the_benchmarks_are_refused() {
+fn rejects_the_wrong_kind_of_file() {
     let read = |workload: &Path, driver: Option<&Path>| {
         let error = Openmessaging::read(workload, driver).expect_err("invalid input").to_string();
         error.replace(&format!("{}/", here("").display()), "").replace(&here("").display().to_string(), "")

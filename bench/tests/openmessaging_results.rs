@@ -108,7 +108,7 @@ fn fields(record: &BenchRecord) -> String {
 }
 
 #[test]
-fn a_record_becomes_a_result_of_the_benchmark() {
+fn exports_a_record() {
     let record = record(TargetKind::Simulated, vec![("", load("1 topic / 1 kB", 22, true))]);
     expect![[r#"
         1-topic-1-kB.json
@@ -176,7 +176,7 @@ fn a_record_becomes_a_result_of_the_benchmark() {
 }
 
 #[test]
-fn without_latencies_of_intervals_entries_have_those_of_all() {
+fn entries_fall_back_to_overall_latencies() {
     let kept = record(TargetKind::Real, vec![("", load("orders", 20, true))]);
     let not_kept = record(TargetKind::Real, vec![("", load("orders", 20, false))]);
     let field = |record: &BenchRecord, name: &str| {
@@ -189,7 +189,7 @@ fn without_latencies_of_intervals_entries_have_those_of_all() {
 }
 
 #[test]
-fn quantiles_end_with_the_longest() {
+fn quantiles_end_at_the_maximum() {
     let record = record(TargetKind::Real, vec![("", load("orders", 20, true))]);
     let result: Value = serde_json::from_str(&results(&record, "Kafka")[0].1).expect("valid JSON");
     let quantiles = result["aggregatedPublishLatencyQuantiles"].as_object().expect("a map");

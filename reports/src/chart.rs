@@ -55,7 +55,7 @@ impl Ink {
 
 /// A curve's line or fill style.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Look {
+pub(crate) enum CurveStyle {
     Line(u32),
     Dashed,
     /// Filled down to the axis.
@@ -65,8 +65,8 @@ pub(crate) enum Look {
 /// A data series in axis coordinates, split wherever the data has a gap.
 pub(crate) struct Curve {
     pub(crate) ink: Ink,
-    pub(crate) look: Look,
-    pub(crate) stretches: Vec<Vec<(f64, f64)>>,
+    pub(crate) curve_style: CurveStyle,
+    pub(crate) segments: Vec<Vec<(f64, f64)>>,
 }
 
 impl Curve {
@@ -74,12 +74,12 @@ impl Curve {
     /// the end of the run.
     pub(crate) fn steps(
         ink: Ink,
-        look: Look,
+        curve_style: CurveStyle,
         interval_ns: u64,
         end_ns: u64,
         values: &[Option<f64>],
     ) -> Curve {
-        let mut stretches: Vec<Vec<(f64, f64)>> = Vec::new();
+        let mut segments: Vec<Vec<(f64, f64)>> = Vec::new();
         let mut open = false;
         for (i, value) in values.iter().enumerate() {
             let from = (i as u64).saturating_mul(interval_ns);
@@ -89,13 +89,13 @@ impl Curve {
                 continue;
             };
             if !open {
-                stretches.push(Vec::new());
+                segments.push(Vec::new());
             }
             open = true;
-            let stretch = stretches.last_mut().expect("a segment was started");
-            stretch.extend([(from as f64, value), (to as f64, value)]);
+            let segment = segments.last_mut().expect("a segment was started");
+            segment.extend([(from as f64, value), (to as f64, value)]);
         }
-        Curve { ink, look, stretches }
+        Curve { ink, curve_style, segments }
     }
 }
 
@@ -244,16 +244,16 @@ fn plot<'a>(
     }
     for curve in curves {
         let color = curve.ink.rgb();
-        for points in curve.stretches.iter().map(|s| s.iter().copied()) {
-            match curve.look {
-                Look::Line(width) => {
+        for points in curve.segments.iter().map(|s| s.iter().copied()) {
+            match curve.curve_style {
+                CurveStyle::Line(width) => {
                     let color = if width > 2 { color.mix(0.5) } else { color.to_rgba() };
                     chart.draw_series(LineSeries::new(points, color.stroke_width(width)))?;
                 }
-                Look::Dashed => {
+                CurveStyle::Dashed => {
                     chart.draw_series(DashedLineSeries::new(points, 2, 3, color.stroke_width(1)))?;
                 }
-                Look::Area => {
+                CurveStyle::Area => {
                     chart.draw_series(AreaSeries::new(points, y.low, color.mix(0.3)))?;
                 }
             }
@@ -285,9 +285,9 @@ mod tests {
     #[test]
     fn a_curve_breaks_where_there_is_no_value() {
         let values = [Some(1.0), Some(2.0), None, Some(3.0), Some(4.0)];
-        let curve = Curve::steps(Ink::First, Look::Line(1), 10, 35, &values);
+        let curve = Curve::steps(Ink::First, CurveStyle::Line(1), 10, 35, &values);
         let first = vec![(0.0, 1.0), (10.0, 1.0), (10.0, 2.0), (20.0, 2.0)];
-        assert_eq!(curve.stretches, [first, vec![(30.0, 3.0), (35.0, 3.0)]]);
+        assert_eq!(curve.segments, [first, vec![(30.0, 3.0), (35.0, 3.0)]]);
     }
 
     #[test]
@@ -303,10 +303,13 @@ mod tests {
     fn every_ink_becomes_a_variable() {
         let faults = [FaultSpan { from_ns: 2, to_ns: 4, hosts: vec![], what: "cut <the> power".into() }];
         let inks = [Ink::Base, Ink::First, Ink::Second, Ink::Third];
-        let looks = [Look::Area, Look::Line(2), Look::Line(1), Look::Dashed];
+        let looks = [CurveStyle::Area, CurveStyle::Line(2), CurveStyle::Line(1), CurveStyle::Dashed];
         let values = vec![Some(1.0); 10];
-        let curves: Vec<Curve> =
-            inks.iter().zip(looks).map(|(ink, look)| Curve::steps(*ink, look, 1, 10, &values)).collect();
+        let curves: Vec<Curve> = inks
+            .iter()
+            .zip(looks)
+            .map(|(ink, curve_style)| Curve::steps(*ink, curve_style, 1, 10, &values))
+            .collect();
         let y = ValueAxis::linear(1.0);
         let svg = along_time("a \"b\"", TimeAxis::new(10), &faults, &y, &|v| v.to_string(), &curves);
         for ink in Ink::ALL {

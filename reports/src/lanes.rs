@@ -14,13 +14,13 @@ pub(crate) const MARKS_Y: f64 = 54.0;
 
 /// The run's maximum counts, which correspond to a full-height bar.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Full {
+pub(crate) struct BarScale {
     pub(crate) leads: u32,
     pub(crate) in_isr: u32,
 }
 
 /// Draws a detailed broker lane: controller role, process state, partitions led and ISR membership.
-pub(crate) fn broker(lane: &Lane, time: TimeAxis, y: f64, full: Full) -> String {
+pub(crate) fn broker(lane: &Lane, time: TimeAxis, y: f64, full: BarScale) -> String {
     let mut out = host_name("host", &lane.host, y + 23.0, 11);
     for (row, at) in [("controller", 6.5), ("leads", 22.5), ("in ISR", 40.5), ("events", 57.5)] {
         out += &format!(r#"<text class="row" x="{}" y="{:.1}">{row}</text>"#, LEFT - 8, y + at);

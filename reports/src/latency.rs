@@ -1,7 +1,7 @@
 //! Charts a run's throughput and latency over time, and its latency distributions.
 
 use crate::axis::{TimeAxis, ValueAxis};
-use crate::chart::{Curve, Ink, Look, along_time, by_percentile};
+use crate::chart::{Curve, CurveStyle, Ink, along_time, by_percentile};
 use crate::format::{bytes, count, rate, span};
 use crate::{Distribution, RunRecord};
 
@@ -28,19 +28,19 @@ pub(crate) fn throughput(record: &RunRecord, time: TimeAxis) -> String {
             .collect()
     };
     let quantities = [
-        (Ink::Base, Look::Area, &series.sent, "sent (handed to producers)"),
+        (Ink::Base, CurveStyle::Area, &series.sent, "sent (handed to producers)"),
         // Draw the wide line under the narrow one. They usually coincide, and both should stay visible.
-        (Ink::Second, Look::Line(5), &series.read, "read by consumers"),
-        (Ink::First, Look::Line(2), &series.acked, "acknowledged"),
+        (Ink::Second, CurveStyle::Line(5), &series.read, "read by consumers"),
+        (Ink::First, CurveStyle::Line(2), &series.acked, "acknowledged"),
     ];
     let mut most = 0.0;
     let mut curves = Vec::new();
     let mut names = Vec::new();
-    for (ink, look, values, name) in quantities {
+    for (ink, curve_style, values, name) in quantities {
         let values = per_second(values);
         most = values.iter().flatten().fold(most, |most: f64, v| most.max(*v));
-        curves.push(Curve::steps(ink, look, interval, time.end_ns(), &values));
-        names.push((ink, look, name));
+        curves.push(Curve::steps(ink, curve_style, interval, time.end_ns(), &values));
+        names.push((ink, curve_style, name));
     }
     out += &legend(&names);
     let y = ValueAxis::linear(most);
@@ -89,17 +89,23 @@ pub(crate) fn along(record: &RunRecord, time: TimeAxis) -> String {
             continue;
         }
         let quantities = [
-            (Ink::Third, Look::Dashed, max, "max"),
-            (Ink::Second, Look::Line(2), p99, "p99"),
-            (Ink::First, Look::Line(2), p50, "p50"),
+            (Ink::Third, CurveStyle::Dashed, max, "max"),
+            (Ink::Second, CurveStyle::Line(2), p99, "p99"),
+            (Ink::First, CurveStyle::Line(2), p50, "p50"),
         ];
-        let curve = |(ink, look, values, _): &(Ink, Look, &Vec<u64>, _)| {
+        let curve = |(ink, curve_style, values, _): &(Ink, CurveStyle, &Vec<u64>, _)| {
             let worst = values.chunks(joined).map(|c| c.iter().copied().max().filter(|v| *v > 0));
             let values: Vec<Option<f64>> = worst.map(|v| v.map(|v| (v as f64).log10())).collect();
-            Curve::steps(*ink, *look, s.interval_ns.saturating_mul(joined as u64), time.end_ns(), &values)
+            Curve::steps(
+                *ink,
+                *curve_style,
+                s.interval_ns.saturating_mul(joined as u64),
+                time.end_ns(),
+                &values,
+            )
         };
         let curves: Vec<Curve> = quantities.iter().map(curve).collect();
-        out += &legend(&quantities.map(|(ink, look, _, name)| (ink, look, name)));
+        out += &legend(&quantities.map(|(ink, curve_style, _, name)| (ink, curve_style, name)));
         out += &along_time(name, time, &record.timeline.faults, &y, &log_label, &curves);
     }
     out
@@ -126,7 +132,8 @@ pub(crate) fn distributions(record: &RunRecord) -> String {
         let y = ValueAxis::log10(min, max);
         let curves: Vec<Curve> =
             present.iter().map(|(_, _, d, ink)| quantile_curve(d, *ink, x.high)).collect();
-        let names: Vec<_> = present.iter().map(|(name, _, _, ink)| (*ink, Look::Line(2), *name)).collect();
+        let names: Vec<_> =
+            present.iter().map(|(name, _, _, ink)| (*ink, CurveStyle::Line(2), *name)).collect();
         out += &legend(&names);
         out += "<div class=\"scroll\">\n";
         out += &by_percentile("Latency by percentile", &x, &x_label, &y, &log_label, &curves);
@@ -190,7 +197,7 @@ fn quantile_curve(d: &Distribution, ink: Ink, high: f64) -> Curve {
         points.insert(0, (0.0, (d.min.max(1) as f64).log10()));
     }
     points.push((last.max(0.02), (d.max.max(1) as f64).log10()));
-    Curve { ink, look: Look::Line(2), stretches: vec![points] }
+    Curve { ink, curve_style: CurveStyle::Line(2), segments: vec![points] }
 }
 
 /// Formats a label on a logarithmic axis: 1, 2 or 5 times a power of ten, in ns.
@@ -204,19 +211,21 @@ pub(crate) fn log_label(exponent: &f64) -> String {
     }
 }
 
-pub(crate) fn legend(names: &[(Ink, Look, &str)]) -> String {
+pub(crate) fn legend(names: &[(Ink, CurveStyle, &str)]) -> String {
     let mut out = String::from("<p class=\"legend\">");
-    for (ink, look, name) in names {
+    for (ink, curve_style, name) in names {
         let ink = ink.name();
-        let key = match look {
-            Look::Area => format!(r#"<rect width="16" height="10" fill="var(--{ink})" opacity="0.3"/>"#),
-            Look::Line(width) => {
+        let key = match curve_style {
+            CurveStyle::Area => {
+                format!(r#"<rect width="16" height="10" fill="var(--{ink})" opacity="0.3"/>"#)
+            }
+            CurveStyle::Line(width) => {
                 let opacity = if *width > 2 { "0.5" } else { "1" };
                 format!(
                     r#"<path d="M0,5h16" stroke="var(--{ink})" stroke-width="{width}" opacity="{opacity}"/>"#
                 )
             }
-            Look::Dashed => {
+            CurveStyle::Dashed => {
                 format!(
                     r#"<path d="M0,5h16" stroke="var(--{ink})" stroke-width="1.5" stroke-dasharray="3 2"/>"#
                 )
@@ -259,7 +268,7 @@ mod tests {
             ..Distribution::default()
         };
         let curve = quantile_curve(&d, Ink::First, 2.0);
-        let points = &curve.stretches[0];
+        let points = &curve.segments[0];
         assert_eq!(points.first(), Some(&(0.0, 1.0)));
         assert!(points.iter().all(|(x, _)| *x <= 2.0));
         assert_eq!(points.last(), Some(&(2.0, 3.0)));

@@ -42,7 +42,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nothing_from_outside_is_markup() {
+    fn escapes_markup() {
         assert_eq!(
             esc("<a href=\"x\">'&\u{0}\n").to_string(),
             "&lt;a href=&quot;x&quot;&gt;&#39;&amp;\u{fffd}\n"
@@ -50,7 +50,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_text_says_so() {
+    fn truncation_adds_an_ellipsis() {
         assert_eq!(shortened("orders", 6), "orders");
         assert_eq!(shortened("öräers", 4), "örä…");
     }

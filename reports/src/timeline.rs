@@ -6,7 +6,7 @@ use crate::axis::{LEFT, RIGHT, TimeAxis, WIDTH};
 use crate::chart::shade;
 use crate::format::{count, counted, seconds};
 use crate::glyph::Mark;
-use crate::lanes::{self, BROKER_HEIGHT, Full, MARKS_Y, PLAIN_HEIGHT};
+use crate::lanes::{self, BROKER_HEIGHT, BarScale, MARKS_Y, PLAIN_HEIGHT};
 use crate::markup::{esc, shortened};
 use crate::{FaultSpan, HostState, Lane, Timeline, TimelineEvent, ViolationRecord};
 
@@ -38,7 +38,7 @@ pub(crate) fn draw(timeline: &Timeline, violations: &[ViolationRecord], time: Ti
     let most = |counts: fn(&Lane) -> &[(u64, u32)]| {
         brokers.iter().flat_map(|l| counts(l)).map(|(_, n)| *n).max().unwrap_or(0)
     };
-    let full = Full { leads: most(|l| &l.leads), in_isr: most(|l| &l.in_isr) };
+    let full = BarScale { leads: most(|l| &l.leads), in_isr: most(|l| &l.in_isr) };
     if brokers.len() <= BROKERS_IN_FULL_MAX {
         for lane in &brokers {
             body += &lanes::broker(lane, time, y, full);

@@ -35,7 +35,7 @@ fn a_terminal_shows_the_answer_first() {
 }
 
 #[test]
-fn tables_are_as_they_were() {
+fn tables_match_golden_files() {
     expect_file!["golden/bench/runs.csv"].assert_eq(&runs_csv(&SWEEP));
     expect_file!["golden/bench/groups.csv"].assert_eq(&groups_csv(&SIMULATED));
     let beginning = |csv: String| csv.lines().take(8).map(|line| format!("{line}\n")).collect::<String>();
@@ -60,7 +60,7 @@ fn a_page_is_well_formed_and_opens_with_the_answer() {
 }
 
 #[test]
-fn the_page_of_a_short_run_is_as_it_was() {
+fn page_matches_golden_file() {
     let shape = records::Shape { warmup: 1, measured: 2, ..records::Shape::default() };
     let runs = vec![records::run("", &[("orders", shape, &["billing"])])];
     let record = BenchRecord { runs, best: Some(0), ..records::interrupted() };
@@ -68,7 +68,7 @@ fn the_page_of_a_short_run_is_as_it_was() {
 }
 
 #[test]
-fn names_are_text_wherever_they_show() {
+fn names_are_escaped_everywhere() {
     let name = "</svg><img src=x onerror=alert(1)>&\"'";
     let mut record = SWEEP.clone();
     record.runs.truncate(2);
@@ -105,7 +105,7 @@ fn json_reads_back_as_the_same_record() {
 }
 
 #[test]
-fn all_files_are_written_and_old_logs_go() {
+fn writes_all_files_and_removes_stale_logs() {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("bench");
     std::fs::create_dir_all(&folder).unwrap();
     let names = |folder: &Path| {

@@ -51,7 +51,7 @@ fn folder(test: &str) -> PathBuf {
 }
 
 #[test]
-fn differences_are_shown_with_what_they_are_worth() {
+fn differences_are_shown_with_their_significance() {
     let slower = Shape { p50_ns: 2_600_000, seed: 4, ..SMALL };
     let sides = [side("before", vec![record(SMALL, "5")]), side("after <b>", vec![record(slower, "0")])];
     let compared = compare(&sides).unwrap();
@@ -79,7 +79,7 @@ fn differences_are_shown_with_what_they_are_worth() {
 }
 
 #[test]
-fn an_overloaded_run_fails_a_bound_and_is_never_a_measure() {
+fn an_overloaded_run_fails_a_bound_and_is_never_a_baseline() {
     let overloaded = record(Shape { too_many: 2_000, seed: 5, ..SMALL }, "5");
     let (well, over) = (side("well", vec![record(SMALL, "5")]), side("over", vec![overloaded]));
     let rise = ["p99 > +10%".parse().unwrap()];
@@ -94,7 +94,7 @@ fn an_overloaded_run_fails_a_bound_and_is_never_a_measure() {
 }
 
 #[test]
-fn what_has_nothing_in_common_is_refused() {
+fn rejects_unrelated_benchmarks() {
     let named = |name: &str, seed| {
         let run = |name: String| records::run(&name, &[("orders", Shape { seed, ..SMALL }, &[])]);
         BenchRecord {
@@ -115,7 +115,7 @@ fn what_has_nothing_in_common_is_refused() {
 }
 
 #[test]
-fn records_are_read_as_people_have_them() {
+fn reads_files_folders_and_encodings() {
     let folder = folder("read");
     let small = record(SMALL, "5");
     let json = bench_json(&small);

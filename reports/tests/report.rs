@@ -20,7 +20,7 @@ fn every_record() -> [RunRecord; 6] {
 }
 
 #[test]
-fn the_files_of_a_small_run_are_as_they_were() {
+fn a_small_run_matches_golden_files() {
     let record = records::small();
     expect_file!["golden/record.json"].assert_eq(&to_json(&record));
     expect_file!["golden/series.csv"].assert_eq(&series_csv(&record));
@@ -45,7 +45,7 @@ fn junit_has_a_suite_per_scenario_and_a_case_per_seed() {
 }
 
 #[test]
-fn what_was_found_at_one_instant_shows_one_trace() {
+fn simultaneous_violations_share_a_trace() {
     let mut record = records::unclean();
     let found = record.violations.pop().expect("it is not expected");
     let mut later = found.clone();
@@ -78,7 +78,7 @@ fn a_page_is_balanced_and_refers_to_nothing_outside() {
 }
 
 #[test]
-fn a_guest_says_where_it_was_and_what_it_left_out() {
+fn an_external_run_shows_its_cluster_and_skipped_parts() {
     let html = to_html(&records::guest());
     assert!(html.contains("Kafka 4.1 at kafka-1:9092,&lt;b&gt;:1, 3 brokers served"), "{html}");
     assert!(html.contains("cut the power of &lt;leader&gt;"));
@@ -87,13 +87,13 @@ fn a_guest_says_where_it_was_and_what_it_left_out() {
 }
 
 #[test]
-fn a_page_of_a_crowd_stays_small() {
+fn the_page_of_a_huge_run_stays_small() {
     let bytes = to_html(&records::crowd()).len();
     assert!(bytes < 1_500_000, "{bytes}");
 }
 
 #[test]
-fn what_did_not_hold_comes_first() {
+fn violations_come_first() {
     let html = to_html(&records::unclean());
     let place = |text: &str| html.find(text).unwrap_or_else(|| panic!("{text} is missing"));
     assert!(place("✗ fail") < place("acked-record-lost"));

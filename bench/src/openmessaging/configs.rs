@@ -76,7 +76,7 @@ impl Client {
 }
 
 /// Suggests a correction for a misspelled config name.
-pub(super) fn meant(name: &str) -> Option<&'static str> {
+pub(super) fn suggestion(name: &str) -> Option<&'static str> {
     nearest(name, [PRODUCER, CONSUMER, BOTH].into_iter().flat_map(str::split_whitespace))
 }
 
@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn trials_clients_are_asked_for_what_they_have() {
+    fn detects_supported_configs() {
         for name in ["linger.ms", "compression.type", "transactional.id", "request.timeout.ms"] {
             assert!(Client::Producer.has_in_trial(name), "{name}");
         }

@@ -6,7 +6,7 @@ use trial_metadata::config::{ConfigDef, ConfigError, FIXED_TOPIC_CONFIGS, TOPIC_
 use trial_node::{OpenError, nearest};
 
 use super::OpenmessagingError;
-use super::configs::{Client, Configs, is_connection, meant};
+use super::configs::{Client, Configs, is_connection, suggestion};
 use super::fields::Fields;
 use super::properties::properties;
 
@@ -55,13 +55,13 @@ impl Default for Driver {
 
 impl Driver {
     /// Returns true for a driver file of any messaging system.
-    pub fn is_one(fields: &Fields<'_>) -> bool {
+    pub fn is_driver_file(fields: &Fields<'_>) -> bool {
         fields.has("driverClass")
     }
 
     /// Reads the fields of `file`.
     pub fn read(file: &Path, fields: &Fields<'_>) -> Result<Driver, OpenmessagingError> {
-        if !Driver::is_one(fields) && fields.has("topics") {
+        if !Driver::is_driver_file(fields) && fields.has("topics") {
             let what =
                 "expected a driver file, found a workload file; see OpenMessaging's `driver-kafka` folder";
             return Err(OpenmessagingError::new(file, None, what));
@@ -157,7 +157,7 @@ impl Driver {
             _ => {}
         }
         if ![Client::Producer, Client::Consumer].iter().any(|client| client.has_in_kafka(name)) {
-            return Err(setting.unknown(file, meant(name)));
+            return Err(setting.unknown(file, suggestion(name)));
         }
         let mut is_used = false;
         for client in clients.iter().filter(|client| client.has_in_kafka(name) && client.has_in_trial(name)) {

@@ -206,17 +206,17 @@ impl<'a> Fields<'a> {
         let Some((name, value)) = self.given.iter().find(|(name, _)| !known.contains(&name.as_str())) else {
             return Ok(());
         };
-        let meant = match meant(name, known) {
+        let suggestion = match suggestion(name, known) {
             Some(near) => format!("did you mean `{near}`?"),
             None => format!("expected one of {}", known.join(", ")),
         };
-        Err(OpenmessagingError::new(self.file, value.line, format!("unknown key `{name}`; {meant}")))
+        Err(OpenmessagingError::new(self.file, value.line, format!("unknown key `{name}`; {suggestion}")))
     }
 }
 
 /// Suggests a known name: one that differs only in case and separators (`producer_rate`), or else the
 /// closest.
-fn meant<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
+fn suggestion<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
     let plain = |name: &str| name.replace(['_', '-', ' ', '.'], "").to_ascii_lowercase();
     let same = known.iter().copied().find(|known| plain(known) == plain(name));
     same.or_else(|| nearest(name, known.iter().copied()))
@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_are_read_as_people_write_them() {
+    fn parses_number_notations() {
         let fields =
             parse("a: 1_000\nb: 1e3\nc: '1000'\nd: 1000.0\ne: &x 1000\nf: *x\ng: !!int 1000\nh: ~\ni:\n");
         let fields = fields.expect("valid YAML");
@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn minutes_can_be_parts_of_one() {
+    fn minutes_can_be_fractional() {
         let fields = parse("a: 0.5\nb: 90\nc: -1\nd: NaN\n").expect("valid YAML");
         let minutes = |name| fields.minutes(name, Span::ZERO).ok();
         assert_eq!(
@@ -259,7 +259,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_text_is_read_or_refused(text in "(?s)([a-c]: |[-?:,\\[\\]{}#&*!|>'\"%@` \t\r\n0-9a-c]|\\PC){0,60}") {
+        fn parsing_never_panics(text in "(?s)([a-c]: |[-?:,\\[\\]{}#&*!|>'\"%@` \t\r\n0-9a-c]|\\PC){0,60}") {
             if let Ok(fields) = parse(&text) {
                 for (name, _) in &fields.given {
                     drop((fields.number(name, (0, 9), None), fields.share(name, 0.0), fields.flag(name)));

@@ -111,12 +111,12 @@ impl Openmessaging {
         let mut workload = (workload, Fields::read(workload)?);
         let mut driver = driver.map(|file| Fields::read(file).map(|fields| (file, fields))).transpose()?;
         if let Some(second) = &mut driver
-            && Driver::is_one(&workload.1)
+            && Driver::is_driver_file(&workload.1)
         {
             std::mem::swap(&mut workload, second);
         }
         let (file, fields) = workload;
-        if Driver::is_one(&fields) {
+        if Driver::is_driver_file(&fields) {
             let what = "this is a driver file; also pass a workload file, e.g. from OpenMessaging's `workloads` folder";
             return Err(OpenmessagingError::new(file, None, what));
         }

@@ -40,7 +40,7 @@ pub fn properties(text: &str) -> Result<Vec<Property>, PropertyError> {
             continue;
         }
         let mut whole = first.to_owned();
-        while goes_on(&whole) {
+        while is_continued(&whole) {
             whole.pop();
             let Some((next, _)) = lines.next() else { break };
             whole += next;
@@ -58,7 +58,7 @@ pub fn properties(text: &str) -> Result<Vec<Property>, PropertyError> {
 }
 
 /// Returns true if the line ends in an unescaped backslash.
-fn goes_on(line: &str) -> bool {
+fn is_continued(line: &str) -> bool {
     let backslashes = line.len() - line.trim_end_matches('\\').len();
     backslashes % 2 == 1
 }
@@ -138,14 +138,14 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_text_is_read_or_refused(text in "(?s)[\\\\u0-9a=: #\r\n\\PC]{0,60}") {
+        fn parsing_never_panics(text in "(?s)[\\\\u0-9a=: #\r\n\\PC]{0,60}") {
             if let Ok(properties) = properties(&text) {
                 prop_assert!(properties.is_sorted_by_key(|property| property.line));
             }
         }
 
         #[test]
-        fn what_is_escaped_comes_back(key in "\\PC{1,10}", value in "\\PC{0,10}") {
+        fn escapes_round_trip(key in "\\PC{1,10}", value in "\\PC{0,10}") {
             let escaped = |text: &str| text.chars().flat_map(|c| ['\\', c]).collect::<String>();
             prop_assume!(!key.contains(['u', 't', 'n', 'r', 'f']) && !value.contains(['u', 't', 'n', 'r', 'f']));
             let text = format!("{}={}", escaped(&key), escaped(&value));

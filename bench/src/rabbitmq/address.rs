@@ -8,9 +8,10 @@ use trial_node::nearest;
 /// The address format, for error messages.
 const FORM: &str = "amqp://user:password@host:5672/vhost";
 /// Trial's client settings: name, default and maximum.
-const OURS: [(&str, u32, u32); 2] = [("prefetch", 300, 65_535), ("unconfirmed", 1_000, 1_000_000)];
+const CLIENT_SETTINGS: [(&str, u32, u32); 2] = [("prefetch", 300, 65_535), ("unconfirmed", 1_000, 1_000_000)];
 /// Connection settings, named as in RabbitMQ's own clients.
-const THEIRS: [&str; 5] = ["auth_mechanism", "channel_max", "connection_timeout", "frame_max", "heartbeat"];
+const CONNECTION_SETTINGS: [&str; 5] =
+    ["auth_mechanism", "channel_max", "connection_timeout", "frame_max", "heartbeat"];
 
 /// A RabbitMQ broker's address and credentials. `Display` omits the password.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,7 +37,7 @@ pub struct Setting {
 pub enum AddressError {
     /// The address is an HTTP URL, presumably of the management UI.
     #[error("this looks like RabbitMQ's management UI; use {FORM} with the AMQP port")]
-    WebPage,
+    ManagementUi,
     /// The address requires TLS.
     #[error("amqps: is not supported; use {FORM} with the non-TLS AMQP port")]
     Tls,
@@ -70,7 +71,7 @@ pub enum AddressError {
 }
 
 fn hint(name: &str) -> String {
-    let names = || OURS.iter().map(|(name, ..)| *name).chain(THEIRS);
+    let names = || CLIENT_SETTINGS.iter().map(|(name, ..)| *name).chain(CONNECTION_SETTINGS);
     match nearest(name, names()) {
         Some(near) => format!("; did you mean {near}?"),
         None => format!("; expected one of {}", names().collect::<Vec<_>>().join(", ")),
@@ -88,7 +89,7 @@ impl Address {
         let text = text.trim().trim_matches(['"', '\'']);
         let scheme = text.split_once("://").map(|(scheme, _)| scheme.to_lowercase());
         let text = match scheme.as_deref() {
-            Some("http" | "https") => return Err(AddressError::WebPage),
+            Some("http" | "https") => return Err(AddressError::ManagementUi),
             Some("amqps") => return Err(AddressError::Tls),
             Some(_) => text.to_owned(),
             None => format!("amqp://{text}"),
@@ -107,18 +108,18 @@ impl Address {
         if uri.vhost.is_empty() {
             uri.vhost = "/".to_owned();
         }
-        let mut ours = OURS.map(|(_, value, _)| Setting { value, given: false });
+        let mut ours = CLIENT_SETTINGS.map(|(_, value, _)| Setting { value, given: false });
         let query = text.split_once('?').map_or("", |(_, query)| query);
         for pair in query.split('&').filter(|pair| !pair.is_empty()) {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
             let name = name.trim().to_lowercase();
-            let Some(place) = OURS.iter().position(|(ours, ..)| *ours == name) else {
-                if THEIRS.contains(&name.as_str()) {
+            let Some(place) = CLIENT_SETTINGS.iter().position(|(ours, ..)| *ours == name) else {
+                if CONNECTION_SETTINGS.contains(&name.as_str()) {
                     continue;
                 }
                 return Err(AddressError::Unknown { name });
             };
-            let (name, _, most) = OURS[place];
+            let (name, _, most) = CLIENT_SETTINGS[place];
             let number = value.trim().replace([',', '_'], "").parse().ok();
             let number = number.filter(|number| (1..=most).contains(number));
             let value = number.ok_or_else(|| AddressError::Value { name, most, value: value.to_owned() })?;
@@ -170,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_is_the_default() {
+    fn missing_parts_use_defaults() {
         let local = ("localhost:5672".to_owned(), "guest".to_owned(), "/".to_owned());
         for text in ["localhost", "amqp://localhost", " AMQP://localhost:5672/ ", "\"amqp://localhost/%2f\""]
         {
@@ -191,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn refusals_name_the_way_out_and_no_password() {
+    fn errors_suggest_a_fix_and_hide_the_password() {
         assert!(refused("http://localhost:15672/#/queues").contains("management UI"));
         assert!(refused("amqps://localhost").contains("non-TLS"));
         assert!(refused("a:5672,b:5672").contains("one address"));

@@ -10,7 +10,7 @@ use trial_node::Span;
 
 use super::address::Address;
 use super::error::RabbitError;
-use super::look::ANSWERS;
+use super::probe::RESPONSE_TIMEOUT;
 use super::topology::{Queue, Topology};
 use crate::session::Audience;
 
@@ -18,8 +18,8 @@ use crate::session::Audience;
 pub(super) async fn connect(address: &Address, name: &str) -> Result<Connection, RabbitError> {
     let properties = ConnectionProperties::default().with_connection_name(name.into());
     let connecting = Connection::connect_uri(address.uri.clone(), properties);
-    let connected = timeout(ANSWERS, connecting).await;
-    let connected = connected.map_err(|_| RabbitError::Silent { at: address.endpoint() })?;
+    let connected = timeout(RESPONSE_TIMEOUT, connecting).await;
+    let connected = connected.map_err(|_| RabbitError::TimedOut { at: address.endpoint() })?;
     connected.map_err(|error| RabbitError::of(address, error))
 }
 

@@ -3,12 +3,12 @@
 use trial_node::Span;
 
 use super::address::Address;
-use super::look::Software;
-use super::question::Unasked;
-use super::topology::Untranslatable;
+use super::probe::Software;
+use super::question::UnsupportedQuestion;
+use super::topology::UnsupportedLoad;
 
 /// Permission pattern that matches the benchmark's queues and exchanges.
-const OWN: &str = "^trial-bench-";
+const NAME_PATTERN: &str = "^trial-bench-";
 /// AMQP reply codes.
 const ACCESS_REFUSED: u16 = 403;
 const NOT_ALLOWED: u16 = 530;
@@ -18,10 +18,10 @@ const NOT_ALLOWED: u16 = 530;
 pub enum RabbitError {
     /// The load cannot run on RabbitMQ.
     #[error(transparent)]
-    Load(#[from] Untranslatable),
+    Load(#[from] UnsupportedLoad),
     /// The question is not supported on RabbitMQ.
     #[error(transparent)]
-    Question(#[from] Unasked),
+    Question(#[from] UnsupportedQuestion),
     /// The runtime's threads could not be started.
     #[error("cannot start threads: {0}")]
     Threads(std::io::Error),
@@ -52,7 +52,7 @@ pub enum RabbitError {
     },
     /// The server did not respond in time.
     #[error("{at} is not responding; check the host, the port and any firewall")]
-    Silent {
+    TimedOut {
         /// The address.
         at: String,
     },
@@ -60,7 +60,7 @@ pub enum RabbitError {
     #[error(
         "the server at {at} does not speak AMQP 0-9-1; RabbitMQ uses port 5672 for AMQP (5671 is TLS, 15672 is the management UI)"
     )]
-    Foreign {
+    NotAmqp {
         /// The address.
         at: String,
     },
@@ -86,7 +86,7 @@ pub enum RabbitError {
     },
     /// The user lacks a permission on the virtual host.
     #[error(
-        "permission denied for {user}: {said}; grant it with: rabbitmqctl set_permissions -p {} {} '{OWN}' '{OWN}' '{OWN}'",
+        "permission denied for {user}: {server_message}; grant it with: rabbitmqctl set_permissions -p {} {} '{NAME_PATTERN}' '{NAME_PATTERN}' '{NAME_PATTERN}'",
         quoted(.vhost),
         quoted(.user)
     )]
@@ -96,7 +96,7 @@ pub enum RabbitError {
         /// The virtual host.
         vhost: String,
         /// RabbitMQ's error message.
-        said: String,
+        server_message: String,
     },
     /// A memory or disk alarm is blocking publishers.
     #[error(
@@ -104,16 +104,16 @@ pub enum RabbitError {
     )]
     Blocked,
     /// No message was confirmed during warm-up.
-    #[error("RabbitMQ confirmed nothing within {for_so_long}; check its log")]
+    #[error("RabbitMQ confirmed nothing within {waited}; check its log")]
     Unconfirmed {
         /// The time spent waiting.
-        for_so_long: Span,
+        waited: Span,
     },
     /// A queue was deleted during the benchmark.
     #[error("a queue was deleted during the measurement; run the benchmark again")]
     QueueGone,
     /// RabbitMQ closed the connection or rejected an operation.
-    #[error("RabbitMQ: {}", said(.0))]
+    #[error("RabbitMQ: {}", server_message(.0))]
     Broken(lapin::Error),
 }
 
@@ -123,7 +123,7 @@ fn quoted(text: &str) -> String {
 }
 
 /// Returns RabbitMQ's own error message if there is one, or else the client's.
-fn said(error: &lapin::Error) -> String {
+fn server_message(error: &lapin::Error) -> String {
     match error.kind() {
         lapin::ErrorKind::ProtocolError(refusal) => refusal.get_message().to_string(),
         _ => error.to_string(),
@@ -141,12 +141,14 @@ impl RabbitError {
             return RabbitError::Broken(error);
         };
         let (user, vhost) = (address.user().to_owned(), address.vhost().to_owned());
-        let said = refusal.get_message().to_string();
+        let server_message = refusal.get_message().to_string();
         match refusal.get_id() {
-            ACCESS_REFUSED if said.contains("Login was refused") => RabbitError::Login { user },
-            ACCESS_REFUSED => RabbitError::Forbidden { user, vhost, said },
-            NOT_ALLOWED if said.contains("not found") => RabbitError::NoSuchVhost { vhost },
-            NOT_ALLOWED if said.contains("refused") => RabbitError::Forbidden { user, vhost, said },
+            ACCESS_REFUSED if server_message.contains("Login was refused") => RabbitError::Login { user },
+            ACCESS_REFUSED => RabbitError::Forbidden { user, vhost, server_message },
+            NOT_ALLOWED if server_message.contains("not found") => RabbitError::NoSuchVhost { vhost },
+            NOT_ALLOWED if server_message.contains("refused") => {
+                RabbitError::Forbidden { user, vhost, server_message }
+            }
             _ => RabbitError::Broken(error),
         }
     }
@@ -160,9 +162,9 @@ mod tests {
     use super::*;
 
     /// Translates an AMQP error. The tests use the wording of RabbitMQ 3.10.
-    fn of(code: u16, said: &str) -> String {
+    fn of(code: u16, server_message: &str) -> String {
         let address = Address::parse("amqp://o'neil:secret@localhost/orders").unwrap();
-        let error = AMQPError::from_id(code, said.into()).unwrap();
+        let error = AMQPError::from_id(code, server_message.into()).unwrap();
         RabbitError::of(&address, ErrorKind::ProtocolError(error).into()).to_string()
     }
 

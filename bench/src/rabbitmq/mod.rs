@@ -6,13 +6,13 @@
 
 #![allow(clippy::disallowed_types, reason = "driving a real broker needs the real clock")]
 
-mod about;
 mod address;
 mod broker;
 mod clients;
 mod error;
-mod look;
+mod probe;
 mod question;
+mod report;
 mod schedule;
 mod session;
 mod tally;
@@ -24,9 +24,9 @@ use trial_reports::Setting as Shown;
 
 pub use address::{Address, AddressError, Setting};
 pub use error::RabbitError;
-pub use look::Software;
-pub use question::Unasked;
-pub use topology::{Exchange, Queue, Reader, Topology, Untranslatable};
+pub use probe::Software;
+pub use question::UnsupportedQuestion;
+pub use topology::{Exchange, Queue, Reader, Topology, UnsupportedLoad};
 
 use crate::load::Load;
 use crate::question::{Answer, Question};
@@ -35,9 +35,9 @@ use crate::session::{Audience, Timing};
 /// Upper bound on the number of runs in a benchmark.
 const RUNS_MAX: u64 = 24;
 /// AMQP reply code for a normal close.
-const GOODBYE: u16 = 200;
+const REPLY_SUCCESS: u16 = 200;
 /// Time allowed for the runtime's threads to exit.
-const ENDS: Duration = Duration::from_secs(2);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The result of a RabbitMQ benchmark.
 #[derive(Clone, Debug, PartialEq)]
@@ -68,18 +68,18 @@ pub fn measure(
     let topology = Topology::of(loads, &prefix())?;
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
     let runtime = runtime.map_err(RabbitError::Threads)?;
-    let measured = runtime.block_on(visit(address, loads, &topology, question, timing, audience));
-    runtime.shutdown_timeout(ENDS);
+    let measured = runtime.block_on(run_and_clean_up(address, loads, &topology, question, timing, audience));
+    runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
     let (software, answer) = measured?;
-    let settings = about::settings(address, loads, &topology);
+    let settings = report::settings(address, loads, &topology);
     let processors = std::thread::available_parallelism().map_or(1, |processors| processors.get() as u64);
-    let mut notes: Vec<String> = about::client_note(&answer, processors).into_iter().collect();
-    notes.extend(about::notes(loads));
+    let mut notes: Vec<String> = report::client_note(&answer, processors).into_iter().collect();
+    notes.extend(report::notes(loads));
     Ok(Outcome { software, answer, settings, notes })
 }
 
 /// Creates the queues, answers the question and cleans up.
-async fn visit(
+async fn run_and_clean_up(
     address: &Address,
     loads: &[Load],
     topology: &Topology,
@@ -87,7 +87,7 @@ async fn visit(
     timing: Timing,
     audience: &mut dyn Audience,
 ) -> Result<(Software, Answer), RabbitError> {
-    let software = look::look(address).await?;
+    let software = probe::probe(address).await?;
     let connection = broker::connect(address, "trial-bench").await?;
     let answer = async {
         let planned = (timing.warmup_max + timing.measured).times(RUNS_MAX);
@@ -98,7 +98,7 @@ async fn visit(
     let answer = answer.await;
     let deleted = broker::delete(address, &connection, topology).await;
     // A failed close no longer affects the result.
-    drop(connection.close(GOODBYE, "".into()).await);
+    drop(connection.close(REPLY_SUCCESS, "".into()).await);
     let answer = answer?;
     deleted?;
     Ok((software, answer))

@@ -13,7 +13,7 @@ use crate::session::{Audience, Stage};
 
 /// A question that Trial cannot answer for RabbitMQ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Unasked {
+pub enum UnsupportedQuestion {
     /// RabbitMQ does not compress messages.
     #[error(
         "RabbitMQ has no codecs to compare; ask for the highest rate (--max) or the latency at a rate (--rate)"
@@ -32,13 +32,13 @@ pub enum Unasked {
 /// Checks that the question is supported on RabbitMQ.
 ///
 /// # Errors
-/// [`Unasked`].
-pub fn check(question: &Question) -> Result<(), Unasked> {
+/// [`UnsupportedQuestion`].
+pub fn check(question: &Question) -> Result<(), UnsupportedQuestion> {
     match question {
         Question::Latency | Question::HighestRate { .. } => Ok(()),
-        Question::Sweep { .. } => Err(Unasked::Sweep),
-        Question::Codecs => Err(Unasked::Codecs),
-        Question::Backlog { .. } => Err(Unasked::Backlog),
+        Question::Sweep { .. } => Err(UnsupportedQuestion::Sweep),
+        Question::Codecs => Err(UnsupportedQuestion::Codecs),
+        Question::Backlog { .. } => Err(UnsupportedQuestion::Backlog),
     }
 }
 
@@ -53,11 +53,11 @@ pub async fn ask(
 ) -> Result<Answer, RabbitError> {
     check(question)?;
     let paces = session.loads().iter().map(|load| load.pace.clone()).collect();
-    let as_described = Stage { paces, consumes: true, ..Stage::default() };
+    let base_stage = Stage { paces, consumes: true, ..Stage::default() };
     if let Question::HighestRate { p99 } = question {
-        return highest_rate(session, &as_described, *p99, audience).await;
+        return highest_rate(session, &base_stage, *p99, audience).await;
     }
-    let run = session.run(&as_described, audience).await?;
+    let run = session.run(&base_stage, audience).await?;
     let came = rate(per_s(&run, records(&run)));
     let answer = match run.state {
         RunState::Overloaded => {
@@ -70,7 +70,7 @@ pub async fn ask(
 
 async fn highest_rate(
     session: &mut Session<'_>,
-    as_described: &Stage,
+    base_stage: &Stage,
     p99: Option<Span>,
     audience: &mut dyn Audience,
 ) -> Result<Answer, RabbitError> {
@@ -78,8 +78,8 @@ async fn highest_rate(
         None => "the highest sustained rate".to_owned(),
         Some(p99) => format!("the highest sustained rate with a p99 of at most {}", span(p99.0)),
     };
-    let unlimited = vec![Pace::Unlimited; as_described.paces.len()];
-    let ceiling = Stage { name: "as fast as it goes".to_owned(), paces: unlimited, ..as_described.clone() };
+    let unlimited = vec![Pace::Unlimited; base_stage.paces.len()];
+    let ceiling = Stage { name: "as fast as it goes".to_owned(), paces: unlimited, ..base_stage.clone() };
     let mut runs = vec![session.run(&ceiling, audience).await?];
     // Each load keeps its share of the unthrottled throughput.
     let shares: Vec<u64> = runs[0].loads.iter().map(|load| load.acked_records).collect();
@@ -89,7 +89,7 @@ async fn highest_rate(
             let records = u128::from(per_1000_s) * u128::from(*share) / u128::from(total.max(1));
             Pace::Steady(Rate { records: records.max(1) as u64, per: Span::from_secs(1_000) })
         };
-        Stage { name: name(per_1000_s), paces: shares.iter().map(pace).collect(), ..as_described.clone() }
+        Stage { name: name(per_1000_s), paces: shares.iter().map(pace).collect(), ..base_stage.clone() }
     };
     let mut search = Search::below((per_s(&runs[0], total) * 1e3) as u64);
     let mut best = None;
@@ -159,7 +159,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_only_kafka_has_is_refused_with_another_question() {
+    fn kafka_only_questions_suggest_an_alternative() {
         assert_eq!(check(&Question::Latency), Ok(()));
         assert_eq!(check(&Question::HighestRate { p99: None }), Ok(()));
         for refused in [Question::Codecs, Question::Backlog { after: Span::from_secs(1) }] {

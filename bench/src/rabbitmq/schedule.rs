@@ -9,9 +9,9 @@ use trial_client::{Pace, Timetable};
 use trial_node::{Span, Time};
 
 /// Minimum time between producer wake-ups. A message due in between waits for the next one.
-const FINEST: Span = Span::from_micros(100);
+const SLEEP_MIN: Span = Span::from_micros(100);
 /// Maximum sleep, even if the pace has a longer pause.
-const LONGEST: Span = Span::from_secs(1);
+const SLEEP_MAX: Span = Span::from_secs(1);
 
 /// A monotonic clock that starts with the session.
 #[derive(Clone, Copy, Debug)]
@@ -92,7 +92,7 @@ impl Schedule {
             let now = self.clock.now();
             self.advance(timetable.first_from(now + Span(1)));
             let next = timetable.intended(self.due.load(Ordering::Relaxed));
-            let wait = next.since(now).clamp(FINEST, LONGEST);
+            let wait = next.since(now).clamp(SLEEP_MIN, SLEEP_MAX);
             if stop.recv_timeout(Duration::from_nanos(wait.0)) != Err(RecvTimeoutError::Timeout) {
                 return;
             }

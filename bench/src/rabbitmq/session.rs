@@ -26,9 +26,9 @@ use crate::steady;
 /// Each client gets its own connection up to this limit; beyond it, clients share.
 const CONNECTIONS_MAX: usize = 32;
 /// Time allowed for producers to stop, and for consumers to read what is left.
-const STOPS: Duration = Duration::from_secs(20);
+const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 /// Give up if RabbitMQ blocks publishers for this long.
-const BLOCKED: Span = Span::from_secs(5);
+const BLOCKED_TIMEOUT: Span = Span::from_secs(5);
 
 /// Clients connected to a broker on which the queues already exist.
 pub struct Session<'a> {
@@ -49,7 +49,7 @@ pub struct Session<'a> {
 }
 
 /// The producers of a stage.
-struct Work {
+struct StageTasks {
     schedules: Vec<Arc<Schedule>>,
     producers: JoinSet<lapin::Result<()>>,
     /// Dropping these stops the schedules' timer threads.
@@ -147,12 +147,12 @@ impl<'a> Session<'a> {
                 steady::is_steady(series, !load.groups.is_empty())
             };
             steady = series.iter().zip(self.loads).all(is_steady);
-            if is_silent(&series) && self.clock.now().since(begun) >= BLOCKED && self.is_blocked() {
+            if is_silent(&series) && self.clock.now().since(begun) >= BLOCKED_TIMEOUT && self.is_blocked() {
                 return Err(RabbitError::Blocked);
             }
         }
         if !steady && is_silent(&series) && !audience.is_interrupted() {
-            return Err(RabbitError::Unconfirmed { for_so_long: self.timing.warmup_max });
+            return Err(RabbitError::Unconfirmed { waited: self.timing.warmup_max });
         }
         let (from, first) = (self.clock.now(), series.first().map_or(0, Vec::len));
         let cpu_before = audience.cpu_ns();
@@ -197,8 +197,8 @@ impl<'a> Session<'a> {
         })
     }
 
-    fn produce(&self, stage: &Stage) -> Work {
-        let mut work = Work { schedules: Vec::new(), producers: JoinSet::new(), _time: Vec::new() };
+    fn produce(&self, stage: &Stage) -> StageTasks {
+        let mut work = StageTasks { schedules: Vec::new(), producers: JoinSet::new(), _time: Vec::new() };
         for ((shared, producers), pace) in self.shared.iter().zip(&self.producers).zip(&stage.paces) {
             shared.tally().begin_stage();
             let schedule = Arc::new(Schedule::new(self.clock, pace, producers.len() as u32));
@@ -221,7 +221,7 @@ impl<'a> Session<'a> {
         stage: &Stage,
         begun: Time,
         phase: Phase,
-        work: &mut Work,
+        work: &mut StageTasks,
         series: &mut [Vec<BenchInterval>],
         audience: &mut dyn Audience,
     ) -> Result<(), RabbitError> {
@@ -260,14 +260,14 @@ impl<'a> Session<'a> {
     }
 
     /// Stops the stage's producers, lets consumers catch up, and purges anything they do not read in time.
-    async fn stop(&mut self, mut work: Work, audience: &dyn Audience) -> Result<(), RabbitError> {
+    async fn stop(&mut self, mut work: StageTasks, audience: &dyn Audience) -> Result<(), RabbitError> {
         work.schedules.iter().for_each(|schedule| schedule.stop());
         let all = async { while work.producers.join_next().await.is_some() {} };
-        let is_over = timeout(STOPS, all).await.is_ok();
+        let is_over = timeout(STOP_TIMEOUT, all).await.is_ok();
         if !is_over {
             work.producers.shutdown().await;
         }
-        let deadline = self.clock.now() + Span(STOPS.as_nanos() as u64);
+        let deadline = self.clock.now() + Span(STOP_TIMEOUT.as_nanos() as u64);
         let unread =
             |session: &Self| session.shared.iter().any(|load| load.tally().lags().any(|lag| lag > 0));
         while unread(self) && self.clock.now() < deadline && !audience.is_interrupted() {

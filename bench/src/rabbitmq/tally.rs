@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn an_interval_has_what_came_since_the_last_one() {
+    fn counters_reset_each_interval() {
         let mut tally = Tally::new(1);
         tally.confirmed(&confirmed(0, 0, 4));
         let first = tally.interval((Time(0), Time(10 * MS)), 3);
@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_stage_has_no_backlog_but_what_is_unread_stays() {
+    fn a_new_stage_resets_backlog_but_keeps_lag() {
         let mut tally = Tally::new(1);
         tally.confirmed(&confirmed(0, 0, 1));
         tally.begin_stage();

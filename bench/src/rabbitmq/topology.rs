@@ -15,11 +15,11 @@ const PRODUCERS_MAX: u64 = 2_000;
 const UNREAD_BYTES: i64 = 64 << 20;
 /// RabbitMQ deletes a queue after this long without a consumer, so even a killed benchmark leaves nothing
 /// behind.
-const UNUSED: Span = Span::from_secs(10 * 60);
+const IDLE_EXPIRY: Span = Span::from_secs(10 * 60);
 
 /// A load that cannot run on RabbitMQ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Untranslatable {
+pub enum UnsupportedLoad {
     /// The load uses transactions.
     #[error("quorum queues do not support transactions; remove --transactions")]
     Transactions,
@@ -92,7 +92,7 @@ impl Queue {
     /// Returns how long the queue survives without a consumer. `planned` is the maximum duration of all runs
     /// together.
     pub fn expires(&self, planned: Span) -> Span {
-        if self.reader.is_some() { UNUSED } else { planned + UNUSED }
+        if self.reader.is_some() { IDLE_EXPIRY } else { planned + IDLE_EXPIRY }
     }
 }
 
@@ -100,8 +100,8 @@ impl Topology {
     /// Builds the topology for `loads`. All names start with `prefix`.
     ///
     /// # Errors
-    /// [`Untranslatable`].
-    pub fn of(loads: &[Load], prefix: &str) -> Result<Topology, Untranslatable> {
+    /// [`UnsupportedLoad`].
+    pub fn of(loads: &[Load], prefix: &str) -> Result<Topology, UnsupportedLoad> {
         check(loads)?;
         let mut topology = Topology { exchanges: Vec::new(), queues: Vec::new() };
         let mut consumers = 0;
@@ -146,9 +146,9 @@ impl Topology {
     }
 }
 
-fn check(loads: &[Load]) -> Result<(), Untranslatable> {
+fn check(loads: &[Load]) -> Result<(), UnsupportedLoad> {
     if loads.iter().any(|load| load.transaction.is_some()) {
-        return Err(Untranslatable::Transactions);
+        return Err(UnsupportedLoad::Transactions);
     }
     let of = |load: &Load| {
         let partitions = load.topics.iter().map(|topic| u64::from(topic.partitions)).sum::<u64>();
@@ -156,17 +156,17 @@ fn check(loads: &[Load]) -> Result<(), Untranslatable> {
     };
     let queues = loads.iter().map(of).sum();
     if queues > QUEUES_MAX {
-        return Err(Untranslatable::Queues { queues });
+        return Err(UnsupportedLoad::Queues { queues });
     }
     let producers = loads.iter().map(|load| u64::from(load.producers) * load.topics.len() as u64).sum();
     if producers > PRODUCERS_MAX {
-        return Err(Untranslatable::Producers { producers });
+        return Err(UnsupportedLoad::Producers { producers });
     }
     Ok(())
 }
 
 /// Lists the loads' settings that only apply to Kafka.
-pub fn left_out(loads: &[Load]) -> Vec<String> {
+pub fn kafka_only_settings(loads: &[Load]) -> Vec<String> {
     let same = |(name, value): &(&String, &String)| {
         name.as_str() == "acks" && ["all", "-1"].contains(&value.as_str())
     };
@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nobody_reads_is_kept_within_bounds_and_as_long_as_the_runs() {
+    fn unread_queues_are_bounded_and_outlive_the_runs() {
         let topology = Topology::of(&[load(1, &[]), load(1, &[1])], "t").unwrap();
         assert_eq!(
             readers(&topology),
@@ -248,19 +248,19 @@ mod tests {
         let [unread, read] = &topology.queues[..] else { panic!("there are two queues") };
         assert_eq!((unread.bytes_max(), read.bytes_max()), (Some(UNREAD_BYTES), None));
         let hour = Span::from_secs(3_600);
-        assert_eq!((unread.expires(hour), read.expires(hour)), (hour + UNUSED, UNUSED));
+        assert_eq!((unread.expires(hour), read.expires(hour)), (hour + IDLE_EXPIRY, IDLE_EXPIRY));
     }
 
     #[test]
-    fn what_has_no_counterpart_is_refused_or_named() {
+    fn unsupported_features_are_rejected_or_listed() {
         let transactions = Load { transaction: Some(Span::from_secs(1)), ..load(1, &[]) };
-        assert_eq!(Topology::of(&[transactions], "t"), Err(Untranslatable::Transactions));
+        assert_eq!(Topology::of(&[transactions], "t"), Err(UnsupportedLoad::Transactions));
         let queues = Topology::of(&[load(400, &[1, 1, 1])], "t");
-        assert_eq!(queues, Err(Untranslatable::Queues { queues: 1_200 }));
+        assert_eq!(queues, Err(UnsupportedLoad::Queues { queues: 1_200 }));
         let producers = Topology::of(&[Load { producers: 2_001, ..load(1, &[]) }], "t");
-        assert_eq!(producers, Err(Untranslatable::Producers { producers: 2_001 }));
+        assert_eq!(producers, Err(UnsupportedLoad::Producers { producers: 2_001 }));
         let mut compressed = load(1, &[1]);
         compressed.producer.insert("compression.type".to_owned(), "lz4".to_owned());
-        assert_eq!(left_out(&[compressed.clone(), compressed]), ["compression.type=lz4"]);
+        assert_eq!(kafka_only_settings(&[compressed.clone(), compressed]), ["compression.type=lz4"]);
     }
 }

@@ -5,7 +5,7 @@ use super::tables::curve;
 use super::text::plain;
 use super::{BenchInterval, BenchRecord, BenchRun, Histogram, LoadResult, RunState};
 use crate::axis::{LEFT, RIGHT, TimeAxis, ValueAxis, WIDTH};
-use crate::chart::{Curve, Ink, Look, along_time, by_percentile};
+use crate::chart::{Curve, CurveStyle, Ink, along_time, by_percentile};
 use crate::format::count;
 use crate::latency::{legend, log_label, nines};
 use crate::markup::{esc, shortened};
@@ -19,7 +19,7 @@ const LETTER: usize = 8;
 type Joined<'a> = &'a [BenchInterval];
 
 /// A time series: colour, style, name and value function.
-type Quantity<'a> = (Ink, Look, &'a str, &'a dyn Fn(Joined<'_>) -> Option<f64>);
+type Quantity<'a> = (Ink, CurveStyle, &'a str, &'a dyn Fn(Joined<'_>) -> Option<f64>);
 
 /// Charts a workload's throughput, latency, backlog and lag over time.
 pub(crate) fn along(run: &BenchRun, load: &LoadResult, kind_of_time: &str) -> String {
@@ -37,9 +37,9 @@ pub(crate) fn along(run: &BenchRun, load: &LoadResult, kind_of_time: &str) -> St
     let read = |at: Joined<'_>| per_second(at, |at| at.read_records).filter(|_| !load.groups.is_empty());
     let readers = if load.groups.len() > 1 { "read, over all groups" } else { "read by consumers" };
     let throughput: [Quantity<'_>; 3] = [
-        (Ink::Third, Look::Dashed, "offered", &|_| offered),
-        (Ink::Second, Look::Line(5), readers, &read),
-        (Ink::First, Look::Line(2), "acknowledged", &|at| per_second(at, |at| at.acked_records)),
+        (Ink::Third, CurveStyle::Dashed, "offered", &|_| offered),
+        (Ink::Second, CurveStyle::Line(5), readers, &read),
+        (Ink::First, CurveStyle::Line(2), "acknowledged", &|at| per_second(at, |at| at.acked_records)),
     ];
     out += &linear("Records per second", time, series, &throughput, &|v| axis_rate(*v));
 
@@ -50,14 +50,14 @@ pub(crate) fn along(run: &BenchRun, load: &LoadResult, kind_of_time: &str) -> St
         (
             "Produce latency",
             "from the intended send time to the acknowledgement",
-            (Ink::Second, Look::Line(2), "p99", &|at| worst(at, |at| at.produce_p99_ns)),
-            (Ink::First, Look::Line(2), "p50", &|at| worst(at, |at| at.produce_p50_ns)),
+            (Ink::Second, CurveStyle::Line(2), "p99", &|at| worst(at, |at| at.produce_p99_ns)),
+            (Ink::First, CurveStyle::Line(2), "p50", &|at| worst(at, |at| at.produce_p50_ns)),
         ),
         (
             "End-to-end latency",
             "from the intended send time to a consumer's read",
-            (Ink::Second, Look::Line(2), "p99", &|at| worst(at, |at| at.end_to_end_p99_ns)),
-            (Ink::First, Look::Line(2), "p50", &|at| worst(at, |at| at.end_to_end_p50_ns)),
+            (Ink::Second, CurveStyle::Line(2), "p99", &|at| worst(at, |at| at.end_to_end_p99_ns)),
+            (Ink::First, CurveStyle::Line(2), "p50", &|at| worst(at, |at| at.end_to_end_p50_ns)),
         ),
     ];
     // Use one scale for both latencies, to make them comparable.
@@ -79,8 +79,8 @@ pub(crate) fn along(run: &BenchRun, load: &LoadResult, kind_of_time: &str) -> St
     out += "<h4>Backlog <small>records at the end of each interval</small></h4>\n";
     let last = |joined: Joined<'_>, n: fn(&BenchInterval) -> u64| joined.last().map(|at| n(at) as f64);
     let backlog: [Quantity<'_>; 2] = [
-        (Ink::Second, Look::Line(2), "acknowledged, not read yet (lag)", &|at| last(at, |at| at.lag)),
-        (Ink::First, Look::Line(2), "due, not acknowledged yet", &|at| last(at, |at| at.backlog)),
+        (Ink::Second, CurveStyle::Line(2), "acknowledged, not read yet (lag)", &|at| last(at, |at| at.lag)),
+        (Ink::First, CurveStyle::Line(2), "due, not acknowledged yet", &|at| last(at, |at| at.backlog)),
     ];
     let consumed = !load.groups.is_empty();
     out += &linear("Backlog", time, series, &backlog[usize::from(!consumed)..], &|v| count(*v as u64));
@@ -95,7 +95,7 @@ pub(crate) fn client(run: &BenchRun) -> String {
     }
     let most =
         |at: Joined<'_>| at.iter().filter_map(|at| at.client_cpu_permille).max().map(|n| n as f64 / 1e3);
-    let busy: [Quantity<'_>; 1] = [(Ink::First, Look::Line(2), "cores in use", &most)];
+    let busy: [Quantity<'_>; 1] = [(Ink::First, CurveStyle::Line(2), "cores in use", &most)];
     let mut out = "<h3>Client CPU <small>cores used by the load generator</small></h3>\n".to_owned();
     let label = |cores: &f64| format!("{cores:.1}");
     out += &linear("Cores in use by the client", TimeAxis::new(run.end_ns()), series, &busy, &label);
@@ -110,26 +110,38 @@ pub(crate) fn percentiles(load: &LoadResult) -> String {
         "" => "end to end".to_owned(),
         name => format!("end to end, {}", esc(name)),
     };
-    let mut curves: Vec<(Ink, Look, String, &Histogram)> = vec![
-        (Ink::Base, Look::Line(2), "waiting to be sent".to_owned(), &load.waiting),
-        (Ink::First, Look::Line(2), "produce".to_owned(), &load.produce),
+    let mut curves: Vec<(Ink, CurveStyle, String, &Histogram)> = vec![
+        (Ink::Base, CurveStyle::Line(2), "waiting to be sent".to_owned(), &load.waiting),
+        (Ink::First, CurveStyle::Line(2), "produce".to_owned(), &load.produce),
     ];
     // There are few colours, so show only the fastest and slowest group.
     if let [fastest, .., slowest] = groups[..] {
         let which = |which| {
             if groups.len() > 2 { format!(" ({which} of {} groups)", groups.len()) } else { String::new() }
         };
-        curves.push((Ink::Second, Look::Line(2), named(slowest) + &which("slowest"), &slowest.end_to_end));
-        curves.push((Ink::Third, Look::Line(2), named(fastest) + &which("fastest"), &fastest.end_to_end));
+        curves.push((
+            Ink::Second,
+            CurveStyle::Line(2),
+            named(slowest) + &which("slowest"),
+            &slowest.end_to_end,
+        ));
+        curves.push((
+            Ink::Third,
+            CurveStyle::Line(2),
+            named(fastest) + &which("fastest"),
+            &fastest.end_to_end,
+        ));
     } else if let [only] = groups[..] {
-        curves.push((Ink::Second, Look::Line(2), named(only), &only.end_to_end));
+        curves.push((Ink::Second, CurveStyle::Line(2), named(only), &only.end_to_end));
     }
-    let curves = curves.into_iter().map(|(ink, look, name, histogram)| (ink, look, name, curve(histogram)));
+    let curves = curves
+        .into_iter()
+        .map(|(ink, curve_style, name, histogram)| (ink, curve_style, name, curve(histogram)));
     quantile_curves(&curves.collect::<Vec<_>>())
 }
 
 /// A percentile curve: colour, style, name as HTML, and points (quantile in millionths, ns).
-pub(crate) type QuantileCurve = (Ink, Look, String, Vec<(u32, u64)>);
+pub(crate) type QuantileCurve = (Ink, CurveStyle, String, Vec<(u32, u64)>);
 
 /// Draws percentile curves in one chart.
 pub(crate) fn quantile_curves(curves: &[QuantileCurve]) -> String {
@@ -146,9 +158,13 @@ pub(crate) fn quantile_curves(curves: &[QuantileCurve]) -> String {
     };
     let mut lines = Vec::new();
     let mut names = Vec::new();
-    for (ink, look, name, points) in curves.iter().filter(|(.., points)| !points.is_empty()) {
-        lines.push(Curve { ink: *ink, look: *look, stretches: vec![points.iter().map(place).collect()] });
-        names.push((*ink, *look, name.as_str()));
+    for (ink, curve_style, name, points) in curves.iter().filter(|(.., points)| !points.is_empty()) {
+        lines.push(Curve {
+            ink: *ink,
+            curve_style: *curve_style,
+            segments: vec![points.iter().map(place).collect()],
+        });
+        names.push((*ink, *curve_style, name.as_str()));
     }
     format!(
         "<h4>Latency by percentile <small>each step to the right is ten times as rare; logarithmic</small></h4>\n{}<div class=\"scroll\">\n{}</div>\n",
@@ -170,29 +186,29 @@ pub(crate) fn sweep(record: &BenchRecord, workload: &str) -> String {
         |i: usize, value: f64, width: f64| vec![(i as f64 - width, value), (i as f64 + width, value)];
     let overloaded = |top: f64| Curve {
         ink: Ink::Fault,
-        look: Look::Area,
-        stretches: (0..runs.len())
+        curve_style: CurveStyle::Area,
+        segments: (0..runs.len())
             .filter(|i| runs[*i].0.state == RunState::Overloaded)
             .map(|i| column(i, top, 0.46))
             .collect(),
     };
     let mut key = vec![];
     if runs.iter().any(|(run, _)| run.state == RunState::Overloaded) {
-        key.push((Ink::Fault, Look::Area, "overloaded"));
+        key.push((Ink::Fault, CurveStyle::Area, "overloaded"));
     }
 
     let values: Vec<f64> = runs.iter().map(|(run, load)| run.per_second(load.acked_records)).collect();
     let y = ValueAxis::linear(values.iter().copied().fold(0.0, f64::max));
-    let bars = |look| Curve {
+    let bars = |curve_style| Curve {
         ink: Ink::First,
-        look,
-        stretches: values.iter().enumerate().map(|(i, value)| column(i, *value, 0.32)).collect(),
+        curve_style,
+        segments: values.iter().enumerate().map(|(i, value)| column(i, *value, 0.32)).collect(),
     };
     let mut out = format!("<h4>Throughput <small>records/s by {}</small></h4>\n", esc(&setting));
     if !key.is_empty() {
         out += &legend(&key);
     }
-    let drawn = [overloaded(y.high), bars(Look::Area), bars(Look::Line(2))];
+    let drawn = [overloaded(y.high), bars(CurveStyle::Area), bars(CurveStyle::Line(2))];
     out += &by_percentile("Throughput of each run", &x, &x_label, &y, &|v| axis_rate(*v), &drawn);
 
     let percentiles =
@@ -206,10 +222,10 @@ pub(crate) fn sweep(record: &BenchRecord, workload: &str) -> String {
         let mut curves = vec![overloaded(y.high)];
         curves.extend(percentiles.map(|(ppm, ink, _)| Curve {
             ink,
-            look: Look::Line(2),
-            stretches: at(ppm).map(|(i, ns)| column(i, (ns.max(1) as f64).log10(), 0.32)).collect(),
+            curve_style: CurveStyle::Line(2),
+            segments: at(ppm).map(|(i, ns)| column(i, (ns.max(1) as f64).log10(), 0.32)).collect(),
         }));
-        key.extend(percentiles.map(|(_, ink, name)| (ink, Look::Line(2), name)));
+        key.extend(percentiles.map(|(_, ink, name)| (ink, CurveStyle::Line(2), name)));
         out += &format!("<h4>Produce latency <small>by {}; logarithmic</small></h4>\n", esc(&setting));
         out += &legend(&key);
         out += &by_percentile("Produce latency of each run", &x, &x_label, &y, &log_label, &curves);
@@ -273,8 +289,8 @@ fn drawn(
     y: &ValueAxis,
     label: &dyn Fn(&f64) -> String,
 ) -> String {
-    let steps = |ink, look, value: &dyn Fn(Joined<'_>) -> Option<f64>| {
-        let mut stretches: Vec<Vec<(f64, f64)>> = Vec::new();
+    let steps = |ink, curve_style, value: &dyn Fn(Joined<'_>) -> Option<f64>| {
+        let mut segments: Vec<Vec<(f64, f64)>> = Vec::new();
         let mut ended = None;
         for at in series.chunks(joined(series)) {
             let (Some(first), Some(last), Some(value)) = (at.first(), at.last(), value(at)) else {
@@ -282,28 +298,28 @@ fn drawn(
                 continue;
             };
             let (from, to) = (first.from_ns, last.from_ns.saturating_add(last.length_ns));
-            if ended != Some(from) || stretches.is_empty() {
-                stretches.push(Vec::new());
+            if ended != Some(from) || segments.is_empty() {
+                segments.push(Vec::new());
             }
             ended = Some(to);
-            stretches
+            segments
                 .last_mut()
                 .expect("a segment was started")
                 .extend([(from as f64, value), (to as f64, value)]);
         }
-        Curve { ink, look, stretches }
+        Curve { ink, curve_style, segments }
     };
-    let warmup = steps(Ink::Base, Look::Area, &|at| at.iter().all(|at| !at.measured).then_some(y.high));
+    let warmup = steps(Ink::Base, CurveStyle::Area, &|at| at.iter().all(|at| !at.measured).then_some(y.high));
     let mut key = Vec::new();
     let mut curves = Vec::new();
-    if !warmup.stretches.is_empty() {
-        key.push((Ink::Base, Look::Area, "not measured (warm-up)"));
+    if !warmup.segments.is_empty() {
+        key.push((Ink::Base, CurveStyle::Area, "not measured (warm-up)"));
         curves.push(warmup);
     }
-    for (ink, look, name, value) in quantities {
-        let curve = steps(*ink, *look, value);
-        if !curve.stretches.is_empty() {
-            key.push((*ink, *look, *name));
+    for (ink, curve_style, name, value) in quantities {
+        let curve = steps(*ink, *curve_style, value);
+        if !curve.segments.is_empty() {
+            key.push((*ink, *curve_style, *name));
             curves.push(curve);
         }
     }

@@ -14,7 +14,7 @@ pub(crate) struct Part<'a> {
 }
 
 /// Returns the overlap of all parts' measurements, as a percentage of the longest.
-pub(crate) fn together_percent(parts: &[Part<'_>]) -> u64 {
+pub(crate) fn overlap_percent(parts: &[Part<'_>]) -> u64 {
     let from = |part: &Part<'_>| part.offset.saturating_add(part.run.warmup_ns);
     let latest = parts.iter().map(from).max().unwrap_or(0);
     let first_end =

@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn a_histogram_comes_back_from_its_text() {
+    fn encoding_round_trips() {
         let mut histogram = Histogram::default();
         for ns in [1, 1_000, 123_456_789, u64::MAX] {
             histogram.record(ns);

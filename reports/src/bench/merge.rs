@@ -14,7 +14,7 @@ use crate::format::span;
 /// The setting that holds a part's share of the load, such as `2/4`.
 pub const SHARE: &str = "share";
 /// Minimum overlap of the parts' measurements, in percent.
-const TOGETHER_MIN: u64 = 50;
+const OVERLAP_PERCENT_MIN: u64 = 50;
 
 /// The parts cannot be merged.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -52,8 +52,8 @@ pub fn merge(parts: &[BenchRecord]) -> Result<BenchRecord, MergeError> {
             .zip(&offsets)
             .map(|(part, offset)| Part { run: &parts[*part].runs[run], offset: *offset })
             .collect();
-        let common = combine::together_percent(&of_run);
-        if common < TOGETHER_MIN {
+        let common = combine::overlap_percent(&of_run);
+        if common < OVERLAP_PERCENT_MIN {
             let name = &first.runs[run].name;
             let about = if name.is_empty() { String::new() } else { format!(" of run {name:?}") };
             return Err(MergeError {

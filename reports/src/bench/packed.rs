@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_histograms_are_taken() {
+    fn rejects_invalid_encodings() {
         let mut histogram = Histogram::default();
         histogram.record_n(4_210_000, 100);
         let packed = PackedHistogram::from(&histogram);

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::error::Category;
 
-use super::foreign::{OpenMessagingResult, from_openmessaging, from_run};
+use super::import::{OpenMessagingResult, from_openmessaging, from_run};
 use super::{BENCH_SCHEMA, BenchRecord};
 use crate::SCHEMA;
 

@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn a_curve_ends_where_samples_get_few() {
+    fn a_curve_ends_where_samples_run_out() {
         let mut histogram = Histogram::default();
         (1..=1_000).for_each(|ms| histogram.record(ms * 1_000_000));
         let points = curve(&histogram);

@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn text_from_outside_does_not_steer_the_terminal() {
+    fn control_characters_are_replaced() {
         assert_eq!(plain(" a\u{1b}[31m\nb "), "a\u{fffd}[31m b");
     }
 }

@@ -27,7 +27,7 @@ use trial_node::{
 /// Renders the history as EDN, one map per line. `read_uncommitted` lists the consumers with that
 /// `isolation.level`.
 pub fn history_edn(history: &[(Time, ClientEvent)], read_uncommitted: &BTreeSet<u32>) -> String {
-    let known = Known::of(history, read_uncommitted);
+    let known = HistoryIndex::of(history, read_uncommitted);
     let mut writer = Writer::new(&known);
     for (at, event) in history {
         writer.event(*at, event);
@@ -49,9 +49,9 @@ pub fn history_edn(history: &[(Time, ClientEvent)], read_uncommitted: &BTreeSet<
 }
 
 /// Lookup tables built from the complete history.
-struct Known {
+struct HistoryIndex {
     keys: BTreeMap<TopicPartition, u32>,
-    records: BTreeMap<RecordId, Place>,
+    records: BTreeMap<RecordId, RecordLocation>,
     /// Maps each consumer that reads inside transactions to the transactions' producer.
     transactors: BTreeMap<u32, u32>,
     /// Consumers omitted because they read transactional records with `read_uncommitted`.
@@ -60,13 +60,13 @@ struct Known {
 
 /// A record's partition key and offset.
 #[derive(Clone, Copy)]
-struct Place {
+struct RecordLocation {
     key: u32,
     offset: Option<Offset>,
 }
 
-impl Known {
-    fn of(history: &[(Time, ClientEvent)], read_uncommitted: &BTreeSet<u32>) -> Known {
+impl HistoryIndex {
+    fn of(history: &[(Time, ClientEvent)], read_uncommitted: &BTreeSet<u32>) -> HistoryIndex {
         let mut partitions = BTreeSet::new();
         let (mut transactors, mut open, mut transactional) =
             (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
@@ -101,7 +101,7 @@ impl Known {
                     for (nth, &sequence) in (0..).zip(sequences) {
                         let offset = (*base_offset != Offset::UNKNOWN).then(|| *base_offset + nth);
                         let id = RecordId { producer: *producer, sequence };
-                        records.insert(id, Place { key: keys[tp], offset });
+                        records.insert(id, RecordLocation { key: keys[tp], offset });
                     }
                 }
                 ClientEvent::Polled { consumer, tp, records: polled } => {
@@ -112,14 +112,14 @@ impl Known {
                     }
                     for record in polled {
                         if let Some(id) = record.id {
-                            records.entry(id).or_insert(Place { key: keys[tp], offset: None });
+                            records.entry(id).or_insert(RecordLocation { key: keys[tp], offset: None });
                         }
                     }
                 }
                 _ => {}
             }
         }
-        Known { keys, records, transactors, left_out }
+        HistoryIndex { keys, records, transactors, left_out }
     }
 }
 
@@ -132,13 +132,13 @@ enum Kind {
 }
 
 #[derive(Clone)]
-enum Micro {
+enum MicroOp {
     Send { key: u32, value: u64, offset: Option<Offset> },
     Poll { key: u32, records: Vec<(Offset, u64)> },
 }
 
 enum Value {
-    Micro(Vec<Micro>),
+    MicroOp(Vec<MicroOp>),
     Keys(Vec<u32>),
 }
 
@@ -166,7 +166,7 @@ impl Op {
                 let keys: Vec<String> = keys.iter().map(u32::to_string).collect();
                 out.push_str(&keys.join(" "));
             }
-            Value::Micro(micros) => {
+            Value::MicroOp(micros) => {
                 for (nth, micro) in micros.iter().enumerate() {
                     out.push_str(if nth == 0 { "" } else { " " });
                     micro.write(self.kind, out);
@@ -177,16 +177,16 @@ impl Op {
     }
 }
 
-impl Micro {
+impl MicroOp {
     fn write(&self, kind: Kind, out: &mut String) {
         let written = match self {
-            Micro::Send { key, value, .. } if kind == Kind::Invoke => write!(out, "[:send {key} {value}]"),
-            Micro::Send { key, value, offset: Some(offset) } => {
+            MicroOp::Send { key, value, .. } if kind == Kind::Invoke => write!(out, "[:send {key} {value}]"),
+            MicroOp::Send { key, value, offset: Some(offset) } => {
                 write!(out, "[:send {key} [{offset} {value}]]")
             }
-            Micro::Send { key, value, offset: None } => write!(out, "[:send {key} [nil {value}]]"),
-            Micro::Poll { .. } if kind == Kind::Invoke => write!(out, "[:poll]"),
-            Micro::Poll { key, records } => {
+            MicroOp::Send { key, value, offset: None } => write!(out, "[:send {key} [nil {value}]]"),
+            MicroOp::Poll { .. } if kind == Kind::Invoke => write!(out, "[:poll]"),
+            MicroOp::Poll { key, records } => {
                 let records: Vec<String> = records.iter().map(|(o, v)| format!("[{o} {v}]")).collect();
                 write!(out, "[:poll {{{key} [{}]}}]", records.join(" "))
             }
@@ -203,18 +203,18 @@ enum Actor {
 }
 
 /// A transaction in progress.
-struct Open {
+struct OpenTransaction {
     invoked: usize,
     process: u32,
     consumer: Option<u32>,
-    micros: Vec<Micro>,
+    micros: Vec<MicroOp>,
     /// Polls made while the transaction was committing.
-    late: Vec<Micro>,
+    late: Vec<MicroOp>,
     committing: bool,
 }
 
 struct Writer<'a> {
-    known: &'a Known,
+    known: &'a HistoryIndex,
     ops: Vec<Op>,
     processes: BTreeMap<Actor, u32>,
     /// Idle processes, available for sends.
@@ -222,7 +222,7 @@ struct Writer<'a> {
     next_process: u32,
     /// In-flight sends and their processes.
     sends: BTreeMap<RecordId, u32>,
-    open: BTreeMap<u32, (TransactionId, Open)>,
+    open: BTreeMap<u32, (TransactionId, OpenTransaction)>,
     assigned: BTreeMap<u32, BTreeSet<u32>>,
     /// Consumer assignment changes held back until the transaction ends, by producer.
     deferred: BTreeMap<u32, Vec<Vec<u32>>>,
@@ -234,7 +234,7 @@ fn value(id: RecordId) -> u64 {
 }
 
 impl<'a> Writer<'a> {
-    fn new(known: &'a Known) -> Writer<'a> {
+    fn new(known: &'a HistoryIndex) -> Writer<'a> {
         Writer {
             known,
             ops: Vec::new(),
@@ -260,14 +260,14 @@ impl<'a> Writer<'a> {
             ClientEvent::Polled { consumer, .. } if self.known.left_out.contains(consumer) => {}
             ClientEvent::Polled { consumer, tp, records } => {
                 let values = records.iter().filter_map(|r| r.id.map(|id| (r.offset, value(id))));
-                let poll = Micro::Poll { key: self.known.keys[tp], records: values.collect() };
+                let poll = MicroOp::Poll { key: self.known.keys[tp], records: values.collect() };
                 match self.open.values_mut().find(|(_, open)| open.consumer == Some(*consumer)) {
                     Some((_, open)) if !open.committing => open.micros.push(poll),
                     // The process is busy committing.
                     Some((_, open)) => open.late.push(poll),
-                    None => {
-                        self.whole(at, self.actor(*consumer), "poll", &|| Value::Micro(vec![poll.clone()]))
-                    }
+                    None => self.instant_op(at, self.actor(*consumer), "poll", &|| {
+                        Value::MicroOp(vec![poll.clone()])
+                    }),
                 }
             }
             ClientEvent::PositionReset { consumer, tp, from, .. } => {
@@ -319,9 +319,22 @@ impl<'a> Writer<'a> {
             TransactionEvent::Begun { id, consumer } => {
                 let process = self.process(Actor::Producer(id.producer));
                 let invoked = self.ops.len();
-                self.ops.push(Op { process, kind: Kind::Invoke, f: "txn", at, value: Value::Micro(vec![]) });
+                self.ops.push(Op {
+                    process,
+                    kind: Kind::Invoke,
+                    f: "txn",
+                    at,
+                    value: Value::MicroOp(vec![]),
+                });
                 let (micros, late) = (Vec::new(), Vec::new());
-                let open = Open { invoked, process, consumer: *consumer, micros, late, committing: false };
+                let open = OpenTransaction {
+                    invoked,
+                    process,
+                    consumer: *consumer,
+                    micros,
+                    late,
+                    committing: false,
+                };
                 self.open.insert(id.producer, (*id, open));
             }
             TransactionEvent::Ending { id, commit } => {
@@ -343,30 +356,30 @@ impl<'a> Writer<'a> {
     /// Completes a producer's open transaction.
     fn end(&mut self, at: Time, producer: u32, kind: Kind) {
         let Some((_, open)) = self.open.remove(&producer) else { return };
-        let polled = |micro: &Micro| match micro {
-            Micro::Poll { key, .. } => Some(*key),
-            Micro::Send { .. } => None,
+        let polled = |micro: &MicroOp| match micro {
+            MicroOp::Poll { key, .. } => Some(*key),
+            MicroOp::Send { .. } => None,
         };
         let polled: BTreeSet<u32> = open.micros.iter().filter_map(polled).collect();
-        self.ops[open.invoked].value = Value::Micro(open.micros.clone());
-        self.ops.push(Op { process: open.process, kind, f: "txn", at, value: Value::Micro(open.micros) });
+        self.ops[open.invoked].value = Value::MicroOp(open.micros.clone());
+        self.ops.push(Op { process: open.process, kind, f: "txn", at, value: Value::MicroOp(open.micros) });
         if kind == Kind::Info {
             self.processes.remove(&Actor::Producer(producer));
         }
         if let Some(consumer) = open.consumer.filter(|_| kind == Kind::Fail) {
-            self.goes_on(at, consumer, &polled);
+            self.reassign_polled(at, consumer, &polled);
         }
         for keys in self.deferred.remove(&producer).unwrap_or_default() {
-            self.whole(at, Actor::Producer(producer), "assign", &|| Value::Keys(keys.clone()));
+            self.instant_op(at, Actor::Producer(producer), "assign", &|| Value::Keys(keys.clone()));
         }
         for poll in open.late {
-            self.whole(at, Actor::Producer(producer), "poll", &|| Value::Micro(vec![poll.clone()]));
+            self.instant_op(at, Actor::Producer(producer), "poll", &|| Value::MicroOp(vec![poll.clone()]));
         }
     }
 
     /// Reassigns the partitions polled in a failed transaction. Jepsen expects a consumer to rewind after a
     /// failure, but ours keep their position.
-    fn goes_on(&mut self, at: Time, consumer: u32, polled: &BTreeSet<u32>) {
+    fn reassign_polled(&mut self, at: Time, consumer: u32, polled: &BTreeSet<u32>) {
         self.assign(at, consumer, |keys| {
             let before = keys.len();
             keys.retain(|key| !polled.contains(key));
@@ -380,13 +393,13 @@ impl<'a> Writer<'a> {
 
     fn send(&mut self, at: Time, id: RecordId) {
         let Some(place) = self.known.records.get(&id) else { return };
-        let micro = Micro::Send { key: place.key, value: value(id), offset: place.offset };
+        let micro = MicroOp::Send { key: place.key, value: value(id), offset: place.offset };
         if let Some((_, open)) = self.open.get_mut(&id.producer) {
             open.micros.push(micro);
             return;
         }
         let process = self.free.pop_first().unwrap_or_else(|| self.new_process());
-        self.ops.push(Op { process, kind: Kind::Invoke, f: "send", at, value: Value::Micro(vec![micro]) });
+        self.ops.push(Op { process, kind: Kind::Invoke, f: "send", at, value: Value::MicroOp(vec![micro]) });
         self.sends.insert(id, process);
     }
 
@@ -397,7 +410,7 @@ impl<'a> Writer<'a> {
             let Some(process) = self.sends.remove(&id) else { continue };
             let place = self.known.records[&id];
             let offset = place.offset.filter(|_| kind == Kind::Ok);
-            let value = Value::Micro(vec![Micro::Send { key: place.key, value: value(id), offset }]);
+            let value = Value::MicroOp(vec![MicroOp::Send { key: place.key, value: value(id), offset }]);
             self.ops.push(Op { process, kind, f: "send", at, value });
             // Jepsen never reuses a process after an indeterminate operation.
             if kind != Kind::Info {
@@ -407,7 +420,7 @@ impl<'a> Writer<'a> {
     }
 
     /// Writes an operation that completes instantly.
-    fn whole(&mut self, at: Time, actor: Actor, f: &'static str, value: &dyn Fn() -> Value) {
+    fn instant_op(&mut self, at: Time, actor: Actor, f: &'static str, value: &dyn Fn() -> Value) {
         let process = self.process(actor);
         self.ops.push(Op { process, kind: Kind::Invoke, f, at, value: value() });
         self.ops.push(Op { process, kind: Kind::Ok, f, at, value: value() });
@@ -426,7 +439,7 @@ impl<'a> Writer<'a> {
             Actor::Producer(producer) if self.open.contains_key(&producer) => {
                 self.deferred.entry(producer).or_default().push(keys);
             }
-            actor => self.whole(at, actor, "assign", &|| Value::Keys(keys.clone())),
+            actor => self.instant_op(at, actor, "assign", &|| Value::Keys(keys.clone())),
         }
     }
 

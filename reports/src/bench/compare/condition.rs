@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn conditions_are_read_as_people_type_them() {
+    fn parses_conditions() {
         let p99 = Figure::Produce(990_000);
         let rise = (p99, true, Bound::Change(0.1));
         for text in [
@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_none_is_told_what_would_be() {
+    fn invalid_conditions_suggest_a_fix() {
         let error = |text: &str| text.parse::<Condition>().unwrap_err().to_string();
         for text in ["", "p99", "p99 10%", "> 10%", "p99 >", "p99 = 10%"] {
             assert!(error(text).contains("such as 'p99 > +10%'"), "{}", error(text));

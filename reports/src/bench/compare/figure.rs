@@ -1,6 +1,6 @@
 //! Defines the figures to compare and computes them from runs.
 
-use super::noise::{Measured, STRETCHES};
+use super::noise::{Measured, WINDOWS};
 use crate::bench::combine::merged;
 use crate::bench::figures::{bytes_rate, rate, total};
 use crate::bench::{BenchInterval, BenchRun, Histogram, LoadResult, PackedHistogram};
@@ -140,19 +140,19 @@ impl Figure {
 
     /// Computes the figure for a whole run and for each of its windows.
     pub(crate) fn measured(self, case: Case<'_>) -> Option<Measured> {
-        Some(Measured { value: self.of(&[case])?, stretches: self.stretches(case) })
+        Some(Measured { value: self.of(&[case])?, windows: self.windows(case) })
     }
 
     /// Computes the figure for each window of a run; empty if any window lacks it.
-    fn stretches(self, Case { run, load }: Case<'_>) -> Vec<f64> {
+    fn windows(self, Case { run, load }: Case<'_>) -> Vec<f64> {
         let each = |of: &dyn Fn(&[&BenchInterval]) -> Option<f64>| {
-            cut(load).iter().map(|stretch| of(stretch)).collect::<Option<Vec<f64>>>().unwrap_or_default()
+            cut(load).iter().map(|window| of(window)).collect::<Option<Vec<f64>>>().unwrap_or_default()
         };
         let quotient = |above: &dyn Fn(&BenchInterval) -> Option<f64>,
                         below: &dyn Fn(&BenchInterval) -> f64| {
-            each(&|stretch| {
-                let above: Option<f64> = stretch.iter().map(|at| above(at)).sum();
-                let below: f64 = stretch.iter().map(|at| below(at)).sum();
+            each(&|window| {
+                let above: Option<f64> = window.iter().map(|at| above(at)).sum();
+                let below: f64 = window.iter().map(|at| below(at)).sum();
                 above.filter(|_| below > 0.0).map(|above| above / below)
             })
         };
@@ -170,12 +170,12 @@ impl Figure {
             }
             Figure::Produce(ppm) => {
                 let ns = [|at: &BenchInterval| at.produce_p50_ns, |at: &BenchInterval| at.produce_p99_ns];
-                each(&|stretch| quantile(ppm, stretch, |at| at.produce.as_ref(), ns))
+                each(&|window| quantile(ppm, window, |at| at.produce.as_ref(), ns))
             }
             Figure::EndToEnd(ppm) => {
                 let ns =
                     [|at: &BenchInterval| at.end_to_end_p50_ns, |at: &BenchInterval| at.end_to_end_p99_ns];
-                each(&|stretch| quantile(ppm, stretch, |at| at.end_to_end.as_ref(), ns))
+                each(&|window| quantile(ppm, window, |at| at.end_to_end.as_ref(), ns))
             }
         }
     }
@@ -189,20 +189,20 @@ pub(crate) fn produce(repetitions: &[Case<'_>]) -> Histogram {
 /// Splits the measured intervals into windows of roughly equal length.
 fn cut(load: &LoadResult) -> Vec<Vec<&BenchInterval>> {
     let measured: Vec<&BenchInterval> = load.series.iter().filter(|at| at.measured).collect();
-    let stretches = measured.len().min(STRETCHES);
-    let at = |i| measured.len() * i / stretches;
-    (0..stretches).map(|i| measured[at(i)..at(i + 1)].to_vec()).collect()
+    let windows = measured.len().min(WINDOWS);
+    let at = |i| measured.len() * i / windows;
+    (0..windows).map(|i| measured[at(i)..at(i + 1)].to_vec()).collect()
 }
 
 /// Returns a window's latency at quantile `ppm`. Without histograms, only p50 and p99 are available,
 /// estimated as the median of the per-interval values.
 fn quantile(
     ppm: u32,
-    stretch: &[&BenchInterval],
+    window: &[&BenchInterval],
     kept: fn(&BenchInterval) -> Option<&PackedHistogram>,
     [p50, p99]: [fn(&BenchInterval) -> Option<u64>; 2],
 ) -> Option<f64> {
-    let each: Option<Vec<Histogram>> = stretch.iter().map(|at| Some(kept(at)?.unpack())).collect();
+    let each: Option<Vec<Histogram>> = window.iter().map(|at| Some(kept(at)?.unpack())).collect();
     if let Some(each) = each {
         let all = merged(each.iter());
         return (all.count() > 0).then(|| all.hdr().value_at_quantile(f64::from(ppm) / 1e6) as f64);
@@ -212,7 +212,7 @@ fn quantile(
         990_000 => p99,
         _ => return None,
     };
-    let mut values: Vec<u64> = stretch.iter().filter_map(|at| ns(at)).collect();
+    let mut values: Vec<u64> = window.iter().filter_map(|at| ns(at)).collect();
     values.sort_unstable();
     values.get(values.len() / 2).map(|ns| *ns as f64)
 }

@@ -189,13 +189,13 @@ pub(crate) fn figure_of(matched: &Matched<'_>, figure: Figure) -> Option<Compare
         matched.sides[side].iter().map(|case| figure.measured(*case)).collect()
     };
     let first = measured(0);
-    let single_least = figure.changes_between_runs();
+    let assumed_noise = figure.changes_between_runs();
     let difference = |side: usize| {
         let (a, b) = (values[0]?, values[side]?);
         let incomparable = figure.is_latency() && (matched.overloaded(0) || matched.overloaded(side));
         let judgement = match (&first, measured(side)) {
             _ if incomparable => Judgement::Incomparable,
-            (Some(a), Some(b)) => judge(a, &b, single_least),
+            (Some(a), Some(b)) => judge(a, &b, assumed_noise),
             // The repetitions have enough samples for this percentile together, but not individually.
             _ => Judgement::Unknown,
         };

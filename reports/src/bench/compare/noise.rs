@@ -11,22 +11,22 @@
 use serde::{Deserialize, Serialize};
 
 /// Number of windows per run, if it has enough intervals.
-pub(crate) const STRETCHES: usize = 10;
+pub(crate) const WINDOWS: usize = 10;
 /// Fraction of window pairs, one window from each side, that must show the difference.
 const PAIRS: f64 = 0.9;
 /// Significance level for comparing windows.
-const CHANCE_OF_STRETCHES: f64 = 0.01;
+const ALPHA_WINDOWS: f64 = 0.01;
 /// Significance level for comparing whole runs, of which there are few.
-const CHANCE_OF_RUNS: f64 = 0.05;
+const ALPHA_RUNS: f64 = 0.05;
 /// Smaller relative differences always count as noise.
-const LEAST: f64 = 0.005;
+const CHANGE_MIN: f64 = 0.005;
 
 /// A figure of one run.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Measured {
     pub(crate) value: f64,
     /// The figure's value in each window; empty if unknown.
-    pub(crate) stretches: Vec<f64>,
+    pub(crate) windows: Vec<f64>,
 }
 
 /// The result of testing a difference for significance.
@@ -44,32 +44,32 @@ pub enum Judgement {
 }
 
 /// Tests the difference between two sides' repetitions. Without repetitions, a relative change below
-/// `single_least` counts as run-to-run noise.
-pub(crate) fn judge(a: &[Measured], b: &[Measured], single_least: f64) -> Judgement {
+/// `assumed_noise` counts as run-to-run noise.
+pub(crate) fn judge(a: &[Measured], b: &[Measured], assumed_noise: f64) -> Judgement {
     let word = |real| if real { Judgement::Real } else { Judgement::Noise };
     let values = |side: &[Measured]| side.iter().map(|run| run.value).collect::<Vec<_>>();
     let (runs_a, runs_b) = (values(a), values(b));
     let change = (mean(&runs_b) / mean(&runs_a)).ln();
     // NaN if both means are 0.
-    if change.is_nan() || change.abs() < LEAST {
+    if change.is_nan() || change.abs() < CHANGE_MIN {
         return Judgement::Noise;
     }
     let runs = Ranks::of(&runs_a, &runs_b);
-    if runs.can_tell(CHANCE_OF_RUNS) {
-        return word(runs.chance() <= CHANCE_OF_RUNS && runs.rises() == (change > 0.0));
+    if runs.can_tell(ALPHA_RUNS) {
+        return word(runs.chance() <= ALPHA_RUNS && runs.rises() == (change > 0.0));
     }
-    let stretches =
-        |side: &[Measured]| side.iter().flat_map(|run| run.stretches.iter().copied()).collect::<Vec<_>>();
-    let all = Ranks::of(&stretches(a), &stretches(b));
-    if !all.can_tell(CHANCE_OF_STRETCHES) {
+    let windows =
+        |side: &[Measured]| side.iter().flat_map(|run| run.windows.iter().copied()).collect::<Vec<_>>();
+    let all = Ranks::of(&windows(a), &windows(b));
+    if !all.can_tell(ALPHA_WINDOWS) {
         return Judgement::Unknown;
     }
     let beyond_runs = if runs_a.len().max(runs_b.len()) > 1 {
         distance(&runs_a, &runs_b) > spread(&runs_a).max(spread(&runs_b))
     } else {
-        change.abs() >= single_least.ln_1p()
+        change.abs() >= assumed_noise.ln_1p()
     };
-    let shows = all.share() >= PAIRS && all.chance() <= CHANCE_OF_STRETCHES && all.rises() == (change > 0.0);
+    let shows = all.share() >= PAIRS && all.chance() <= ALPHA_WINDOWS && all.rises() == (change > 0.0);
     word(beyond_runs && shows)
 }
 
@@ -170,17 +170,17 @@ mod tests {
         }
     }
 
-    fn run(stretches: Vec<f64>) -> Measured {
-        Measured { value: mean(&stretches), stretches }
+    fn run(windows: Vec<f64>) -> Measured {
+        Measured { value: mean(&windows), windows }
     }
 
     /// A run with a long tail, like real latencies.
     fn noisy(noise: &mut Noise, level: f64) -> Measured {
-        run((0..STRETCHES).map(|_| level / noise.next().max(0.02).powf(0.3)).collect())
+        run((0..WINDOWS).map(|_| level / noise.next().max(0.02).powf(0.3)).collect())
     }
 
     #[test]
-    fn chances_are_those_of_the_tables() {
+    fn p_values_match_published_tables() {
         // Mann-Whitney critical values: (sample sizes, U, significance level).
         for (sizes, critical, level) in
             [((10, 10), 16, 0.01), ((8, 5), 6, 0.05), ((4, 4), 0, 0.05), ((20, 20), 105, 0.01)]
@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn what_differs_from_run_to_run_is_noise() {
+    fn run_to_run_variation_is_noise() {
         // Each run has little variation of its own.
         let steady = |level: f64| run((0..10).map(|i| level + f64::from(i) / 10.0).collect());
         let (a, b) = ([100.0, 120.0].map(steady), [125.0, 150.0].map(steady));
@@ -237,11 +237,11 @@ mod tests {
     }
 
     #[test]
-    fn too_few_intervals_tell_nothing() {
+    fn too_few_intervals_are_inconclusive() {
         let flat = |n, level| run(vec![level; n]);
         assert_eq!(judge(&[flat(4, 1.0)], &[flat(4, 2.0)], 0.1), Judgement::Unknown);
         assert_eq!(judge(&[flat(5, 1.0)], &[flat(5, 2.0)], 0.1), Judgement::Real);
-        let alone = |value| Measured { value, stretches: vec![] };
+        let alone = |value| Measured { value, windows: vec![] };
         assert_eq!(judge(&[alone(1.0)], &[alone(2.0)], 0.1), Judgement::Unknown);
         let four = |level: f64| [0.0, 0.01, 0.02, 0.03].map(|more| alone(level + more));
         assert_eq!(judge(&four(1.0), &four(2.0), 0.1), Judgement::Real);

@@ -5,7 +5,7 @@ use super::{ComparedFigure, ComparedLoad, Comparison, Difference, Judgement, let
 use crate::bench::charts::quantile_curves;
 use crate::bench::figures::{NONE, OVERLOADED_MARK, OVERLOADED_NOTE};
 use crate::bench::page::{head, notes, unbroken};
-use crate::chart::{Ink, Look};
+use crate::chart::{CurveStyle, Ink};
 use crate::markup::esc;
 
 /// Colours of the first four sides; further sides appear only in tables.
@@ -59,7 +59,7 @@ fn table(load: &ComparedLoad) -> String {
     out += "</tbody>\n</table>\n</div>\n";
     let curves = INKS.iter().zip(&load.produce_ns).enumerate();
     let name = |side: usize| letter(side) + if load.overloaded[side] { " (overloaded)" } else { "" };
-    let curves = curves.map(|(i, (ink, points))| (*ink, Look::Line(2), name(i), points.clone()));
+    let curves = curves.map(|(i, (ink, points))| (*ink, CurveStyle::Line(2), name(i), points.clone()));
     out + &quantile_curves(&curves.collect::<Vec<_>>())
 }
 

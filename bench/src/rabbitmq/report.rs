@@ -4,7 +4,7 @@ use trial_client::Keys;
 use trial_reports::{BenchRun, Setting};
 
 use super::address::Address;
-use super::topology::{Topology, left_out};
+use super::topology::{Topology, kafka_only_settings};
 use crate::load::Load;
 use crate::question::Answer;
 
@@ -69,7 +69,7 @@ pub fn notes(loads: &[Load]) -> Vec<String> {
         "Unlike Kafka, RabbitMQ deletes acknowledged messages, so it has no replay, retention or offsets. It sends messages one by one, not in compressed batches. It preserves order only while a queue has one consumer and nothing is redelivered."
             .to_owned(),
     );
-    let left = left_out(loads);
+    let left = kafka_only_settings(loads);
     if !left.is_empty() {
         notes.push(format!("RabbitMQ has no equivalent for these settings: {}.", left.join(", ")));
     }

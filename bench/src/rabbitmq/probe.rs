@@ -15,9 +15,9 @@ use super::address::Address;
 use super::error::RabbitError;
 
 /// A running broker responds within this time.
-pub(super) const ANSWERS: Duration = Duration::from_secs(10);
+pub(super) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The AMQP 0-9-1 protocol header, which a client sends first.
-const HELLO: &[u8; 8] = b"AMQP\0\0\x09\x01";
+const PROTOCOL_HEADER: &[u8; 8] = b"AMQP\0\0\x09\x01";
 /// The method frame type, the frame header size, and the size limit for the server's greeting.
 const METHOD: u8 = 1;
 const HEAD: usize = 7;
@@ -53,25 +53,25 @@ impl fmt::Display for Software {
 ///
 /// # Errors
 /// Nothing is listening, the server is not RabbitMQ, or it has no quorum queues.
-pub async fn look(address: &Address) -> Result<Software, RabbitError> {
+pub async fn probe(address: &Address) -> Result<Software, RabbitError> {
     let at = address.endpoint();
-    let silent = || RabbitError::Silent { at: at.clone() };
+    let silent = || RabbitError::TimedOut { at: at.clone() };
     let (host, port) = (address.uri.authority.host.as_str(), address.uri.authority.port);
-    let found = timeout(ANSWERS, lookup_host((host, port))).await.map_err(|_| silent())?;
+    let found = timeout(RESPONSE_TIMEOUT, lookup_host((host, port))).await.map_err(|_| silent())?;
     let found: Vec<_> = found.map_err(|_| RabbitError::NoSuchHost { host: host.to_owned() })?.collect();
-    let stream = timeout(ANSWERS, TcpStream::connect(&found[..])).await.map_err(|_| silent())?;
+    let stream = timeout(RESPONSE_TIMEOUT, TcpStream::connect(&found[..])).await.map_err(|_| silent())?;
     let mut stream = stream.map_err(|error| match error.kind() {
         ErrorKind::ConnectionRefused => RabbitError::Refused { at: at.clone() },
         _ => RabbitError::Unreachable { at: at.clone(), error },
     })?;
-    let answer = timeout(ANSWERS, greet(&mut stream)).await.map_err(|_| silent())?;
-    let software = answer.ok().flatten().ok_or_else(|| RabbitError::Foreign { at: at.clone() })?;
+    let answer = timeout(RESPONSE_TIMEOUT, greet(&mut stream)).await.map_err(|_| silent())?;
+    let software = answer.ok().flatten().ok_or_else(|| RabbitError::NotAmqp { at: at.clone() })?;
     if software.has_quorum_queues() { Ok(software) } else { Err(RabbitError::NoQuorumQueues { software }) }
 }
 
 /// Sends the protocol header and reads the reply; `None` if the reply is not AMQP.
 async fn greet(stream: &mut TcpStream) -> std::io::Result<Option<Software>> {
-    stream.write_all(HELLO).await?;
+    stream.write_all(PROTOCOL_HEADER).await?;
     let mut head = [0; HEAD];
     stream.read_exact(&mut head).await?;
     let size = u32::from_be_bytes([head[3], head[4], head[5], head[6]]) as usize;
@@ -101,7 +101,7 @@ mod tests {
     use super::*;
 
     /// Probes a server that replies with `answer` and returns the resulting message.
-    fn looked_at(answer: &'static [u8]) -> String {
+    fn probe_error(answer: &'static [u8]) -> String {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = format!("localhost:{}", listener.local_addr().unwrap().port());
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
@@ -111,30 +111,30 @@ mod tests {
                 stream.read_exact(&mut [0; 8]).unwrap();
                 stream.write_all(answer).unwrap();
             });
-            runtime.block_on(look(&Address::parse(&address).unwrap())).unwrap_err().to_string()
+            runtime.block_on(probe(&Address::parse(&address).unwrap())).unwrap_err().to_string()
         })
     }
 
     #[test]
-    fn something_else_at_the_address_is_said_to_be_so() {
+    fn reports_a_non_amqp_server() {
         for answer in [
             &b"HTTP/1.1 400 Bad Request\r\n\r\n"[..],
             b"AMQP\0\0\x09\x01",
             b"",
             b"\x15\x03\x03\0\x02\x02\x46",
         ] {
-            let said = looked_at(answer);
-            assert!(said.contains("does not speak AMQP 0-9-1"), "{said}");
+            let server_message = probe_error(answer);
+            assert!(server_message.contains("does not speak AMQP 0-9-1"), "{server_message}");
         }
     }
 
     #[test]
-    fn a_closed_port_is_said_to_be_closed() {
+    fn reports_a_closed_port() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = format!("127.0.0.1:{}", listener.local_addr().unwrap().port());
         drop(listener);
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-        let error = runtime.block_on(look(&Address::parse(&address).unwrap())).unwrap_err();
+        let error = runtime.block_on(probe(&Address::parse(&address).unwrap())).unwrap_err();
         assert!(matches!(error, RabbitError::Refused { at } if at == address));
     }
 
