@@ -1,4 +1,4 @@
-//! The node: what comes in is handed to the part that it concerns, and what the parts want done is carried out.
+//! The broker's top-level state machine. It routes each input to a component and executes the outputs.
 
 use std::collections::BTreeSet;
 use std::fmt::Display;
@@ -29,25 +29,25 @@ use crate::{BrokerConfig, Token, apis, log_dirs};
 
 /// How long a forwarded request may wait for an active controller (60 s in Kafka, not configurable there).
 const FORWARDING_TIMEOUT: Span = Span::from_secs(60);
-/// Whose request was forwarded.
+/// The origin of a forwarded request.
 #[derive(Clone, Debug)]
 enum Forwarded {
-    /// A client's, with what to say if no controller answers in time.
+    /// A client request, with the response to send on timeout.
     Client { token: Token, timed_out: Box<ResponseKind> },
-    /// Our own, to create a topic that a client asked about.
+    /// The broker's own request to auto-create a topic.
     AutoCreation { topic: TopicName },
 }
 
-/// A combined node, broker and controller in one process.
+/// A combined node: broker and controller in one process.
 ///
-/// One call of [`Node::handle`] takes its input and then goes round its parts until none of them has anything more to do.
+/// Each call to [`Node::handle`] processes one input, then polls the components until all are idle.
 #[derive(Clone, Debug)]
 pub struct Broker {
     pub(crate) config: BrokerConfig,
     pub(crate) static_config: Arc<StaticConfig>,
-    /// The feature levels that a new cluster starts at.
+    /// The initial feature levels of a new cluster.
     pub(crate) features: BootstrapFeatures,
-    /// The effective configs: `static_config` and the cluster's dynamic ones.
+    /// `static_config` with the cluster's dynamic configs applied.
     pub(crate) effective: trial_metadata::BrokerConfig,
     pub(crate) security: Security,
     pub(crate) connections: Connections,
@@ -59,22 +59,21 @@ pub struct Broker {
     pub(crate) published: Published,
     pub(crate) snapshot_due: SnapshotDue,
     pub(crate) lifecycle: Lifecycle,
-    /// Whether the metadata says that this very process may serve.
+    /// True if the metadata shows this incarnation of the broker as unfenced.
     pub(crate) unfenced: bool,
     pub(crate) replicas: ReplicaManager,
-    /// The log directory that the metadata log is in.
     metadata_log_dir: String,
     pub(crate) coordinators: Coordinators,
-    /// The last number that was used to name a request or a wait inside the broker.
+    /// The last id assigned to an internal request or waiter.
     pub(crate) last_id: u64,
-    /// Whether the replicas follow the metadata; not before the broker has caught up with it.
+    /// True once the broker has caught up with the metadata log. Replicas ignore metadata until then.
     pub(crate) caught_up: bool,
     lifecycle_requests: ToController<()>,
     replication_requests: ToController<replica::RequestId>,
     forwarding: ToController<Forwarded>,
     auto_creating: BTreeSet<TopicName>,
     pub(crate) phase: Phase,
-    /// What the node must not go on after.
+    /// A fatal error that halts the node at the end of this step.
     pub(crate) fatal: Option<String>,
 }
 
@@ -161,7 +160,7 @@ impl Node for Broker {
             Input::Connected { conn } => {
                 self.channels.connected(io, conn);
             }
-            // Kafka opens its listener for clients once it may serve.
+            // Kafka opens its client listener only when the broker is ready to serve.
             Input::Accepted { conn, port } if port != CONTROLLER_PORT && !self.serves() => io.close(conn),
             Input::Accepted { conn, port } => self.accepted(conn, port),
             Input::Closed { conn, .. } => {
@@ -203,19 +202,19 @@ impl Node for Broker {
 }
 
 impl Broker {
-    /// Notes that the node cannot go on; it halts at the end of the step.
+    /// Records a fatal error. The node halts at the end of the step.
     pub(crate) fn fail(&mut self, why: &dyn Display) {
         self.fatal.get_or_insert_with(|| why.to_string());
     }
 
-    /// As [`Broker::fail`], if there is an error.
+    /// Calls [`Broker::fail`] if `done` is an error.
     pub(crate) fn fail_on_error<E: Display>(&mut self, done: Result<(), E>) {
         if let Err(error) = done {
             self.fail(&error);
         }
     }
 
-    /// Calls the replica manager with the surroundings that it needs.
+    /// Runs `call` with the replica manager and its context.
     pub(crate) fn replicate<T>(
         &mut self,
         now: Now,
@@ -226,16 +225,16 @@ impl Broker {
         call(&mut self.replicas, &mut ctx)
     }
 
-    /// Sends a client's request on to the active controller and relays the response (KIP-590); `timed_out` is the
-    /// response if there is none in time.
+    /// Forwards a client request to the active controller and relays the response (KIP-590). Sends
+    /// `timed_out` if none arrives in time.
     pub(crate) fn forward(&mut self, now: Now, token: Token, body: RequestKind, timed_out: ResponseKind) {
         let tag = Forwarded::Client { token, timed_out: Box::new(timed_out) };
         let name = self.forwarded_name(token);
         self.forwarding.enqueue_as(now, tag, token.api_version, body, name);
     }
 
-    /// Asks the active controller to create a topic with the cluster's defaults, or if it is an internal one as that has to be,
-    /// unless that is under way.
+    /// Asks the active controller to create a topic, unless a request is already pending. Internal topics get
+    /// their own settings; others get the cluster defaults.
     pub(crate) fn auto_create_topic(&mut self, now: Now, topic: TopicName) {
         if !self.auto_creating.insert(topic.clone()) {
             return;
@@ -247,7 +246,7 @@ impl Broker {
         self.forwarding.enqueue(now, tag, latest(ApiKey::CreateTopics), request.into());
     }
 
-    /// A broker that clients may ask for anything, by chance so that they spread; none if no broker is alive.
+    /// Picks a random live broker, to spread client load. Returns `NodeId::NONE` if none is alive.
     pub(crate) fn some_live_broker(&self, io: &mut Io<'_>) -> NodeId {
         let alive: Vec<NodeId> = self.published.alive_brokers().map(|(broker, _)| broker.broker_id).collect();
         match alive.len() {
@@ -256,7 +255,7 @@ impl Broker {
         }
     }
 
-    /// Whether clients may connect.
+    /// Returns true if clients may connect.
     fn serves(&self) -> bool {
         matches!(self.lifecycle.state(), BrokerState::Running | BrokerState::PendingControlledShutdown)
     }
@@ -287,7 +286,7 @@ impl Broker {
         self.phase_timeout(now, io);
     }
 
-    /// Goes round the parts until none has anything more to do.
+    /// Polls the components until all are idle.
     fn settle(&mut self, now: Now, io: &mut Io<'_>) {
         while self.fatal.is_none() && self.phase != Phase::Halted {
             self.round(now, io);
@@ -302,7 +301,6 @@ impl Broker {
         }
     }
 
-    /// Whether no part has left anything for another round.
     fn is_idle(&self) -> bool {
         self.connections.is_idle()
             && !self.quorum.raft.has_outputs()
@@ -311,7 +309,7 @@ impl Broker {
             && !self.channels.have_completions()
     }
 
-    /// One round.
+    /// Drains each component once, in a fixed order.
     fn round(&mut self, now: Now, io: &mut Io<'_>) {
         while let Some(call) = self.connections.next_call() {
             apis::serve(self, now, io, call);
@@ -433,7 +431,7 @@ impl Broker {
         }
     }
 
-    /// Gives up on requests that no controller took in time.
+    /// Fails controller requests that timed out in the queue.
     fn expire(&mut self, now: Now, io: &mut Io<'_>) {
         while let Some(answer) = self.lifecycle_requests.take_expired(now) {
             self.lifecycle_answer(now, io, answer);
@@ -474,7 +472,7 @@ impl Broker {
     }
 }
 
-/// How many keys a cleaning has room for.
+/// The number of keys that fit in the log cleaner's offset map.
 pub(crate) fn cleaner_keys_max(effective: &trial_metadata::BrokerConfig) -> usize {
     let load_factor = parse_ratio(&effective.log_cleaner_io_buffer_load_factor);
     let load_factor = load_factor.expect("a config's value was validated when it was set");

@@ -1,61 +1,63 @@
-//! Connections that this node opens to others: one per (node, purpose), as Kafka's network clients are.
+//! Outbound connections to other nodes. As in Kafka, there is one per node and purpose.
 //!
-//! How to drive: [`Channels::send`] hands over a request; [`Channels::connected`], [`Channels::closed`],
-//! [`Channels::response`] and [`Channels::timeout`] take in what the driver tells; [`Channels::take_completion`] gives out
-//! what became of each request, exactly once each.
+//! Submit requests with [`Channels::send`]. Pass driver events to [`Channels::connected`],
+//! [`Channels::closed`], [`Channels::response`] and [`Channels::timeout`]. [`Channels::take_completion`]
+//! returns exactly one outcome per request.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use trial_node::{ConnId, Endpoint, Io, NodeId, Now, Request, Response, Span, Time};
 use trial_wire::{RequestKind, ResponseKind, StrBytes};
 
-/// What a connection is for. Purposes never share a connection, so a slow one does not hold up another.
+/// The kind of traffic a channel carries. Each kind has its own connection, so a slow one cannot block the
+/// others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Purpose {
-    /// The quorum's requests, to the controller listener (KIP-595).
+    /// Raft requests, sent to the controller listener (KIP-595).
     Raft,
-    /// Registration and heartbeats, to the controller listener of the active controller.
+    /// Registration and heartbeats, sent to the active controller.
     Lifecycle,
-    /// AlterPartition and AllocateProducerIds, to the controller listener of the active controller.
+    /// AlterPartition and AllocateProducerIds, sent to the active controller.
     Replication,
-    /// Requests of clients that only the active controller can serve (KIP-590), to its controller listener.
+    /// Client requests forwarded to the active controller (KIP-590).
     Forwarding,
-    /// The replica fetcher's requests, to the broker listener of a partition's leader.
+    /// Replica fetches, sent to the partition leader's broker listener.
     Fetcher,
-    /// What coordinators send, transaction markers that is, to the broker listener of partitions' leaders; also to ourselves.
+    /// Transaction markers, sent to the partition leader's broker listener, even if the leader is local.
     Coordinator,
-    /// Verification of transactions (KIP-890), to the broker listener of their coordinator; also to ourselves.
+    /// Transaction verification (KIP-890), sent to the coordinator's broker listener, even if the coordinator
+    /// is local.
     Verification,
 }
 
-/// One channel's name.
+/// Identifies a channel.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ChannelId {
     /// The node at the other end.
     pub node: NodeId,
-    /// What it is for.
+    /// The kind of traffic.
     pub purpose: Purpose,
 }
 
-/// Why a request got no response.
+/// The reason a request got no response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SendError {
-    /// The connection could not be made, or went away. The request may or may not have been carried out.
+    /// The connection failed or was lost. The peer may still have processed the request.
     Disconnected,
-    /// No response came in time; the connection was closed. The request may or may not have been carried out.
+    /// The request timed out and the connection was closed. The peer may still have processed the request.
     TimedOut,
 }
 
 /// A request to send.
 #[derive(Clone, Debug)]
 pub struct Outgoing {
-    /// The sender's own name for it.
+    /// A caller-chosen id, returned in the [`Completion`].
     pub tag: u64,
-    /// The version.
+    /// The API version.
     pub version: i16,
-    /// The message.
+    /// The request body.
     pub body: Box<RequestKind>,
-    /// Under which name it is sent; `None` for the node's own.
+    /// The client id to send; `None` uses the node's own.
     pub client_id: Option<StrBytes>,
 }
 
@@ -65,30 +67,30 @@ impl<B: Into<Box<RequestKind>>> From<(u64, i16, B)> for Outgoing {
     }
 }
 
-/// What became of a request.
+/// The outcome of a request.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Completion {
-    /// The channel that it went over.
+    /// The channel the request was sent on.
     pub channel: ChannelId,
-    /// The sender's own name for it.
+    /// The id the caller gave the request.
     pub tag: u64,
-    /// The response, or why there is none.
+    /// The response or the failure.
     pub result: Result<Box<ResponseKind>, SendError>,
 }
 
-/// How long a channel waits before it connects again, and for how long it tries.
+/// Reconnect backoff and connection timeout for a channel.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReconnectPolicy {
     /// `reconnect.backoff.ms`: the wait after the first failure.
     pub backoff: Span,
-    /// `reconnect.backoff.max.ms`: the longest wait; it doubles up to here, plus or minus a fifth by chance.
+    /// `reconnect.backoff.max.ms`: the backoff doubles up to this limit, with 20% jitter either way.
     pub backoff_max: Span,
-    /// `socket.connection.setup.timeout.ms`: how long an attempt may take.
+    /// `socket.connection.setup.timeout.ms`: the timeout for one connection attempt.
     pub setup_timeout: Span,
 }
 
 impl ReconnectPolicy {
-    /// What Kafka uses on a channel for this purpose. A fetcher has its own back-off above the channel.
+    /// Returns Kafka's settings for `purpose`. Fetchers apply their own backoff.
     pub fn of(purpose: Purpose) -> ReconnectPolicy {
         let (backoff, backoff_max) = match purpose {
             Purpose::Raft => (50, 500),
@@ -125,7 +127,7 @@ struct InFlight {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Link {
-    /// No connection, and none wanted before this instant.
+    /// Disconnected, and backing off until `retry_at`.
     Down {
         retry_at: Time,
     },
@@ -142,9 +144,9 @@ enum Link {
 struct Channel {
     endpoint: Endpoint,
     link: Link,
-    /// Failed attempts since the connection last stood.
+    /// Failures since the last successful connect.
     failures: u32,
-    /// Requests that wait for the connection.
+    /// Requests queued until the connection is up.
     waiting: VecDeque<Waiting>,
     /// Requests that were sent, oldest first. Kafka answers in order.
     in_flight: VecDeque<InFlight>,
@@ -158,13 +160,13 @@ pub struct Channels {
     by_conn: BTreeMap<ConnId, ChannelId>,
     completions: VecDeque<Completion>,
     last_correlation_id: i32,
-    /// Nothing is due before this instant. Responses do not move it, so it may be early; [`Channels::timeout`] then finds
-    /// nothing to do and moves it.
+    /// A lower bound on the next deadline. Responses do not update it, so it may fire early;
+    /// [`Channels::timeout`] then recomputes it.
     deadline: Time,
 }
 
 impl Channels {
-    /// No channel yet; requests will carry `client_id`.
+    /// Creates an empty set of channels whose requests carry `client_id`.
     pub fn new(client_id: StrBytes) -> Channels {
         Channels {
             client_id,
@@ -176,9 +178,10 @@ impl Channels {
         }
     }
 
-    /// Sends a request over the channel, or keeps it until the channel's connection stands. `endpoint` is where the node
-    /// listens; a channel whose node has moved drops its connection. After `timeout` without a response the request fails
-    /// and the connection is closed.
+    /// Sends a request, or queues it until the channel is connected.
+    ///
+    /// The channel reconnects if `endpoint` has changed. If no response arrives within `timeout`, the request
+    /// fails and the connection is closed.
     #[allow(clippy::too_many_arguments, reason = "a request, where it goes and how long it may take")]
     pub fn send(
         &mut self,
@@ -226,7 +229,7 @@ impl Channels {
         }
     }
 
-    /// A connection stands. False if it is none of ours.
+    /// Handles an established connection. Returns false if no channel owns `conn`.
     pub fn connected(&mut self, io: &mut Io<'_>, conn: ConnId) -> bool {
         let Some(&id) = self.by_conn.get(&conn) else { return false };
         let channel = self.channels.get_mut(&id).expect("a connection belongs to a channel");
@@ -241,14 +244,14 @@ impl Channels {
         true
     }
 
-    /// A connection is gone or could not be made. False if it is none of ours.
+    /// Handles a lost or failed connection. Returns false if no channel owns `conn`.
     pub fn closed(&mut self, now: Now, io: &mut Io<'_>, conn: ConnId) -> bool {
         let Some(id) = self.by_conn.remove(&conn) else { return false };
         self.fail(now, io, id, SendError::Disconnected);
         true
     }
 
-    /// A response arrived. False if the connection is none of ours.
+    /// Handles a response. Returns false if no channel owns `conn`.
     pub fn response(&mut self, now: Now, io: &mut Io<'_>, conn: ConnId, response: Response) -> bool {
         let Some(&id) = self.by_conn.get(&conn) else { return false };
         let channel = self.channels.get_mut(&id).expect("a connection belongs to a channel");
@@ -258,7 +261,7 @@ impl Channels {
                 channel.in_flight.pop_front();
                 self.completions.push_back(Completion { channel: id, tag, result: Ok(response.body) });
             }
-            // Not an answer to what we asked: nothing on this connection can be trusted any more.
+            // Unexpected correlation id: the connection can no longer be trusted.
             _ => {
                 io.close(conn);
                 self.by_conn.remove(&conn);
@@ -268,7 +271,7 @@ impl Channels {
         true
     }
 
-    /// Carries out what has become due.
+    /// Expires overdue requests and connection attempts, and reconnects after a backoff.
     pub fn timeout(&mut self, now: Now, io: &mut Io<'_>) {
         if now.mono < self.deadline {
             return;
@@ -311,8 +314,8 @@ impl Channels {
         self.deadline = self.channels.values().map(Channel::deadline).min().unwrap_or(Time::MAX);
     }
 
-    /// Closes a channel's connection, if there is one; requests in flight on it fail as disconnected. Requests that wait for
-    /// a connection go on waiting.
+    /// Closes a channel's connection, if any. In-flight requests fail as disconnected; queued requests stay
+    /// queued.
     pub fn disconnect(&mut self, io: &mut Io<'_>, id: ChannelId) {
         let Some(channel) = self.channels.get_mut(&id) else { return };
         if let Link::Up { conn } | Link::Connecting { conn, .. } = channel.link {
@@ -324,23 +327,23 @@ impl Channels {
             let result = Err(SendError::Disconnected);
             self.completions.push_back(Completion { channel: id, tag: sent, result });
         }
-        // Whoever still waits here wakes at once to connect again.
+        // Reconnect immediately if requests are still queued.
         if !channel.waiting.is_empty() {
             self.deadline = Time::ZERO;
         }
     }
 
-    /// What became of one more request.
+    /// Returns the next completed request.
     pub fn take_completion(&mut self) -> Option<Completion> {
         self.completions.pop_front()
     }
 
-    /// Whether [`Channels::take_completion`] has something.
+    /// Returns true if [`Channels::take_completion`] has a completion ready.
     pub fn have_completions(&self) -> bool {
         !self.completions.is_empty()
     }
 
-    /// When [`Channels::timeout`] has to be called, at the latest; [`Time::MAX`] for never.
+    /// The next time to call [`Channels::timeout`], or [`Time::MAX`] if there is none.
     pub fn deadline(&self) -> Time {
         self.deadline
     }
@@ -354,7 +357,7 @@ impl Channels {
         self.deadline = self.deadline.min(deadline);
     }
 
-    /// The channel's connection is gone: everything on it fails, and everything that waited for it.
+    /// Marks the channel as down and fails its in-flight and queued requests.
     fn fail(&mut self, now: Now, io: &mut Io<'_>, id: ChannelId, error: SendError) {
         let policy = ReconnectPolicy::of(id.purpose);
         let channel = self.channels.get_mut(&id).expect("a connection belongs to a channel");
@@ -382,8 +385,8 @@ impl Channel {
     }
 }
 
-/// The wait after `failures` earlier failures in a row: `first`, doubled each time up to `max`, plus or minus a fifth by
-/// chance so that nodes do not come back in step (KIP-144).
+/// Returns the backoff after `failures` consecutive failures. It doubles from `first` up to `max`, with 20%
+/// jitter either way so that nodes do not reconnect in lockstep (KIP-144).
 pub(crate) fn backoff(first: Span, max: Span, failures: u32, io: &mut Io<'_>) -> Span {
     let wait = first.times(1 << failures.min(20)).0.min(max.0);
     match wait / 5 {

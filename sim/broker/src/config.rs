@@ -1,4 +1,4 @@
-//! What a broker must know before it reads its disk.
+//! The broker's startup configuration.
 
 use std::collections::BTreeMap;
 
@@ -14,30 +14,30 @@ use crate::connections::{BROKER_PORT, CONTROLLER_PORT};
 pub struct BrokerConfig {
     /// `node.id`.
     pub node_id: NodeId,
-    /// The cluster's id. Nodes of another cluster are refused.
+    /// The cluster id. Nodes from other clusters are rejected.
     pub cluster_id: StrBytes,
     /// `controller.quorum.voters`: every voter's host, this node's included. All listen on port 9092 for clients and brokers
     /// and on port 9093 for the quorum.
     pub voters: BTreeMap<NodeId, StrBytes>,
     /// `broker.rack`.
     pub rack: Option<StrBytes>,
-    /// Kafka broker configs by name; what is missing has Kafka's default.
+    /// Kafka broker configs by name. Unset configs use Kafka's defaults.
     pub properties: BTreeMap<String, String>,
-    /// The users that may log in, with their passwords: with PLAIN to this broker, with SCRAM to a cluster that begins with
-    /// this node (`kafka-storage format --add-scram`).
+    /// User names and passwords. This broker accepts them for PLAIN. If it bootstraps the cluster, they also
+    /// become SCRAM credentials (`kafka-storage format --add-scram`).
     pub users: BTreeMap<String, String>,
-    /// The ACLs that a cluster begins with that begins with this node.
+    /// The initial ACLs, used if this node bootstraps the cluster.
     pub acls: Vec<Acl>,
-    /// The levels of features that a new cluster starts at, by name (`kafka-storage format --feature`); what is missing has
-    /// the newest level.
+    /// The initial feature levels of a new cluster, by name (`kafka-storage format --feature`). Unset
+    /// features use the latest level.
     pub features: BTreeMap<String, i16>,
 }
 
 impl BrokerConfig {
-    /// Where this node's broker listens.
+    /// Returns the endpoint of this node's broker listener.
     ///
     /// # Errors
-    /// [`OpenError::Config`] if it is not among the voters.
+    /// [`OpenError::Config`] if the node is not a voter.
     pub(crate) fn broker_endpoint(&self) -> Result<Endpoint, OpenError> {
         match self.voters.get(&self.node_id) {
             Some(host) => Ok(Endpoint::new(host.clone(), BROKER_PORT)),
@@ -48,16 +48,16 @@ impl BrokerConfig {
         }
     }
 
-    /// Where a voter's controller listens.
+    /// Returns the controller endpoint of each voter.
     pub(crate) fn controller_endpoints(&self) -> BTreeMap<NodeId, Endpoint> {
         let endpoint = |host: &StrBytes| Endpoint::new(host.clone(), CONTROLLER_PORT);
         self.voters.iter().map(|(&node, host)| (node, endpoint(host))).collect()
     }
 
-    /// The operator's properties, validated.
+    /// Parses and validates `properties`.
     ///
     /// # Errors
-    /// [`OpenError::Config`] names the first that is unknown or invalid.
+    /// [`OpenError::Config`] for the first unknown or invalid property.
     pub fn static_config(&self) -> Result<StaticConfig, OpenError> {
         let properties = self.properties.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         StaticConfig::parse(properties).map_err(|error| OpenError::Config {
@@ -72,10 +72,10 @@ impl BrokerConfig {
         })
     }
 
-    /// The chosen feature levels, validated.
+    /// Validates `features`.
     ///
     /// # Errors
-    /// [`OpenError::Config`] names the first that is unknown or out of range.
+    /// [`OpenError::Config`] for the first unknown feature or out-of-range level.
     pub fn bootstrap_features(&self) -> Result<BootstrapFeatures, OpenError> {
         let chosen = self.features.iter().map(|(name, level)| (name.as_str(), *level));
         BootstrapFeatures::new(chosen)

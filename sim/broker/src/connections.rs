@@ -1,7 +1,7 @@
-//! Connections that others opened to this node: one request in progress on each, answered in order.
+//! Inbound connections. Each processes one request at a time.
 //!
-//! Kafka's socket server stops reading from a connection while one of its requests is in progress, so that responses
-//! leave in the order of the requests. Here the later ones are held until the response is out.
+//! Kafka keeps responses in order by not reading from a connection while a request is in progress. Here,
+//! later requests are queued until the response is sent.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -16,16 +16,16 @@ pub const BROKER_PORT: u16 = 9092;
 /// The port of the listener for the quorum and for requests to the active controller.
 pub const CONTROLLER_PORT: u16 = 9093;
 
-/// A request whose turn has come.
+/// A request that is ready to be served.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Call {
-    /// Names the request.
+    /// Identifies the request.
     pub token: Token,
-    /// The port of ours that it came in on.
+    /// The local port the request arrived on.
     pub port: u16,
-    /// The caller's name for itself.
+    /// The client id from the request header.
     pub client_id: StrBytes,
-    /// The message.
+    /// The request body.
     pub body: Box<RequestKind>,
 }
 
@@ -35,15 +35,15 @@ struct Connection {
     /// The correlation id of the request in progress.
     in_progress: Option<i32>,
     held: VecDeque<Request>,
-    /// Until when nothing is read from it (KIP-219).
+    /// No requests are served before this time (KIP-219).
     muted_until: Option<Time>,
-    /// How far the client is known; `None` where everybody is trusted.
+    /// Authentication state; `None` on trusted listeners.
     session: Option<Box<Session>>,
-    /// What is to be done with the response to the request in progress.
+    /// Changes to apply to the current request's response.
     amendment: Option<Box<Amendment>>,
 }
 
-/// What is sent before a connection is closed: to which request, and what.
+/// A final response to send before closing a connection.
 type LastResponse = (Token, Box<ResponseKind>);
 
 /// All connections that this node accepted.
@@ -51,14 +51,14 @@ type LastResponse = (Token, Box<ResponseKind>);
 pub struct Connections {
     connections: BTreeMap<ConnId, Connection>,
     ready: VecDeque<Call>,
-    /// Connections that are to be closed at an instant, with the response to send before.
+    /// Scheduled closes, each with an optional final response.
     closing: BTreeMap<(Time, ConnId), Option<LastResponse>>,
-    /// Connections that nothing is read from until an instant.
+    /// Muted connections, ordered by unmute time.
     muted: BTreeSet<(Time, ConnId)>,
 }
 
 impl Connections {
-    /// A node connected to `port`.
+    /// Registers a connection accepted on `port`.
     pub(crate) fn accepted(&mut self, conn: ConnId, port: u16, session: Option<Session>) {
         let session = session.map(Box::new);
         self.connections.insert(
@@ -74,37 +74,36 @@ impl Connections {
         );
     }
 
-    /// How far a connection's client is known; `None` if it is trusted, or has gone.
+    /// Returns the connection's authentication state, or `None` if it is trusted or closed.
     pub(crate) fn session(&self, conn: ConnId) -> Option<&Session> {
         self.connections.get(&conn)?.session.as_deref()
     }
 
-    /// Lets the response to the request that `token` names be amended on its way out.
+    /// Registers changes to apply to the response for `token`.
     pub(crate) fn amend(&mut self, token: Token, amendment: Amendment) {
         let connection = self.connections.get_mut(&token.conn).expect("a request is served on a connection");
         assert_eq!(connection.in_progress, Some(token.correlation_id), "it has not been answered yet");
         connection.amendment = Some(Box::new(amendment));
     }
 
-    /// As [`Connections::session`], to change it.
     pub(crate) fn session_mut(&mut self, conn: ConnId) -> Option<&mut Session> {
         self.connections.get_mut(&conn)?.session.as_deref_mut()
     }
 
-    /// Lets the client wait until `at` and then closes the connection, perhaps with a response before; until then nothing that
-    /// it sends is looked at.
+    /// Closes the connection at `at`, sending `response` first if there is one. No further requests are
+    /// served in the meantime.
     pub(crate) fn close_at(&mut self, at: Time, token: Token, response: Option<ResponseKind>) {
         self.closing.insert((at, token.conn), response.map(|body| (token, Box::new(body))));
     }
 
-    /// When [`Connections::timeout`] has something to do; [`Time::MAX`] for never.
+    /// The next time to call [`Connections::timeout`], or [`Time::MAX`] if there is none.
     pub fn deadline(&self) -> Time {
         let closing = self.closing.first_key_value().map_or(Time::MAX, |((at, _), _)| *at);
         let muted = self.muted.first().map_or(Time::MAX, |(at, _)| *at);
         closing.min(muted)
     }
 
-    /// Lets no request of a connection take its turn before `until`.
+    /// Holds back the connection's requests until the given time.
     pub(crate) fn mute(&mut self, conn: ConnId, until: Time) {
         let Some(connection) = self.connections.get_mut(&conn) else { return };
         if connection.muted_until.is_none_or(|before| before < until) {
@@ -113,12 +112,12 @@ impl Connections {
         }
     }
 
-    /// Lets those have their turn again that were muted until now.
+    /// Resumes connections whose mute has expired.
     fn unmute(&mut self, now: Time) {
         while let Some((at, conn)) = self.muted.first().copied().filter(|(at, _)| *at <= now) {
             self.muted.pop_first();
             let Some(connection) = self.connections.get_mut(&conn) else { continue };
-            // It may have been muted for longer meanwhile.
+            // The mute may have been extended.
             if connection.muted_until == Some(at) {
                 connection.muted_until = None;
                 self.ready.extend(connection.next(conn));
@@ -126,7 +125,7 @@ impl Connections {
         }
     }
 
-    /// Closes what is to be closed by now, and goes on reading from what was muted until now.
+    /// Performs the closes and unmutes that are due.
     pub fn timeout(&mut self, now: Time, io: &mut Io<'_>) {
         while let Some(entry) = self.closing.first_entry().filter(|entry| entry.key().0 <= now) {
             let ((_, conn), response) = entry.remove_entry();
@@ -138,14 +137,14 @@ impl Connections {
         self.unmute(now);
     }
 
-    /// A connection is gone. False if it was not an accepted one.
+    /// Removes a closed connection. Returns false if it was not an inbound connection.
     pub fn closed(&mut self, conn: ConnId) -> bool {
         let was_ours = self.connections.remove(&conn).is_some();
         self.ready.retain(|call| call.token.conn != conn);
         was_ours
     }
 
-    /// A request arrived.
+    /// Queues an incoming request.
     pub fn request(&mut self, conn: ConnId, request: Request) {
         let Some(connection) = self.connections.get_mut(&conn) else { return };
         if connection.is_idle() {
@@ -155,24 +154,24 @@ impl Connections {
         }
     }
 
-    /// Whether no request waits for its turn that has come.
+    /// Returns true if no request is ready to be served.
     pub fn is_idle(&self) -> bool {
         self.ready.is_empty()
     }
 
-    /// The next request whose turn has come.
+    /// Returns the next request that is ready to be served.
     #[inline]
     pub fn next_call(&mut self) -> Option<Call> {
         self.ready.pop_front()
     }
 
-    /// Sends the response to the request that `token` names and lets the connection's next one take its turn. Dropped if the
-    /// connection has gone.
+    /// Sends the response for `token` and releases the connection's next request. Does nothing if the
+    /// connection is closed.
     pub fn respond(&mut self, io: &mut Io<'_>, token: Token, body: ResponseKind) {
         self.respond_boxed(io, token, Box::new(body));
     }
 
-    /// As [`Connections::respond`], for a response that has its box already.
+    /// Like [`Connections::respond`], for a response that is already boxed.
     pub fn respond_boxed(&mut self, io: &mut Io<'_>, token: Token, mut body: Box<ResponseKind>) {
         let Some(finished) = self.finish(token) else { return };
         if let Some(amendment) = finished.amendment {
@@ -185,8 +184,8 @@ impl Connections {
         io.respond(conn, Response { correlation_id, api_version, body });
     }
 
-    /// The request that `token` names is done and gets no response (Produce with `acks=0`). If parts of it were refused, only
-    /// the end of the connection can tell.
+    /// Completes a request without a response (Produce with `acks=0`). If any part was denied, closes the
+    /// connection, which is the only way to signal the error.
     pub fn no_response(&mut self, io: &mut Io<'_>, token: Token) {
         let amendment = self.finish(token).and_then(|finished| finished.amendment);
         if amendment.is_some_and(|amendment| amendment.refused.is_some()) {
@@ -194,14 +193,14 @@ impl Connections {
         }
     }
 
-    /// Closes a connection, and with it drops what it still owes.
+    /// Closes a connection and drops its pending requests.
     pub fn close(&mut self, io: &mut Io<'_>, conn: ConnId) {
         if self.closed(conn) {
             io.close(conn);
         }
     }
 
-    /// Closes every connection but those that came in on the quorum's listener.
+    /// Closes all connections except those on the controller listener.
     pub fn close_clients(&mut self, io: &mut Io<'_>) {
         self.connections.retain(|conn, connection| {
             if connection.port != CONTROLLER_PORT {
@@ -212,7 +211,7 @@ impl Connections {
         self.ready.retain(|call| call.port == CONTROLLER_PORT);
     }
 
-    /// Ends the request in progress; `None` if the connection has gone.
+    /// Completes the current request. Returns `None` if the connection is closed.
     fn finish(&mut self, token: Token) -> Option<Finished> {
         let connection = self.connections.get_mut(&token.conn)?;
         assert_eq!(
@@ -230,14 +229,14 @@ impl Connections {
     }
 }
 
-/// What is to be done with a response before it goes out.
+/// Adjustments to make to a response before it is sent.
 struct Finished {
     amendment: Option<Box<Amendment>>,
-    /// The port of the listener, if that is one for clients only.
+    /// The listener's port, if it is a client-only listener.
     clients_port: Option<u16>,
 }
 
-/// Tells clients of a listener of their own to come back to it: each broker has the same.
+/// Rewrites broker ports so that the client stays on its listener. All brokers use the same ports.
 fn advertise(port: u16, response: &mut ResponseKind) {
     let listener = i32::from(port);
     let replace = |port: &mut i32| {
@@ -263,12 +262,13 @@ fn advertise(port: u16, response: &mut ResponseKind) {
 }
 
 impl Connection {
-    /// Whether a request may take its turn at once. Then none is held: the next one is taken as soon as that may be.
+    /// Returns true if a request can start immediately. `held` is then empty, because held requests start as
+    /// early as possible.
     fn is_idle(&self) -> bool {
         self.in_progress.is_none() && self.muted_until.is_none()
     }
 
-    /// The next request that it holds, if its turn has come.
+    /// Starts the next held request, if the connection is idle.
     fn next(&mut self, conn: ConnId) -> Option<Call> {
         if !self.is_idle() {
             return None;

@@ -1,4 +1,7 @@
-//! The active controller on this node: decides, appends, replays, and answers once what it decided is committed.
+//! Runs the active controller while this node leads the quorum.
+//!
+//! Each decision is appended to the metadata log and replayed immediately. The response is sent once the
+//! records are committed.
 
 use std::collections::VecDeque;
 
@@ -14,18 +17,18 @@ use crate::mutations::Mutations;
 use crate::quorum::env;
 use crate::{Broker, Token};
 
-/// An answer that waits for the commit of what it rests on.
+/// A response held until the records it depends on are committed.
 #[derive(Clone, Debug)]
 struct Deferred {
-    /// The high watermark at which it may go.
+    /// The high watermark that releases the response.
     committed_at: Offset,
     token: Token,
     response: ResponseKind,
-    /// What to say if leadership is lost first.
+    /// The response to send if leadership is lost first.
     refusal: ResponseKind,
 }
 
-/// The active controller and the answers that it owes.
+/// The active controller and its deferred responses.
 #[derive(Clone, Debug)]
 pub(crate) struct ActiveController {
     controller: QuorumController,
@@ -37,20 +40,20 @@ pub(crate) struct ActiveController {
 }
 
 impl ActiveController {
-    /// The quorum epoch that it leads.
+    /// The quorum epoch this controller leads.
     pub fn epoch(&self) -> LeaderEpoch {
         self.epoch
     }
 
-    /// When it has something to do by itself; [`Time::MAX`] for never.
+    /// The next timer deadline, or [`Time::MAX`] if there is none.
     pub fn deadline(&self) -> Time {
         self.controller.poll_timeout().unwrap_or(Time::MAX)
     }
 }
 
 impl Broker {
-    /// Becomes the active controller if this node leads the quorum and has applied the log up to its own epoch's first
-    /// record: then everything before that is committed and applied, and nothing else has been appended.
+    /// Activates the controller if this node leads the quorum and has applied the first record of its epoch.
+    /// At that point all earlier records are committed and applied, and nothing else has been appended.
     pub(crate) fn maybe_activate(&mut self, now: Now, io: &mut Io<'_>) {
         let raft = &self.quorum.raft;
         let caught_up = |start: Offset| self.published.next_offset > start;
@@ -67,7 +70,7 @@ impl Broker {
         let epoch = raft.leader_and_epoch().1;
         let image = self.published.image.clone();
         let (controller, mut records) = QuorumController::activate(config, now.mono, image);
-        // Only a new cluster has something to begin with.
+        // Activation produces records only in a new cluster.
         if !records.is_empty() {
             records.extend(self.bootstrap_security(io));
         }
@@ -83,8 +86,8 @@ impl Broker {
         self.append_records(now, io, &records, true);
     }
 
-    /// Leadership is lost: what was not committed is forgotten, and whoever waits for it is told to ask the next
-    /// controller.
+    /// Handles loss of leadership: discards uncommitted state and fails deferred responses with
+    /// NOT_CONTROLLER.
     pub(crate) fn drop_controller(&mut self, io: &mut Io<'_>) {
         let Some(active) = self.controller.take() else { return };
         for Deferred { token, refusal, .. } in active.deferred {
@@ -92,7 +95,7 @@ impl Broker {
         }
     }
 
-    /// Lets the active controller decide a request.
+    /// Serves a request on the active controller.
     pub(crate) fn decide<R: ControllerRequest>(
         &mut self,
         now: Now,
@@ -134,7 +137,7 @@ impl Broker {
         self.commit_decisions(io);
     }
 
-    /// Lets the active controller do what is due.
+    /// Fires the active controller's expired timers.
     pub(crate) fn controller_timeout(&mut self, now: Now, io: &mut Io<'_>) {
         let Some(active) = &mut self.controller else { return };
         if active.deadline() <= now.mono {
@@ -144,7 +147,7 @@ impl Broker {
         }
     }
 
-    /// Sends the answers that rest on committed records only.
+    /// Sends the deferred responses whose records are now committed.
     pub(crate) fn commit_decisions(&mut self, io: &mut Io<'_>) {
         let Some(active) = &mut self.controller else { return };
         let committed = self.quorum.raft.high_watermark().unwrap_or(Offset::ZERO);
@@ -154,8 +157,9 @@ impl Broker {
         }
     }
 
-    /// Appends a decision's records and applies them to the controller. False if they were not appended: then either the
-    /// controller is gone because leadership is lost, or the decision is atomic and too large.
+    /// Appends a decision's records and replays them on the controller. Returns false if the append failed:
+    /// leadership was lost (which drops the controller), an atomic decision was too large, or the error was
+    /// fatal.
     fn append_records(
         &mut self,
         now: Now,
@@ -196,7 +200,7 @@ impl Broker {
     }
 }
 
-/// Appends in as many batches as it takes. Gives the offset of the last record.
+/// Appends `values` in as many batches as needed. Returns the offset of the last record.
 fn append_in_parts(
     raft: &mut Raft<MetadataLog>,
     env: &mut Env<'_>,
@@ -213,7 +217,6 @@ fn append_in_parts(
     }
 }
 
-/// The records' encodings.
 fn encode(records: &[MetadataRecord]) -> Vec<Bytes> {
     let encoded = records.iter().map(|record| {
         let mut out = Vec::new();
@@ -236,7 +239,7 @@ mod tests {
     use crate::BrokerConfig;
     use crate::testing::{Surroundings, at};
 
-    /// The only node of its cluster, with an active controller.
+    /// Starts a single-node cluster with an active controller.
     fn only_node(around: &mut Surroundings) -> Broker {
         let config = BrokerConfig {
             node_id: NodeId(0),

@@ -1,9 +1,9 @@
-//! A Kafka broker as a state machine without I/O: APIs, replication, purgatories.
+//! A Kafka broker, written as a state machine that does no I/O.
 //!
-//! - [`Broker`]: a combined node (broker and controller in one process), driven as [`trial_node::Node`] says;
-//! - [`BrokerConfig`]: what it must know before it starts;
-//! - [`connections`] and [`channel`]: requests that come in, requests that go out;
-//! - [`replica`]: partitions and their replication.
+//! - [`Broker`] is a combined broker and controller, driven through [`trial_node::Node`].
+//! - [`BrokerConfig`] is its startup configuration.
+//! - [`connections`] handles inbound requests, and [`channel`] outbound ones.
+//! - [`replica`] stores and replicates partitions.
 
 mod apis;
 mod broker;

@@ -1,5 +1,5 @@
-//! The broker's standing with the controller: registration, heartbeats, unfencing, controlled shutdown
-//! (`BrokerLifecycleManager`, KIP-631).
+//! Drives the broker's registration, heartbeats, unfencing and controlled shutdown (`BrokerLifecycleManager`,
+//! KIP-631).
 
 use trial_metadata::BrokerFeature;
 use trial_node::{Endpoint, Io, NodeId, Now, Offset, Span, Time};
@@ -9,64 +9,63 @@ use trial_wire::{RequestKind, ResponseKind, StrBytes, Uuid};
 
 use crate::channel::backoff;
 
-/// The wait before the first repetition after a failure.
+/// The initial retry backoff.
 const RESEND_BACKOFF: Span = Span::from_millis(100);
-/// The wait between heartbeats until the broker has caught up with the metadata.
+/// The heartbeat interval while catching up with the metadata log.
 const CATCH_UP_INTERVAL: Span = Span::from_millis(10);
 /// The wait before the second heartbeat of a controlled shutdown.
 const SHUTDOWN_INTERVAL: Span = Span::from_millis(50);
 
-/// What the broker is to the cluster (`BrokerState`).
+/// The broker's lifecycle state (`BrokerState` in Kafka).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BrokerState {
-    /// It registers and catches up with the metadata.
+    /// Registering and catching up with the metadata log.
     Starting,
-    /// It has caught up and waits to be unfenced.
+    /// Caught up and waiting to be unfenced.
     Recovery,
-    /// It serves.
+    /// Serving clients.
     Running,
-    /// It asked the controller to move its leaderships away.
+    /// Waiting for the controller to move leadership to other brokers.
     PendingControlledShutdown,
-    /// It stops.
+    /// Stopping.
     ShuttingDown,
 }
 
-/// Something that the rest of the broker has to act on.
+/// A lifecycle transition that the broker must act on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LifecycleEvent {
-    /// The broker has a new broker epoch.
+    /// Registration succeeded.
     Registered {
-        /// The epoch.
+        /// The new broker epoch.
         broker_epoch: i64,
     },
-    /// The controller says that the broker's metadata is recent, for the first time since the start.
+    /// The controller confirmed that the broker has caught up with the metadata log. Emitted once.
     CaughtUp,
-    /// The controller has unfenced the broker for the first time since the start.
+    /// The controller unfenced the broker. Emitted only the first time.
     Unfenced,
-    /// The controlled shutdown is over, or there is nothing to wait for: the broker stops.
+    /// The broker can stop: controlled shutdown has finished or was not needed.
     ShutDown,
 }
 
-/// What the broker tells the controller about itself.
+/// The details a broker sends when it registers.
 #[derive(Clone, Debug)]
 pub struct Identity {
     /// `node.id`.
     pub node_id: NodeId,
-    /// The cluster's id.
     pub cluster_id: StrBytes,
-    /// The ids of the log directories that can be used (KIP-858).
+    /// The ids of the online log directories (KIP-858).
     pub log_dirs: Vec<Uuid>,
-    /// The broker epoch of the last run if it was shut down in order, else −1 (KIP-966).
+    /// The previous broker epoch after a clean shutdown, otherwise −1 (KIP-966).
     pub previous_broker_epoch: i64,
-    /// Where clients and brokers reach it.
+    /// The advertised broker endpoint.
     pub endpoint: Endpoint,
     /// `broker.rack`.
     pub rack: Option<StrBytes>,
-    /// The features that it supports.
+    /// The supported features.
     pub features: Vec<BrokerFeature>,
 }
 
-/// The periods of the protocol.
+/// Lifecycle intervals and timeouts.
 #[derive(Clone, Copy, Debug)]
 pub struct LifecycleConfig {
     /// `broker.heartbeat.interval.ms`.
@@ -79,7 +78,7 @@ pub struct LifecycleConfig {
     pub log_dir_failure_timeout: Span,
 }
 
-/// See the module's documentation. One request is in flight at a time.
+/// The lifecycle state machine. It keeps at most one request in flight.
 #[derive(Clone, Debug)]
 pub struct Lifecycle {
     identity: Identity,
@@ -94,19 +93,20 @@ pub struct Lifecycle {
     communicate_at_once: bool,
     failed_attempts: u32,
     got_shutdown_response: bool,
-    /// By then the first registration must have succeeded.
+    /// The deadline for the first successful registration.
     registration_deadline: Time,
-    /// The log directories that have failed since the start, in this order: every heartbeat names them (KIP-858).
+    /// Failed log directories, in order of failure. Every heartbeat lists them (KIP-858).
     offline_log_dirs: Vec<Uuid>,
-    /// How many of them the controller knows of, and how many the heartbeat in flight names.
+    /// The number of failures the controller has acknowledged. `offline_told` is the number in the latest
+    /// heartbeat.
     offline_known: usize,
     offline_told: usize,
-    /// By then it must know of all.
+    /// The deadline for the controller to acknowledge all failures.
     directory_failure_deadline: Time,
 }
 
 impl Lifecycle {
-    /// A broker that has just started; registers at once.
+    /// Creates the state machine for a starting broker, which registers immediately.
     pub fn new(identity: Identity, config: LifecycleConfig, now: Now, io: &mut Io<'_>) -> Lifecycle {
         Lifecycle {
             identity,
@@ -129,7 +129,6 @@ impl Lifecycle {
         }
     }
 
-    /// What the broker is to the cluster.
     pub fn state(&self) -> BrokerState {
         self.state
     }
@@ -139,13 +138,13 @@ impl Lifecycle {
         self.broker_epoch
     }
 
-    /// Whether the first registration did not succeed in time; the broker must stop.
+    /// Returns true if the first registration timed out. The broker must then halt.
     pub fn registration_timed_out(&self, now: Now) -> bool {
         self.registration_deadline <= now.mono && self.state != BrokerState::ShuttingDown
     }
 
-    /// A log directory has failed. The controller is told at once, or as soon as the broker is registered. The nil id is that of
-    /// a directory that could not be read: it was not registered.
+    /// Reports a failed log directory to the controller, as soon as the broker is registered. A nil id is
+    /// ignored: that directory was unreadable at startup and never registered.
     pub fn directory_failed(&mut self, now: Now, id: Uuid) {
         if id.is_nil() || !self.identity.log_dirs.contains(&id) {
             return;
@@ -159,14 +158,14 @@ impl Lifecycle {
         }
     }
 
-    /// Whether the controller has not heard in time of a log directory that has failed; the broker must stop, for it would be
-    /// taken for the leader of what it does not serve.
+    /// Returns true if a directory failure was not acknowledged in time. The broker must then halt, or it
+    /// would remain leader of partitions it cannot serve.
     pub fn directory_failure_timed_out(&self, now: Now) -> bool {
         self.directory_failure_deadline <= now.mono && self.state != BrokerState::ShuttingDown
     }
 
-    /// The next request to the controller, with the broker's metadata being applied up to `metadata_offset` (the offset of the
-    /// last applied record).
+    /// Returns the next registration or heartbeat, if one is due. `metadata_offset` is the offset of the last
+    /// applied metadata record.
     #[inline]
     pub fn poll_request(&mut self, now: Now, metadata_offset: Offset) -> Option<RequestKind> {
         if self.in_flight || now.mono < self.next_communication || self.state == BrokerState::ShuttingDown {
@@ -182,7 +181,7 @@ impl Lifecycle {
         if self.registered { self.heartbeat(metadata_offset) } else { self.registration() }
     }
 
-    /// The controller's answer, or `None` if there was none in time.
+    /// Handles the controller's response; `None` means the request timed out.
     pub fn handle_response(
         &mut self,
         now: Now,
@@ -222,13 +221,13 @@ impl Lifecycle {
         }
     }
 
-    /// The broker is ready to serve as soon as the controller lets it.
+    /// Asks the controller to unfence the broker.
     pub fn set_ready_to_unfence(&mut self, now: Now) {
         self.ready_to_unfence = true;
         self.communicate_now(now);
     }
 
-    /// Begins the controlled shutdown. A broker that does not serve has nothing to hand over and stops at once.
+    /// Begins a controlled shutdown. A broker that is not yet running leads nothing, so it stops immediately.
     pub fn begin_controlled_shutdown(&mut self, now: Now) -> Option<LifecycleEvent> {
         match self.state {
             BrokerState::Running => {
@@ -244,12 +243,12 @@ impl Lifecycle {
         }
     }
 
-    /// The broker stops: nothing more is sent.
+    /// Stops sending requests.
     pub fn stop(&mut self) {
         self.state = BrokerState::ShuttingDown;
     }
 
-    /// When something is due; [`Time::MAX`] for never.
+    /// The next timer deadline, or [`Time::MAX`] if there is none.
     pub fn deadline(&self) -> Time {
         if self.state == BrokerState::ShuttingDown {
             return Time::MAX;
@@ -301,7 +300,7 @@ impl Lifecycle {
         }
     }
 
-    /// Lets the next request go at once, or right after the one in flight.
+    /// Sends the next request immediately, or right after the one in flight.
     fn communicate_now(&mut self, now: Now) {
         if self.in_flight {
             self.communicate_at_once = true;
@@ -355,7 +354,7 @@ impl Lifecycle {
     }
 }
 
-/// A random (version 4) id.
+/// Generates a version 4 UUID.
 pub(crate) fn random_uuid(io: &mut Io<'_>) -> Uuid {
     let mut bytes = [0; 16];
     io.rng.fill(&mut bytes);
@@ -483,7 +482,7 @@ mod tests {
         let mut test = Test::running();
         let failed = Uuid::from_u128(10);
         assert!(test.heartbeat(2_500).offline_log_dirs.is_empty());
-        // While a heartbeat without it is in flight.
+        // The directory fails while a heartbeat is in flight.
         test.lifecycle.directory_failed(at(2_501), failed);
         test.answer(2_502, alive(true, false, false));
         assert_eq!(test.lifecycle.deadline(), at(2_502).mono, "the next goes at once");
@@ -493,7 +492,7 @@ mod tests {
         test.answer(2_503, alive(true, false, false));
         assert!(!test.lifecycle.directory_failure_timed_out(at(99_999)));
         assert_eq!(test.heartbeat(4_503).offline_log_dirs, [failed], "every heartbeat names it");
-        // What was not registered is nobody's business.
+        // Unregistered directories are not reported.
         test.lifecycle.directory_failed(at(4_504), Uuid::nil());
         assert!(!test.lifecycle.directory_failure_timed_out(at(99_999)));
     }

@@ -1,5 +1,5 @@
-//! Applies what the quorum has committed, tells the rest of the broker what changed, and writes snapshots
-//! (`MetadataLoader`, `SnapshotGenerator`).
+//! Applies committed metadata records, publishes the changes to the rest of the broker, and writes snapshots
+//! (`MetadataLoader` and `SnapshotGenerator` in Kafka).
 
 use bytes::{Bytes, BytesMut};
 use trial_metadata::{ConfigResource, MetadataDelta, MetadataImage, MetadataRecord};
@@ -12,32 +12,31 @@ use trial_wire::{Batch, BatchBuilder, Batches, Compression};
 use crate::Broker;
 use crate::broker::cleaner_keys_max;
 
-/// How much of the log is read at a time, in bytes.
+/// Bytes to read from the log at a time.
 const READ_BYTES: u32 = 1 << 20;
-/// The most that the records of one batch may expand to, in bytes.
+/// The maximum decompressed size of a batch, in bytes.
 const BATCH_BYTES_MAX: usize = 64 << 20;
-/// How many records go into one batch of a snapshot.
+/// Records per snapshot batch.
 const SNAPSHOT_BATCH_RECORDS: usize = 1_000;
 
-/// When the next snapshot is due.
+/// Tracks when the next snapshot is due.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct SnapshotDue {
-    /// Bytes of batches applied since the last one.
+    /// Bytes applied since the last snapshot.
     bytes: u64,
-    /// When the last one was made or loaded, or the node started.
+    /// The time the last snapshot was written or loaded; initially the node's start time.
     since: Time,
     /// The timestamp of the last batch, ms since the epoch.
     last_timestamp: i64,
 }
 
 impl SnapshotDue {
-    /// Counting begins.
     pub fn new(now: Now) -> SnapshotDue {
         SnapshotDue { bytes: 0, since: now.mono, last_timestamp: 0 }
     }
 }
 
-/// The metadata log holds what no controller has written.
+/// The metadata log is corrupt or unreadable.
 #[derive(Debug, thiserror::Error)]
 enum LoadError {
     #[error(transparent)]
@@ -53,7 +52,7 @@ enum LoadError {
 }
 
 impl Broker {
-    /// Applies what is committed and not yet applied.
+    /// Applies newly committed records.
     pub(crate) fn publish(&mut self, now: Now, io: &mut Io<'_>) {
         let mut delta = MetadataDelta::default();
         let loaded = self.load(now, io, &mut delta);
@@ -89,8 +88,8 @@ impl Broker {
         Ok(())
     }
 
-    /// Replaces the image by a snapshot's. Everything in the old image or the new one may have changed; every config counts
-    /// as changed with the cluster-wide defaults.
+    /// Replaces the image with a snapshot. Everything in either image is treated as changed; marking the
+    /// cluster-wide defaults covers all configs.
     fn load_snapshot(
         &mut self,
         now: Now,
@@ -143,9 +142,10 @@ impl Broker {
         }
     }
 
-    /// The controller says that this process's own registration has been applied here, and so everything that was decided
-    /// while the broker was away. Only now are replicas loaded: by older metadata it might lead what it must not lead,
-    /// with a log that lost its end.
+    /// Loads the replicas once the controller confirms that the broker has caught up.
+    ///
+    /// By then the broker has applied its own registration and every change made while it was down. With
+    /// older metadata, it could wrongly act as leader with a log that has lost its tail.
     pub(crate) fn start_replicas(&mut self, now: Now, io: &mut Io<'_>) {
         self.caught_up = true;
         let everything = self.published.everything();
@@ -156,7 +156,7 @@ impl Broker {
         self.lifecycle.set_ready_to_unfence(now);
     }
 
-    /// Traces whether the controller lets this very process serve.
+    /// Emits a trace event when this incarnation of the broker is fenced or unfenced.
     fn registration_changed(&mut self, io: &mut Io<'_>) {
         let own = self.published.image.broker(self.config.node_id);
         let epoch = self.lifecycle.broker_epoch();
@@ -181,7 +181,7 @@ impl Broker {
         let content = snapshot(&records, id.epoch, last_timestamp);
         let raft = &mut self.quorum.raft;
         let done = match raft.create_snapshot(io.disk, id, content) {
-            // After a crash the log may go back to before the newest snapshot, and be no longer than that.
+            // After a crash the log can fall behind the latest snapshot, which makes this one stale.
             Ok(()) | Err(SnapshotError::Stale { .. }) => {
                 raft.clean_up_to_latest_snapshot(io.disk).map_err(SnapshotError::from)
             }
@@ -192,7 +192,7 @@ impl Broker {
     }
 }
 
-/// Applies a batch's records; control records are not the image's business.
+/// Applies a batch to the image, skipping control batches.
 fn replay(batch: &Batch, image: &mut MetadataImage, delta: &mut MetadataDelta) -> Result<(), LoadError> {
     if batch.header().is_control() {
         return Ok(());
@@ -206,7 +206,7 @@ fn replay(batch: &Batch, image: &mut MetadataImage, delta: &mut MetadataDelta) -
     Ok(())
 }
 
-/// A snapshot's content (KIP-630): a header, the records in batches, a footer, with offsets of its own from 0 on.
+/// Encodes a snapshot (KIP-630): header, record batches and footer, with offsets starting at 0.
 fn snapshot(records: &[MetadataRecord], epoch: LeaderEpoch, last_timestamp: i64) -> Bytes {
     let mut out = BytesMut::new();
     let header = SnapshotHeaderRecord::default().with_last_contained_log_timestamp(last_timestamp);

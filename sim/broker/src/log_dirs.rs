@@ -1,4 +1,4 @@
-//! The log directories at the start of the process: whose they are, and which can be used.
+//! Opens the log directories at startup: formats new ones, checks ownership and detects failures.
 
 use trial_node::path_in;
 use trial_node::{Io, OpenError};
@@ -10,11 +10,11 @@ use crate::BrokerConfig;
 use crate::lifecycle::random_uuid;
 use crate::replica::{FoundDirectory, LogDirectory, as_disk_error};
 
-/// Reads whose the directories are; makes empty ones ours, as `kafka-storage format` does. One that the disk fails for is
-/// offline, unless it is the first: the metadata log is there.
+/// Checks that each directory belongs to this node, and formats empty ones like `kafka-storage format`. A
+/// disk error takes a directory offline, except for the first, which holds the metadata log.
 ///
 /// # Errors
-/// [`OpenError`] if the first directory cannot be used, or any is another node's.
+/// [`OpenError`] if the first directory is unusable, or any directory belongs to another node.
 pub(crate) fn open(
     config: &BrokerConfig,
     effective: &trial_metadata::BrokerConfig,
@@ -33,8 +33,8 @@ pub(crate) fn open(
     Ok(directories)
 }
 
-/// The broker epoch of the last run if it was shut down in order, as every directory must say; else −1 (KIP-966). An empty
-/// directory in the place of one that was lost does not say so.
+/// Returns the previous broker epoch if every directory records the same clean shutdown, otherwise −1
+/// (KIP-966). An empty replacement directory has no such record.
 pub(crate) fn previous_broker_epoch(directories: &[LogDirectory]) -> i64 {
     let mut epochs = directories.iter().map(|directory| directory.found.as_ref().ok()?.clean_shutdown);
     match epochs.next().flatten() {
@@ -61,8 +61,8 @@ fn format_or_check(config: &BrokerConfig, io: &mut Io<'_>, dir: &str) -> Result<
             meta.directory_id
         }
     };
-    // A process that was still there when its directory was emptied may have left the marker as the last thing that it did: it
-    // says nothing of what is there now.
+    // If the directory was wiped under a running broker, that broker may still have written the marker on
+    // exit. Such a marker cannot be trusted.
     let clean_shutdown = take_clean_shutdown(io.disk, dir)?.filter(|_| !is_new);
     Ok(FoundDirectory { id, clean_shutdown })
 }
@@ -112,7 +112,7 @@ mod tests {
         let published = Published::new(config.node_id, static_config.clone());
         let effective =
             trial_metadata::BrokerConfig::resolve(&static_config, &published.image, config.node_id);
-        // What is lost before the next start, and the epoch that it then says.
+        // The file lost before the restart, and the expected epoch.
         let log = "b/orders-0/00000000000000000005.log";
         let cases = [
             (None, 7),

@@ -1,4 +1,4 @@
-//! The metadata partition's log on this node's disk, as the quorum wants it (`KafkaMetadataLog`).
+//! Adapts the on-disk metadata log to the interface Raft needs (`KafkaMetadataLog` in Kafka).
 
 use bytes::Bytes;
 use trial_node::{Disk, LeaderEpoch, Offset, OpenError};
@@ -15,7 +15,7 @@ pub(crate) struct MetadataLog {
 }
 
 impl MetadataLog {
-    /// Opens or creates the log. Everything in it is checked, whether or not the last shutdown was in order.
+    /// Opens or creates the log. Always runs full recovery, even after a clean shutdown.
     pub fn open(
         disk: &mut dyn Disk,
         folder: &str,
@@ -34,7 +34,7 @@ impl MetadataLog {
         Ok((MetadataLog { log }, report))
     }
 
-    /// The log itself, for observers.
+    /// The underlying log, for observers.
     pub fn unified(&self) -> &UnifiedLog {
         &self.log
     }

@@ -1,10 +1,10 @@
-//! How many partitions clients may have created and deleted, counted by the active controller (`controller_mutation_rate`,
-//! KIP-599).
+//! Limits how fast clients can create and delete partitions (`controller_mutation_rate`, KIP-599).
 //!
-//! Each client that has such a quota has a bucket of tokens, which fills at the quota's rate up to what
-//! `controller.quota.window.num` windows give. A decision takes one for each partition. As long as the bucket owes tokens, newer
-//! versions of requests are refused with THROTTLING_QUOTA_EXCEEDED, and their clients try again; older ones do not know that
-//! error, and are carried out all the same. Both wait.
+//! The active controller keeps a token bucket for each client with a quota. The bucket refills at the quota
+//! rate and holds `controller.quota.window.num` windows' worth of tokens. Each partition costs one token.
+//!
+//! While the balance is negative, newer request versions fail with THROTTLING_QUOTA_EXCEEDED and the client
+//! retries. Older versions lack that error, so they succeed. The client is throttled in both cases.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ use trial_node::{Now, Time};
 
 use crate::quotas::Windows;
 
-/// A billion of them are one partition.
+/// A token balance, in billionths of a partition.
 type Tokens = i128;
 
 #[derive(Clone, Copy, Debug)]
@@ -23,18 +23,18 @@ struct Bucket {
     filled_at_ms: u64,
 }
 
-/// The buckets of all clients, as long as this node is the active controller.
+/// Token buckets for all clients. Dropped when this node stops being the active controller.
 #[derive(Clone, Debug)]
 pub(crate) struct Mutations {
     windows: Windows,
     buckets: BTreeMap<QuotaClient, Bucket>,
 }
 
-/// What a request may take of its client's bucket; of nobody's if the client has no quota.
+/// One request's access to its client's bucket. Unlimited if the client has no quota.
 #[derive(Debug)]
 pub(crate) struct MutationQuota<'a> {
     bucket: Option<(&'a mut Bucket, QuotaValue)>,
-    /// Whether the request's version knows THROTTLING_QUOTA_EXCEEDED.
+    /// True if the request version supports THROTTLING_QUOTA_EXCEEDED.
     strict: bool,
     throttle_ms: u64,
 }
@@ -46,7 +46,7 @@ impl Mutations {
         Mutations { windows, buckets: BTreeMap::new() }
     }
 
-    /// What a request of this client may take.
+    /// Refills the client's bucket and borrows it for one request.
     pub fn quota(
         &mut self,
         now: Now,
@@ -70,7 +70,7 @@ impl Mutations {
 }
 
 impl MutationQuota<'_> {
-    /// Takes the tokens for so many partitions; false if that is refused.
+    /// Charges for `partitions` partitions. Returns false if the mutation is rejected.
     pub fn accepts(&mut self, partitions: usize) -> bool {
         let Some((bucket, quota)) = &mut self.bucket else { return true };
         let accepted = !self.strict || bucket.tokens >= 0;
@@ -78,14 +78,14 @@ impl MutationQuota<'_> {
             bucket.tokens -= 1_000_000_000 * partitions as Tokens;
         }
         if bucket.tokens < 0 && !(self.strict && accepted) {
-            // One that is strict is let through as long as nothing is owed.
+            // A strict request is throttled only when it is rejected.
             let rate = Tokens::from(quota.millionths());
             self.throttle_ms = u64::try_from((-2 * bucket.tokens + rate) / (2 * rate)).unwrap_or(u64::MAX);
         }
         accepted
     }
 
-    /// For how long the client is to wait, in milliseconds, as the response tells it.
+    /// The throttle time to report in the response.
     pub fn throttle_time_ms(&self) -> i32 {
         i32::try_from(self.throttle_ms).unwrap_or(i32::MAX)
     }
@@ -103,7 +103,7 @@ mod tests {
         let mut mutations =
             Mutations { windows: Windows { num: 11, size_ms: 1000 }, buckets: BTreeMap::new() };
         let client = || Some(((None, Some(StrBytes::from_static_str("c"))), QuotaValue::from_wire(2.0)));
-        // 11 windows of two a second.
+        // The burst is 11 windows at two partitions per second.
         let mut quota = mutations.quota(at(5), client(), true);
         assert!(quota.accepts(20) && quota.accepts(12));
         assert_eq!(quota.throttle_time_ms(), 0);

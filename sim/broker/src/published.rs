@@ -1,4 +1,4 @@
-//! The cluster's metadata as this broker has applied it.
+//! The broker's view of the committed cluster metadata.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,22 +15,20 @@ use crate::replica::{BrokerState, ClusterMetadata, MetadataChanges, PartitionSta
 /// The name of the listener that clients and brokers use.
 pub(crate) const LISTENER: &str = "PLAINTEXT";
 
-/// A prefix of the metadata log, applied.
+/// The result of applying a prefix of the metadata log.
 #[derive(Clone, Debug)]
 pub(crate) struct Published {
     node_id: NodeId,
     static_config: Arc<StaticConfig>,
-    /// What the prefix amounts to.
     pub image: MetadataImage,
-    /// The offset after the prefix's last record.
+    /// The offset of the next record to apply.
     pub next_offset: Offset,
-    /// The epoch of the prefix's last batch.
+    /// The epoch of the last applied batch.
     pub last_epoch: LeaderEpoch,
     endpoints: BTreeMap<NodeId, Endpoint>,
 }
 
 impl Published {
-    /// Nothing is applied yet.
     pub fn new(node_id: NodeId, static_config: Arc<StaticConfig>) -> Published {
         Published {
             node_id,
@@ -42,7 +40,8 @@ impl Published {
         }
     }
 
-    /// Takes over the brokers of `delta`, which the image already has, and says what of it concerns replication.
+    /// Refreshes the cached endpoints and returns the changes that affect replication. `delta` must already
+    /// be applied to the image.
     pub fn changes(&mut self, delta: &MetadataDelta) -> MetadataChanges {
         for &broker in &delta.brokers {
             match self.image.broker(broker).and_then(endpoint_of) {
@@ -72,7 +71,7 @@ impl Published {
         }
     }
 
-    /// Everything that there is, as if it had just come into being.
+    /// Reports every partition as new.
     pub fn everything(&self) -> MetadataChanges {
         let topics = self.image.topics().values();
         let partitions = topics.flat_map(|topic| {
@@ -82,7 +81,7 @@ impl Published {
         MetadataChanges { partitions: partitions.collect(), ..MetadataChanges::default() }
     }
 
-    /// Where a registered broker listens.
+    /// The endpoint of a registered broker.
     pub fn endpoint(&self, node: NodeId) -> Option<&Endpoint> {
         self.endpoints.get(&node)
     }

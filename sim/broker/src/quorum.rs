@@ -1,4 +1,4 @@
-//! This node's part in the KRaft quorum: routes the quorum's requests, carries out what raft wants done.
+//! Connects Raft to the rest of the broker: passes in KRaft requests and executes Raft's outputs.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use crate::channel::{ChannelId, Completion, Purpose};
 use crate::metadata_log::{FOLDER, MetadataLog};
 use crate::{Broker, BrokerConfig, Token};
 
-/// Raft, who waits for its answers, and where its peers are.
+/// The Raft state machine, its pending requests and the voters' endpoints.
 #[derive(Clone, Debug)]
 pub(crate) struct Quorum {
     pub raft: Raft<MetadataLog>,
@@ -21,7 +21,7 @@ pub(crate) struct Quorum {
 }
 
 impl Quorum {
-    /// Rebuilds the member from the metadata log in `log_dir`.
+    /// Restores the Raft state from the metadata log in `log_dir`.
     pub fn open(
         config: &BrokerConfig,
         effective: &trial_metadata::BrokerConfig,
@@ -52,7 +52,7 @@ impl Quorum {
         Ok(Quorum { raft, endpoints, waiting: BTreeMap::new() })
     }
 
-    /// Every voter with where its controller listens.
+    /// Each voter and its controller endpoint.
     pub fn controllers(&self) -> impl Iterator<Item = (NodeId, &Endpoint)> {
         self.endpoints.iter().map(|(node, endpoint)| (*node, endpoint))
     }
@@ -62,13 +62,13 @@ impl Quorum {
         self.raft.leader_and_epoch().0
     }
 
-    /// Where the leader's controller listens.
+    /// The leader and its controller endpoint, if known.
     pub fn leader_endpoint(&self) -> Option<(NodeId, &Endpoint)> {
         let leader = self.leader()?;
         Some((leader, self.endpoints.get(&leader)?))
     }
 
-    /// A connection that we accepted is gone.
+    /// Cancels the pending request of a closed inbound connection.
     pub fn closed(&mut self, conn: ConnId) {
         if self.waiting.remove(&conn).is_some() {
             self.raft.cancel_request(RequestToken(conn.0));
@@ -76,7 +76,7 @@ impl Quorum {
     }
 }
 
-/// Raft's view of a call's surroundings.
+/// Builds the context for a call into Raft.
 pub(crate) fn env<'a>(now: Now, io: &'a mut Io<'_>) -> Env<'a> {
     Env { now, disk: &mut *io.disk, rng: &mut *io.rng }
 }
@@ -90,7 +90,7 @@ impl Broker {
         self.fail_on_error(done);
     }
 
-    /// Hands the fate of one of raft's requests to it.
+    /// Passes Raft the outcome of a request it sent.
     pub(crate) fn raft_completion(&mut self, now: Now, io: &mut Io<'_>, completion: Completion) {
         let id = RequestId(completion.tag);
         let raft = &mut self.quorum.raft;
@@ -101,7 +101,7 @@ impl Broker {
         self.fail_on_error(done);
     }
 
-    /// Does what raft wants done.
+    /// Executes one Raft output.
     pub(crate) fn raft_output(&mut self, now: Now, io: &mut Io<'_>, output: Output) {
         match output {
             Output::Request { to, id, api_version, body } => {

@@ -1,8 +1,8 @@
-//! How much clients use of their quotas, and for how long they have to wait if that is too much (KIP-13, KIP-219).
+//! Tracks quota usage and throttles clients that exceed their quota (KIP-13, KIP-219).
 //!
-//! As in Kafka, use is counted in samples of `quota.window.size.seconds`, of which the newest `quota.window.num` count. All is
-//! computed in whole numbers. A client over its quota gets its answer at once, which says how long it has to wait; for so long
-//! nothing is read from its connection.
+//! As in Kafka, usage is averaged over the last `quota.window.num` samples of `quota.window.size.seconds`
+//! each. All arithmetic uses integers. A client over its quota gets an immediate response with the throttle
+//! time, and its connection is muted for that long.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -17,23 +17,24 @@ use crate::connections::CONTROLLER_PORT;
 use crate::security::Session;
 use crate::{Broker, Token};
 
-/// The name of whoever is not authenticated.
+/// The user name of unauthenticated clients.
 const ANONYMOUS: &str = "ANONYMOUS";
 
-/// Stands after the length of a user's name, which the name and a client id follow: either may have any characters.
+/// Ends the length prefix in a forwarded client id: the user name's length, this separator, the user name,
+/// the client id. The length is needed because both names can contain any character.
 const FORWARDED: char = '\n';
 
-/// The windows over which use is averaged.
+/// The sample windows that usage is averaged over.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Windows {
-    /// How many count.
+    /// The number of windows.
     pub num: u64,
-    /// How long each is, in milliseconds.
+    /// The length of each window.
     pub size_ms: u64,
 }
 
 impl Windows {
-    /// From the configs, which are validated to be positive.
+    /// Both configs have been validated as positive.
     pub fn new(num: i32, size_seconds: i32) -> Windows {
         Windows { num: u64::from(num.unsigned_abs()), size_ms: 1000 * u64::from(size_seconds.unsigned_abs()) }
     }
@@ -46,7 +47,7 @@ struct Sample {
     sum: i64,
 }
 
-/// Use over a sliding window (`Rate` and `SampledStat` in Kafka's source).
+/// Usage over a sliding window (`Rate` and `SampledStat` in Kafka).
 #[derive(Clone, Debug, Default)]
 struct Rate {
     /// Oldest first.
@@ -54,7 +55,7 @@ struct Rate {
 }
 
 impl Rate {
-    /// Counts `amount`, which is negative to take back what was counted before.
+    /// Records `amount`. A negative amount undoes earlier usage.
     fn record(&mut self, windows: Windows, now_ms: u64, amount: i64) {
         match self.samples.back_mut() {
             Some(sample) if now_ms - sample.start_ms < windows.size_ms => {
@@ -66,7 +67,7 @@ impl Rate {
         self.forget(windows, now_ms);
     }
 
-    /// A sample of which a part lies within the window counts whole.
+    /// Drops expired samples. A sample that overlaps the window counts in full.
     fn forget(&mut self, windows: Windows, now_ms: u64) {
         let oldest_ms = windows.num * windows.size_ms;
         while self.samples.front().is_some_and(|sample| now_ms - sample.last_ms >= oldest_ms) {
@@ -74,38 +75,39 @@ impl Rate {
         }
     }
 
-    /// How long the window is, in milliseconds: since the oldest sample, but never less than all windows but one.
+    /// The time since the oldest sample, padded to at least `num - 1` windows.
     fn window_ms(&self, windows: Windows, now_ms: u64) -> u64 {
         let elapsed = self.samples.front().map_or(0, |oldest| now_ms - oldest.start_ms);
         let missing = (windows.num - 1).saturating_sub(elapsed / windows.size_ms);
         (elapsed + missing * windows.size_ms).max(1)
     }
 
-    /// How many milliseconds without any use bring the rate down to the quota; 0 if it is not above (`QuotaUtils.throttleTime`).
+    /// The idle time needed to bring the rate down to the quota, or 0 if it is within the quota
+    /// (`QuotaUtils.throttleTime`).
     fn excess_ms(&self, windows: Windows, now_ms: u64, quota: QuotaValue) -> u64 {
         let used: i64 = self.samples.iter().map(|sample| sample.sum).sum();
         let used = u128::try_from(used).unwrap_or(0) * 1_000_000_000;
         let quota = u128::from(quota.millionths());
         let window = u128::from(self.window_ms(windows, now_ms));
         let excess = used.saturating_sub(quota * window);
-        // Rounded to the nearest.
+        // Round to the nearest millisecond.
         u64::try_from((2 * excess + quota) / (2 * quota)).unwrap_or(u64::MAX)
     }
 }
 
-/// What is known of a request in progress whose client may have a quota.
+/// An in-progress request that is subject to a quota.
 #[derive(Clone, Debug)]
 struct InProgress {
     key: QuotaKey,
     client_id: StrBytes,
     user: StrBytes,
-    /// Of a Produce request: its size.
+    /// Produce only: the request size.
     bytes: u64,
-    /// Of a Fetch request: whether it asks for all partitions anew.
+    /// Fetch only: true for a full fetch, false for an incremental one.
     is_full: bool,
 }
 
-/// What clients use.
+/// Quota usage of all clients.
 #[derive(Clone, Debug)]
 pub(crate) struct Quotas {
     windows: Windows,
@@ -114,7 +116,6 @@ pub(crate) struct Quotas {
 }
 
 impl Quotas {
-    /// Nobody has used anything yet.
     pub fn new(effective: &trial_metadata::BrokerConfig) -> Quotas {
         Quotas {
             windows: Windows::new(effective.quota_window_num, effective.quota_window_size_seconds),
@@ -123,7 +124,7 @@ impl Quotas {
         }
     }
 
-    /// A connection is gone.
+    /// Drops the state of a closed connection.
     #[inline]
     pub fn closed(&mut self, conn: ConnId) {
         self.in_progress.remove(&conn);
@@ -132,7 +133,7 @@ impl Quotas {
     fn rate(&mut self, now_ms: u64, key: QuotaKey, client: QuotaClient) -> &mut Rate {
         let windows = self.windows;
         if !self.rates.contains_key(&(key, client.clone())) {
-            // Those that have used nothing for the whole window are as good as new.
+            // Evict clients that have been idle for the whole window.
             self.rates.retain(|_, rate| {
                 rate.forget(windows, now_ms);
                 !rate.samples.is_empty()
@@ -141,7 +142,7 @@ impl Quotas {
         self.rates.entry((key, client)).or_default()
     }
 
-    /// Counts what a client has used, and tells for how many milliseconds it has to wait.
+    /// Records usage and returns the throttle time in milliseconds.
     fn record(
         &mut self,
         now: Now,
@@ -155,7 +156,7 @@ impl Quotas {
         rate.excess_ms(windows, now_ms, quota)
     }
 
-    /// Takes back what was counted just now.
+    /// Undoes the usage just recorded.
     fn unrecord(&mut self, now: Now, key: QuotaKey, client: QuotaClient, amount: u64) {
         let (now_ms, windows) = (millis(now.mono), self.windows);
         let amount = i64::try_from(amount).unwrap_or(i64::MAX);
@@ -164,7 +165,7 @@ impl Quotas {
 }
 
 impl Broker {
-    /// Takes note of whose a request is, if that may have a quota for what it asks. Those of other brokers have none.
+    /// Remembers a request's client if a quota applies. Inter-broker requests are exempt.
     #[inline]
     pub(crate) fn note_client(
         &mut self,
@@ -180,7 +181,7 @@ impl Broker {
 
     fn note(&mut self, token: Token, port: u16, client_id: &StrBytes, request: &mut RequestKind) {
         let forwarded = port == CONTROLLER_PORT;
-        // The request before may have been answered without being served.
+        // The previous request may have been rejected early, leaving its entry behind.
         self.quotas.in_progress.remove(&token.conn);
         let (key, bytes, is_full) = match request {
             RequestKind::CreateTopics(_)
@@ -210,8 +211,8 @@ impl Broker {
         self.quotas.in_progress.insert(token.conn, noted);
     }
 
-    /// Counts what the answer to a request (there is none to Produce with `acks=0`) or the request itself takes of its client's
-    /// quota. If that is too much, the answer says so and the connection is muted.
+    /// Charges a Produce request or Fetch response to the client's quota. If the quota is exceeded, sets the
+    /// throttle time and mutes the connection. `answer` is `None` for `acks=0`.
     pub(crate) fn throttle(
         &mut self,
         now: Now,
@@ -224,7 +225,7 @@ impl Broker {
         }
         let Some(noted) = self.quotas.in_progress.remove(&token.conn) else { return };
         let InProgress { key, client_id, user, bytes, is_full } = noted;
-        // It may be another now, or none any more.
+        // The quota may have changed or been removed since the request arrived.
         let Some(quota) = quota_of(&self.published.image, key, &user, &client_id) else { return };
         let client = quota.0.clone();
         let throttled_ms = match answer {
@@ -238,7 +239,7 @@ impl Broker {
                 let bytes = response_size(token, response);
                 let throttled_ms = self.quotas.record(now, key, quota, bytes);
                 if throttled_ms > 0 {
-                    // It gets nothing now, and so has used nothing.
+                    // A throttled fetch returns no data, so it is not charged.
                     self.quotas.unrecord(now, key, client, bytes);
                     self.replicate(now, io, |replicas, ctx| replicas.withhold_fetch(ctx, response, is_full));
                     withhold(response, is_full);
@@ -251,14 +252,14 @@ impl Broker {
         self.mute(now, io, token, &client_id, throttled_ms);
     }
 
-    /// The name under which a client's request is forwarded, if the client has a quota that the controller counts: that of its
-    /// user and its own, for there is no envelope to put them on.
+    /// Returns the client id to forward a request with, if the client has a mutation quota. It encodes the
+    /// user and the original client id, because forwarding has no envelope.
     pub(crate) fn forwarded_name(&self, token: Token) -> Option<StrBytes> {
         let noted = self.quotas.in_progress.get(&token.conn)?;
         forward_as(&noted.user, &noted.client_id).map(StrBytes::from)
     }
 
-    /// The quota that counts for the request in progress on a connection, and whose that is.
+    /// Takes the quota entity and limit for the connection's current request.
     pub(crate) fn take_mutation_quota(&mut self, token: Token) -> Option<(QuotaClient, QuotaValue)> {
         if self.quotas.in_progress.is_empty() {
             return None;
@@ -267,7 +268,7 @@ impl Broker {
         quota_of(&self.published.image, noted.key, &noted.user, &noted.client_id)
     }
 
-    /// Mutes a client's connection if the controller's answer to what was forwarded for it says that it has to wait.
+    /// Mutes the client's connection if the controller's response carries a throttle time.
     pub(crate) fn throttle_forwarded(
         &mut self,
         now: Now,
@@ -281,7 +282,7 @@ impl Broker {
         self.mute(now, io, token, &client_id, ms);
     }
 
-    /// Reads nothing from a connection for so long, or for as long as a response can tell.
+    /// Mutes a connection for `ms`, capped at the largest throttle time a response can carry.
     fn mute(&mut self, now: Now, io: &mut Io<'_>, token: Token, client_id: &StrBytes, ms: u64) {
         let ms = ms.min(u64::from(i32::MAX.unsigned_abs()));
         if ms > 0 {
@@ -302,14 +303,14 @@ fn millis(time: Time) -> u64 {
     time.since(Time::ZERO).as_millis()
 }
 
-/// The name under which a request is forwarded for a user's client. If it is longer than a header's client id can be, without
-/// the client's own.
+/// Encodes a user and client id as one client id. Omits the original client id if the result would not fit in
+/// a request header.
 fn forward_as(user: &str, client_id: &str) -> Option<String> {
     let names = [client_id, ""].map(|client_id| format!("{}{FORWARDED}{user}{client_id}", user.len()));
     names.into_iter().find(|name| i16::try_from(name.len()).is_ok())
 }
 
-/// The user and the client id for which a request is forwarded under a name; `None` if it is the sender's own request.
+/// Decodes [`forward_as`]. Returns `None` for a broker's own request.
 fn forwarded_for(name: &str) -> Option<(&str, &str)> {
     let (length, names) = name.split_once(FORWARDED)?;
     names.split_at_checked(length.parse().ok()?)
@@ -323,7 +324,7 @@ fn is_consumers(request: &FetchRequest) -> bool {
     request.replica_id.0 < 0 && request.replica_state.replica_id.0 < 0
 }
 
-/// No answer may take more than what fits the windows, for nothing could make up for that.
+/// Caps the fetch size at the quota for the whole window. A larger response would always be throttled.
 fn limit(request: &mut FetchRequest, quota: QuotaValue, windows: Windows) {
     let window_ms = u128::from((windows.num - 1) * windows.size_ms);
     let most = u128::from(quota.millionths()) * window_ms / 1_000_000_000;
@@ -332,7 +333,7 @@ fn limit(request: &mut FetchRequest, quota: QuotaValue, windows: Windows) {
     request.min_bytes = request.min_bytes.min(request.max_bytes);
 }
 
-/// Makes the answer one that has nothing. One to a request that asked for all partitions begins no session.
+/// Empties a throttled response. A throttled full fetch does not create a session.
 fn withhold(response: &mut FetchResponse, is_full: bool) {
     response.responses.clear();
     response.node_endpoints.clear();
@@ -341,7 +342,7 @@ fn withhold(response: &mut FetchResponse, is_full: bool) {
     }
 }
 
-/// The size of a whole frame without its length.
+/// The frame size, excluding the length prefix.
 fn request_size(token: Token, client_id: &StrBytes, request: &RequestKind) -> u64 {
     let mut body = bytes::BytesMut::new();
     encode_request(request, token.api_version, &mut body).expect("what was decoded can be encoded");
@@ -370,7 +371,7 @@ mod tests {
     fn who_uses_too_much_waits_until_the_rate_is_the_quota() {
         let mut rate = Rate::default();
         rate.record(WINDOWS, 5_000, 10_000);
-        // 10 kB over ten seconds, for nothing is known of what was before.
+        // With no history, the 10 kB are averaged over ten seconds.
         assert_eq!(rate.excess_ms(WINDOWS, 5_000, quota(1000.0)), 0);
         assert_eq!(rate.excess_ms(WINDOWS, 5_000, quota(999.0)), 10);
         assert_eq!(rate.excess_ms(WINDOWS, 5_000, quota(100.0)), 90_000);
@@ -388,7 +389,7 @@ mod tests {
         for second in 0..12 {
             rate.record(WINDOWS, 1000 * second, 1000);
         }
-        // The sample of second 0 has just gone.
+        // The first sample has just expired.
         assert_eq!(rate.samples.len(), 11);
         assert_eq!(rate.window_ms(WINDOWS, 11_000), 10_000);
         assert_eq!(rate.excess_ms(WINDOWS, 11_000, quota(1000.0)), 1000);

@@ -1,4 +1,4 @@
-//! The end of the process: the controlled shutdown of the broker, then the quorum's leadership, then the halt.
+//! Shuts the node down in three steps: run the controlled shutdown, resign quorum leadership, then halt.
 
 use trial_node::{HaltReason, Io, Now, Span, Time, TraceEvent};
 
@@ -11,15 +11,15 @@ const CONTROLLED_SHUTDOWN_TIMEOUT: Span = Span::from_secs(300);
 /// How long a stopping quorum leader waits for a successor (5 s in Kafka, not configurable there).
 const RESIGNATION_TIMEOUT: Span = Span::from_secs(5);
 
-/// How far the process is in its life.
+/// The node's progress through shutdown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Phase {
     Running,
-    /// SIGTERM came; the controlled shutdown must be over by then.
+    /// Running a controlled shutdown after SIGTERM.
     ShuttingDown {
         deadline: Time,
     },
-    /// The broker has stopped; the quorum's leadership must have moved by then.
+    /// The broker has stopped and is waiting for a new quorum leader.
     Resigning {
         deadline: Time,
     },
@@ -27,7 +27,7 @@ pub(crate) enum Phase {
 }
 
 impl Phase {
-    /// When it ends whatever happens; [`Time::MAX`] for never.
+    /// The time this phase times out, or [`Time::MAX`] if it does not.
     pub fn deadline(self) -> Time {
         match self {
             Phase::ShuttingDown { deadline } | Phase::Resigning { deadline } => deadline,
@@ -37,7 +37,7 @@ impl Phase {
 }
 
 impl Broker {
-    /// SIGTERM came.
+    /// Handles SIGTERM.
     pub(crate) fn terminate(&mut self, now: Now, io: &mut Io<'_>) {
         if self.phase != Phase::Running {
             return;
@@ -55,7 +55,7 @@ impl Broker {
         self.connections.close_clients(io);
         self.lifecycle.stop();
         self.coordinators.stop();
-        // Logs that were not loaded may need recovery still: then the shutdown must not count as clean.
+        // Logs that were never loaded may still need recovery, so don't mark the shutdown as clean.
         if self.caught_up {
             let done = self.replicate(now, io, |replicas, ctx| replicas.shutdown(ctx));
             self.fail_on_error(done);
@@ -78,8 +78,8 @@ impl Broker {
         }
     }
 
-    /// Ends the process: for `reason`, unless something has failed in this very step. An end in order counts only if
-    /// everything that belongs to it was done.
+    /// Halts the node. A fatal error in this step overrides `reason`, since a shutdown is clean only if all
+    /// of it succeeded.
     pub(crate) fn halt(&mut self, io: &mut Io<'_>, reason: HaltReason) {
         if self.phase != Phase::Halted {
             self.phase = Phase::Halted;
@@ -87,7 +87,7 @@ impl Broker {
         }
     }
 
-    /// Ends a phase whose time is over.
+    /// Moves on if the current phase has timed out.
     pub(crate) fn phase_timeout(&mut self, now: Now, io: &mut Io<'_>) {
         if self.phase.deadline() <= now.mono {
             match self.phase {
@@ -97,7 +97,7 @@ impl Broker {
         }
     }
 
-    /// Halts once somebody else leads the quorum.
+    /// Halts once another node leads the quorum.
     pub(crate) fn maybe_finish_resigning(&mut self, io: &mut Io<'_>) {
         if let Phase::Resigning { .. } = self.phase
             && self.quorum.leader().is_some_and(|leader| leader != self.config.node_id)

@@ -1,9 +1,9 @@
-//! What unit tests of state machines need: surroundings, and the effects of one call.
+//! Test helpers that call a state machine and capture its effects.
 
 use trial_disk::SimDisk;
 use trial_node::{Effect, Io, Now, Rng, Time};
 
-/// The surroundings of a node in a test.
+/// The disk and random stream behind a test's `Io`.
 pub(crate) struct Surroundings {
     disk: SimDisk,
     rng: Rng,
@@ -15,7 +15,7 @@ impl Surroundings {
         Surroundings { disk: SimDisk::new(), rng: Rng::named(1, "test"), last_conn: 0 }
     }
 
-    /// Makes a call and gives its result and its effects.
+    /// Runs `call` and returns its result and effects.
     pub fn call<T>(&mut self, call: impl FnOnce(&mut Io<'_>) -> T) -> (T, Vec<Effect>) {
         let mut effects = Vec::new();
         let mut io = Io {

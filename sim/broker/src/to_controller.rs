@@ -1,5 +1,6 @@
-//! Requests to the active controller, whoever that is: kept until one is known, and sent again to the next one when it
-//! turns out not to be the controller any more (`NodeToControllerChannelManager`).
+//! Sends requests to the active controller (`NodeToControllerChannelManager` in Kafka).
+//!
+//! Requests are queued until a controller is known, and retried if it has changed.
 
 use std::collections::VecDeque;
 
@@ -9,17 +10,16 @@ use trial_wire::{RequestKind, ResponseKind, StrBytes};
 use crate::apis::says_not_controller;
 use crate::channel::{ChannelId, Channels, Completion, Outgoing, Purpose, SendError, backoff};
 
-/// How long to wait before a request is sent again.
 const RETRY_BACKOFF: Span = Span::from_millis(50);
 /// `controller.socket.timeout.ms`: how long one attempt may take.
 const SOCKET_TIMEOUT: Span = Span::from_secs(30);
 
-/// What became of a request to the active controller.
+/// The outcome of a request to the active controller.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Answer<T> {
-    /// The sender's own name for it.
+    /// The tag the caller gave the request.
     pub tag: T,
-    /// The active controller's response; `None` if there was none in time.
+    /// The response, or `None` on timeout.
     pub response: Option<ResponseKind>,
 }
 
@@ -28,18 +28,18 @@ struct Item<T> {
     tag: T,
     version: i16,
     body: RequestKind,
-    /// Under which name it is sent; `None` for the node's own.
+    /// The client id to send; `None` uses the node's own.
     client_id: Option<StrBytes>,
     expires: Time,
 }
 
-/// One queue of requests to the active controller, one at a time in flight.
+/// A queue of controller requests, sent one at a time.
 #[derive(Clone, Debug)]
 pub struct ToController<T> {
     purpose: Purpose,
     retry_timeout: Span,
     queue: VecDeque<Item<T>>,
-    /// The node that the queue's first request was sent to, with the name of that attempt.
+    /// The destination and attempt number of the request at the head of the queue.
     in_flight: Option<(NodeId, u64)>,
     attempts: u64,
     /// No attempt before this instant.
@@ -47,7 +47,8 @@ pub struct ToController<T> {
 }
 
 impl<T: Clone> ToController<T> {
-    /// An empty queue. A request that could not be sent, or has to be sent again, after `retry_timeout` is given up.
+    /// Creates an empty queue. A request that is unsent or needs a retry fails once it is older than
+    /// `retry_timeout`.
     pub fn new(purpose: Purpose, retry_timeout: Span) -> ToController<T> {
         ToController {
             purpose,
@@ -59,12 +60,12 @@ impl<T: Clone> ToController<T> {
         }
     }
 
-    /// Takes a request; [`ToController::drive`] sends it.
+    /// Queues a request for [`ToController::drive`] to send.
     pub fn enqueue(&mut self, now: Now, tag: T, version: i16, body: RequestKind) {
         self.enqueue_as(now, tag, version, body, None);
     }
 
-    /// As [`ToController::enqueue`], under another name than the node's own.
+    /// Like [`ToController::enqueue`], with a custom client id.
     pub fn enqueue_as(
         &mut self,
         now: Now,
@@ -77,14 +78,14 @@ impl<T: Clone> ToController<T> {
         self.queue.push_back(Item { tag, version, body, client_id, expires });
     }
 
-    /// Whether [`ToController::drive`] may have something to send.
+    /// Returns true if [`ToController::drive`] may have a request to send.
     #[inline]
     pub fn is_waiting(&self) -> bool {
         self.in_flight.is_none() && !self.queue.is_empty()
     }
 
-    /// Sends the next request if none is in flight and a controller is known. To be called whenever something changed: a
-    /// request came, one was completed, the controller is another, the deadline has come.
+    /// Sends the next request if none is in flight and a controller is known. Call after every enqueue,
+    /// completion, controller change and deadline.
     pub fn drive(
         &mut self,
         now: Now,
@@ -111,7 +112,7 @@ impl<T: Clone> ToController<T> {
         channels.send(now, io, id, endpoint, request, timeout);
     }
 
-    /// Takes the fate of the request in flight. Gives the answer out unless the request has to be sent again.
+    /// Handles the outcome of the in-flight request. Returns `None` if it will be retried.
     pub fn complete(
         &mut self,
         now: Now,
@@ -140,11 +141,11 @@ impl<T: Clone> ToController<T> {
         }
     }
 
-    /// The next request that has waited for too long, given up.
+    /// Removes and returns the next request that has timed out.
     #[inline]
     pub fn take_expired(&mut self, now: Now) -> Option<Answer<T>> {
         let first = usize::from(self.in_flight.is_some());
-        // All requests wait equally long, so they expire in order.
+        // All requests have the same timeout, so they expire in order.
         if self.queue.get(first)?.expires > now.mono {
             return None;
         }
@@ -152,7 +153,7 @@ impl<T: Clone> ToController<T> {
         Some(Answer { tag: item.tag, response: None })
     }
 
-    /// When something is due, at the latest; [`Time::MAX`] for never.
+    /// The next retry or expiry time, or [`Time::MAX`] if there is none.
     pub fn deadline(&self, controller_known: bool) -> Time {
         let first = usize::from(self.in_flight.is_some());
         let Some(item) = self.queue.get(first) else { return Time::MAX };

@@ -1,15 +1,15 @@
-//! The name of a request whose response is still owed.
+//! A handle for responding to a request later.
 
 use trial_node::ConnId;
 
-/// Names one request that came in on a connection of ours. Whoever holds it may answer later; an answer to a connection
-/// that has gone meanwhile is dropped.
+/// Identifies an inbound request so that it can be answered later. The response is dropped if the connection
+/// has closed by then.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Token {
-    /// The connection that it came in on.
+    /// The connection the request arrived on.
     pub conn: ConnId,
     /// The request's correlation id, echoed by the response.
     pub correlation_id: i32,
-    /// The request's version, which the response has to be in.
+    /// The API version of both the request and its response.
     pub api_version: i16,
 }

@@ -1,4 +1,4 @@
-//! What observers may read of the node between two events.
+//! Gives observers read-only access to the broker between events.
 
 use trial_node::view::{
     AbortedTransactionView, BatchView, BrokerView, CoordinatorEntry, CoordinatorView, LogRecordView,
@@ -10,7 +10,7 @@ use trial_storage::UnifiedLog;
 use crate::Broker;
 
 impl Broker {
-    /// The logs of all replicas, for an observer who opens them once more from a copy of the disk.
+    /// The logs of all replicas, for observers that reopen them from a copy of the disk.
     pub fn logs(&self) -> impl Iterator<Item = &UnifiedLog> {
         self.replicas.logs()
     }

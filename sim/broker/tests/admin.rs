@@ -1,4 +1,4 @@
-//! What operators ask of a cluster, through any broker.
+//! Tests that admin requests work through any broker.
 
 mod harness;
 
@@ -48,7 +48,7 @@ fn create(cluster: &mut Cluster, topic: &str) {
     cluster.run(Span::from_millis(500));
 }
 
-/// How many partitions a topic has, as broker `i` knows it.
+/// A topic's partition count according to broker `i`.
 fn partitions(cluster: &Cluster, i: usize, topic: &str) -> usize {
     let mut count = 0;
     cluster.broker(i).partitions(&mut |partition| count += usize::from(partition.topic.as_str() == topic));

@@ -1,4 +1,4 @@
-//! What admin clients ask that is answered from metadata, logs or the table of APIs.
+//! Tests for admin APIs that describe or change topics, log directories, configs and features.
 
 mod harness;
 
@@ -84,11 +84,11 @@ fn topics_are_described_a_page_at_a_time() {
         (vec![of("a", &[2]), of("b", &[0, 1])], Some(("c".to_owned(), 0)))
     );
     assert_eq!(page(&[], 3, Some(("c", 0))), (vec![of("c", &[0])], None));
-    // In the order of the names, whatever the order of the request.
+    // Topics are sorted by name, regardless of request order.
     assert_eq!(page(&["c", "a"], 2000, None), (vec![of("a", &[0, 1, 2]), of("c", &[0])], None));
     let unknown = ("none".to_owned(), ErrorCode::UnknownTopicOrPartition.code(), Vec::new());
     assert_eq!(page(&["none"], 10, None), (vec![unknown], None));
-    // The cursor must be within what is asked for.
+    // The cursor must name a requested topic.
     let refused = ("a".to_owned(), ErrorCode::InvalidRequest.code(), Vec::new());
     assert_eq!(page(&["a"], 10, Some(("b", 0))), (vec![refused], None));
 }
@@ -265,7 +265,7 @@ fn a_group_has_configs_of_its_own() {
     let request = ListConfigResourcesRequest::default().with_resource_types(vec![32]);
     let listed = ask!(cluster, ListConfigResources, request).config_resources;
     assert_eq!(listed.iter().map(|group| group.resource_name.as_str()).collect::<Vec<_>>(), ["billing"]);
-    // A member of the group is told to obey.
+    // The config takes effect for a member of the group.
     let loaded = |cluster: &mut Cluster| {
         let request = ConsumerGroupHeartbeatRequest::default()
             .with_group_id(GroupId(text("billing")))

@@ -1,5 +1,5 @@
-//! Random crashes, power losses and isolations under load; when they end, the cluster must be whole and hold all that it
-//! acknowledged.
+//! Tests a cluster under load with random crashes, power losses and network isolation. Afterwards it must
+//! recover with every acknowledged record.
 
 mod harness;
 
@@ -37,7 +37,7 @@ fn leader(cluster: &Cluster, i: usize) -> Option<usize> {
     found.filter(|leader| cluster.is_up(*leader))
 }
 
-/// A client that keeps one record on its way, to whoever leads, and notes what was acknowledged.
+/// A producer that keeps one record in flight to the current leader and tracks acknowledgements.
 #[derive(Default)]
 struct Producer {
     next: u64,

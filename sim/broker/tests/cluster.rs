@@ -1,4 +1,4 @@
-//! Three brokers in memory: what a cluster has to do.
+//! End-to-end tests of a three-broker in-memory cluster.
 
 mod harness;
 
@@ -24,7 +24,7 @@ fn name(topic: &str) -> TopicName {
     TopicName(StrBytes::from(topic.to_owned()))
 }
 
-/// Creates a topic, asking broker `to`; gives the error code.
+/// Creates a topic through broker `to` and returns the error code.
 #[track_caller]
 fn create_topic(cluster: &mut Cluster, to: usize, topic: &str, partitions: i32, replicas: i16) -> i16 {
     let topic = CreatableTopic::default()
@@ -71,7 +71,7 @@ fn leader_and_isr(cluster: &Cluster, i: usize, topic: &str, index: i32) -> Optio
     found
 }
 
-/// Waits until all running brokers agree on a live leader of the partition, and gives it.
+/// Waits until all running brokers agree on a live leader, and returns it.
 #[track_caller]
 fn wait_for_leader(cluster: &mut Cluster, topic: &str) -> usize {
     let agreed = |cluster: &Cluster| {
@@ -88,7 +88,7 @@ fn wait_for_leader(cluster: &mut Cluster, topic: &str) -> usize {
     agreed(cluster).expect("they do")
 }
 
-/// Produces records with these values with acks=all; gives the error code and the base offset.
+/// Produces `values` with `acks=all`. Returns the error code and base offset.
 #[track_caller]
 fn produce(cluster: &mut Cluster, to: usize, topic: &str, values: &[&str]) -> (i16, i64) {
     let mut batch = BatchBuilder::new(Compression::None);
@@ -109,7 +109,7 @@ fn produce(cluster: &mut Cluster, to: usize, topic: &str, values: &[&str]) -> (i
     }
 }
 
-/// Fetches all committed records of partition 0 from offset 0; gives their values.
+/// Returns the values of all committed records in partition 0.
 #[track_caller]
 fn fetch(cluster: &mut Cluster, to: usize, topic: &str) -> Vec<String> {
     let id = topic_id(cluster, topic).expect("the topic exists");
@@ -324,7 +324,7 @@ fn a_disk_that_fails_at_the_end_makes_no_clean_shutdown() {
         let mut cluster = Cluster::running(brokers, &[]);
         let leader = cluster.quorum_leader().expect("one leads");
         assert_eq!(create_topic(&mut cluster, 0, "orders", 1, brokers as i16), 0);
-        // A folder where the marker of a clean shutdown belongs.
+        // Block the clean shutdown marker by creating a folder at its path.
         cluster.disk(leader).open(".kafka_cleanshutdown/in-the-way", true).expect("the disk works");
         cluster.signal(leader, Signal::Terminate);
         cluster.run_until("it has stopped", |cluster| !cluster.is_up(leader));

@@ -1,4 +1,4 @@
-//! Groups and transactions through the brokers that coordinate them.
+//! End-to-end tests of the group and transaction coordinators.
 
 mod harness;
 
@@ -59,7 +59,7 @@ macro_rules! ask {
     };
 }
 
-/// Asks in an older version.
+/// Sends a request in the given version and returns the response.
 #[track_caller]
 fn ask_in(cluster: &mut Cluster, to: usize, version: i16, body: impl Into<RequestKind>) -> ResponseKind {
     let conn = cluster.connect(to, BROKER_PORT);
@@ -121,7 +121,7 @@ fn join(group: &str, member: &str) -> JoinGroupRequest {
         .with_protocols(vec![protocol])
 }
 
-/// Joins as the group's only member, and gives out the assignment to itself.
+/// Joins as the group's only member and completes the assignment.
 #[track_caller]
 fn join_alone(cluster: &mut Cluster, to: usize, group: &str, member: &str) -> JoinGroupResponse {
     let first = ask!(cluster, to, JoinGroup, join(group, member));
@@ -167,7 +167,7 @@ fn commit(
         ])
 }
 
-/// What groups have committed for partition 0 of `orders`: the group's error, the offset.
+/// Returns each group's error code and committed offset for `orders-0`.
 #[track_caller]
 fn committed(cluster: &mut Cluster, to: usize, groups: &[&str]) -> Vec<(String, i16, i64)> {
     let groups = groups.iter().map(|group| {
@@ -284,7 +284,7 @@ fn what_is_not_replicated_in_time_is_not_promised() {
     assert_eq!(cluster.inbox, [], "it waits for the replicas");
     let unavailable = ErrorCode::CoordinatorNotAvailable.code();
     let fetched = committed(&mut cluster, node, &["billing"]);
-    // As Kafka's: clients before 3.9 know no better error to ask again.
+    // As in Kafka: clients before 3.9 have no better error to retry on.
     assert_eq!(fetched, [("billing".to_owned(), ErrorCode::NotCoordinator.code(), -2)]);
     assert_eq!(
         cluster.now.since(asked).as_millis() / 100,
@@ -434,7 +434,7 @@ impl Producer {
         error
     }
 
-    /// Ends the transaction; gives the error.
+    /// Ends the transaction and returns the error code.
     #[track_caller]
     fn end(&mut self, cluster: &mut Cluster, version: i16, commit: bool) -> i16 {
         let request = EndTxnRequest::default()
@@ -474,7 +474,7 @@ impl Producer {
     }
 }
 
-/// The values that a reader of committed records gets from a partition of `orders`, of batches that are not aborted.
+/// Reads the values in a partition of `orders`. If `committed`, skips aborted batches.
 #[track_caller]
 fn read(cluster: &mut Cluster, partition: i32, committed: bool) -> Vec<String> {
     let fetched = FetchPartition::default()
@@ -615,7 +615,7 @@ fn a_partition_belongs_to_a_transaction_of_version_1_only_once_it_was_added() {
         errors.iter().map(|p| p.partition_error_code).collect::<Vec<_>>(),
         [ErrorCode::OperationNotAttempted.code(), ErrorCode::UnknownTopicOrPartition.code()]
     );
-    // Nobody is authorized here, and yet nobody may write to what is the cluster's own.
+    // Clients cannot add internal topics, even without an authorizer.
     let topic = |topic| AddPartitionsToTxnTopic::default().with_name(name(topic)).with_partitions(vec![0]);
     let request = internal.with_v3_and_below_topics(vec![topic("orders"), topic("__consumer_offsets")]);
     let ResponseKind::AddPartitionsToTxn(response) = ask_in(&mut cluster, producer.coordinator, 3, request)
@@ -645,7 +645,7 @@ fn a_transaction_survives_its_coordinator() {
     assert_eq!(read(&mut cluster, 0, true), ["a"]);
 }
 
-/// KIP-848: from version 10 on offsets are committed and fetched by the ids of topics.
+/// From version 10, offsets are committed and fetched by topic id (KIP-848).
 #[test]
 fn offsets_are_kept_by_the_ids_of_topics() {
     let mut cluster = orders(1, CONFIG);

@@ -1,4 +1,4 @@
-//! Brokers with several log directories (KIP-112, KIP-858).
+//! Tests for brokers with several log directories (KIP-112, KIP-858).
 
 mod harness;
 
@@ -30,7 +30,7 @@ fn cluster() -> Cluster {
     cluster
 }
 
-/// The partitions in each log directory of a broker, by the directory's path; an error's code for one that has failed.
+/// Lists each log directory's path with its partitions, or its error code if it has failed.
 fn directories(cluster: &mut Cluster, broker: usize) -> Vec<(String, Result<Vec<i32>, i16>)> {
     let request = DescribeLogDirsRequest::default().with_topics(None);
     let ResponseKind::DescribeLogDirs(response) = cluster.ask(broker, BROKER_PORT, request) else { panic!() };
@@ -53,7 +53,7 @@ fn metadata(cluster: &mut Cluster, to: usize) -> (Uuid, Vec<MetadataResponsePart
     (topic.topic_id, topic.partitions.clone())
 }
 
-/// Has a record appended to each partition, by whoever leads it; says with which error codes.
+/// Produces one record to each partition's leader and returns the error codes.
 fn produce(cluster: &mut Cluster, asked: usize) -> Vec<i16> {
     let mut batch = BatchBuilder::new(Compression::None);
     batch.push(1_700_000_000_000, None, Some(b"value"), &[]);
@@ -98,7 +98,7 @@ fn a_directory_that_fails_loses_what_is_there_until_it_is_back_after_a_restart()
     }
     assert_eq!(produce(&mut cluster, 1), [0; 4], "the others lead");
 
-    // A directory that works again is not used before the process has looked at all of it.
+    // A repaired directory stays offline until a restart recovers it.
     cluster.disk(0).heal(&b, &ERROR);
     cluster.run(Span::from_secs(10));
     assert_eq!(directories(&mut cluster, 0)[1].1, Err(failed));

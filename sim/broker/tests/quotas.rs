@@ -1,4 +1,4 @@
-//! Clients with quotas: what they are told, and when they are listened to again.
+//! Tests for client quotas: throttle times and connection muting.
 
 mod harness;
 
@@ -40,7 +40,7 @@ fn create(cluster: &mut Cluster, topic: &str, partitions: i32) -> CreateTopicsRe
     response
 }
 
-/// Sets a quota of the client `test`, which the harness is; gives the error.
+/// Sets a quota for the harness's client id, `test`, and returns the error code.
 fn set(cluster: &mut Cluster, key: &str, value: f64) -> i16 {
     let entity =
         EntityData::default().with_entity_type(text("client-id")).with_entity_name(Some(text("test")));
@@ -65,7 +65,7 @@ fn fetch(offset: i64) -> RequestKind {
     fetch_in((0, -1), offset)
 }
 
-/// Within a session: its id and epoch.
+/// Builds a Fetch request with the given session id and epoch.
 fn fetch_in((id, epoch): (i32, i32), offset: i64) -> RequestKind {
     let partition = FetchPartition::default().with_fetch_offset(offset).with_partition_max_bytes(1 << 20);
     let topic = FetchTopic::default().with_topic(TopicName(text("orders"))).with_partitions(vec![partition]);
@@ -73,7 +73,7 @@ fn fetch_in((id, epoch): (i32, i32), offset: i64) -> RequestKind {
     request.with_max_bytes(1 << 20).with_topics(vec![topic]).into()
 }
 
-/// The response to what is sent on a connection, which must come within a few milliseconds.
+/// Sends a request and expects its response within a few milliseconds.
 #[track_caller]
 fn at_once(cluster: &mut Cluster, conn: trial_node::ConnId, body: RequestKind) -> ResponseKind {
     cluster.send(conn, 12, body);
@@ -95,7 +95,7 @@ fn who_produces_too_much_is_told_and_not_listened_to() {
     let ResponseKind::Produce(response) = at_once(&mut cluster, conn, produce(3_000)) else { panic!() };
     let partition = &response.responses[0].partition_responses[0];
     assert_eq!((partition.error_code, partition.base_offset), (0, 1), "it is written all the same");
-    // 12,000 bytes of records and their surroundings, of which 10 s take 10,000.
+    // 12,000 bytes of records plus overhead, against an allowance of 10,000 per 10 s.
     assert!((2_150..2_400).contains(&response.throttle_time_ms), "{}", response.throttle_time_ms);
 
     let metadata = || RequestKind::from(MetadataRequest::default().with_topics(Some(Vec::new())));
@@ -124,12 +124,12 @@ fn who_consumes_too_much_gets_nothing_for_a_while() {
             .sum();
         (bytes, response.error_code, response.throttle_time_ms)
     };
-    // 10 s of the quota, whatever is asked for.
+    // The response is capped at 10 s worth of quota, regardless of the requested size.
     let (bytes, error, throttled) = fetched(&mut cluster);
     assert!((4_000..=5_000).contains(&bytes) && (error, throttled) == (0, 0), "{bytes} {throttled}");
     let (bytes, error, throttled) = fetched(&mut cluster);
     assert!(bytes == 0 && error == 0 && throttled > 8_000, "{bytes} {throttled}");
-    // What it did not get does not count: after the wait the window has room again.
+    // Withheld bytes are not charged, so the window has room after the wait.
     cluster.run(Span::from_millis(u64::from(throttled.unsigned_abs()) + 2_000));
     assert!(fetched(&mut cluster).0 >= 4_000);
 }

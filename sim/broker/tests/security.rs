@@ -1,4 +1,4 @@
-//! Clients that log in, and have rights or not.
+//! Tests for client authentication and authorization.
 
 mod harness;
 
@@ -176,7 +176,7 @@ fn a_request_is_served_as_far_as_its_client_has_rights() {
         .map(|topic| (topic.name.as_str(), topic.partition_responses[0].error_code))
         .collect();
     assert_eq!(told, [("orders", 0), ("secrets", REFUSED.code())]);
-    // Without an answer, the end of the connection has to do.
+    // With `acks=0`, the error closes the connection.
     cluster.send(conn, 12, request.with_acks(0).into());
     assert_eq!(next(&mut cluster, conn), Received::Closed(CloseReason::PeerClosed));
 }
@@ -282,7 +282,7 @@ fn only_who_may_alter_the_cluster_changes_acls() {
     let errors: Vec<i16> = refused.results.iter().map(|result| result.error_code).collect();
     assert_eq!(errors, [ErrorCode::ClusterAuthorizationFailed.code(); 2]);
 
-    // Who comes through TLS is who its certificate says.
+    // A TLS client's principal is its certificate subject.
     let conn = cluster.connect(0, TLS_PORT);
     for request in tls_login("CN=root") {
         cluster.send(conn, request.api_version, *request.body);
@@ -362,7 +362,7 @@ fn who_cannot_log_in_is_told_so_after_a_while_and_disconnected() {
     assert_eq!(refused.error_code, ErrorCode::SaslAuthenticationFailed.code());
     assert!(cluster.now >= asked + Span::from_millis(100), "connection.failed.authentication.delay.ms");
     assert_eq!(next(&mut cluster, conn), Received::Closed(CloseReason::PeerClosed));
-    // Who does not even try gets no answer.
+    // A client that skips authentication gets no response.
     let conn = cluster.connect(0, CLIENT_PORT);
     cluster.send(conn, 12, MetadataRequest::default().into());
     assert_eq!(next(&mut cluster, conn), Received::Closed(CloseReason::PeerClosed));

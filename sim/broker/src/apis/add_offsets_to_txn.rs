@@ -1,4 +1,4 @@
-//! AddOffsetsToTxn (KIP-98): a group's partition of `__consumer_offsets` becomes part of a transaction.
+//! AddOffsetsToTxn (KIP-98): adds a group's `__consumer_offsets` partition to a transaction.
 
 use trial_node::view::CoordinatorKind;
 use trial_wire::ErrorCode;

@@ -1,5 +1,7 @@
-//! AddPartitionsToTxn (KIP-98): partitions become part of a producer's transaction. From version 4 on brokers ask, for several
-//! transactions at once, also whether partitions are part of one (KIP-890).
+//! AddPartitionsToTxn (KIP-98): adds partitions to a producer's transaction.
+//!
+//! Versions 4 and later are sent by brokers. They batch several transactions and can verify a partition
+//! instead of adding it (KIP-890).
 
 use trial_node::view::CoordinatorKind;
 use trial_node::{Io, Now};
@@ -16,7 +18,7 @@ use super::Caller;
 use super::coordinated::{Part, answers, by_partition, serve_parts};
 use crate::Broker;
 
-/// The first version for several transactions.
+/// The first version that batches transactions.
 const BATCHED_VERSION: i16 = 4;
 
 pub(super) fn serve(
@@ -53,8 +55,8 @@ pub(super) fn serve(
     serve_parts(broker, now, io, (caller, client_id), kind, parts, merge);
 }
 
-/// If some partitions do not exist, or are of an internal topic, which is not for clients, whatever their rights: that, and of
-/// the others that nothing was attempted.
+/// Returns error results if a partition does not exist or a client names an internal topic, which no ACL
+/// permits. The remaining partitions get OPERATION_NOT_ATTEMPTED.
 fn refused(
     broker: &Broker,
     topics: &[AddPartitionsToTxnTopic],
@@ -118,7 +120,7 @@ pub(super) fn refuse(request: &RequestKind, version: i16, error: ErrorCode) -> R
     batched(refused.map(|refused| result(refused, results(&refused.topics, |_, _| error))).collect())
 }
 
-/// Of one part, or of transactions of each part.
+/// Concatenates the parts' transactions. Unbatched versions have a single part.
 fn merge(parts: Vec<ResponseKind>) -> ResponseKind {
     let mut parts = answers!(parts, AddPartitionsToTxn);
     let mut merged = parts.next().unwrap_or_default();

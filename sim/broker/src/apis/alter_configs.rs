@@ -1,4 +1,5 @@
-//! AlterConfigs (KIP-133), served by the active controller: for clients from before IncrementalAlterConfigs.
+//! AlterConfigs (KIP-133), served by the active controller. Used by clients that predate
+//! IncrementalAlterConfigs.
 
 use trial_metadata::{ControllerResult, QuorumController};
 use trial_wire::ErrorCode;

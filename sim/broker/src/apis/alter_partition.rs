@@ -1,4 +1,4 @@
-//! AlterPartition (KIP-497): a partition's leader asks the active controller for another ISR.
+//! AlterPartition (KIP-497): a partition leader asks the active controller to change the ISR.
 
 use trial_metadata::{ControllerResult, QuorumController};
 use trial_wire::ErrorCode;

@@ -1,4 +1,4 @@
-//! ApiVersions (KIP-35): what this listener speaks.
+//! ApiVersions (KIP-35): lists the APIs and versions this listener supports.
 
 use trial_metadata::supported_features;
 use trial_node::Io;
@@ -14,7 +14,7 @@ pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, reques
     let own = lookup(ApiKey::ApiVersions).expect("it is being served");
     let version = caller.token.api_version;
     if !own.supports(version) {
-        // The one response that a client of any version can read, and that tells it how to ask again.
+        // Every client can parse version 0, and the response lists the versions it can retry with.
         let response = ApiVersionsResponse::default()
             .with_error_code(ErrorCode::UnsupportedVersion.code())
             .with_api_keys(vec![line(own)]);
@@ -59,7 +59,8 @@ fn line(api: &Api) -> ApiVersion {
         .with_max_version(api.advertised.max)
 }
 
-/// KIP-511: a letter or digit at both ends, and between them also `-` and `.`.
+/// Validates a client software name or version (KIP-511): alphanumeric, with `-` and `.` allowed except at
+/// either end.
 fn valid(name: &str) -> bool {
     let inner = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '.';
     name.chars().all(inner)

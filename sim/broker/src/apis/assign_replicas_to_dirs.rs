@@ -1,4 +1,5 @@
-//! AssignReplicasToDirs (KIP-858): a broker tells the active controller in which of its log directories replicas are.
+//! AssignReplicasToDirs (KIP-858): a broker reports the log directory of each replica to the active
+//! controller.
 
 use trial_metadata::{ControllerResult, QuorumController};
 use trial_wire::ErrorCode;

@@ -1,4 +1,4 @@
-//! BrokerHeartbeat (KIP-631): a broker is alive, and says whether it wants to serve or to stop.
+//! BrokerHeartbeat (KIP-631): a broker renews its session and can ask to be unfenced or shut down.
 
 use trial_metadata::{ControllerResult, QuorumController};
 use trial_wire::ErrorCode;

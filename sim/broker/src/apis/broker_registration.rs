@@ -1,4 +1,4 @@
-//! BrokerRegistration (KIP-631): a broker's process announces itself to the active controller.
+//! BrokerRegistration (KIP-631): a broker registers with the active controller.
 
 use trial_metadata::{ControllerResult, QuorumController};
 use trial_wire::ErrorCode;

@@ -1,4 +1,4 @@
-//! ConsumerGroupDescribe (KIP-848): the state, members and assignments of consumer groups.
+//! ConsumerGroupDescribe (KIP-848): returns the state, members and assignments of consumer groups.
 
 use trial_coordinator::ClusterMetadata;
 use trial_metadata::feature::GROUP_VERSION_FEATURE;

@@ -1,4 +1,5 @@
-//! ConsumerGroupHeartbeat (KIP-848): a member of a consumer group joins, is alive, owns partitions, leaves.
+//! ConsumerGroupHeartbeat (KIP-848): members use it to join a consumer group, renew their session, report
+//! their partitions and leave.
 
 use trial_coordinator::ClusterMetadata;
 use trial_metadata::feature::GROUP_VERSION_FEATURE;

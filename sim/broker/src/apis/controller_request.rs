@@ -1,4 +1,4 @@
-//! What all requests that only the active controller can serve have in common: forwarding, deciding, refusing.
+//! Shared handling for requests that only the active controller can serve.
 
 use trial_metadata::{ControllerResult, MetadataImage, QuorumController};
 use trial_node::{Io, Now, Offset, Rng};
@@ -9,14 +9,12 @@ use crate::Broker;
 use crate::connections::CONTROLLER_PORT;
 use crate::mutations::MutationQuota;
 
-/// What THROTTLING_QUOTA_EXCEEDED says to people.
+/// The error message for THROTTLING_QUOTA_EXCEEDED.
 pub(super) const QUOTA_EXCEEDED: &str = "The throttling quota has been exceeded.";
 
-/// What a decision may depend on besides the metadata.
+/// Inputs to a controller decision, other than the metadata.
 pub(crate) struct Surroundings<'a> {
-    /// Both clocks.
     pub now: Now,
-    /// The request's version.
     pub api_version: i16,
     /// The offset that the decision's first record will get.
     pub next_offset: Offset,
@@ -24,27 +22,27 @@ pub(crate) struct Surroundings<'a> {
     pub rng: &'a mut Rng,
 }
 
-/// A request that the active controller decides.
+/// A request served by the active controller.
 pub(crate) trait ControllerRequest: Into<RequestKind> {
-    /// Its response.
     type Response: Into<ResponseKind>;
 
-    /// What becomes of the cluster.
+    /// Computes the metadata records and the response.
     fn decide(
         &self,
         controller: &mut QuorumController,
         at: &mut Surroundings<'_>,
     ) -> ControllerResult<Self::Response>;
 
-    /// The response that says `error` of everything that was asked.
+    /// Builds a response that fails the whole request with `error`.
     fn refuse(&self, error: ErrorCode) -> Self::Response;
 
-    /// Whether this version knows THROTTLING_QUOTA_EXCEEDED (KIP-599).
+    /// Returns true if this version supports THROTTLING_QUOTA_EXCEEDED (KIP-599).
     fn is_strict(&self, _version: i16) -> bool {
         false
     }
 
-    /// Takes out of a decision what goes beyond the client's quota of mutations. `image` is the metadata before it.
+    /// Removes the changes that exceed the client's mutation quota. `image` is the metadata before the
+    /// decision.
     fn limit(
         &self,
         _image: &MetadataImage,
@@ -54,8 +52,8 @@ pub(crate) trait ControllerRequest: Into<RequestKind> {
     }
 }
 
-/// Serves a request: on the controller listener the controller decides; on the broker listener it is forwarded
-/// (KIP-590).
+/// Passes a request to the local controller if it arrived on the controller listener, and forwards it
+/// otherwise (KIP-590).
 pub(crate) fn serve<R: ControllerRequest>(
     broker: &mut Broker,
     now: Now,
@@ -71,7 +69,7 @@ pub(crate) fn serve<R: ControllerRequest>(
     }
 }
 
-/// As [`serve`], for requests about ACLs: without an authorizer there are none.
+/// Like [`serve`], for ACL requests, which require an authorizer.
 pub(crate) fn serve_acls<R: ControllerRequest>(
     broker: &mut Broker,
     now: Now,

@@ -1,5 +1,7 @@
-//! What requests to coordinators have in common: finding the coordinator, refusing, splitting a request about several groups
-//! or transactional ids among their coordinators, and putting the answers together again.
+//! Routes requests to coordinators.
+//!
+//! A request that names several groups or transactional ids is split by coordinator, and the responses are
+//! merged.
 
 use trial_coordinator::CallId;
 use trial_node::view::CoordinatorKind;
@@ -12,19 +14,18 @@ use crate::coordinator::{Gathering, Merge};
 
 /// A request about one group or transactional id.
 pub(super) trait Keyed: Into<RequestKind> {
-    /// Its response.
     type Response: Into<ResponseKind>;
-    /// Whose request it is.
+    /// The kind of coordinator that serves the request.
     const KIND: CoordinatorKind;
 
-    /// The group's or the transactional id.
+    /// The group id or transactional id.
     fn key(&self) -> &str;
 
-    /// The response that says `error` of everything that was asked.
+    /// Builds a response that fails the whole request with `error`.
     fn refuse(&self, version: i16, error: ErrorCode) -> Self::Response;
 }
 
-/// Serves a request about one group or transactional id, if its coordinator is here.
+/// Serves a request for one group or transactional id, if this broker is its coordinator.
 pub(super) fn serve<R: Keyed>(
     broker: &mut Broker,
     now: Now,
@@ -45,18 +46,18 @@ pub(super) fn serve<R: Keyed>(
     broker.call_coordinator(now, io, R::KIND, partition, call, access.as_ref(), request.into());
 }
 
-/// Makes the response that says an error of everything that a request, in some version, asked for.
+/// Builds the error response for a request of the given version.
 pub(super) type Refuse = fn(&RequestKind, i16, ErrorCode) -> ResponseKind;
 
-/// A part of a request for one coordinator, or its answer if there is nobody to ask.
+/// One part of a split request.
 pub(super) enum Part {
-    /// For the coordinator of this partition, with the answer if that is not here.
+    /// A request for this partition's coordinator, and a way to fail it if that coordinator is unavailable.
     Ask(i32, RequestKind, Refuse),
-    /// Is answered already.
+    /// A response that needs no coordinator.
     Done(ResponseKind),
 }
 
-/// Serves a request part by part; `merge` makes one response of the answers, which are in the order of the parts.
+/// Serves a split request. `merge` receives the responses in the order of `parts`.
 pub(super) fn serve_parts(
     broker: &mut Broker,
     now: Now,
@@ -87,7 +88,7 @@ pub(super) fn serve_parts(
     }
 }
 
-/// Sorts `items` by the partitions of their coordinators, in the order in which those come up.
+/// Groups `items` by coordinator partition, in order of first appearance.
 pub(super) fn by_partition<T>(
     broker: &Broker,
     kind: CoordinatorKind,
@@ -105,7 +106,7 @@ pub(super) fn by_partition<T>(
     sorted
 }
 
-/// Asks every coordinator of a kind that runs here the same.
+/// Sends the same request to every local coordinator of `kind`.
 pub(super) fn serve_all<R: Clone + Into<RequestKind>>(
     broker: &mut Broker,
     now: Now,
@@ -120,7 +121,7 @@ pub(super) fn serve_all<R: Clone + Into<RequestKind>>(
     serve_parts(broker, now, io, caller, kind, parts, merge);
 }
 
-/// The responses of one kind among answers that can be of no other.
+/// Unwraps responses that must all be of the given variant.
 macro_rules! answers {
     ($parts:expr, $kind:ident) => {
         $parts.into_iter().map(|part| match part {

@@ -1,4 +1,4 @@
-//! DeleteGroups (KIP-229): groups without members are deleted with their offsets.
+//! DeleteGroups (KIP-229): deletes empty groups and their offsets.
 
 use trial_node::view::CoordinatorKind;
 use trial_node::{Io, Now};
@@ -18,7 +18,7 @@ pub(super) fn serve(
     mut request: DeleteGroupsRequest,
 ) {
     let kind = CoordinatorKind::Group;
-    // Each group once, however often it is named.
+    // Drop duplicate names.
     let mut names = Vec::with_capacity(request.groups_names.len());
     for name in request.groups_names.drain(..) {
         if !names.contains(&name) {

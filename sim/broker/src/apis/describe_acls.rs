@@ -1,4 +1,4 @@
-//! DescribeAcls (KIP-140): the ACLs that a filter lets pass.
+//! DescribeAcls (KIP-140): lists the ACLs that match a filter.
 
 use std::collections::BTreeMap;
 
@@ -35,7 +35,7 @@ pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, reques
     broker.connections.respond(io, caller.token, ResponseKind::DescribeAcls(response));
 }
 
-/// The ACLs by what they are about.
+/// Returns the matching ACLs, grouped by resource.
 fn matching(image: &MetadataImage, filter: &AclFilter) -> Vec<DescribeAclsResource> {
     let mut resources: BTreeMap<_, Vec<AclDescription>> = BTreeMap::new();
     for acl in image.acls().values().filter(|acl| filter.matches(acl)) {

@@ -1,4 +1,4 @@
-//! DescribeClientQuotas (KIP-546): the quotas of the entities that a filter lets pass.
+//! DescribeClientQuotas (KIP-546): lists the quotas of entities that match a filter.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ const MATCH_EXACT: i8 = 0;
 const MATCH_DEFAULT: i8 = 1;
 const MATCH_SPECIFIED: i8 = 2;
 
-/// What a filter asks of one part of an entity: a name, or `None` for any.
+/// A filter on one entity component; `None` matches any name.
 type Wanted = Option<QuotaName>;
 
 pub(super) fn serve(
@@ -44,7 +44,7 @@ pub(super) fn serve(
     broker.connections.respond(io, caller.token, ResponseKind::DescribeClientQuotas(response));
 }
 
-/// What is asked of each part, by its type.
+/// Validates the request's filters and indexes them by entity type.
 fn filter(request: &DescribeClientQuotasRequest) -> Result<BTreeMap<&str, Wanted>, (ErrorCode, String)> {
     let invalid = |what: String| Err((ErrorCode::InvalidRequest, what));
     let mut wanted = BTreeMap::new();

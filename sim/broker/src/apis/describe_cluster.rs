@@ -1,4 +1,4 @@
-//! DescribeCluster (KIP-700): the brokers, or on request the controllers (KIP-919).
+//! DescribeCluster (KIP-700): lists the brokers or, if requested, the controllers (KIP-919).
 
 use trial_node::Io;
 use trial_wire::messages::describe_cluster_response::DescribeClusterBroker;

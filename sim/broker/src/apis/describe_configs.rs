@@ -1,4 +1,4 @@
-//! DescribeConfigs (KIP-133): a topic's or a broker's configs, each with where its value comes from.
+//! DescribeConfigs (KIP-133): returns a resource's configs and the source of each value.
 
 use std::collections::BTreeMap;
 use trial_metadata::ConfigResource;
@@ -19,7 +19,7 @@ use crate::Broker;
 use crate::connections::{BROKER_PORT, CONTROLLER_PORT};
 use crate::published::LISTENER;
 
-/// `ConfigResource.Type` of a broker's loggers on the wire. A node has none.
+/// The `ConfigResource.Type` code for broker loggers. This broker has no loggers.
 pub(super) const BROKER_LOGGER: i8 = 8;
 
 pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, request: &DescribeConfigsRequest) {
@@ -88,8 +88,8 @@ fn describe(broker: &Broker, resource: &DescribeConfigsResource) -> Result<Vec<E
     }
 }
 
-/// What a broker's configs say about the node itself. Addresses are those that the cluster knows: where a client outside reaches
-/// a broker is not the broker's to know.
+/// Returns the configs that identify this node. Addresses are cluster-internal, because the broker does not
+/// know the ones external clients use.
 fn identity(broker: &Broker) -> BTreeMap<&'static str, String> {
     let config = &broker.config;
     let node = config.node_id.to_string();
@@ -108,7 +108,7 @@ fn identity(broker: &Broker) -> BTreeMap<&'static str, String> {
     identity
 }
 
-/// No keys, or an empty list of them, ask for everything.
+/// A missing or empty key list selects every config.
 fn wants(resource: &DescribeConfigsResource, name: &str) -> bool {
     let keys = resource.configuration_keys.as_deref().unwrap_or_default();
     keys.is_empty() || keys.iter().any(|key| key.as_str() == name)

@@ -1,4 +1,4 @@
-//! DescribeGroups: the state and the members of classic groups.
+//! DescribeGroups: returns the state and members of classic groups.
 
 use trial_node::view::CoordinatorKind;
 use trial_node::{Io, Now};

@@ -1,6 +1,7 @@
-//! DescribeLogDirs (KIP-113): how large the replicas of this broker are, and which of its log directories have failed. Kafka's
-//! broker does not see how large the device is either where that cannot be asked; a node cannot, so that its sizes are always
-//! unknown (KIP-827).
+//! DescribeLogDirs (KIP-113): reports this broker's replica sizes and failed log directories.
+//!
+//! A node cannot query its volume size, so total and usable bytes (KIP-827) are always unknown. Kafka does
+//! the same when the size is unavailable.
 
 use std::collections::BTreeMap;
 

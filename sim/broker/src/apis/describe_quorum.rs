@@ -1,4 +1,4 @@
-//! DescribeQuorum (KIP-595, KIP-836): the quorum's leader says how far its voters are.
+//! DescribeQuorum (KIP-595, KIP-836): the quorum leader reports each voter's replication progress.
 
 use trial_node::{Io, Now};
 use trial_wire::messages::{DescribeQuorumRequest, DescribeQuorumResponse};

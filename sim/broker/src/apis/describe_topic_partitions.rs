@@ -1,4 +1,4 @@
-//! DescribeTopicPartitions (KIP-966): where the partitions of topics are, a page at a time.
+//! DescribeTopicPartitions (KIP-966): returns partition leaders and replicas, one page at a time.
 
 use std::collections::BTreeSet;
 
@@ -30,7 +30,8 @@ pub(super) fn serve(
     broker.connections.respond(io, caller.token, ResponseKind::DescribeTopicPartitions(response));
 }
 
-/// A page of at most `limit` partitions, and where the next one begins. Of all topics, only those that `access` allows to see.
+/// Returns up to `limit` partitions and the next cursor. A request for all topics covers only those that
+/// `access` may describe.
 fn describe(
     published: &Published,
     request: &DescribeTopicPartitionsRequest,
@@ -48,7 +49,7 @@ fn describe(
     };
     let mut response = DescribeTopicPartitionsResponse::default();
     if let Some(cursor) = &request.cursor {
-        // The cursor's topic may have been deleted since, but it must be one that is asked for.
+        // The cursor's topic may have been deleted, but it must be among the requested topics.
         if cursor.partition_index < 0 || !all && !names.contains(&cursor.topic_name) {
             let refused = request.topics.iter().map(|topic| failed(&topic.name, ErrorCode::InvalidRequest));
             response.topics = refused.collect();

@@ -1,4 +1,4 @@
-//! DescribeTransactions (KIP-664): the state of transactional ids.
+//! DescribeTransactions (KIP-664): returns the state of transactional ids.
 
 use trial_node::view::CoordinatorKind;
 use trial_node::{Io, Now};

@@ -1,4 +1,5 @@
-//! DescribeUserScramCredentials (KIP-554): which users have credentials for SCRAM; never what they are.
+//! DescribeUserScramCredentials (KIP-554): lists the users with SCRAM credentials, without revealing any
+//! secrets.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +21,7 @@ pub(super) fn serve(
     request: &DescribeUserScramCredentialsRequest,
 ) {
     let image = &broker.published.image;
-    // How often each user is asked for.
+    // Count each user to detect duplicates.
     let mut users: BTreeMap<&StrBytes, usize> = BTreeMap::new();
     for user in request.users.iter().flatten() {
         *users.entry(&user.name).or_default() += 1;

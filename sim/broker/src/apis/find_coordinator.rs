@@ -1,4 +1,5 @@
-//! FindCoordinator: which broker coordinates a group or a transactional id; from version 4 on several at once (KIP-699).
+//! FindCoordinator: looks up the coordinator of a group or transactional id. Versions 4 and later accept
+//! several keys (KIP-699).
 
 use trial_node::view::CoordinatorKind;
 use trial_node::{Endpoint, Io, NodeId, Now};

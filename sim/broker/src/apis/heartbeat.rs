@@ -1,4 +1,4 @@
-//! Heartbeat: a member of a classic group is alive.
+//! Heartbeat: a member of a classic group renews its session.
 
 use trial_node::view::CoordinatorKind;
 use trial_wire::ErrorCode;
@@ -16,7 +16,7 @@ impl Keyed for HeartbeatRequest {
 
     fn refuse(&self, _: i16, error: ErrorCode) -> HeartbeatResponse {
         match error {
-            // While its group is being loaded, a member is taken to be fine.
+            // Heartbeats succeed while the group is loading.
             ErrorCode::CoordinatorLoadInProgress => HeartbeatResponse::default(),
             error => HeartbeatResponse::default().with_error_code(error.code()),
         }

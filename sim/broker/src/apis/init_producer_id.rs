@@ -1,4 +1,4 @@
-//! InitProducerId (KIP-98, KIP-360): an id for an idempotent producer; for a transactional one also a new epoch.
+//! InitProducerId (KIP-98, KIP-360): assigns a producer id, and bumps the epoch of a transactional producer.
 
 use trial_node::view::CoordinatorKind;
 use trial_node::{Io, Now};

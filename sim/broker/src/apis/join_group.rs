@@ -1,4 +1,4 @@
-//! JoinGroup: a member joins a classic group, or its next generation.
+//! JoinGroup: a member joins a classic group, or rejoins it during a rebalance.
 
 use trial_node::view::CoordinatorKind;
 use trial_wire::ErrorCode;

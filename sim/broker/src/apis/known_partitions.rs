@@ -1,10 +1,10 @@
-//! Partitions that a request names and that do not exist.
+//! Filters unknown partitions out of requests.
 
 use trial_wire::TopicName;
 
 use crate::Broker;
 
-/// Takes those partitions of a topic out of a request that this broker's metadata does not know.
+/// Removes and returns the partitions that are missing from this broker's metadata.
 pub(super) fn take_unknown<P>(
     broker: &Broker,
     topic: &TopicName,

@@ -1,4 +1,5 @@
-//! ListConfigResources (KIP-1142): what there is that has configs; in version 0 the subscriptions to clients' metrics (KIP-714).
+//! ListConfigResources (KIP-1142): lists the resources that have configs. Version 0 lists only client metrics
+//! subscriptions (KIP-714).
 
 use std::collections::BTreeSet;
 
@@ -12,7 +13,7 @@ use super::Caller;
 use super::describe_configs::BROKER_LOGGER;
 use crate::Broker;
 
-/// Every type, in the order in which they are listed.
+/// All resource types.
 const ALL: [i8; 5] = [
     ConfigResource::TOPIC,
     ConfigResource::BROKER,
@@ -33,7 +34,7 @@ pub(super) fn serve(
 
 fn list(broker: &Broker, version: i16, request: &ListConfigResourcesRequest) -> ListConfigResourcesResponse {
     let image = &broker.published.image;
-    // Each once, however often it is asked for.
+    // The set drops duplicate types.
     let types: BTreeSet<i8> = match version {
         0 => BTreeSet::from([ConfigResource::CLIENT_METRICS]),
         _ if request.resource_types.is_empty() => BTreeSet::from(ALL),

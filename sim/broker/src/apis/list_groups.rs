@@ -1,4 +1,4 @@
-//! ListGroups: the groups that this broker coordinates.
+//! ListGroups: lists the groups this broker coordinates.
 
 use trial_node::view::CoordinatorKind;
 use trial_node::{Io, Now};
@@ -23,7 +23,7 @@ fn refuse(_: &RequestKind, _: i16, error: ErrorCode) -> ResponseKind {
     ListGroupsResponse::default().with_error_code(error.code()).into()
 }
 
-/// All groups, or the first error: who is told half of them cannot know.
+/// Returns all groups or the first error, since a client could not detect a partial list.
 fn merge(parts: Vec<ResponseKind>) -> ResponseKind {
     let mut merged = ListGroupsResponse::default();
     for response in answers!(parts, ListGroups) {

@@ -1,4 +1,4 @@
-//! ListTransactions (KIP-664, KIP-994): the transactional ids that this broker coordinates.
+//! ListTransactions (KIP-664, KIP-994): lists the transactional ids this broker coordinates.
 
 use trial_node::view::CoordinatorKind;
 use trial_node::{Io, Now};
@@ -23,14 +23,14 @@ fn refuse(_: &RequestKind, _: i16, error: ErrorCode) -> ResponseKind {
     ListTransactionsResponse::default().with_error_code(error.code()).into()
 }
 
-/// All transactions, or the first error: who is told half of them cannot know.
+/// Returns all transactions or the first error, since a client could not detect a partial list.
 fn merge(parts: Vec<ResponseKind>) -> ResponseKind {
     let mut merged = ListTransactionsResponse::default();
     for response in answers!(parts, ListTransactions) {
         if response.error_code != 0 {
             return ListTransactionsResponse::default().with_error_code(response.error_code).into();
         }
-        // Every coordinator knows the same states.
+        // Every coordinator reports the same unknown states.
         merged.unknown_state_filters = response.unknown_state_filters;
         merged.transaction_states.extend(response.transaction_states);
     }

@@ -1,4 +1,4 @@
-//! Metadata: the brokers, and where the partitions of topics are.
+//! Metadata: returns the live brokers and each partition's leader and replicas.
 
 use std::collections::BTreeSet;
 
@@ -54,8 +54,8 @@ pub(super) fn serve(
     broker.connections.respond(io, caller.token, ResponseKind::Metadata(response));
 }
 
-/// The topics that were asked for and exist (or have an id that does not), and the names of those that do not exist; each
-/// once, however often it was asked for.
+/// Returns the response entries for existing topics and unknown ids, and the names of missing topics.
+/// Duplicates are dropped.
 fn topics(
     published: &Published,
     version: i16,
@@ -63,7 +63,7 @@ fn topics(
 ) -> (Vec<MetadataResponseTopic>, Vec<TopicName>) {
     let image = &published.image;
     let asked = match &request.topics {
-        // Version 0 cannot say "none".
+        // In version 0, an empty list means all topics.
         Some(asked) if !(version == 0 && asked.is_empty()) => asked,
         _ => {
             let named = image.topic_ids().values().filter_map(|id| image.topic(*id));
@@ -119,7 +119,7 @@ fn of_partition(
     state: &PartitionRegistration,
 ) -> MetadataResponsePartition {
     let alive = |node: &NodeId| published.image.broker(*node).is_some_and(|broker| !broker.fenced);
-    // Version 0 hides replicas that are not there, and says so by an error.
+    // Version 0 omits unavailable replicas and reports an error instead.
     let shown = |nodes: &[NodeId]| -> Vec<BrokerId> {
         let nodes = nodes.iter().filter(|node| version > 0 || alive(node));
         nodes.map(|node| BrokerId(node.0)).collect()
@@ -148,7 +148,7 @@ fn of_partition(
         .with_offline_replicas(offline.collect())
 }
 
-/// Whether a replica is not there: its broker is fenced, or its log directory offline (KIP-858).
+/// Returns true if the replica's broker is fenced or its log directory is offline (KIP-858).
 pub(super) fn is_offline(published: &Published, state: &PartitionRegistration, node: NodeId) -> bool {
     published
         .image

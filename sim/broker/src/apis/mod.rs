@@ -1,5 +1,6 @@
-//! The APIs: one file each, and the list in [`serve`]. Which versions are spoken on which listener says
-//! [`trial_wire::api::APIS`].
+//! Request handlers, one file per API.
+//!
+//! [`serve`] dispatches to them. [`trial_wire::api::APIS`] lists the versions each listener supports.
 
 mod add_offsets_to_txn;
 mod add_partitions_to_txn;
@@ -71,12 +72,11 @@ use crate::{Broker, Token};
 pub(crate) use controller_request::{ControllerRequest, Surroundings};
 pub(crate) use not_controller::says_not_controller;
 
-/// Who asks.
+/// The origin of a request.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Caller {
-    /// Names the request.
     pub token: Token,
-    /// The port that it came in on.
+    /// The local port the request arrived on.
     pub port: u16,
 }
 
@@ -86,10 +86,10 @@ impl Caller {
     }
 }
 
-/// Serves a request whose turn has come.
+/// Dispatches a request to its handler.
 ///
-/// As Kafka's socket server, closes the connection on a request that this listener or this version of us does not
-/// know; only ApiVersions gets an answer that says what is known (KIP-511).
+/// An unsupported API or version closes the connection, as in Kafka. The exception is ApiVersions, which
+/// responds with the supported versions (KIP-511).
 pub(crate) fn serve(broker: &mut Broker, now: Now, io: &mut Io<'_>, call: Call) {
     let Call { token, port, client_id, mut body } = call;
     let caller = Caller { token, port };

@@ -1,10 +1,13 @@
-//! Whether a response says that it did not come from the active controller.
+//! Detects NOT_CONTROLLER errors in responses.
 
 use trial_wire::{ErrorCode, ResponseKind};
 
-/// Whether a response says NOT_CONTROLLER of the request as a whole; where it has no place for that, of any part of it.
-/// Kafka puts that on a forwarded request's envelope, and the forwarding broker tries the next controller (KIP-590). What
-/// AlterPartition says of one partition is the leader's business: the controller knows less of that one than it does.
+/// Returns true if the top-level error is NOT_CONTROLLER. Responses without a top-level error are checked
+/// entry by entry.
+///
+/// Kafka sets this error on the envelope of a forwarded request, and the broker tries the next controller
+/// (KIP-590). Per-partition errors in AlterPartition are left to the leader: they mean the controller's state
+/// is older than its own.
 pub(crate) fn says_not_controller(response: &ResponseKind) -> bool {
     let not_controller = ErrorCode::NotController.code();
     let is = |code: i16| code == not_controller;

@@ -1,4 +1,4 @@
-//! OffsetCommit: a group's members, or somebody else, say up to where partitions are consumed.
+//! OffsetCommit: stores a group's consumed offsets. The sender need not be a member.
 
 use trial_node::view::CoordinatorKind;
 use trial_node::{Io, Now};
@@ -48,8 +48,8 @@ pub(super) fn serve(
     serve_parts(broker, now, io, caller, kind, parts, merge);
 }
 
-/// Gives the topics their names. Gives a part of the response that has each of them with its id and without partitions yet, and
-/// takes those out that do not exist.
+/// Resolves topic ids to names. Returns a response skeleton with the known topics (no partitions yet), and
+/// the unknown topics, which are removed from the request.
 fn name_topics(
     broker: &Broker,
     request: &mut OffsetCommitRequest,
@@ -88,7 +88,7 @@ pub(super) fn refuse(request: &RequestKind, _: i16, error: ErrorCode) -> Respons
     errors(&request.topics, error)
 }
 
-/// Puts what the parts say of a topic together. The coordinator knows it by its name alone.
+/// Merges the parts by topic. The coordinator's part identifies topics by name only.
 fn merge(parts: Vec<ResponseKind>) -> ResponseKind {
     let mut merged = OffsetCommitResponse::default();
     for topic in answers!(parts, OffsetCommit).flat_map(|part| part.topics) {

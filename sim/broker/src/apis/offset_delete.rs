@@ -1,4 +1,4 @@
-//! OffsetDelete (KIP-496): a group forgets offsets of topics that it does not consume any more.
+//! OffsetDelete (KIP-496): deletes a group's offsets for topics it no longer consumes.
 
 use trial_node::view::CoordinatorKind;
 use trial_node::{Io, Now};
@@ -51,7 +51,7 @@ pub(super) fn refuse(_: &RequestKind, _: i16, error: ErrorCode) -> ResponseKind 
     OffsetDeleteResponse::default().with_error_code(error.code()).into()
 }
 
-/// An error of the group is all that there is to say.
+/// A group-level error replaces all partition results.
 fn merge(parts: Vec<ResponseKind>) -> ResponseKind {
     let mut merged = OffsetDeleteResponse::default();
     for part in answers!(parts, OffsetDelete) {

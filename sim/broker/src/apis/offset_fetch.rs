@@ -1,4 +1,4 @@
-//! OffsetFetch: the offsets that a group has committed; from version 8 on of several groups at once (KIP-709).
+//! OffsetFetch: returns a group's committed offsets. Versions 8 and later accept several groups (KIP-709).
 
 use trial_node::view::CoordinatorKind;
 use trial_node::{Io, Now};
@@ -16,7 +16,7 @@ use crate::Broker;
 
 /// The first version that names several groups.
 const BATCHED_VERSION: i16 = 8;
-/// The first version whose errors are not each partition's.
+/// The first version with a group-level error code.
 const GROUP_ERROR_VERSION: i16 = 2;
 /// The first version that names topics by id.
 const TOPIC_ID_VERSION: i16 = 10;
@@ -46,7 +46,7 @@ pub(super) fn serve(
     serve_parts(broker, now, io, (caller, client_id), kind, parts, merge);
 }
 
-/// As [`serve`], with the ids of topics instead of their names.
+/// Like [`serve`], for versions that identify topics by id.
 fn by_topic_id(
     broker: &mut Broker,
     now: Now,
@@ -74,7 +74,7 @@ fn by_topic_id(
             unknown.groups.push(gone);
         }
     }
-    // What the answers, which name topics, are to be translated with: a group that has all of them.
+    // Coordinators respond with topic names. A dummy group carries the name-to-id mapping to the merge.
     let named = image
         .topic_ids()
         .iter()
@@ -101,8 +101,8 @@ fn unknown_topic(topic: &OffsetFetchRequestTopics) -> OffsetFetchResponseTopics 
     OffsetFetchResponseTopics::default().with_topic_id(topic.topic_id).with_partitions(partitions.collect())
 }
 
-/// The first part has the topics with their names and ids, the last those that do not exist. A topic that has been deleted since
-/// it was committed has no id, and is left out.
+/// The first part maps topic names to ids, and the last holds the unknown topics. A topic deleted since the
+/// commit has no id and is omitted.
 fn merge_by_topic_id(parts: Vec<ResponseKind>) -> ResponseKind {
     let mut parts = answers!(parts, OffsetFetch);
     let names = parts.next().and_then(|mut names| names.groups.pop()).expect("it is the first part");
@@ -155,7 +155,7 @@ pub(super) fn refuse(request: &RequestKind, version: i16, error: ErrorCode) -> R
     response.into()
 }
 
-/// Of one part, or of groups of each part.
+/// Concatenates the parts' groups. Unbatched versions have a single part.
 fn merge(parts: Vec<ResponseKind>) -> ResponseKind {
     let mut parts = answers!(parts, OffsetFetch);
     let mut merged = parts.next().unwrap_or_default();

@@ -1,5 +1,5 @@
-//! SaslHandshake and SaslAuthenticate where there is nothing to authenticate (any more): the session of a connection takes the
-//! others.
+//! Rejects SaslHandshake and SaslAuthenticate on connections that are already authenticated or do not use
+//! SASL. The connection's session handles the real exchange.
 
 use trial_node::Io;
 use trial_wire::messages::{SaslAuthenticateResponse, SaslHandshakeResponse};

@@ -1,4 +1,4 @@
-//! SyncGroup: a member of a classic group asks for its assignment, its leader brings everybody's.
+//! SyncGroup: the leader of a classic group submits the assignments, and each member receives its own.
 
 use trial_node::view::CoordinatorKind;
 use trial_wire::ErrorCode;

@@ -1,4 +1,4 @@
-//! TxnOffsetCommit (KIP-98, KIP-447): a producer commits offsets of a group as part of its transaction.
+//! TxnOffsetCommit (KIP-98, KIP-447): a producer commits a group's offsets as part of its transaction.
 
 use trial_coordinator::CallId;
 use trial_node::view::CoordinatorKind;
@@ -17,7 +17,7 @@ use crate::Broker;
 use crate::coordinator::{Gathering, Unverified};
 use crate::replica::{TransactionSupport, Waiter};
 
-/// KAFKA-7296: older clients cannot bear to be told that a group is being loaded.
+/// The first version whose clients can handle COORDINATOR_LOAD_IN_PROGRESS (KAFKA-7296).
 const LOADING_VERSION: i16 = 2;
 
 pub(super) fn serve(
@@ -100,11 +100,11 @@ pub(super) fn errors(topics: &[TxnOffsetCommitRequestTopic], error: ErrorCode) -
     TxnOffsetCommitResponse::default().with_topics(topics.collect()).into()
 }
 
-/// The answer if the transaction could not be verified, in words that clients of a group coordinator know.
+/// Builds the response for a failed verification, using errors that clients expect from a group coordinator.
 fn refuse(request: &RequestKind, error: ErrorCode) -> ResponseKind {
     let RequestKind::TxnOffsetCommit(request) = request else { unreachable!("it is what was asked") };
     let error = match error {
-        // Retriable without looking the coordinator up again, as it is ours that could not be reached.
+        // Only the transaction coordinator was unreachable, so the client can retry without a new lookup.
         ErrorCode::NetworkException => ErrorCode::CoordinatorLoadInProgress,
         ErrorCode::UnknownTopicOrPartition | ErrorCode::NotEnoughReplicas | ErrorCode::RequestTimedOut => {
             ErrorCode::CoordinatorNotAvailable

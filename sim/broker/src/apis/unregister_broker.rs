@@ -1,4 +1,4 @@
-//! UnregisterBroker (KIP-631): an operator takes a broker out of the cluster for good.
+//! UnregisterBroker (KIP-631): permanently removes a broker from the cluster.
 
 use trial_metadata::{ControllerResult, QuorumController};
 use trial_wire::ErrorCode;

@@ -1,4 +1,5 @@
-//! WriteTxnMarkers (KIP-98): the coordinator of transactions tells the leaders of partitions how transactions have ended.
+//! WriteTxnMarkers (KIP-98): the transaction coordinator asks partition leaders to append commit or abort
+//! markers.
 
 use trial_coordinator::transaction::marker_transaction_version;
 use trial_node::{Io, Now, ProducerEpoch, ProducerId, TopicIdPartition};
@@ -66,7 +67,7 @@ pub(super) fn serve(
     broker.respond_if(io, complete);
 }
 
-/// Appends a marker to one partition; gives who waits for its commit.
+/// Appends a marker to one partition and returns the waiter for its commit.
 fn append(
     broker: &mut Broker,
     now: Now,
@@ -83,7 +84,7 @@ fn append(
         let end = if of_group {
             let appended = coordinators.groups.append_marker(around, partition, marker);
             appended.map_err(|error| match error {
-                // What a coordinator of transactions takes to mean: not yet, or somewhere else.
+                // The transaction coordinator retries on this error.
                 ErrorCode::NotCoordinator | ErrorCode::CoordinatorLoadInProgress => {
                     ErrorCode::NotLeaderOrFollower
                 }

@@ -1,4 +1,4 @@
-//! Whose request each answer of a coordinator is for, and the answers that are put together from several.
+//! Matches coordinator responses to client requests, and merges the responses to split requests.
 
 use std::collections::BTreeMap;
 
@@ -7,10 +7,10 @@ use trial_wire::ResponseKind;
 
 use crate::Token;
 
-/// Makes one response of those to the parts of a request, in the parts' order.
+/// Merges the responses to a split request, given in part order.
 pub(crate) type Merge = fn(Vec<ResponseKind>) -> ResponseKind;
 
-/// A response that is being put together.
+/// Collects the responses to the parts of a split request.
 #[derive(Clone, Debug)]
 pub(crate) struct Gathering {
     token: Token,
@@ -19,17 +19,16 @@ pub(crate) struct Gathering {
 }
 
 impl Gathering {
-    /// The response to the request that `token` names, of which nothing is there yet.
     pub fn new(token: Token, merge: Merge) -> Gathering {
         Gathering { token, merge, parts: Vec::new() }
     }
 
-    /// Adds a part that is there already.
+    /// Adds a completed part.
     pub fn done(&mut self, part: impl Into<ResponseKind>) {
         self.parts.push(Some(part.into()));
     }
 
-    /// Adds a part that is yet to come; gives its place.
+    /// Reserves a slot for a pending part and returns its index.
     pub fn pending(&mut self) -> usize {
         self.parts.push(None);
         self.parts.len() - 1
@@ -50,7 +49,7 @@ enum Destination {
     Part { gathering: u64, at: usize },
 }
 
-/// Calls of coordinators that are not answered yet.
+/// Coordinator calls awaiting a response.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Calls {
     waiting: BTreeMap<CallId, Destination>,
@@ -58,17 +57,17 @@ pub(crate) struct Calls {
 }
 
 impl Calls {
-    /// `call` answers a whole request.
+    /// Registers `call` as serving a whole request.
     pub fn whole(&mut self, call: CallId, token: Token) {
         self.waiting.insert(call, Destination::Client(token));
     }
 
-    /// `call` answers the part of a gathering that is at place `at`.
+    /// Registers `call` as serving part `at` of a split request.
     pub fn part(&mut self, call: CallId, gathering: u64, at: usize) {
         self.waiting.insert(call, Destination::Part { gathering, at });
     }
 
-    /// Keeps a gathering until it is complete. Gives the response out if it is so already.
+    /// Stores a partial response, or returns the merged response if it is already complete.
     pub fn gather(&mut self, id: u64, gathering: Gathering) -> Option<(Token, ResponseKind)> {
         if gathering.is_complete() {
             return Some(gathering.finish());
@@ -77,7 +76,7 @@ impl Calls {
         None
     }
 
-    /// The answer to a call. Gives the response out that is complete with it.
+    /// Records the response to a call. Returns the client's response if it is now complete.
     pub fn answered(&mut self, call: CallId, body: ResponseKind) -> Option<(Token, ResponseKind)> {
         match self.waiting.remove(&call).expect("a call is answered once") {
             Destination::Client(token) => Some((token, body)),

@@ -1,4 +1,5 @@
-//! How the broker drives its coordinators.
+//! Connects the coordinators to the rest of the broker: passes in requests and events, and executes their
+//! outputs.
 
 use std::collections::BTreeMap;
 
@@ -20,10 +21,10 @@ use crate::replica::Waiter;
 use crate::security::Access;
 use crate::{Broker, Token};
 
-/// Where members are, as descriptions of groups show it: a node does not see its peers' addresses.
+/// The placeholder host in group descriptions. A node cannot see its peers' addresses.
 const CLIENT_HOST: &str = "/";
 
-/// The coordinators of this broker, and everything that is in progress with them.
+/// This broker's coordinators and their in-progress requests.
 #[derive(Clone, Debug)]
 pub(crate) struct Coordinators {
     pub groups: Runtime<GroupCoordinator>,
@@ -31,31 +32,26 @@ pub(crate) struct Coordinators {
     pub calls: Calls,
     pub markers: Markers,
     pub verifier: Verifier,
-    /// Offsets that a transaction commits, until their partition is known to belong to the transaction.
+    /// Transactional offset commits waiting for their partition to be verified as part of the transaction.
     pub unverified: BTreeMap<Waiter, Unverified>,
     /// The partitions whose coordinators were loaded, changed or removed by the last call.
     pub changed: Vec<TopicIdPartition>,
 }
 
-/// A request that waits for a verification.
+/// An offset commit waiting for transaction verification.
 #[derive(Clone, Debug)]
 pub(crate) struct Unverified {
     /// The group's partition.
     pub partition: i32,
-    /// Its call.
     pub call: CallId,
-    /// Its version.
     pub version: i16,
-    /// Who asks.
     pub client_id: StrBytes,
-    /// The request.
     pub body: RequestKind,
-    /// The answer if it may not be carried out.
+    /// Builds the error response.
     pub refuse: fn(&RequestKind, ErrorCode) -> ResponseKind,
 }
 
 impl Coordinators {
-    /// None yet.
     pub fn new(config: &BrokerConfig) -> Coordinators {
         let groups = Settings {
             kind: CoordinatorKind::Group,
@@ -80,7 +76,7 @@ impl Coordinators {
         }
     }
 
-    /// Whether a request for a partition can be served here.
+    /// Checks that this broker has a loaded coordinator for `partition`.
     ///
     /// # Errors
     /// NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS.
@@ -91,18 +87,18 @@ impl Coordinators {
         }
     }
 
-    /// A loaded coordinator as an observer sees it.
+    /// Returns the observer view of a loaded coordinator.
     pub fn view(&self, tp: TopicIdPartition) -> Option<CoordinatorView> {
         self.groups.view(tp).or_else(|| self.transactions.view(tp))
     }
 
-    /// Calls `each` with everything durable that a loaded coordinator knows.
+    /// Calls `each` for every durable entry of a loaded coordinator.
     pub fn entries(&self, tp: TopicIdPartition, each: &mut dyn FnMut(CoordinatorEntry<'_>)) {
         self.groups.entries(tp, each);
         self.transactions.entries(tp, each);
     }
 
-    /// The partitions whose coordinators of a kind run here.
+    /// The partitions that have a local coordinator of `kind`.
     pub fn partitions(&self, kind: CoordinatorKind) -> Vec<i32> {
         match kind {
             CoordinatorKind::Group => self.groups.partitions().collect(),
@@ -110,12 +106,12 @@ impl Coordinators {
         }
     }
 
-    /// When something is due; [`Time::MAX`] for never.
+    /// The next timer deadline, or [`Time::MAX`] if there is none.
     pub fn deadline(&self) -> Time {
         self.groups.deadline().min(self.transactions.deadline())
     }
 
-    /// The broker stops.
+    /// Drops all coordinators and pending requests at shutdown.
     pub fn stop(&mut self) {
         self.groups.stop();
         self.transactions.stop();
@@ -125,17 +121,15 @@ impl Coordinators {
         self.unverified = BTreeMap::new();
     }
 
-    /// Begins to note changes anew.
     pub fn clear_changed(&mut self) {
         self.changed.clear();
     }
 
-    /// Whether a coordinator wants something done.
     pub fn have_outputs(&self) -> bool {
         self.groups.has_outputs() || self.transactions.has_outputs()
     }
 
-    /// Makes the list of what has changed.
+    /// Collects the changed partitions of both runtimes into `changed`.
     pub fn note_changed(&mut self) {
         self.groups.take_changed(&mut self.changed);
         self.transactions.take_changed(&mut self.changed);
@@ -143,7 +137,7 @@ impl Coordinators {
 }
 
 impl Broker {
-    /// Calls the coordinators with the surroundings that they need.
+    /// Runs `call` with the coordinators and their context.
     pub(crate) fn coordinate<T>(
         &mut self,
         now: Now,
@@ -154,13 +148,13 @@ impl Broker {
         call(coordinators, &mut Around { now, io, replicas, published, last_id })
     }
 
-    /// A number that has named nothing yet.
+    /// Allocates an id for an internal request or waiter.
     pub(crate) fn next_id(&mut self) -> u64 {
         self.last_id += 1;
         self.last_id
     }
 
-    /// The partition whose coordinator a group or a transactional id belongs to.
+    /// Maps a group id or transactional id to its coordinator partition.
     pub(crate) fn coordinator_partition(&self, kind: CoordinatorKind, key: &str) -> i32 {
         let topic = self.published.image.topic_named(&topic_of(kind));
         let count = topic.and_then(|topic| i32::try_from(topic.partitions.len()).ok());
@@ -176,8 +170,8 @@ impl Broker {
         alive.then_some(leader)
     }
 
-    /// Hands a request to the coordinator of a partition, which was found fit. `access` is what its sender may do, `None` if that
-    /// is everything.
+    /// Passes a request to a coordinator. [`Coordinators::check`] must have succeeded. `access` holds the
+    /// client's permissions; `None` means unrestricted.
     #[allow(clippy::too_many_arguments, reason = "a request, whom it is from and whom it is for")]
     pub(crate) fn call_coordinator(
         &mut self,
@@ -199,7 +193,7 @@ impl Broker {
         });
     }
 
-    /// Tells the coordinators that topics or leaders have changed, or who may know of topics.
+    /// Notifies the coordinators of changes to topics, leaders or ACLs.
     pub(crate) fn metadata_changed(&mut self, now: Now, io: &mut Io<'_>, delta: &MetadataDelta) {
         let concerned = !(delta.partitions.is_empty() && delta.deleted_topics.is_empty());
         let concerns_both = concerned || !delta.brokers.is_empty();
@@ -213,7 +207,7 @@ impl Broker {
         }
     }
 
-    /// Sends a response that is put together from parts as soon as all of them are there.
+    /// Sends the merged response as soon as all its parts are complete.
     pub(crate) fn gather(&mut self, io: &mut Io<'_>, id: u64, gathering: Gathering) {
         let complete = self.coordinators.calls.gather(id, gathering);
         self.respond_if(io, complete);
@@ -226,7 +220,7 @@ impl Broker {
         }
     }
 
-    /// Carries out what coordinators want.
+    /// Executes the coordinators' pending outputs.
     pub(crate) fn coordinator_outputs(&mut self, now: Now, io: &mut Io<'_>) {
         loop {
             let Coordinators { groups, transactions, .. } = &mut self.coordinators;
@@ -251,7 +245,7 @@ impl Broker {
         }
     }
 
-    /// What became of a request that a coordinator sent.
+    /// Delivers the outcome of a request to the coordinator that sent it.
     pub(crate) fn coordinator_response(
         &mut self,
         now: Now,
@@ -268,7 +262,7 @@ impl Broker {
         });
     }
 
-    /// What somebody inside the broker waited for has been committed, or will not be.
+    /// Delivers the result of a commit wait to its owner.
     pub(crate) fn committed(
         &mut self,
         now: Now,
@@ -286,7 +280,7 @@ impl Broker {
         self.respond_if(io, complete);
     }
 
-    /// A transaction's offsets may be committed to their group's partition, or not.
+    /// Resumes or fails a transactional offset commit after verification.
     pub(crate) fn verified(
         &mut self,
         now: Now,
@@ -324,7 +318,7 @@ impl Broker {
         }
     }
 
-    /// What became of the question to a transaction coordinator.
+    /// Handles the outcome of a verification request.
     pub(crate) fn verification_answer(&mut self, now: Now, io: &mut Io<'_>, completion: Completion) {
         let node = completion.channel.node;
         let verdicts: Vec<Verdict> =

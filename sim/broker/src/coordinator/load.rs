@@ -1,4 +1,4 @@
-//! Building a coordinator from its log.
+//! Loads a coordinator by replaying its log.
 
 use trial_coordinator::{Coordinator, CorruptRecord, LogRecord, Marker};
 use trial_node::{Offset, ProducerEpoch, ProducerId, TopicIdPartition};
@@ -6,19 +6,17 @@ use trial_wire::{Batch, BatchError, Batches, ControlType, ErrorCode};
 
 use super::Around;
 
-/// The most that the records of one batch may expand to, in bytes.
+/// The maximum decompressed size of a batch, in bytes.
 const BATCH_BYTES_MAX: usize = 64 << 20;
 
-/// How far a log is loaded.
+/// The state of a load after one chunk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Progress {
-    /// There is more of it.
     More,
-    /// Up to its end.
     Done,
 }
 
-/// A log cannot be loaded.
+/// A failure to load a coordinator's log.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum LoadError {
     #[error("cannot be read: {0:?}")]
@@ -29,8 +27,8 @@ pub(super) enum LoadError {
     Record(#[from] CorruptRecord),
 }
 
-/// Lets a coordinator take in the next chunk of its log, from `applied` on, which moves. The log is loaded up to its end:
-/// what is not committed yet will be, as long as this broker leads.
+/// Replays the next chunk of the log and advances `applied`. Loading runs to the log end offset, because
+/// uncommitted records will be committed as long as this broker stays leader.
 pub(super) fn load_chunk<C: Coordinator>(
     around: &mut Around<'_, '_>,
     coordinator: &mut C,

@@ -1,4 +1,4 @@
-//! WriteTxnMarkers requests in progress: each is answered once all of its markers are committed, or have failed.
+//! Tracks WriteTxnMarkers requests until each of their markers has been committed or has failed.
 
 use std::collections::BTreeMap;
 
@@ -8,14 +8,11 @@ use trial_wire::{ErrorCode, ResponseKind};
 use crate::Token;
 use crate::replica::Waiter;
 
-/// Where in its response a marker's result belongs.
+/// The indexes of a marker's result within the response.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Place {
-    /// Which producer's markers.
     pub marker: usize,
-    /// Which topic of those.
     pub topic: usize,
-    /// Which partition of that.
     pub partition: usize,
 }
 
@@ -23,11 +20,11 @@ pub(crate) struct Place {
 struct Delayed {
     token: Token,
     response: WriteTxnMarkersResponse,
-    /// Markers that are not committed yet.
+    /// The number of markers still pending.
     left: usize,
 }
 
-/// All requests in progress.
+/// WriteTxnMarkers requests in progress.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Markers {
     requests: BTreeMap<u64, Delayed>,
@@ -35,8 +32,7 @@ pub(crate) struct Markers {
 }
 
 impl Markers {
-    /// Keeps a request until those of its markers that are named have been committed. Gives the response out if there is
-    /// nothing to wait for.
+    /// Holds a response until all of `waits` complete. Returns it immediately if `waits` is empty.
     pub fn delay(
         &mut self,
         id: u64,
@@ -52,7 +48,7 @@ impl Markers {
         None
     }
 
-    /// A wait is over. Gives the response out that is complete with it.
+    /// Records one marker's result. Returns the response if it is now complete.
     pub fn committed(
         &mut self,
         waiter: Waiter,

@@ -1,12 +1,11 @@
-//! The coordinators of groups and transactions that this broker runs: one for each partition of `__consumer_offsets` and
-//! `__transaction_state` that it leads.
+//! Hosts the group and transaction coordinators. The broker runs one for each partition of
+//! `__consumer_offsets` and `__transaction_state` that it leads.
 //!
-//! - [`Runtime`]: the coordinators of one kind: loads them from their logs, appends their records, holds back what must be
-//!   committed first;
-//! - [`Calls`]: whose request each of their answers is for;
-//! - [`Markers`]: WriteTxnMarkers requests in progress;
-//! - [`Verifier`]: what this broker asks the coordinators of transactions, wherever they are (KIP-890);
-//! - [`topics`]: the two topics.
+//! - [`Runtime`] loads coordinators, appends their records and holds responses until those are committed.
+//! - [`Calls`] matches coordinator responses to client requests.
+//! - [`Markers`] tracks WriteTxnMarkers requests in progress.
+//! - [`Verifier`] sends verification requests to transaction coordinators (KIP-890).
+//! - [`topics`] defines the two internal topics.
 
 mod calls;
 mod drive;

@@ -1,4 +1,5 @@
-//! The coordinators of one kind, each on a partition that this broker leads (`CoordinatorRuntime` in Kafka's source).
+//! Runs all coordinators of one kind, one for each partition this broker leads (`CoordinatorRuntime` in
+//! Kafka).
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -14,45 +15,41 @@ use super::load::{Progress, load_chunk};
 use crate::published::Published;
 use crate::replica::{Context, ReplicaManager, TransactionMarker, Waiter};
 
-/// How long the loader takes from one chunk of a log to the next, beside what the disk takes. It is a thread of its own in
-/// Kafka: requests that come meanwhile are told that the coordinator is being loaded.
+/// The delay between chunks while loading, on top of disk time. Kafka loads on a separate thread, so requests
+/// can arrive mid-load and get COORDINATOR_LOAD_IN_PROGRESS.
 const LOADER_TURN: Span = Span::from_millis(1);
 
-/// What sets one kind of coordinator apart, for the runtime.
+/// Runtime settings that differ between group and transaction coordinators.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Settings {
-    /// Which kind.
     pub kind: CoordinatorKind,
-    /// The topic of their logs.
+    /// The internal topic that holds the coordinators' state.
     pub topic: &'static str,
-    /// How many bytes of a log are read at once when it is loaded.
+    /// Bytes to read per chunk while loading.
     pub load_buffer_size: usize,
-    /// How long an append may take to be committed.
+    /// The time allowed for an append to commit.
     pub append_timeout: Span,
 }
 
-/// The surroundings of one call.
+/// Broker state that the runtime borrows for one call.
 pub(crate) struct Around<'a, 'io> {
-    /// Both clocks.
     pub now: Now,
     /// The node's disk and random stream.
     pub io: &'a mut Io<'io>,
-    /// The logs.
     pub replicas: &'a mut ReplicaManager,
-    /// The cluster's metadata.
     pub published: &'a Published,
-    /// The last number that was used to name a request or a wait inside the broker.
+    /// The last id assigned to an internal request or waiter.
     pub last_id: &'a mut u64,
 }
 
 impl Around<'_, '_> {
-    /// A number that has named nothing yet.
+    /// Allocates an id for an internal request or waiter.
     pub fn next_id(&mut self) -> u64 {
         *self.last_id += 1;
         *self.last_id
     }
 
-    /// Calls the replica manager.
+    /// Runs `call` with the replica manager and its context.
     pub fn replicate<T>(&mut self, call: impl FnOnce(&mut ReplicaManager, &mut Context<'_>) -> T) -> T {
         let mut ctx = Context {
             now: self.now,
@@ -63,32 +60,32 @@ impl Around<'_, '_> {
         call(self.replicas, &mut ctx)
     }
 
-    /// Lets somebody wait for everything below `offset` to be committed; gives the name to wait by.
+    /// Registers a waiter that completes when all records below `offset` are committed.
     pub fn await_committed(&mut self, tp: TopicIdPartition, offset: Offset, timeout: Span) -> Waiter {
         let waiter = Waiter(self.next_id());
         self.replicate(|replicas, ctx| replicas.await_committed(ctx, tp, offset, waiter, timeout));
         waiter
     }
 
-    /// Calls a coordinator.
+    /// Runs `call` with a coordinator context.
     fn env<T>(&mut self, call: impl FnOnce(&mut Env<'_>) -> T) -> T {
         call(&mut Env { now: self.now, rng: &mut *self.io.rng, metadata: self.published })
     }
 }
 
-/// What a runtime wants done.
+/// An action for the broker to execute.
 #[derive(Clone, Debug, PartialEq)]
 #[allow(clippy::large_enum_variant, reason = "boxing would cost an allocation per message")]
 pub(crate) enum Output {
     /// Answer a call.
     Respond { call: CallId, body: ResponseKind },
-    /// Send a request; [`Runtime::handle_response`] tells what became of it.
+    /// Send a request and pass the outcome to [`Runtime::handle_response`].
     Send { tag: u64, to: NodeId, version: i16, body: RequestKind },
-    /// A log holds what no coordinator has written, or cannot be read.
+    /// Halt: a coordinator's log is corrupt or unreadable.
     Fatal(String),
 }
 
-/// What waits for a commit.
+/// An operation waiting for a commit.
 #[derive(Clone, Debug)]
 #[allow(clippy::large_enum_variant, reason = "boxing would cost an allocation per message")]
 enum Wait {
@@ -96,17 +93,16 @@ enum Wait {
     Respond { call: CallId, body: ResponseKind, instead: ResponseKind },
 }
 
-/// One coordinator.
+/// The coordinator of one partition.
 #[derive(Clone, Debug)]
 struct Shard<C> {
     coordinator: C,
     tp: TopicIdPartition,
     leader_epoch: LeaderEpoch,
-    /// Whether it is still being loaded.
     loading: bool,
-    /// It knows all records before this offset.
+    /// All records below this offset have been replayed.
     applied: Offset,
-    /// The deadline that is noted for it.
+    /// This shard's entry in `Runtime::deadlines`.
     due: Option<Time>,
 }
 
@@ -116,7 +112,7 @@ pub(crate) struct Runtime<C: Coordinator> {
     settings: Settings,
     config: C::Config,
     shards: BTreeMap<i32, Shard<C>>,
-    /// Partitions to be loaded, one after the other, and when the next chunk is read.
+    /// Partitions queued for loading, one at a time. The next chunk is read at `load_at`.
     loading: VecDeque<i32>,
     load_at: Time,
     deadlines: BTreeSet<(Time, i32)>,
@@ -127,7 +123,6 @@ pub(crate) struct Runtime<C: Coordinator> {
 }
 
 impl<C: Coordinator> Runtime<C> {
-    /// No coordinator yet.
     pub fn new(settings: Settings, config: C::Config) -> Runtime<C> {
         Runtime {
             settings,
@@ -143,8 +138,8 @@ impl<C: Coordinator> Runtime<C> {
         }
     }
 
-    /// The broker begins to lead a partition, in another epoch than before if it led it already, or with `None` leads it no
-    /// longer. Partitions of other topics are none of its business.
+    /// Handles a leadership change. `leader_epoch` is the new epoch, or `None` if this broker no longer
+    /// leads. Ignores partitions of other topics.
     pub fn leadership(
         &mut self,
         around: &mut Around<'_, '_>,
@@ -174,7 +169,7 @@ impl<C: Coordinator> Runtime<C> {
         self.loading.push_back(tp.partition);
     }
 
-    /// Whether a request for `partition` can be served here.
+    /// Checks that this broker has a loaded coordinator for `partition`.
     ///
     /// # Errors
     /// NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS.
@@ -196,17 +191,17 @@ impl<C: Coordinator> Runtime<C> {
         self.shards.keys().copied()
     }
 
-    /// A request for the coordinator of `partition`, which [`Runtime::check`] has found fit.
+    /// Passes a request to the coordinator of `partition`. [`Runtime::check`] must have succeeded.
     pub fn handle(&mut self, around: &mut Around<'_, '_>, partition: i32, request: Request<'_>) {
         let Some(shard) = self.shards.get_mut(&partition) else { return };
         around.env(|env| shard.coordinator.handle(env, request));
         self.settle(around, partition);
     }
 
-    /// Writes a transaction marker into the log of `partition` and gives the offset at whose commit it counts.
+    /// Appends a transaction marker to `partition`. Returns the high watermark at which it is committed.
     ///
     /// # Errors
-    /// As [`Runtime::check`], and as [`ReplicaManager::append_marker`].
+    /// See [`Runtime::check`] and [`ReplicaManager::append_marker`].
     pub fn append_marker(
         &mut self,
         around: &mut Around<'_, '_>,
@@ -225,7 +220,7 @@ impl<C: Coordinator> Runtime<C> {
         Ok(end)
     }
 
-    /// A wait is over; false if it was none of ours.
+    /// Completes a commit wait. Returns false if `waiter` does not belong to this runtime.
     pub fn committed(
         &mut self,
         around: &mut Around<'_, '_>,
@@ -247,12 +242,12 @@ impl<C: Coordinator> Runtime<C> {
         true
     }
 
-    /// Whether the answer to an [`Output::Send`] is still awaited.
+    /// Returns true if the [`Output::Send`] with this tag is still awaiting a response.
     pub fn is_awaited(&self, tag: u64) -> bool {
         self.sends.contains_key(&tag)
     }
 
-    /// What became of an [`Output::Send`]. Answers that are not awaited any more are ignored.
+    /// Handles the outcome of an [`Output::Send`]. Stale responses are ignored.
     pub fn handle_response(&mut self, around: &mut Around<'_, '_>, tag: u64, response: Option<ResponseKind>) {
         let Some((partition, id)) = self.sends.remove(&tag) else { return };
         let shard = self.shards.get_mut(&partition).expect("requests go with their coordinator");
@@ -260,7 +255,7 @@ impl<C: Coordinator> Runtime<C> {
         self.settle(around, partition);
     }
 
-    /// Topics or leaders have changed.
+    /// Notifies loaded coordinators that topics or leaders have changed.
     pub fn metadata_changed(&mut self, around: &mut Around<'_, '_>) {
         let active: Vec<i32> =
             self.shards.iter().filter(|(_, shard)| !shard.loading).map(|(partition, _)| *partition).collect();
@@ -271,12 +266,12 @@ impl<C: Coordinator> Runtime<C> {
         }
     }
 
-    /// The next instant at which something is due; [`Time::MAX`] for never.
+    /// The next timer deadline, or [`Time::MAX`] if there is none.
     pub fn deadline(&self) -> Time {
         self.deadlines.first().map_or(self.load_at, |(at, _)| self.load_at.min(*at))
     }
 
-    /// Does what is due: lets coordinators act, reads the next chunk of a log.
+    /// Fires expired coordinator timers and loads the next chunk if it is due.
     pub fn timeout(&mut self, around: &mut Around<'_, '_>) {
         let due = self.deadlines.iter().take_while(|(at, _)| *at <= around.now.mono);
         let due: Vec<i32> = due.map(|(_, partition)| *partition).collect();
@@ -290,17 +285,15 @@ impl<C: Coordinator> Runtime<C> {
         }
     }
 
-    /// The next thing that it wants done.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.outputs.pop_front()
     }
 
-    /// Whether [`Runtime::poll_output`] has something.
     pub fn has_outputs(&self) -> bool {
         !self.outputs.is_empty()
     }
 
-    /// The broker stops: there is nobody left to answer.
+    /// Drops all coordinators at shutdown. Clients are already disconnected, so no responses are sent.
     pub fn stop(&mut self) {
         self.changed.extend(self.shards.values().map(|shard| shard.tp));
         let changed = std::mem::take(&mut self.changed);
@@ -309,13 +302,13 @@ impl<C: Coordinator> Runtime<C> {
 
     /// Moves the partitions whose coordinators were loaded, changed or removed since the last call into `all`.
     pub fn take_changed(&mut self, all: &mut Vec<TopicIdPartition>) {
-        // Asked after each step, and few steps concern a coordinator.
+        // This runs after every step, and few steps touch a coordinator.
         if !self.changed.is_empty() {
             all.extend(std::mem::take(&mut self.changed));
         }
     }
 
-    /// A loaded coordinator as an observer sees it.
+    /// Returns the observer view of a loaded coordinator.
     pub fn view(&self, tp: TopicIdPartition) -> Option<CoordinatorView> {
         let shard = self.active(tp)?;
         Some(CoordinatorView {
@@ -325,7 +318,7 @@ impl<C: Coordinator> Runtime<C> {
         })
     }
 
-    /// Calls `each` with everything durable that a loaded coordinator knows.
+    /// Calls `each` for every durable entry of a loaded coordinator.
     pub fn entries(&self, tp: TopicIdPartition, each: &mut dyn FnMut(CoordinatorEntry<'_>)) {
         if let Some(shard) = self.active(tp) {
             shard.coordinator.entries(each);
@@ -340,7 +333,8 @@ impl<C: Coordinator> Runtime<C> {
         topic.as_str() == self.settings.topic
     }
 
-    /// Reads the next chunk of the first log in line; the coordinator acts once it knows all of it.
+    /// Loads the next chunk of the first queued partition, and activates its coordinator after the last
+    /// chunk.
     fn load(&mut self, around: &mut Around<'_, '_>) {
         self.load_at = Time::MAX;
         let Some(&partition) = self.loading.front() else { return };
@@ -353,7 +347,7 @@ impl<C: Coordinator> Runtime<C> {
                 shard.loading = false;
                 self.changed.insert(shard.tp);
                 let topic = self.settings.topic;
-                // Of an empty log there is nothing to tell: there are a hundred of them in a new cluster.
+                // Don't trace empty logs: a new cluster has a hundred of them.
                 if shard.applied > Offset::ZERO {
                     around.io.trace(TraceEvent::CoordinatorLoaded {
                         tp: TopicPartition::new(topic.to_owned(), partition),
@@ -364,7 +358,7 @@ impl<C: Coordinator> Runtime<C> {
                 around.env(|env| shard.coordinator.activate(env, shard.leader_epoch));
                 self.settle(around, partition);
             }
-            // The leadership is lost, maybe with the log's directory; who says so is on the way.
+            // Leadership was lost, possibly to a directory failure. The notification will follow.
             Err(super::load::LoadError::Read(
                 ErrorCode::NotLeaderOrFollower | ErrorCode::KafkaStorageError,
             )) => {
@@ -381,7 +375,7 @@ impl<C: Coordinator> Runtime<C> {
         }
     }
 
-    /// Forgets a coordinator. Who waits for it is answered.
+    /// Removes a coordinator and fails its pending requests.
     fn resign(&mut self, partition: i32) {
         let Some(mut shard) = self.shards.remove(&partition) else { return };
         if let Some(at) = shard.due {
@@ -411,7 +405,7 @@ impl<C: Coordinator> Runtime<C> {
         }
     }
 
-    /// Carries out what a coordinator wants, and notes when it wants to act next.
+    /// Executes a coordinator's outputs and reschedules its timer.
     fn settle(&mut self, around: &mut Around<'_, '_>, partition: i32) {
         let Some(shard) = self.shards.get_mut(&partition) else { return };
         while let Some(output) = shard.coordinator.poll_output() {
@@ -468,7 +462,7 @@ impl<C: Coordinator> Runtime<C> {
 }
 
 impl<C: Coordinator> Shard<C> {
-    /// Appends records as one batch and lets the coordinator take them in. Gives the log's end after them.
+    /// Appends records as one batch and replays them on the coordinator. Returns the new log end offset.
     fn append(
         &mut self,
         around: &mut Around<'_, '_>,
@@ -489,7 +483,7 @@ impl<C: Coordinator> Shard<C> {
     }
 }
 
-/// One batch of records. Transactional ones have no sequence number, as Kafka's coordinator has none for offsets.
+/// Builds a batch. As in Kafka, transactional offset commits carry no sequence number.
 fn batch(timestamp: i64, records: &[Record], transaction: Option<(ProducerId, ProducerEpoch)>) -> Batch {
     let mut batch = BatchBuilder::new(Compression::None);
     if let Some((producer_id, producer_epoch)) = transaction {

@@ -1,4 +1,4 @@
-//! The topics in which coordinators keep their state.
+//! Names and settings of the internal topics that store coordinator state.
 
 use trial_coordinator::{CONSUMER_OFFSETS, TRANSACTION_STATE};
 use trial_metadata::BrokerConfig;
@@ -6,7 +6,7 @@ use trial_node::view::CoordinatorKind;
 use trial_wire::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use trial_wire::{StrBytes, TopicName};
 
-/// The topic that coordinators of a kind have their logs in.
+/// The internal topic for coordinators of `kind`.
 pub(crate) fn topic_of(kind: CoordinatorKind) -> TopicName {
     TopicName(StrBytes::from_static_str(match kind {
         CoordinatorKind::Group => CONSUMER_OFFSETS,
@@ -14,7 +14,7 @@ pub(crate) fn topic_of(kind: CoordinatorKind) -> TopicName {
     }))
 }
 
-/// How many partitions that topic will have, as long as it does not exist.
+/// The configured partition count, used until the internal topic exists.
 pub(crate) fn configured_partitions(config: &BrokerConfig, kind: CoordinatorKind) -> i32 {
     match kind {
         CoordinatorKind::Group => config.offsets_topic_num_partitions,
@@ -22,7 +22,7 @@ pub(crate) fn configured_partitions(config: &BrokerConfig, kind: CoordinatorKind
     }
 }
 
-/// How a topic is created that somebody asked about (`AutoTopicCreationManager` in Kafka's source).
+/// Builds the CreateTopics entry for an auto-created topic (`AutoTopicCreationManager` in Kafka).
 pub(crate) fn creatable(config: &BrokerConfig, topic: TopicName) -> CreatableTopic {
     let (partitions, replication_factor, configs) = match topic.as_str() {
         CONSUMER_OFFSETS => (

@@ -1,5 +1,7 @@
-//! What this broker asks the coordinators of transactions before it appends the first record of a transaction to a partition
-//! (KIP-890; `AddPartitionsToTxnManager` in Kafka's source).
+//! Batches verification requests to transaction coordinators (`AddPartitionsToTxnManager` in Kafka).
+//!
+//! A leader checks with the coordinator before it appends a transaction's first record to a partition
+//! (KIP-890).
 
 use std::collections::BTreeMap;
 
@@ -12,56 +14,49 @@ use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
 
 use crate::replica::VerificationId;
 
-/// The version of AddPartitionsToTxn that brokers use among themselves: it knows TRANSACTION_ABORTABLE.
+/// The inter-broker version of AddPartitionsToTxn, which supports TRANSACTION_ABORTABLE.
 const VERSION: i16 = 5;
 
-/// Who asks.
 pub(crate) type Asker = VerificationId;
 
-/// An answer for who asked: per partition `Ok`, or an error.
+/// The per-partition results of one verification.
 pub(crate) type Verdict = (Asker, Vec<(TopicPartition, Result<(), ErrorCode>)>);
 
-/// One question.
+/// A request to verify partitions for one transaction.
 #[derive(Clone, Debug)]
 pub(crate) struct Question {
-    /// Who asks.
     pub asker: Asker,
-    /// The transactional id.
     pub transactional_id: StrBytes,
-    /// Its producer.
     pub producer_id: ProducerId,
-    /// The producer's epoch.
     pub producer_epoch: ProducerEpoch,
-    /// The partitions.
     pub partitions: Vec<TopicPartition>,
-    /// Whether they are to be added to the transaction; else whether they are in it.
+    /// True to add the partitions to the transaction, false to only verify them.
     pub add: bool,
 }
 
 impl Question {
-    /// The same error for each of its partitions.
+    /// Fails every partition with `error`.
     pub fn all(self, error: ErrorCode) -> Verdict {
         (self.asker, self.partitions.into_iter().map(|tp| (tp, Err(error))).collect())
     }
 }
 
-/// The questions for one broker: those of the request that is in flight, and those that go with the next one, one for each
-/// transactional id.
+/// The in-flight and queued verifications for one broker. At most one is queued per transactional id.
 #[derive(Clone, Debug, Default)]
 struct Queue {
     in_flight: Option<Vec<Question>>,
     next: BTreeMap<StrBytes, Question>,
 }
 
-/// Gathers questions by broker; one request is in flight to each.
+/// Batches verifications by broker, with at most one request in flight to each.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Verifier {
     queues: BTreeMap<NodeId, Queue>,
 }
 
 impl Verifier {
-    /// Takes a question for the coordinator on broker `to`. Gives an answer if another question about the same transactional
-    /// id, or this one, is settled by that.
+    /// Queues a verification for broker `to`. If one is already queued for the same transactional id, fails
+    /// the superseded one and returns its result.
     pub fn ask(&mut self, to: NodeId, question: Question) -> Option<Verdict> {
         let queue = self.queues.entry(to).or_default();
         let mut settled = None;
@@ -69,7 +64,7 @@ impl Verifier {
             if earlier.producer_epoch > question.producer_epoch {
                 return Some(question.all(ErrorCode::InvalidProducerEpoch));
             }
-            // Of one producer in one epoch, the client must have given up the earlier request.
+            // If the epochs are equal, the client must have abandoned the earlier request.
             let error = match earlier.producer_epoch < question.producer_epoch {
                 true => ErrorCode::InvalidProducerEpoch,
                 false => ErrorCode::NetworkException,
@@ -100,7 +95,7 @@ impl Verifier {
         Some((VERSION, body))
     }
 
-    /// What became of the request in flight to broker `to`; `None` if there was no response.
+    /// Completes the in-flight request to broker `to`. `response` is `None` if the request failed.
     pub fn answered(&mut self, to: NodeId, response: Option<ResponseKind>) -> Vec<Verdict> {
         let questions = self.queues.get_mut(&to).and_then(|queue| queue.in_flight.take()).unwrap_or_default();
         let all = |error: ErrorCode| questions.iter().cloned().map(|question| question.all(error)).collect();
@@ -143,7 +138,7 @@ fn verdict(question: Question, response: &AddPartitionsToTxnResponse) -> Verdict
                 tp,
                 match ErrorCode::try_from_code(partition.partition_error_code) {
                     None => Ok(()),
-                    // What producers expect here.
+                    // Producers expect INVALID_PRODUCER_EPOCH here.
                     Some(ErrorCode::ProducerFenced) => Err(ErrorCode::InvalidProducerEpoch),
                     Some(error) => Err(error),
                 },

@@ -1,4 +1,5 @@
-//! Proposals of new ISRs to the controller (KIP-497): one request at a time, for all partitions that have one.
+//! Sends ISR change proposals to the controller (KIP-497). Proposals are batched, with one request in flight
+//! at a time.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -13,15 +14,15 @@ use super::partition::{AlterOutcome, AlteredPartition, Partition};
 use super::timers::Timer;
 use super::{Context, Happened, Output, ReplicaManager, RequestFailure, Sent};
 
-/// How long to wait after the controller refused a request as a whole, or could not be reached.
+/// The backoff after a top-level error or an unreachable controller.
 const RETRY_BACKOFF: Span = Span::from_millis(50);
 
-/// What waits for the controller's answer.
+/// ISR proposals awaiting the controller's response.
 #[derive(Clone, Debug, Default)]
 pub(super) struct AlterPartitionQueue {
     /// At most one proposal per partition, sent or not.
     unanswered: BTreeMap<TopicIdPartition, Proposal>,
-    /// What the request that is under way contains.
+    /// The partitions in the in-flight request.
     in_flight: Vec<TopicIdPartition>,
     backing_off: bool,
 }
@@ -33,7 +34,7 @@ impl AlterPartitionQueue {
             Entry::Vacant(entry) => {
                 entry.insert(proposal);
             }
-            // An older proposal of the partition is still under way; this one was certainly not applied.
+            // An earlier proposal is still pending. The new one was never sent, so it is safe to withdraw.
             Entry::Occupied(_) => {
                 if let Some(leadership) = partition.leadership() {
                     leadership.isr.withdraw();
@@ -42,7 +43,7 @@ impl AlterPartitionQueue {
         }
     }
 
-    /// The wait after a failure is over.
+    /// Ends the retry backoff.
     pub fn backed_off(&mut self) {
         self.backing_off = false;
     }
@@ -96,7 +97,8 @@ impl ReplicaManager {
             Ok(ResponseKind::AlterPartition(response)) if response.error_code == 0 => {
                 self.take_over_answers(ctx, &sent, response);
             }
-            // The request goes out again until it is answered; a newer state of the partition makes the answer void.
+            // Retry until the controller responds. If the partition changes meanwhile, the response is
+            // ignored.
             _ => {
                 self.alter_partition.backing_off = true;
                 self.timers.set(ctx.now.mono + RETRY_BACKOFF, Timer::AlterPartition);
@@ -153,7 +155,7 @@ impl ReplicaManager {
         }
     }
 
-    /// Tells that the controller confirmed another ISR.
+    /// Traces an ISR change that the controller confirmed.
     pub(super) fn trace_isr(&mut self, tp: TopicIdPartition, change: Option<IsrChange>) {
         let Some(partition) = self.partitions.get_mut(&tp) else { return };
         let name = TopicPartition { topic: partition.topic.clone(), partition: tp.partition };

@@ -1,4 +1,5 @@
-//! Changes of the cluster's metadata: which replicas this broker has, and what it is to each.
+//! Applies metadata changes to local replicas: creates, deletes and reconfigures them, and makes them leaders
+//! or followers.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +14,8 @@ use super::throttle::is_listed;
 use super::{ClusterMetadata, Context, Happened, MetadataChanges, Output, ReplicaConfig, ReplicaManager};
 
 impl ReplicaManager {
-    /// Takes over what changed; `ctx.metadata` is the state after the change. At the start of the broker that is everything.
+    /// Applies `changes`; `ctx.metadata` must already include them. At startup, `changes` lists every
+    /// partition.
     pub fn apply(&mut self, ctx: &mut Context<'_>, changes: &MetadataChanges) {
         if self.stopped {
             return;
@@ -39,8 +41,8 @@ impl ReplicaManager {
         self.settle(ctx);
     }
 
-    /// Removes the folders of partitions that this broker no longer hosts ("stray" replicas). To be called once, after the
-    /// broker has caught up with the metadata for the first time.
+    /// Deletes stray replicas: folders of partitions this broker no longer hosts. Call once, after the broker
+    /// first catches up with the metadata log.
     pub fn remove_strays(&mut self, ctx: &mut Context<'_>) {
         self.loaded = true;
         for directory in self.online() {
@@ -53,7 +55,7 @@ impl ReplicaManager {
         self.settle(ctx);
     }
 
-    /// From here on nothing happens: all logs are closed.
+    /// Drops all pending work after the logs have been closed.
     pub(super) fn stop(&mut self) {
         self.stopped = true;
         self.requests = Vec::new();
@@ -82,7 +84,7 @@ impl ReplicaManager {
             match self.open_log(ctx, tp, topic.clone(), directory) {
                 Ok(partition) => drop(self.partitions.insert(tp, partition)),
                 Err(error) => {
-                    // At once, so that no other replica is opened there.
+                    // Go offline immediately so that no other replica is opened in this directory.
                     self.take_offline(ctx, directory, as_disk_error(error));
                     self.offline.insert(tp);
                     return;
@@ -114,7 +116,7 @@ impl ReplicaManager {
             self.leadership_changed(tp, Some(state.leader_epoch));
         }
         self.role_changed(ctx, tp, change);
-        // Who waits for deletions does not wait for a follower that has died.
+        // Recheck pending DeleteRecords requests, which must not wait for a dead follower.
         self.after.acknowledged.push(tp);
         self.stop_fetching(old_leader, tp);
         self.trace_isr(tp, change.isr);
@@ -182,7 +184,7 @@ impl ReplicaManager {
             found => found.is_some(),
         };
         if !found && checkpoints.has(&key) {
-            // Of an older topic of this name.
+            // The checkpoint belongs to an earlier topic with the same name.
             checkpoints.forget(&key);
         }
         let checkpointed = |file: &log_dir::OffsetCheckpoint| file.get(&key).copied().unwrap_or(Offset::ZERO);
@@ -199,7 +201,8 @@ impl ReplicaManager {
             .partition(tp)
             .is_some_and(|state| state.isr.iter().any(|id| *id != self.config.node_id));
         if report.lost_front && others {
-            // Who has all of it leads: the whole is fetched anew, so that this replica never leads without its beginning.
+            // Another ISR member has the full log. Refetch it all, so this replica never leads with its start
+            // missing.
             log.truncate_fully_and_start_at(ctx.disk, Offset::ZERO)?;
         }
         for repair in report.repairs {
@@ -225,7 +228,7 @@ impl ReplicaManager {
             partition.log.set_config(config);
             partition.min_insync_replicas = min_insync_replicas;
             partition.throttled = throttled(around.metadata, partition.id, around.me);
-            // What was under a larger minimum may be committed under a smaller one.
+            // Lowering `min.insync.replicas` can let the high watermark advance.
             if partition.maybe_increment_high_watermark(around) {
                 moved = true;
                 let happened = Happened { high_watermark: true, ..Happened::default() };
@@ -238,7 +241,7 @@ impl ReplicaManager {
     }
 
     fn delete(&mut self, ctx: &mut Context<'_>, tp: TopicIdPartition) {
-        // What an offline directory has of it is found at the next start.
+        // Files in an offline directory are cleaned up at the next startup.
         self.offline.remove(&tp);
         let Some(partition) = self.partitions.get(&tp) else { return };
         let (directory, topic) = (partition.directory, partition.topic.clone());
@@ -250,13 +253,13 @@ impl ReplicaManager {
     }
 }
 
-/// The number that a topic's config is; the default if the topic is gone.
+/// Parses a numeric topic config. Returns `default` if the topic no longer exists.
 fn number<T: std::str::FromStr>(metadata: &dyn ClusterMetadata, topic_id: Uuid, key: &str, default: T) -> T {
     let parsed = metadata.topic_config(topic_id, key).map(|value| value.parse().ok());
     parsed.map_or(default, |number| number.expect("the config's range is within the type's"))
 }
 
-/// Which of the topic's lists of throttled replicas (KIP-73) name this broker's replica.
+/// Looks up this replica in the topic's throttled replica lists (KIP-73).
 fn throttled(metadata: &dyn ClusterMetadata, tp: TopicIdPartition, me: NodeId) -> Throttled {
     let listed = |key| {
         let list = metadata.topic_config(tp.topic_id, key);
@@ -272,9 +275,9 @@ fn min_insync_replicas(metadata: &dyn ClusterMetadata, topic_id: Uuid) -> usize 
     number(metadata, topic_id, "min.insync.replicas", 1)
 }
 
-/// What `compression.type` asks a leader to compress anew with, and at which level.
+/// The codec and level the leader must recompress with, according to `compression.type`.
 fn compression(metadata: &dyn ClusterMetadata, topic_id: Uuid) -> Option<(Compression, i32)> {
-    // `producer` is no codec.
+    // `producer` is not a codec, so it yields `None`.
     let codec = Compression::from_name(metadata.topic_config(topic_id, "compression.type")?)?;
     let level = match codec {
         Compression::None | Compression::Snappy => None,

@@ -1,8 +1,8 @@
-//! Tells the controller in which directories replicas are, where the metadata says something else (KIP-858): one request at a
-//! time.
+//! Reports a replica's log directory to the controller when it differs from the metadata (KIP-858). One
+//! request is in flight at a time.
 //!
-//! A new replica of a broker with several directories is assigned to none until its broker has chosen one; and so that of a
-//! broker whose directory was replaced by an empty one.
+//! This happens when a broker with several directories places a new replica, or after a directory was
+//! replaced with an empty one.
 
 use std::collections::BTreeMap;
 
@@ -15,32 +15,30 @@ use super::metadata::PartitionState;
 use super::timers::Timer;
 use super::{Context, Output, ReplicaManager, RequestFailure, Sent};
 
-/// How many replicas one request assigns at most (`MAX_ASSIGNMENTS_PER_REQUEST` in Kafka's source).
+/// The maximum number of replicas per request (`MAX_ASSIGNMENTS_PER_REQUEST` in Kafka).
 const MAX_ASSIGNMENTS: usize = 2_250;
-/// The wait after a failure is twice this for the first, doubled for each more in a row up to [`MAX_BACKOFF`], plus or minus a
-/// fiftieth by chance (`STANDARD_BACKOFF` in Kafka's source).
+/// The backoff starts at twice this value and doubles up to [`MAX_BACKOFF`], with 2% jitter either way
+/// (`STANDARD_BACKOFF` in Kafka).
 const FIRST_BACKOFF: Span = Span::from_millis(100);
 const MAX_BACKOFF: Span = Span::from_secs(10);
 
-/// What the controller has to be told.
+/// Directory assignments to report to the controller.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Assignments {
-    /// Where replicas are, unless the metadata says so by now.
+    /// Queued assignments. Skipped if the metadata matches by the time they are sent.
     waiting: BTreeMap<TopicIdPartition, Uuid>,
-    /// What the request that is under way contains.
     in_flight: BTreeMap<TopicIdPartition, Uuid>,
-    /// What the controller has refused: it is asked for again after the wait, for which others do not wait.
+    /// Rejected assignments. They are retried after the backoff and do not block the others.
     refused: BTreeMap<TopicIdPartition, Uuid>,
-    /// Whether the whole of the last request has failed: then everything waits.
+    /// True if the last request failed entirely, so all assignments back off.
     failed: bool,
-    /// Whether a wait is on.
     backing_off: bool,
-    /// How many waits there were since anything was assigned.
+    /// Backoffs since the last successful assignment.
     failures: u32,
 }
 
 impl Assignments {
-    /// The wait after a failure is over.
+    /// Ends the backoff and requeues rejected assignments.
     pub fn backed_off(&mut self) {
         self.backing_off = false;
         self.failed = false;
@@ -51,7 +49,8 @@ impl Assignments {
 }
 
 impl ReplicaManager {
-    /// A replica is in the directory with this id, or was when it failed; the metadata says `state`.
+    /// Queues an assignment if the replica's directory `id` differs from the one in `state`. The directory
+    /// may have failed.
     pub(super) fn note_directory(&mut self, tp: TopicIdPartition, state: &PartitionState<'_>, id: Uuid) {
         self.assignments.refused.remove(&tp);
         if self.assigned_directory(state) != id {
@@ -59,7 +58,7 @@ impl ReplicaManager {
         }
     }
 
-    /// Sends what waits, unless it need not be said any more.
+    /// Sends the queued assignments that are still needed.
     pub(super) fn send_assignments(&mut self, ctx: &Context<'_>) {
         let queue = &self.assignments;
         if queue.waiting.is_empty() || !queue.in_flight.is_empty() || queue.failed {
@@ -104,7 +103,7 @@ impl ReplicaManager {
         });
     }
 
-    /// What was not assigned is asked for again, for as long as it is true.
+    /// Handles the response. Failed assignments are retried for as long as they apply.
     pub(super) fn handle_assignments_response(
         &mut self,
         ctx: &mut Context<'_>,
@@ -138,7 +137,7 @@ impl ReplicaManager {
     }
 }
 
-/// The replicas that the controller has taken note of.
+/// The replicas whose assignment the controller accepted.
 fn assigned(response: &AssignReplicasToDirsResponse) -> impl Iterator<Item = TopicIdPartition> {
     let topics = response.directories.iter().flat_map(|directory| &directory.topics);
     topics.flat_map(|topic| {

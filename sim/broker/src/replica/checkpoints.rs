@@ -1,4 +1,5 @@
-//! The checkpoint files: high watermarks, recovery points, where logs start, and how far they have been compacted.
+//! Reads and writes the checkpoint files: high watermarks, recovery points, log start offsets and cleaner
+//! offsets.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +12,7 @@ use super::partition::Partition;
 use super::timers::Timer;
 use super::{Context, ReplicaManager};
 
-/// What the last run left in a directory, and what of this run is not written there yet.
+/// A directory's checkpoints as read at startup, and flags for those that need rewriting.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Checkpoints {
     pub clean_shutdown: bool,
@@ -19,20 +20,21 @@ pub(super) struct Checkpoints {
     pub recovery_points: OffsetCheckpoint,
     pub log_starts: OffsetCheckpoint,
     pub cleaned_to: OffsetCheckpoint,
-    /// The folders that no replica has claimed, and the topics that they belong to.
+    /// Folders not yet claimed by a replica, with their topic ids.
     pub folders: BTreeMap<String, Option<Uuid>>,
     recovery_points_went_back: bool,
     log_starts_moved: bool,
-    /// Whether `log-start-offset-checkpoint` and `cleaner-offset-checkpoint` may name a log.
+    /// True if `log-start-offset-checkpoint` may have entries. The next field covers
+    /// `cleaner-offset-checkpoint`.
     log_starts_named: bool,
     cleaned_to_named: bool,
-    /// How far some log has been compacted may be less than what the file says.
+    /// A log's cleaner offset may now be below its checkpoint.
     cleaned_to_went_back: bool,
-    /// Of a partition that is gone, which a newer topic of the same name must not inherit.
+    /// The files mention a deleted partition, whose offsets a recreated topic must not inherit.
     obsolete: bool,
 }
 
-/// Which checkpoints are written at the next instant for that, in all directories.
+/// The periodic checkpoints scheduled for the next tick, across all directories.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct CheckpointsDue {
     high_watermarks: bool,
@@ -63,59 +65,60 @@ impl Checkpoints {
         })
     }
 
-    /// Whether one must not wait for the next instant for that.
+    /// Returns true if a checkpoint must be written before the next tick.
     #[inline]
     fn are_urgent(&self) -> bool {
         self.recovery_points_went_back || self.log_starts_moved || self.cleaned_to_went_back || self.obsolete
     }
 
-    /// Whether any file of the last run names the log.
+    /// Returns true if any checkpoint read at startup has an entry for `key`.
     pub fn has(&self, key: &(String, i32)) -> bool {
         [&self.high_watermarks, &self.recovery_points, &self.log_starts, &self.cleaned_to]
             .iter()
             .any(|file| file.contains_key(key))
     }
 
-    /// A log was opened or cut, and its recovery point may have gone back from `before` to `now`: then its checkpoint is written
-    /// at the end of this step, and so before anything is appended to that log. Otherwise a crash could make recovery trust
-    /// what nobody has flushed. So it is with how far the log has been compacted: if more than that counted as compacted, a
-    /// tombstone could go before what it deletes.
+    /// Records that a log was opened or truncated, moving its recovery point from `before` to `now`.
+    ///
+    /// If it moved back, the checkpoint is written at the end of this step, before any append. Otherwise
+    /// crash recovery could trust unflushed data. The same applies to the cleaner offset: if it were too
+    /// high, a tombstone could be removed before the record it deletes.
     pub fn recovery_point_moved(&mut self, before: Offset, now: Offset) {
         self.recovery_points_went_back |= now < before;
         self.cleaned_to_went_back |= self.cleaned_to_named;
     }
 
-    /// A log's start moved: where it is now is written at the end of this step, and so before anybody is told of it, or any
-    /// segment goes: what was deleted must not come back, least of all a part of it.
+    /// Records that a log start offset moved. It is checkpointed at the end of this step, before it is
+    /// reported or any segment is deleted, so that deleted records cannot reappear, even in part.
     pub fn log_start_moved(&mut self) {
         self.log_starts_moved = true;
     }
 
-    /// A partition is deleted: all files are written at the end of this step, and so before anything is appended to a newer
-    /// topic of the same name. Otherwise a crash could make that one's recovery trust what nobody has flushed, or its log be
-    /// thrown away for ending before the start of the old one.
+    /// Records a partition's deletion. All checkpoints are rewritten at the end of this step, before any
+    /// append to a recreated topic. Otherwise crash recovery could trust that topic's unflushed data, or
+    /// discard its log for ending below the old start offset.
     pub fn partition_deleted(&mut self, topic: &str, partition: i32) {
         self.forget(&(topic.to_owned(), partition));
         self.obsolete = true;
     }
 
-    /// What the files say of this name is of a log that is no more.
+    /// Removes the entries of a log that no longer exists.
     pub fn forget(&mut self, key: &(String, i32)) {
         let Checkpoints { high_watermarks, recovery_points, log_starts, cleaned_to, .. } = self;
         for file in [high_watermarks, recovery_points, log_starts, cleaned_to] {
             file.remove(key);
         }
-        // The files may name it even if those of the last run did not.
+        // The files may have gained an entry since startup.
         self.log_starts_moved |= self.log_starts_named;
         self.cleaned_to_went_back |= self.cleaned_to_named;
     }
 }
 
-/// The topic of the quorum's log, which is not replicated here.
+/// The metadata topic, which Raft replicates instead of the replica manager.
 const METADATA_TOPIC: &str = "__cluster_metadata";
 
 impl ReplicaManager {
-    /// A high watermark moved: it is written at the next instant for that.
+    /// Schedules a high watermark checkpoint for the next tick.
     pub(super) fn high_watermark_moved(&mut self, now: Time) {
         if !self.checkpoints_due.high_watermarks {
             self.checkpoints_due.high_watermarks = true;
@@ -124,7 +127,7 @@ impl ReplicaManager {
         }
     }
 
-    /// A log grew: its recovery point is looked at at the next instant for that.
+    /// Schedules a recovery point check for the next tick.
     pub(super) fn appended(&mut self, now: Time) {
         if !self.checkpoints_due.recovery_points {
             self.checkpoints_due.recovery_points = true;
@@ -133,7 +136,7 @@ impl ReplicaManager {
         }
     }
 
-    /// Writes what must not wait for the next instant for that.
+    /// Writes the checkpoints that cannot wait for the next tick.
     pub(super) fn checkpoint_at_once(&mut self, ctx: &mut Context<'_>) {
         for directory in 0..self.directories.len() {
             if !self.directories[directory].checkpoints.are_urgent() {
@@ -173,7 +176,7 @@ impl ReplicaManager {
         }
     }
 
-    /// Writes down where the logs of a directory start, if one has moved.
+    /// Checkpoints a directory's log start offsets, if any has moved.
     pub(super) fn checkpoint_log_starts(
         &mut self,
         ctx: &mut Context<'_>,
@@ -212,11 +215,11 @@ impl ReplicaManager {
         if any { self.write_recovery_points(ctx.disk, directory) } else { Ok(()) }
     }
 
-    /// Flushes and closes all logs, writes all checkpoints and marks the clean shutdown of each directory. Nothing happens here
-    /// afterwards.
+    /// Flushes and closes all logs, then marks each directory as cleanly shut down, with its checkpoints
+    /// written. The manager does no further work.
     ///
     /// # Errors
-    /// What the disk says, for the first directory that fails; the others are closed in order nevertheless.
+    /// The first disk error. The other directories are still closed cleanly.
     pub fn shutdown(&mut self, ctx: &mut Context<'_>) -> Result<(), DiskError> {
         let mut closed = Ok(());
         for directory in self.online() {
@@ -244,7 +247,7 @@ impl ReplicaManager {
         self.write_checkpoint(disk, directory, CheckpointFile::HighWatermark, offset)
     }
 
-    /// Writes down how far logs have been compacted. That may be less than they are, which costs time, but never more.
+    /// Checkpoints the cleaner offsets. A checkpoint may lag, which only costs time, but must never be ahead.
     pub(super) fn write_cleaner_offsets(
         &mut self,
         disk: &mut dyn Disk,
@@ -278,7 +281,7 @@ impl ReplicaManager {
         };
         let there = self.partitions.values().filter(|p| p.directory == directory);
         let hosted = there.filter_map(|p| Some((p.topic.as_str(), p.id.partition, offset(p)?)));
-        // What the metadata has not claimed yet must not be forgotten.
+        // Keep the entries of folders that no replica has claimed yet.
         let unclaimed = of_last_run
             .iter()
             .filter(|((topic, partition), _)| {

@@ -1,4 +1,4 @@
-//! Waiting, inside the broker, for records to be committed.
+//! Lets other broker components wait for records to be committed.
 
 use trial_node::{Offset, Span, TopicIdPartition};
 use trial_wire::ErrorCode;
@@ -7,11 +7,11 @@ use super::directories::not_served;
 use super::purgatory::Verdict;
 use super::{Context, Output, ReplicaManager};
 
-/// Names somebody inside the broker who waits for an [`Output`]. The caller chooses it.
+/// A caller-chosen id that matches an [`Output`] to the operation waiting for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Waiter(pub u64);
 
-/// Somebody who waits for the high watermark.
+/// A pending wait for the high watermark.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct CommitWait {
     waiter: Waiter,
@@ -19,9 +19,9 @@ pub(super) struct CommitWait {
 }
 
 impl ReplicaManager {
-    /// Lets `waiter` wait, for at most `timeout`, until everything below `offset` is committed; the answer is an
-    /// [`Output::Committed`], at once or later. Those who wait for a partition are answered in the order in which they came,
-    /// as far as their offsets allow.
+    /// Waits up to `timeout` for all records below `offset` to be committed, then emits
+    /// [`Output::Committed`], possibly immediately. Waiters on a partition complete in arrival order, as far
+    /// as their offsets allow.
     pub fn await_committed(
         &mut self,
         ctx: &mut Context<'_>,
@@ -46,7 +46,7 @@ impl ReplicaManager {
         }
     }
 
-    /// Looks at those that wait for a partition.
+    /// Completes the waits on `tp` that now have a result.
     pub(super) fn complete_commits(&mut self, tp: TopicIdPartition) {
         let outputs = &mut self.after.outputs;
         let look = |wait: &mut CommitWait| {
@@ -65,7 +65,7 @@ impl ReplicaManager {
         self.commits.check(tp, look, drop);
     }
 
-    /// The time of one who waits is up.
+    /// Fails a wait that timed out.
     pub(super) fn expire_commit(&mut self, wait: CommitWait) {
         let result = Err(ErrorCode::RequestTimedOut);
         self.after.outputs.push_back(Output::Committed { waiter: wait.waiter, result });

@@ -1,4 +1,5 @@
-//! DeleteRecords (KIP-107), and the purgatory of those that wait until all live replicas have deleted.
+//! Handles DeleteRecords (KIP-107). Requests wait in a purgatory until every live replica has advanced its
+//! log start offset.
 
 use trial_node::{Offset, Span, TopicIdPartition, TopicPartition, TraceEvent};
 use trial_wire::messages::delete_records_response::{DeleteRecordsPartitionResult, DeleteRecordsTopicResult};
@@ -10,7 +11,7 @@ use super::purgatory::Verdict;
 use super::{ClusterMetadata, Context, Happened, ReplicaManager};
 use crate::Token;
 
-/// Asks for the deletion of everything committed.
+/// The sentinel offset for deleting all committed records.
 const HIGH_WATERMARK: i64 = -1;
 
 /// A DeleteRecords request that waits for followers.
@@ -25,9 +26,9 @@ pub(super) struct DelayedDeleteRecords {
 #[derive(Clone, Copy, Debug)]
 struct Wait {
     tp: TopicIdPartition,
-    /// Where every live replica's log must start, or later.
+    /// The log start offset that every live replica must reach.
     required: Offset,
-    /// Where the response has the partition.
+    /// The partition's position in the response.
     topic_index: usize,
     partition_index: usize,
 }
@@ -39,7 +40,7 @@ impl DelayedDeleteRecords {
 }
 
 impl Partition {
-    /// The lowest start of this partition's log on any live replica, as its leader knows.
+    /// The lowest log start offset among the live replicas, as known to the leader.
     fn low_watermark(&self, metadata: &dyn ClusterMetadata) -> Result<Offset, ErrorCode> {
         let Role::Leader(leadership) = &self.role else { return Err(ErrorCode::NotLeaderOrFollower) };
         let is_live = |id| metadata.broker(id).is_some_and(|broker| !broker.fenced);
@@ -49,7 +50,7 @@ impl Partition {
 }
 
 impl ReplicaManager {
-    /// A DeleteRecords request.
+    /// Handles a DeleteRecords request.
     pub fn handle_delete_records(
         &mut self,
         ctx: &mut Context<'_>,
@@ -89,7 +90,8 @@ impl ReplicaManager {
         self.settle(ctx);
     }
 
-    /// Moves the start of a log that this broker leads; returns where it is now to be at least, and the low watermark.
+    /// Advances the leader's log start offset. Returns the partition, the target offset and the low
+    /// watermark.
     fn delete_records(
         &mut self,
         ctx: &mut Context<'_>,
@@ -133,7 +135,7 @@ impl ReplicaManager {
         }
     }
 
-    /// Looks at those that wait for a partition.
+    /// Rechecks the DeleteRecords requests waiting on `tp`.
     pub(super) fn complete_deletions(&mut self, ctx: &Context<'_>, tp: TopicIdPartition) {
         let low_watermark = || match self.partitions.get(&tp) {
             Some(partition) => partition.low_watermark(ctx.metadata),
@@ -171,7 +173,7 @@ impl ReplicaManager {
         });
     }
 
-    /// A request's time is up: where followers have not said that they have deleted, they may yet.
+    /// Times out the partitions still pending. Followers may delete the records later.
     pub(super) fn expire_deletion(&mut self, mut delayed: DelayedDeleteRecords) {
         for wait in std::mem::take(&mut delayed.waits) {
             delayed.partition(wait).error_code = ErrorCode::RequestTimedOut.code();

@@ -1,8 +1,8 @@
-//! Log directories (JBOD, KIP-112): where replicas are, and what becomes of them when a directory fails.
+//! Places replicas in log directories and handles directory failures (JBOD, KIP-112).
 //!
-//! Any error of the disk takes the directory that it is about offline, until the next start of the process: a write that
-//! failed may have left anything, so nothing there is trusted before recovery has looked at it. The directory's replicas are
-//! not served any more (KAFKA_STORAGE_ERROR), and the controller is told the directory's id (KIP-858), so that others lead.
+//! Any disk error takes the directory offline until the broker restarts, because a failed write leaves files
+//! in an unknown state until recovery checks them. Its replicas return KAFKA_STORAGE_ERROR, and the broker
+//! reports the directory id to the controller, which elects new leaders (KIP-858).
 
 use std::collections::BTreeSet;
 
@@ -18,21 +18,21 @@ use super::metadata::PartitionState;
 use super::partition::{Partition, Watcher};
 use super::{Aftermath, Context, Happened, Output, ReplicaManager};
 
-/// A log directory as the start of the process has found it.
+/// A log directory as found at startup.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogDirectory {
-    /// Its path within the node's disk; `""` is the root.
+    /// The path on the node's disk; `""` is the root.
     pub path: String,
-    /// What is known of it; an error if it cannot be used.
+    /// The directory's identity, or the error that makes it unusable.
     pub found: Result<FoundDirectory, DiskError>,
 }
 
-/// What is known of a log directory from its first files.
+/// A log directory's identity and shutdown state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FoundDirectory {
     /// `directory.id` of its `meta.properties` (KIP-858).
     pub id: Uuid,
-    /// Whether the last run closed its logs in order, and with which broker epoch
+    /// The previous broker epoch, if the shutdown was clean
     /// ([`trial_storage::log_dir::take_clean_shutdown`]).
     pub clean_shutdown: Option<i64>,
 }
@@ -41,14 +41,14 @@ pub struct FoundDirectory {
 #[derive(Clone, Debug)]
 pub(super) struct Directory {
     pub path: String,
-    /// The nil id if even that could not be read.
+    /// Nil if `meta.properties` was unreadable.
     pub id: Uuid,
     pub online: bool,
     pub checkpoints: Checkpoints,
 }
 
 impl Directory {
-    /// Reads what the last run has left, and why that cannot be read if it cannot.
+    /// Reads the checkpoints. On failure, returns an offline directory and the error.
     pub fn open(disk: &mut dyn Disk, directory: LogDirectory) -> (Directory, Option<DiskError>) {
         let LogDirectory { path, found } = directory;
         let id = found.as_ref().map_or(Uuid::nil(), |found| found.id);
@@ -64,7 +64,8 @@ impl Directory {
     }
 }
 
-/// What is wrong with a directory whose files hold what no crash can explain: as with an error of the disk, it must not be used.
+/// Converts an open error to a disk error. Corruption that a crash cannot explain also makes a directory
+/// unusable.
 pub(crate) fn as_disk_error(error: OpenError) -> DiskError {
     match error {
         OpenError::Disk(error) => error,
@@ -76,15 +77,16 @@ pub(crate) fn as_disk_error(error: OpenError) -> DiskError {
 /// A log directory as an operator sees it.
 #[derive(Clone, Debug)]
 pub struct DirectoryView<'a> {
-    /// Its path within the node's disk; `""` is the root.
+    /// The path on the node's disk; `""` is the root.
     pub path: &'a str,
-    /// Whether it is in use.
+    /// False if the directory has failed.
     pub online: bool,
-    /// Its replicas' logs.
+    /// The logs stored in the directory.
     pub logs: Vec<(TopicIdPartition, &'a UnifiedLog)>,
 }
 
-/// The error for a partition that this broker does not serve; `offline` are those in a directory that is offline.
+/// The error for a partition this broker does not serve. `offline` lists the partitions in offline
+/// directories.
 pub(super) fn not_hosted(
     offline: &BTreeSet<TopicIdPartition>,
     ctx: &Context<'_>,
@@ -96,7 +98,7 @@ pub(super) fn not_hosted(
     }
 }
 
-/// The error for a partition that there is, or was, but that this broker does not serve, or not any more.
+/// Like [`not_hosted`], for a partition known to exist or to have existed.
 pub(super) fn not_served(offline: &BTreeSet<TopicIdPartition>, tp: TopicIdPartition) -> ErrorCode {
     match offline.contains(&tp) {
         true => ErrorCode::KafkaStorageError,
@@ -105,13 +107,13 @@ pub(super) fn not_served(offline: &BTreeSet<TopicIdPartition>, tp: TopicIdPartit
 }
 
 impl Aftermath {
-    /// An operation on a directory has failed: it goes offline at the end of the step, before anybody is answered who has to
-    /// wait for something there.
+    /// Records a disk error. The directory goes offline at the end of the step, before any delayed operation
+    /// completes.
     pub(super) fn directory_failed(&mut self, directory: usize, error: DiskError) {
         self.failed.push((directory, error));
     }
 
-    /// Tells that a directory is not used any more.
+    /// Emits the trace event and output for a directory that went offline.
     pub(super) fn directory_is_offline(&mut self, directory: &Directory, error: DiskError) {
         let Directory { path, id, .. } = directory;
         self.trace(TraceEvent::LogDirOffline { directory: format!("/{path}"), what: error.to_string() });
@@ -119,7 +121,7 @@ impl Aftermath {
         self.outputs.push_back(Output::DirectoryFailed { path: path.clone(), id: *id, error });
     }
 
-    /// What a reader is told of a read that failed.
+    /// Maps a read error to an error code. A disk error also fails the directory.
     pub(super) fn read_failed(&mut self, directory: usize, error: ReadError) -> ErrorCode {
         match error {
             ReadError::OffsetOutOfRange { .. } => ErrorCode::OffsetOutOfRange,
@@ -133,12 +135,12 @@ impl Aftermath {
 }
 
 impl ReplicaManager {
-    /// The ids of the directories that are in use.
+    /// The ids of the online directories.
     pub fn online_directories(&self) -> Vec<Uuid> {
         self.directories.iter().filter(|directory| directory.online).map(|directory| directory.id).collect()
     }
 
-    /// The directories that are in use.
+    /// The indexes of the online directories.
     pub(super) fn online(&self) -> Vec<usize> {
         (0..self.directories.len()).filter(|index| self.directories[*index].online).collect()
     }
@@ -162,16 +164,18 @@ impl ReplicaManager {
         not_hosted(&self.offline, ctx, tp)
     }
 
-    /// A replica that is served here, or the error for who waits for it.
+    /// Looks up a local replica, or returns the error for operations waiting on it.
     pub(super) fn served(&self, tp: TopicIdPartition) -> Result<&Partition, ErrorCode> {
         self.partitions.get(&tp).ok_or_else(|| not_served(&self.offline, tp))
     }
 
-    /// The directory that a replica is in or is to be in; `None` if that is, or may be, one that is offline.
+    /// Chooses a replica's directory. Returns `None` if the replica may be in an offline directory.
     ///
-    /// Where the metadata has it comes first; if that is a directory that is gone for good, which is certain only if all that
-    /// are configured are there, it goes where there are the fewest. So does one that is assigned to none, if it is new here, as
-    /// its broker may have gone down before the controller knew where it was.
+    /// Prefers a directory that already holds the log, then the one assigned in the metadata. It falls back
+    /// to the emptiest directory in two cases:
+    /// - All configured directories are online, so the assigned one is certainly gone.
+    /// - The replica is unassigned and new. An older one may have been placed just before a crash, without
+    ///   the controller knowing.
     pub(super) fn directory_for(
         &self,
         tp: TopicIdPartition,
@@ -182,7 +186,7 @@ impl ReplicaManager {
         let online = |directory: &Directory| directory.online;
         let is_assigned = |directory: &Directory| directory.id == assigned;
         let name = trial_storage::log_dir::partition_folder("", topic, tp.partition);
-        // A log of the topic, not of an older one of the same name.
+        // Ignore logs of an earlier topic with the same name.
         let has_log = |directory: &Directory| {
             let owner = directory.checkpoints.folders.get(&path_in(&directory.path, &name));
             owner.is_some_and(|owner| owner.is_none_or(|owner| owner == tp.topic_id))
@@ -195,7 +199,8 @@ impl ReplicaManager {
             .or_else(|| find(&is_assigned))
             .or_else(|| {
                 let all_online = self.directories.iter().all(online);
-                // That the broker had gone down would have changed a partition for which its log counts.
+                // If this replica's log mattered, the broker going down would have bumped the partition
+                // epoch.
                 let is_new = self.loaded || state.partition_epoch == 0;
                 (all_online || (is_new && assigned.as_u128() < RESERVED_DIRECTORIES))
                     .then(|| self.emptiest_directory())
@@ -203,27 +208,27 @@ impl ReplicaManager {
             })
     }
 
-    /// The directory of this broker's replica by the metadata; the nil id if none is assigned.
+    /// The directory the metadata assigns to this replica, or nil if unassigned.
     pub(super) fn assigned_directory(&self, state: &PartitionState<'_>) -> Uuid {
         let place = state.replicas.iter().position(|id| *id == self.config.node_id);
         place.and_then(|place| state.directories.get(place).copied()).unwrap_or_default()
     }
 
-    /// The directory with the fewest partitions, the first of several.
+    /// The online directory with the fewest partitions. Ties go to the first.
     fn emptiest_directory(&self) -> Option<usize> {
         let online = self.directories.iter().enumerate().filter(|(_, directory)| directory.online);
         let count = |index: usize, directory: &Directory| {
             let hosted = self.partitions.values().filter(|partition| partition.directory == index).count();
             hosted + directory.checkpoints.folders.len()
         };
-        // With one there is no choice, and counting takes time for each partition that is created.
+        // Skip the count for a single directory; it would slow down every partition creation.
         match self.directories.len() {
             1 => online.map(|(index, _)| index).next(),
             _ => online.min_by_key(|(index, directory)| count(*index, directory)).map(|(index, _)| index),
         }
     }
 
-    /// Takes directories offline in which something has failed.
+    /// Takes every directory with a recorded error offline.
     pub(super) fn take_failed_offline(&mut self, ctx: &mut Context<'_>) {
         if self.after.failed.is_empty() {
             return;
@@ -233,7 +238,7 @@ impl ReplicaManager {
         }
     }
 
-    /// Takes a directory offline: its replicas are not served, and lead and follow no more.
+    /// Takes a directory offline and stops its replicas.
     pub(super) fn take_offline(&mut self, ctx: &mut Context<'_>, index: usize, error: DiskError) {
         let directory = &mut self.directories[index];
         if !std::mem::replace(&mut directory.online, false) {
@@ -241,7 +246,7 @@ impl ReplicaManager {
         }
         directory.checkpoints = Checkpoints::default();
         if let DiskError::Corrupt { path, .. } = &error {
-            // If that fails as well, there is nothing left to be done: the directory is not used any more.
+            // Best effort: the directory is going offline anyway.
             drop(log_dir::distrust(ctx.disk, &directory.path, path));
         }
         self.after.directory_is_offline(directory, error);
@@ -250,7 +255,8 @@ impl ReplicaManager {
         for tp in there {
             let changed = self.partitions.get(&tp).is_some_and(|it| it.noted_in == self.after.noting);
             if let Some(partition) = self.take_partition(tp) {
-                // What a leader has committed is in its files whatever has failed since; a follower answers for nothing.
+                // Keep a changed leader for observers, since its committed records are still in its files.
+                // Followers promise nothing.
                 match changed && partition.is_leader() {
                     true => self.lost.push(partition),
                     false => partition.log.abandon(ctx.disk),
@@ -260,7 +266,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Forgets a replica, but not what is on the disk. Who waits for it is answered at the end of the step.
+    /// Removes a replica from memory but keeps its files. Operations waiting on it fail at the end of the
+    /// step.
     pub(super) fn drop_partition(&mut self, ctx: &mut Context<'_>, tp: TopicIdPartition) {
         if let Some(partition) = self.take_partition(tp) {
             partition.log.abandon(ctx.disk);
@@ -274,7 +281,7 @@ impl ReplicaManager {
             self.leadership_changed(tp, None);
         }
         self.after.note(&mut partition, &mut self.sessions, Happened { role: true, ..Happened::default() });
-        // The watches go with the replica; it may be here again before the next fetch.
+        // Sessions must register again, since the replica may be recreated before their next fetch.
         for Watcher { key, place, .. } in partition.watchers.drain(..) {
             if let Some(session) = self.sessions.get_mut(key) {
                 session.partitions[place].watching = false;
@@ -283,7 +290,7 @@ impl ReplicaManager {
         Some(partition)
     }
 
-    /// Whether the metadata names this broker among the partition's replicas.
+    /// Returns true if `replicas` includes this broker.
     pub(super) fn is_replica(&self, replicas: &[NodeId]) -> bool {
         replicas.contains(&self.config.node_id)
     }

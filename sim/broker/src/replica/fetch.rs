@@ -1,4 +1,4 @@
-//! Fetch requests of consumers and followers.
+//! Handles Fetch requests from consumers and followers.
 
 use std::mem;
 
@@ -23,32 +23,33 @@ use super::{Aftermath, Context, Happened, ReplicaManager};
 use crate::Token;
 use crate::security::Access;
 
-/// So many bytes of a partition are an answer, if putting more together would take a copy: another request costs less.
+/// A partition read stops after this many bytes if reading more would need a copy. Another request is
+/// cheaper.
 const ENOUGH: usize = 256 << 10;
 /// The first version that consumers may send to followers too (KIP-392).
 const FETCH_FROM_FOLLOWER_VERSION: i16 = 11;
 /// The first version that names topics by id (KIP-516).
 const TOPIC_ID_VERSION: i16 = 13;
-/// The first version with `replica_state` in the place of `replica_id` (KIP-903).
+/// The first version with `replica_state` instead of `replica_id` (KIP-903).
 const REPLICA_STATE_VERSION: i16 = 15;
 /// The first version with zstd (KIP-110).
 const ZSTD_VERSION: i16 = 10;
-/// The first version whose answers name the current leader (KIP-951).
+/// The first version whose responses include the current leader (KIP-951).
 const CURRENT_LEADER_VERSION: i16 = 16;
 
-/// What was read of one partition.
+/// The result of reading one partition.
 #[derive(Clone, Debug)]
 pub(super) struct PartitionRead {
     tp: TopicIdPartition,
-    /// Where the session has it.
+    /// The partition's slot in the session.
     place: Place,
     outcome: Result<Read, ErrorCode>,
-    /// The client's offset.
+    /// The fetch offset.
     offset: Offset,
     log_start_offset: Offset,
-    /// Whether the partition must be looked at again by the next request whatever happens.
+    /// True if the next request must reread the partition even if nothing changes.
     again: bool,
-    /// Whether there is something that the client was not told.
+    /// True if the result contains anything the client has not been sent yet.
     news: bool,
 }
 
@@ -59,14 +60,14 @@ struct Read {
     log_start_offset: Offset,
     diverging: Option<(LeaderEpoch, Offset)>,
     records: Bytes,
-    /// For a consumer of committed data: the aborted transactions in the records.
+    /// The aborted transactions in `records`, for `read_committed` consumers.
     aborted: Vec<AbortedTransaction>,
-    /// The replica that the consumer should read from instead (KIP-392): then nothing was read.
+    /// The preferred read replica (KIP-392). If set, no records were read.
     preferred: Option<NodeId>,
 }
 
 impl Read {
-    /// What every answer tells of a partition.
+    /// A result with the partition's offsets and no records.
     fn told(partition: &super::partition::Partition, preferred: Option<NodeId>) -> Read {
         Read {
             high_watermark: partition.log.high_watermark(),
@@ -85,14 +86,14 @@ impl PartitionRead {
         self.outcome.as_ref().map_or(0, |read| read.records.len())
     }
 
-    /// Whether the client must hear of it at once.
+    /// Returns true if this result must be sent without waiting.
     fn is_urgent(&self) -> bool {
         self.outcome.as_ref().map_or(true, |read| read.diverging.is_some() || read.preferred.is_some())
     }
 }
 
 impl ReplicaManager {
-    /// A Fetch request of a consumer or a follower; `access` says what it may read, `None` that it may everything.
+    /// Handles a Fetch request. `access` holds the client's permissions; `None` means unrestricted.
     pub(crate) fn handle_fetch(
         &mut self,
         ctx: &mut Context<'_>,
@@ -184,7 +185,7 @@ impl ReplicaManager {
         self.reads = reads;
     }
 
-    /// Looks at a waiting fetch; `expired`: its time is up, and it gets what there is.
+    /// Retries a delayed fetch. If `expired`, responds with whatever is available.
     pub(super) fn complete_fetch(&mut self, ctx: &mut Context<'_>, key: FetchKey, expired: bool) {
         if self.sessions.get_mut(key).is_none_or(|session| session.waiting.is_none()) {
             return;
@@ -217,7 +218,7 @@ impl ReplicaManager {
             fetched.queued = false;
             let tp = fetched.tp;
             let readable = access.as_deref().is_none_or(|access| {
-                // Whether a topic exists that is told by its id is no secret.
+                // An unknown topic id needs no authorization.
                 let name = ctx.metadata.topic_name(tp.topic_id);
                 name.is_none_or(|name| access.topic(AclOperation::Read, name))
             });
@@ -280,7 +281,7 @@ impl ReplicaManager {
         }
     }
 
-    /// A follower's fetch says how far it has come.
+    /// Updates the follower's progress from its fetch offsets.
     fn update_follower(
         &mut self,
         ctx: &Context<'_>,
@@ -348,7 +349,7 @@ impl ReplicaManager {
                 .responses
                 .push(FetchableTopicResponse::default().with_topic(name).with_partitions(vec![data]));
         }
-        // Who got nothing for lack of room comes before who got something.
+        // For fairness, partitions that returned no data go first next time.
         for served in [false, true] {
             for read in reads.iter().filter(|read| read.again && (read.len() > 0) == served) {
                 session.enqueue(read.place);
@@ -377,7 +378,7 @@ impl ReplicaManager {
             {
                 self.leader_throttle.record(ctx.now.mono, read.len());
             }
-            // Whatever the records are compressed with, as in Kafka: who cannot read some is to hear of it at once.
+            // As in Kafka, check the topic config rather than the batches, so that old clients fail early.
             let in_zstd = version < ZSTD_VERSION
                 && self.partitions.get(&tp).is_some_and(|partition| {
                     matches!(partition.log.config().compression, Some((Compression::Zstd, _)))
@@ -402,7 +403,7 @@ impl ReplicaManager {
                         topic.topic_id = tp.topic_id;
                     }
                     if response.responses.is_empty() {
-                        // Most responses have no other.
+                        // Most responses have a single topic.
                         response.responses = Vec::with_capacity(1);
                     }
                     response.responses.push(topic);
@@ -417,8 +418,8 @@ impl ReplicaManager {
         self.after.respond(token, ResponseKind::Fetch(response));
     }
 
-    /// The client gets nothing of this answer, for it is over its quota: its session is as if there had been no answer. One that
-    /// would have begun with it does not.
+    /// Rolls the session back when a response is withheld for exceeding a quota. If the response `begins` the
+    /// session, the session is closed.
     pub(crate) fn withhold_fetch(&mut self, ctx: &Context<'_>, answer: &FetchResponse, begins: bool) {
         let Some(session) = self.sessions.of_id(answer.session_id) else { return };
         let key = session.key;
@@ -436,7 +437,7 @@ impl ReplicaManager {
         self.fail_waiting(ended.key, ended.waiting);
     }
 
-    /// Answers a fetch that waits on a session which has gone on without it.
+    /// Fails a delayed fetch whose session has ended or received a newer request.
     fn fail_waiting(&mut self, key: FetchKey, waiting: Option<Waiting>) {
         if let Some(waiting) = waiting {
             self.fetch_waits.clear(waiting.deadline, key);
@@ -457,18 +458,18 @@ impl ReplicaManager {
     }
 }
 
-/// How a partition is read.
+/// Options for reading one partition.
 #[derive(Clone, Copy)]
 struct Reading<'a> {
     params: &'a FetchParams,
-    /// The most bytes, unless one batch has more and `min_one` asks for one.
+    /// The byte limit. With `min_one`, the first batch may exceed it.
     limit: usize,
     min_one: bool,
     /// The replica that the consumer should read from instead (KIP-392).
     elsewhere: Option<NodeId>,
 }
 
-/// What one partition has for a fetch, and whether it has more than the client has asked past.
+/// Reads one partition. The flag is true if the next fetch must read it again.
 fn read_partition(
     ctx: &mut Context<'_>,
     partition: &super::partition::Partition,
@@ -485,7 +486,8 @@ fn read_partition(
     }
     let bound = match params.replica {
         Some(replica) if !partition.is_assigned(replica) => {
-            // It is assigned by a change that has not come here yet, or was, and has not heard.
+            // Either this broker has not seen the follower's assignment yet, or the follower has not seen its
+            // removal.
             let knows_epoch = fetched.current_leader_epoch >= 0;
             let code =
                 if knows_epoch { ErrorCode::UnknownLeaderEpoch } else { ErrorCode::NotLeaderOrFollower };
@@ -517,7 +519,7 @@ fn read_partition(
         }
     }
     let behind = fetched.fetch_offset < bound || told.diverging.is_some();
-    // Who is not in sync must be looked at by each fetch, for it may become eligible.
+    // Recheck an out-of-sync follower on every fetch, since it may become eligible for the ISR.
     let joins = params.replica.is_some_and(|replica| !partition.is_in_sync(replica));
     (Ok(told), behind || joins)
 }
@@ -529,7 +531,7 @@ fn is_satisfied(session: &FetchSession, reads: &[PartitionRead]) -> bool {
         || reads.iter().any(PartitionRead::is_urgent)
 }
 
-/// Puts back into the queue what the answer will have to tell.
+/// Requeues the partitions that the delayed response must include.
 fn go_on_waiting(session: &mut FetchSession, reads: &[PartitionRead]) {
     for read in reads {
         if read.again || read.news || session.params.full {
@@ -554,13 +556,13 @@ fn error_data(partition: i32, code: ErrorCode) -> PartitionData {
         .with_aborted_transactions(None)
 }
 
-/// Takes what was read over into an answer.
+/// Moves a read result into a response entry.
 fn partition_data(read: &mut PartitionRead, params: &FetchParams) -> PartitionData {
     let partition = read.tp.partition;
     match &mut read.outcome {
         Err(code) => error_data(partition, *code),
         Ok(read) => {
-            // Set one by one: `with_` would move all of it for each.
+            // Assign fields directly; each `with_` call would move the whole struct.
             let mut data = PartitionData::default();
             data.partition_index = partition;
             data.high_watermark = read.high_watermark.0;
@@ -580,7 +582,7 @@ fn partition_data(read: &mut PartitionRead, params: &FetchParams) -> PartitionDa
     }
 }
 
-/// Tells a client that came to the wrong broker, or with an old epoch, where the leader is.
+/// Adds the current leader to the response if the client used the wrong broker or a stale epoch.
 fn name_current_leader(
     ctx: &Context<'_>,
     tp: TopicIdPartition,

@@ -1,8 +1,8 @@
-//! Incremental fetch sessions (KIP-227), and fetches without one, which are sessions for one request.
+//! Incremental fetch sessions (KIP-227). A sessionless fetch gets a temporary session.
 //!
-//! A session remembers what its client wants to read and what it was last told. Its partitions do not wait to be looked at
-//! by each fetch: a queue holds those that may have something to tell, and everything that happens to a partition puts it
-//! there. So a fetch costs by what has changed, not by how many partitions the session has.
+//! A session stores the partitions its client wants and the offsets last sent for each. A partition is queued
+//! whenever it changes, and a fetch reads only the queue. The cost of a fetch therefore depends on the number
+//! of changes, not on the size of the session.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::mem;
@@ -17,19 +17,19 @@ use super::places::{Place, Places};
 use crate::Token;
 use crate::security::Access;
 
-/// The epoch of a request that wants a new session.
+/// The epoch that requests a new session.
 const INITIAL_EPOCH: i32 = 0;
-/// The epoch of a request that wants no session.
+/// The epoch of a sessionless request.
 const FINAL_EPOCH: i32 = -1;
-/// A session may be evicted after it was not used for this long (Kafka's `min.incremental.fetch.session.eviction.ms`).
+/// The idle time after which a session may be evicted (Kafka's `min.incremental.fetch.session.eviction.ms`).
 const EVICTION_AGE: Span = Span::from_secs(120);
 
-/// Names a fetch session inside the broker: positive, the id that its client knows; negative, for one request only.
+/// Identifies a fetch session. Positive keys are session ids; negative keys are temporary sessions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct FetchKey(i64);
 
 impl FetchKey {
-    /// Whether the session ends with its first answer.
+    /// Returns true if the session lasts for a single request.
     pub fn is_passing(self) -> bool {
         self.0 < 0
     }
@@ -45,16 +45,16 @@ pub(super) struct FetchedPartition {
     pub last_fetched_epoch: i32,
     /// The follower's log start; −1 from consumers.
     pub log_start_offset: Offset,
-    /// What the client was last told; [`Offset::UNKNOWN`] before, and after an error.
+    /// The value last sent to the client; [`Offset::UNKNOWN`] initially and after an error.
     pub sent_high_watermark: Offset,
     pub sent_log_start_offset: Offset,
-    /// Whether the partition is in the queue.
+    /// True if the partition is in the session's queue.
     pub queued: bool,
-    /// Whether the replica knows that this session watches it.
+    /// True if the session is registered in the replica's watchers.
     pub watching: bool,
 }
 
-/// What a fetch waits for.
+/// A fetch waiting for data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Waiting {
     pub token: Token,
@@ -62,7 +62,7 @@ pub(super) struct Waiting {
     pub deadline: Time,
 }
 
-/// What one request asks, beside its partitions.
+/// The request-level parameters of a fetch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct FetchParams {
     pub replica: Option<NodeId>,
@@ -72,36 +72,35 @@ pub(super) struct FetchParams {
     pub by_name: bool,
     pub min_bytes: i64,
     pub max_bytes: usize,
-    /// Whether the answer must name every partition.
+    /// True if the response must include every partition.
     pub full: bool,
 }
 
-/// A session.
 #[derive(Clone, Debug)]
 pub(super) struct FetchSession {
     pub key: FetchKey,
-    /// What the next request has to say.
+    /// The epoch expected in the next request.
     pub next_epoch: i32,
     pub params: FetchParams,
     pub partitions: Places<FetchedPartition>,
     pub queue: VecDeque<Place>,
     pub waiting: Option<Waiting>,
-    /// `client.rack` of a consumer that may be sent to another replica (KIP-392); else empty.
+    /// The consumer's `client.rack` if it can be redirected to another replica (KIP-392), otherwise empty.
     pub rack: StrBytes,
-    /// What the client may read, as of its last fetch; `None` if that is everything.
+    /// The client's permissions as of its last fetch; `None` means unrestricted.
     pub access: Option<Box<Access>>,
-    /// The topics of the request that nobody knows by name; answered once.
+    /// Requested partitions with unknown topic names. Each is reported once.
     pub unknown: Vec<(trial_wire::TopicName, i32)>,
     pub last_used: Time,
 }
 
 impl FetchSession {
-    /// The id that the client is told; 0 without a session.
+    /// The session id sent to the client; 0 for a sessionless fetch.
     pub fn id(&self) -> i32 {
         i32::try_from(self.key.0.max(0)).expect("keys of sessions are made from i32")
     }
 
-    /// The client may do this, from now on. If that may be something else than before, each partition is looked at again.
+    /// Updates the client's permissions. If they may have changed, requeues every partition.
     pub fn set_access(&mut self, access: Access) {
         if !self.access.as_deref().is_some_and(|before| before.is_same(&access)) {
             let partitions: Vec<_> = self.partitions.iter().map(|(_, place)| place).collect();
@@ -110,14 +109,14 @@ impl FetchSession {
         self.access = Some(Box::new(access));
     }
 
-    /// Puts a partition into the queue, if it is not there.
+    /// Queues a partition unless it is already queued.
     pub fn enqueue(&mut self, place: Place) {
         if !mem::replace(&mut self.partitions[place].queued, true) {
             self.queue.push_back(place);
         }
     }
 
-    /// Nothing of an answer gets to the client: what it was to hear, it has to hear from a later one.
+    /// Marks the partitions of a withheld response as unsent, so a later response includes them.
     pub fn untell(&mut self, metadata: &dyn ClusterMetadata, answer: &FetchResponse) {
         for topic in &answer.responses {
             let id = if self.params.by_name { metadata.topic_id(&topic.topic) } else { Some(topic.topic_id) };
@@ -132,7 +131,7 @@ impl FetchSession {
                             self.enqueue(place);
                         }
                     }
-                    // Of a topic that is gone; such errors are told again anyhow.
+                    // The topic was deleted; that error is repeated anyway.
                     None if topic.topic.is_empty() => {}
                     None => self.unknown.push((topic.topic.clone(), told.partition_index)),
                 }
@@ -178,45 +177,45 @@ impl FetchSession {
     }
 }
 
-/// What a Fetch request's session part led to.
+/// The result of matching a request to a session.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Began {
-    /// The session to answer for.
+    /// The request's session.
     pub key: FetchKey,
-    /// Partitions that the session no longer has.
+    /// Partitions removed from the session.
     pub forgotten: Vec<TopicIdPartition>,
-    /// Sessions that are gone, with all that they were.
+    /// Sessions that were closed or evicted.
     pub ended: Vec<Ended>,
 }
 
-/// A session that is gone.
+/// The state to clean up after a session ends.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Ended {
     pub key: FetchKey,
     pub replica: Option<NodeId>,
-    /// Whoever still waits for an answer.
+    /// The session's delayed fetch, if any.
     pub waiting: Option<Waiting>,
     /// The partitions that it watched.
     pub watched: Vec<TopicIdPartition>,
 }
 
-/// The sessions of a broker.
+/// The broker's fetch session cache.
 #[derive(Clone, Debug)]
 pub(super) struct FetchSessions {
     sessions: BTreeMap<FetchKey, FetchSession>,
     slots: usize,
-    /// How many sessions are lasting ones.
+    /// The number of sessions, excluding temporary ones.
     lasting: usize,
     last_passing: i64,
 }
 
 impl FetchSessions {
-    /// The session that its client knows by this id; 0 is none's.
+    /// Looks up a session by id. Id 0 never matches.
     pub fn of_id(&mut self, id: i32) -> Option<&mut FetchSession> {
         self.sessions.get_mut(&FetchKey(i64::from(id)))
     }
 
-    /// At most `slots` lasting sessions.
+    /// Creates a cache for up to `slots` sessions, not counting temporary ones.
     pub fn new(slots: usize) -> FetchSessions {
         FetchSessions { sessions: BTreeMap::new(), slots, lasting: 0, last_passing: 0 }
     }
@@ -235,7 +234,7 @@ impl FetchSessions {
         self.sessions.values()
     }
 
-    /// Takes a session away.
+    /// Removes a session.
     pub fn end(&mut self, key: FetchKey) -> Option<Ended> {
         let session = self.sessions.remove(&key)?;
         self.lasting -= usize::from(key.0 > 0);
@@ -247,10 +246,11 @@ impl FetchSessions {
         })
     }
 
-    /// Finds or makes the session of a request and takes over what the request says of it.
+    /// Finds or creates the request's session and applies the request's partition updates.
     ///
     /// # Errors
-    /// FETCH_SESSION_ID_NOT_FOUND, INVALID_FETCH_SESSION_EPOCH or FETCH_SESSION_TOPIC_ID_ERROR, with nothing changed.
+    /// FETCH_SESSION_ID_NOT_FOUND, INVALID_FETCH_SESSION_EPOCH or FETCH_SESSION_TOPIC_ID_ERROR. No session is
+    /// changed.
     pub fn begin(
         &mut self,
         metadata: &dyn ClusterMetadata,
@@ -335,7 +335,7 @@ impl FetchSessions {
 
     fn new_id(&mut self, rng: &mut Rng) -> FetchKey {
         loop {
-            // Drawn, not counted: after a restart an old client's id must not be another's by chance.
+            // Ids are random so that an id from before a restart does not match a new session.
             let id = FetchKey(i64::try_from(rng.between(1, i32::MAX as u64)).expect("at most i32::MAX"));
             if !self.sessions.contains_key(&id) {
                 return id;
@@ -343,11 +343,11 @@ impl FetchSessions {
         }
     }
 
-    /// Makes sure that there is a slot, by ending another session if need be: one that was not used for long, or, for
-    /// a follower or a larger session, the smallest of a consumer. Whether there is a slot.
+    /// Frees a cache slot if needed, and returns whether one is available. Stale sessions are evicted first.
+    /// Failing that, a follower or a larger session evicts the smallest consumer session.
     fn make_room(&mut self, replica: Option<NodeId>, size: usize, now: Time, ended: &mut Vec<Ended>) -> bool {
         if replica.is_some() {
-            // A broker has one fetcher per leader: its older sessions are dead, and would only be kept up to date.
+            // A follower has one fetcher per leader, so its older sessions are dead and not worth updating.
             let dead: Vec<FetchKey> =
                 self.lasting().filter(|session| session.params.replica == replica).map(|s| s.key).collect();
             for key in dead {
@@ -382,7 +382,7 @@ impl FetchSessions {
 }
 
 impl FetchSession {
-    /// The partitions whose replicas know that this session watches them.
+    /// The partitions this session is registered with as a watcher.
     fn watched(&self) -> impl Iterator<Item = TopicIdPartition> {
         self.partitions.iter().filter(|(_, place)| self.partitions[*place].watching).map(|(tp, _)| tp)
     }
@@ -392,7 +392,7 @@ fn partition_count(request: &FetchRequest) -> usize {
     request.topics.iter().map(|topic| topic.partitions.len()).sum()
 }
 
-/// A topic's id as requests that name topics have it.
+/// The placeholder topic id in versions that use topic names.
 pub(super) const NO_TOPIC_ID: Uuid = Uuid::nil();
 
 #[cfg(test)]
@@ -437,7 +437,7 @@ mod tests {
         }
     }
 
-    /// Asks for a session of `size` partitions; whether one was made, and how many others that cost.
+    /// Requests a session of `size` partitions. Returns whether it was created and how many were evicted.
     fn begin(
         sessions: &mut FetchSessions,
         replica: Option<NodeId>,

@@ -1,4 +1,7 @@
-//! The replica fetchers: one per leader, each with one request under way for all partitions that it leads.
+//! Replica fetchers, which copy records from leaders.
+//!
+//! There is one fetcher per leader. It keeps one request in flight, covering all partitions it follows on
+//! that broker.
 
 use bytes::Bytes;
 use trial_node::{LeaderEpoch, NodeId, Offset, Time, TopicIdPartition, TopicPartition, TraceEvent};
@@ -16,20 +19,20 @@ use super::places::{Place, Places};
 use super::timers::Timer;
 use super::{Context, Happened, Output, ReplicaManager, RequestFailure, RequestId, Sent};
 
-/// Where a partition is in its fetcher.
+/// A partition's state in its fetcher.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Phase {
-    /// It is part of the fetch requests.
+    /// Included in fetch requests.
     Fetching,
-    /// Its last fetch failed; it is left out until then.
+    /// Backing off until the given time.
     Delayed(Time),
-    /// The leader does not have the offset; it is asked for its log's end or start.
+    /// The fetch offset is out of range. The leader's log end or start offset is being looked up.
     OutOfRange(i64),
-    /// The leader has a newer epoch: only the metadata can bring it on.
+    /// The leader has a newer epoch. Waiting for a metadata update.
     Fenced,
 }
 
-/// What a follower's log is to its leader.
+/// The log position a follower reports to its leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Position {
     offset: Offset,
@@ -48,24 +51,24 @@ impl Position {
     }
 }
 
-/// A partition that is fetched.
+/// The fetch state of one partition.
 #[derive(Clone, Debug)]
 struct Fetching {
     tp: TopicIdPartition,
-    /// The leader epoch that the metadata told.
+    /// The leader epoch from the metadata.
     leader_epoch: LeaderEpoch,
     position: Position,
     phase: Phase,
-    /// Whether it had everything that was committed, when the leader last told.
+    /// True if the replica had reached the high watermark in the last response.
     caught_up: bool,
-    /// What the leader's session has of it.
+    /// The epoch and position stored in the leader's fetch session.
     sent: Option<(LeaderEpoch, Position)>,
-    /// Whether the next request has to name it.
+    /// True if the next request must include this partition.
     changed: bool,
 }
 
 impl Fetching {
-    /// Whether the leader's session has it as it is.
+    /// Returns true if the leader's fetch session is up to date.
     fn is_sent(&self) -> bool {
         self.sent == Some((self.leader_epoch, self.position))
     }
@@ -75,24 +78,24 @@ impl Fetching {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Fetcher {
     partitions: Places<Fetching>,
-    /// How many of them are in the phase [`Phase::Fetching`].
+    /// The number of partitions in [`Phase::Fetching`].
     active: usize,
-    /// Those whose position the leader's session does not have.
+    /// Partitions to update in the leader's fetch session.
     changed: Vec<TopicIdPartition>,
-    /// Those that the leader's session has and should not.
+    /// Partitions to remove from the leader's fetch session.
     forgotten: Vec<TopicIdPartition>,
     session_id: i32,
     /// The epoch of the next request; 0 makes a new session.
     session_epoch: i32,
     in_flight: Option<(RequestId, InFlight)>,
-    /// Until when the leader is left alone because it could not be reached.
+    /// The end of the backoff after the leader was unreachable.
     backing_off: Option<Time>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum InFlight {
     Fetch,
-    /// ListOffsets for a partition that is out of range, with the leader epoch that it had.
+    /// A ListOffsets request for an out-of-range partition, with the leader epoch and timestamp sent.
     Lookup(TopicIdPartition, LeaderEpoch, i64),
 }
 
@@ -128,7 +131,7 @@ impl Fetcher {
         }
     }
 
-    /// Moves a partition to where its log now ends.
+    /// Updates a partition's fetch position.
     fn reposition(&mut self, place: Place, position: Position) -> &mut Fetching {
         let fetching = &mut self.partitions[place];
         fetching.position = position;
@@ -163,7 +166,7 @@ impl Fetcher {
                 Some(topic) => topic.partitions.push(wanted),
                 None => {
                     if topics.is_empty() {
-                        // Most requests have no other.
+                        // Most requests have a single topic.
                         topics = Vec::with_capacity(1);
                     }
                     let mut topic = FetchTopic::default();
@@ -197,7 +200,7 @@ impl Fetcher {
         self.changed = changed;
         let mut forgotten: Vec<ForgottenTopic> = Vec::new();
         for tp in self.forgotten.drain(..) {
-            // It may have come back meanwhile.
+            // The partition may have been added back since.
             if self.partitions.find(tp).is_some_and(|place| self.partitions[place].sent.is_some()) {
                 continue;
             }
@@ -211,7 +214,7 @@ impl Fetcher {
         (topics, forgotten)
     }
 
-    /// A partition whose offset the leader must be asked about.
+    /// The next out-of-range partition that needs a ListOffsets lookup.
     fn next_lookup(&self) -> Option<(TopicIdPartition, LeaderEpoch, i64)> {
         if self.active == self.partitions.len() {
             return None;
@@ -227,8 +230,8 @@ impl Fetcher {
 }
 
 impl ReplicaManager {
-    /// Begins to follow `leader` from the local log's end on. Where the log has diverged from the leader's, the leader tells
-    /// by its answer to the first fetch (KIP-595).
+    /// Starts fetching from `leader` at the local log end offset. The first response reports any divergence
+    /// (KIP-595).
     pub(super) fn start_fetching(&mut self, leader: NodeId, tp: TopicIdPartition) {
         let Some(partition) = self.partitions.get(&tp) else { return };
         let fetching = Fetching {
@@ -245,7 +248,7 @@ impl ReplicaManager {
         fetcher.partitions.insert(tp, fetching);
         fetcher.active += 1;
         fetcher.changed.push(tp);
-        // A leader that comes into office is worth a try at once.
+        // Try a newly elected leader immediately.
         fetcher.backing_off = None;
         self.after.fetchers.push(leader);
     }
@@ -257,12 +260,11 @@ impl ReplicaManager {
         }
     }
 
-    /// Sends a fetcher's next request, if it has one and none is under way.
+    /// Sends a fetcher's next request, unless one is in flight or there is nothing to fetch.
     pub(super) fn drive_fetcher(&mut self, ctx: &mut Context<'_>, leader: NodeId) {
         let Some(fetcher) = self.fetchers.get_mut(&leader) else { return };
         if fetcher.partitions.is_empty() {
-            // Whatever is under way is not waited for: a leader that has died may leave it unanswered for long, and it may
-            // be back before that.
+            // Abandon the in-flight request. A crashed leader could be back long before it times out.
             if let Some((id, _)) = fetcher.in_flight {
                 self.take_request(id);
             }
@@ -291,7 +293,7 @@ impl ReplicaManager {
         } else if fetcher.active > 0 {
             let (topics, forgotten) = fetcher.next_request(self.config.replica_fetch_max_bytes);
             let max_wait = self.config.replica_fetch_wait_max.as_millis();
-            // Set one by one: `with_` would move all of it for each.
+            // Assign fields directly; each `with_` call would move the whole struct.
             let mut request = FetchRequest::default();
             request.replica_state.replica_id = BrokerId(self.config.node_id.0);
             request.replica_state.replica_epoch = self.broker_epoch;
@@ -313,7 +315,7 @@ impl ReplicaManager {
         self.after.outputs.push_back(Output::ToBroker { node: leader, id, version, body });
     }
 
-    /// Leaves out throttled replicas that are not in sync (KIP-73) until the fetcher's next back-off is over.
+    /// Delays throttled replicas that are not caught up by one backoff period (KIP-73).
     fn hold_back(&mut self, now: Time, leader: NodeId) {
         let Some(fetcher) = self.fetchers.get(&leader) else { return };
         let throttled = |tp: &TopicIdPartition| {
@@ -349,7 +351,8 @@ impl ReplicaManager {
                 self.handle_lookup(ctx, leader, tp, epoch, timestamp, response);
             }
             _ => {
-                // The leader may be another process by now, or may have handled a request whose answer was lost.
+                // The session state is unknown: the leader may have restarted, or its response may have been
+                // lost.
                 fetcher.reset_session(true);
                 let until = ctx.now.mono + self.config.replica_fetch_backoff;
                 fetcher.backing_off = Some(until);
@@ -395,7 +398,7 @@ impl ReplicaManager {
             return;
         }
         match ErrorCode::try_from_code(data.error_code) {
-            // No log ends there. Cutting ours off would leave nothing of it.
+            // Invalid end offset. Truncating to it would wipe the local log.
             None if data.diverging_epoch.epoch >= 0 && data.diverging_epoch.end_offset < 0 => {
                 self.delay(ctx.now.mono, leader, tp);
             }
@@ -404,7 +407,7 @@ impl ReplicaManager {
                 self.truncate_diverged(ctx, tp, epoch, Offset(data.diverging_epoch.end_offset));
                 self.reposition(leader, tp);
                 if self.fetchers.get(&leader).is_some_and(|fetcher| fetcher.partitions[place].is_sent()) {
-                    // The leader contradicts itself; asking the same again at once would only go round in circles.
+                    // Truncation changed nothing, so an immediate retry would loop.
                     self.delay(ctx.now.mono, leader, tp);
                 }
             }
@@ -435,8 +438,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Appends what the leader sent, and takes over its high watermark and log start. Says where the log is now;
-    /// `None` if there is none.
+    /// Appends the fetched records and adopts the leader's high watermark and log start offset. Returns the
+    /// new position, or `None` if the replica is gone.
     fn append_from_leader(
         &mut self,
         ctx: &mut Context<'_>,
@@ -461,7 +464,7 @@ impl ReplicaManager {
             (partition.log.high_watermark(), partition.log.log_start_offset());
         let high_watermark = partition.log.update_high_watermark(Offset(data.high_watermark));
         if data.log_start_offset > old_start.0 {
-            // The segments go when this broker next looks for old ones.
+            // The next retention check deletes the segments.
             let start = Offset(data.log_start_offset);
             if let Err(error) = partition.log.advance_log_start_offset(ctx.disk, start) {
                 self.after.directory_failed(partition.directory, error);
@@ -487,8 +490,8 @@ impl ReplicaManager {
         Ok(Some(position))
     }
 
-    /// The leader's log leaves ours at `end_offset` of `epoch`, the newest epoch that it has of those that we may have: cuts
-    /// off what we have of later epochs, and of this one beyond that offset (KIP-279).
+    /// Truncates a diverged log (KIP-279). `epoch` is the latest epoch the two logs may share, and ends at
+    /// `end_offset` on the leader. Removes later epochs and everything from that offset on.
     fn truncate_diverged(
         &mut self,
         ctx: &mut Context<'_>,
@@ -498,7 +501,7 @@ impl ReplicaManager {
     ) {
         let Some(partition) = self.partitions.get(&tp) else { return };
         let to = match partition.log.end_offset_for_epoch(epoch) {
-            // Ours may be of an older epoch: then the next fetch compares what is left.
+            // The local match may be an older epoch; the next fetch then checks for divergence again.
             Some((_, our_end)) => our_end.min(end_offset),
             None => end_offset,
         };
@@ -509,7 +512,7 @@ impl ReplicaManager {
         let Some(partition) = self.partitions.get_mut(&tp) else { return };
         let from = partition.log.log_end_offset();
         let high_watermark = partition.log.high_watermark();
-        // Even if no record goes, an epoch that this broker led without appending may have to.
+        // Truncate even if no records are removed, to drop any epoch this broker led without appending.
         let (directory, recovery_point) = (partition.directory, partition.log.recovery_point());
         match partition.log.truncate_to(ctx.disk, to) {
             Ok(true) => {
@@ -545,7 +548,7 @@ impl ReplicaManager {
         }
     }
 
-    /// The leader told its log's end or start for a partition whose offset it does not have.
+    /// Handles the ListOffsets response for an out-of-range partition.
     fn handle_lookup(
         &mut self,
         ctx: &mut Context<'_>,
@@ -571,7 +574,7 @@ impl ReplicaManager {
             return fetcher.set_phase(tp, Phase::OutOfRange(EARLIEST));
         }
         if timestamp == LATEST {
-            // The leader was elected uncleanly with less than we have.
+            // An unclean election left the leader with a shorter log than ours.
             self.truncate(ctx, tp, offset);
         } else if offset > end {
             let high_watermark = partition.log.high_watermark();
@@ -607,7 +610,7 @@ impl ReplicaManager {
     }
 }
 
-/// Whether the log grew.
+/// Returns true if any records were appended.
 fn append_as_follower(
     ctx: &mut Context<'_>,
     partition: &mut super::Partition,

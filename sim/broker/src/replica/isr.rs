@@ -1,25 +1,26 @@
-//! A leader's knowledge of its followers: how far each has come, and which of them are in sync.
+//! Tracks follower progress on the leader, and derives the ISR and high watermark from it.
 
 use trial_node::{LeaderEpoch, NodeId, Offset, Span, Time, TopicIdPartition};
 
 use super::fetch_session::FetchKey;
 use super::metadata::ClusterMetadata;
 
-/// What a leader knows of one follower.
+/// The leader's view of one follower.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct RemoteReplica {
     pub id: NodeId,
-    /// The offset of its last fetch: it has everything below. Unknown until it fetches in this leadership.
+    /// The last fetch offset. Unknown until the follower first fetches from this leader.
     pub log_end_offset: Offset,
     pub log_start_offset: Offset,
-    /// The leader's log end at its last fetch: who reaches that was caught up at the instant of the last fetch.
+    /// The leader's log end offset at the last fetch. Reaching it means the follower was caught up as of that
+    /// fetch.
     last_fetch_leader_log_end_offset: Offset,
     last_fetch: Option<Time>,
     last_caught_up: Option<Time>,
-    /// The broker epoch that it fetched with (KIP-903); −1 if it does not tell, `None` before the first fetch.
+    /// The broker epoch in the last fetch (KIP-903); −1 if omitted, `None` before the first fetch.
     pub broker_epoch: Option<i64>,
-    /// The incremental session that fetches the partition. While the follower is at the log's end its fetches do not mention
-    /// the partition, and the session's last use is the replica's last fetch.
+    /// The follower's incremental fetch session. A caught-up follower omits the partition from its requests,
+    /// so the session's last use counts as its last fetch.
     pub session: Option<FetchKey>,
 }
 
@@ -37,9 +38,10 @@ impl RemoteReplica {
         }
     }
 
-    /// A fetch from `offset` arrived at `now`, when the leader's log ended at `leader_end`. A follower is caught up as of
-    /// the last instant at which it asked for what was then the log's end, so that one that is always a little behind
-    /// a busy leader counts as in sync.
+    /// Records a fetch from `offset` while the leader's log ends at `leader_end`.
+    ///
+    /// A follower that reaches the log end seen by its previous fetch counts as caught up as of that fetch.
+    /// This keeps it in sync when it always trails a busy leader slightly.
     pub fn fetched(
         &mut self,
         offset: Offset,
@@ -60,7 +62,7 @@ impl RemoteReplica {
         self.broker_epoch = Some(broker_epoch);
     }
 
-    /// The leader's log is about to grow beyond `leader_end`. A follower that is there has been caught up until its
+    /// Called when the leader appends past `leader_end`. A follower at that offset was caught up as of its
     /// session's last fetch.
     pub fn leader_moves_on(&mut self, leader_end: Offset, session_last_used: Option<Time>) {
         if self.log_end_offset == leader_end && session_last_used.is_some() {
@@ -81,18 +83,21 @@ impl RemoteReplica {
         }
     }
 
-    /// How far it has come, to compare it with others: by its log's end, then by when it was last caught up.
+    /// A sort key that ranks followers by log end offset, then by last caught-up time.
     pub fn progress(&self) -> (Offset, Option<Time>, NodeId) {
         (self.log_end_offset, self.last_caught_up, self.id)
     }
 
-    /// Whether it is at the leader's end, or was within `max_lag`.
+    /// Returns true if the follower is at `leader_end` or was caught up within the last `max_lag`.
     pub fn is_caught_up(&self, leader_end: Offset, now: Time, max_lag: Span) -> bool {
         self.log_end_offset == leader_end || self.last_caught_up.is_some_and(|at| now.since(at) <= max_lag)
     }
 
-    /// Whether the controller would accept it into the ISR: alive, staying, still the same process as fetched (KIP-841,
-    /// KIP-903), and its log directory in use. A replica that has lost that would be waited for until it lags too far behind.
+    /// Returns true if the controller would admit this replica to the ISR.
+    ///
+    /// Its broker must be unfenced, not shutting down, and in the epoch it fetched with (KIP-841, KIP-903).
+    /// Its log directory must be online, or it would hold back the high watermark until it exceeded the
+    /// maximum lag.
     fn is_eligible(&self, tp: TopicIdPartition, metadata: &dyn ClusterMetadata) -> bool {
         metadata.broker(self.id).is_some_and(|broker| {
             !broker.fenced
@@ -102,7 +107,7 @@ impl RemoteReplica {
     }
 }
 
-/// What a leader asks the controller for.
+/// An ISR change proposed to the controller.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Proposal {
     pub leader_epoch: LeaderEpoch,
@@ -111,7 +116,7 @@ pub(super) struct Proposal {
     pub isr: Vec<(NodeId, i64)>,
 }
 
-/// The in-sync replicas (KIP-497): as the controller last confirmed them, and what was proposed since.
+/// The ISR last confirmed by the controller, and any pending proposal (KIP-497).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Isr {
     pub committed: Vec<NodeId>,
@@ -119,19 +124,20 @@ pub(super) struct Isr {
 }
 
 impl Isr {
-    /// Whether a proposal is under way: no other may be made.
+    /// Returns true if a proposal is pending, which blocks further proposals.
     pub fn is_in_flight(&self) -> bool {
         self.pending.is_some()
     }
 
-    /// Whether `proposal` is the one under way.
+    /// Returns true if `proposal` is the pending one.
     pub fn is_pending(&self, proposal: &Proposal) -> bool {
         self.pending.as_ref().is_some_and(|(pending, _)| pending == proposal)
     }
 
-    /// The maximal ISR: the confirmed one, and who is proposed to join. The controller may count a proposed member as in
-    /// sync before the leader hears of it, so the high watermark must wait for it. Who is proposed to leave still counts:
-    /// the proposal may fail.
+    /// Returns true if `id` is in the maximal ISR: the confirmed members plus any proposed addition.
+    ///
+    /// The controller may admit a member before the leader learns of it, so the high watermark must wait for
+    /// that member. Proposed removals still count, because the proposal may fail.
     pub fn is_maximal_member(&self, id: NodeId) -> bool {
         self.committed.contains(&id) || self.joining() == Some(id)
     }
@@ -145,7 +151,7 @@ impl Isr {
         self.pending.as_ref().and_then(|(_, joining)| *joining)
     }
 
-    /// The controller confirmed this ISR, whatever was proposed. Whether it differs from the last confirmed one.
+    /// Adopts the ISR confirmed by the controller and clears any proposal. Returns the change, if any.
     pub fn commit(&mut self, isr: &[NodeId]) -> Option<IsrChange> {
         self.pending = None;
         let lost = self.committed.iter().any(|id| !isr.contains(id));
@@ -158,33 +164,32 @@ impl Isr {
         Some(if lost { IsrChange::Shrunk } else { IsrChange::Expanded })
     }
 
-    /// The controller has certainly not applied the proposal.
+    /// Drops the pending proposal. Safe only if the controller definitely did not apply it.
     pub fn withdraw(&mut self) {
         self.pending = None;
     }
 }
 
-/// How a confirmed ISR differs from the one before.
+/// The direction of a confirmed ISR change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum IsrChange {
     Shrunk,
     Expanded,
 }
 
-/// What a leader keeps beside its log.
+/// Partition state that only the leader keeps.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Leadership {
     tp: TopicIdPartition,
-    /// Where the log ended when the leader epoch began. Who has not come so far may have diverged.
+    /// The log end offset at the start of the leader epoch. A follower below it may have diverged.
     pub epoch_start_offset: Offset,
     pub remotes: Vec<RemoteReplica>,
     pub isr: Isr,
-    /// Whether the partition is on the list of those whose ISR may have to shrink.
+    /// True if the partition is queued for the next ISR shrink check.
     pub listed_as_lagging: bool,
 }
 
 impl Leadership {
-    /// A new leader's state.
     pub fn new(tp: TopicIdPartition) -> Leadership {
         Leadership {
             tp,
@@ -195,7 +200,7 @@ impl Leadership {
         }
     }
 
-    /// Takes over the replicas that are assigned, other than the leader itself.
+    /// Updates the followers to match the replica assignment.
     pub fn assign(&mut self, me: NodeId, replicas: &[NodeId]) {
         self.remotes.retain(|remote| replicas.contains(&remote.id));
         for id in replicas {
@@ -205,7 +210,8 @@ impl Leadership {
         }
     }
 
-    /// A leader epoch begins at `leader_end`. `new_leader`: this broker did not lead the last one.
+    /// Starts a leader epoch at `leader_end`. `new_leader` is true if this broker did not lead the previous
+    /// epoch.
     pub fn begin_epoch(&mut self, leader_end: Offset, isr: &[NodeId], new_leader: bool, now: Time) {
         self.epoch_start_offset = leader_end;
         for remote in &mut self.remotes {
@@ -217,18 +223,18 @@ impl Leadership {
         self.remotes.iter_mut().find(|remote| remote.id == id)
     }
 
-    /// `min.insync.replicas`, but never more than there are replicas.
+    /// `min.insync.replicas`, capped at the replica count.
     pub fn effective_min_isr(&self, min_insync_replicas: usize) -> usize {
         min_insync_replicas.min(self.remotes.len() + 1)
     }
 
-    /// Whether the confirmed ISR is too small to commit anything.
+    /// Returns true if the confirmed ISR is too small to commit records.
     pub fn is_under_min_isr(&self, min_insync_replicas: usize) -> bool {
         self.isr.committed.len() < self.effective_min_isr(min_insync_replicas)
     }
 
-    /// Where the high watermark may be by the followers' positions: at the least of the maximal ISR, and of those who are
-    /// caught up and so about to join it. `None` while the ISR is too small to commit anything.
+    /// Computes the high watermark: the lowest log end offset in the maximal ISR and among caught-up
+    /// followers about to join it. Returns `None` while under min ISR.
     pub fn high_watermark(
         &self,
         leader_end: Offset,
@@ -253,14 +259,15 @@ impl Leadership {
         Some(high_watermark)
     }
 
-    /// Whether some member of the ISR is behind the log's end, so that time alone may put it out of sync.
+    /// Returns true if an ISR member is behind the log end and could fall out of sync over time.
     pub fn is_lagging(&self, leader_end: Offset) -> bool {
         self.remotes
             .iter()
             .any(|remote| remote.log_end_offset != leader_end && self.isr.committed.contains(&remote.id))
     }
 
-    /// Proposes that `id` join, if it is in sync: it has everything committed and everything from before this leader epoch.
+    /// Proposes adding `id` to the ISR if it has reached both the high watermark and the start of the leader
+    /// epoch.
     pub fn maybe_expand(
         &mut self,
         id: NodeId,
@@ -286,7 +293,7 @@ impl Leadership {
         Some(proposal)
     }
 
-    /// Proposes that those leave who have not been caught up for `max_lag`.
+    /// Proposes removing the followers that have not caught up within `max_lag`.
     pub fn maybe_shrink(
         &mut self,
         me: NodeId,
@@ -318,8 +325,8 @@ impl Leadership {
     fn with_epochs(&self, members: impl Iterator<Item = NodeId>) -> Vec<(NodeId, i64)> {
         members
             .map(|id| {
-                // A member that has not fetched yet has no epoch; should it be gone, the controller has taken it out and
-                // refuses the proposal for its partition epoch.
+                // A member that has not fetched yet has no epoch. That is safe: if it is gone, the controller
+                // has removed it and will reject our stale partition epoch.
                 let epoch = self.remotes.iter().find(|r| r.id == id).and_then(|r| r.broker_epoch);
                 (id, epoch.unwrap_or(-1))
             })
@@ -341,7 +348,8 @@ mod tests {
     const C: NodeId = NodeId(2);
     const MAX_LAG: Span = Span::from_secs(30);
 
-    /// Brokers 0 to 2 with epoch 10; the one that is fenced, the one that shuts down, and the one whose log directory failed.
+    /// Brokers 0 to 2 at epoch 10. The ids select the broker that is fenced, is shutting down, and has a
+    /// failed log directory.
     struct Brokers(Endpoint, NodeId, NodeId, NodeId);
 
     impl ClusterMetadata for Brokers {
@@ -378,7 +386,7 @@ mod tests {
         Time::ZERO + Span::from_secs(n)
     }
 
-    /// A leader whose epoch began at offset 10 and instant 100 s, with this ISR; nobody has fetched.
+    /// A leader whose epoch began at offset 10 and time 100 s. No follower has fetched yet.
     fn leadership(isr: &[NodeId]) -> Leadership {
         let mut leadership = Leadership::new(TP);
         leadership.assign(ME, &[ME, B, C]);
@@ -436,7 +444,7 @@ mod tests {
         assert!(!r.is_caught_up(Offset(10), secs(0), MAX_LAG), "even at the start of time");
         r.fetched(Offset(5), Offset(0), Offset(10), 10, secs(1));
         assert!(!r.is_caught_up(Offset(10), secs(1), MAX_LAG));
-        // It asks for what was the end one second before: it was caught up then, not now.
+        // The follower reaches the log end of one second ago, so it was caught up then, not now.
         r.fetched(Offset(10), Offset(0), Offset(20), 10, secs(2));
         assert!(r.is_caught_up(Offset(20), secs(31), MAX_LAG));
         assert!(!r.is_caught_up(Offset(20), secs(32), MAX_LAG));
@@ -453,7 +461,7 @@ mod tests {
         r.leader_moves_on(Offset(10), Some(secs(500)));
         assert!(r.is_caught_up(Offset(11), secs(530), MAX_LAG));
         assert!(!r.is_caught_up(Offset(11), secs(531), MAX_LAG));
-        // Once the leader has moved on, the session's fetches say nothing of this partition.
+        // Once the leader has appended, session activity no longer counts as being caught up.
         r.leader_moves_on(Offset(11), Some(secs(600)));
         assert!(!r.is_caught_up(Offset(12), secs(601), MAX_LAG));
     }

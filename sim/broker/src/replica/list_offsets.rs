@@ -1,4 +1,4 @@
-//! Offsets by time and by leader epoch.
+//! Handles ListOffsets and OffsetForLeaderEpoch, which look up offsets by timestamp and by leader epoch.
 
 use trial_node::{LeaderEpoch, Offset, TopicIdPartition};
 use trial_storage::ReadError;
@@ -14,22 +14,22 @@ use super::partition::{Partition, Role};
 use super::{Context, ReplicaManager};
 use crate::Token;
 
-/// Asks for the end of what the client may read.
+/// Asks for the end of the range the client may read.
 pub(super) const LATEST: i64 = -1;
 /// Asks for the log's start.
 pub(super) const EARLIEST: i64 = -2;
 /// Asks for the record with the largest timestamp (KIP-734).
 const MAX_TIMESTAMP: i64 = -3;
-/// Asks for the start of what is not in tiered storage (KIP-405): everything is not.
+/// Asks for the local log start offset (KIP-405). There is no tiered storage, so this equals the log start.
 const EARLIEST_LOCAL: i64 = -4;
-/// Asks for the end of what is in tiered storage (KIP-1005): nothing is.
+/// Asks for the last tiered offset (KIP-1005). There is never one.
 const LATEST_TIERED: i64 = -5;
 /// The replica id of a tool that may ask any replica.
 const DEBUGGING_REPLICA: i32 = -2;
-/// The first version that knows OFFSET_NOT_AVAILABLE (KIP-207).
+/// The first version that supports OFFSET_NOT_AVAILABLE (KIP-207).
 const OFFSET_NOT_AVAILABLE_VERSION: i16 = 5;
 
-/// Who asks, and how.
+/// The request-level parameters of a lookup.
 #[derive(Clone, Copy)]
 struct Asker {
     replica: i32,
@@ -37,7 +37,7 @@ struct Asker {
     version: i16,
 }
 
-/// An answer: offset, timestamp and leader epoch.
+/// The result of an offset lookup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Found {
     timestamp: i64,
@@ -45,7 +45,7 @@ struct Found {
     leader_epoch: LeaderEpoch,
 }
 
-/// Why there is no answer.
+/// The reason a lookup failed.
 enum Fault {
     Code(ErrorCode),
     Read(ReadError),
@@ -64,7 +64,7 @@ impl From<ReadError> for Fault {
 }
 
 impl ReplicaManager {
-    /// A ListOffsets request.
+    /// Handles a ListOffsets request.
     pub fn handle_list_offsets(
         &mut self,
         ctx: &mut Context<'_>,
@@ -112,7 +112,7 @@ impl ReplicaManager {
         })
     }
 
-    /// An OffsetForLeaderEpoch request (KIP-101, KIP-320).
+    /// Handles an OffsetForLeaderEpoch request (KIP-101, KIP-320).
     pub fn handle_offset_for_leader_epoch(
         &mut self,
         ctx: &mut Context<'_>,
@@ -194,8 +194,8 @@ fn find_offset(
     }
 }
 
-/// A new leader's high watermark may still be below what clients have already seen committed: until it reaches the start of
-/// the leader's epoch, clients are not told where the end is (KIP-207).
+/// Withholds the latest offset from clients until a new leader's high watermark reaches the start of its
+/// epoch. Before that, it could be lower than one they have already seen (KIP-207).
 fn may_tell_end(partition: &Partition, asker: Asker) -> Result<(), ErrorCode> {
     match &partition.role {
         Role::Leader(leadership)

@@ -1,4 +1,4 @@
-//! What the coordinators of this broker do to the logs of their partitions, which it leads.
+//! Lets coordinators read and append to the partitions this broker leads.
 
 use bytes::Bytes;
 use trial_node::{LeaderEpoch, Offset, TopicIdPartition};
@@ -8,7 +8,7 @@ use trial_wire::{Batch, ErrorCode};
 use super::directories::not_served;
 use super::{Context, ReplicaManager};
 
-/// Where a replica's log begins and ends.
+/// The boundary offsets of a replica's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LogBounds {
     /// The first offset.
@@ -24,13 +24,16 @@ pub struct LogBounds {
 }
 
 impl ReplicaManager {
-    /// Appends records of this broker's own with the rules of `acks=all`, if it leads the partition in exactly that epoch.
-    /// The batch may be transactional without sequence numbers; who begins a transaction that way must have been verified
-    /// ([`ReplicaManager::verify_own`]).
+    /// Appends a coordinator's batch under `acks=all` rules, if this broker is the leader in exactly
+    /// `leader_epoch`.
+    ///
+    /// Transactional batches need no sequence numbers, but a transaction's first batch must be verified with
+    /// [`ReplicaManager::verify_own`].
     ///
     /// # Errors
     /// NOT_LEADER_OR_FOLLOWER (also for an unknown partition), NOT_ENOUGH_REPLICAS, MESSAGE_TOO_LARGE,
-    /// RECORD_LIST_TOO_LARGE, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE, KAFKA_STORAGE_ERROR. Nothing was appended.
+    /// RECORD_LIST_TOO_LARGE, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE, KAFKA_STORAGE_ERROR. Nothing was
+    /// appended.
     pub fn append_own(
         &mut self,
         ctx: &mut Context<'_>,
@@ -47,8 +50,9 @@ impl ReplicaManager {
         appended.map_err(|rejection| rejection.code)
     }
 
-    /// Reads whole batches of a partition that this broker leads, from the one that holds `from` on, up to the log's end:
-    /// about `max_bytes` of them, at least one if there is any. Empty if `from` is the log's end.
+    /// Reads about `max_bytes` of whole batches from a partition this broker leads, starting with the batch
+    /// that contains `from`. Includes uncommitted records. Returns at least one batch unless `from` is the
+    /// log end offset.
     ///
     /// # Errors
     /// NOT_LEADER_OR_FOLLOWER, OFFSET_OUT_OF_RANGE, CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR.
@@ -72,7 +76,7 @@ impl ReplicaManager {
         }
     }
 
-    /// Where a replica's log begins and ends; `None` if this broker has none.
+    /// Returns a replica's log bounds, or `None` if this broker does not host it.
     pub fn log_bounds(&self, tp: TopicIdPartition) -> Option<LogBounds> {
         let partition = self.partitions.get(&tp)?;
         Some(LogBounds {

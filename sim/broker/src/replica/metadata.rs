@@ -1,41 +1,41 @@
-//! What replication needs to know of the cluster's metadata.
+//! The interface through which the replica manager reads cluster metadata.
 
 use trial_node::{Endpoint, LeaderEpoch, NodeId, TopicIdPartition};
 use trial_wire::{StrBytes, TopicName, Uuid};
 
-/// A partition as the metadata has it.
+/// A partition's state in the metadata.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PartitionState<'a> {
-    /// Its replicas, the preferred leader first.
+    /// The assigned replicas, preferred leader first.
     pub replicas: &'a [NodeId],
     /// The log directory of each replica, in the order of `replicas`; the nil id is "not assigned" (KIP-858).
     pub directories: &'a [Uuid],
-    /// Its in-sync replicas.
+    /// The in-sync replicas.
     pub isr: &'a [NodeId],
-    /// Its leader; [`NodeId::NONE`] if there is none.
+    /// The leader, or [`NodeId::NONE`] if there is none.
     pub leader: NodeId,
-    /// Grows with each new leader.
+    /// Incremented on each leader change.
     pub leader_epoch: LeaderEpoch,
-    /// Grows with each change.
+    /// Incremented on each change to the partition.
     pub partition_epoch: i32,
-    /// Whether the leader was elected uncleanly and has not recovered yet (KIP-704).
+    /// True if the leader was elected uncleanly and has not recovered yet (KIP-704).
     pub recovering: bool,
 }
 
-/// A registered broker as the metadata has it.
+/// A registered broker's state in the metadata.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BrokerState<'a> {
-    /// The epoch of its registration.
+    /// The broker epoch.
     pub epoch: i64,
-    /// Whether the controller has fenced it.
+    /// True if the controller has fenced the broker.
     pub fenced: bool,
-    /// Whether it is in controlled shutdown.
+    /// True if the broker is in controlled shutdown.
     pub in_controlled_shutdown: bool,
-    /// Where clients reach it.
+    /// The advertised endpoint.
     pub endpoint: &'a Endpoint,
 }
 
-/// Answers from the cluster's metadata. The broker's image implements it.
+/// Read access to cluster metadata, backed by the broker's metadata image.
 pub trait ClusterMetadata {
     /// The id of the topic called `name`.
     fn topic_id(&self, name: &TopicName) -> Option<Uuid>;
@@ -43,13 +43,13 @@ pub trait ClusterMetadata {
     /// The name of a topic.
     fn topic_name(&self, id: Uuid) -> Option<&TopicName>;
 
-    /// A partition.
+    /// The state of a partition.
     fn partition(&self, tp: TopicIdPartition) -> Option<PartitionState<'_>>;
 
-    /// A broker.
+    /// The state of a registered broker.
     fn broker(&self, id: NodeId) -> Option<BrokerState<'_>>;
 
-    /// Whether the log directory that a replica is in is in use, as far as it is known (KIP-858).
+    /// Returns true unless the replica's log directory is known to be offline (KIP-858).
     fn has_log(&self, _: TopicIdPartition, _: NodeId) -> bool {
         true
     }
@@ -59,7 +59,7 @@ pub trait ClusterMetadata {
         None
     }
 
-    /// The value of a topic's configuration (such as `min.insync.replicas`) after all defaults were consulted: the
-    /// topic's, the broker's, the cluster's and Kafka's own. `None` if there is no such configuration. Not asked per request.
+    /// The effective value of a topic config such as `min.insync.replicas`, falling back to the broker,
+    /// cluster and Kafka defaults. `None` if there is no such config. Not called on the request path.
     fn topic_config(&self, id: Uuid, key: &str) -> Option<&str>;
 }

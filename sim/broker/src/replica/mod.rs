@@ -1,20 +1,21 @@
-//! The replicas of partitions that this broker hosts: produce and fetch, the ISR, and the fetchers that follow other
-//! brokers.
+//! Manages this broker's partition replicas: serves produce and fetch requests, maintains the ISR and fetches
+//! from other leaders.
 //!
-//! How to drive a [`ReplicaManager`]:
-//! - [`ReplicaManager::open`] at the broker's start, [`ReplicaManager::set_broker_epoch`] after each registration;
-//! - [`ReplicaManager::apply`] after each change of the cluster's metadata, with what changed;
-//! - `handle_*` for each request of a client or a follower. A request is named by its [`Token`]; its
-//!   answer is an [`Output`] with that token, at once or later;
-//! - [`ReplicaManager::handle_response`] for each answer to a request that came out as [`Output::ToBroker`] or
-//!   [`Output::ToController`], or for its failure;
-//! - [`ReplicaManager::append_own`], [`ReplicaManager::await_committed`], [`ReplicaManager::read_local`],
-//!   [`ReplicaManager::verify_own`] for the coordinators that this broker runs; [`Output::Leadership`] tells when;
-//! - [`ReplicaManager::append_marker`] for each marker of a WriteTxnMarkers request;
-//! - [`ReplicaManager::handle_verification`] for the answer to each [`Output::VerifyTransaction`];
-//! - [`ReplicaManager::handle_timeout`] at or after [`ReplicaManager::poll_timeout`];
-//! - [`ReplicaManager::poll_output`] after each of these until it has no more;
-//! - [`ReplicaManager::shutdown`] once the broker no longer leads anything and is about to stop.
+//! To drive a [`ReplicaManager`], call:
+//! - [`ReplicaManager::open`] at startup, and [`ReplicaManager::set_broker_epoch`] after each registration.
+//! - [`ReplicaManager::apply`] after each metadata change.
+//! - `handle_*` for each client or follower request. The response is an [`Output`] with the same [`Token`],
+//!   and may be delayed.
+//! - [`ReplicaManager::handle_response`] with the outcome of each [`Output::ToBroker`] and
+//!   [`Output::ToController`].
+//! - [`ReplicaManager::append_own`], [`ReplicaManager::await_committed`], [`ReplicaManager::read_local`] and
+//!   [`ReplicaManager::verify_own`] on behalf of coordinators, which start and stop on
+//!   [`Output::Leadership`].
+//! - [`ReplicaManager::append_marker`] for each marker in a WriteTxnMarkers request.
+//! - [`ReplicaManager::handle_verification`] with the result of each [`Output::VerifyTransaction`].
+//! - [`ReplicaManager::handle_timeout`] at or after [`ReplicaManager::poll_timeout`].
+//! - [`ReplicaManager::poll_output`] after any of the above, until it returns `None`.
+//! - [`ReplicaManager::shutdown`] once the broker has given up leadership and is about to stop.
 
 mod alter_partition;
 mod apply;
@@ -82,41 +83,42 @@ pub(crate) use retention::cleaner_keys_max;
 pub use transactions::TransactionMarker;
 pub use verification::{TransactionSupport, VerificationId};
 
-/// Names a request that the replica manager sends.
+/// Identifies a request sent by the replica manager.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RequestId(pub u64);
 
-/// Why a request that the replica manager sent got no answer.
+/// The reason an outbound request got no response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RequestFailure {
-    /// The connection could not be made or was lost, or nobody knows whom to connect to.
+    /// The connection failed or was lost, or the destination is unknown.
     Disconnected,
-    /// No answer came in time; the caller has given the connection up.
+    /// The request timed out and the caller closed the connection.
     TimedOut,
 }
 
-/// What the replica manager wants done, in this order. What is large and rare has a box: these are moved for each request.
+/// An action for the broker to execute, in order. Outputs are moved on every request, so large, rare payloads
+/// are boxed.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Output {
     /// Answer a request.
     Respond {
         /// The request.
         token: Token,
-        /// The answer, in the request's version.
+        /// The response, in the request's version.
         body: Box<ResponseKind>,
     },
-    /// A Produce request with `acks=0` is done and gets no answer.
+    /// Complete a Produce request with `acks=0`, which has no response.
     NoResponse {
         /// The request.
         token: Token,
-        /// Whether something failed: Kafka then closes the connection, the only way to tell the client.
+        /// True on failure. Kafka then closes the connection, the only way to tell the client.
         close: bool,
     },
     /// Send a request to another broker's inter-broker listener. There is at most one in flight per broker.
     ToBroker {
         /// The broker.
         node: NodeId,
-        /// The request's name for [`ReplicaManager::handle_response`].
+        /// The id to pass to [`ReplicaManager::handle_response`].
         id: RequestId,
         /// The API version.
         version: i16,
@@ -125,70 +127,70 @@ pub enum Output {
     },
     /// Send a request to the active controller.
     ToController {
-        /// The request's name for [`ReplicaManager::handle_response`].
+        /// The id to pass to [`ReplicaManager::handle_response`].
         id: RequestId,
         /// The API version.
         version: i16,
         /// The request.
         body: Box<RequestKind>,
     },
-    /// This broker begins to lead a partition in a new epoch, or, with `None`, leads it no longer. An epoch may follow
-    /// another at once: then another broker may have led in between.
+    /// This broker became leader in a new epoch, or lost leadership. Even if two epochs are reported back to
+    /// back, another broker may have led in between.
     Leadership {
         /// The partition.
         tp: TopicIdPartition,
-        /// The epoch in which it leads from now on.
+        /// The new leader epoch, or `None` if this broker no longer leads.
         leader_epoch: Option<LeaderEpoch>,
     },
-    /// The end of [`ReplicaManager::await_committed`].
+    /// The result of [`ReplicaManager::await_committed`].
     Committed {
-        /// Who waited.
+        /// The caller's id for the wait.
         waiter: Waiter,
-        /// NOT_LEADER_OR_FOLLOWER if the leadership was lost, REQUEST_TIMED_OUT if the time is up, or
-        /// NOT_ENOUGH_REPLICAS_AFTER_APPEND if it is committed by fewer than `min.insync.replicas`.
+        /// NOT_LEADER_OR_FOLLOWER if leadership was lost, REQUEST_TIMED_OUT on timeout, or
+        /// NOT_ENOUGH_REPLICAS_AFTER_APPEND if fewer than `min.insync.replicas` have the records.
         result: Result<(), ErrorCode>,
     },
-    /// Ask the transaction's coordinator whether partitions belong to the producer's open transaction (KIP-890), with an
-    /// AddPartitionsToTxn request; the answer goes to [`ReplicaManager::handle_verification`], always.
+    /// Send AddPartitionsToTxn to check that partitions belong to the producer's open transaction (KIP-890).
+    /// The result must always be passed to [`ReplicaManager::handle_verification`].
     VerifyTransaction {
-        /// Names the question.
+        /// Identifies the verification.
         id: VerificationId,
         /// The transactional id.
         transactional_id: StrBytes,
-        /// Its producer.
+        /// The producer id.
         producer_id: ProducerId,
         /// The producer's epoch.
         producer_epoch: ProducerEpoch,
-        /// The partitions, each once.
+        /// The partitions, without duplicates.
         partitions: Vec<TopicPartition>,
-        /// Whether the coordinator is to add them to the transaction (transaction version 2); else it only verifies that they
-        /// are in it.
+        /// True to add the partitions (transaction version 2), false to only verify them.
         add: bool,
     },
-    /// The end of [`ReplicaManager::verify_own`].
+    /// The result of [`ReplicaManager::verify_own`].
     Verified {
-        /// Who asked.
+        /// The caller's id for the verification.
         waiter: Waiter,
-        /// Whether [`ReplicaManager::append_own`] may begin the transaction in the partition; else the error for the client.
+        /// `Ok` if [`ReplicaManager::append_own`] may start the transaction, otherwise the error for the
+        /// client.
         result: Result<(), ErrorCode>,
     },
-    /// Tell the people who read the run.
+    /// Record a trace event.
     Trace(Box<TraceEvent>),
-    /// A log directory has failed: its replicas are not here any more. To be told to the controller by the directory's id
-    /// (KIP-858); if the metadata log is there, the broker must stop.
+    /// A log directory failed and its replicas are offline. Report the id to the controller (KIP-858), or
+    /// halt if the directory holds the metadata log.
     DirectoryFailed {
-        /// Its path within the node's disk.
+        /// The path on the node's disk.
         path: String,
-        /// Its id.
+        /// The directory id.
         id: Uuid,
-        /// What happened first.
+        /// The first error.
         error: Box<DiskError>,
     },
 }
 
-/// The surroundings of one call.
+/// Broker state that the replica manager borrows for one call.
 pub struct Context<'a> {
-    /// Both clocks.
+    /// The current monotonic and wall-clock time.
     pub now: Now,
     /// The broker's disk.
     pub disk: &'a mut dyn Disk,
@@ -198,12 +200,12 @@ pub struct Context<'a> {
     pub metadata: &'a dyn ClusterMetadata,
 }
 
-/// The broker's configuration as far as replication is concerned. Names and defaults are Kafka's.
+/// The broker configs that affect replication, with Kafka's names and defaults.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReplicaConfig {
     /// `node.id`.
     pub node_id: NodeId,
-    /// `replica.lag.time.max.ms`: a follower that has not caught up for so long leaves the ISR.
+    /// `replica.lag.time.max.ms`: a follower that lags for this long is removed from the ISR.
     pub replica_lag_time_max: Span,
     /// `replica.fetch.wait.max.ms`.
     pub replica_fetch_wait_max: Span,
@@ -223,7 +225,8 @@ pub struct ReplicaConfig {
     pub fetch_session_slots: usize,
     /// `fetch.max.bytes`.
     pub fetch_max_bytes: i32,
-    /// Whether `replica.selector.class` is the rack-aware one (KIP-392): consumers are sent to a replica in their rack.
+    /// True if `replica.selector.class` is rack-aware, which directs consumers to a replica in their rack
+    /// (KIP-392).
     pub rack_aware_selector: bool,
     /// `transaction.partition.verification.enable` (KIP-890).
     pub transaction_partition_verification: bool,
@@ -233,7 +236,7 @@ pub struct ReplicaConfig {
     pub producer_id_expiration_check_interval: Span,
     /// `log.cleaner.backoff.ms`.
     pub log_cleaner_backoff: Span,
-    /// How many keys `log.cleaner.dedupe.buffer.size` has room for.
+    /// The number of keys that fit in `log.cleaner.dedupe.buffer.size`.
     pub log_cleaner_keys_max: usize,
     /// `log.retention.check.interval.ms`.
     pub log_retention_check_interval: Span,
@@ -265,7 +268,7 @@ impl ReplicaConfig {
     }
 }
 
-/// What changed in the cluster's metadata.
+/// Metadata changes that affect replication.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MetadataChanges {
     /// Partitions that were created or changed, whether or not this broker hosts them.
@@ -276,7 +279,7 @@ pub struct MetadataChanges {
     pub configured_topics: Vec<Uuid>,
 }
 
-/// The replicas of this broker. See the module's documentation for how to drive it.
+/// Owns this broker's replicas. The module docs explain how to drive it.
 #[derive(Clone, Debug)]
 pub struct ReplicaManager {
     config: ReplicaConfig,
@@ -291,33 +294,34 @@ pub struct ReplicaManager {
     fetchers: BTreeMap<NodeId, Fetcher>,
     alter_partition: AlterPartitionQueue,
     producer_ids: ProducerIds,
-    /// Requests of ours that are not answered yet.
+    /// Outbound requests awaiting a response.
     requests: Vec<(RequestId, Sent)>,
     last_request: u64,
-    /// Partitions in whose ISR somebody is behind, for the next check whether to shrink it.
+    /// Partitions with a lagging ISR member, queued for the next shrink check.
     lagging: Vec<TopicIdPartition>,
     directories: Vec<Directory>,
     /// The partitions whose replica is, or may be, in a directory that is offline.
     offline: BTreeSet<TopicIdPartition>,
-    /// The replicas that led, and had changed in this step when their directory went offline: observers have not seen that.
+    /// Leader replicas that changed and then went offline in this step. Kept so that observers can see the
+    /// change.
     lost: Vec<Partition>,
-    /// Whether everything is known that was here before this process: who comes now is new here.
+    /// True once all existing replicas are loaded. Any replica added later is new to this broker.
     loaded: bool,
     assignments: Assignments,
     checkpoints_due: CheckpointsDue,
     timers: Deadlines<Timer>,
     started: Time,
     after: Aftermath,
-    /// What this broker sends as a leader, and fetches as a follower, of throttled replicas.
+    /// Rate limits for throttled replicas.
     leader_throttle: Throttle,
     follower_throttle: Throttle,
     /// All logs are closed.
     stopped: bool,
-    /// Kept for its memory.
+    /// A scratch buffer, reused to avoid allocations.
     reads: Vec<PartitionRead>,
 }
 
-/// What a request of ours was for.
+/// The purpose of an outbound request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Sent {
     Fetcher(NodeId),
@@ -326,40 +330,40 @@ enum Sent {
     AssignReplicasToDirs,
 }
 
-/// What a step leaves to be done at its end, so that a request for many partitions is looked at once and not once per
+/// Work deferred to the end of a step, so that a multi-partition request is checked once instead of once per
 /// partition.
 #[derive(Clone, Debug, Default)]
 struct Aftermath {
     outputs: VecDeque<Output>,
-    /// Replicas that an observer has to look at again.
+    /// Replicas that observers must recheck.
     changed: Vec<TopicIdPartition>,
-    /// How often that list was begun anew; a replica on it has this number.
+    /// Incremented whenever `changed` is cleared. Replicas in the list are stamped with this value.
     noting: u64,
-    /// Partitions of which those who wait for something to be committed, or deleted everywhere, may be answered.
+    /// Partitions whose delayed produces, commit waits and deletions need rechecking.
     acknowledged: Vec<TopicIdPartition>,
-    /// Waiting fetches that may be answered.
+    /// Delayed fetches that may now complete.
     woken: Vec<FetchKey>,
     /// Fetchers that may have something to send.
     fetchers: Vec<NodeId>,
-    /// Directories in which something has failed.
+    /// Directories that had a disk error.
     failed: Vec<(usize, DiskError)>,
 }
 
-/// What happened to a replica.
+/// Flags for the parts of a replica that changed.
 #[derive(Clone, Copy, Debug, Default)]
 struct Happened {
-    /// Its log's end moved.
+    /// The log end offset moved.
     log_end: bool,
-    /// Its high watermark, last stable offset or log start moved.
+    /// The high watermark, last stable offset or log start offset moved.
     high_watermark: bool,
-    /// Its role or epoch is another.
+    /// The role or leader epoch changed.
     role: bool,
-    /// Its ISR is another: a follower that is not in it any more must be looked at by its next fetch.
+    /// The ISR changed. A removed follower must be rechecked on its next fetch.
     isr: bool,
 }
 
 impl Aftermath {
-    /// Notes for everyone who is concerned that something happened to a replica.
+    /// Notifies observers, purgatories and fetch sessions that a replica changed.
     fn note(&mut self, partition: &mut Partition, sessions: &mut FetchSessions, happened: Happened) {
         if partition.noted_in != self.noting {
             partition.noted_in = self.noting;
@@ -400,9 +404,9 @@ impl Aftermath {
 }
 
 impl ReplicaManager {
-    /// Reads what the log directories hold of the last run: checkpoints, and which partitions' folders exist. Logs are
-    /// recovered when the metadata says that this broker hosts them. A directory that cannot be read is offline, and comes out
-    /// as [`Output::DirectoryFailed`].
+    /// Reads each directory's checkpoints and lists its partition folders. Logs are recovered later, once the
+    /// metadata assigns them to this broker. An unreadable directory starts offline and emits
+    /// [`Output::DirectoryFailed`].
     pub fn open(
         config: ReplicaConfig,
         disk: &mut dyn Disk,
@@ -453,26 +457,27 @@ impl ReplicaManager {
         replicas
     }
 
-    /// The broker epoch of the last successful registration; −1 before the first.
+    /// Sets the broker epoch after a successful registration. It is −1 until the first.
     pub fn set_broker_epoch(&mut self, epoch: i64) {
         self.broker_epoch = epoch;
     }
 
-    /// Sets `leader.replication.throttled.rate` and `follower.replication.throttled.rate`, in bytes per second; the largest
-    /// number is no limit.
+    /// Sets `leader.replication.throttled.rate` and `follower.replication.throttled.rate`, in bytes per
+    /// second. `i64::MAX` means unlimited.
     pub fn set_throttles(&mut self, leader: i64, follower: i64) {
         let limit = |rate: i64| u64::try_from(rate).ok().filter(|_| rate < i64::MAX).unwrap_or(u64::MAX);
         self.leader_throttle.set_limit(limit(leader));
         self.follower_throttle.set_limit(limit(follower));
     }
 
-    /// `log.cleaner.backoff.ms`, and how many keys `log.cleaner.dedupe.buffer.size` has room for, from the next cleaning on.
+    /// Sets `log.cleaner.backoff.ms` and the key capacity of the dedupe buffer, starting with the next
+    /// cleaner pass.
     pub fn set_cleaner(&mut self, backoff: Span, keys_max: usize) {
         self.config.log_cleaner_backoff = backoff;
         self.config.log_cleaner_keys_max = keys_max;
     }
 
-    /// The answer to a request of ours, or its failure. Answers to requests that are not awaited any more are ignored.
+    /// Handles the outcome of an outbound request. Responses to abandoned requests are ignored.
     pub fn handle_response(
         &mut self,
         ctx: &mut Context<'_>,
@@ -489,12 +494,12 @@ impl ReplicaManager {
         self.settle(ctx);
     }
 
-    /// The next thing to be done.
+    /// Returns the next action to execute.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.after.outputs.pop_front()
     }
 
-    /// Whether [`ReplicaManager::poll_output`] has something.
+    /// Returns true if [`ReplicaManager::poll_output`] has an output ready.
     pub fn has_outputs(&self) -> bool {
         !self.after.outputs.is_empty()
     }
@@ -504,7 +509,7 @@ impl ReplicaManager {
         &self.after.changed
     }
 
-    /// Begins to note changes anew. What of lost replicas was still open is closed.
+    /// Resets the change list and closes the logs of lost replicas.
     pub fn clear_changed(&mut self, disk: &mut dyn Disk) {
         self.after.changed.clear();
         self.after.noting += 1;
@@ -518,21 +523,21 @@ impl ReplicaManager {
         self.partitions.get(&tp).map(Partition::view)
     }
 
-    /// A replica that led and changed since [`ReplicaManager::clear_changed`], and whose directory has failed since: as it was
-    /// then.
+    /// The final state of a leader replica that changed and then lost its directory since
+    /// [`ReplicaManager::clear_changed`].
     pub fn lost_replica(&self, tp: TopicIdPartition) -> Option<ReplicaView<'_>> {
         self.lost.iter().find(|partition| partition.id == tp).map(Partition::view)
     }
 
-    /// The replica whose log an observer may read.
+    /// Looks up a hosted or just-lost replica for an observer.
     fn readable(&self, tp: TopicIdPartition) -> Option<&Partition> {
         self.partitions.get(&tp).or_else(|| self.lost.iter().find(|partition| partition.id == tp))
     }
 
-    /// Calls `each` with every batch of the replica's log that ends at or after `from`, in order.
+    /// Calls `each` for every batch that ends at or after `from`, in order.
     ///
     /// # Errors
-    /// What the disk says.
+    /// Any disk error.
     pub fn batches(
         &self,
         disk: &mut dyn Disk,
@@ -555,7 +560,7 @@ impl ReplicaManager {
         }
     }
 
-    /// Names a request of ours.
+    /// Registers an outbound request and returns its id.
     fn send(&mut self, sent: Sent) -> RequestId {
         self.last_request += 1;
         let id = RequestId(self.last_request);
@@ -563,24 +568,24 @@ impl ReplicaManager {
         id
     }
 
-    /// What a request of ours was for, if it is still awaited. From now on it is not.
+    /// Removes a pending request and returns its purpose.
     fn take_request(&mut self, id: RequestId) -> Option<Sent> {
-        // One for each fetcher, and few others.
+        // The list is short: one request per fetcher and a few others.
         let place = self.requests.iter().position(|(other, _)| *other == id)?;
         Some(self.requests.swap_remove(place).1)
     }
 
-    /// Does what the step that ends has left to be done.
+    /// Runs the work deferred to the end of the step.
     fn settle(&mut self, ctx: &mut Context<'_>) {
         loop {
-            // First: nothing of it must be taken for committed or readable any more. What a checkpoint must say before anybody
-            // is told of it comes next, for that may fail, too.
+            // Take failed directories offline first, so that their data is not acknowledged or served. Urgent
+            // checkpoints come next, because they must precede any response and can fail too.
             self.take_failed_offline(ctx);
             self.checkpoint_at_once(ctx);
             if !self.after.failed.is_empty() {
                 continue;
             }
-            // Most steps leave one of these.
+            // Most steps fill only one of these lists.
             if !self.after.acknowledged.is_empty() {
                 let mut acknowledged = std::mem::take(&mut self.after.acknowledged);
                 for tp in acknowledged.drain(..) {

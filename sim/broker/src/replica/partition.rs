@@ -1,4 +1,4 @@
-//! One partition's replica on this broker.
+//! The local replica of a partition: its log, its role, and the rules for appends and reads.
 
 use trial_node::view::ReplicaView;
 use trial_node::{Disk, DiskError, LeaderEpoch, NodeId, Offset, Span, Time, TopicIdPartition};
@@ -10,23 +10,23 @@ use super::isr::{IsrChange, Leadership, Proposal};
 use super::metadata::{ClusterMetadata, PartitionState};
 use super::places::Place;
 
-/// What this broker is to a partition.
+/// This broker's role for a partition.
 #[derive(Clone, Debug)]
 pub(super) enum Role {
     Leader(Leadership),
     Follower,
 }
 
-/// A fetch that wants to know of changes.
+/// A fetch session subscribed to a partition's changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Watcher {
     pub key: FetchKey,
-    /// Where the session has the partition.
+    /// The partition's slot in the session.
     pub place: Place,
     pub bound: ReadBound,
 }
 
-/// How far somebody may read.
+/// The offset a client may read up to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ReadBound {
     /// A follower.
@@ -37,7 +37,7 @@ pub(super) enum ReadBound {
     LastStableOffset,
 }
 
-/// What a partition's state depends on beside itself.
+/// Broker state that partition operations depend on.
 #[derive(Clone, Copy)]
 pub(super) struct Surroundings<'a> {
     pub me: NodeId,
@@ -46,19 +46,18 @@ pub(super) struct Surroundings<'a> {
     pub metadata: &'a dyn ClusterMetadata,
 }
 
-/// How a replica changed by a change of the metadata.
+/// The effect of a metadata update on a replica.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct RoleChange {
-    /// The leader epoch is a new one.
+    /// The leader epoch increased.
     pub new_epoch: bool,
-    /// This broker led the partition and does no longer.
     pub lost_leadership: bool,
-    /// As a leader, now or as before: the confirmed ISR changed.
+    /// The change to the confirmed ISR, if this broker remains leader.
     pub isr: Option<IsrChange>,
     pub high_watermark_moved: bool,
 }
 
-/// What a leader is to append.
+/// The arguments of a leader append.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct LeaderAppend<'a> {
     pub batch: &'a Batch,
@@ -68,7 +67,7 @@ pub(super) struct LeaderAppend<'a> {
     pub now_ms: i64,
 }
 
-/// Why a leader did not append.
+/// The reason a leader append failed.
 #[derive(Debug)]
 pub(super) enum LeaderAppendError {
     NotLeader,
@@ -76,19 +75,19 @@ pub(super) enum LeaderAppendError {
     Log(AppendError),
 }
 
-/// Which lists of throttled replicas (KIP-73) name a replica.
+/// The throttled replica lists that include a replica (KIP-73).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Throttled {
     pub leader: bool,
     pub follower: bool,
 }
 
-/// One partition's replica.
+/// The local replica of a partition.
 #[derive(Clone, Debug)]
 pub(super) struct Partition {
     pub id: TopicIdPartition,
     pub topic: TopicName,
-    /// The log directory that it is in.
+    /// The index of the replica's log directory.
     pub directory: usize,
     pub log: UnifiedLog,
     /// [`NodeId::NONE`] if there is none.
@@ -97,17 +96,16 @@ pub(super) struct Partition {
     pub partition_epoch: i32,
     pub role: Role,
     pub min_insync_replicas: usize,
-    /// Whether what this broker sends of it as a leader is throttled, and what it fetches of it as a follower.
     pub throttled: Throttled,
     pub watchers: Vec<Watcher>,
-    /// The change list that has it or had it last.
+    /// The generation of the last change list that included this replica.
     pub noted_in: u64,
-    /// The last stable offset of which consumers have been told that there is something to read.
+    /// The last stable offset when watchers were last notified.
     pub noted_last_stable_offset: Offset,
 }
 
 impl Partition {
-    /// A replica that does not know its part yet.
+    /// Creates a replica with no leader yet.
     pub fn new(
         id: TopicIdPartition,
         topic: TopicName,
@@ -132,18 +130,18 @@ impl Partition {
         }
     }
 
-    /// This broker leads, or goes on leading, the partition. `None` if the state is not newer than what the replica knows.
+    /// Becomes or remains leader. Returns `None` if `state` is not newer than the replica's.
     ///
     /// # Errors
-    /// What the disk says.
+    /// Any disk error.
     pub fn become_leader(
         &mut self,
         disk: &mut dyn Disk,
         state: &PartitionState<'_>,
         around: Surroundings<'_>,
     ) -> Result<Option<RoleChange>, DiskError> {
-        // The answer to a proposal may bring an epoch before the metadata does. The same epoch says nothing new then, and
-        // must not withdraw what was proposed since: the controller may be about to count on it.
+        // An AlterPartition response can deliver an epoch before the metadata does. Seeing that epoch again
+        // must not withdraw a later proposal, which the controller may be about to apply.
         if state.partition_epoch <= self.partition_epoch {
             return Ok(None);
         }
@@ -153,8 +151,8 @@ impl Partition {
             Role::Leader(leadership) => (leadership, false),
             Role::Follower => (Leadership::new(self.id), true),
         };
-        // Another broker may have led for the epochs that were skipped, and followers may have truncated to its log: what they
-        // had fetched from here before says nothing any more.
+        // Another broker may have led the skipped epochs, and followers may have truncated to its log. Their
+        // recorded positions are no longer valid.
         let new_leader = new_leader || state.leader_epoch.0 > self.leader_epoch.0 + 1;
         leadership.assign(around.me, state.replicas);
         let isr = leadership.isr.commit(state.isr);
@@ -172,7 +170,8 @@ impl Partition {
         Ok(Some(change))
     }
 
-    /// Another broker, or none, leads the partition. `None` if the state is not newer than what the replica knows.
+    /// Becomes or remains a follower, possibly without a leader. Returns `None` if `state` is not newer than
+    /// the replica's.
     pub fn become_follower(&mut self, state: &PartitionState<'_>) -> Option<RoleChange> {
         if state.partition_epoch <= self.partition_epoch {
             return None;
@@ -212,7 +211,7 @@ impl Partition {
         matches!(self.role, Role::Leader(_))
     }
 
-    /// Whether this broker, as the leader, counts `replica` among the followers.
+    /// Returns true if this broker leads and `replica` is an assigned follower.
     pub fn is_assigned(&self, replica: NodeId) -> bool {
         match &self.role {
             Role::Leader(leadership) => leadership.remotes.iter().any(|remote| remote.id == replica),
@@ -220,7 +219,7 @@ impl Partition {
         }
     }
 
-    /// Whether this broker, as the leader, knows `replica` to be in sync.
+    /// Returns true if this broker leads and `replica` is in the confirmed ISR.
     pub fn is_in_sync(&self, replica: NodeId) -> bool {
         match &self.role {
             Role::Leader(leadership) => leadership.isr.committed.contains(&replica),
@@ -235,7 +234,8 @@ impl Partition {
         }
     }
 
-    /// Whether a request that knows the leader epoch `current` (−1: none) may be served (KIP-320), and by this role.
+    /// Validates a request's leader epoch (KIP-320; −1 skips the check) and, if `leader_only`, this replica's
+    /// role.
     ///
     /// # Errors
     /// FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH or NOT_LEADER_OR_FOLLOWER.
@@ -251,7 +251,7 @@ impl Partition {
         }
     }
 
-    /// Appends a batch; says also whether the high watermark moved.
+    /// Appends a batch. The flag is true if the high watermark moved.
     ///
     /// # Errors
     /// [`LeaderAppendError`].
@@ -281,7 +281,7 @@ impl Partition {
         Ok((info, self.maybe_increment_high_watermark(around)))
     }
 
-    /// Moves a leader's high watermark as far as its followers allow; whether it moved.
+    /// Advances the leader's high watermark as far as the followers allow. Returns true if it moved.
     pub fn maybe_increment_high_watermark(&mut self, around: Surroundings<'_>) -> bool {
         let Role::Leader(leadership) = &self.role else { return false };
         let end = self.log.log_end_offset();
@@ -297,8 +297,8 @@ impl Partition {
             .is_some()
     }
 
-    /// Whether everything below `required` is committed, and if so with which error the producer is answered. A leader that
-    /// has become a follower cannot tell any more.
+    /// Returns the producer's result once all records below `required` are committed, or `None` to keep
+    /// waiting. A former leader cannot know the outcome and returns an error.
     pub fn acknowledgement(&self, required: Offset) -> Option<Result<(), ErrorCode>> {
         let Role::Leader(leadership) = &self.role else { return Some(Err(ErrorCode::NotLeaderOrFollower)) };
         if self.log.high_watermark() < required {
@@ -343,10 +343,10 @@ impl Partition {
         self.log.read_enough(disk, offset, enough, max_bytes, bound, min_one).map(LogRead::Data)
     }
 
-    /// A follower fetched from `offset`.
+    /// Records a follower's fetch position.
     ///
     /// # Errors
-    /// NOT_LEADER_OR_FOLLOWER if the fetch comes from an earlier life of the broker (KIP-903).
+    /// NOT_LEADER_OR_FOLLOWER if the fetch has a stale broker epoch (KIP-903).
     pub fn update_follower(
         &mut self,
         fetch: FollowerFetch,
@@ -375,8 +375,7 @@ impl Partition {
         Ok(FollowerUpdate { proposal, high_watermark_moved, log_start_moved })
     }
 
-    /// Whether somebody in the ISR of a leader's partition is behind, and the partition is not on the list of such yet. Then it
-    /// counts as listed.
+    /// Marks the partition as lagging if an ISR member is behind. Returns true if it was not already marked.
     pub fn begins_to_lag(&mut self) -> bool {
         let end = self.log.log_end_offset();
         let Some(leadership) = self.leadership() else { return false };
@@ -399,7 +398,7 @@ impl Partition {
         )
     }
 
-    /// The controller's answer to `proposal`.
+    /// Handles the controller's response to `proposal`.
     pub fn handle_alter_partition(
         &mut self,
         proposal: &Proposal,
@@ -416,18 +415,18 @@ impl Partition {
             {
                 let change = leadership.isr.commit(altered.isr);
                 self.partition_epoch = altered.partition_epoch;
-                // The ISR may have shrunk to those who have everything.
+                // Removing a lagging member can let the high watermark advance.
                 let high_watermark_moved = self.maybe_increment_high_watermark(around);
                 AlterOutcome::Committed { change, high_watermark_moved }
             }
             Ok(_) => AlterOutcome::Ignored,
-            // The controller says that our partition epoch is right and that nothing was applied.
+            // Our partition epoch is current and the proposal was not applied.
             Err(ErrorCode::OperationNotAttempted | ErrorCode::IneligibleReplica) => {
                 leadership.isr.withdraw();
                 AlterOutcome::Ignored
             }
-            // Our state is out of date, and the metadata will bring a newer one. Until then nobody knows whether the
-            // proposal was applied, so it stays pending.
+            // Our state is stale. The proposal may have been applied, so it stays pending until newer
+            // metadata arrives.
             Err(
                 ErrorCode::UnknownTopicOrPartition
                 | ErrorCode::UnknownTopicId
@@ -441,15 +440,15 @@ impl Partition {
     }
 }
 
-/// What a read gave.
+/// The result of a log read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum LogRead {
     Data(FetchData),
-    /// The fetcher's log differs from ours from this end of this epoch on.
+    /// The fetcher's log diverges at this epoch and end offset.
     Diverging(LeaderEpoch, Offset),
 }
 
-/// What a follower's fetch says of it.
+/// The state a follower reports in its fetch.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct FollowerFetch {
     pub replica: NodeId,
@@ -459,7 +458,7 @@ pub(super) struct FollowerFetch {
     pub session: Option<FetchKey>,
 }
 
-/// What a follower's fetch led to.
+/// The effects of a follower's fetch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct FollowerUpdate {
     pub proposal: Option<Proposal>,
@@ -467,7 +466,7 @@ pub(super) struct FollowerUpdate {
     pub log_start_moved: bool,
 }
 
-/// A partition as the controller's answer to an AlterPartition request has it.
+/// The partition state in an AlterPartition response.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct AlteredPartition<'a> {
     pub leader_epoch: LeaderEpoch,
@@ -475,7 +474,7 @@ pub(super) struct AlteredPartition<'a> {
     pub isr: &'a [NodeId],
 }
 
-/// What the answer to an AlterPartition request led to.
+/// The effect of an AlterPartition response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum AlterOutcome {
     Ignored,

@@ -1,21 +1,21 @@
-//! Partitions that can be found again without a search.
+//! A partition map with stable slots, so that repeated access needs no lookup.
 
 use std::collections::BTreeMap;
 use std::ops::{Index, IndexMut};
 
 use trial_node::TopicIdPartition;
 
-/// Where [`Places`] have a partition, for as long as they have it.
+/// An index into [`Places`], valid until the partition is removed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Place(usize);
 
-/// Something about each of some partitions. Each request has to do with a partition several times: who has looked it up by its id
-/// once, which takes longer than the rest, keeps its place.
+/// Per-partition state. A request touches each partition several times, and the lookup by id is the main
+/// cost, so callers look it up once and keep the slot.
 #[derive(Clone, Debug)]
 pub(super) struct Places<T> {
     places: BTreeMap<TopicIdPartition, Place>,
     entries: Vec<T>,
-    /// Those that no partition has.
+    /// Unused slots.
     free: Vec<Place>,
 }
 
@@ -34,12 +34,12 @@ impl<T> Places<T> {
         self.places.is_empty()
     }
 
-    /// Where the partition is, if it is here.
+    /// Looks up a partition's slot.
     pub fn find(&self, tp: TopicIdPartition) -> Option<Place> {
         self.places.get(&tp).copied()
     }
 
-    /// Adds a partition that is not here.
+    /// Adds a partition, which must not already be present.
     pub fn insert(&mut self, tp: TopicIdPartition, entry: T) -> Place {
         let place = match self.free.pop() {
             Some(place) => {
@@ -56,8 +56,7 @@ impl<T> Places<T> {
         place
     }
 
-    /// Takes a partition away. What was at its place can be read until the next one comes; whoever knows the place must forget it
-    /// before that.
+    /// Removes a partition. Its slot stays readable until the next insert, and must not be used after that.
     pub fn remove(&mut self, tp: TopicIdPartition) -> Option<Place> {
         let place = self.places.remove(&tp)?;
         self.free.push(place);

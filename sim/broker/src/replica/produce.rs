@@ -1,4 +1,5 @@
-//! Produce requests, and the purgatory of those that wait for all in-sync replicas.
+//! Handles Produce requests. With `acks=all`, they wait in a purgatory until all in-sync replicas have the
+//! records.
 
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
@@ -20,7 +21,7 @@ use crate::Token;
 
 /// The first version with zstd (KIP-110).
 const ZSTD_VERSION: i16 = 7;
-/// The first version whose answers name the current leader (KIP-951).
+/// The first version whose responses include the current leader (KIP-951).
 const CURRENT_LEADER_VERSION: i16 = 10;
 /// The first version that names topics by id (KIP-516).
 pub(super) const TOPIC_ID_VERSION: i16 = 13;
@@ -40,7 +41,7 @@ struct Wait {
     tp: TopicIdPartition,
     /// The high watermark at which the records are committed.
     required: Offset,
-    /// Where the response has the partition.
+    /// The partition's position in the response.
     topic_index: usize,
     partition_index: usize,
 }
@@ -51,12 +52,12 @@ impl DelayedProduce {
     }
 }
 
-/// Why a partition's records were not appended.
+/// The reason a partition's records were not appended.
 #[derive(Debug)]
 pub(super) struct Rejection {
     pub code: ErrorCode,
     pub message: Option<String>,
-    /// Records that are refused, by their index in the batch, with the reasons (KIP-467).
+    /// The batch index and error message of each invalid record (KIP-467).
     pub records: Vec<(i32, String)>,
 }
 
@@ -76,7 +77,7 @@ impl From<ErrorCode> for Rejection {
 }
 
 impl ReplicaManager {
-    /// A Produce request.
+    /// Handles a Produce request.
     pub fn handle_produce(
         &mut self,
         ctx: &mut Context<'_>,
@@ -93,7 +94,7 @@ impl ReplicaManager {
         self.settle(ctx);
     }
 
-    /// Appends what need not be verified; what is being verified comes back later.
+    /// Appends or rejects a request, unless it is waiting for transaction verification.
     pub(super) fn go_on_with_produce(
         &mut self,
         ctx: &mut Context<'_>,
@@ -120,7 +121,7 @@ impl ReplicaManager {
         }
     }
 
-    /// Appends a Produce request's records, except those of partitions that are refused, and answers it or lets it wait.
+    /// Appends to every partition not in `refused`, then responds or delays the request.
     pub(super) fn append_produce(
         &mut self,
         ctx: &mut Context<'_>,
@@ -143,7 +144,7 @@ impl ReplicaManager {
             let id = id.filter(|_| name.is_some());
             let mut answers = Vec::with_capacity(topic.partition_data.len());
             for data in topic.partition_data {
-                // Set one by one: `with_` would move all of it for each.
+                // Assign fields directly; each `with_` call would move the whole struct.
                 let mut answer = PartitionProduceResponse::default();
                 answer.index = data.index;
                 let appended = match id {
@@ -218,14 +219,15 @@ impl ReplicaManager {
         if version < ZSTD_VERSION && batch.header().compression() == Compression::Zstd {
             return Err(ErrorCode::UnsupportedCompressionType.into());
         }
-        // Nobody has a right to write as part of a transaction without saying of which, and no coordinator would end that.
+        // Without a transactional id the write cannot be authorized, and no coordinator would ever end the
+        // transaction.
         if batch.header().is_transactional() && !in_transaction {
             return Err(ErrorCode::TransactionalIdAuthorizationFailed.into());
         }
         self.append_batch(ctx, tp, acks, &batch, AppendOrigin::Client)
     }
 
-    /// Appends a batch to a partition that this broker leads, and notes what came of it.
+    /// Appends a batch as leader and notifies the partition's watchers.
     pub(super) fn append_batch(
         &mut self,
         ctx: &mut Context<'_>,
@@ -277,7 +279,7 @@ impl ReplicaManager {
         }
     }
 
-    /// Answers a request whose records are all committed, and lets one wait whose are not.
+    /// Responds if all records are committed, and otherwise adds the request to the purgatory.
     fn answer_or_wait(&mut self, ctx: &Context<'_>, mut delayed: DelayedProduce, timeout: Span) {
         let mut waits = std::mem::take(&mut delayed.waits);
         waits.retain(|wait| match acknowledgement(self.served(wait.tp), wait.required) {
@@ -298,9 +300,9 @@ impl ReplicaManager {
         }
     }
 
-    /// Looks at those that wait for a partition.
+    /// Rechecks the Produce requests waiting on `tp`.
     pub(super) fn complete_produces(&mut self, ctx: &Context<'_>, tp: TopicIdPartition) {
-        // A follower's partitions are acknowledged as well, and nobody waits for them.
+        // Look up lazily: this also runs for follower partitions, which have no waiters.
         let partition =
             LazyCell::new(|| self.partitions.get(&tp).ok_or_else(|| not_served(&self.offline, tp)));
         let look = |delayed: &mut DelayedProduce| {
@@ -327,7 +329,7 @@ impl ReplicaManager {
         self.produces.check(tp, look, |delayed| answer_produce(ctx, &mut self.after, delayed));
     }
 
-    /// A request's time is up: what is not committed may still become so.
+    /// Times out the partitions still pending. Their records may be committed later.
     pub(super) fn expire_produce(&mut self, ctx: &Context<'_>, mut delayed: DelayedProduce) {
         for wait in std::mem::take(&mut delayed.waits) {
             delayed.partition(wait).error_code = ErrorCode::RequestTimedOut.code();
@@ -343,7 +345,7 @@ fn answer_produce(ctx: &Context<'_>, after: &mut Aftermath, mut delayed: Delayed
     after.respond(delayed.token, ResponseKind::Produce(delayed.response));
 }
 
-/// What a producer that waits for `required` is to be told, if it need not wait any longer.
+/// Returns the result for a producer waiting on `required`, or `None` to keep waiting.
 fn acknowledgement(
     partition: Result<&Partition, ErrorCode>,
     required: Offset,
@@ -354,7 +356,7 @@ fn acknowledgement(
     }
 }
 
-/// Tells a producer that came to the wrong broker where the leader is.
+/// Adds the current leader to the response if the producer used the wrong broker.
 fn name_current_leaders(ctx: &Context<'_>, version: i16, response: &mut ProduceResponse) {
     for topic in &mut response.responses {
         for answer in &mut topic.partition_responses {
@@ -382,7 +384,7 @@ fn name_current_leaders(ctx: &Context<'_>, version: i16, response: &mut ProduceR
     }
 }
 
-/// The one batch that a partition's part of a Produce request must be.
+/// Parses a partition's records, which must be exactly one batch.
 fn only_batch(records: Option<Bytes>) -> Result<Batch, Rejection> {
     let invalid = |message: &str| Rejection::new(ErrorCode::InvalidRecord, message.to_owned());
     let records = records.filter(|records| !records.is_empty());

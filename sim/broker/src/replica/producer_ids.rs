@@ -1,4 +1,4 @@
-//! Ids for idempotent producers, from blocks that the controller gives out (KIP-730).
+//! Assigns producer ids from blocks allocated by the controller (KIP-730).
 
 use trial_node::Span;
 use trial_wire::messages::{
@@ -10,17 +10,17 @@ use super::timers::Timer;
 use super::{Context, Output, ReplicaManager, RequestFailure, Sent};
 use crate::Token;
 
-/// How long to wait after the controller gave no block.
+/// The backoff after a failed allocation.
 const RETRY_BACKOFF: Span = Span::from_millis(50);
 
-/// The ids that are left.
+/// The producer ids available to this broker.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ProducerIds {
     next: i64,
     left: i64,
-    /// At so many ids left the next block is asked for.
+    /// The next block is requested when `left` drops to this value.
     low: i64,
-    /// The block after this one.
+    /// The start and length of the prefetched block.
     reserve: Option<(i64, i64)>,
     asking: bool,
 }
@@ -42,7 +42,7 @@ impl ProducerIds {
 }
 
 impl ReplicaManager {
-    /// A producer id that nobody has; `None` until the controller has given a block of them.
+    /// Returns an unused producer id, or `None` until the controller has allocated a block.
     pub fn take_producer_id(&mut self) -> Option<trial_node::ProducerId> {
         let id = self.producer_ids.take();
         if self.producer_ids.wants_block() {
@@ -52,13 +52,13 @@ impl ReplicaManager {
         id.map(trial_node::ProducerId)
     }
 
-    /// An InitProducerId request without a transactional id.
+    /// Handles an InitProducerId request without a transactional id.
     pub fn handle_init_producer_id(&mut self, token: Token) {
         let response =
             InitProducerIdResponse::default().with_producer_id(ProducerId(-1)).with_producer_epoch(-1);
         let response = match self.take_producer_id() {
             Some(id) => response.with_producer_id(ProducerId(id.0)).with_producer_epoch(0),
-            // As Kafka: the client comes back after its back-off, when the block is there.
+            // As in Kafka, the client retries after its backoff, by which time the block should have arrived.
             None => response.with_error_code(ErrorCode::CoordinatorLoadInProgress.code()),
         };
         self.after.respond(token, ResponseKind::InitProducerId(response));

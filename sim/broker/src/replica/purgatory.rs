@@ -1,38 +1,38 @@
-//! Operations that wait for something to happen to what they watch, or for their deadline.
+//! Holds delayed operations until they can complete or time out.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use trial_node::{Deadlines, Time};
 
-/// Names a delayed operation. Numbered in the order of arrival and never used again.
+/// Identifies a delayed operation. Ids are assigned in arrival order and never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct OperationId(u64);
 
-/// What came of a look at a delayed operation.
+/// The result of checking a delayed operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// It goes on watching the key.
+    /// Keep watching this key.
     Waits,
-    /// The key is of no more interest to it, but others are.
+    /// Stop watching this key, but keep waiting on others.
     Unwatches,
-    /// It is complete.
+    /// The operation is complete.
     Complete,
 }
 
-/// Delayed operations of one kind. An operation watches keys, and is looked at when something happens to one of them.
-/// Nothing here costs anything while nothing happens.
+/// Delayed operations of one kind. Each is rechecked only when a key it watches changes, so waiting costs
+/// nothing.
 #[derive(Clone, Debug)]
 pub struct Purgatory<K, T> {
     operations: BTreeMap<OperationId, (Time, T)>,
     watchers: BTreeMap<K, VecDeque<OperationId>>,
     deadlines: Deadlines<OperationId>,
     last_id: u64,
-    /// Kept for its memory: mostly, who watches a key is alone, and another comes soon after.
+    /// A spare watcher list, reused to avoid allocations. A key usually has one watcher, soon followed by
+    /// another.
     unwatched: VecDeque<OperationId>,
 }
 
 impl<K: Ord + Copy, T> Purgatory<K, T> {
-    /// Nothing waits.
     pub fn new() -> Purgatory<K, T> {
         Purgatory {
             operations: BTreeMap::new(),
@@ -43,13 +43,14 @@ impl<K: Ord + Copy, T> Purgatory<K, T> {
         }
     }
 
-    /// Lets an operation wait until `deadline`.
+    /// Adds an operation that watches `keys` until `deadline`.
     pub fn watch(&mut self, operation: T, keys: impl Iterator<Item = K>, deadline: Time) {
         let id = self.announce(keys);
         self.add(id, operation, deadline);
     }
 
-    /// As [`Purgatory::watch`], in two steps, for an operation that knows its keys: names one that watches `keys`.
+    /// The first half of [`Purgatory::watch`], for operations that own their keys: reserves an id that
+    /// watches `keys`.
     pub fn announce(&mut self, keys: impl Iterator<Item = K>) -> OperationId {
         self.last_id += 1;
         let id = OperationId(self.last_id);
@@ -60,14 +61,14 @@ impl<K: Ord + Copy, T> Purgatory<K, T> {
         id
     }
 
-    /// Lets the operation that was announced wait until `deadline`.
+    /// Adds the operation for an id returned by [`Purgatory::announce`].
     pub fn add(&mut self, id: OperationId, operation: T, deadline: Time) {
         self.deadlines.set(deadline, id);
         self.operations.insert(id, (deadline, operation));
     }
 
-    /// Something happened to `key`: lets `look` look at each operation that watches it, in the order of their arrival, and
-    /// hands those that are complete over to `complete`.
+    /// Calls `look` on each operation watching `key`, in arrival order, and passes the finished ones to
+    /// `complete`.
     pub fn check(&mut self, key: K, mut look: impl FnMut(&mut T) -> Verdict, mut complete: impl FnMut(T)) {
         let Some(watchers) = self.watchers.get_mut(&key) else { return };
         watchers.retain(|id| {
@@ -91,12 +92,11 @@ impl<K: Ord + Copy, T> Purgatory<K, T> {
         }
     }
 
-    /// The first deadline.
     pub fn next_deadline(&self) -> Option<Time> {
         self.deadlines.next()
     }
 
-    /// Takes out an operation whose deadline has come.
+    /// Removes and returns an expired operation.
     pub fn pop_expired(&mut self, now: Time) -> Option<T> {
         let id = self.deadlines.pop(now)?;
         self.operations.remove(&id).map(|(_, operation)| operation)

@@ -1,4 +1,4 @@
-//! From which replica a consumer should read (KIP-392).
+//! Selects the preferred read replica for a consumer (KIP-392).
 
 use trial_node::{NodeId, Offset};
 use trial_wire::StrBytes;
@@ -6,9 +6,9 @@ use trial_wire::StrBytes;
 use super::metadata::ClusterMetadata;
 use super::partition::{Partition, Role};
 
-/// The replica in the consumer's rack that it should read from on, as the rack-aware selector of Kafka chooses: the leader, if
-/// it is there, else who of those that are in sync and have the offset has come farthest. `None` if that is the leader, or this
-/// broker does not lead.
+/// Picks a replica in the consumer's rack, like Kafka's rack-aware selector: the leader if possible,
+/// otherwise the most caught-up ISR member that has `offset`. Returns `None` if the consumer should stay on
+/// the leader, or this broker does not lead.
 pub(super) fn preferred_read_replica(
     metadata: &dyn ClusterMetadata,
     partition: &Partition,

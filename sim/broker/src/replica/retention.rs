@@ -1,4 +1,4 @@
-//! What becomes of old records: their segments go, or they are compacted.
+//! Runs the periodic log retention and compaction tasks.
 
 use std::collections::BTreeSet;
 
@@ -9,13 +9,13 @@ use super::partition::Partition;
 use super::timers::Timer;
 use super::{Context, Happened, ReplicaManager};
 
-/// What a key takes in `log.cleaner.dedupe.buffer.size`, in bytes: a hash and an offset.
+/// Bytes per key in the dedupe buffer: a hash and an offset.
 const KEY_SIZE: u64 = 24;
 
-/// How many keys of a log's dirty part may be known at once, with `log.cleaner.dedupe.buffer.size` in bytes, and
-/// `log.cleaner.io.buffer.load.factor` in millionths.
+/// The number of keys that fit in the cleaner's offset map, given `log.cleaner.dedupe.buffer.size` in bytes
+/// and `log.cleaner.io.buffer.load.factor` in millionths.
 pub(crate) fn cleaner_keys_max(buffer_size: i64, load_factor: u32) -> usize {
-    // As in Kafka, 2 GiB are the most that is used.
+    // As in Kafka, the buffer is capped at 2 GiB.
     let buffer = u64::try_from(buffer_size).unwrap_or(0).min(i32::MAX as u64);
     usize::try_from(buffer / KEY_SIZE * u64::from(load_factor) / 1_000_000).expect("far below 2^32")
 }
@@ -25,7 +25,7 @@ fn name(partition: &Partition) -> TopicPartition {
 }
 
 impl ReplicaManager {
-    /// Compacts the logs that have grown enough since the last time, as `cleanup.policy` says.
+    /// Compacts the logs that are due for cleaning under their `cleanup.policy`.
     pub(super) fn clean_logs(&mut self, ctx: &mut Context<'_>) {
         let mut cleaned = BTreeSet::new();
         for partition in self.partitions.values_mut() {
@@ -54,8 +54,8 @@ impl ReplicaManager {
         self.timers.set(ctx.now.mono + self.config.log_cleaner_backoff, Timer::CleanLogs);
     }
 
-    /// Deletes of every log what `retention.ms` and `retention.bytes` leave no room for, and what ends before the log's start.
-    /// Each replica does that for itself.
+    /// Deletes segments that exceed `retention.ms` or `retention.bytes`, or end before the log start offset.
+    /// Each replica does this independently.
     pub(super) fn delete_old_segments(&mut self, ctx: &mut Context<'_>) {
         for directory in self.online() {
             let deleted = self.delete_old_segments_in(ctx, directory);

@@ -1,7 +1,7 @@
-//! Replication that must not take all of the network (KIP-73): on a leader what it sends to throttled followers that are not in
-//! sync, on a follower what it fetches of throttled replicas while it is not in sync.
+//! Limits the bandwidth used by replicas that are catching up (KIP-73).
 //!
-//! As in Kafka, bytes are counted in samples of a second, of which the newest 11 count.
+//! Leaders limit what they send to throttled, out-of-sync followers, and those followers limit what they
+//! fetch. As in Kafka, the rate is measured over the last 11 one-second samples.
 
 use std::collections::VecDeque;
 
@@ -12,32 +12,32 @@ const SAMPLES: u64 = 11;
 /// `replication.quota.window.size.seconds`.
 const SAMPLE: Span = Span::from_secs(1);
 
-/// A rate that is not to be exceeded.
+/// A byte rate limit.
 #[derive(Clone, Debug)]
 pub(super) struct Throttle {
     /// Bytes per second.
     limit: u64,
-    /// When each sample began, and its bytes; oldest first.
+    /// The start time and byte count of each sample, oldest first.
     samples: VecDeque<(Time, u64)>,
 }
 
 impl Throttle {
-    /// No limit.
+    /// Creates an unlimited throttle.
     pub fn new() -> Throttle {
         Throttle { limit: u64::MAX, samples: VecDeque::new() }
     }
 
-    /// Sets the limit, in bytes per second. As in Kafka, what was sent before counts.
+    /// Sets the limit in bytes per second. As in Kafka, existing samples still count.
     pub fn set_limit(&mut self, limit: u64) {
         self.limit = limit;
     }
 
-    /// Whether there is a limit at all.
+    /// Returns true if a limit is set.
     pub fn is_on(&self) -> bool {
         self.limit != u64::MAX
     }
 
-    /// Counts what was sent or received.
+    /// Records bytes sent or received.
     pub fn record(&mut self, now: Time, bytes: usize) {
         if !self.is_on() || bytes == 0 {
             return;
@@ -49,7 +49,7 @@ impl Throttle {
         }
     }
 
-    /// Whether the rate of late is above the limit.
+    /// Returns true if the recent rate is above the limit.
     pub fn is_exceeded(&mut self, now: Time) -> bool {
         if !self.is_on() {
             return false;
@@ -68,8 +68,8 @@ impl Throttle {
     }
 }
 
-/// Whether the list of a topic's throttled replicas names this replica: `partition:broker` pairs, `*` for all, `none` or nothing
-/// for none.
+/// Returns true if a throttled replica list includes this replica. The list holds `partition:broker` pairs,
+/// or `*` for all. `none` and the empty list match nothing.
 pub(super) fn is_listed(list: &str, partition: i32, broker: NodeId) -> bool {
     let names = |pair: &str| {
         let (index, id) = pair.trim().split_once(':')?;
@@ -100,7 +100,7 @@ mod tests {
         assert!(!throttle.is_exceeded(at(3_000)), "3000 bytes in 3 seconds");
         throttle.record(at(10_900), 9_000);
         assert!(throttle.is_exceeded(at(10_900)));
-        // The first sample is too old to count: what is left is 9000 bytes since 10.9 s.
+        // The first sample has expired, leaving 9000 bytes since 10.9 s.
         assert!(throttle.is_exceeded(at(19_899)));
         assert!(!throttle.is_exceeded(at(19_900)));
     }

@@ -1,4 +1,4 @@
-//! What is due at an instant.
+//! The replica manager's timers: periodic tasks, retries and request timeouts.
 
 use trial_node::{NodeId, Span, Time, TopicIdPartition};
 
@@ -6,39 +6,39 @@ use super::partition::Partition;
 use super::verification::VerificationId;
 use super::{Context, ReplicaManager};
 
-/// Something that is done at an instant.
+/// A scheduled task.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Timer {
-    /// Look for followers that have been behind for too long. Runs only while somebody is behind.
+    /// Shrink ISRs whose followers have lagged too long. Runs only while a follower is behind.
     CheckIsr,
     /// Write the high watermarks. Runs only when one has moved.
     CheckpointHighWatermarks,
     /// Flush rolled segments and write the recovery points. Runs only when something was appended.
     CheckpointRecoveryPoints,
-    /// Send what waits for the controller after it refused a request.
+    /// Retry a failed AlterPartition request.
     AlterPartition,
-    /// Ask again for producer ids.
+    /// Retry a failed AllocateProducerIds request.
     AllocateProducerIds,
-    /// Tell the controller again in which directories replicas are.
+    /// Retry failed directory assignments.
     AssignReplicasToDirs,
-    /// A fetcher whose leader could not be reached tries again.
+    /// Resume a fetcher whose leader was unreachable.
     Fetcher(NodeId),
-    /// A partition whose fetch failed is fetched again.
+    /// Resume fetching a partition after its backoff.
     FetchedPartition(NodeId, TopicIdPartition),
-    /// A transaction coordinator that was busy is asked again.
+    /// Retry a verification after CONCURRENT_TRANSACTIONS.
     Verify(VerificationId),
-    /// Forget producers that wrote nothing for long.
+    /// Expire idle producers.
     ExpireProducers,
     /// Compact the logs that have grown enough.
     CleanLogs,
-    /// Delete what is too old or too much.
+    /// Enforce time and size retention.
     DeleteOldSegments,
 }
 
 impl ReplicaManager {
-    /// The next instant at which something is due. O(1).
+    /// The next timer deadline. O(1).
     pub fn poll_timeout(&self) -> Option<Time> {
-        // Asked more often than anything else, so without the iterators that would say the same.
+        // This is the most frequent call, so it avoids iterators.
         let never = |at: Option<Time>| at.unwrap_or(Time::MAX);
         let at = never(self.timers.next())
             .min(never(self.fetch_waits.next()))
@@ -48,7 +48,7 @@ impl ReplicaManager {
         (at != Time::MAX).then_some(at)
     }
 
-    /// Does what is due.
+    /// Fires expired timers and times out delayed operations.
     pub fn handle_timeout(&mut self, ctx: &mut Context<'_>) {
         let now = ctx.now.mono;
         while let Some(timer) = self.timers.pop(now) {
@@ -88,17 +88,17 @@ impl ReplicaManager {
         self.started + interval.times(ticks)
     }
 
-    /// Puts a leader's partition on the list for the next check of the ISRs if somebody in its ISR is behind.
+    /// Queues a partition for the next ISR check if one of its ISR members is behind.
     pub(super) fn watch_lag(&mut self, now: Time, tp: TopicIdPartition) {
         if self.partitions.get_mut(&tp).is_some_and(Partition::begins_to_lag) {
             self.list_as_lagging(now, tp);
         }
     }
 
-    /// Puts a partition on that list for which [`Partition::begins_to_lag`] has said so.
+    /// Queues a partition for which [`Partition::begins_to_lag`] returned true.
     pub(super) fn list_as_lagging(&mut self, now: Time, tp: TopicIdPartition) {
         if self.lagging.is_empty() {
-            // Half of what is allowed, as Kafka: a follower leaves at most one and a half times the allowance later.
+            // As in Kafka, check at half the maximum lag, so a follower is removed within 1.5 times that lag.
             let at = self.next_tick(now, Span(self.config.replica_lag_time_max.0 / 2));
             self.timers.set(at, Timer::CheckIsr);
         }
@@ -108,7 +108,7 @@ impl ReplicaManager {
     fn check_isr(&mut self, ctx: &mut Context<'_>) {
         let around = self.surroundings(ctx);
         let mut lagging = std::mem::take(&mut self.lagging);
-        // Who lost and regained a partition since the last check has listed it twice.
+        // A partition is listed twice if leadership was lost and regained since the last check.
         lagging.sort_unstable();
         lagging.dedup();
         lagging.retain(|tp| {

@@ -1,4 +1,4 @@
-//! Transaction markers, and what the broker knows of producers.
+//! Appends transaction markers, handles DescribeProducers and expires idle producers.
 
 use trial_node::{ProducerEpoch, ProducerId, TopicIdPartition};
 use trial_storage::{AppendInfo, AppendOrigin};
@@ -13,26 +13,27 @@ use super::timers::Timer;
 use super::{Context, ReplicaManager};
 use crate::Token;
 
-/// The end of a transaction in one partition, as its coordinator has decided it (KIP-98).
+/// A coordinator's decision to commit or abort a transaction, as written to one partition (KIP-98).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TransactionMarker {
     /// The transaction's producer.
     pub producer_id: ProducerId,
-    /// The epoch that the marker carries: with transaction version 2 that after the transaction's.
+    /// The marker's producer epoch. With transaction version 2, it is one above the transaction's.
     pub producer_epoch: ProducerEpoch,
-    /// The leader epoch of the partition of `__transaction_state` that decided.
+    /// The leader epoch of the coordinator's `__transaction_state` partition.
     pub coordinator_epoch: i32,
-    /// Whether the transaction is committed, else aborted.
+    /// True to commit, false to abort.
     pub commit: bool,
-    /// The version of the protocol that the transaction was ended with. From 2 on the marker's epoch is newer than that of
-    /// every record of the transaction, and a marker of the same epoch does not end a transaction: it is an old one that
-    /// comes late (KIP-1228). 0 if it is not known: then the epochs may be equal.
+    /// The transaction version, or 0 if unknown.
+    ///
+    /// From version 2, a marker's epoch is above that of its transaction's records, so a marker with an equal
+    /// epoch is stale and ends nothing (KIP-1228). Otherwise the epochs may be equal.
     pub transaction_version: i8,
 }
 
 impl ReplicaManager {
-    /// Ends a transaction in a partition, with the rules of `acks=all`; [`ReplicaManager::await_committed`] tells when the
-    /// marker is committed. Markers of transactions that wrote nothing here are appended as well, as Kafka does.
+    /// Appends a transaction marker under `acks=all` rules. Use [`ReplicaManager::await_committed`] to wait
+    /// for its commit. As in Kafka, it is appended even if the transaction wrote nothing to this partition.
     ///
     /// # Errors
     /// UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS, INVALID_PRODUCER_EPOCH,
@@ -54,7 +55,7 @@ impl ReplicaManager {
         appended.map_err(|rejection| rejection.code)
     }
 
-    /// A DescribeProducers request (KIP-664).
+    /// Handles a DescribeProducers request (KIP-664).
     pub fn handle_describe_producers(
         &mut self,
         ctx: &mut Context<'_>,
@@ -77,14 +78,15 @@ impl ReplicaManager {
         self.after.respond(token, ResponseKind::DescribeProducers(response));
     }
 
-    /// The replica that is here, leader or not: `kafka-transactions find-hanging --broker-id` asks each broker for all it has.
+    /// Looks up a local replica. Followers count too, because `kafka-transactions find-hanging --broker-id`
+    /// queries all of a broker's replicas.
     fn hosted(&self, ctx: &Context<'_>, topic: &TopicName, partition: i32) -> Result<&Partition, ErrorCode> {
         let topic_id = ctx.metadata.topic_id(topic).ok_or(ErrorCode::UnknownTopicOrPartition)?;
         let tp = TopicIdPartition { topic_id, partition };
         self.partitions.get(&tp).ok_or_else(|| self.not_hosted(ctx, tp))
     }
 
-    /// Forgets producers that wrote nothing for as long as `producer.id.expiration.ms` says.
+    /// Removes producers that have been idle for `producer.id.expiration.ms`.
     pub(super) fn expire_producers(&mut self, ctx: &Context<'_>) {
         for partition in self.partitions.values_mut() {
             partition.log.remove_expired_producers(ctx.now.wall_ms);

@@ -1,5 +1,7 @@
-//! Verification of transactions before they are written to (KIP-890): the coordinator says whether a partition belongs to the
-//! producer's open transaction, and the log keeps in mind that it was asked, so that the transaction cannot end in between.
+//! Verifies a transaction before its first write to a partition (KIP-890).
+//!
+//! The coordinator confirms that the partition is part of the producer's open transaction. A guard in the log
+//! detects whether the transaction ends between that check and the append.
 
 use std::collections::BTreeMap;
 
@@ -14,22 +16,22 @@ use super::timers::Timer;
 use super::{Context, Output, ReplicaManager};
 use crate::Token;
 
-/// How long a Produce request that adds partitions waits for the producer's last transaction to be over before its client
-/// has to ask again (`add.partitions.to.txn.retry.backoff.max.ms`).
+/// How long a Produce request that adds partitions waits for the previous transaction to finish, before the
+/// client must retry (`add.partitions.to.txn.retry.backoff.max.ms`).
 const CONCURRENT_TRANSACTIONS_WAIT_MAX: Span = Span::from_millis(100);
-/// How long until the coordinator is asked again (`add.partitions.to.txn.retry.backoff.ms`).
+/// The backoff between those attempts (`add.partitions.to.txn.retry.backoff.ms`).
 const CONCURRENT_TRANSACTIONS_BACKOFF: Span = Span::from_millis(20);
 
-/// Names a question to a transaction coordinator.
+/// Identifies a verification request to a transaction coordinator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct VerificationId(pub u64);
 
-/// What the version of a client's request says of the transactions that the client knows (KIP-890).
+/// The transaction features a client supports, inferred from its request version (KIP-890).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TransactionSupport {
-    /// It does not know TRANSACTION_ABORTABLE: Produce up to version 10, TxnOffsetCommit up to 3.
+    /// Does not support TRANSACTION_ABORTABLE: Produce up to version 10, TxnOffsetCommit up to 3.
     DefaultError,
-    /// It does: Produce 11, TxnOffsetCommit 4.
+    /// Supports TRANSACTION_ABORTABLE: Produce 11, TxnOffsetCommit 4.
     GenericError,
     /// Transaction version 2, the broker adds the partition: Produce 12, TxnOffsetCommit 5 and later.
     AddPartition,
@@ -44,7 +46,7 @@ impl TransactionSupport {
         }
     }
 
-    /// The coordinator's error as the client knows it.
+    /// Maps a coordinator error to one the client understands.
     fn error(self, code: ErrorCode) -> ErrorCode {
         match code {
             ErrorCode::ProducerFenced => ErrorCode::InvalidProducerEpoch,
@@ -56,7 +58,7 @@ impl TransactionSupport {
     }
 }
 
-/// Questions that are not answered yet.
+/// Verifications awaiting a result.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Verifications {
     waiting: BTreeMap<VerificationId, Question>,
@@ -79,7 +81,7 @@ struct Asked {
     guard: VerificationGuard,
 }
 
-/// Who goes on once the question is answered.
+/// The operation to resume after verification.
 #[derive(Clone, Debug)]
 enum Asker {
     Produce(Box<UnverifiedProduce>),
@@ -92,16 +94,17 @@ struct UnverifiedProduce {
     token: Token,
     version: i16,
     request: ProduceRequest,
-    /// Until when the coordinator is asked again if it is still busy with the producer's last transaction.
+    /// The deadline for retrying while the producer's previous transaction is still completing.
     retry_until: Time,
 }
 
 impl ReplicaManager {
-    /// Verifies that a partition of this broker's own belongs to a producer's open transaction, before
-    /// [`ReplicaManager::append_own`] writes to it on the producer's behalf (TxnOffsetCommit). The answer is an
-    /// [`Output::Verified`], at once or later; `Ok` at once if the transaction is open in the partition already, or if
-    /// nothing is verified here (`transaction.partition.verification.enable`) nor to be added. It is valid until a marker of
-    /// the producer is appended.
+    /// Verifies that a coordinator's partition is part of a producer's open transaction, before
+    /// [`ReplicaManager::append_own`] writes to it for TxnOffsetCommit.
+    ///
+    /// Emits [`Output::Verified`], which stays valid until the producer's next marker. Succeeds immediately
+    /// if the transaction is already open in the partition, or if `transaction.partition.verification.enable`
+    /// is off and the partition need not be added.
     pub fn verify_own(
         &mut self,
         ctx: &mut Context<'_>,
@@ -128,9 +131,11 @@ impl ReplicaManager {
         self.ask(transactional_id.clone(), question);
     }
 
-    /// The coordinator's answer to an [`Output::VerifyTransaction`], per partition: `Ok`, or the error code of the response;
-    /// NETWORK_EXCEPTION for each if there was no response, COORDINATOR_NOT_AVAILABLE if nobody knows whom to ask.
-    /// Partitions that are not named count as `Ok`.
+    /// Handles the per-partition results of an [`Output::VerifyTransaction`]. Omitted partitions count as
+    /// `Ok`.
+    ///
+    /// Pass NETWORK_EXCEPTION if there was no response, and COORDINATOR_NOT_AVAILABLE if the coordinator is
+    /// unknown.
     pub fn handle_verification(
         &mut self,
         ctx: &mut Context<'_>,
@@ -174,11 +179,11 @@ impl ReplicaManager {
         self.settle(ctx);
     }
 
-    /// Begins to verify what a Produce request begins in this broker's partitions. Gives the request back if there is nothing
-    /// to verify.
+    /// Starts verifying the partitions in which a Produce request opens a transaction. Returns the request if
+    /// there are none.
     ///
     /// # Errors
-    /// INVALID_PRODUCER_ID_MAPPING if it speaks for more than one producer; with the request.
+    /// INVALID_PRODUCER_ID_MAPPING, with the request, if it has batches from more than one producer.
     pub(super) fn verify_produce(
         &mut self,
         ctx: &Context<'_>,
@@ -209,7 +214,7 @@ impl ReplicaManager {
             let id = if by_id { Some(topic.topic_id) } else { ctx.metadata.topic_id(&topic.name) };
             let Some(topic_id) = id else { continue };
             for data in &topic.partition_data {
-                // Whatever is wrong with the rest is found when it is appended.
+                // Malformed batches are rejected later, by the append.
                 let Some(Ok(header)) = data.records.as_ref().map(|records| Batch::peek(records)) else {
                     continue;
                 };
@@ -237,8 +242,8 @@ impl ReplicaManager {
         Ok(None)
     }
 
-    /// Even where nothing is verified, nobody else adds the partitions of clients that leave that to the broker: without that
-    /// they would get no markers.
+    /// Returns true if the coordinator must be contacted. Version 2 clients need this even with verification
+    /// off, or their partitions would never be added and would get no markers.
     fn asks_coordinator(&self, support: TransactionSupport) -> bool {
         self.config.transaction_partition_verification || support == TransactionSupport::AddPartition
     }
@@ -261,7 +266,7 @@ impl ReplicaManager {
         self.verifications.waiting.insert(id, question);
     }
 
-    /// The coordinator was busy with the producer's last transaction; it is asked again.
+    /// Retries a verification after CONCURRENT_TRANSACTIONS.
     pub(super) fn verify_again(&mut self, ctx: &mut Context<'_>, id: VerificationId) {
         let Some(Question { asker: Asker::Produce(unverified), .. }) = self.verifications.waiting.remove(&id)
         else {
@@ -273,8 +278,8 @@ impl ReplicaManager {
     }
 }
 
-/// What a producer is told whose transaction could not be verified. What passes is told as NOT_ENOUGH_REPLICAS, which every
-/// client takes for a reason to send the batch again.
+/// Maps a verification error for a producer. Transient errors become NOT_ENOUGH_REPLICAS, which every client
+/// retries.
 fn produce_rejection(code: ErrorCode) -> Rejection {
     match code {
         ErrorCode::InvalidTxnState => {
@@ -292,10 +297,10 @@ fn produce_rejection(code: ErrorCode) -> Rejection {
     }
 }
 
-/// What a client of a coordinator is told whose transaction could not be verified.
+/// Maps a verification error for a client of the group coordinator.
 fn own_error(code: ErrorCode) -> ErrorCode {
     match code {
-        // Clients look for another coordinator otherwise, which does not help.
+        // NETWORK_EXCEPTION would trigger a needless coordinator lookup.
         ErrorCode::NetworkException => ErrorCode::CoordinatorLoadInProgress,
         ErrorCode::UnknownTopicOrPartition => ErrorCode::CoordinatorNotAvailable,
         code => code,

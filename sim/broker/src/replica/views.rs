@@ -1,4 +1,4 @@
-//! What observers may read of the replicas' transactions and records.
+//! Gives observers read-only access to the replicas' records and transactions.
 
 use trial_node::view::{AbortedTransactionView, LogRecordView, OpenTransactionView};
 use trial_node::{Disk, DiskError, Offset, TopicIdPartition};
@@ -12,10 +12,10 @@ impl ReplicaManager {
         self.partitions.values().map(|partition| &partition.log)
     }
 
-    /// Calls `each` with every record of the replica's log from `from` on, in order, control records included.
+    /// Calls `each` for every record starting at `from`, in order, including control records.
     ///
     /// # Errors
-    /// What the disk says; [`DiskError::Failed`] if a batch cannot be decoded.
+    /// Any disk error, or [`DiskError::Failed`] if a batch cannot be decoded.
     pub fn records(
         &self,
         disk: &mut dyn Disk,
@@ -36,11 +36,10 @@ impl ReplicaManager {
         }
     }
 
-    /// Calls `each` with every aborted transaction that a reader of offsets from `from` up to, not including, `to` must
-    /// know, in the order of their markers.
+    /// Calls `each` for every aborted transaction that overlaps `from..to`, in marker order.
     ///
     /// # Errors
-    /// What the disk says.
+    /// Any disk error.
     pub fn aborted_transactions(
         &self,
         _: &mut dyn Disk,

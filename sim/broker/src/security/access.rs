@@ -1,11 +1,11 @@
-//! What one client may do.
+//! Checks a client's permissions against the ACLs.
 
 use std::sync::Arc;
 
 use trial_security::KafkaPrincipal;
 use trial_security::acl::{AclOperation, Authorizer, CLUSTER_NAME, ResourceType};
 
-/// What a client may do, as the ACLs stood when its request came.
+/// A client's permissions, based on the ACLs in force when its request arrived.
 #[derive(Clone, Debug)]
 pub(crate) struct Access {
     authorizer: Arc<Authorizer>,
@@ -13,37 +13,36 @@ pub(crate) struct Access {
 }
 
 impl Access {
-    /// What `who` may do.
     pub fn new(authorizer: Arc<Authorizer>, who: KafkaPrincipal) -> Access {
         Access { authorizer, who }
     }
 
-    /// Whether this is certainly the same as another: somebody's rights by the same ACLs.
+    /// Returns true if both have the same principal and the same ACL snapshot.
     pub fn is_same(&self, other: &Access) -> bool {
         Arc::ptr_eq(&self.authorizer, &other.authorizer) && self.who == other.who
     }
 
-    /// Something with the cluster.
+    /// Checks `operation` on the cluster.
     pub fn cluster(&self, operation: AclOperation) -> bool {
         self.authorizer.allows(&self.who, operation, ResourceType::Cluster, CLUSTER_NAME)
     }
 
-    /// Something with a topic.
+    /// Checks `operation` on a topic.
     pub fn topic(&self, operation: AclOperation, name: &str) -> bool {
         self.authorizer.allows(&self.who, operation, ResourceType::Topic, name)
     }
 
-    /// Something with a group.
+    /// Checks `operation` on a group.
     pub fn group(&self, operation: AclOperation, id: &str) -> bool {
         self.authorizer.allows(&self.who, operation, ResourceType::Group, id)
     }
 
-    /// Something with a transactional id.
+    /// Checks `operation` on a transactional id.
     pub fn transactional_id(&self, operation: AclOperation, id: &str) -> bool {
         self.authorizer.allows(&self.who, operation, ResourceType::TransactionalId, id)
     }
 
-    /// Something with some topic, whichever.
+    /// Returns true if `operation` is allowed on at least one topic.
     pub fn some_topic(&self, operation: AclOperation) -> bool {
         self.authorizer.allows_any(&self.who, operation, ResourceType::Topic)
     }
@@ -56,7 +55,7 @@ impl Access {
     }
 }
 
-/// The operations that a client may do with a resource, a bit each (KIP-430). `None` is somebody who may do everything.
+/// Returns the bit set of operations allowed on a resource (KIP-430). `None` is an unrestricted client.
 pub(crate) fn authorized_operations(access: Option<&Access>, resource_type: ResourceType, name: &str) -> i32 {
     match access {
         Some(access) => access.operations(resource_type, name),

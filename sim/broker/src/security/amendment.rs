@@ -1,4 +1,5 @@
-//! What a response must have, or must not have, because of what its client may do.
+//! Adjusts a response to the client's permissions: hides resources, adds authorization errors and reports
+//! authorized operations.
 
 use trial_security::acl::{AclOperation, CLUSTER_NAME, ResourceType};
 use trial_wire::messages::OffsetFetchResponse;
@@ -9,22 +10,21 @@ use super::access::{Access, authorized_operations};
 /// Changes to the response of a request in progress.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Amendment {
-    /// What the client may do; `None` if that is everything.
+    /// The client's permissions; `None` means unrestricted.
     pub access: Option<Access>,
-    /// The answers to those parts of the request that the client may not ask, and which nobody has seen.
+    /// Error results for the parts removed from the request before it was served.
     pub refused: Option<ResponseKind>,
-    /// Whether what the client may not see is to be left out.
+    /// Omit resources the client may not describe.
     pub hide: bool,
-    /// Whether the client asked what it may do with each thing.
+    /// Report the authorized operations for each resource.
     pub operations: bool,
-    /// Whether it asked so of the cluster.
+    /// Report the authorized operations for the cluster.
     pub cluster_operations: bool,
-    /// Whether topics may be named at all.
+    /// Drop all topics the Metadata handler returned.
     pub no_topics: bool,
 }
 
 impl Amendment {
-    /// Carries the changes out.
     pub fn apply(self, response: &mut ResponseKind) {
         if let Some(access) = self.access.as_ref().filter(|_| self.hide) {
             hide(access, response);
@@ -84,7 +84,7 @@ impl Amendment {
     }
 }
 
-/// Leaves out what the client may not see.
+/// Removes the resources the client may not describe.
 fn hide(access: &Access, response: &mut ResponseKind) {
     let topic = |name: &str| access.topic(AclOperation::Describe, name);
     match response {
@@ -97,7 +97,7 @@ fn hide(access: &Access, response: &mut ResponseKind) {
         ResponseKind::OffsetFetch(fetched) => {
             fetched.topics.retain(|found| topic(&found.name));
             for group in &mut fetched.groups {
-                // One without a name has an id that nobody knows.
+                // A topic without a name was requested by an unknown id.
                 group.topics.retain(|found| found.name.is_empty() || topic(&found.name));
             }
         }
@@ -142,7 +142,7 @@ fn hide(access: &Access, response: &mut ResponseKind) {
     }
 }
 
-/// Adds the answers to some parts of a request to those of the others.
+/// Merges the authorization errors into the response.
 fn add(response: &mut ResponseKind, refused: ResponseKind) {
     use ResponseKind as Kind;
     match (response, refused) {

@@ -1,8 +1,8 @@
-//! Who clients are and what they may do.
+//! Client authentication and authorization.
 //!
-//! Brokers, and whoever else is trusted, come in on the brokers' own listener, where everything is allowed. If there is an
-//! authorizer, or SASL, clients have a listener of their own ([`CLIENT_PORT`]), and so do those whom TLS has made known
-//! ([`TLS_PORT`]): a connection there has a [`Session`].
+//! Brokers and other trusted peers use the broker listener, which allows everything. With SASL or an
+//! authorizer enabled, clients use [`CLIENT_PORT`], or [`TLS_PORT`] if they authenticate with TLS. Each
+//! connection on those two ports has a [`Session`].
 
 mod access;
 mod amendment;
@@ -30,18 +30,18 @@ pub(crate) use session::{Session, Surroundings, Verdict};
 
 /// The port of the listener for clients of a cluster with an authorizer or SASL.
 pub const CLIENT_PORT: u16 = 9094;
-/// The port of the listener for clients that TLS has made known. It believes what [`tls_login`] says: only what ends TLS may
-/// reach it.
+/// The listener port for TLS-authenticated clients. It trusts the identity in [`tls_login`], so only the TLS
+/// terminator may connect to it.
 pub const TLS_PORT: u16 = 9095;
 
-/// Whether everybody is trusted who comes in on this port.
+/// Returns true if all connections on `port` are trusted.
 #[inline]
 pub(crate) fn trusts(port: u16) -> bool {
     port != CLIENT_PORT && port != TLS_PORT
 }
 
 impl BrokerConfig {
-    /// Whether clients have listeners of their own: if there is an authorizer, or SASL.
+    /// Returns true if SASL or an authorizer is enabled, which gives clients separate listeners.
     pub fn is_secured(properties: &BTreeMap<String, String>) -> bool {
         let names = ["authorizer.class.name", "sasl.enabled.mechanisms"];
         names.iter().any(|name| properties.get(*name).is_some_and(|value| !value.trim().is_empty()))
@@ -62,9 +62,10 @@ impl BrokerConfig {
     }
 }
 
-/// What somebody who ends TLS sends first on a connection to [`TLS_PORT`], so that the broker knows who the client is: the
-/// subject of its certificate, as `CN=alice,O=example`, or `ANONYMOUS` if it has none. The responses to these two requests are
-/// not the client's.
+/// Builds the two requests a TLS terminator sends first on [`TLS_PORT`] to identify the client. Their
+/// responses must not be passed on to the client.
+///
+/// `subject` is the certificate subject, such as `CN=alice,O=example`, or `ANONYMOUS` without a certificate.
 pub fn tls_login(subject: &str) -> [Request; 2] {
     let request = |correlation_id, api, body| Request {
         correlation_id,
@@ -82,14 +83,14 @@ pub fn tls_login(subject: &str) -> [Request; 2] {
     ]
 }
 
-/// How the broker gets to know its clients, and what it lets them do.
+/// The broker's SASL mechanisms and authorizer.
 #[derive(Clone, Debug)]
 pub(crate) struct Security {
-    /// The ACLs; none if everybody may do everything.
+    /// `None` if authorization is disabled.
     authorizer: Option<Arc<Authorizer>>,
     /// `sasl.enabled.mechanisms`.
     mechanisms: Arc<[SaslMechanism]>,
-    /// The mechanism behind TLS.
+    /// The mechanism offered on the TLS listener.
     external: Arc<[SaslMechanism]>,
 }
 
@@ -105,19 +106,19 @@ impl Security {
         Security { authorizer, mechanisms, external: Arc::new([SaslMechanism::External]) }
     }
 
-    /// Whether there is an authorizer.
+    /// Returns true if authorization is enabled.
     pub fn authorizes(&self) -> bool {
         self.authorizer.is_some()
     }
 
-    /// ACLs have come or gone.
+    /// Applies ACL changes to the authorizer.
     pub fn acls_changed(&mut self, image: &MetadataImage, delta: &MetadataDelta) {
         let Some(authorizer) = self.authorizer.as_mut().filter(|_| !delta.acls.is_empty()) else { return };
         let authorizer = Arc::make_mut(authorizer);
         delta.acls.iter().for_each(|id| authorizer.set(*id, image.acls().get(id)));
     }
 
-    /// The beginning of a connection that comes in on `port`; `None` where everybody is trusted.
+    /// Creates the session for a new connection on `port`, or `None` if the listener is trusted.
     pub fn session(&self, port: u16) -> Option<Session> {
         match port {
             CLIENT_PORT => Some(Session::new(self.mechanisms.clone())),
@@ -127,7 +128,7 @@ impl Security {
     }
 }
 
-/// The users of the cluster: those of the operator's file, and those in the metadata.
+/// PLAIN passwords from the broker config, and SCRAM credentials from the metadata.
 struct Users<'a> {
     passwords: &'a BTreeMap<String, String>,
     image: &'a MetadataImage,
@@ -144,13 +145,13 @@ impl Credentials for Users<'_> {
 }
 
 impl Broker {
-    /// A client has connected.
+    /// Registers a new inbound connection.
     pub(crate) fn accepted(&mut self, conn: ConnId, port: u16) {
         let session = self.security.session(port);
         self.connections.accepted(conn, port, session);
     }
 
-    /// What the users of a new cluster log in with (`kafka-storage format --add-scram`), and what they may do.
+    /// Builds a new cluster's SCRAM credential and ACL records (`kafka-storage format --add-scram`).
     pub(crate) fn bootstrap_security(&self, io: &mut Io<'_>) -> Vec<MetadataRecord> {
         let scram = self.security.mechanisms.iter().filter_map(|mechanism| match mechanism {
             SaslMechanism::Scram(scram) => Some(*scram),
@@ -173,17 +174,17 @@ impl Broker {
         records
     }
 
-    /// What the client at the other end of a connection may do; `None` if that is everything.
+    /// Returns the permissions of a connection's client; `None` means unrestricted.
     pub(crate) fn access(&self, conn: ConnId) -> Option<Access> {
         let authorizer = self.security.authorizer.as_ref()?;
         let session = self.connections.session(conn)?;
-        // Who has not logged in is served next to nothing, and by no means as somebody who is trusted.
+        // An unauthenticated client counts as anonymous, never as trusted.
         let who = session.principal().cloned().unwrap_or_else(KafkaPrincipal::anonymous);
         Some(Access::new(authorizer.clone(), who))
     }
 
-    /// Whether a request is to be served. If not, it has been dealt with: it was part of an authentication, or came without
-    /// one.
+    /// Returns true if the request should be served. Otherwise it has been handled here, as a SASL step or by
+    /// rejecting an unauthenticated client.
     pub(crate) fn admits(&mut self, now: Now, io: &mut Io<'_>, token: Token, request: &RequestKind) -> bool {
         let Some(session) = self.connections.session_mut(token.conn) else { return true };
         let mut around = Surroundings {

@@ -1,4 +1,5 @@
-//! How a client comes to be known: SASL on a connection (KIP-43, KIP-152), and again before its session ends (KIP-368).
+//! SASL authentication of a connection (KIP-43, KIP-152), including re-authentication before the session
+//! expires (KIP-368).
 
 use std::sync::Arc;
 
@@ -10,18 +11,18 @@ use trial_wire::messages::{
 };
 use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes};
 
-/// Two authentications of one connection are at least so far apart.
+/// The minimum time between re-authentications of a connection.
 const REAUTHENTICATION_INTERVAL: Span = Span::from_secs(1);
 
-/// One connection on a listener that does not trust everybody.
+/// The authentication state of a connection on a client listener.
 #[derive(Clone, Debug)]
 pub(crate) struct Session {
     state: State,
-    /// The mechanisms that the listener offers; none if nobody has to authenticate.
+    /// The listener's mechanisms; empty if authentication is not required.
     mechanisms: Arc<[SaslMechanism]>,
-    /// Who the client is and how it has shown that, once it has.
+    /// The client's identity, once authenticated.
     known: Option<Known>,
-    /// Whether the client knows that sessions end.
+    /// True if the client supports session lifetimes.
     knows_lifetime: bool,
 }
 
@@ -29,52 +30,52 @@ pub(crate) struct Session {
 struct Known {
     principal: KafkaPrincipal,
     mechanism: Option<SaslMechanism>,
-    /// From then on only another authentication will do.
+    /// After this time the client must re-authenticate.
     expires_at: Time,
-    /// When it began to authenticate again, the last time.
+    /// The start of the last re-authentication.
     reauthenticated_at: Option<Time>,
 }
 
 #[derive(Clone, Debug)]
 enum State {
-    /// ApiVersions or SaslHandshake is due.
+    /// Expecting ApiVersions or SaslHandshake.
     Fresh,
-    /// SaslHandshake is due.
+    /// Expecting SaslHandshake.
     Versioned,
-    /// SaslAuthenticate is due.
+    /// Expecting SaslAuthenticate.
     Authenticating { mechanism: SaslMechanism, server: SaslServer },
-    /// Whatever comes next, the authentication has failed.
+    /// Authentication has failed; any further request is rejected.
     Failed,
-    /// The client may send what it likes.
+    /// Accepting all requests.
     Open,
 }
 
-/// What an authentication depends on.
+/// Inputs to one authentication step.
 pub(crate) struct Surroundings<'a> {
     pub now: Time,
     pub version: i16,
     pub credentials: &'a dyn Credentials,
-    /// `connections.max.reauth.ms`; zero for sessions without end.
+    /// `connections.max.reauth.ms`; zero means sessions never expire.
     pub session_lifetime: Span,
     /// Makes a nonce.
     pub nonce: &'a mut dyn FnMut() -> String,
 }
 
-/// What becomes of a request.
+/// The action to take for a request.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Verdict {
-    /// It is served.
+    /// Pass the request to its handler.
     Serve,
-    /// This is the answer.
+    /// Send this response.
     Respond(ResponseKind),
-    /// The authentication has failed. After a delay there is this answer, if any, and then the connection is closed.
+    /// Authentication failed. After a delay, send the response, if any, and close the connection.
     Fail(Option<ResponseKind>),
-    /// The connection is closed.
+    /// Close the connection.
     Close,
 }
 
 impl Session {
-    /// A connection whose client must authenticate with one of `mechanisms`, or if there are none, is nobody in particular.
+    /// Creates a session that requires one of `mechanisms`. If there are none, the client is anonymous.
     pub fn new(mechanisms: Arc<[SaslMechanism]>) -> Session {
         let anonymous = || Known {
             principal: KafkaPrincipal::anonymous(),
@@ -91,17 +92,17 @@ impl Session {
         }
     }
 
-    /// Who the client is; `None` before it has shown that.
+    /// The client's principal, or `None` before authentication.
     pub fn principal(&self) -> Option<&KafkaPrincipal> {
         self.known.as_ref().map(|known| &known.principal)
     }
 
-    /// Takes the client's next request.
+    /// Advances the session with the client's next request.
     pub fn take(&mut self, request: &RequestKind, around: &mut Surroundings<'_>) -> Verdict {
         let state = std::mem::replace(&mut self.state, State::Failed);
         match (state, request) {
             (State::Fresh, RequestKind::ApiVersions(_)) => {
-                // Who asks in a version that we do not speak asks again in an older one (KIP-511).
+                // After an unsupported version, the client retries with an older one (KIP-511).
                 let spoken = lookup(ApiKey::ApiVersions).is_some_and(|api| api.supports(around.version));
                 self.state = if spoken { State::Versioned } else { State::Fresh };
                 Verdict::Serve
@@ -139,7 +140,7 @@ impl Session {
         let refuse = |response: SaslHandshakeResponse, error: ErrorCode| {
             Verdict::Fail(Some(response.with_error_code(error.code()).into()))
         };
-        // What follows version 0 are bare tokens, which are no requests.
+        // A version 0 handshake is followed by raw tokens instead of Kafka requests.
         if around.version == 0 {
             return refuse(response, ErrorCode::UnsupportedVersion);
         }
@@ -148,7 +149,7 @@ impl Session {
             return refuse(response, ErrorCode::UnsupportedSaslMechanism);
         };
         let before = self.known.as_ref().and_then(|known| known.mechanism);
-        // As Kafka, tells who comes back with another mechanism so by the next request only.
+        // As in Kafka, re-authenticating with a different mechanism fails only on the next request.
         if before.is_none_or(|before| before == mechanism) {
             let server = SaslServer::new(mechanism, &mut *around.nonce);
             self.state = State::Authenticating { mechanism, server };
@@ -181,7 +182,7 @@ impl Session {
                     let dotted = |who: &KafkaPrincipal| who.text().replacen(':', ".", 1);
                     return refuse(format!("{what} {}: {}", dotted(before), dotted(&principal)));
                 }
-                // Who is known by a certificate cannot log in again: sessions end for SASL only, as in Kafka.
+                // TLS clients cannot re-authenticate, so only SASL sessions expire, as in Kafka.
                 let lifetime = match mechanism {
                     SaslMechanism::External => Span::ZERO,
                     SaslMechanism::Plain | SaslMechanism::Scram(_) => around.session_lifetime,

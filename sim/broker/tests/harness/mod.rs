@@ -1,5 +1,5 @@
-//! A little cluster in memory: brokers on simulated disks, joined by a network that delivers every message after the same
-//! delay, and one client that a test speaks for. Everything repeats.
+//! A small, deterministic in-memory cluster: brokers on simulated disks, a network with fixed latency, and
+//! one client driven by the test.
 #![allow(dead_code, reason = "each test program uses a part")]
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,7 +15,7 @@ use trial_wire::api::latest;
 use trial_wire::message::request_api;
 use trial_wire::{ApiKey, RequestKind, ResponseKind, StrBytes};
 
-/// How long each message takes.
+/// The latency of every message.
 pub const DELAY: Span = Span::from_micros(100);
 /// The wall clock at the start, ms since the epoch.
 const WALL_START_MS: i64 = 1_700_000_000_000;
@@ -27,14 +27,14 @@ struct Host {
     config: BrokerConfig,
     broker: Option<Broker>,
     halted: Option<HaltReason>,
-    /// Grows with each start; what was sent to an earlier one is lost.
+    /// Incremented on each start. Messages sent to an earlier generation are dropped.
     generation: u64,
 }
 
-/// One end of a connection: which host, and the name that it knows the connection by.
+/// One end of a connection: the host and its local connection id.
 type End = (usize, ConnId);
 
-/// What the client has received.
+/// An event received by the client.
 #[derive(Debug, PartialEq)]
 pub enum Received {
     /// A response.
@@ -50,7 +50,7 @@ pub struct Cluster {
     sequence: u64,
     links: BTreeMap<End, End>,
     cut: BTreeSet<usize>,
-    /// Ends that do not know yet that their connection has gone.
+    /// Connection ends that have not yet noticed the disconnect.
     orphans: Vec<End>,
     client_conn: u64,
     client_correlation: i32,
@@ -64,7 +64,7 @@ impl Cluster {
         Cluster::seeded(7, n, properties)
     }
 
-    /// As [`Cluster::new`], with another choice of everything that is left to chance.
+    /// Like [`Cluster::new`], with the given seed.
     pub fn seeded(seed: u64, n: usize, properties: &[(&str, &str)]) -> Cluster {
         let host = |i: usize| StrBytes::from(format!("broker-{i}"));
         let voters: BTreeMap<NodeId, StrBytes> = (0..n).map(|i| (NodeId(i as i32), host(i))).collect();
@@ -128,26 +128,26 @@ impl Cluster {
         self.carry_out(i, effects);
     }
 
-    /// The process dies.
+    /// Kills the broker process.
     pub fn kill(&mut self, i: usize) {
         self.hosts[i].broker = None;
         self.hosts[i].disk.crash_process();
         self.reset_links(i, CloseReason::Reset);
     }
 
-    /// The machine loses power.
+    /// Cuts power to the host.
     pub fn lose_power(&mut self, i: usize) {
         self.kill(i);
         let host = &mut self.hosts[i];
         host.disk.lose_power(&mut host.rng);
     }
 
-    /// Nothing leaves or reaches the host any more, silently.
+    /// Silently drops all traffic to and from the host.
     pub fn isolate(&mut self, i: usize) {
         self.cut.insert(i);
     }
 
-    /// Messages flow again; connections that stood have lost some, and are reset.
+    /// Ends the isolation. Existing connections are reset, since they have lost messages.
     pub fn heal(&mut self, i: usize) {
         if self.cut.remove(&i) {
             let ends: Vec<End> = self.links.keys().filter(|end| end.0 == i).copied().collect();
@@ -187,7 +187,7 @@ impl Cluster {
         &mut self.hosts[i].disk
     }
 
-    /// The brokers that run, with their indexes.
+    /// The running brokers and their indexes.
     pub fn up(&self) -> impl Iterator<Item = (usize, &Broker)> {
         self.hosts.iter().enumerate().filter_map(|(i, host)| Some((i, host.broker.as_ref()?)))
     }
@@ -198,7 +198,7 @@ impl Cluster {
         leaders.max_by_key(|(_, broker)| broker.quorum().epoch).map(|(i, _)| i)
     }
 
-    /// How many running brokers are unfenced, by what they traced.
+    /// Counts the running brokers that are unfenced according to the trace.
     pub fn unfenced(&self) -> usize {
         let unfenced = |i: usize| {
             let mine = self.traces.iter().filter(|(_, host, _)| *host == i);
@@ -244,7 +244,7 @@ impl Cluster {
         conn
     }
 
-    /// Sends a request from the client; gives its correlation id.
+    /// Sends a request from the client and returns its correlation id.
     pub fn send(&mut self, conn: ConnId, version: i16, body: RequestKind) -> i32 {
         self.client_correlation += 1;
         let correlation_id = self.client_correlation;
@@ -261,14 +261,14 @@ impl Cluster {
     pub fn ask(&mut self, to: usize, port: u16, body: impl Into<RequestKind>) -> ResponseKind {
         let body = body.into();
         let version = match request_api(&body) {
-            // The newest that names topics by name.
+            // The last version that uses topic names.
             ApiKey::OffsetCommit | ApiKey::OffsetFetch => 9,
             api => latest(api),
         };
         self.ask_in(version, to, port, body)
     }
 
-    /// As [`Cluster::ask`], in this version.
+    /// Like [`Cluster::ask`], with an explicit version.
     #[track_caller]
     pub fn ask_in(&mut self, version: i16, to: usize, port: u16, body: RequestKind) -> ResponseKind {
         let conn = self.connect(to, port);
@@ -287,7 +287,7 @@ impl Cluster {
         Now { mono: self.now, wall_ms: WALL_START_MS + Span(self.now.0).as_millis() as i64 }
     }
 
-    /// Lets the next thing happen, if it happens before `end`.
+    /// Processes the next event if it is due before `end`.
     fn step(&mut self, end: Time) -> bool {
         let timeouts = self.up().filter_map(|(i, broker)| Some((broker.poll_timeout()?, i)));
         let timeout = timeouts.min().map(|(at, i)| (at.max(self.now), i));
@@ -411,5 +411,5 @@ impl Cluster {
     }
 }
 
-/// The client's place among the hosts.
+/// The client's host index.
 const CLIENT: usize = usize::MAX;

@@ -1,4 +1,4 @@
-//! Requests about configs and the cluster.
+//! Authorization of config and cluster requests.
 
 use trial_metadata::ConfigResource;
 use trial_security::acl::AclOperation::{self, AlterConfigs, Describe, DescribeConfigs};
@@ -15,7 +15,7 @@ use super::{ControllerRequest, Gate, Refusal, take};
 const CLUSTER_REFUSED: ErrorCode = ErrorCode::ClusterAuthorizationFailed;
 
 impl Gate<'_> {
-    /// Whether somebody may do something with the configs of a resource, and what to say if not.
+    /// Authorizes `operation` on a resource's configs.
     fn configs(&self, operation: AclOperation, resource_type: i8, name: &str) -> Result<(), ErrorCode> {
         let (allowed, error) = match resource_type {
             ConfigResource::TOPIC => {

@@ -1,4 +1,4 @@
-//! Requests about groups.
+//! Authorization of group requests.
 
 use trial_security::acl::AclOperation::{Delete, Describe, Read};
 use trial_wire::messages::find_coordinator_response::Coordinator;
@@ -80,7 +80,7 @@ impl Gate<'_> {
         self.partly(Some(refused), request.topics.is_empty())
     }
 
-    /// Whether a topic, by its name or if that is empty its id, may be read; or nobody knows the id.
+    /// Checks Read permission on a topic, looked up by id if the name is empty. Unknown ids pass.
     fn reads(&self, name: &TopicName, id: Uuid) -> bool {
         let known = self.image.topic(id).map(|topic| &topic.name);
         let name = Some(name).filter(|name| !name.is_empty()).or(known);
@@ -187,7 +187,8 @@ impl Gate<'_> {
         self.partly(Some(refused), request.group_ids.is_empty())
     }
 
-    /// Who may describe the cluster sees all groups, others those that they may describe.
+    /// A client with Describe on the cluster sees all groups. Other clients see only the groups they may
+    /// describe.
     pub fn list_groups(&mut self) -> Refusal {
         self.amendment.hide = !self.access.cluster(Describe);
         None

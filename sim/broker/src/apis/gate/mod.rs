@@ -1,8 +1,10 @@
-//! What clients may ask: before a request is served, those parts of it are taken out that its client has no right to, and the
-//! rest is served as if they had not been there; their refusals join the response when that goes out
-//! ([`Amendment`]). Which operation on which resource each request needs, is as in Kafka (`KafkaApis`, `ControllerApis`).
+//! Authorizes client requests before they are served.
 //!
-//! A request that goes on to the active controller is checked here, on the broker that it came to.
+//! Unauthorized parts are removed from the request, and the rest is served normally. An [`Amendment`] then
+//! adds the authorization errors to the response. Each API requires the same permissions as in Kafka
+//! (`KafkaApis`, `ControllerApis`).
+//!
+//! Requests for the active controller are authorized by the receiving broker, before it forwards them.
 
 mod cluster;
 mod groups;
@@ -18,17 +20,17 @@ use super::{add_partitions_to_txn, controller_request::ControllerRequest};
 use crate::security::{Access, Amendment};
 use crate::{Broker, Token};
 
-/// What becomes of a request.
+/// The outcome of authorizing a request.
 pub(super) enum Ruling {
-    /// What is left of it is served.
+    /// Serve the remaining parts of the request.
     Serve,
-    /// This is the answer.
+    /// Send this error response.
     Refuse(Box<ResponseKind>),
-    /// The connection is closed.
+    /// Close the connection.
     Close,
 }
 
-/// A request at the gate.
+/// Authorizes a single request.
 struct Gate<'a> {
     access: &'a Access,
     image: &'a MetadataImage,
@@ -38,10 +40,11 @@ struct Gate<'a> {
     amendment: &'a mut Amendment,
 }
 
-/// The answer if a request is refused as a whole.
+/// The error response, if the whole request is denied.
 type Refusal = Option<ResponseKind>;
 
-/// Lets a request pass, in part or not at all. Costs one look at its kind where nobody is refused anything.
+/// Authorizes a request and removes the parts that are denied. For an unrestricted client this costs one
+/// match on the request type.
 pub(super) fn check(broker: &mut Broker, token: Token, request: &mut RequestKind) -> Ruling {
     let access = broker.access(token.conn);
     let (operations, cluster_operations) = wanted_operations(request);
@@ -67,7 +70,8 @@ pub(super) fn check(broker: &mut Broker, token: Token, request: &mut RequestKind
     Ruling::Serve
 }
 
-/// Whether a client wants to know what it may do with the things that it asks about, and with the cluster.
+/// Returns whether the request asks for authorized operations on its resources and on the cluster, in that
+/// order.
 fn wanted_operations(request: &RequestKind) -> (bool, bool) {
     match request {
         RequestKind::Metadata(request) => {
@@ -82,13 +86,13 @@ fn wanted_operations(request: &RequestKind) -> (bool, bool) {
 }
 
 impl Gate<'_> {
-    /// The list of all requests that clients may send. One that is not in it needs a line here before it is served.
+    /// Dispatches on the request type. A new client API must be listed here, or it closes the connection.
     fn rule(&mut self, request: &mut RequestKind) -> Ruling {
         use AclOperation::{Alter, AlterConfigs, Describe};
         use RequestKind as Kind;
         let refusal = match request {
             Kind::ApiVersions(_) | Kind::SaslHandshake(_) | Kind::SaslAuthenticate(_) => None,
-            // Only who asks is told anything of it.
+            // Needs no permission; authorized operations are reported only on request.
             Kind::DescribeCluster(_) => None,
 
             Kind::Produce(request) => self.produce(request),
@@ -149,25 +153,26 @@ impl Gate<'_> {
         refusal.map_or(Ruling::Serve, |refusal| Ruling::Refuse(Box::new(refusal)))
     }
 
-    /// A request of which the whole cluster is the resource.
+    /// Authorizes a request against the cluster resource.
     fn controlled<R: ControllerRequest>(&self, operation: AclOperation, request: &R) -> Refusal {
         let allowed = self.access.cluster(operation);
         (!allowed).then(|| request.refuse(ErrorCode::ClusterAuthorizationFailed).into())
     }
 
-    /// A request that a member of a group sends.
+    /// Requires Read on the request's group.
     fn keyed_group<R: Keyed>(&self, request: &R) -> Refusal {
         let allowed = self.access.group(AclOperation::Read, request.key());
         (!allowed).then(|| request.refuse(self.version, ErrorCode::GroupAuthorizationFailed).into())
     }
 
-    /// A request that somebody with a transactional id sends.
+    /// Requires Write on the request's transactional id.
     fn keyed_transaction<R: Keyed>(&self, request: &R) -> Refusal {
         let allowed = self.access.transactional_id(AclOperation::Write, request.key());
         (!allowed).then(|| request.refuse(self.version, ErrorCode::TransactionalIdAuthorizationFailed).into())
     }
 
-    /// Some parts of a request are refused: this is all if nothing is left of it, else it joins the answer to the rest.
+    /// Returns the errors in `refused` if nothing is left to serve. Otherwise saves them to be merged into
+    /// the response.
     fn partly(&mut self, refused: Refusal, nothing_left: bool) -> Refusal {
         if nothing_left && refused.is_some() {
             return refused;
@@ -177,7 +182,7 @@ impl Gate<'_> {
     }
 }
 
-/// Takes out what is not allowed; `None` if that is nothing.
+/// Removes and returns the denied items, or `None` if all are allowed.
 fn take<T>(items: &mut Vec<T>, mut allowed: impl FnMut(&T) -> bool) -> Option<Vec<T>> {
     let taken: Vec<T> = items.extract_if(.., |item| !allowed(item)).collect();
     (!taken.is_empty()).then_some(taken)

@@ -10,21 +10,21 @@ use trial_wire::{ApiKey, StrBytes, TopicName};
 
 use super::*;
 
-/// A request with one of everything, from the corpus of `trial-wire`.
+/// Loads a fully populated request from the `trial-wire` corpus.
 fn seed(api: &Api, version: i16) -> RequestKind {
     let path = format!("{}/../wire/corpus/request/{:?}-{version}", env!("CARGO_MANIFEST_DIR"), api.key);
     let seed = std::fs::read(&path).unwrap_or_else(|error| panic!("{path}: {error}"));
-    // Before the body are the key and the version.
+    // Skip the API key and version.
     decode_request(api.key, version, Bytes::from(seed).slice(4..)).expect("the corpus is up to date")
 }
 
-/// The versions that the corpus has, of every request that clients may send.
+/// Lists every client API at the versions in the corpus.
 fn oldest_and_newest() -> impl Iterator<Item = (&'static Api, i16)> {
     let served = APIS.iter().filter(|api| api.served_on(Listener::Broker));
     served.flat_map(|api| [(api, api.versions.min), (api, api.versions.max)])
 }
 
-/// What becomes of a request of somebody for whom the authorizer decides.
+/// Authorizes an anonymous client's request.
 fn rule(authorizer: Authorizer, version: i16, request: &mut RequestKind) -> (Ruling, Amendment) {
     let access = Access::new(Arc::new(authorizer), KafkaPrincipal::anonymous());
     let mut amendment = Amendment::default();
@@ -44,7 +44,7 @@ fn nobody_is_served_without_rights() {
         ApiKey::ApiVersions,
         ApiKey::SaslHandshake,
         ApiKey::SaslAuthenticate,
-        // It tells what everybody must know to connect.
+        // Every client needs this information to connect.
         ApiKey::DescribeCluster,
     ];
     for (api, version) in oldest_and_newest() {
@@ -54,7 +54,7 @@ fn nobody_is_served_without_rights() {
             Ruling::Serve => amendment.refused.is_some() || amendment.hide,
             Ruling::Close => panic!("{:?} has no line in the gate's list", api.key),
         };
-        // The newest asks by an id, and nobody knows that.
+        // The newest version asks for an unknown topic id.
         let is_free = free.contains(&api.key) || api.key == ApiKey::Metadata && version > 0;
         assert_eq!(limited, !is_free, "{:?} {version}", api.key);
     }
@@ -82,7 +82,7 @@ fn producers_that_wait_for_no_answer_are_cut_off_afterwards() {
     assert!(matches!(*refusal, ResponseKind::Produce(_)));
     let (ruling, amendment) = request(0);
     assert!(matches!(ruling, Ruling::Serve) && amendment.refused.is_some());
-    // Who may not use a transactional id gets no answer either.
+    // A client that is denied its transactional id gets no response either.
     let id = Some(TransactionalId(StrBytes::from_static_str("billing")));
     let mut request =
         ProduceRequest::default().with_transactional_id(id).with_topic_data(topics).with_acks(0).into();

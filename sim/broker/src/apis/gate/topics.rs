@@ -1,4 +1,4 @@
-//! Requests about topics: records, metadata, creation and deletion.
+//! Authorization of topic requests: reads, writes, metadata, creation and deletion.
 
 use trial_security::acl::AclOperation::{Alter, ClusterAction, Create, Delete, Describe, Read, Write};
 use trial_wire::messages::delete_records_response::{DeleteRecordsPartitionResult, DeleteRecordsTopicResult};
@@ -27,7 +27,7 @@ const REFUSED: ErrorCode = ErrorCode::TopicAuthorizationFailed;
 const TOPIC_ID_VERSION: i16 = 13;
 
 impl Gate<'_> {
-    /// The name of a topic that is told by id or by name, as the version does; empty if there is no such id.
+    /// Resolves a topic to its name. Returns an empty name for an unknown id.
     fn name_of(&self, by_id: bool, name: &TopicName, id: Uuid) -> TopicName {
         match by_id {
             true => self.image.topic(id).map(|topic| topic.name.clone()).unwrap_or_default(),
@@ -48,12 +48,12 @@ impl Gate<'_> {
             name.is_empty() || self.access.topic(Write, &name)
         });
         let refused = refused.map(|topics| not_produced(&topics, REFUSED).into());
-        // Who waits for no answer is told by the end of the connection, once what is left has been served.
+        // With `acks=0`, the rest is served first and the error is signalled by closing the connection.
         let nothing_left = request.topic_data.is_empty() && request.acks != 0;
         self.partly(refused, nothing_left)
     }
 
-    /// Only what followers need: consumers have sessions, in which each partition is looked at when it is read.
+    /// Authorizes follower fetches only. A consumer's fetch session authorizes each partition as it is read.
     pub fn fetch(&self, request: &FetchRequest) -> Refusal {
         let is_replica = request.replica_id.0 >= 0 || request.replica_state.replica_id.0 >= 0;
         if !is_replica || self.access.cluster(ClusterAction) {
@@ -133,7 +133,7 @@ impl Gate<'_> {
         self.partly(Some(refused.into()), request.topics.is_empty())
     }
 
-    /// Whether a topic exists, only those get to know who may describe it.
+    /// Only clients that may describe a topic can learn whether it exists.
     pub fn metadata(&mut self, request: &mut MetadataRequest) -> Refusal {
         let Some(topics) = request.topics.as_mut().filter(|topics| self.version > 0 || !topics.is_empty())
         else {
@@ -154,11 +154,11 @@ impl Gate<'_> {
                     self.access.topic(Describe, name)
                         && (!creates || creates_any || self.access.topic(Create, name))
                 }
-                // Nobody knows the id.
+                // Unknown topic id.
                 (None, _) => true,
             }
         })?;
-        // Version 0 cannot ask for no topic at all.
+        // In version 0, an empty list means all topics.
         self.amendment.no_topics = self.version == 0 && topics.is_empty();
         let refused = refused.into_iter().map(|topic| {
             MetadataResponseTopic::default()
@@ -172,7 +172,7 @@ impl Gate<'_> {
 
     pub fn describe_topic_partitions(&mut self, request: &mut DescribeTopicPartitionsRequest) -> Refusal {
         if request.topics.is_empty() {
-            // Also the pages are made without what is hidden, for no cursor may tell of it.
+            // Pagination skips hidden topics too, so a cursor cannot leak their names.
             self.amendment.hide = true;
             return None;
         }
@@ -187,7 +187,7 @@ impl Gate<'_> {
     }
 
     pub fn create_topics(&mut self, request: &mut CreateTopicsRequest) -> Refusal {
-        // Who may not see a topic's configs does not see those that it gets.
+        // Hide a new topic's configs from clients that may not describe them.
         self.amendment.hide = true;
         if self.access.cluster(Create) {
             return None;

@@ -1,4 +1,4 @@
-//! Requests about producers and transactions.
+//! Authorization of producer id and transaction requests.
 
 use trial_security::acl::AclOperation::{Alter, ClusterAction, Describe, IdempotentWrite, Read, Write};
 use trial_wire::messages::write_txn_markers_response::{
@@ -21,7 +21,7 @@ const CLUSTER_REFUSED: ErrorCode = ErrorCode::ClusterAuthorizationFailed;
 const BROKERS_VERSION: i16 = 4;
 
 impl Gate<'_> {
-    /// KIP-679: who may write to some topic may do so idempotently.
+    /// Write permission on any topic implies IdempotentWrite (KIP-679).
     pub fn init_producer_id(&self, request: &InitProducerIdRequest) -> Refusal {
         if request.transactional_id.is_some() {
             return self.keyed_transaction(request);
@@ -30,7 +30,7 @@ impl Gate<'_> {
         (!allowed).then(|| request.refuse(self.version, CLUSTER_REFUSED).into())
     }
 
-    /// All partitions of a request become part of the transaction, or none.
+    /// Partitions are added atomically, so one denied topic fails them all.
     pub fn add_partitions_to_txn(&self, request: &AddPartitionsToTxnRequest) -> Refusal {
         if self.version >= BROKERS_VERSION {
             let refuse = || AddPartitionsToTxnResponse::default().with_error_code(CLUSTER_REFUSED.code());

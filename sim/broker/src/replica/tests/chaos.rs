@@ -1,5 +1,7 @@
-//! Random faults, with a controller and metadata that lag behind: what was acknowledged by all must be in the log of every
-//! leader that is elected cleanly, and in the end in every log.
+//! Tests replication under random faults, with a slow controller and stale metadata.
+//!
+//! A record acknowledged with `acks=all` must be on every cleanly elected leader, and eventually on every
+//! replica.
 
 use super::*;
 
@@ -8,9 +10,9 @@ const ALL: i16 = -1;
 struct Chaos {
     cluster: Cluster,
     rng: Rng,
-    /// Batches whose acknowledgement is awaited: from whom, partition and checksum.
+    /// Unacknowledged batches: token, broker, partition and checksum.
     awaited: Vec<(Token, NodeId, TopicIdPartition, u32)>,
-    /// What was acknowledged: partition, offset and checksum.
+    /// Acknowledged batches: partition, offset and checksum.
     acknowledged: Vec<(TopicIdPartition, i64, u32)>,
     appended: u32,
     /// Disks of brokers whose process is not running.
@@ -72,7 +74,7 @@ impl Chaos {
     }
 
     fn produce(&mut self, tp: TopicIdPartition) {
-        // Clients may have any idea of who leads.
+        // Clients may have stale leader information.
         let leader = self.cluster.metadata.partitions[&tp].leader;
         let to = if self.rng.chance(1, 4) { self.node() } else { leader };
         if !self.cluster.nodes.contains_key(&to) {
@@ -139,7 +141,7 @@ impl Chaos {
         self.check_leader(tp, leader);
     }
 
-    /// Whoever is elected from the ISR holds everything that was acknowledged.
+    /// Checks that a leader elected from the ISR has every acknowledged batch.
     fn check_leader(&mut self, tp: TopicIdPartition, leader: NodeId) {
         if !self.cluster.nodes.contains_key(&leader) {
             return;
@@ -179,7 +181,7 @@ impl Chaos {
             self.cluster.elect(tp, leader, &isr);
         }
         let mut disk = self.cluster.kill(id);
-        // What only the last member of an ISR holds does not survive a loss of power: nobody flushes for each record.
+        // Spare the last ISR member a power loss: its unflushed records would have no other copy.
         if !last && self.rng.chance(1, 2) {
             disk.lose_power(&mut self.rng);
         } else {

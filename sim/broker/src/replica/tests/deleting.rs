@@ -1,4 +1,4 @@
-//! What is deleted: because it was asked for, or because it is old.
+//! Tests for DeleteRecords and retention.
 
 use trial_node::Disk;
 use trial_wire::messages::DeleteRecordsRequest;
@@ -49,7 +49,7 @@ fn records_are_deleted_once_all_live_replicas_have_done_so() {
     assert_eq!(told(&response), [(0, ErrorCode::OffsetOutOfRange.code(), -1, vec![])]);
     let token = cluster.delete_records(A, 0, 3);
     assert_eq!(cluster.deleted(token), Some((None, 7)), "that is gone already");
-    // It stays so through a loss of power right after.
+    // The deletion survives an immediate power loss.
     let mut disk = cluster.kill(C);
     disk.lose_power(&mut Rng::named(1, "power"));
     cluster.metadata.brokers.get_mut(&C).unwrap().epoch = 200;
@@ -89,7 +89,7 @@ fn who_is_dead_is_not_waited_for() {
     cluster.elect(P0, A, &[A, B]);
     cluster.publish_to(A);
     assert_eq!(cluster.deleted(token), Some((None, 3)));
-    // Or it comes back too late.
+    // A live follower that responds too late causes a timeout.
     cluster.metadata.brokers.get_mut(&C).unwrap().fenced = false;
     cluster.publish_to(A);
     cluster.produce(A, 1, &[(P0, batch("b", 1))]);
@@ -97,7 +97,7 @@ fn who_is_dead_is_not_waited_for() {
     let token = cluster.delete_records(A, 0, -1);
     cluster.advance(Span::from_secs(30));
     assert_eq!(cluster.deleted(token), Some((Some(ErrorCode::RequestTimedOut), 0)));
-    // A leader that loses its office cannot tell.
+    // A deposed leader cannot know the outcome.
     cluster.produce(A, 1, &[(P0, batch("c", 1))]);
     cluster.advance(Span::from_secs(1));
     let token = cluster.delete_records(A, 0, -1);
@@ -162,7 +162,7 @@ fn a_refused_record_is_named() {
     assert_eq!(cluster.produced_one(token), Some((ErrorCode::InvalidTimestamp.code(), -1)));
 }
 
-/// The topic is deleted and made again under the same name, on those brokers that run.
+/// Deletes and recreates the topic on the running brokers.
 fn make_topic_again(cluster: &mut Cluster) -> TopicIdPartition {
     let again = TopicIdPartition { topic_id: trial_wire::Uuid::from_u128(0xA6A1), ..P0 };
     let assigned = cluster.metadata.partitions[&P0].clone();
@@ -188,7 +188,7 @@ fn a_topic_that_is_made_again_does_not_inherit_where_the_old_one_started() {
     }
     cluster.advance(Span::from_secs(301));
     assert!(cluster.starts().iter().all(|start| *start > 30));
-    // C does not see how the topic is made again.
+    // C is down while the topic is recreated.
     let of_c = cluster.kill(C);
     let again = make_topic_again(&mut cluster);
     cluster.start(C, of_c);

@@ -1,4 +1,4 @@
-//! Log directories that fail.
+//! Tests for replica placement and log directory failures.
 
 use trial_disk::{DiskFault, DiskPart, FailingOps};
 
@@ -19,7 +19,7 @@ fn fail(cluster: &mut Cluster, id: NodeId, directory: &str, ops: FailingOps) {
 
 const WRITES: FailingOps = FailingOps { read: false, write: true, sync: false };
 
-/// As [`Cluster::new`], but A has two directories, with a partition in each.
+/// Like [`Cluster::new`], but A has two directories, with a partition in each.
 fn with_two_directories() -> Cluster {
     let mut cluster = Cluster::new(&[]);
     cluster.kill(A);
@@ -59,7 +59,7 @@ fn an_append_that_fails_is_not_acknowledged_and_takes_the_directory_offline() {
         traced.iter().any(|event| event.contains("log-dir-offline") || event.contains("/:")),
         "{traced:?}"
     );
-    // Clients and followers are told, again and again.
+    // Clients and followers keep getting the error.
     let token = cluster.produce(A, 1, &[(P1, batch("c", 1))]);
     assert_eq!(cluster.produced_one(token), Some((ErrorCode::KafkaStorageError.code(), -1)));
     let token = cluster.fetch(A, fetch_request((0, -1), 0, &[wanted(0, 0)]));
@@ -86,7 +86,7 @@ fn what_a_leader_did_before_its_directory_failed_in_the_same_step_can_be_seen() 
     assert!(cluster.nodes[&A].replicas.lost_replica(P0).is_none());
     assert_eq!(cluster.log(A, P0).len(), 0);
 
-    // One that did nothing in the step has nothing to be seen.
+    // A replica that did not change in the step is not kept.
     let mut cluster = Cluster::new(&[]);
     cluster.with(A, |replicas, ctx| replicas.clear_changed(ctx.disk));
     fail(&mut cluster, A, "", WRITES);
@@ -184,7 +184,7 @@ fn a_restart_finds_replicas_where_they_are_and_creates_none_while_a_directory_is
     cluster.produce(A, ALL, &[(P0, batch("a", 3)), (P1, batch("b", 2))]);
     let mut disk = cluster.kill(A);
     disk.crash_process();
-    // Even if the metadata had it the other way round.
+    // This holds even if the metadata has the directories swapped.
     for (tp, path) in [(P0, "y"), (P1, "x")] {
         cluster.metadata.partitions.get_mut(&tp).unwrap().directories[0] = directory_id(A, path);
     }
@@ -214,11 +214,11 @@ fn a_replica_that_is_assigned_to_none_is_created_while_a_directory_is_offline_on
     disk.crash_process();
     let x = DiskPart::LogDir("x".to_owned());
     disk.inject(&x, &DiskFault::Error(FailingOps::ALL), &mut Rng::named(1, "fault"));
-    // The controller has not taken note of where it was.
+    // The controller never recorded this replica's directory.
     let mut old = cluster.metadata.partitions[&P0].clone();
     old.directories[0] = trial_metadata::UNASSIGNED_DIRECTORY;
     cluster.metadata.partitions.insert(P0, old.clone());
-    // Created while the broker was away, and after its start.
+    // One partition is created while the broker is down, the other after it starts.
     let [meanwhile, later] = [2, 3].map(|partition| TopicIdPartition { topic_id: TOPIC, partition });
     let mut new = old.clone();
     new.partition_epoch = 0;

@@ -1,4 +1,4 @@
-//! Fetch requests of consumers: what they get, when, and how sessions go on; ListOffsets and OffsetForLeaderEpoch.
+//! Tests for consumer fetches, fetch sessions, ListOffsets and OffsetForLeaderEpoch.
 
 use super::*;
 
@@ -121,11 +121,11 @@ fn a_session_tells_only_what_changed() {
     cluster.advance(Span::from_millis(500));
     let response = cluster.fetched(token).unwrap();
     assert_eq!((response.session_id, told(&response)), (id, vec![]));
-    // Without being named again, both partitions are still wanted.
+    // Both partitions stay in the session without being listed again.
     let token = cluster.fetch(A, fetch_request((id, 2), 500, &[]));
     cluster.produce(A, ALL, &[(P1, batch("b", 1))]);
     assert_eq!(told(&cluster.fetched(token).unwrap()), [(1, 0, 1, vec![0])]);
-    // What was sent and not asked past is sent again; what is forgotten is not.
+    // Records are resent until the fetch offset moves past them or the partition is forgotten.
     let token = cluster.fetch(A, fetch_request((id, 3), 0, &[]));
     assert_eq!(told(&cluster.fetched(token).unwrap()), [(1, 0, 1, vec![0])]);
     let forget = trial_wire::messages::fetch_request::ForgottenTopic::default()
@@ -211,7 +211,7 @@ fn a_session_must_be_known_and_in_step() {
     assert_eq!(error(&mut cluster, (id ^ 1, 1)), ErrorCode::FetchSessionIdNotFound.code());
     assert_eq!(error(&mut cluster, (id, 2)), ErrorCode::InvalidFetchSessionEpoch.code());
     assert_eq!(error(&mut cluster, (id, 1)), 0);
-    // Epoch −1 ends it.
+    // Epoch −1 closes the session.
     let token = cluster.fetch(A, fetch_request((id, -1), 0, &[wanted(0, 0)]));
     assert_eq!(cluster.fetched(token).unwrap().session_id, 0);
     assert_eq!(error(&mut cluster, (id, 2)), ErrorCode::FetchSessionIdNotFound.code());
@@ -228,7 +228,7 @@ fn a_new_session_in_the_place_of_an_old_one_ends_its_poll() {
     assert_eq!(response.error_code, ErrorCode::InvalidFetchSessionEpoch.code());
     let new = cluster.fetched(token).unwrap();
     assert_ne!(new.session_id, id);
-    // The old one's watch is gone with it.
+    // The old session's watcher is removed too.
     let watchers = cluster.nodes[&A].replicas.partitions[&P0].watchers.len();
     assert_eq!(watchers, 3, "B, C and the new session");
 }
@@ -293,7 +293,7 @@ fn offsets_are_found_by_time_and_by_epoch() {
     let not_leader = ErrorCode::NotLeaderOrFollower.code();
     assert_eq!(list(&mut cluster, B, -1, -1, -1).0, not_leader);
     assert_eq!(list(&mut cluster, A, -1, -1, 7).0, ErrorCode::UnknownLeaderEpoch.code());
-    // A new leader whose high watermark is behind its epoch's start does not tell the end yet.
+    // A new leader withholds the latest offset until its high watermark reaches the start of its epoch.
     cluster.elect(P0, B, &[A, B, C]);
     cluster.publish_to(B);
     let unavailable = ErrorCode::OffsetNotAvailable.code();

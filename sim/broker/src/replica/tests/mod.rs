@@ -1,4 +1,4 @@
-//! Replica managers that talk to each other, with a disk each and a controller that is one struct.
+//! A test cluster of replica managers with simulated disks and a mock controller.
 
 mod chaos;
 mod deleting;
@@ -128,9 +128,9 @@ type ToController = (NodeId, RequestId, RequestKind);
 struct Cluster {
     nodes: BTreeMap<NodeId, TestNode>,
     now: Time,
-    /// What the controller has committed; nodes learn of it by [`Cluster::publish`].
+    /// The committed metadata. Nodes receive it through [`Cluster::publish`].
     metadata: TestMetadata,
-    /// Whether the controller answers by itself and publishes at once.
+    /// If true, the controller responds and publishes immediately.
     controller_is_prompt: bool,
     to_controller: VecDeque<ToController>,
     /// Nodes that no other node can reach.
@@ -138,20 +138,20 @@ struct Cluster {
     answers: Vec<(Token, ResponseKind)>,
     traces: Vec<(NodeId, TraceEvent)>,
     unanswered: Vec<(Token, bool)>,
-    /// What is for the coordinators of a node.
+    /// Outputs addressed to each node's coordinators.
     for_coordinators: Vec<(NodeId, Output)>,
     last_token: i32,
     /// Fetches between brokers so far.
     fetches: usize,
     failed_directories: Vec<(NodeId, String)>,
-    /// When the controller was asked to assign replicas to directories, and whose it refuses.
+    /// The time of each directory assignment request. Partitions in the next field are rejected.
     assignments_asked: Vec<(Time, TopicIdPartition)>,
     assignments_refused: BTreeSet<TopicIdPartition>,
     /// Requests between brokers that are not answered: from, id, to.
     in_flight: Vec<(NodeId, RequestId, NodeId)>,
 }
 
-/// The connection of clients; those of brokers have their node's id.
+/// The client connection. Broker connections use the node id.
 const CLIENT: ConnId = ConnId(1_000_000);
 
 impl Cluster {
@@ -202,7 +202,7 @@ impl Cluster {
         cluster
     }
 
-    /// As [`Cluster::new`], with brokers in racks that send consumers to them (KIP-392).
+    /// Like [`Cluster::new`], with racks and the rack-aware replica selector (KIP-392).
     fn with_racks(racks: &[(NodeId, &'static str)]) -> Cluster {
         let mut cluster = Cluster::new(&[]);
         let rack = |rack| trial_wire::StrBytes::from_static_str(rack);
@@ -214,7 +214,7 @@ impl Cluster {
         cluster
     }
 
-    /// Starts a broker on a disk; it knows nothing of the metadata yet.
+    /// Starts a broker on `disk`, with no metadata yet.
     fn start(&mut self, id: NodeId, disk: SimDisk) {
         self.start_in(id, disk, &[""]);
     }
@@ -234,7 +234,7 @@ impl Cluster {
         self.nodes.insert(id, TestNode { replicas, disk, rng, metadata: TestMetadata::default() });
     }
 
-    /// Ends a broker's process; what others wait for from it fails.
+    /// Kills a broker and fails the requests in flight to it.
     fn kill(&mut self, id: NodeId) -> SimDisk {
         let node = self.nodes.remove(&id).unwrap();
         self.in_flight.retain(|(from, _, _)| *from != id);
@@ -261,7 +261,7 @@ impl Cluster {
         result
     }
 
-    /// Lets one node learn what the controller has committed.
+    /// Delivers the committed metadata to one node.
     fn publish_to(&mut self, id: NodeId) {
         self.nodes.get_mut(&id).unwrap().metadata = self.metadata.clone();
         let partitions = self.metadata.partitions.keys().copied().collect();
@@ -289,7 +289,7 @@ impl Cluster {
         partition.partition_epoch += 1;
     }
 
-    /// Carries out everything that the nodes want done, until nobody wants anything more.
+    /// Executes outputs until all nodes are idle.
     fn run(&mut self) {
         loop {
             let mut busy = false;
@@ -448,7 +448,7 @@ impl Cluster {
         AssignReplicasToDirsResponse::default().with_directories(directories.collect())
     }
 
-    /// Lets time pass, with all that is due on the way.
+    /// Advances time, firing timers along the way.
     fn advance(&mut self, span: Span) {
         let until = self.now + span;
         loop {
@@ -486,7 +486,7 @@ impl Cluster {
         token
     }
 
-    /// The answer to a request, if there is one yet; taken.
+    /// Takes the response to a request, if it has arrived.
     fn answer(&mut self, token: Token) -> Option<ResponseKind> {
         let at = self.answers.iter().position(|(other, _)| *other == token)?;
         Some(self.answers.remove(at).1)
@@ -540,13 +540,13 @@ impl Cluster {
         seen
     }
 
-    /// The kinds of the traces since the last call, with who said them.
+    /// Takes the trace events since the last call, each prefixed with its node.
     fn traced(&mut self) -> Vec<String> {
         self.traces.drain(..).map(|(id, event)| format!("{id}: {event}")).collect()
     }
 }
 
-/// Each watch of a replica leads to its partition in a session that knows of it, and the other way round.
+/// Checks that replica watchers and session partitions refer to each other.
 fn check_watches(replicas: &ReplicaManager) {
     if replicas.stopped {
         return;
@@ -572,7 +572,7 @@ fn check_watches(replicas: &ReplicaManager) {
             known += usize::from(fetched.watching);
             queued += usize::from(fetched.queued);
             assert_eq!(fetched.queued, session.queue.contains(&place));
-            // Whoever is not watched will be looked at.
+            // An unwatched partition must be queued.
             assert!(fetched.watching || fetched.queued, "{tp:?}");
         }
         assert_eq!(queued, session.queue.len());
@@ -589,7 +589,7 @@ fn batch(text: &str, n: usize) -> Bytes {
     builder.build().bytes().clone()
 }
 
-/// A batch of one record of an idempotent producer.
+/// A single-record batch from an idempotent producer.
 fn idempotent(producer: i64, epoch: i16, sequence: i32) -> Bytes {
     let mut builder = BatchBuilder::new(Compression::None);
     builder.producer(producer, epoch, sequence);

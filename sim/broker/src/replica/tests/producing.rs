@@ -1,4 +1,4 @@
-//! Produce requests: what is appended, when it is acknowledged, and with which errors.
+//! Tests for Produce: appends, acknowledgements and errors.
 
 use super::*;
 
@@ -78,7 +78,7 @@ fn what_was_appended_before_the_isr_became_too_small_is_acknowledged_once_it_is_
     cluster.cut.insert(C);
     cluster.advance(Span::from_secs(1));
     let token = cluster.produce(A, ALL, &[(P0, batch("a", 1))]);
-    // B has it and C has not; C dies, and B is taken for dead.
+    // B has the record and C does not. C dies, and B is presumed dead.
     cluster.metadata.brokers.get_mut(&C).unwrap().fenced = true;
     cluster.elect(P0, A, &[A]);
     cluster.controller_is_prompt = false;

@@ -1,4 +1,4 @@
-//! Leaders, followers and the ISR.
+//! Tests for replication, truncation and ISR changes.
 
 use super::*;
 
@@ -73,7 +73,7 @@ fn a_shrink_that_is_under_way_does_not_move_the_high_watermark_and_an_expansion_
     cluster.run();
     assert_eq!(cluster.isr(A, P0), [A, B]);
     assert_eq!(cluster.high_watermark(A, P0), 1);
-    // C comes back and catches up; while the controller thinks about it, C counts.
+    // C returns and catches up. It counts as an ISR member while the proposal is pending.
     cluster.cut.clear();
     cluster.advance(Span::from_secs(2));
     assert_eq!(cluster.to_controller.len(), 1);
@@ -143,7 +143,7 @@ fn a_controller_that_cannot_be_reached_is_asked_again_with_the_same() {
 fn an_earlier_life_of_a_broker_does_not_count() {
     let mut cluster = Cluster::new(&[]);
     cluster.elect(P0, A, &[A, B]);
-    // C has restarted and registered anew; what still fetches is the old process.
+    // C has restarted and re-registered, but its old process is still fetching.
     cluster.metadata.brokers.get_mut(&C).unwrap().epoch = 500;
     cluster.publish();
     cluster.advance(Span::from_secs(3));
@@ -396,7 +396,7 @@ fn a_leader_that_missed_another_ones_term_forgets_how_far_its_followers_had_come
     cluster.advance(Span::from_secs(1));
     cluster.produce(A, 1, &[(P0, batch("b", 1))]);
     assert_eq!((cluster.log_end_offset(C, P0), cluster.high_watermark(A, P0)), (4, 3));
-    // B leads, and C cuts off what B does not have, before A hears of it.
+    // B becomes leader and C truncates to its log, before A finds out.
     cluster.cut = [A].into();
     cluster.elect(P0, B, &[A, B, C]);
     cluster.publish_to(B);

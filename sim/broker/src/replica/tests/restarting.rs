@@ -1,4 +1,4 @@
-//! What is on disk, and what a restart makes of it.
+//! Tests for checkpoints and restarts.
 
 use super::*;
 

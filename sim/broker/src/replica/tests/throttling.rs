@@ -1,4 +1,4 @@
-//! Throttled replication (KIP-73), and consumers that are sent to the replica in their rack (KIP-392).
+//! Tests for replication throttling (KIP-73) and rack-aware fetching (KIP-392).
 
 use super::*;
 
@@ -9,7 +9,8 @@ fn megabyte() -> Bytes {
     builder.build().bytes().clone()
 }
 
-/// C is out of sync, and 8 MB behind in both partitions, when it comes back under these limits.
+/// A cluster with these throttles in which C has just returned, out of sync and 8 MB behind on both
+/// partitions.
 fn behind(leader: i64, follower: i64, configs: &[(&'static str, &str)]) -> Cluster {
     let mut cluster = Cluster::new(&[configs, &[("max.message.bytes", "2000000")]].concat());
     cluster.cut.insert(C);
@@ -25,7 +26,7 @@ fn behind(leader: i64, follower: i64, configs: &[(&'static str, &str)]) -> Clust
     cluster
 }
 
-/// How many records C has of each partition after so many milliseconds.
+/// Advances `ms` milliseconds and returns C's log end offset for each partition.
 fn fetched_after(cluster: &mut Cluster, ms: u64) -> (i64, i64) {
     cluster.advance(Span::from_millis(ms));
     (cluster.log_end_offset(C, P0), cluster.log_end_offset(C, P1))
@@ -40,7 +41,8 @@ fn without_a_limit_all_is_fetched_at_once() {
 #[test]
 fn a_leader_sends_throttled_replicas_that_are_not_in_sync_no_faster_than_the_limit() {
     let mut cluster = behind(1 << 20, i64::MAX, &[("leader.replication.throttled.replicas", "0:0,1:7")]);
-    // The other partition is not held up. What is throttled comes by the megabyte, whenever the rate is below the limit.
+    // The other partition is unaffected. The throttled one gets a megabyte whenever the rate is below the
+    // limit.
     let (p0, p1) = fetched_after(&mut cluster, 1_100);
     assert!((1..=2).contains(&p0) && p1 == 8, "{p0} {p1}");
     let (p0, _) = fetched_after(&mut cluster, 3_000);
@@ -48,7 +50,7 @@ fn a_leader_sends_throttled_replicas_that_are_not_in_sync_no_faster_than_the_lim
     let (p0, _) = fetched_after(&mut cluster, 10_000);
     assert_eq!(p0, 8);
     assert_eq!(cluster.isr(A, P0), [A, B, C]);
-    // Who is in sync is not throttled.
+    // In-sync replicas are not throttled.
     for _ in 0..8 {
         cluster.produce(A, -1, &[(P0, megabyte())]);
     }
@@ -64,7 +66,7 @@ fn a_follower_fetches_throttled_replicas_that_are_not_in_sync_no_faster_than_the
     assert_eq!((p0, cluster.isr(A, P0)), (8, vec![A, B, C]));
 }
 
-/// What a consumer in a rack is told: the preferred replica and how many bytes.
+/// Fetches as a consumer in `rack`. Returns the preferred replica and the bytes read.
 fn read_from(cluster: &mut Cluster, rack: &str, offset: i64) -> (i32, usize) {
     let request = fetch_request((0, -1), 0, &[wanted(0, offset)])
         .with_rack_id(trial_wire::StrBytes::from_string(rack.to_owned()));

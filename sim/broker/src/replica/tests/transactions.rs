@@ -1,4 +1,4 @@
-//! Transactions: own appends of coordinators, markers, verification, and what readers of committed data get.
+//! Tests for coordinator appends, transaction markers, verification and `read_committed` fetches.
 
 use trial_node::view::ReplicaView;
 use trial_node::{ProducerEpoch, ProducerId as Producer};
@@ -56,7 +56,7 @@ impl Cluster {
         token
     }
 
-    /// The questions to coordinators since the last call: id, partitions, whether to add.
+    /// Takes the verification requests since the last call: id, partitions and the `add` flag.
     fn asked(&mut self) -> Vec<(VerificationId, Vec<i32>, bool)> {
         let outputs = std::mem::take(&mut self.for_coordinators);
         let (asked, rest): (Vec<_>, Vec<_>) =
@@ -96,7 +96,7 @@ impl Cluster {
         self.nodes[&id].replicas.replica(P0).unwrap()
     }
 
-    /// What waiters were told since the last call.
+    /// Takes the results delivered to waiters since the last call.
     fn committed(&mut self) -> Vec<(u64, Result<(), ErrorCode>)> {
         let outputs = std::mem::take(&mut self.for_coordinators).into_iter();
         let told = outputs.filter_map(|(_, output)| match output {
@@ -361,7 +361,7 @@ fn compacted_topics_are_cleaned_on_every_replica_and_go_on_being_replicated() {
         assert!(cluster.log(id, P0).len() < 20, "{id}: {:?}", cluster.log(id, P0));
         assert_eq!(cluster.log_end_offset(id, P0), 50);
     }
-    // Who begins anew fetches the gaps as they are.
+    // A replica that starts empty copies the log with its gaps.
     cluster.kill(C);
     cluster.start(C, SimDisk::new());
     cluster.publish();

@@ -176,7 +176,7 @@ fn a_session_ends_unless_the_client_authenticates_again() {
     assert_eq!(late.shake_hands("PLAIN"), Verdict::Respond(offer(0).into()));
     assert_eq!(late.authenticate("\0alice\0secret"), welcome(Span::ZERO));
     assert_eq!(late.take(MetadataRequest::default()), Verdict::Serve);
-    // Too soon: it is a request like any other.
+    // Too soon to re-authenticate, so this is treated as an ordinary request.
     assert_eq!(late.shake_hands("PLAIN"), Verdict::Serve);
     late.now += Span::from_secs(1);
     assert_eq!(late.shake_hands("PLAIN"), Verdict::Respond(offer(0).into()));
@@ -208,7 +208,7 @@ fn who_has_a_certificate_stays_for_good_and_nobody_else() {
     assert_eq!(test.authenticate("CN=alice"), welcome(Span::ZERO));
     test.now = Time::ZERO + Span::from_secs(10);
     assert_eq!(test.take(MetadataRequest::default()), Verdict::Serve);
-    // The client itself cannot become somebody else.
+    // The client cannot change its principal.
     test.shake_hands("EXTERNAL");
     let what = "Cannot change principals during re-authentication from User.CN=alice: User.CN=root";
     assert_eq!(test.authenticate("CN=root"), refused(what));
