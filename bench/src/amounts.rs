@@ -2,9 +2,9 @@
 
 use trial_node::Span;
 
-const RATE: &str = "records per time, as in 50000/s, 200k/s, 1.5M/s or 3000/min";
-const SIZE: &str = "a size, as in 100B, 1KiB, 64kB or 1.5MB (kB is 1,000 bytes, KiB is 1,024)";
-const SPAN: &str = "a length of time, as in 250ms, 30s, 1m30s or 2h";
+const RATE: &str = "a rate such as 50000/s, 200k/s, 1.5M/s or 3000/min";
+const SIZE: &str = "a size such as 100B, 1KiB, 64kB or 1.5MB (kB is 1,000 bytes, KiB is 1,024)";
+const SPAN: &str = "a duration such as 250ms, 30s, 1m30s or 2h";
 
 const TIMES: [(&str, u64); 18] = [
     ("ns", 1),
@@ -158,7 +158,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rates_are_read_as_people_type_them() {
+    fn parses_rates() {
         for text in [
             "200k/s",
             "200000/s",
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn sizes_are_read_as_people_type_them() {
+    fn parses_sizes() {
         let sizes = [
             ("1KiB", 1_024),
             ("1 kib", 1_024),
@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn lengths_of_time_are_read_as_people_type_them() {
+    fn parses_durations() {
         for text in ["90s", "1m30s", "1m 30s", "1.5 min", "90", "90000ms", "90 Seconds"] {
             assert_eq!(span(text), Ok(Span::from_secs(90)), "{text}");
         }

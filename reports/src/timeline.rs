@@ -6,7 +6,7 @@ use crate::axis::{LEFT, RIGHT, TimeAxis, WIDTH};
 use crate::chart::shade;
 use crate::format::{count, counted, seconds};
 use crate::glyph::Mark;
-use crate::lanes::{self, BROKER_HEIGHT, Full, MARKS_Y, PLAIN_HEIGHT};
+use crate::lanes::{self, BROKER_HEIGHT, BarScale, MARKS_Y, PLAIN_HEIGHT};
 use crate::markup::{esc, shortened};
 use crate::{FaultSpan, HostState, Lane, Timeline, TimelineEvent, ViolationRecord};
 
@@ -38,7 +38,7 @@ pub(crate) fn draw(timeline: &Timeline, violations: &[ViolationRecord], time: Ti
     let most = |counts: fn(&Lane) -> &[(u64, u32)]| {
         brokers.iter().flat_map(|l| counts(l)).map(|(_, n)| *n).max().unwrap_or(0)
     };
-    let full = Full { leads: most(|l| &l.leads), in_isr: most(|l| &l.in_isr) };
+    let full = BarScale { leads: most(|l| &l.leads), in_isr: most(|l| &l.in_isr) };
     if brokers.len() <= BROKERS_IN_FULL_MAX {
         for lane in &brokers {
             body += &lanes::broker(lane, time, y, full);
@@ -70,14 +70,14 @@ pub(crate) fn draw(timeline: &Timeline, violations: &[ViolationRecord], time: Ti
     for violation in violations.iter().take(VIOLATIONS_MAX) {
         let x = time.x(violation.at_ns);
         let what = esc(&violation.property);
-        let title = format!("<title>{what} found violated at {} s</title>", seconds(violation.at_ns));
+        let title = format!("<title>{what} violation found at {} s</title>", seconds(violation.at_ns));
         out += &format!(r#"<path class="violated" d="M{x:.1},{top:.1} V{bottom:.1}">{title}</path>"#);
     }
     out += &format!(
         r#"<line class="axis" x1="{LEFT}" y1="{bottom:.1}" x2="{}" y2="{bottom:.1}"/>"#,
         WIDTH - RIGHT
     );
-    let what = "Timeline: what each host did, along the run's time";
+    let what = "Timeline: what each host did during the run";
     format!(
         "<svg class=\"timeline\" viewBox=\"0 0 {WIDTH} {:.0}\" role=\"img\" aria-label=\"{what}\">{HATCHES}{out}</svg>\n",
         bottom + 24.0
@@ -214,7 +214,7 @@ pub(crate) fn legend(timeline: &Timeline, violations: &[ViolationRecord]) -> Str
     let swatches = [
         ("controller", "active controller", true),
         ("leads", "partitions led", true),
-        ("isr", "ISRs it is in", true),
+        ("isr", "ISR memberships", true),
         (lanes::word(HostState::Down), "down", in_state(HostState::Down)),
         (lanes::word(HostState::Paused), "paused", in_state(HostState::Paused)),
         ("fault", "fault", !timeline.faults.is_empty()),

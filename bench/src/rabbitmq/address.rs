@@ -8,9 +8,10 @@ use trial_node::nearest;
 /// The address format, for error messages.
 const FORM: &str = "amqp://user:password@host:5672/vhost";
 /// Trial's client settings: name, default and maximum.
-const OURS: [(&str, u32, u32); 2] = [("prefetch", 300, 65_535), ("unconfirmed", 1_000, 1_000_000)];
+const CLIENT_SETTINGS: [(&str, u32, u32); 2] = [("prefetch", 300, 65_535), ("unconfirmed", 1_000, 1_000_000)];
 /// Connection settings, named as in RabbitMQ's own clients.
-const THEIRS: [&str; 5] = ["auth_mechanism", "channel_max", "connection_timeout", "frame_max", "heartbeat"];
+const CONNECTION_SETTINGS: [&str; 5] =
+    ["auth_mechanism", "channel_max", "connection_timeout", "frame_max", "heartbeat"];
 
 /// A RabbitMQ broker's address and credentials. `Display` omits the password.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,30 +36,30 @@ pub struct Setting {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AddressError {
     /// The address is an HTTP URL, presumably of the management UI.
-    #[error("this is the address of RabbitMQ's web page; write {FORM}, with the port for AMQP")]
-    WebPage,
+    #[error("this looks like RabbitMQ's management UI; use {FORM} with the AMQP port")]
+    ManagementUi,
     /// The address requires TLS.
-    #[error("amqps: is not supported; write {FORM}, with the port for AMQP without TLS")]
+    #[error("amqps: is not supported; use {FORM} with the non-TLS AMQP port")]
     Tls,
     /// The address lists several hosts.
-    #[error("write one address: each node of a RabbitMQ cluster reaches all queues")]
+    #[error("give only one address; any node of a RabbitMQ cluster can reach all queues")]
     Several,
     /// The address is malformed.
     #[error(
-        "{what}; write {FORM}, and in user, password and vhost %40 for @, %3A for :, %2F for /, %23 for #, %25 for %"
+        "{what}; expected {FORM}; in the user, password and vhost, write %40 for @, %3A for :, %2F for /, %23 for #, %25 for %"
     )]
     Form {
         /// The parser's message.
         what: String,
     },
     /// A setting is unknown.
-    #[error("there is no setting {name:?}{}", hint(.name))]
+    #[error("unknown setting {name:?}{}", hint(.name))]
     Unknown {
         /// The setting's name.
         name: String,
     },
     /// A setting has an invalid value.
-    #[error("{name} is a number from 1 to {most}, not {value:?}")]
+    #[error("{name} must be a number from 1 to {most}, not {value:?}")]
     Value {
         /// The setting.
         name: &'static str,
@@ -70,10 +71,10 @@ pub enum AddressError {
 }
 
 fn hint(name: &str) -> String {
-    let names = || OURS.iter().map(|(name, ..)| *name).chain(THEIRS);
+    let names = || CLIENT_SETTINGS.iter().map(|(name, ..)| *name).chain(CONNECTION_SETTINGS);
     match nearest(name, names()) {
         Some(near) => format!("; did you mean {near}?"),
-        None => format!("; there are {}", names().collect::<Vec<_>>().join(", ")),
+        None => format!("; expected one of {}", names().collect::<Vec<_>>().join(", ")),
     }
 }
 
@@ -88,7 +89,7 @@ impl Address {
         let text = text.trim().trim_matches(['"', '\'']);
         let scheme = text.split_once("://").map(|(scheme, _)| scheme.to_lowercase());
         let text = match scheme.as_deref() {
-            Some("http" | "https") => return Err(AddressError::WebPage),
+            Some("http" | "https") => return Err(AddressError::ManagementUi),
             Some("amqps") => return Err(AddressError::Tls),
             Some(_) => text.to_owned(),
             None => format!("amqp://{text}"),
@@ -107,18 +108,18 @@ impl Address {
         if uri.vhost.is_empty() {
             uri.vhost = "/".to_owned();
         }
-        let mut ours = OURS.map(|(_, value, _)| Setting { value, given: false });
+        let mut ours = CLIENT_SETTINGS.map(|(_, value, _)| Setting { value, given: false });
         let query = text.split_once('?').map_or("", |(_, query)| query);
         for pair in query.split('&').filter(|pair| !pair.is_empty()) {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
             let name = name.trim().to_lowercase();
-            let Some(place) = OURS.iter().position(|(ours, ..)| *ours == name) else {
-                if THEIRS.contains(&name.as_str()) {
+            let Some(place) = CLIENT_SETTINGS.iter().position(|(ours, ..)| *ours == name) else {
+                if CONNECTION_SETTINGS.contains(&name.as_str()) {
                     continue;
                 }
                 return Err(AddressError::Unknown { name });
             };
-            let (name, _, most) = OURS[place];
+            let (name, _, most) = CLIENT_SETTINGS[place];
             let number = value.trim().replace([',', '_'], "").parse().ok();
             let number = number.filter(|number| (1..=most).contains(number));
             let value = number.ok_or_else(|| AddressError::Value { name, most, value: value.to_owned() })?;
@@ -170,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_is_the_default() {
+    fn missing_parts_use_defaults() {
         let local = ("localhost:5672".to_owned(), "guest".to_owned(), "/".to_owned());
         for text in ["localhost", "amqp://localhost", " AMQP://localhost:5672/ ", "\"amqp://localhost/%2f\""]
         {
@@ -186,17 +187,14 @@ mod tests {
         let address = Address::parse("amqp://localhost?Prefetch=1,000&heartbeat=10").unwrap();
         assert_eq!(address.prefetch, Setting { value: 1_000, given: true });
         assert_eq!(address.unconfirmed, Setting { value: 1_000, given: false });
-        assert_eq!(
-            refused("localhost?prefetsh=3"),
-            "there is no setting \"prefetsh\"; did you mean prefetch?"
-        );
-        assert_eq!(refused("localhost?prefetch=0"), "prefetch is a number from 1 to 65535, not \"0\"");
+        assert_eq!(refused("localhost?prefetsh=3"), "unknown setting \"prefetsh\"; did you mean prefetch?");
+        assert_eq!(refused("localhost?prefetch=0"), "prefetch must be a number from 1 to 65535, not \"0\"");
     }
 
     #[test]
-    fn refusals_name_the_way_out_and_no_password() {
-        assert!(refused("http://localhost:15672/#/queues").contains("web page"));
-        assert!(refused("amqps://localhost").contains("without TLS"));
+    fn errors_suggest_a_fix_and_hide_the_password() {
+        assert!(refused("http://localhost:15672/#/queues").contains("management UI"));
+        assert!(refused("amqps://localhost").contains("non-TLS"));
         assert!(refused("a:5672,b:5672").contains("one address"));
         for text in ["amqp://me:sec/ret@host", "amqp://me:sec#ret@host/", "amqp://me:secret@host:port"] {
             let error = refused(text);

@@ -3,12 +3,12 @@
 use trial_node::Span;
 
 use super::address::Address;
-use super::look::Software;
-use super::question::Unasked;
-use super::topology::Untranslatable;
+use super::probe::Software;
+use super::question::UnsupportedQuestion;
+use super::topology::UnsupportedLoad;
 
 /// Permission pattern that matches the benchmark's queues and exchanges.
-const OWN: &str = "^trial-bench-";
+const NAME_PATTERN: &str = "^trial-bench-";
 /// AMQP reply codes.
 const ACCESS_REFUSED: u16 = 403;
 const NOT_ALLOWED: u16 = 530;
@@ -18,25 +18,25 @@ const NOT_ALLOWED: u16 = 530;
 pub enum RabbitError {
     /// The load cannot run on RabbitMQ.
     #[error(transparent)]
-    Load(#[from] Untranslatable),
+    Load(#[from] UnsupportedLoad),
     /// The question is not supported on RabbitMQ.
     #[error(transparent)]
-    Question(#[from] Unasked),
+    Question(#[from] UnsupportedQuestion),
     /// The runtime's threads could not be started.
-    #[error("threads: {0}")]
+    #[error("cannot start threads: {0}")]
     Threads(std::io::Error),
     /// The user interrupted before anything was measured.
-    #[error("it was interrupted before anything was measured")]
+    #[error("interrupted before anything was measured")]
     Interrupted,
     /// The host name does not resolve.
-    #[error("there is no machine called {host}: check the name")]
+    #[error("cannot resolve {host}; check the host name")]
     NoSuchHost {
         /// The host name.
         host: String,
     },
     /// The connection was refused.
     #[error(
-        "nothing listens at {at}: start RabbitMQ, or give the port that it has for AMQP (rabbitmq-diagnostics listeners)"
+        "nothing is listening at {at}; start RabbitMQ, or find its AMQP port with `rabbitmq-diagnostics listeners`"
     )]
     Refused {
         /// The address.
@@ -51,42 +51,42 @@ pub enum RabbitError {
         error: std::io::Error,
     },
     /// The server did not respond in time.
-    #[error("{at} does not answer: check host and port, and whether a firewall is between")]
-    Silent {
+    #[error("{at} is not responding; check the host, the port and any firewall")]
+    TimedOut {
         /// The address.
         at: String,
     },
     /// The server does not speak AMQP 0-9-1.
     #[error(
-        "what listens at {at} does not speak AMQP 0-9-1: RabbitMQ's port for that is 5672; 5671 is for TLS, 15672 for its web page"
+        "the server at {at} does not speak AMQP 0-9-1; RabbitMQ uses port 5672 for AMQP (5671 is TLS, 15672 is the management UI)"
     )]
-    Foreign {
+    NotAmqp {
         /// The address.
         at: String,
     },
     /// The broker does not support quorum queues.
     #[error(
-        "{software} has no quorum queues, which are what Kafka's partitions compare with: RabbitMQ has them from 3.8 on"
+        "{software} has no quorum queues, which stand in for Kafka's partitions; use RabbitMQ 3.8 or later"
     )]
     NoQuorumQueues {
         /// The broker's product and version.
         software: Software,
     },
     /// The user or the password is wrong.
-    #[error("RabbitMQ does not let {user} in: check user and password{}", guest(.user))]
+    #[error("RabbitMQ refused the login for {user}; check the user name and password{}", guest(.user))]
     Login {
         /// The user.
         user: String,
     },
     /// The virtual host does not exist.
-    #[error("there is no virtual host {vhost:?}: rabbitmqctl list_vhosts shows which there are")]
+    #[error("there is no virtual host {vhost:?}; list them with `rabbitmqctl list_vhosts`")]
     NoSuchVhost {
         /// The virtual host.
         vhost: String,
     },
     /// The user lacks a permission on the virtual host.
     #[error(
-        "{user} may not: {said}; allow it with: rabbitmqctl set_permissions -p {} {} '{OWN}' '{OWN}' '{OWN}'",
+        "permission denied for {user}: {server_message}; grant it with: rabbitmqctl set_permissions -p {} {} '{NAME_PATTERN}' '{NAME_PATTERN}' '{NAME_PATTERN}'",
         quoted(.vhost),
         quoted(.user)
     )]
@@ -96,24 +96,24 @@ pub enum RabbitError {
         /// The virtual host.
         vhost: String,
         /// RabbitMQ's error message.
-        said: String,
+        server_message: String,
     },
     /// A memory or disk alarm is blocking publishers.
     #[error(
-        "RabbitMQ takes no messages at present, since its memory or disk is nearly full: rabbitmq-diagnostics alarms says which"
+        "RabbitMQ is blocking publishers because it is low on memory or disk; see `rabbitmq-diagnostics alarms`"
     )]
     Blocked,
     /// No message was confirmed during warm-up.
-    #[error("RabbitMQ confirmed nothing within {for_so_long}: its log may say why")]
+    #[error("RabbitMQ confirmed nothing within {waited}; check its log")]
     Unconfirmed {
         /// The time spent waiting.
-        for_so_long: Span,
+        waited: Span,
     },
     /// A queue was deleted during the benchmark.
-    #[error("somebody has deleted a queue that was being measured: run it again")]
+    #[error("a queue was deleted during the measurement; run the benchmark again")]
     QueueGone,
     /// RabbitMQ closed the connection or rejected an operation.
-    #[error("RabbitMQ: {}", said(.0))]
+    #[error("RabbitMQ: {}", server_message(.0))]
     Broken(lapin::Error),
 }
 
@@ -123,7 +123,7 @@ fn quoted(text: &str) -> String {
 }
 
 /// Returns RabbitMQ's own error message if there is one, or else the client's.
-fn said(error: &lapin::Error) -> String {
+fn server_message(error: &lapin::Error) -> String {
     match error.kind() {
         lapin::ErrorKind::ProtocolError(refusal) => refusal.get_message().to_string(),
         _ => error.to_string(),
@@ -131,7 +131,7 @@ fn said(error: &lapin::Error) -> String {
 }
 
 fn guest(user: &str) -> &'static str {
-    if user == "guest" { "; unless RabbitMQ allows more, guest works only on its own machine" } else { "" }
+    if user == "guest" { "; by default, guest can only connect from localhost" } else { "" }
 }
 
 impl RabbitError {
@@ -141,12 +141,14 @@ impl RabbitError {
             return RabbitError::Broken(error);
         };
         let (user, vhost) = (address.user().to_owned(), address.vhost().to_owned());
-        let said = refusal.get_message().to_string();
+        let server_message = refusal.get_message().to_string();
         match refusal.get_id() {
-            ACCESS_REFUSED if said.contains("Login was refused") => RabbitError::Login { user },
-            ACCESS_REFUSED => RabbitError::Forbidden { user, vhost, said },
-            NOT_ALLOWED if said.contains("not found") => RabbitError::NoSuchVhost { vhost },
-            NOT_ALLOWED if said.contains("refused") => RabbitError::Forbidden { user, vhost, said },
+            ACCESS_REFUSED if server_message.contains("Login was refused") => RabbitError::Login { user },
+            ACCESS_REFUSED => RabbitError::Forbidden { user, vhost, server_message },
+            NOT_ALLOWED if server_message.contains("not found") => RabbitError::NoSuchVhost { vhost },
+            NOT_ALLOWED if server_message.contains("refused") => {
+                RabbitError::Forbidden { user, vhost, server_message }
+            }
             _ => RabbitError::Broken(error),
         }
     }
@@ -160,16 +162,16 @@ mod tests {
     use super::*;
 
     /// Translates an AMQP error. The tests use the wording of RabbitMQ 3.10.
-    fn of(code: u16, said: &str) -> String {
+    fn of(code: u16, server_message: &str) -> String {
         let address = Address::parse("amqp://o'neil:secret@localhost/orders").unwrap();
-        let error = AMQPError::from_id(code, said.into()).unwrap();
+        let error = AMQPError::from_id(code, server_message.into()).unwrap();
         RabbitError::of(&address, ErrorKind::ProtocolError(error).into()).to_string()
     }
 
     #[test]
     fn refusals_become_advice() {
         let login = "ACCESS_REFUSED - Login was refused using authentication mechanism PLAIN. For details see the broker logfile.";
-        assert_eq!(of(403, login), "RabbitMQ does not let o'neil in: check user and password");
+        assert_eq!(of(403, login), "RabbitMQ refused the login for o'neil; check the user name and password");
         let vhost = of(530, "NOT_ALLOWED - vhost orders not found");
         assert!(vhost.starts_with("there is no virtual host \"orders\""), "{vhost}");
         let forbidden =

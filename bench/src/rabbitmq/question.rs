@@ -13,7 +13,7 @@ use crate::session::{Audience, Stage};
 
 /// A question that Trial cannot answer for RabbitMQ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Unasked {
+pub enum UnsupportedQuestion {
     /// RabbitMQ does not compress messages.
     #[error(
         "RabbitMQ has no codecs to compare; ask for the highest rate (--max) or the latency at a rate (--rate)"
@@ -21,24 +21,24 @@ pub enum Unasked {
     Codecs,
     /// Sweeps vary Kafka client configs.
     #[error(
-        "a sweep changes settings of Kafka's clients; RabbitMQ's stand in its address: run once with ?prefetch=100 and once with ?prefetch=1000"
+        "sweeps only vary Kafka client configs; for RabbitMQ, run once per value and set it in the address, e.g. ?prefetch=100, then ?prefetch=1000"
     )]
     Sweep,
     /// Backlog draining is only measured on Kafka.
-    #[error("how a backlog drains is measured on Kafka only; ask for the latency at a rate (--rate)")]
+    #[error("backlog draining can only be measured on Kafka; ask for the latency at a rate (--rate)")]
     Backlog,
 }
 
 /// Checks that the question is supported on RabbitMQ.
 ///
 /// # Errors
-/// [`Unasked`].
-pub fn check(question: &Question) -> Result<(), Unasked> {
+/// [`UnsupportedQuestion`].
+pub fn check(question: &Question) -> Result<(), UnsupportedQuestion> {
     match question {
         Question::Latency | Question::HighestRate { .. } => Ok(()),
-        Question::Sweep { .. } => Err(Unasked::Sweep),
-        Question::Codecs => Err(Unasked::Codecs),
-        Question::Backlog { .. } => Err(Unasked::Backlog),
+        Question::Sweep { .. } => Err(UnsupportedQuestion::Sweep),
+        Question::Codecs => Err(UnsupportedQuestion::Codecs),
+        Question::Backlog { .. } => Err(UnsupportedQuestion::Backlog),
     }
 }
 
@@ -53,31 +53,33 @@ pub async fn ask(
 ) -> Result<Answer, RabbitError> {
     check(question)?;
     let paces = session.loads().iter().map(|load| load.pace.clone()).collect();
-    let as_described = Stage { paces, consumes: true, ..Stage::default() };
+    let base_stage = Stage { paces, consumes: true, ..Stage::default() };
     if let Question::HighestRate { p99 } = question {
-        return highest_rate(session, &as_described, *p99, audience).await;
+        return highest_rate(session, &base_stage, *p99, audience).await;
     }
-    let run = session.run(&as_described, audience).await?;
+    let run = session.run(&base_stage, audience).await?;
     let came = rate(per_s(&run, records(&run)));
     let answer = match run.state {
-        RunState::Overloaded => format!("The load is too much: {came} came through, and the rest piled up."),
+        RunState::Overloaded => {
+            format!("The load is too high: throughput reached {came} and the backlog grew.")
+        }
         _ => format!("At {came}, {}.", latencies(&run)),
     };
-    Ok(Answer { question: "how long messages take".to_owned(), answer, runs: vec![run], best: Some(0) })
+    Ok(Answer { question: "message latency".to_owned(), answer, runs: vec![run], best: Some(0) })
 }
 
 async fn highest_rate(
     session: &mut Session<'_>,
-    as_described: &Stage,
+    base_stage: &Stage,
     p99: Option<Span>,
     audience: &mut dyn Audience,
 ) -> Result<Answer, RabbitError> {
     let question = match p99 {
-        None => "the highest rate that holds".to_owned(),
-        Some(p99) => format!("the highest rate that holds with a p99 of at most {}", span(p99.0)),
+        None => "the highest sustained rate".to_owned(),
+        Some(p99) => format!("the highest sustained rate with a p99 of at most {}", span(p99.0)),
     };
-    let unlimited = vec![Pace::Unlimited; as_described.paces.len()];
-    let ceiling = Stage { name: "as fast as it goes".to_owned(), paces: unlimited, ..as_described.clone() };
+    let unlimited = vec![Pace::Unlimited; base_stage.paces.len()];
+    let ceiling = Stage { name: "as fast as it goes".to_owned(), paces: unlimited, ..base_stage.clone() };
     let mut runs = vec![session.run(&ceiling, audience).await?];
     // Each load keeps its share of the unthrottled throughput.
     let shares: Vec<u64> = runs[0].loads.iter().map(|load| load.acked_records).collect();
@@ -87,7 +89,7 @@ async fn highest_rate(
             let records = u128::from(per_1000_s) * u128::from(*share) / u128::from(total.max(1));
             Pace::Steady(Rate { records: records.max(1) as u64, per: Span::from_secs(1_000) })
         };
-        Stage { name: name(per_1000_s), paces: shares.iter().map(pace).collect(), ..as_described.clone() }
+        Stage { name: name(per_1000_s), paces: shares.iter().map(pace).collect(), ..base_stage.clone() }
     };
     let mut search = Search::below((per_s(&runs[0], total) * 1e3) as u64);
     let mut best = None;
@@ -103,9 +105,9 @@ async fn highest_rate(
     }
     let Some((found, place)) = search.found().zip(best) else {
         let answer = if audience.is_interrupted() {
-            "It was interrupted before a rate was found that holds.".to_owned()
+            "Interrupted before a sustainable rate was found.".to_owned()
         } else {
-            format!("No rate holds: even {} was too much.", name(search.fails()))
+            format!("No rate was sustained: even {} was too high.", name(search.fails()))
         };
         return Ok(Answer { question, answer, runs, best: None });
     };
@@ -114,7 +116,7 @@ async fn highest_rate(
     let mut answer = format!("RabbitMQ sustains {} ({bytes})", name(found));
     if !audience.is_interrupted() {
         let half = session.run(&at(found / 2), audience).await?;
-        answer += &format!("; at half of that, {}", latencies(&half));
+        answer += &format!("; at half that rate, {}", latencies(&half));
         runs.push(half);
     }
     Ok(Answer { question, answer: answer + ".", runs, best: Some(place) })
@@ -157,7 +159,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_only_kafka_has_is_refused_with_another_question() {
+    fn kafka_only_questions_suggest_an_alternative() {
         assert_eq!(check(&Question::Latency), Ok(()));
         assert_eq!(check(&Question::HighestRate { p99: None }), Ok(()));
         for refused in [Question::Codecs, Question::Backlog { after: Span::from_secs(1) }] {

@@ -13,7 +13,7 @@ pub struct PackedHistogram(String);
 impl PackedHistogram {
     /// Decodes the histogram.
     pub fn unpack(&self) -> Histogram {
-        Histogram::from_base64(&self.0).expect("the text was checked when it came in")
+        Histogram::from_base64(&self.0).expect("validated on construction")
     }
 
     /// Returns the encoded form: V2, deflated, base64.
@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_histograms_are_taken() {
+    fn rejects_invalid_encodings() {
         let mut histogram = Histogram::default();
         histogram.record_n(4_210_000, 100);
         let packed = PackedHistogram::from(&histogram);

@@ -24,7 +24,7 @@ pub fn to_text(record: &BenchRecord) -> String {
         out += &format!("{OVERLOADED_MARK} {OVERLOADED_NOTE}\n");
     }
     if rows.iter().any(|row| row.load.groups.len() > 1) {
-        out += "end to end: of the slowest group\n";
+        out += "end to end: shows the slowest group\n";
     }
     out
 }
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn text_from_outside_does_not_steer_the_terminal() {
+    fn control_characters_are_replaced() {
         assert_eq!(plain(" a\u{1b}[31m\nb "), "a\u{fffd}[31m b");
     }
 }

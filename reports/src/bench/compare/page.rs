@@ -5,7 +5,7 @@ use super::{ComparedFigure, ComparedLoad, Comparison, Difference, Judgement, let
 use crate::bench::charts::quantile_curves;
 use crate::bench::figures::{NONE, OVERLOADED_MARK, OVERLOADED_NOTE};
 use crate::bench::page::{head, notes, unbroken};
-use crate::chart::{Ink, Look};
+use crate::chart::{CurveStyle, Ink};
 use crate::markup::esc;
 
 /// Colours of the first four sides; further sides appear only in tables.
@@ -59,7 +59,7 @@ fn table(load: &ComparedLoad) -> String {
     out += "</tbody>\n</table>\n</div>\n";
     let curves = INKS.iter().zip(&load.produce_ns).enumerate();
     let name = |side: usize| letter(side) + if load.overloaded[side] { " (overloaded)" } else { "" };
-    let curves = curves.map(|(i, (ink, points))| (*ink, Look::Line(2), name(i), points.clone()));
+    let curves = curves.map(|(i, (ink, points))| (*ink, CurveStyle::Line(2), name(i), points.clone()));
     out + &quantile_curves(&curves.collect::<Vec<_>>())
 }
 
@@ -77,7 +77,7 @@ fn settings(comparison: &Comparison) -> String {
     if comparison.settings.is_empty() {
         return out + "<p class=\"none\">None.</p>\n</section>\n";
     }
-    out += "<div class=\"scroll\">\n<table>\n<thead><tr><th class=\"text\">of</th><th class=\"text\">setting</th>";
+    out += "<div class=\"scroll\">\n<table>\n<thead><tr><th class=\"text\">applies to</th><th class=\"text\">setting</th>";
     (0..comparison.sides.len()).for_each(|side| out += &format!("<th class=\"text\">{}</th>", letter(side)));
     out += "</tr></thead>\n<tbody>\n";
     for setting in &comparison.settings {
