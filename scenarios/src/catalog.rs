@@ -1,11 +1,11 @@
-//! The scenarios that are built into the binary.
+//! The built-in scenarios, embedded in the binary.
 
 use crate::check::ScenarioError;
 use crate::model::Scenario;
 
 macro_rules! catalog {
     ($($name:literal,)*) => {
-        /// Every scenario: its name and its file's text.
+        /// The name and TOML source of every built-in scenario.
         pub const FILES: &[(&str, &str)] = &[
             $(($name, include_str!(concat!("../catalog/", $name, ".toml"))),)*
         ];
@@ -67,16 +67,16 @@ catalog! {
     "compaction-of-transactions",
 }
 
-/// The scenario of that name; `None` if there is none.
+/// Loads a built-in scenario, or returns `None` if the name is unknown.
 ///
 /// # Errors
-/// None for a catalog that passes its tests.
+/// Only if the embedded file is invalid, which the tests rule out.
 pub fn load(name: &str) -> Option<Result<Scenario, ScenarioError>> {
     let (name, text) = FILES.iter().find(|(n, _)| *n == name)?;
     Some(Scenario::from_toml(&format!("catalog/{name}.toml"), text))
 }
 
-/// The name that is nearest to one that does not exist, if one is near.
+/// Suggests the closest scenario name for a misspelled one.
 pub fn nearest(name: &str) -> Option<&'static str> {
     trial_node::nearest(name, FILES.iter().map(|(n, _)| *n))
 }

@@ -1,4 +1,4 @@
-//! Reading a scenario file, with errors that name the place and the fix.
+//! Parses and validates scenario files. Errors give the line and suggest a fix.
 
 use std::collections::BTreeMap;
 
@@ -14,19 +14,19 @@ use crate::model::{Scenario, Which};
 use crate::plan::{Numbers, client_workload};
 use crate::text::{self, meant};
 
-/// A scenario file that makes no sense.
+/// An error in a scenario file.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{file}:{line}: {what}")]
 pub struct ScenarioError {
-    /// The file, as the user named it.
+    /// The path as the user typed it.
     pub file: String,
-    /// The line, from 1.
+    /// The 1-based line number.
     pub line: usize,
-    /// What is wrong, and what would be right.
+    /// The problem and how to fix it.
     pub what: String,
 }
 
-/// A complaint with the place: an offset into the text from where `needle` is looked for ([`text::place`]).
+/// A validation error, located by searching the source for `needle` from offset `from` ([`text::place`]).
 struct Complaint {
     from: usize,
     needle: String,
@@ -34,10 +34,10 @@ struct Complaint {
 }
 
 impl Scenario {
-    /// Reads and checks a scenario file; `file` is its name, for errors.
+    /// Parses and validates a scenario. `file` is only used in error messages.
     ///
     /// # Errors
-    /// [`ScenarioError`] with the first thing that is wrong.
+    /// [`ScenarioError`] for the first problem found.
     pub fn from_toml(file: &str, text: &str) -> Result<Scenario, ScenarioError> {
         let scenario = Scenario::to_serve(file, text)?;
         if scenario.topics.is_empty() {
@@ -51,10 +51,11 @@ impl Scenario {
         Ok(scenario)
     }
 
-    /// Reads and checks a scenario file that is to be served: it need not have topics, as clients make their own.
+    /// Parses and validates a scenario for `trial serve`. Topics are optional because clients create their
+    /// own.
     ///
     /// # Errors
-    /// [`ScenarioError`] with the first thing that is wrong.
+    /// [`ScenarioError`] for the first problem found.
     pub fn to_serve(file: &str, text: &str) -> Result<Scenario, ScenarioError> {
         let at = |offset: usize, what: String| ScenarioError {
             file: file.to_owned(),
@@ -63,7 +64,7 @@ impl Scenario {
         };
         let mut scenario = text::parse(text).map_err(|(offset, what)| at(offset, what))?;
         let variants = scenario.variants.all();
-        // The default comes last, and stays.
+        // Check the default variant last so that it stays selected.
         for variant in variants.into_iter().rev() {
             scenario.variant = variant;
             scenario.check().map_err(|c| at(text::place(text, c.from, &c.needle), c.what))?;
@@ -71,7 +72,7 @@ impl Scenario {
         Ok(scenario)
     }
 
-    /// The faults as a plan.
+    /// Builds the fault plan.
     pub fn plan(&self) -> FaultPlan {
         FaultPlan { entries: self.faults.iter().map(|f| f.get_ref().clone()).collect() }
     }
@@ -213,7 +214,7 @@ impl Scenario {
             if let Some((needle, what)) = self.wrong_user(workload) {
                 return complain(needle, what);
             }
-            // As one client process would be told it, for its own checks.
+            // Build one client's config so that the client's own validation runs too.
             let corpus = Corpus::new(vec![bytes::Bytes::from_static(b"x")]);
             let told = client_workload(self, index, 0, Numbers::default(), &corpus);
             match told.map(|told| told.check()) {
@@ -234,7 +235,8 @@ impl Scenario {
         Ok(())
     }
 
-    /// A config of a group's members that something else in the file decides, with what that is.
+    /// Finds a consumer config that conflicts with another setting in the file. Returns its key and the
+    /// error.
     fn chosen_elsewhere(&self, workload: &Workload) -> Option<(&'static str, String)> {
         let config = workload.consumer().filter(|consumer| consumer.group.is_some())?.config;
         if config.contains_key("group.id") {
@@ -289,7 +291,7 @@ impl Scenario {
         Ok(())
     }
 
-    /// Who and what its faults can name.
+    /// Returns the names that this scenario's faults may refer to.
     pub fn names(&self) -> Names {
         let mut hosts = crate::plan::host_names(self);
         hosts.push(crate::plan::OUTSIDE.to_owned());
@@ -350,28 +352,28 @@ impl Scenario {
     }
 }
 
-/// Why no disk of a scenario can be slow.
+/// Error message for a `slow_disk` fault in a scenario without disk costs.
 pub const NO_SLOW_DISK: &str = "the disks cost no time, so none can be slow: give [machine] an fsync, disk or \
                                        page_cache, as in fsync = \"1ms\"";
 
-/// Who and what a fault can name.
+/// The names that a fault may refer to.
 pub struct Names {
-    /// Hosts; the brokers come first.
+    /// Host names, brokers first.
     pub hosts: Vec<String>,
-    /// How many brokers there are.
+    /// The number of brokers.
     pub brokers: u32,
-    /// Topics, and how many partitions each has.
+    /// Partition count by topic.
     pub topics: BTreeMap<String, u32>,
-    /// `None` where a group may have any name.
+    /// Group ids, or `None` to allow any.
     pub groups: Option<Vec<String>>,
-    /// `None` where any is possible.
+    /// Transactional ids, or `None` to allow any.
     pub transactional_ids: Option<Vec<String>>,
-    /// The folders of a broker's disk that are log directories; none if all of the disk is one.
+    /// A broker's log directories. Empty if the whole disk is a single log directory.
     pub log_dirs: Vec<String>,
 }
 
 impl Names {
-    /// The first thing that a fault names and that is not there: its name, and what to say.
+    /// Returns the first unknown name in a fault, with an error message.
     pub fn misnomer(&self, fault: &Fault) -> Option<(String, String)> {
         let mut wrong = None;
         fault.for_each_target(&mut |target| {
@@ -383,7 +385,7 @@ impl Names {
             Fault::TransferLeadership(Leadership::Partition(tp)) => {
                 wrong.or_else(|| self.unknown_partition(tp))
             }
-            // Brokers have partitions of internal topics, too.
+            // Internal topics are valid targets even though the scenario does not list them.
             Fault::Disk { part: DiskPart::Partition(tp), .. } if !tp.topic.starts_with("__") => {
                 wrong.or_else(|| self.unknown_partition(tp))
             }
@@ -392,7 +394,7 @@ impl Names {
         }
     }
 
-    /// The first host of a disk's fault that has none: its name, and what to say.
+    /// Returns the first target of a disk fault that has no disk, with an error message.
     pub fn without_disk(&self, fault: &Fault) -> Option<(String, String)> {
         if !matches!(fault, Fault::SlowDisk { .. } | Fault::FsyncStall(_) | Fault::Disk { .. }) {
             return None;
@@ -439,7 +441,7 @@ impl Names {
         }
     }
 
-    /// Why there is no such partition, if there is none: its name, and what to say.
+    /// Returns the partition's name and an error message if the partition does not exist.
     pub fn unknown_partition(&self, tp: &TopicPartition) -> Option<(String, String)> {
         let (needle, name) = (tp.to_string(), tp.topic.as_str());
         if let Some(what) = unknown_topic(name, || self.topics.keys().map(String::as_str)) {
@@ -466,14 +468,14 @@ impl Names {
     }
 }
 
-/// The folders that the config `log.dirs` names.
+/// Returns the directories listed in `log.dirs`.
 pub fn log_dirs(config: &BTreeMap<String, Value>) -> Vec<String> {
     let text = config.get("log.dirs").map(Value::text).unwrap_or_default();
     let folders = text.split(',').filter_map(|dir| dir.trim().strip_prefix('/'));
     folders.filter(|name| !name.is_empty()).map(str::to_owned).collect()
 }
 
-/// What is wrong with a fault that comes more often than a schedule can hold: every repetition is an entry of it.
+/// Returns an error message if a fault repeats too often. Each repetition takes one schedule entry.
 pub fn too_often(repeats: Repeats) -> Option<String> {
     let Repeats { times, .. } = repeats;
     (times > 1_000_000).then(|| format!("times = {times}: 1 to 1000000"))
@@ -487,7 +489,8 @@ pub(crate) fn unknown_topic<'a, I: Iterator<Item = &'a str>>(
         .then(|| format!("there is no topic {name:?}{}", meant(nearest(name, names()))))
 }
 
-/// What is wrong with a config of brokers or topics, if anything is. One that nothing obeys is refused, though Kafka may have it.
+/// Returns an error message for an invalid broker or topic config. Kafka configs that Trial does not
+/// implement are rejected too.
 pub(crate) fn wrong_config(table: &'static [ConfigDef], name: &str, value: &str) -> Option<String> {
     let error = ConfigDef::find(table, name).and_then(|def| def.validate(value)).err()?;
     let ConfigError::Unknown { nearest, .. } = error else { return Some(error.to_string()) };
@@ -499,7 +502,7 @@ fn is_name(name: &str) -> bool {
     !name.is_empty() && name.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-')
 }
 
-/// Kafka's rule, and none of the names that belong to the cluster itself.
+/// Applies Kafka's naming rule and also rejects names reserved for internal topics.
 fn is_topic_name(name: &str) -> bool {
     let legal = |b: u8| b.is_ascii_alphanumeric() || matches!(b, b'.' | b'-' | b'_');
     (1..=249).contains(&name.len())
@@ -539,7 +542,7 @@ checkers = ["lost-write"]
 reached = ["leader-elected"]
 "#;
 
-    /// The error when `from` is replaced by `to` in a good scenario.
+    /// Replaces `from` with `to` in a valid scenario and checks the resulting error.
     fn refused(from: &str, to: &str, expected: Expect) {
         assert!(GOOD.contains(from), "{from}");
         let error = Scenario::from_toml("s.toml", &GOOD.replace(from, to)).expect_err("it is wrong");

@@ -1,4 +1,4 @@
-//! Whether the workloads of a scenario fit each other and their cluster.
+//! Checks that a scenario's workloads are consistent with each other and with the cluster.
 
 use std::collections::BTreeMap;
 
@@ -10,18 +10,18 @@ use trial_node::config::Value;
 use crate::model::Scenario;
 use crate::variant::GroupProtocol;
 
-/// The most records or transactions that one workload may have planned: more than any run could hold.
+/// Limit on the records or transactions one workload may schedule. No run could hold this many.
 const MOST_PLANNED: u128 = 100_000_000;
-/// `transaction.timeout.ms` of producers that are told nothing else.
+/// The producer's default `transaction.timeout.ms`.
 const TRANSACTION_TIMEOUT_MS: u64 = 60_000;
-/// `session.timeout.ms` of consumers that are told nothing else.
+/// The consumer's default `session.timeout.ms`.
 const SESSION_TIMEOUT_MS: u64 = 45_000;
 
 fn misfit(needle: &'static str, what: String) -> Option<Misfit> {
     Some(Misfit { needle, what })
 }
 
-/// Where a config is, if the workload gives it.
+/// Returns the text an error should point at: the key if the workload sets it, otherwise nothing.
 fn place(config: &BTreeMap<String, Value>, key: &'static str) -> &'static str {
     if config.contains_key(key) { key } else { "" }
 }
@@ -30,12 +30,10 @@ fn number(config: &BTreeMap<String, Value>, key: &str) -> Option<u64> {
     config.get(key)?.text().parse().ok()
 }
 
-/// The group that a workload's clients are members of.
 fn group(workload: &Workload) -> Option<&str> {
     workload.consumer()?.group
 }
 
-/// The transactional ids of a workload's clients.
 fn transactional_ids(workload: &Workload) -> impl Iterator<Item = String> {
     let prefix = workload.producer().and_then(|producer| producer.transactional_id_prefix());
     let clients = workload.clients();
@@ -43,17 +41,17 @@ fn transactional_ids(workload: &Workload) -> impl Iterator<Item = String> {
 }
 
 impl Scenario {
-    /// The groups that there are.
+    /// The group ids of all workloads.
     pub(crate) fn groups(&self) -> impl Iterator<Item = &str> {
         self.workloads.iter().filter_map(|workload| group(workload.get_ref()))
     }
 
-    /// The transactional ids that there are.
+    /// The transactional ids of all workloads.
     pub(crate) fn transactional_ids(&self) -> impl Iterator<Item = String> {
         self.workloads.iter().flat_map(|workload| transactional_ids(workload.get_ref()))
     }
 
-    /// What is wrong with a workload beside those before it, or in this cluster.
+    /// Checks a workload against the cluster and the workloads before it.
     pub(crate) fn misfit(&self, index: usize) -> Option<Misfit> {
         let workload = self.workloads[index].get_ref();
         let before = || self.workloads[..index].iter().map(|workload| workload.get_ref());
@@ -63,18 +61,18 @@ impl Scenario {
             .or_else(|| self.beyond_limits(workload))
     }
 
-    /// How far simulated time will go at least.
+    /// The earliest simulated time at which the run can end.
     pub fn planned_end(&self) -> Time {
         (Time::ZERO + self.duration).max(self.plan().last_heal())
     }
 
-    /// How many records and transactions the workloads with a rate will begin.
+    /// The total number of records and transactions that rate-driven workloads will start.
     pub fn planned_load(&self) -> u128 {
         let planned = self.workloads.iter().filter_map(|workload| self.planned(workload.get_ref()));
         planned.map(|(planned, _)| planned).sum()
     }
 
-    /// How many records or transactions a workload will begin, and the rate that it says.
+    /// Returns the number of records or transactions a workload will start, and its rate as written.
     fn planned<'a>(&self, workload: &'a Workload) -> Option<(u128, &'a str)> {
         let text = workload.rate()?;
         let rate: Rate = text.parse().ok()?;
@@ -140,21 +138,21 @@ impl Scenario {
         misfit(place(config, TIMEOUT), what)
     }
 
-    /// Whether members that are told this use the classic protocol in this variant.
+    /// Returns true if consumers with this config can use the classic protocol in the selected variant.
     fn may_be_classic(&self, config: &BTreeMap<String, Value>) -> bool {
         let chosen = config.get("group.protocol").map(Value::text);
         let of_variant = self.variant.group_protocol != Some(GroupProtocol::Consumer);
         chosen.map_or(of_variant, |name| name == GroupProtocol::Classic.name())
     }
 
-    /// The effective value of a broker's config.
+    /// The effective value of a numeric broker config.
     fn limit(&self, key: &str) -> u64 {
         let default = ConfigDef::find(BROKER_CONFIGS, key).ok().and_then(|def| def.default.parse().ok());
         number(&self.cluster.config, key).or(default).expect("it is a number with a default")
     }
 }
 
-/// Names that must be a workload's own.
+/// Rejects a pipeline group or transactional id that another workload also uses.
 fn same_names<'a>(workload: &Workload, before: impl Iterator<Item = &'a Workload> + Clone) -> Option<Misfit> {
     let is_pipeline = |workload: &Workload| workload.pipeline().is_some();
     if let Some(own) = group(workload) {

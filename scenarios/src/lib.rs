@@ -1,9 +1,9 @@
-//! Scenario files: what a run is made of. Nothing here runs.
+//! The scenario file format and the built-in catalog. The `trial_runner` crate runs scenarios.
 //!
-//! - [`Scenario`]: a scenario file, read and checked ([`Scenario::from_toml`]);
-//! - [`catalog`]: the scenarios that are built into the binary;
-//! - [`corpus`]: the texts that records are cut from;
-//! - [`plan`]: the hosts that a scenario names, and what its clients are told.
+//! - [`Scenario`]: a parsed and validated scenario file ([`Scenario::from_toml`]).
+//! - [`catalog`]: the built-in scenarios.
+//! - [`corpus`]: record payloads.
+//! - [`plan`]: host names and client configs derived from a scenario.
 
 mod check;
 mod consistency;
@@ -29,5 +29,5 @@ pub use trial_metadata::config::{BROKER_CONFIGS, TOPIC_CONFIGS};
 pub use trial_node::config::{Value, properties};
 pub use variant::{GroupProtocol, NoSuchVariant, Variant, Variants};
 
-/// A scenario file with three brokers and nothing else: no topics, no load, no faults. For [`Scenario::to_serve`].
+/// A scenario with three brokers and no topics, load or faults. Parse it with [`Scenario::to_serve`].
 pub const BARE: &str = include_str!("../serve.toml");

@@ -1,4 +1,4 @@
-//! A scenario file, field by field.
+//! The types that a scenario file deserializes into.
 
 use std::collections::BTreeMap;
 
@@ -14,55 +14,55 @@ use crate::operate::AdminEntry;
 use crate::security::AclEntry;
 use crate::variant::{Variant, Variants};
 
-/// A scenario: a cluster, its topics, the load on it, what goes wrong, and what is expected.
+/// A cluster with its topics, workloads, faults and expected results.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Scenario {
-    /// Its name; the catalog's file is called the same.
+    /// The scenario's name. In the catalog, it matches the file name.
     pub name: String,
-    /// What it is about, in one sentence.
+    /// A one-sentence description.
     pub about: String,
-    /// How long producers make records, in simulated time from the start of the run. Then the run drains: it goes on until
-    /// everything has recovered and been read, or `settle` is over.
+    /// The simulated time at which producers stop, counted from the start of the run. The run then drains
+    /// until the cluster has recovered and all records are read, or `settle` expires.
     #[serde(with = "quantity::span")]
     pub duration: Span,
-    /// When load begins. Before that the cluster forms and topics are made. 5 s unless said otherwise.
+    /// Time for the cluster to form and create topics before the load starts. Defaults to 5 s.
     #[serde(default = "five_seconds", with = "quantity::span")]
     pub warmup: Span,
-    /// How long the cluster may take to recover after `duration` and the last fault. 180 s unless said otherwise: longer than
-    /// the `delivery.timeout.ms` of producers (120 s), after which the last doubtful record is given up.
+    /// Time allowed for recovery after `duration` and the last fault. Defaults to 180 s, which outlasts
+    /// `delivery.timeout.ms` (120 s), when producers give up on the last in-doubt record.
     #[serde(default = "three_minutes", with = "quantity::span")]
     pub settle: Span,
     /// The brokers.
     pub cluster: Cluster,
-    /// What the brokers' machines cost. Nothing unless said otherwise.
+    /// CPU, disk and NIC costs of the brokers' machines. Zero by default.
     #[serde(default)]
     pub machine: Machine,
     /// The network between all hosts.
     #[serde(default)]
     pub network: Network,
-    /// The topics that are made before load begins.
+    /// Topics to create before the load starts.
     #[serde(rename = "topic")]
     pub topics: Vec<Spanned<Topic>>,
-    /// What users may do, if the cluster has an authorizer.
+    /// Initial ACLs. Requires an authorizer.
     #[serde(rename = "acl", default)]
     pub acls: Vec<Spanned<AclEntry>>,
-    /// The load.
+    /// The client workloads.
     #[serde(rename = "workload", default)]
     pub workloads: Vec<Spanned<Workload>>,
-    /// What goes wrong.
+    /// Faults to inject.
     #[serde(rename = "fault", default)]
     pub faults: Vec<Spanned<FaultEntry>>,
-    /// What an operator asks the cluster for.
+    /// Scheduled admin operations.
     #[serde(default)]
     pub admin: Vec<Spanned<AdminEntry>>,
-    /// In which variants it can be run; one without a choice unless said otherwise.
+    /// Protocol variants the scenario can run in. By default there is only one.
     #[serde(default)]
     pub variants: Variants,
-    /// The variant to run: the first of [`Scenario::variants`] unless [`Scenario::choose`] says otherwise.
+    /// The selected variant: the first of [`Scenario::variants`] until [`Scenario::choose`] changes it.
     #[serde(skip)]
     pub(crate) variant: Variant,
-    /// What is expected. All checkers, and nothing else, unless said otherwise.
+    /// Expected results. By default, all checkers must pass.
     #[serde(default)]
     pub expect: Expect,
 }
@@ -71,55 +71,55 @@ pub struct Scenario {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Cluster {
-    /// How many, each a broker and a controller: hosts `broker-1` and so on. 1 to 99.
+    /// The number of nodes, 1 to 99. Each is both broker and controller; hosts are named `broker-1` and up.
     pub nodes: u32,
-    /// Broker configs, as Kafka names them.
+    /// Broker configs, by their Kafka names.
     #[serde(default)]
     pub config: BTreeMap<String, Value>,
-    /// Who may log in, with their passwords. Each can use every mechanism in `sasl.enabled.mechanisms`.
+    /// SASL user names and passwords. Each user can use any mechanism in `sasl.enabled.mechanisms`.
     #[serde(default)]
     pub users: BTreeMap<String, String>,
-    /// `broker.rack` of each broker, in order. None has one unless said otherwise.
+    /// Each broker's `broker.rack`, in order. Unset by default.
     #[serde(default)]
     pub racks: Vec<String>,
-    /// The levels of features that the cluster starts at, as Kafka names them.
+    /// Initial feature levels, by their Kafka names.
     #[serde(default)]
     pub features: BTreeMap<String, i16>,
 }
 
-/// What the machines of the brokers cost. What is left out costs nothing.
+/// The cost model of a broker's machine. Omitted costs are zero.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Machine {
-    /// How long an fsync takes, whatever it moves.
+    /// Fixed latency of each fsync, regardless of size.
     #[serde(default, with = "quantity::span::option")]
     pub fsync: Option<Span>,
-    /// Bytes per second that the device writes; an fsync waits for what it has to move.
+    /// Device write bandwidth in bytes per second. An fsync waits until its data is written.
     #[serde(default, with = "quantity::bandwidth::option")]
     pub disk: Option<u64>,
-    /// Bytes per second into the page cache.
+    /// Page cache write bandwidth in bytes per second.
     #[serde(default, with = "quantity::bandwidth::option")]
     pub page_cache: Option<u64>,
-    /// Processor time for each message that a broker takes in or sends.
+    /// CPU time for each message a broker sends or receives.
     #[serde(default, with = "quantity::span::option")]
     pub cpu_per_message: Option<Span>,
-    /// Bytes per second through the network card, in each direction.
+    /// NIC bandwidth in bytes per second, in each direction.
     #[serde(default, with = "quantity::bandwidth::option")]
     pub nic: Option<u64>,
 }
 
 impl Machine {
-    /// Whether nothing costs anything.
+    /// Returns true if all costs are zero.
     pub fn is_free(&self) -> bool {
         self.profile() == MachineProfile::default()
     }
 
-    /// Whether the disk costs something.
+    /// Returns true if disk operations take time.
     pub fn has_disk(&self) -> bool {
         self.profile().disk != DiskProfile::default()
     }
 
-    /// The same in the world's terms.
+    /// Converts to the simulator's machine profile.
     pub fn profile(&self) -> MachineProfile {
         let nic = self.nic.unwrap_or(0);
         let cpu = self.cpu_per_message.unwrap_or(Span::ZERO);
@@ -141,13 +141,13 @@ impl Machine {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Network {
-    /// How long every message travels. 100 µs unless said otherwise.
+    /// One-way latency of every message. Defaults to 100 µs.
     #[serde(default = "hundred_micros", with = "quantity::span")]
     pub latency: Span,
-    /// Up to how much longer than that it may take, all alike. None unless said otherwise.
+    /// Maximum extra latency, uniformly distributed. Defaults to zero.
     #[serde(default, with = "quantity::span")]
     pub jitter: Span,
-    /// Bytes per second of each link. Unlimited unless said otherwise.
+    /// Bandwidth of each link in bytes per second. Unlimited by default.
     #[serde(default, with = "quantity::bandwidth::option")]
     pub bandwidth: Option<u64>,
 }
@@ -156,69 +156,69 @@ pub struct Network {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Topic {
-    /// Its name.
+    /// The topic name.
     pub name: String,
-    /// How many partitions, 1 and up.
+    /// The number of partitions, at least 1.
     pub partitions: u32,
-    /// How many replicas each, 1 to the number of brokers.
+    /// Replicas per partition, from 1 to the number of brokers.
     pub replication_factor: u32,
-    /// The brokers that have each partition, by name, the one that should lead first. The controller chooses unless said
-    /// otherwise.
+    /// Each partition's replicas by broker name, preferred leader first. By default the controller assigns
+    /// them.
     #[serde(default)]
     pub assignments: Vec<Vec<String>>,
-    /// Topic configs, as Kafka names them.
+    /// Topic configs, by their Kafka names.
     #[serde(default)]
     pub config: BTreeMap<String, Value>,
 }
 
-/// What a scenario expects.
+/// The conditions a run must meet to pass.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Expect {
     /// `"all"`, or the names of the properties to check.
     #[serde(default)]
     pub checkers: Which,
-    /// Properties that this scenario violates, honestly: each of them must be violated, and no other.
+    /// Properties this scenario is meant to violate. All of them must be violated, and no others.
     #[serde(default)]
     pub violations: Vec<String>,
-    /// Kinds of trace event that must happen after load begins.
+    /// Trace event kinds that must occur after the load starts.
     #[serde(default)]
     pub reached: Vec<String>,
-    /// What pipelines must have done, by group.
+    /// Expected pipeline results, by group.
     #[serde(default)]
     pub pipelines: Vec<ExpectedPipeline>,
-    /// At least so many records must be acknowledged.
+    /// The minimum number of acknowledged records.
     pub acked_min: Option<u64>,
-    /// At least so many records must fail with these errors, as Kafka names them.
+    /// The minimum number of failed records, by Kafka error name.
     #[serde(default)]
     pub failed_min: BTreeMap<String, u64>,
-    /// At most so many acknowledged records may be lost, whatever `acks` promises.
+    /// The maximum number of acknowledged records that may be lost, regardless of `acks`.
     pub lost_max: Option<u64>,
-    /// The 99th percentile of produce latency, in ms of simulated time, must not be above.
+    /// Upper limit on p99 produce latency, in simulated milliseconds.
     pub p99_ms_max: Option<u64>,
 }
 
-/// What a pipeline must have done.
+/// Expected results for one pipeline.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ExpectedPipeline {
-    /// Its `group.id`.
+    /// The pipeline's `group.id`.
     pub group: String,
-    /// At least so many records written; 1 unless said otherwise, and for every pipeline that is not named here.
+    /// The minimum number of records written. Defaults to 1, including for pipelines not listed here.
     pub outputs_min: Option<u64>,
-    /// At least so many records lost.
+    /// The minimum number of records lost.
     pub lost_min: Option<u64>,
-    /// At least so many records written more than once.
+    /// The minimum number of records written more than once.
     pub duplicated_min: Option<u64>,
 }
 
-/// All, or some by name.
+/// The checkers to run.
 #[derive(Clone, Debug, Default)]
 pub enum Which {
-    /// All.
+    /// Every checker.
     #[default]
     All,
-    /// These.
+    /// Only the named checkers.
     Named(Vec<String>),
 }
 

@@ -1,4 +1,4 @@
-//! What an operator asks the cluster for: elections, reassignments, other configs.
+//! Scheduled admin operations: leader elections, reassignments, and config and quota changes.
 
 use std::collections::BTreeMap;
 
@@ -16,39 +16,39 @@ use crate::model::Scenario;
 use crate::plan::broker_names;
 use crate::text::meant;
 
-/// What stands for all clients that have no quota of their own, as in Kafka's tools.
+/// The client id that stands for the default quota, as in Kafka's tools.
 const DEFAULT_CLIENT: &str = "<default>";
 
-/// What an operator asks for at one instant, with Kafka's own requests.
+/// Admin operations to send at a given time through Kafka's admin API.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AdminEntry {
-    /// When, from the start of the run.
+    /// Time since the start of the run.
     #[serde(with = "quantity::span")]
     pub at: Span,
-    /// Partitions that move (KIP-455): to which brokers, the one that should lead first.
+    /// Partitions to reassign (KIP-455) and their target brokers, preferred leader first.
     #[serde(default)]
     pub reassign: BTreeMap<String, Vec<String>>,
-    /// Partitions that shall stay where they were before the reassignment that is under way.
+    /// Partitions whose ongoing reassignment should be cancelled.
     #[serde(default)]
     pub cancel_reassignment: Vec<String>,
-    /// Configs of all brokers, as Kafka names them.
+    /// Cluster-wide broker configs, by their Kafka names.
     #[serde(default)]
     pub broker_config: BTreeMap<String, Value>,
-    /// Configs of topics, as Kafka names them.
+    /// Configs for each topic, by their Kafka names.
     #[serde(default)]
     pub topic_config: BTreeMap<String, BTreeMap<String, Value>>,
-    /// Quotas of clients, as Kafka names them: what a client id may use a second. `<default>` stands for all clients that have
-    /// none of their own; 0 takes the quota away.
+    /// Per-second quotas for each client id, by their Kafka names. `<default>` applies to clients without
+    /// their own quota, and 0 removes a quota.
     #[serde(default)]
     pub client_quota: BTreeMap<String, BTreeMap<String, u32>>,
 }
 
-/// What is wrong with an entry: where in its text, and what.
+/// A validation error: the source text to point at, and the message.
 pub(crate) type Wrong = (String, String);
 
 impl AdminEntry {
-    /// What is wrong with it, if anything is.
+    /// Returns the entry's first validation error.
     pub(crate) fn misfit(&self, scenario: &Scenario) -> Option<Wrong> {
         if self.at >= scenario.duration {
             let what = format!("it comes at {}, when load is over (duration {})", self.at, scenario.duration);
@@ -84,7 +84,7 @@ impl AdminEntry {
             })
     }
 
-    /// As the admin client is asked.
+    /// Converts the entry to admin client calls.
     fn calls(&self, brokers: &[String]) -> Vec<AdminCall> {
         let mut calls = Vec::new();
         let moves = self.reassign.iter().map(|(name, target)| (name, Some(node_ids(brokers, target))));
@@ -121,14 +121,14 @@ impl AdminEntry {
     }
 }
 
-/// The ids of brokers by their names.
+/// Maps broker names to node ids.
 pub fn node_ids(brokers: &[String], names: &[String]) -> Vec<NodeId> {
     let id =
         |name: &String| brokers.iter().zip(1..).find(|(broker, _)| *broker == name).map(|(_, id)| NodeId(id));
     names.iter().filter_map(id).collect()
 }
 
-/// What is wrong with a list of replicas, if anything is.
+/// Validates a replica list.
 pub(crate) fn wrong_replicas(brokers: &[String], names: &[String]) -> Option<Wrong> {
     for (i, name) in names.iter().enumerate() {
         if !brokers.contains(name) {
@@ -149,7 +149,7 @@ fn unknown_partition(scenario: &Scenario, name: &str) -> Option<Wrong> {
     }
 }
 
-/// What is wrong with a quota of this name. A scenario sets only those that are enforced.
+/// Validates a quota name. Scenarios may only set quotas that are enforced.
 fn wrong_quota(key: &str) -> Option<String> {
     match QuotaKey::named(key) {
         Ok(QuotaKey::RequestPercentage) => {
@@ -178,8 +178,8 @@ fn changes(config: &BTreeMap<String, Value>) -> Vec<AlterConfig> {
     properties(config).into_iter().map(change).collect()
 }
 
-/// Everything that the operator asks for, and when: the entries of the scenario, and the preferred-leader elections of its
-/// fault plan, those of one instant together.
+/// Returns the operator's admin calls and their times: the `[[admin]]` entries plus the fault plan's
+/// preferred leader elections. Simultaneous elections share one call.
 pub fn calls(scenario: &Scenario) -> Vec<(Time, AdminCall)> {
     let plan = scenario.plan();
     let mut elections: BTreeMap<Time, Vec<TopicPartition>> = BTreeMap::new();
@@ -199,8 +199,8 @@ pub fn calls(scenario: &Scenario) -> Vec<(Time, AdminCall)> {
     calls
 }
 
-/// Where the operator has moved partitions to by the end of the run: all replicas that each may have. That is more than one
-/// possibility where a reassignment was taken back, in time or too late.
+/// Returns the acceptable final replica lists of each reassigned partition. A cancelled reassignment allows
+/// several, because the cancellation may arrive too late.
 pub fn assignments(scenario: &Scenario) -> BTreeMap<TopicPartition, Vec<Vec<NodeId>>> {
     let brokers = broker_names(scenario);
     let mut placed: BTreeMap<TopicPartition, Placed> = BTreeMap::new();
@@ -227,7 +227,7 @@ pub fn assignments(scenario: &Scenario) -> BTreeMap<TopicPartition, Vec<Vec<Node
             let tp = tp(name);
             match placed.get_mut(&tp).filter(|placed| !placed.before.is_empty()) {
                 Some(placed) => placed.now.append(&mut placed.before),
-                // Nobody knows where it was.
+                // The original assignment is unknown.
                 None => drop(placed.remove(&tp)),
             }
         }
@@ -236,13 +236,13 @@ pub fn assignments(scenario: &Scenario) -> BTreeMap<TopicPartition, Vec<Vec<Node
     moved.map(|(tp, placed)| (tp, placed.now)).collect()
 }
 
-/// What is known of where a partition is.
+/// The possible replica lists of a partition.
 #[derive(Default)]
 struct Placed {
     now: Vec<Vec<NodeId>>,
-    /// Where it goes back to if the reassignment is taken back.
+    /// The lists to revert to if the reassignment is cancelled.
     before: Vec<Vec<NodeId>>,
-    /// Whether the operator has anything to do with it.
+    /// True if the operator reassigned the partition.
     moved: bool,
 }
 
@@ -292,7 +292,7 @@ mod tests {
         let cancelled = format!("{moved}\n[[admin]]\nat = \"30s\"\ncancel_reassignment = [\"orders-1\"]");
         let expected = [
             ("orders-0".to_owned(), vec![vec![4, 1]]),
-            // In time or too late.
+            // The cancellation may arrive too late.
             ("orders-1".to_owned(), vec![vec![4, 3], vec![2, 1]]),
         ];
         assert_eq!(placed(&cancelled), expected);

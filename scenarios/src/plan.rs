@@ -1,4 +1,4 @@
-//! Who takes part in a scenario: the names of its hosts, and what its client processes are told.
+//! Derives host names and client configs from a scenario.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,17 +13,17 @@ use crate::model::Scenario;
 
 pub use trial_client::topic_name;
 
-/// The name of the host that clients from outside share.
+/// The name of the host shared by all external clients.
 pub const OUTSIDE: &str = "outside";
-/// The cluster's id: the same in every run, as runs have one cluster.
+/// The cluster id. It can be a constant because a run has only one cluster.
 pub const CLUSTER_ID: &str = "trial-cluster-000000001";
 
-/// The broker hosts' names in order; broker `i` has node id `i + 1`.
+/// Returns the broker host names in order. Broker `i` has node id `i + 1`.
 pub fn broker_names(scenario: &Scenario) -> Vec<String> {
     (1..=scenario.cluster.nodes).map(|i| format!("broker-{i}")).collect()
 }
 
-/// The names of all hosts that faults can name: brokers, then clients.
+/// Returns the hosts that faults can target: brokers, then clients.
 pub fn host_names(scenario: &Scenario) -> Vec<String> {
     let mut names = broker_names(scenario);
     let mut counts = BTreeMap::new();
@@ -35,27 +35,27 @@ pub fn host_names(scenario: &Scenario) -> Vec<String> {
     names
 }
 
-/// Where clients find the brokers, in order.
+/// Returns the brokers' client endpoints, in order.
 pub fn bootstrap(scenario: &Scenario) -> Vec<Endpoint> {
     endpoints(scenario, BrokerConfig::client_port(&properties(&scenario.cluster.config)))
 }
 
-/// Every broker at this port.
+/// Returns every broker's endpoint on `port`.
 pub fn endpoints(scenario: &Scenario, port: u16) -> Vec<Endpoint> {
     broker_names(scenario).into_iter().map(|name| Endpoint::new(StrBytes::from_string(name), port)).collect()
 }
 
-/// The number, over the whole run, of a workload's first producer and first consumer.
+/// The run-wide numbers of a workload's first producer and first consumer.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Numbers {
-    /// Its first producer's.
+    /// The first producer's number.
     pub producer: u32,
-    /// Its first consumer's.
+    /// The first consumer's number.
     pub consumer: u32,
 }
 
 impl Numbers {
-    /// Those of the workload after this one.
+    /// Returns the numbers for the workload that follows `workload`.
     fn after(self, workload: &Workload) -> Numbers {
         let count = |has: bool| if has { workload.clients() } else { 0 };
         Numbers {
@@ -64,7 +64,7 @@ impl Numbers {
         }
     }
 
-    /// Those of every workload, and then those that are free.
+    /// Returns each workload's numbers, and the first unused ones.
     pub fn of(scenario: &Scenario) -> (Vec<Numbers>, Numbers) {
         let mut free = Numbers::default();
         let numbers = scenario.workloads.iter().map(|workload| {
@@ -75,10 +75,10 @@ impl Numbers {
     }
 }
 
-/// What client `client` of workload `index` is told.
+/// Builds the config for client `client` of workload `index`.
 ///
 /// # Errors
-/// A field of the workload that makes no sense; none once the scenario has been checked.
+/// If a workload field is invalid, which cannot happen in a validated scenario.
 pub fn client_workload(
     scenario: &Scenario,
     index: usize,
@@ -98,14 +98,14 @@ pub fn client_workload(
     })
 }
 
-/// How many records the load plan has. Transactions and pipelines send what they get done.
+/// Counts the scheduled records. Excludes transactions and pipelines, whose output is not known in advance.
 pub fn scheduled_records(scenario: &Scenario) -> u64 {
     let load = u128::from((scenario.duration - scenario.warmup).0);
     let workloads = scenario.workloads.iter().map(|w| w.get_ref()).filter(|w| !w.transacts());
     let rates = workloads.filter_map(|workload| workload.rate());
     let records = rates.map(|rate| {
         let rate: Rate = rate.parse().expect("the scenario's check has read every rate");
-        // Record n is due n * per / records after the start, and made if that is before the end.
+        // Record n is due n * per / records after the start, and is sent if that is before the end.
         (load * u128::from(rate.records)).div_ceil(u128::from(rate.per.0)) as u64
     });
     records.sum()

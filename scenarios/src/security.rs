@@ -1,4 +1,4 @@
-//! Who clients log in as, and what they may do.
+//! SASL users and ACLs in a scenario.
 
 use std::collections::BTreeMap;
 
@@ -15,35 +15,35 @@ use trial_wire::StrBytes;
 use crate::model::Scenario;
 use crate::text::meant;
 
-/// What users may do with something, or may not.
+/// Allows or denies a user's operations on one resource.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AclEntry {
-    /// Who may do it: a user, or `*` for everybody.
+    /// The user to allow, or `*` for everyone.
     pub allow: Option<String>,
-    /// Who may not.
+    /// The user to deny, or `*` for everyone.
     pub deny: Option<String>,
-    /// What, as `kafka-acls` names it: `Read`, `Write`, `IdempotentWrite`, `All` and so on.
+    /// Operations as named by `kafka-acls`: `Read`, `Write`, `IdempotentWrite`, `All` and so on.
     pub operations: Vec<String>,
-    /// With the topic of this name; `*` for all.
+    /// A topic name, or `*` for all.
     pub topic: Option<String>,
-    /// With the group of this id; `*` for all.
+    /// A group id, or `*` for all.
     pub group: Option<String>,
-    /// With this transactional id; `*` for all.
+    /// A transactional id, or `*` for all.
     pub transactional_id: Option<String>,
-    /// With the cluster.
+    /// Applies the entry to the cluster resource.
     #[serde(default)]
     pub cluster: bool,
-    /// Whether the name or id is the beginning of those that are meant.
+    /// Matches the name or id as a prefix.
     #[serde(default)]
     pub prefixed: bool,
 }
 
 impl AclEntry {
-    /// The ACLs that it stands for.
+    /// Expands the entry into one ACL per operation.
     ///
     /// # Errors
-    /// Where in its text something is wrong, and what.
+    /// The source text to point at, and the message.
     pub(crate) fn acls(&self) -> Result<Vec<Acl>, (&'static str, String)> {
         let (permission, user) = match (&self.allow, &self.deny) {
             (Some(user), None) => (AclPermission::Allow, user),
@@ -93,7 +93,7 @@ impl AclEntry {
 }
 
 impl Scenario {
-    /// The configs that let a workload's clients log in, if it says as whom.
+    /// Returns the SASL configs for a workload's clients. Empty if the workload has no `user`.
     pub(crate) fn login(&self, workload: &Workload) -> BTreeMap<String, String> {
         let Some(user) = workload.user() else { return BTreeMap::new() };
         let mechanisms = self.mechanisms();
@@ -110,17 +110,15 @@ impl Scenario {
         ])
     }
 
-    /// `sasl.enabled.mechanisms`.
     fn mechanisms(&self) -> String {
         self.cluster.config.get("sasl.enabled.mechanisms").map(Value::text).unwrap_or_default()
     }
 
-    /// Whether clients can log in.
     pub(crate) fn has_sasl(&self) -> bool {
         !self.mechanisms().trim().is_empty()
     }
 
-    /// What is wrong with whom a workload's clients are, and where that is.
+    /// Validates a workload's `user`. Returns the source text to point at, and the message.
     pub(crate) fn wrong_user(&self, workload: &Workload) -> Option<(&'static str, String)> {
         let has_sasl = self.has_sasl();
         let Some(user) = workload.user() else {
@@ -139,7 +137,7 @@ impl Scenario {
         None
     }
 
-    /// What is wrong with the ACLs: which of them, where in its text, and what.
+    /// Finds the first invalid ACL. Returns its index, the source text to point at, and the message.
     pub(crate) fn wrong_acl(&self) -> Option<(usize, &'static str, String)> {
         let secured = properties(&self.cluster.config).contains_key("authorizer.class.name");
         if !self.acls.is_empty() && !secured {
@@ -154,19 +152,19 @@ impl Scenario {
         })
     }
 
-    /// The ACLs that are there from the start.
+    /// Returns the cluster's initial ACLs.
     pub fn all_acls(&self) -> Vec<Acl> {
         let acls = self.acls.iter().map(|entry| entry.get_ref().acls());
         acls.flat_map(|acls| acls.expect("the scenario's check has read every ACL")).collect()
     }
 
-    /// Whether clients have to show who they are, or are limited in what they may do.
+    /// Returns true if the cluster authenticates or authorizes clients.
     pub fn is_secured(&self) -> bool {
         BrokerConfig::is_secured(&properties(&self.cluster.config))
     }
 }
 
-/// The configs that a workload's clients are given.
+/// A workload's consumer and producer configs.
 fn configs(workload: &Workload) -> impl Iterator<Item = &BTreeMap<String, Value>> {
     let consumer = workload.consumer().map(|consumer| consumer.config);
     consumer.into_iter().chain(workload.producer().map(|producer| producer.config))

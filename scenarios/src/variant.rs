@@ -1,4 +1,4 @@
-//! The variants of a scenario: the same cluster, load and faults with another protocol.
+//! Scenario variants, which run the same cluster, load and faults with different protocols.
 
 use std::fmt;
 
@@ -6,33 +6,34 @@ use serde::Deserialize;
 
 use crate::model::Scenario;
 
-/// In which variants a scenario can be run: every combination of what it lists; the first of each list is the default.
+/// The variants of a scenario: every combination of the listed values. The first value in each list is the
+/// default.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Variants {
-    /// `group.protocol` of all consumers that subscribe, unless their own config says otherwise. Kafka's default, `classic`,
-    /// if there is no list.
+    /// The `group.protocol` of all subscribing consumers. If omitted, they use their own config or Kafka's
+    /// default, `classic`.
     #[serde(default)]
     pub group_protocol: Vec<GroupProtocol>,
-    /// The level of the cluster's feature `transaction.version`, 1 or 2 (KIP-890). 2 if there is no list.
+    /// The `transaction.version` feature level, 1 or 2 (KIP-890). Defaults to 2.
     #[serde(default)]
     pub transaction_version: Vec<i16>,
 }
 
-/// How members of a group agree on who reads what.
+/// The consumer group rebalance protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum GroupProtocol {
-    /// Kafka's first: JoinGroup and SyncGroup, assigned by a member.
+    /// JoinGroup and SyncGroup, with client-side assignment.
     Classic,
-    /// KIP-848: ConsumerGroupHeartbeat, assigned by the broker.
+    /// ConsumerGroupHeartbeat, with broker-side assignment (KIP-848).
     Consumer,
-    /// The first of a workload's clients uses the classic protocol, the second KIP-848's, and so on: as in the middle of an
-    /// upgrade, their group has both kinds of members, or is of either kind while the others are away.
+    /// A workload's clients alternate between classic and KIP-848, starting with classic. As in a rolling
+    /// upgrade, the group has both kinds of member, or just one kind while the others are down.
     Mixed,
 }
 
-/// One variant. `None` where the scenario offers no choice.
+/// A single variant. A field is `None` if the scenario does not vary it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Variant {
     /// `group.protocol`.
@@ -41,7 +42,7 @@ pub struct Variant {
     pub transaction_version: Option<i16>,
 }
 
-/// A variant that a scenario does not have.
+/// The scenario does not offer the requested variant.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("scenario {scenario} has no variant {key}={value}; {}", match .offered.as_slice() {
     [] => format!("it does not choose {key}: list the values under [variants] in its file"),
@@ -50,20 +51,20 @@ pub struct Variant {
 pub struct NoSuchVariant {
     /// The scenario's name.
     pub scenario: String,
-    /// What was to be chosen.
+    /// The setting being selected.
     pub key: &'static str,
-    /// The value that was asked for.
+    /// The requested value.
     pub value: String,
-    /// The values that there are.
+    /// The available values.
     pub offered: Vec<String>,
 }
 
 impl GroupProtocol {
-    /// All that there are.
+    /// Every protocol choice.
     pub const ALL: [GroupProtocol; 3] =
         [GroupProtocol::Classic, GroupProtocol::Consumer, GroupProtocol::Mixed];
 
-    /// As Kafka's `group.protocol` says it, or `mixed`.
+    /// Returns Kafka's `group.protocol` value, or `mixed`.
     pub fn name(self) -> &'static str {
         match self {
             GroupProtocol::Classic => "classic",
@@ -72,7 +73,7 @@ impl GroupProtocol {
         }
     }
 
-    /// Kafka's `group.protocol` of a workload's client.
+    /// Returns the `group.protocol` for the client at this index in its workload.
     pub fn of_client(self, client: u32) -> &'static str {
         match self {
             GroupProtocol::Mixed if client.is_multiple_of(2) => GroupProtocol::Classic.name(),
@@ -83,7 +84,7 @@ impl GroupProtocol {
 }
 
 impl fmt::Display for Variant {
-    /// `group.protocol=consumer, transaction.version=1`; empty if there is no choice.
+    /// Formats as `group.protocol=consumer, transaction.version=1`, omitting unset fields.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(protocol) = self.group_protocol {
             write!(f, "group.protocol={}", protocol.name())?;
@@ -115,20 +116,20 @@ impl Variants {
 }
 
 impl Scenario {
-    /// Every variant that the scenario has, the default first; one if it offers no choice.
+    /// Returns every variant, default first. There is always at least one.
     pub fn all_variants(&self) -> Vec<Variant> {
         self.variants.all()
     }
 
-    /// The variant that a run of it would be.
+    /// Returns the selected variant.
     pub fn variant(&self) -> Variant {
         self.variant
     }
 
-    /// The same scenario in the variant with these values; the default's where `wanted` has none.
+    /// Selects a variant, using the default for any field that `wanted` leaves unset.
     ///
     /// # Errors
-    /// [`NoSuchVariant`] if the scenario does not offer a value.
+    /// [`NoSuchVariant`] if the scenario does not offer a requested value.
     pub fn choose(mut self, wanted: Variant) -> Result<Scenario, NoSuchVariant> {
         let no_such = |key, value: String, offered: Vec<String>| NoSuchVariant {
             scenario: self.name.clone(),

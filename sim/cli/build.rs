@@ -1,9 +1,9 @@
-//! Tells the binary which commit it was built from.
+//! Embeds the git commit in the binary.
 
 use std::process::Command;
 
 fn main() {
-    // `logs/HEAD` changes with every commit and checkout; a source archive has neither it nor git.
+    // `logs/HEAD` changes on every commit and checkout. Source archives have no git metadata.
     println!("cargo:rerun-if-changed=../../.git/logs/HEAD");
     println!("cargo:rerun-if-changed=../../.git/HEAD");
     let described =

@@ -1,28 +1,27 @@
-//! Text files as people have them: packed, with a byte order mark, in UTF-16.
+//! Decodes text files: handles gzip, zstd, byte order marks and UTF-16.
 
 use std::io::{BufRead, BufReader, Cursor, Read, Result};
 
-/// So many bytes at the beginning decide what a file is.
+/// The number of leading bytes used to detect a file's format.
 const HEAD: u64 = 8 << 10;
-/// The size of the buffers between a file and its reader.
+/// Read buffer size in bytes.
 pub(super) const BUFFER: usize = 256 << 10;
 
-/// A reader of a file's text.
 pub(super) type Source = Box<dyn BufRead>;
 
-/// The beginning of `source`, and all of it.
+/// Returns the first bytes of `source`, and a reader that still yields all of it.
 pub(super) fn peek(mut source: Source) -> Result<(Vec<u8>, Source)> {
     let mut head = Vec::new();
     source.by_ref().take(HEAD).read_to_end(&mut head)?;
     Ok((head.clone(), Box::new(Cursor::new(head).chain(source))))
 }
 
-/// Unpacks gzip and zstd, whatever the file is called, and leaves everything else as it is.
+/// Decompresses gzip and zstd, detected by magic number. Other data passes through unchanged.
 pub(super) fn unpacked(source: Source) -> Result<Source> {
     let (head, source) = peek(source)?;
     Ok(match head.as_slice() {
         [0x1f, 0x8b, ..] => buffered(flate2::bufread::MultiGzDecoder::new(source)),
-        // The second is a frame without contents: parallel compressors begin with it.
+        // The second pattern is a skippable frame, which parallel compressors write first.
         [0x28, 0xb5, 0x2f, 0xfd, ..] | [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..] => {
             buffered(zstd::Decoder::with_buffer(source)?)
         }
@@ -30,7 +29,7 @@ pub(super) fn unpacked(source: Source) -> Result<Source> {
     })
 }
 
-/// Turns UTF-16 into UTF-8 and takes the byte order mark away.
+/// Converts UTF-16 to UTF-8 and strips the byte order mark.
 pub(super) fn decoded(source: Source) -> Result<Source> {
     let (head, mut source) = peek(source)?;
     let (big_endian, mark) = match head.as_slice() {
@@ -40,7 +39,8 @@ pub(super) fn decoded(source: Source) -> Result<Source> {
         }
         [0xff, 0xfe, ..] => (false, 2),
         [0xfe, 0xff, ..] => (true, 2),
-        // Without a mark: a text in UTF-16 hardly ever begins with two characters that are not ASCII (RFC 4627, section 3).
+        // No byte order mark: UTF-16 text almost always starts with two ASCII characters (RFC 4627, section
+        // 3).
         [1..=255, 0, 1..=255, 0, ..] => (false, 0),
         [0, 1..=255, 0, 1..=255, ..] => (true, 0),
         _ => return Ok(source),
@@ -49,7 +49,7 @@ pub(super) fn decoded(source: Source) -> Result<Source> {
     Ok(buffered(Utf16 { source, big_endian, held: None, text: Cursor::default() }))
 }
 
-/// As [`decoded`], for what may be no text: only a byte order mark says that it is.
+/// Like [`decoded`], but for data that may be binary: decodes only if there is a byte order mark.
 pub(super) fn decoded_if_marked(source: Source) -> Result<Source> {
     let (head, source) = peek(source)?;
     if is_marked(&head) { decoded(source) } else { Ok(source) }
@@ -59,7 +59,7 @@ fn is_marked(contents: &[u8]) -> bool {
     matches!(contents, [0xef, 0xbb, 0xbf, ..] | [0xff, 0xfe, ..] | [0xfe, 0xff, ..])
 }
 
-/// The same text in UTF-8 without a byte order mark. Bytes that are no UTF-16 and have no mark come back as they are.
+/// Converts text to UTF-8 without a byte order mark. Unmarked data that is not UTF-16 is returned unchanged.
 pub(super) fn to_utf8(text: Vec<u8>) -> Vec<u8> {
     let mut utf8 = Vec::with_capacity(text.len());
     let decoded = decoded(Box::new(Cursor::new(text))).and_then(|mut source| source.read_to_end(&mut utf8));
@@ -67,7 +67,7 @@ pub(super) fn to_utf8(text: Vec<u8>) -> Vec<u8> {
     utf8
 }
 
-/// A whole file's contents, in UTF-8 if a byte order mark says that they are text, and they are.
+/// Converts a file to UTF-8 if it has a byte order mark and is valid text. Otherwise returns it unchanged.
 pub(super) fn text_in_utf8(contents: Vec<u8>) -> Vec<u8> {
     if !is_marked(&contents) {
         return contents;
@@ -82,17 +82,17 @@ fn buffered(source: impl Read + 'static) -> Source {
     Box::new(BufReader::with_capacity(BUFFER, source))
 }
 
-/// Reads UTF-16 as UTF-8. What is no character becomes U+FFFD.
+/// Transcodes UTF-16 to UTF-8, replacing invalid sequences with U+FFFD.
 struct Utf16 {
     source: Source,
     big_endian: bool,
-    /// The first half of a character whose second half comes with the next bytes.
+    /// A high surrogate whose low surrogate is in the next chunk.
     held: Option<u16>,
     text: Cursor<String>,
 }
 
 impl Utf16 {
-    /// Decodes the next bytes; without any left the text is empty.
+    /// Decodes the next chunk. Leaves `text` empty at the end of the input.
     fn refill(&mut self) -> Result<()> {
         let mut bytes = Vec::with_capacity(HEAD as usize);
         self.source.by_ref().take(HEAD).read_to_end(&mut bytes)?;
@@ -114,7 +114,7 @@ impl Read for Utf16 {
     fn read(&mut self, into: &mut [u8]) -> Result<usize> {
         if self.text.position() == self.text.get_ref().len() as u64 {
             self.refill()?;
-            // All that came may be half a character.
+            // The chunk may have held only a high surrogate.
             if self.text.get_ref().is_empty() && self.held.is_some() {
                 self.refill()?;
             }
@@ -136,7 +136,7 @@ mod tests {
 
     #[test]
     fn a_text_is_the_same_in_every_encoding() {
-        // Long enough for several reads, with characters of two units at odd and even places.
+        // Spans several reads, with surrogate pairs at both odd and even offsets.
         let text = "{\"city\":\"Malmö\",\"note\":\"x🚲🚲\"}\r\n".repeat(2_000);
         let marked = format!("\u{feff}{text}");
         for (name, bytes) in [

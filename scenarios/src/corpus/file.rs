@@ -1,4 +1,4 @@
-//! Records out of files and folders.
+//! Reads record values from files and folders.
 
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, ErrorKind, Read};
@@ -13,33 +13,34 @@ use super::json::Json;
 use super::sample::Sample;
 use super::{Contents, CorpusError, counted, grouped};
 
-/// The largest record that is read as one: brokers and producers take about as much unless they are told otherwise.
+/// The maximum record size, roughly the default limit of brokers and producers.
 pub const RECORD_BYTES_MAX: u64 = 1_000_000;
-/// The values take up to so much memory; of a larger file an even sample is taken.
+/// Memory limit for values, in bytes. Larger inputs are sampled evenly.
 const MEMORY_MAX: usize = 256 << 20;
-/// A folder with more files than this was probably named by mistake.
+/// A folder with more files than this was probably passed by mistake.
 const FILES_MAX: usize = 1_000_000;
-/// A file of so many bytes can still be one without contents, packed or with a byte order mark.
+/// A file below this size may turn out empty once it is decompressed and its byte order mark is stripped.
 const NOTHING_BYTES: u64 = 256;
 
-/// Reads the records of `path`: the lines of a text file, or the files of a folder and its subfolders in the order of their
-/// names, each one record. Packed files (gzip, zstd) are unpacked; UTF-16 becomes UTF-8, and byte order marks go; empty
-/// lines, empty files and hidden files are no records.
+/// Reads records from `path`: one per line of a text file, or one per file in a folder (recursively, in name
+/// order). Decompresses gzip and zstd, converts UTF-16 to UTF-8 and strips byte order marks. Skips empty
+/// lines, empty files and hidden files.
 ///
-/// With `value_bytes` the records are joined, lines by `\n`, and cut into values of that size as [`super::cut`] does it.
+/// With `value_bytes`, the records are concatenated (lines keep their newline) and split into values of that
+/// size, as in [`super::cut`].
 ///
-/// Values take up to 256 MiB of memory. If there are more, an even sample of them is taken, and [`Contents::about`] says so.
+/// Values use up to 256 MiB of memory. Larger inputs are sampled evenly, which [`Contents::about`] mentions.
 ///
 /// # Errors
-/// [`CorpusError`] when there is no record, one is larger than [`RECORD_BYTES_MAX`], or something cannot be read.
+/// [`CorpusError`] if there are no records, a record exceeds [`RECORD_BYTES_MAX`], or a read fails.
 pub fn read(path: &Path, value_bytes: Option<u32>) -> Result<Contents, CorpusError> {
     read_within(path, value_bytes, MEMORY_MAX)
 }
 
-/// Reads a file as one record, byte by byte as it is.
+/// Reads a file verbatim as a single record.
 ///
 /// # Errors
-/// [`CorpusError`] when it is empty, larger than [`RECORD_BYTES_MAX`], or cannot be read.
+/// [`CorpusError`] if the file is empty, unreadable or larger than [`RECORD_BYTES_MAX`].
 pub fn read_whole(path: &Path) -> Result<Contents, CorpusError> {
     if path.is_dir() {
         return Err(wrong(path, "is a folder; name the file with the record"));
@@ -52,10 +53,11 @@ pub fn read_whole(path: &Path) -> Result<Contents, CorpusError> {
     Ok(Contents { corpus: Corpus::new(vec![record.into()]), about, made_up: false })
 }
 
-/// Reads a small text file, such as one with settings: at most 1 MB, in UTF-8 or UTF-16, with a byte order mark or without.
+/// Reads a text file of up to 1 MB, such as a config file. Accepts UTF-8 and UTF-16, with or without a byte
+/// order mark.
 ///
 /// # Errors
-/// [`CorpusError`] when it cannot be read, is larger, or is no text.
+/// [`CorpusError`] if the file is unreadable, too large or not text.
 pub fn read_text(path: &Path) -> Result<String, CorpusError> {
     if path.is_dir() {
         return Err(wrong(path, "is a folder; name a file"));
@@ -81,14 +83,14 @@ fn read_within(path: &Path, value_bytes: Option<u32>, memory_max: usize) -> Resu
     values.finish(path, noun)
 }
 
-/// What becomes of the records: each one value, or all joined and cut.
+/// Turns records into values, either one to one or by concatenating and splitting them.
 struct Values {
     sample: Sample,
-    /// Values of this size are cut.
+    /// The size to split values at, if any.
     size: Option<usize>,
-    /// What does not fill a value yet.
+    /// Leftover bytes that do not fill a value yet.
     rest: Vec<u8>,
-    /// How many records there were.
+    /// The number of records read.
     records: u64,
 }
 
@@ -98,7 +100,7 @@ impl Values {
         Values { sample: Sample::new(memory_max), size, rest: Vec::new(), records: 0 }
     }
 
-    /// Cuts values of `size` bytes from what came before and `text`.
+    /// Appends `text` to the leftover bytes and splits off values of `size` bytes.
     fn cut(&mut self, text: &[u8], size: usize) {
         self.rest.extend_from_slice(text);
         let whole = self.rest.len() / size * size;
@@ -110,7 +112,7 @@ impl Values {
         self.rest.drain(..whole);
     }
 
-    /// The values of `path`'s records, which are called `noun`.
+    /// Builds the contents. Their description calls each record a `noun`.
     fn finish(self, path: &Path, noun: &str) -> Result<Contents, CorpusError> {
         let (seen, kept, bytes) = (self.sample.seen(), self.sample.kept(), self.sample.bytes());
         let (name, records) = (name(path), counted(self.records, noun));
@@ -136,7 +138,7 @@ impl Values {
     }
 }
 
-/// Takes every line that is not empty, and returns what the lines are called.
+/// Reads every non-empty line. Returns the noun that describes the records.
 fn lines(path: &Path, values: &mut Values) -> Result<&'static str, CorpusError> {
     let cannot = |error| unreadable(path, &error);
     let text = unpacked(open(path)?).and_then(decoded).and_then(peek);
@@ -152,7 +154,7 @@ fn lines(path: &Path, values: &mut Values) -> Result<&'static str, CorpusError> 
     let (mut line, mut number, mut json) = (Vec::new(), 0, Json::default());
     loop {
         line.clear();
-        // A record and its line break. What is longer comes in several pieces.
+        // Room for a record and its line break. Longer lines arrive in pieces.
         let limit = RECORD_BYTES_MAX + 2;
         let read = text.by_ref().take(limit).read_until(line_end, &mut line).map_err(cannot)?;
         if read == 0 {
@@ -192,14 +194,14 @@ fn lines(path: &Path, values: &mut Values) -> Result<&'static str, CorpusError> 
     Ok(if json.is_lines() { "JSON line" } else { "line" })
 }
 
-/// The last byte of each line: `\r` in files of very old programs, which have no `\n`.
+/// Detects the line terminator: LF, or CR in legacy files that contain no LF.
 fn line_end(head: &[u8]) -> u8 {
-    // One at the very end may be the first half of `\r\n`.
+    // A trailing CR may be the first half of CRLF.
     let has_return = head[..head.len() - 1].contains(&b'\r');
     if has_return && !head.contains(&b'\n') { b'\r' } else { b'\n' }
 }
 
-/// Takes every file of a folder that is not empty, and returns what they are called.
+/// Reads every non-empty file in a folder. Returns the noun that describes the records.
 fn files(folder: &Path, values: &mut Values) -> Result<&'static str, CorpusError> {
     let read = |path: &Path| {
         let source = unpacked(open(path)?).map_err(|error| unreadable(path, &error))?;
@@ -212,7 +214,7 @@ fn files(folder: &Path, values: &mut Values) -> Result<&'static str, CorpusError
         }
         values.records += 1;
         if let Some(size) = values.size {
-            // Piece by piece: the file may be larger than a record.
+            // Stream the file, which may exceed the record size limit.
             let source = unpacked(open(&path)?).and_then(decoded_if_marked);
             let cut = source.and_then(|source| pieces(source, |piece| values.cut(piece, size)));
             cut.map_err(|error| unreadable(&path, &error))?;
@@ -226,7 +228,7 @@ fn files(folder: &Path, values: &mut Values) -> Result<&'static str, CorpusError
     Ok("file")
 }
 
-/// The files of a folder and its subfolders in the order of their names, without hidden ones.
+/// Lists a folder's files recursively in name order, skipping hidden ones.
 fn list(folder: &Path) -> Result<Vec<PathBuf>, CorpusError> {
     let is_shown =
         |entry: &DirEntry| entry.depth() == 0 || !entry.file_name().as_encoded_bytes().starts_with(b".");
@@ -246,7 +248,7 @@ fn list(folder: &Path) -> Result<Vec<PathBuf>, CorpusError> {
     Ok(files)
 }
 
-/// Hands out all of `source`.
+/// Feeds `source` to `take` chunk by chunk.
 fn pieces(mut source: Source, mut take: impl FnMut(&[u8])) -> io::Result<()> {
     loop {
         let piece = source.fill_buf()?;
@@ -259,7 +261,7 @@ fn pieces(mut source: Source, mut take: impl FnMut(&[u8])) -> io::Result<()> {
     }
 }
 
-/// All of `source` as one record of the file at `path`.
+/// Reads `source` as a single record. `path` is used in errors.
 fn record(path: &Path, source: Source) -> Result<Vec<u8>, CorpusError> {
     let mut record = Vec::new();
     let read = source.take(RECORD_BYTES_MAX + 1).read_to_end(&mut record);
@@ -274,7 +276,7 @@ fn open(path: &Path) -> Result<Source, CorpusError> {
         ErrorKind::NotFound => missing(path),
         _ => unreadable(path, &error),
     };
-    // Opening it could wait for a writer, and reading it might never end.
+    // A pipe or device could block on open or never reach EOF.
     if !fs::metadata(path).map_err(cannot)?.is_file() {
         return Err(wrong(path, "is a device or a pipe; write its data to a file, and name that"));
     }
@@ -298,7 +300,7 @@ fn unreadable(path: &Path, error: &io::Error) -> CorpusError {
     let what = match error.kind() {
         ErrorKind::UnexpectedEof => "is packed, and its end is missing; copy it again".to_owned(),
         ErrorKind::PermissionDenied => "you may not read it; change its permissions".to_owned(),
-        // Decoders have no kind of their own.
+        // Decompression errors have no dedicated `ErrorKind`.
         ErrorKind::InvalidData | ErrorKind::InvalidInput | ErrorKind::Other => {
             format!("is packed, and damaged ({error}); copy it again")
         }
@@ -323,7 +325,7 @@ fn wrong(path: &Path, what: impl Into<String>) -> CorpusError {
     CorpusError { file: path.display().to_string(), what: what.into() }
 }
 
-/// The last part of a path, or all of it if that is none, as in `..`.
+/// Returns the file name, or the whole path if it has none (such as `..`).
 fn name(path: &Path) -> String {
     path.file_name().map_or_else(|| path.display().to_string(), |name| name.to_string_lossy().into_owned())
 }

@@ -1,22 +1,21 @@
-//! Whether lines are JSON.
+//! Detects whether a file holds JSON lines or a single JSON document.
 
 use serde::de::IgnoredAny;
 
-/// So many lines tell what all are.
+/// The number of leading lines to inspect.
 const LINES: u32 = 100;
 
-/// What the first lines of a file are.
+/// Classifies a file by its first lines.
 #[derive(Default)]
 pub(super) struct Json {
     lines: u32,
     objects: u32,
-    /// The first line opens a document that goes on in the next, or is a whole list.
+    /// The first line opens a multi-line document.
     opens: bool,
     is_list: bool,
 }
 
 impl Json {
-    /// Looks at the next line.
     pub fn look_at(&mut self, line: &[u8]) {
         if self.lines == 0 {
             self.opens = matches!(line.trim_ascii(), b"[" | b"{" | b"[{");
@@ -29,12 +28,11 @@ impl Json {
         self.lines = self.lines.saturating_add(1);
     }
 
-    /// Whether the file is a single document.
     pub fn is_one_document(&self) -> bool {
         self.opens || (self.is_list && self.lines == 1)
     }
 
-    /// Whether each line is an object.
+    /// Returns true if every inspected line is a JSON object.
     pub fn is_lines(&self) -> bool {
         self.objects > 0 && self.objects == self.lines.min(LINES)
     }

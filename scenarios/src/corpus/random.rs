@@ -1,4 +1,4 @@
-//! Values with a given share of random bytes.
+//! Generates values with a given share of random bytes.
 
 use bytes::Bytes;
 use trial_client::Corpus;
@@ -6,18 +6,18 @@ use trial_node::Rng;
 
 use super::{Contents, counted};
 
-/// The seed of the bytes: they are the same in every run.
+/// Fixed, so every run gets the same bytes.
 const SEED: u64 = 1;
-/// The values together are larger than a usual batch, so that a codec never sees one twice.
+/// Total size of the values. Larger than a typical batch, so a codec never sees a value twice.
 const BYTES_ALL: u64 = 8 << 20;
-/// Small values are repeated before they fill so much.
+/// Caps the value count, so small values repeat before they fill `BYTES_ALL`.
 const VALUES_MAX: u64 = 1 << 16;
-/// However many values are asked for, they take no more memory, unless one alone does.
+/// Memory limit for all values. At least one value is generated even if it is larger.
 const MEMORY_MAX: u64 = 256 << 20;
 
-/// Values of `value_bytes` bytes, of which `random_percent` percent (at most 100) are random and the others zero: a codec makes
-/// about that share of them. `different` says how many different values there are, else there are enough for a
-/// batch of megabytes. All take at most 256 MiB.
+/// Generates values of `value_bytes` bytes. `random_percent` (capped at 100) of each value is random and the
+/// rest is zero, so it compresses to about that share. `different` sets the number of distinct values; the
+/// default fills a batch of several megabytes. Uses at most 256 MiB.
 pub fn random(value_bytes: u32, random_percent: u8, different: Option<u32>) -> Contents {
     let size = value_bytes as usize;
     let percent = random_percent.min(100);

@@ -1,4 +1,4 @@
-//! An even sample of values that come one after the other, within a limit of memory.
+//! Samples a stream of values evenly within a memory limit.
 
 use std::mem::size_of;
 
@@ -6,21 +6,22 @@ use bytes::Bytes;
 use trial_client::Corpus;
 use trial_node::Rng;
 
-/// The seed of what is left out: the same file always gives the same values.
+/// Fixed, so the same file always yields the same sample.
 const SEED: u64 = 1;
 
-/// Keeps every value as long as there is room. Then it halves what it has, and from then on keeps one of two, of four and so on:
-/// of each stretch of so many values one, by chance, so that data with a rhythm of its own is sampled evenly as well.
+/// Keeps every value until memory is full, then drops half and keeps one in two, one in four, and so on. The
+/// value kept from each stride is picked at random, so periodic data does not bias the sample.
 pub(super) struct Sample {
     memory_max: usize,
-    /// The kept values, one after the other, and where each ends.
+    /// The kept values, concatenated. `ends` holds the end offset of each.
     bytes: Vec<u8>,
     ends: Vec<usize>,
-    /// One of so many values is kept: a power of two.
+    /// One value in this many is kept. Always a power of two.
     stretch: u64,
-    /// How many values of the present stretch have been seen.
+    /// The number of values seen in the current stride.
     passed: u64,
-    /// Which one of it is kept, from 0. Below `passed`, nothing more of it.
+    /// Index of the value to keep in the current stride. If it is below `passed`, the rest of the stride is
+    /// skipped.
     chosen: u64,
     seen: u64,
     rng: Rng,
@@ -40,7 +41,7 @@ impl Sample {
         }
     }
 
-    /// Counts the next value, and tells whether it must be given to [`Sample::keep`].
+    /// Counts the next value. Returns true if the caller must pass it to [`Sample::keep`].
     pub fn wants_next(&mut self) -> bool {
         let wanted = self.passed == self.chosen;
         self.seen += 1;
@@ -51,27 +52,26 @@ impl Sample {
         wanted
     }
 
-    /// Keeps the value that was just counted. If values are of very different sizes, the limit can be passed by some of them.
+    /// Keeps the value just counted. The memory limit can be overshot by a few values if sizes vary widely.
     pub fn keep(&mut self, value: &[u8]) {
         self.bytes.extend_from_slice(value);
         self.ends.push(self.bytes.len());
-        // Once, and not until there is room: halving relies on the last value being of the present stretch.
+        // Halve once instead of looping: `halve` assumes the last value belongs to the current stride.
         if self.memory() > self.memory_max && self.ends.len() > 1 {
             self.halve();
         }
     }
 
-    /// How many values there were in all.
+    /// The number of values seen, kept or not.
     pub fn seen(&self) -> u64 {
         self.seen
     }
 
-    /// How many of them are kept.
     pub fn kept(&self) -> u64 {
         self.ends.len() as u64
     }
 
-    /// The bytes of the kept values.
+    /// The total size of the kept values.
     pub fn bytes(&self) -> u64 {
         self.bytes.len() as u64
     }
@@ -94,15 +94,15 @@ impl Sample {
         self.chosen = self.rng.below(self.stretch);
     }
 
-    /// Two neighbouring stretches become one, of which one value stays.
+    /// Merges adjacent strides in pairs, keeping one value from each pair.
     fn halve(&mut self) {
-        // The last value's stretch may be over, and the next one begun.
+        // The last value may have completed its stride.
         let passed = if self.passed == 0 { self.stretch } else { self.passed };
         let (count, mut kept, mut end) = (self.ends.len(), 0, 0);
         for first in (0..count).step_by(2) {
             let stays = first + self.rng.below(2) as usize;
             if stays == count {
-                // The last value has no neighbour yet, and is to make way for it.
+                // The last value is unpaired and lost the draw to its future neighbour.
                 break;
             }
             let from = if stays == 0 { 0 } else { self.ends[stays - 1] };
@@ -129,7 +129,7 @@ impl Sample {
 mod tests {
     use super::*;
 
-    /// What is kept of the numbers below `n`, as values of 8 bytes each.
+    /// Samples the numbers below `n`, encoded as 8-byte values.
     fn sample(n: u64, memory_max: usize) -> Vec<u64> {
         let mut sample = Sample::new(memory_max);
         for number in 0..n {

@@ -1,4 +1,4 @@
-//! Texts that values of one size are cut from, and the built-in one.
+//! Splits text into fixed-size values, and generates the built-in text.
 
 use bytes::Bytes;
 use trial_client::Corpus;
@@ -6,15 +6,15 @@ use trial_node::Rng;
 
 use super::CorpusError;
 
-/// How many values a corpus holds at most; a run goes round and round in them.
+/// The maximum number of values in a corpus. A run cycles through them.
 const VALUES_MAX: usize = 4_096;
-/// The seed of the built-in text. Part of the product: with another, every trace hash would be another.
+/// Seed for the built-in text. Changing it changes every trace hash.
 const TEXT_SEED: u64 = 1;
 
-/// Cuts a text into values of `value_bytes` bytes each. Bytes that do not fill a last value are left out.
+/// Splits text into values of `value_bytes` bytes, dropping the remainder.
 ///
 /// # Errors
-/// [`CorpusError`] when the text is shorter than one value.
+/// [`CorpusError`] if the text is shorter than one value.
 pub fn cut(file: &str, text: &Bytes, value_bytes: u32) -> Result<Corpus, CorpusError> {
     let size = value_bytes as usize;
     let values: Vec<Bytes> =
@@ -26,9 +26,9 @@ pub fn cut(file: &str, text: &Bytes, value_bytes: u32) -> Result<Corpus, CorpusE
     Ok(Corpus::new(values))
 }
 
-/// The built-in text: orders of an invented shop as lines of JSON, written by a generator with a fixed seed (stream
-/// `corpus`, seed 1). It compresses as such messages do: structure repeats, names are few and unevenly frequent, ids and
-/// amounts are not.
+/// Generates the built-in text: a fictional shop's orders as JSON lines (random stream `corpus`, seed 1). It
+/// compresses like real messages: the structure repeats, names come from a small skewed set, and ids and
+/// amounts are random.
 pub fn generate(value_bytes: u32) -> Corpus {
     let mut rng = Rng::named(TEXT_SEED, "corpus");
     let mut text = Vec::new();
@@ -62,7 +62,7 @@ fn order(rng: &mut Rng, text: &mut Vec<u8>) {
     text.extend_from_slice(line.as_bytes());
 }
 
-/// The earlier in the list, the more frequent: the smaller of two draws.
+/// Picks an item, favouring the start of the list by taking the smaller of two draws.
 fn pick<'a>(rng: &mut Rng, list: &[&'a str]) -> &'a str {
     let n = list.len() as u64;
     list[rng.below(n).min(rng.below(n)) as usize]

@@ -1,4 +1,4 @@
-//! What can be said on the command line.
+//! Command-line arguments and help text.
 
 mod compare;
 
@@ -11,9 +11,9 @@ use trial_server::TimeScale;
 
 /// Puts a Kafka cluster on trial.
 ///
-/// A whole Kafka cluster (brokers, replication, KRaft quorum) runs inside a deterministic simulator that cuts its power, its
-/// network and its processes while clients load it. Checkers watch every step. The same scenario and seed give the same
-/// run, event for event, on every machine.
+/// Trial runs a whole Kafka cluster (brokers, replication, KRaft quorum) in a deterministic simulator. It
+/// cuts power, breaks the network and kills processes under load, and checks invariants at every step. The
+/// same scenario and seed produce the same run, event for event, on any machine.
 #[derive(Debug, Parser)]
 #[command(name = "trial", version = concat!(env!("CARGO_PKG_VERSION"), " (", env!("TRIAL_COMMIT"), ")"), after_help = "\
 Start here:
@@ -27,30 +27,30 @@ Exit codes:
   1  one did not; the output says which, with evidence and the command that repeats it
   2  bad input: the message names the place and the fix")]
 pub struct Arguments {
-    /// What to do.
+    /// The subcommand to run.
     #[command(subcommand)]
     pub command: Command,
 }
 
-/// What to do.
+/// The subcommands of `trial`.
 #[derive(Debug, Subcommand)]
 pub enum Command {
     /// Run a scenario and write a report.
     Run(Run),
-    /// Measure a cluster under load, simulated or real.
+    /// Benchmark a simulated or real cluster.
     Bench(Box<crate::bench::Bench>),
-    /// Put benchmarks side by side, and say which differences are real and which are noise.
+    /// Compare benchmarks and separate real differences from noise.
     Compare(Compare),
     /// List the built-in scenarios, or print one.
     List(List),
-    /// Run a scenario's cluster in real time, and let real Kafka clients connect to it.
+    /// Run a simulated cluster in real time for real Kafka clients to connect to.
     Serve(Serve),
-    /// Run a recorded session of `trial serve` again, without its clients.
+    /// Replay a recorded `trial serve` session without its clients.
     Replay(Replay),
-    /// Look at the files of logs.
+    /// Inspect Kafka log files.
     #[command(subcommand)]
     Log(Log),
-    /// Run a scenario in two processes, and once with messages as bytes, and compare the trace hashes.
+    /// Check determinism: compare trace hashes from two processes and from a run with --wire bytes.
     Verify(Verify),
 }
 
@@ -67,24 +67,22 @@ Examples:
 
 Exit codes: 0 holds, 1 an invariant or expectation fails, 2 bad input.")]
 pub struct Run {
-    /// A built-in scenario's name (see `trial list`), or the path of a scenario file (ending in .toml).
+    /// The name of a built-in scenario (see `trial list`) or the path to a .toml scenario file.
     pub scenario: String,
-    /// The seed: all randomness of the run comes from it.
+    /// Seed for all randomness in the run.
     #[arg(long, default_value_t = 1, value_name = "N", value_parser = seed, allow_negative_numbers = true)]
     pub seed: u64,
-    /// Run every seed from A to B instead, print a line each, write no reports, and stop at the first that fails.
+    /// Run seeds A to B and stop at the first failure. Prints one line per seed and writes no reports.
     #[arg(long, value_name = "A-B", value_parser = seeds, allow_hyphen_values = true, conflicts_with_all = ["seed", "report"])]
     pub seeds: Option<Seeds>,
-    /// Where to write the report; made if it is missing. [default: trial-report/SCENARIO-SEED, or the scenario file's name instead
-    /// of SCENARIO; with the variant behind it unless it is the first, and the engine unless it is the world]
+    /// Report folder, created if needed. [default: trial-report/NAME-SEED, where NAME is the scenario or file
+    /// name; a non-default variant or engine is appended]
     #[arg(long, value_name = "DIR")]
     pub report: Option<PathBuf>,
-    /// What carries the nodes: the simulated world, simulated sockets in virtual time, or sockets of this machine's loopback
-    /// interface in real time. An engine that cannot do what a scenario needs says so before the run.
+    /// The engine to run on. If it does not support the scenario, you get an error before the run starts.
     #[arg(long, value_enum, default_value_t = Engine::World)]
     pub engine: Engine,
-    /// How messages travel between nodes of the world: as typed values, or encoded and decoded as on a socket. Both give the
-    /// same trace hash.
+    /// Message format between nodes on the world engine. Both formats give the same trace hash.
     #[arg(long, value_enum, default_value_t = Wire::Typed)]
     pub wire: Wire,
     #[command(flatten)]
@@ -92,22 +90,22 @@ pub struct Run {
     /// With --seeds: run every variant of the scenario with every seed.
     #[arg(long, requires = "seeds", conflicts_with_all = ["group_protocol", "transaction_version", "history"])]
     pub every_variant: bool,
-    /// Also write the verdicts as JUnit XML: a test suite per scenario and variant, a test case per seed.
+    /// Also write the results as JUnit XML, with one suite per scenario variant and one test case per seed.
     #[arg(long, value_name = "FILE")]
     pub junit: Option<PathBuf>,
-    /// Also write what clients did and saw: as JSON lines if the file's name ends in .ndjson, in the form of Jepsen's Kafka
-    /// workload if it ends in .edn.
+    /// Also write the client history, as JSON lines (.ndjson) or in the format of Jepsen's Kafka workload
+    /// (.edn).
     #[arg(long, value_name = "FILE", conflicts_with = "seeds")]
     pub history: Option<PathBuf>,
     /// Print one JSON object (schema trial.run/1) instead of the summary. Writes a report only with --report.
     #[arg(long)]
     pub json: bool,
-    /// A text to cut the records' values from, instead of the built-in one.
+    /// Take record values from this text file instead of the built-in text.
     #[arg(long, value_name = "FILE")]
     pub corpus: Option<PathBuf>,
     #[command(flatten)]
     pub guest: crate::guest::GuestArgs,
-    /// Print every event with a number from A to B (as hashed, from 1) instead of the summary; for comparing two runs.
+    /// Print hashed events A to B (numbered from 1) instead of the summary, to compare two runs.
     #[arg(long, value_name = "A-B", value_parser = seeds, hide = true)]
     pub events: Option<Seeds>,
 }
@@ -115,7 +113,7 @@ pub struct Run {
 /// `trial log`.
 #[derive(Debug, Subcommand)]
 pub enum Log {
-    /// Print files of a partition's folder as kafka-dump-log does, Trial's or Apache Kafka's.
+    /// Print partition files written by Trial or Apache Kafka, like kafka-dump-log.
     Dump(Dump),
 }
 
@@ -129,20 +127,20 @@ Examples:
 
 Exit codes: 0 all is well, 1 something in the files is wrong, 2 a file could not be read, or is none of a log.")]
 pub struct Dump {
-    /// Segments (.log), snapshots of the metadata (.checkpoint), indexes (.index, .timeindex, .txnindex), snapshots of
-    /// producers (.snapshot), leader-epoch-checkpoint.
+    /// Segments (.log), metadata snapshots (.checkpoint), indexes (.index, .timeindex, .txnindex), producer
+    /// snapshots (.snapshot) or leader-epoch-checkpoint.
     #[arg(required = true, value_name = "FILE")]
     pub files: Vec<String>,
     /// Print every record with its key and value as text.
     #[arg(long)]
     pub print_data_log: bool,
-    /// Print every record, without key and value.
+    /// Print every record without its key and value.
     #[arg(long)]
     pub deep_iteration: bool,
-    /// With --print-data-log: print nothing else of a record.
+    /// With --print-data-log: print only each record's key and value.
     #[arg(long)]
     pub skip_record_metadata: bool,
-    /// Print nothing of indexes but what is wrong with them.
+    /// Verify indexes and print only the problems.
     #[arg(long)]
     pub verify_index_only: bool,
 }
@@ -152,21 +150,22 @@ pub struct Dump {
 pub struct List {
     /// Print this scenario's file.
     pub scenario: Option<String>,
-    /// List the properties that checkers judge by, instead.
+    /// List the checkers instead.
     #[arg(long, conflicts_with = "scenario")]
     pub checkers: bool,
-    /// List the configs of brokers and topics that a scenario can set, with their defaults, instead.
+    /// List the supported broker and topic configs and their defaults instead.
     #[arg(long, conflicts_with_all = ["scenario", "checkers"])]
     pub configs: bool,
 }
 
-/// Which variant of a scenario.
+/// Flags that select a scenario variant.
 #[derive(Clone, Copy, Debug, Args)]
 pub struct VariantArgs {
-    /// Run this variant of the scenario instead of its first (see [variants] in its file): the protocol of consumer groups.
+    /// Run the variant with this consumer group protocol. Defaults to the first listed in the scenario's
+    /// [variants].
     #[arg(long, value_enum, value_name = "PROTOCOL")]
     pub group_protocol: Option<GroupProtocol>,
-    /// Likewise, the level of the cluster's feature transaction.version (KIP-890).
+    /// Run the variant with this transaction.version feature level (KIP-890).
     #[arg(long, value_name = "1|2", value_parser = clap::value_parser!(i16).range(1..=2))]
     pub transaction_version: Option<i16>,
 }
@@ -187,40 +186,42 @@ Examples:
 Ctrl-C closes the connections, runs what is left of the scenario, judges, and writes the report. A second one ends it at once.
 Exit codes: 0 holds, 1 an invariant or expectation fails, 2 bad input.")]
 pub struct Serve {
-    /// A built-in scenario's name, or the path of a scenario file; without one, three brokers and nothing else.
+    /// The name of a built-in scenario or the path to a scenario file. Defaults to an empty three-broker
+    /// cluster.
     pub scenario: Option<String>,
-    /// Where the first broker listens; the others listen at the ports that follow. With port 0, each at a free port.
+    /// Address of the first broker; the others use the following ports. Port 0 picks a free port for each.
     #[arg(long, default_value = "127.0.0.1:9092", value_name = "ADDRESS:PORT", value_parser = address)]
     pub listen: SocketAddr,
-    /// Also take orders there, by HTTP and in JSON: GET /state, POST /fault, DELETE /fault/ID, POST /heal, POST /stop. An address
-    /// of this machine only; with port 0, a free port.
+    /// Serve the HTTP/JSON control API at this loopback address: GET /state, POST /fault, DELETE /fault/ID,
+    /// POST /heal, POST /stop. Port 0 picks a free port.
     #[arg(long, value_name = "ADDRESS:PORT", value_parser = address)]
     pub control: Option<SocketAddr>,
-    /// Write everything that comes in from outside into this file as it comes, for `trial replay`.
+    /// Record all external input to this file as it arrives, for `trial replay`.
     #[arg(long, value_name = "FILE")]
     pub record: Option<PathBuf>,
-    /// Keep the brokers' data in this folder, made if it is missing: the next session goes on with it. For scenarios without load.
+    /// Keep broker data across sessions in this folder, created if needed. The scenario must have no
+    /// workloads.
     #[arg(long, value_name = "DIR", conflicts_with = "record")]
     pub data_dir: Option<PathBuf>,
-    /// Speak TLS on every broker's port, with the certificate chain in this PEM file.
+    /// Enable TLS on every broker port, using the certificate chain in this PEM file.
     #[arg(long, value_name = "FILE", requires = "tls_key")]
     pub tls_cert: Option<PathBuf>,
     /// The certificate's private key, in a PEM file.
     #[arg(long, value_name = "FILE", requires = "tls_cert")]
     pub tls_key: Option<PathBuf>,
-    /// Take only clients whose certificate was signed by one of those in this PEM file. If the cluster has an authorizer, a client is
-    /// known to it by its certificate's subject.
+    /// Require client certificates signed by a CA in this PEM file. With an authorizer, the certificate's
+    /// subject is the client's principal.
     #[arg(long, value_name = "FILE", requires = "tls_cert")]
     pub tls_client_ca: Option<PathBuf>,
-    /// How many virtual seconds a real second has, from 0.001 to 1000.
+    /// Virtual seconds per real second, from 0.001 to 1000.
     #[arg(long, default_value = "1", value_name = "X", value_parser = crate::serve::time_scale)]
     pub time_scale: TimeScale,
-    /// The seed: all randomness of the cluster comes from it.
+    /// Seed for all randomness in the cluster.
     #[arg(long, default_value_t = 1, value_name = "N", value_parser = seed, allow_negative_numbers = true)]
     pub seed: u64,
     #[command(flatten)]
     pub variant: VariantArgs,
-    /// Where to write the report; made if it is missing. [default: trial-report/SCENARIO-served-SEED]
+    /// Report folder, created if needed. [default: trial-report/SCENARIO-served-SEED]
     #[arg(long, value_name = "DIR")]
     pub report: Option<PathBuf>,
 }
@@ -236,16 +237,16 @@ Everything that came in from outside comes in again, at the same virtual instant
 is the program that recorded it. A file that is cut short or damaged is replayed as far as it goes.
 Exit codes: 0 holds, 1 an invariant or expectation fails, or the run is another one, 2 bad input.")]
 pub struct Replay {
-    /// The session: what `trial serve --record` wrote.
+    /// A session file written by `trial serve --record`.
     pub session: PathBuf,
-    /// Where to write the report; made if it is missing. [default: trial-report/SCENARIO-replayed-SEED]
+    /// Report folder, created if needed. [default: trial-report/SCENARIO-replayed-SEED]
     #[arg(long, value_name = "DIR")]
     pub report: Option<PathBuf>,
     /// Print one JSON object (schema trial.run/1) instead of the summary. Writes a report only with --report.
     #[arg(long)]
     pub json: bool,
-    /// Also write what the scenario's clients did and saw: as JSON lines if the file's name ends in .ndjson, in the form of
-    /// Jepsen's Kafka workload if it ends in .edn.
+    /// Also write the history of the scenario's clients, as JSON lines (.ndjson) or in the format of Jepsen's
+    /// Kafka workload (.edn).
     #[arg(long, value_name = "FILE")]
     pub history: Option<PathBuf>,
 }
@@ -255,50 +256,50 @@ pub struct Replay {
 #[command(after_help = "\
 Exit codes: 0 all runs are equal, 1 one is not; the output names the first event that differs, 2 bad input.")]
 pub struct Verify {
-    /// A built-in scenario's name, or the path of a scenario file; without one, every built-in scenario.
+    /// The name of a built-in scenario or the path to a scenario file. Defaults to all built-in scenarios.
     pub scenario: Option<String>,
-    /// The seed.
+    /// Seed for all three runs.
     #[arg(long, default_value_t = 1, value_name = "N", value_parser = seed, allow_negative_numbers = true)]
     pub seed: u64,
 }
 
-/// What carries the nodes.
+/// The engine that runs the nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Engine {
-    /// The simulated world.
+    /// Trial's deterministic simulator.
     World,
-    /// Turmoil's sockets.
+    /// Turmoil's simulated sockets, in virtual time.
     Turmoil,
-    /// Loopback sockets.
+    /// Loopback sockets, in real time.
     Tcp,
 }
 
-/// How messages travel.
+/// The format of messages between nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Wire {
-    /// As typed values.
+    /// Passed as typed values.
     Typed,
-    /// Encoded and decoded.
+    /// Encoded and decoded, as on a socket.
     Bytes,
 }
 
-/// The protocol of consumer groups.
+/// The consumer group protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum GroupProtocol {
     /// JoinGroup and SyncGroup.
     Classic,
     /// KIP-848.
     Consumer,
-    /// Every other client's is KIP-848's.
+    /// Clients alternate between the two.
     Mixed,
 }
 
-/// A range of numbers, both ends included.
+/// An inclusive range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Seeds {
-    /// The first.
+    /// The lower bound.
     pub first: u64,
-    /// The last.
+    /// The upper bound.
     pub last: u64,
 }
 

@@ -1,4 +1,4 @@
-//! `trial compare`: benchmarks side by side.
+//! `trial compare`: compares benchmark reports and checks `--fail-if` conditions.
 
 use anyhow::{Context, Result, bail, ensure};
 use serde::Serialize;
@@ -8,7 +8,7 @@ use crate::args::Compare;
 use crate::input;
 use crate::out::{complain, say};
 
-/// What `--json` prints.
+/// The `--json` output.
 #[derive(Serialize)]
 struct Printed<'a> {
     #[serde(flatten)]
@@ -17,7 +17,7 @@ struct Printed<'a> {
     undecided: &'a [String],
 }
 
-/// Compares what was asked for; true if no condition holds.
+/// Compares the reports. Returns true if no `--fail-if` condition is met.
 pub fn compare(arguments: &Compare) -> Result<bool> {
     ensure!(
         arguments.reports.len() > 1 || !arguments.fail_if.is_empty(),

@@ -1,4 +1,4 @@
-//! `trial run --bootstrap`: a scenario on a cluster that runs elsewhere.
+//! `trial run --bootstrap`: runs a scenario against a real cluster.
 
 use std::hash::{BuildHasher, Hasher, RandomState};
 use std::io::IsTerminal;
@@ -19,11 +19,12 @@ use trial_scenarios::Scenario;
 use crate::args::Run;
 use crate::out::complain;
 
-/// Which cluster, and how to use it.
+/// Flags for running against a real cluster.
 #[derive(Debug, Args)]
 pub struct GuestArgs {
-    /// Run the scenario's clients on the Kafka cluster at these addresses, in real time, and judge what clients can judge. Its topics and
-    /// groups get names of their own and are removed at the end. Faults are commands: exec = "...".
+    /// Run the scenario's clients in real time against the Kafka cluster at these addresses, using
+    /// client-side checkers only. Topics and groups get unique names and are deleted afterwards. Inject
+    /// faults with shell commands: exec = "...".
     #[arg(
         long,
         visible_alias = "bootstrap-server",
@@ -32,7 +33,7 @@ pub struct GuestArgs {
         conflicts_with_all = ["seeds", "engine", "wire", "events", "every_variant", "transaction_version"]
     )]
     pub bootstrap: Option<String>,
-    /// A properties file with what clients need to connect (TLS, SASL); its bootstrap.servers count unless --bootstrap is there.
+    /// A properties file with connection settings (TLS, SASL). --bootstrap overrides its bootstrap.servers.
     #[arg(
         long,
         value_name = "FILE",
@@ -40,18 +41,19 @@ pub struct GuestArgs {
         conflicts_with_all = ["seeds", "engine", "wire", "events", "every_variant", "transaction_version"]
     )]
     pub command_config: Option<PathBuf>,
-    /// Use this topic of the scenario as the cluster has it, instead of making one. What is written stays. Can be given several times.
+    /// Use the cluster's existing topic instead of creating this scenario topic. The records written to it
+    /// are not deleted. Can be repeated.
     #[arg(long, value_name = "TOPIC", value_delimiter = ',', help_heading = "A real cluster")]
     pub topic: Vec<String>,
 }
 
 impl GuestArgs {
-    /// Whether the cluster runs elsewhere.
+    /// Returns true if the flags name a real cluster.
     pub fn is_real(&self) -> bool {
         self.bootstrap.is_some() || self.command_config.is_some()
     }
 
-    /// The same on the command line, each with a blank before it.
+    /// Formats the flags for a command line, each with a leading space.
     pub fn written(&self) -> String {
         let bootstrap = self.bootstrap.iter().map(|at| format!(" --bootstrap {at}"));
         let config = self.command_config.iter().map(|file| format!(" --command-config {}", file.display()));
@@ -60,7 +62,7 @@ impl GuestArgs {
     }
 }
 
-/// Runs a scenario on the cluster that the command line names.
+/// Runs a scenario against the cluster given on the command line.
 pub fn carry_out(run: &Run, scenario: Scenario, corpus: Option<(String, bytes::Bytes)>) -> Result<Finished> {
     let guest = &run.guest;
     let file = guest.command_config.as_deref().map(ClientProperties::read).transpose()?.unwrap_or_default();
@@ -75,7 +77,7 @@ pub fn carry_out(run: &Run, scenario: Scenario, corpus: Option<(String, bytes::B
         bootstrap,
         security: file.security,
         existing: guest.topic.iter().cloned().collect(),
-        // 0 marks nothing.
+        // Zero means unmarked.
         mark: RunMark(RandomState::new().build_hasher().finish().max(1)),
         wall_ms: i64::try_from(wall.as_millis()).context("the clock is wrong")?,
         seed: run.seed,
@@ -92,15 +94,15 @@ pub fn carry_out(run: &Run, scenario: Scenario, corpus: Option<(String, bytes::B
     Ok(finished)
 }
 
-/// Somebody at a terminal, or a log.
+/// The progress bar and Ctrl-C count of a run.
 struct Onlooker {
     bar: ProgressBar,
     interrupts: Arc<AtomicU32>,
 }
 
 impl Onlooker {
-    /// Shows progress if somebody watches. The first Ctrl-C ends the run early, the second at once; the third does not even wait until
-    /// what begins with `prefix` is removed.
+    /// Shows progress if stderr is a terminal. The first Ctrl-C ends the run early and the second aborts it.
+    /// The third exits without deleting the topics and groups that start with `prefix`.
     fn new(quiet: bool, prefix: &str) -> Result<Onlooker> {
         let interrupts = Arc::new(AtomicU32::new(0));
         let (count, prefix) = (interrupts.clone(), prefix.to_owned());

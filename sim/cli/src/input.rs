@@ -1,4 +1,4 @@
-//! From what the user named to what a run needs.
+//! Loads the scenarios and files named on the command line, and checks output paths.
 
 use std::path::{Path, PathBuf};
 
@@ -7,7 +7,7 @@ use bytes::Bytes;
 use trial_runner::Finished;
 use trial_scenarios::{Scenario, catalog};
 
-/// The scenario that `named` means: a file if it looks like one, else one of the catalog.
+/// Loads a scenario from a file if `named` looks like a path, otherwise from the catalog.
 pub fn scenario(named: &str) -> Result<Scenario> {
     if is_file(named) {
         let text = std::fs::read_to_string(named).with_context(|| format!("{named}: cannot be read"))?;
@@ -19,7 +19,7 @@ pub fn scenario(named: &str) -> Result<Scenario> {
     }
 }
 
-/// The text of the scenario that `named` means, with its file's name, for a cluster that is to be served.
+/// Returns a scenario's file name and source text, for `trial serve`.
 pub fn text(named: &str) -> Result<(String, String)> {
     if is_file(named) {
         let text = std::fs::read_to_string(named).with_context(|| format!("{named}: cannot be read"))?;
@@ -35,8 +35,8 @@ fn is_file(named: &str) -> bool {
     named.ends_with(".toml") || named.contains(std::path::MAIN_SEPARATOR)
 }
 
-/// What the reports of a scenario are called: as the file that the user named, for the scenario's own name may be another file's,
-/// too; as the scenario if it is one of the catalog.
+/// Returns the base name for a scenario's reports. Files use their stem, since several may declare the same
+/// scenario name.
 pub fn report_name<'a>(named: &'a str, scenario: &'a str) -> &'a str {
     let stem = is_file(named).then(|| Path::new(named).file_stem()?.to_str()).flatten();
     stem.unwrap_or(scenario)
@@ -57,15 +57,15 @@ fn unknown<T>(named: &str) -> Result<T> {
     }
 }
 
-/// The text of a corpus file, with its name.
+/// Returns a corpus file's name and contents.
 pub fn corpus(file: &Path) -> Result<(String, Bytes)> {
     let name = file.display().to_string();
     let text = std::fs::read(file).with_context(|| format!("--corpus {name}: cannot be read"))?;
     Ok((name, Bytes::from(text)))
 }
 
-/// Makes the report's folder and sees that it can be written, before the run is paid for. Returns the folders that were not there,
-/// the innermost first.
+/// Creates the report folder and checks that it is writable before the run starts. Returns the folders it
+/// created, innermost first.
 pub fn report_folder(folder: &Path) -> Result<Vec<PathBuf>> {
     let name = folder.display();
     let is_missing = |folder: &&Path| !folder.as_os_str().is_empty() && !folder.exists();
@@ -77,10 +77,10 @@ pub fn report_folder(folder: &Path) -> Result<Vec<PathBuf>> {
     Ok(missing)
 }
 
-/// What is written of a run into its history's file.
+/// Serializes a run's client history.
 pub type HistoryForm = fn(&Finished) -> String;
 
-/// How a history's file is written: its name says which form it has.
+/// Picks the history format from the file extension and checks that the file is writable.
 pub fn history_form(file: &Path) -> Result<HistoryForm> {
     let form: HistoryForm = match file.extension().and_then(|e| e.to_str()) {
         Some("ndjson") => |run| trial_reports::history_ndjson(&run.history),
@@ -94,13 +94,13 @@ pub fn history_form(file: &Path) -> Result<HistoryForm> {
     Ok(form)
 }
 
-/// Sees that a file can be written, before the run is paid for.
+/// Checks that a file is writable before the run starts.
 pub fn writable(flag: &str, file: &Path) -> Result<()> {
     let probe = std::fs::OpenOptions::new().create(true).append(true).open(file);
     probe.map(drop).with_context(|| format!("{flag} {}: cannot be written", file.display()))
 }
 
-/// Writes a file that the user asked for.
+/// Writes an output file, naming `flag` in any error.
 pub fn write(flag: &str, file: &Path, text: &str) -> Result<()> {
     std::fs::write(file, text).with_context(|| format!("{flag} {}: cannot be written", file.display()))
 }

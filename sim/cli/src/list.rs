@@ -1,4 +1,4 @@
-//! `trial list`.
+//! `trial list`: prints the built-in scenarios, checkers or configs.
 
 use anyhow::{Result, bail};
 use trial_scenarios::catalog;

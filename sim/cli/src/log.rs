@@ -1,4 +1,4 @@
-//! `trial log`.
+//! `trial log`: prints and verifies Kafka log files.
 
 use std::io::{self, BufWriter, ErrorKind, Write};
 
@@ -9,7 +9,7 @@ use trial_storage::dump::{DumpError, DumpOptions};
 use crate::args::Dump;
 use crate::out::complain;
 
-/// Prints files of a log, all that can be; true if nothing is wrong in them.
+/// Dumps every file, continuing after errors. Returns true if none is corrupt.
 pub fn dump(arguments: &Dump) -> Result<bool> {
     let mut dump = trial_storage::dump::Dump::new(DumpOptions {
         print_data: arguments.print_data_log,
@@ -24,7 +24,7 @@ pub fn dump(arguments: &Dump) -> Result<bool> {
         let flushed = out.flush().map_err(DumpError::Io);
         match dumped.and(flushed) {
             Ok(()) => {}
-            // Whoever read the text has seen enough.
+            // The reader closed the pipe, as `head` does.
             Err(DumpError::Io(error)) if error.kind() == ErrorKind::BrokenPipe => return Ok(true),
             Err(damaged @ DumpError::Invalid { .. }) => {
                 well = false;

@@ -1,4 +1,4 @@
-//! The `trial` binary: raw arguments in, a checked plan out, exit codes.
+//! The `trial` binary: parses arguments, runs the subcommand and sets the exit code.
 
 #![allow(
     clippy::disallowed_types,
@@ -27,16 +27,17 @@ use clap::Parser;
 use mimalloc::MiMalloc;
 use out::complain;
 
-/// A run allocates several times per simulated message, and keeps much of it until its end: with this allocator `leader-crash`
-/// takes 8 % less CPU time than with glibc's, most of that because memory comes from the system in larger pieces.
+/// A run allocates several times per simulated message and keeps much of that memory until it ends. With
+/// mimalloc, `leader-crash` uses 8% less CPU time than with glibc, mostly because it requests memory from the
+/// OS in larger chunks.
 #[global_allocator]
 static ALLOCATOR: MiMalloc = MiMalloc;
 
-/// Everything held.
+/// All invariants and expectations held.
 const HOLDS: u8 = 0;
 /// An invariant or an expectation failed.
 const FAILS: u8 = 1;
-/// Bad input: a scenario, a flag, a file.
+/// A scenario, flag or file is invalid.
 const BAD_INPUT: u8 = 2;
 
 fn main() -> ExitCode {

@@ -1,12 +1,12 @@
-//! Standard output and standard error, whose reader may have gone away (`trial list | head -1`).
+//! Writes to stdout and stderr without panicking on a closed pipe (`trial list | head -1`).
 
 use std::fmt::Arguments;
 use std::io::{ErrorKind, Write};
 
-/// What a shell reports for a program that a broken pipe (SIGPIPE) ended.
+/// The exit code a shell reports for a process killed by SIGPIPE.
 const BROKEN_PIPE: i32 = 128 + 13;
 
-/// Writes a line to standard output. Without a reader there is nothing left to do: the program ends, as by SIGPIPE.
+/// Writes a line to stdout. On a broken pipe, exits as if killed by SIGPIPE.
 pub fn line(text: Arguments<'_>) {
     let mut out = std::io::stdout().lock();
     match out.write_fmt(text).and_then(|()| out.write_all(b"\n")) {
@@ -19,8 +19,8 @@ pub fn line(text: Arguments<'_>) {
     }
 }
 
-/// Writes a line to standard error. Without a reader the program ends, as by SIGPIPE; of any other failure there is nobody to
-/// tell, and the program goes on.
+/// Writes a line to stderr. On a broken pipe, exits as if killed by SIGPIPE. Other errors are ignored because
+/// there is nowhere to report them.
 pub fn complaint(text: Arguments<'_>) {
     let mut out = std::io::stderr().lock();
     let written = out.write_fmt(text).and_then(|()| out.write_all(b"\n"));
@@ -29,13 +29,13 @@ pub fn complaint(text: Arguments<'_>) {
     }
 }
 
-/// `println!` by way of [`line`].
+/// Like `println!`, but uses [`line`].
 macro_rules! say {
     ($($text:tt)*) => { $crate::out::line(format_args!($($text)*)) };
 }
 pub(crate) use say;
 
-/// `eprintln!` by way of [`complaint`].
+/// Like `eprintln!`, but uses [`complaint`].
 macro_rules! complain {
     ($($text:tt)*) => { $crate::out::complaint(format_args!($($text)*)) };
 }

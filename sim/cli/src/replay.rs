@@ -1,4 +1,4 @@
-//! `trial replay`.
+//! `trial replay`: reruns a recorded session and checks that it matches the recording.
 
 use std::fs::File;
 use std::io::BufReader;
@@ -15,7 +15,7 @@ use crate::serve::call_off;
 use crate::session::Setting;
 use crate::{input, run};
 
-/// Runs a session again; true if everything held, and it was the same run.
+/// Replays a session. Returns true if the run passed and did not diverge.
 pub fn replay(replay: &Replay) -> Result<bool> {
     let began = Instant::now();
     let name = replay.session.display();
@@ -47,7 +47,7 @@ pub fn replay(replay: &Replay) -> Result<bool> {
     };
     warn(replay, &replayed);
     if !matches!(replayed.ending, Ending::Whole(_)) {
-        // The session did not come to that.
+        // The recording ended before the session cancelled its manual faults.
         call_off(&mut cluster)?;
     }
     let mut finished = cluster.0.finish(&mut |_| ())?;
@@ -77,7 +77,7 @@ pub fn replay(replay: &Replay) -> Result<bool> {
     Ok(record.verdict == Verdict::Pass && !matches!(same, Same::No(_)))
 }
 
-/// Says what is wrong with the file.
+/// Warns if the recording is truncated or corrupt.
 fn warn(replay: &Replay, replayed: &Replayed) {
     let name = replay.session.display();
     let (what, inputs) = match &replayed.ending {
@@ -90,13 +90,13 @@ fn warn(replay: &Replay, replayed: &Replayed) {
     );
 }
 
-/// Whether a run is the one that was recorded.
+/// The result of comparing a replay with its recording.
 enum Same {
-    /// Its hash at the end is.
+    /// The final hashes match.
     Yes,
-    /// The record has no such hash, and so many checkpoints are equal.
+    /// The recording has no final hash, but this many checkpoints match.
     NotKnown(usize),
-    /// It is not; where it first differs.
+    /// The replay diverged; the text says where.
     No(String),
 }
 
@@ -129,7 +129,7 @@ fn compare(replayed: &Replayed, record: &RunRecord) -> Same {
     }
 }
 
-/// Which program recorded the session, and which this is.
+/// Names the build that recorded the session and the one replaying it.
 fn builds(setting: &Setting) -> String {
     let this = env!("TRIAL_COMMIT");
     if setting.commit == this {

@@ -1,4 +1,4 @@
-//! `trial run`.
+//! `trial run`: runs a scenario with one or more seeds and reports the results.
 
 use std::collections::BTreeSet;
 use std::io::IsTerminal;
@@ -21,19 +21,19 @@ use crate::guest;
 use crate::input::{self, HistoryForm};
 use crate::out::{complain, say};
 
-/// What there is to say in JUnit XML.
+/// Results collected for the JUnit file.
 #[derive(Default)]
 struct Suites {
-    /// The runs that have ended.
+    /// Completed runs.
     ended: Vec<(Variant, RunRecord)>,
-    /// The run that goes on: its scenario with the variant, its seed, and the command that repeats it.
+    /// The run in progress: its scenario and variant, its seed, and the command to reproduce it.
     under_way: Option<(String, u64, String)>,
 }
 
-/// Runs what was asked for; true if everything held.
+/// Runs the scenario. Returns true if every run passed.
 pub fn run(run: &Run) -> Result<bool> {
     let mut suites = Suites::default();
-    // A CI server publishes the file whatever happens: it never has what an earlier run has left there.
+    // Overwrite the file first, so CI never publishes stale results if this process dies.
     write_junit(run, &suites, Some("it did not come to its end"))?;
     let outcome = carry(run, &mut suites);
     let broken = outcome.as_ref().err().map(|error| format!("{error:#}"));
@@ -58,7 +58,7 @@ fn carry(run: &Run, suites: &mut Suites) -> Result<bool> {
     );
     let mut scenario = input::scenario(&run.scenario)?;
     if run.guest.is_real() {
-        // The cluster has its own.
+        // A real cluster sets its own transaction version.
         scenario.variants.transaction_version.clear();
     }
     let scenario = scenario.choose(wanted(run.variant))?;
@@ -93,7 +93,7 @@ fn carry(run: &Run, suites: &mut Suites) -> Result<bool> {
         one(run.engine, &scenario, options, !run.json)
     };
     if finished.is_err() {
-        // There is nothing to report; what another run has put its own report into stays.
+        // Remove the folders we created, unless another run has written to them.
         let remove = |folder: &PathBuf| std::fs::remove_dir(folder).is_ok();
         made.iter().take_while(|folder| remove(folder)).for_each(drop);
     }
@@ -126,13 +126,13 @@ impl Suites {
 
     fn end(&mut self, variant: Variant, record: RunRecord) {
         self.under_way = None;
-        // What happened in each run is not needed any more; a campaign has thousands.
+        // Drop the bulky details, since a campaign has thousands of runs.
         let small = RunRecord { series: Series::default(), timeline: Timeline::default(), ..record };
         self.ended.push((variant, small));
     }
 }
 
-/// A run's record, once its history and its report are written where they are wanted, and where the report's page is.
+/// Writes the history and report, if requested. Returns the run record and the path of the HTML report.
 pub fn written(
     finished: Finished,
     history: Option<(&Path, HistoryForm)>,
@@ -150,15 +150,15 @@ pub fn written(
     Ok((record, html))
 }
 
-/// What a record costs roughly, from its producer to its consumers: time in ns, memory in bytes.
+/// Rough end-to-end cost of one record: wall time in ns and memory in bytes.
 const RECORD_COST: (u128, u128) = (10_000, 400);
-/// What a simulated second costs roughly in which nobody does anything, in ns.
+/// Rough wall time per idle simulated second, in ns.
 const IDLE_COST: u128 = 100_000;
-/// From so many ns on, somebody who waits should know for how long.
+/// Warn about runs estimated to take at least this many ns.
 const LONG: u128 = 2 * MINUTE;
 const MINUTE: u128 = 60_000_000_000;
 
-/// What to reckon with, if it is much.
+/// Returns a time and memory estimate if the run will be long.
 fn long(scenario: &Scenario, engine: Engine) -> Option<String> {
     let (end, load) = (scenario.planned_end(), scenario.planned_load());
     let (ns, bytes) =
@@ -174,7 +174,7 @@ fn long(scenario: &Scenario, engine: Engine) -> Option<String> {
     })
 }
 
-/// A length of time in ns, rounded up.
+/// Formats a duration given in ns, rounding up.
 fn hours_or_minutes(ns: u128) -> String {
     match ns.div_ceil(MINUTE) {
         minutes if minutes < 100 => format!("{minutes} min"),
@@ -182,7 +182,7 @@ fn hours_or_minutes(ns: u128) -> String {
     }
 }
 
-/// Where the report goes unless the command line says so: a folder for each scenario or file, seed, variant and engine.
+/// Returns the default report folder, which is unique per scenario or file, seed, variant and engine.
 fn default_folder(run: &Run, scenario: &Scenario) -> PathBuf {
     let mut name = format!("{}-{}", input::report_name(&run.scenario, &scenario.name), run.seed);
     let variant = scenario.variant();
@@ -200,7 +200,7 @@ fn default_folder(run: &Run, scenario: &Scenario) -> PathBuf {
     PathBuf::from("trial-report").join(name)
 }
 
-/// The variant that the command line asks for.
+/// Returns the variant selected on the command line.
 pub fn wanted(variant: VariantArgs) -> Variant {
     Variant {
         group_protocol: variant.group_protocol.map(|protocol| match protocol {
@@ -268,7 +268,7 @@ fn write_junit(run: &Run, suites: &Suites, error: Option<&str>) -> Result<()> {
     input::write("--junit", file, &trial_reports::junit(&runs, broken))
 }
 
-/// Runs one seed, with a progress bar if somebody watches.
+/// Runs one seed, optionally with a progress bar.
 fn one(engine: Engine, scenario: &Scenario, options: RunOptions, bar: bool) -> Result<Finished> {
     let began = Instant::now();
     let (name, scenario) = (bar.then_some(scenario.name.as_str()), scenario.clone());
@@ -288,7 +288,7 @@ fn one(engine: Engine, scenario: &Scenario, options: RunOptions, bar: bool) -> R
     Ok(finished)
 }
 
-/// Carries a run out, with a progress bar of that name if somebody watches.
+/// Runs to completion. Shows a progress bar labelled `bar` if stderr is a terminal.
 fn carry_out<E: Carries<Member>>(run: ScenarioRun<E>, bar: Option<&str>) -> Result<Finished> {
     let planned = run.planned().0 / 1_000_000_000;
     let bar = if let Some(name) = bar.filter(|_| std::io::stderr().is_terminal()) {
@@ -309,7 +309,7 @@ fn verdict(record: &RunRecord) -> &'static str {
     }
 }
 
-/// The arguments that choose a variant.
+/// Returns the flags that select `variant`.
 pub fn variant_arguments(variant: Variant) -> Vec<String> {
     let protocol =
         variant.group_protocol.map(|protocol| ["--group-protocol".to_owned(), protocol.name().to_owned()]);
@@ -318,7 +318,7 @@ pub fn variant_arguments(variant: Variant) -> Vec<String> {
     [protocol, version].into_iter().flatten().flatten().collect()
 }
 
-/// The command that repeats a run.
+/// Returns the command that reproduces a run.
 fn command(run: &Run, variant: Variant, seed: u64) -> String {
     let mut command = format!("trial run {} --seed {seed}", run.scenario);
     for argument in variant_arguments(variant) {
@@ -339,7 +339,7 @@ fn command(run: &Run, variant: Variant, seed: u64) -> String {
     command
 }
 
-/// Says what came of a run.
+/// Prints a run's summary.
 pub fn print_summary(record: &RunRecord, html: Option<PathBuf>) {
     let chosen = if record.variant.is_empty() { String::new() } else { format!(", {}", record.variant) };
     say!("{}: {} (seed {}{chosen})", record.scenario, verdict(record), record.seed);
@@ -417,7 +417,7 @@ pub fn print_summary(record: &RunRecord, html: Option<PathBuf>) {
     }
 }
 
-/// Says where a run was a guest, and what it left out there.
+/// Prints the real cluster's details and anything skipped or left behind.
 fn print_guest(guest: &GuestRecord) {
     say!("  cluster       {}", guest.cluster());
     if !guest.not_judged.is_empty() {
@@ -430,7 +430,7 @@ fn print_guest(guest: &GuestRecord) {
     guest.left_behind.iter().for_each(|what| say!("  LEFT BEHIND   {what}"));
 }
 
-/// Says what clients from outside did.
+/// Prints external client traffic.
 fn print_outside(outside: &OutsideTraffic) {
     let OutsideTraffic { connections, ended_connections, requests, responses, .. } = outside;
     say!(
@@ -453,7 +453,7 @@ fn print_outside(outside: &OutsideTraffic) {
     }
 }
 
-/// How many thousand bytes a second were acknowledged, from the first Produce request to the last.
+/// Acknowledged kB/s between the first and last Produce request.
 fn throughput(outside: &OutsideTraffic) -> Option<u64> {
     let span = outside.last_produce_ns?.checked_sub(outside.first_produce_ns?).filter(|ns| *ns > 0)?;
     u64::try_from(u128::from(outside.acked_bytes) * 1_000_000 / u128::from(span)).ok()
@@ -469,7 +469,7 @@ fn print_failures(record: &RunRecord) {
         let note = if violation.expected { " (expected by the scenario)" } else { "" };
         say!("  VIOLATION     {} at {at}{note}", violation.property);
         violation.evidence.iter().for_each(|line| say!("                {line}"));
-        // One trace a property will do; the report has them all.
+        // Print one trace per property; the report has them all.
         if !violation.expected && traced.insert(&violation.property) {
             say!("                last trace lines before it:");
             violation.trace.iter().for_each(|line| say!("                  {line}"));

@@ -1,4 +1,4 @@
-//! `trial serve`.
+//! `trial serve`: exposes a simulated cluster to real Kafka clients.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -17,9 +17,9 @@ use crate::out::say;
 use crate::session::{Served, Setting};
 use crate::{input, run};
 
-/// A served cluster keeps whatever clients send, so that most of its memory is new to the process. The kernel clears that at once for
-/// each huge page, from memory that others have not used for long: in a virtual machine this took most of the time of Produce, small
-/// pages a fifth of it. A kernel that cannot leave them out is only slower.
+/// Disables transparent huge pages. A served cluster keeps everything clients send, so it constantly touches
+/// new memory, and the kernel zeroes a whole cold huge page on each fault. In a VM, that took most of the
+/// Produce time, against a fifth with small pages. If the call fails, the server is only slower.
 #[cfg(target_os = "linux")]
 fn without_huge_pages() {
     rustix::thread::disable_transparent_huge_pages(true).ok();
@@ -28,10 +28,10 @@ fn without_huge_pages() {
 #[cfg(not(target_os = "linux"))]
 fn without_huge_pages() {}
 
-/// How long a process that panics waits until its session is written.
+/// Time a panicking process waits for its recording to be written.
 const LAST_WORDS: Duration = Duration::from_millis(200);
 
-/// Serves what was asked for until it is interrupted; true if everything held.
+/// Serves the cluster until interrupted. Returns true if the run passed.
 pub fn serve(serve: &Serve) -> Result<bool> {
     let began = Instant::now();
     without_huge_pages();
@@ -46,7 +46,7 @@ pub fn serve(serve: &Serve) -> Result<bool> {
         }
     };
     let mut cluster = setting.open(false)?;
-    // Locked until the end.
+    // Holds the folder's lock until we return.
     let data = serve.data_dir.as_ref().map(|folder| keep_in(folder, &scenario, &mut cluster));
     let data = data.transpose().context("--data-dir")?;
     let mut server = Server::bind(serve.listen, doors(&cluster)).context("--listen")?;
@@ -65,7 +65,7 @@ pub fn serve(serve: &Serve) -> Result<bool> {
     if journal.is_some() {
         write_what_led_to_a_panic();
     }
-    // The cluster forms, and its topics are made, as fast as this machine can.
+    // Form the cluster and create its topics at full speed.
     let warm = cluster.0.warm();
     cluster.0.run_until(warm)?;
     if data.is_some() {
@@ -86,7 +86,7 @@ pub fn serve(serve: &Serve) -> Result<bool> {
     record.wall_ns = u64::try_from(began.elapsed().as_nanos()).unwrap_or(u64::MAX);
     record.commit = env!("TRIAL_COMMIT").to_owned();
     if let Some(journal) = journal {
-        // If it cannot be written, closing it says so.
+        // `close` reports any write error.
         let _written = journal.put(outcome(&record)?);
         journal.close().with_context(|| unwritten(serve))?;
     }
@@ -105,8 +105,8 @@ pub fn serve(serve: &Serve) -> Result<bool> {
     Ok(record.verdict == Verdict::Pass)
 }
 
-/// A panic ends the process at once. The journal's thread gets a moment before that: the input that led to it has been handed over,
-/// and is the one that a replay needs most.
+/// Gives the journal thread time to write before a panic aborts the process. The input that caused the panic
+/// is already queued, and a replay needs it.
 #[allow(clippy::disallowed_methods, reason = "nothing goes on after this sleep")]
 fn write_what_led_to_a_panic() {
     let tell = std::panic::take_hook();
@@ -116,17 +116,17 @@ fn write_what_led_to_a_panic() {
     }));
 }
 
-/// Keeps the brokers' data in a folder.
+/// Backs the brokers' disks with `folder`.
 fn keep_in(folder: &Path, scenario: &Scenario, cluster: &mut Served) -> Result<DataDir> {
     let data = DataDir::open(folder, scenario)?;
-    // Brokers have every file of every partition open.
+    // Brokers keep every file of every partition open.
     let limit = getrlimit(Resource::Nofile);
     setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit }).context("more open files")?;
     cluster.0.keep_in(&data)?;
     Ok(data)
 }
 
-/// Where clients come in.
+/// Builds the listener configuration.
 fn doors(cluster: &Served) -> Doors {
     let mut doors = Doors::open(cluster.0.bootstrap());
     let config = cluster.0.broker_config();
@@ -145,7 +145,7 @@ fn doors(cluster: &Served) -> Doors {
     doors
 }
 
-/// Everything that decides what the session will be.
+/// Builds the session header from the flags and the wall clock.
 fn setting(serve: &Serve) -> Result<Setting> {
     let (file, scenario) = match &serve.scenario {
         Some(named) => input::text(named)?,
@@ -165,7 +165,7 @@ fn setting(serve: &Serve) -> Result<Setting> {
     })
 }
 
-/// Serves the cluster until somebody ends it.
+/// Serves clients until the server is stopped.
 fn run_server(
     server: &mut Server,
     mut cluster: Served,
@@ -194,7 +194,7 @@ fn run_server(
     }
 }
 
-/// Ends the faults by hand: what the operator would heal later would keep the run going until then.
+/// Cancels manual faults, which would otherwise keep the run going until they heal.
 pub fn call_off(cluster: &mut impl Cluster) -> Result<()> {
     cluster.order(&Order::CallOff).map(drop).map_err(Error::msg)
 }
@@ -204,15 +204,15 @@ fn unwritten(serve: &Serve) -> String {
     format!("--record {file}: cannot be written any more; what it has can be replayed")
 }
 
-/// What came of a run, for its record: the checkpoints since clients were gone are not needed, as the run repeats itself from
-/// there.
+/// Builds the recording's final entry. Checkpoints after the clients disconnect are omitted because the run
+/// is deterministic from there.
 fn outcome(record: &RunRecord) -> Result<Vec<Entry>> {
     let hash = u128::from_str_radix(&record.trace_hash, 16).context("the trace hash")?;
     let passed = record.verdict == Verdict::Pass;
     Ok(vec![Entry::Outcome(Outcome { events: record.events, hash, passed })])
 }
 
-/// How many virtual seconds a real one has, from the command line: 0.001 to 1000.
+/// Parses `--time-scale`: virtual seconds per real second, from 0.001 to 1000.
 pub fn time_scale(text: &str) -> Result<TimeScale, String> {
     let wrong = || "virtual seconds per real second, from 0.001 to 1000".to_owned();
     let scale: f64 = text.parse().map_err(|_| wrong())?;

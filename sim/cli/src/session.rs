@@ -1,4 +1,4 @@
-//! What a session of `trial serve` is made of, and the run behind it.
+//! The session header and cluster adapter shared by `trial serve` and `trial replay`.
 
 use anyhow::{Context, Result};
 use bytes::Bytes;
@@ -10,30 +10,30 @@ use trial_server::session::Checkpoint;
 use trial_server::{Cluster, FaultId, Order};
 use trial_wire::message::MessageError;
 
-/// All that decides what a session is, beside what comes in from outside: the header of its record.
+/// The header of a recording. Together with the external input, it fully determines the session.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Setting {
-    /// The version of the program that recorded it.
+    /// The Trial version that recorded the session.
     pub version: String,
-    /// The commit that it was built from.
+    /// The commit that version was built from.
     pub commit: String,
-    /// The scenario's file, for errors.
+    /// The scenario's file name, for error messages.
     pub file: String,
     /// The scenario's text.
     pub scenario: String,
-    /// The variant's `group.protocol`, if the scenario has a choice.
+    /// The selected `group.protocol`, if any.
     pub group_protocol: Option<String>,
-    /// The variant's `transaction.version`, if the scenario has a choice.
+    /// The selected `transaction.version`, if any.
     pub transaction_version: Option<i16>,
     /// The seed.
     pub seed: u64,
-    /// What the wall clock showed at the start, in ms since the Unix epoch.
+    /// Wall-clock start time in ms since the Unix epoch.
     pub wall_start_ms: i64,
 }
 
 impl Setting {
-    /// The scenario, in its variant.
+    /// Parses the scenario and selects its variant.
     pub fn scenario(&self) -> Result<Scenario> {
         let scenario = Scenario::to_serve(&self.file, &self.scenario)?;
         let protocol = self.group_protocol.as_ref().map(|name| {
@@ -45,7 +45,7 @@ impl Setting {
         Ok(scenario.choose(wanted)?)
     }
 
-    /// The run, in which nothing has happened yet.
+    /// Creates the run without starting it.
     pub fn open(&self, history: bool) -> Result<Served> {
         let options = RunOptions {
             seed: self.seed,
@@ -57,7 +57,7 @@ impl Setting {
     }
 }
 
-/// A run, as those outside see it.
+/// Adapts a [`Run`] to the server's [`Cluster`] trait.
 pub struct Served(pub Run);
 
 impl Cluster for Served {

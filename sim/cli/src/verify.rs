@@ -1,4 +1,4 @@
-//! `trial verify`: is a run the same in another process, and with messages as bytes?
+//! `trial verify`: checks that a run has the same trace hash across processes and wire formats.
 
 use std::process::{Child, Command, Stdio};
 
@@ -9,11 +9,11 @@ use trial_scenarios::{Variant, catalog};
 use crate::args::Verify;
 use crate::out::say;
 
-/// The three ways that must give one hash, as arguments to `trial run`.
+/// The three runs that must agree, with their extra `trial run` arguments.
 const WAYS: [(&str, &[&str]); 3] =
     [("first process", &[]), ("second process", &[]), ("messages as bytes", &["--wire", "bytes"])];
 
-/// Compares; true if every scenario's hashes are equal.
+/// Returns true if the hashes match for every scenario and variant.
 pub fn verify(verify: &Verify) -> Result<bool> {
     let names: Vec<&str> = match &verify.scenario {
         Some(name) => vec![name],
@@ -28,7 +28,7 @@ pub fn verify(verify: &Verify) -> Result<bool> {
     Ok(equal)
 }
 
-/// Which run to repeat.
+/// The run to verify.
 struct Chosen<'a> {
     scenario: &'a str,
     variant: Variant,
@@ -36,7 +36,6 @@ struct Chosen<'a> {
 }
 
 impl Chosen<'_> {
-    /// As it is shown.
     fn name(&self) -> String {
         match self.variant.to_string().as_str() {
             "" => format!("{:<20} seed {:<6}", self.scenario, self.seed),
@@ -46,7 +45,7 @@ impl Chosen<'_> {
 }
 
 fn compare(chosen: &Chosen<'_>) -> Result<bool> {
-    // All at once, so that they use all cores.
+    // Run in parallel to use all cores.
     let children = WAYS.map(|(_, wire)| start(chosen, &[&["--json"], wire].concat()));
     let records = children.map(|child| {
         let printed = finish(chosen, child?)?;
@@ -72,8 +71,8 @@ fn compare(chosen: &Chosen<'_>) -> Result<bool> {
     Ok(true)
 }
 
-/// Finds the stretch between two checkpoints in which the runs part, runs both again for its events, and names the first
-/// that differs.
+/// Finds the checkpoint interval where the runs diverge, reruns both to get its events, and prints the first
+/// difference.
 fn print_difference(chosen: &Chosen<'_>, wire: &[&str], first: &RunRecord, other: &RunRecord) -> Result<()> {
     let equal = first.checkpoints.iter().zip(&other.checkpoints).take_while(|(a, b)| a == b).count();
     let from = equal.checked_sub(1).map_or(0, |i| first.checkpoints[i].0) + 1;
@@ -99,10 +98,10 @@ fn start(chosen: &Chosen<'_>, more: &[&str]) -> Result<Child> {
         .context("starting a child process")
 }
 
-/// What a child process printed.
+/// Waits for a child process and returns its stdout.
 fn finish(chosen: &Chosen<'_>, child: Child) -> Result<String> {
     let output = child.wait_with_output().context("waiting for a child process")?;
-    // 1 is a run whose verdict is bad: still a run to compare.
+    // Exit code 1 is a failing verdict, which still has a hash to compare.
     if !matches!(output.status.code(), Some(0 | 1)) {
         bail!("the child process for {} ended with {}", chosen.scenario, output.status);
     }

@@ -1,11 +1,11 @@
-//! `trial bench` from outside.
+//! End-to-end tests of `trial bench`.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
 use trial_reports::{BenchRecord, RunState, TargetKind};
 
-/// A load that a debug build measures within seconds.
+/// A load small enough for a debug build to measure in seconds.
 const SMALL: [&str; 12] = [
     "--size",
     "100B",
@@ -21,7 +21,7 @@ const SMALL: [&str; 12] = [
     "10s",
 ];
 
-/// An empty folder of this name.
+/// Creates an empty test folder.
 fn folder(name: &str) -> PathBuf {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
     if folder.exists() {

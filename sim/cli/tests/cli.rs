@@ -1,4 +1,4 @@
-//! The binary from outside: what it prints, how it exits.
+//! End-to-end tests of the binary's output and exit codes.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
@@ -7,7 +7,7 @@ use std::process::{Command, Output, Stdio};
 
 use expect_test::{Expect, expect, expect_file};
 
-/// A cluster with little to do, so that the test is quick even without optimisation.
+/// A light scenario that runs quickly in a debug build.
 const SMALL: &str = r#"
 name = "small"
 about = "A broker is killed under a trickle of load."
@@ -46,7 +46,7 @@ fn text(bytes: &[u8]) -> String {
     String::from_utf8(bytes.to_vec()).expect("it prints text")
 }
 
-/// A folder of its own for each test, made empty.
+/// Creates an empty folder for one test.
 fn folder(test: &str) -> PathBuf {
     let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(test);
     if folder.exists() {
@@ -62,7 +62,7 @@ fn scenario(folder: &std::path::Path, text: &str) -> String {
     file.to_str().expect("a path of letters").to_owned()
 }
 
-/// What differs from run to run: wall time, and the test's folder.
+/// Masks the output that varies between runs: wall time and the test folder.
 fn steady(printed: &str, folder: &std::path::Path) -> String {
     let printed = printed.replace(folder.to_str().expect("a path of letters"), "DIR");
     let steady = |line: &str| match line.split_once(" of wall time") {
@@ -136,7 +136,7 @@ fn a_served_cluster_is_there_for_clients_and_judged_at_the_end() {
     assert!(report.join("report.html").exists());
 }
 
-/// Sends one request to an operator's line; returns the body of the answer.
+/// Sends a request to the control API and returns the response body.
 fn order(control: &str, line: &str, body: &str) -> String {
     let mut socket = TcpStream::connect(control).expect("the line is there");
     let length = body.len();
@@ -151,7 +151,7 @@ fn order(control: &str, line: &str, body: &str) -> String {
 #[test]
 fn a_session_that_fails_is_replayed_and_fails_again() {
     let folder = folder("session");
-    // Flushing is left to the kernel, so that a loss of power everywhere loses what was acknowledged.
+    // Flushing is left to the kernel, so a cluster-wide power loss loses acknowledged records.
     let file = scenario(&folder, SMALL.split("[[fault]]").next().expect("there is a first part"));
     let (session, report) = (folder.join("session"), folder.join("report"));
     let (session, report) = (session.to_str().unwrap(), report.to_str().unwrap());
@@ -193,7 +193,7 @@ fn a_session_that_fails_is_replayed_and_fails_again() {
         assert_eq!(again.status.code(), Some(1), "{said}");
         assert_eq!(line(&said, "trace hash"), line(&rest, "trace hash"));
         assert_eq!(line(&said, "VIOLATION"), line(&rest, "VIOLATION"));
-        // The fault, and the end of what is by hand.
+        // The two inputs are the fault and the final cancellation of manual faults.
         assert_eq!(line(&said, "replayed"), "  replayed      2 inputs; the same run as was recorded");
     }
     let bytes = std::fs::read(session).expect("it is there");

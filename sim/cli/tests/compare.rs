@@ -1,4 +1,4 @@
-//! `trial compare` from outside.
+//! End-to-end tests of `trial compare`.
 
 #[allow(dead_code, reason = "tests of the reports need the rest")]
 #[path = "../../../reports/tests/records/bench.rs"]

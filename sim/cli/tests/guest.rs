@@ -1,11 +1,11 @@
-//! `trial run --bootstrap` from outside. The cluster is `trial serve`, a process of its own.
+//! End-to-end tests of `trial run --bootstrap` against a `trial serve` child process.
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 
-/// Orders and what a pipeline makes of them, for a few seconds.
+/// A few seconds of orders flowing through a pipeline.
 const SCENARIO: &str = r#"
 name = "guest"
 about = "A pipeline bills orders on somebody else's cluster."
@@ -56,12 +56,12 @@ impl Cluster {
         let out = BufReader::new(process.stdout.take().expect("it was asked for"));
         let mut lines = out.lines().map_while(Result::ok);
         let bootstrap = lines.find_map(|line| line.strip_prefix("bootstrap.servers=").map(str::to_owned));
-        // Its other lines are not read; there are few.
+        // Keep the pipe open. The remaining output is too short to fill it.
         std::mem::forget(lines);
         Cluster { process, bootstrap: bootstrap.expect("it says where it is") }
     }
 
-    /// The topics of others than the cluster itself.
+    /// Lists the non-internal topics.
     fn topics(&self) -> Vec<String> {
         let at = trial_net::remote::bootstrap(&self.bootstrap).expect("it is an address");
         let look = trial_net::remote::look(&at, &Default::default()).expect("it serves");
@@ -174,7 +174,7 @@ fn a_run_that_is_broken_off_is_judged_and_leaves_nothing() {
     let scenario = format!("{long}{}", COMMAND.replace("for = \"1s\"", "for = \"5m\""));
     let mut command = command(&folder, &scenario, &["--bootstrap", &cluster.bootstrap, "--json"]);
     let process = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the binary starts");
-    // Once there are topics, and a while later records.
+    // Wait for the topics, then a little longer for records.
     while cluster.topics().is_empty() {
         std::thread::yield_now();
     }
@@ -201,7 +201,7 @@ fn a_run_that_is_broken_off_is_judged_and_leaves_nothing() {
     assert_eq!(cluster.topics(), [""; 0], "nothing stays");
 }
 
-/// What is said of a run that cannot be.
+/// Runs a scenario that must be rejected and returns the error.
 fn refused(test: &str, scenario: &str, arguments: &[&str]) -> String {
     let folder = folder(test);
     let output = run(&folder, scenario, arguments);

@@ -1,4 +1,4 @@
-//! `trial bench` on a cluster at an address: it leaves nothing behind, and says what is in its way.
+//! Tests that `trial bench --bootstrap` cleans up after itself and reports errors clearly.
 
 use std::io::{BufRead, BufReader};
 use std::net::TcpListener;
@@ -7,7 +7,7 @@ use std::process::{Child, ChildStdout, Command, Output, Stdio};
 
 use trial_net::remote::{ClientProperties, ClusterAdmin, bootstrap};
 
-/// A load that a debug build measures within seconds.
+/// A load small enough for a debug build to measure in seconds.
 const SMALL: [&str; 14] = [
     "--rate",
     "500/s",
@@ -42,7 +42,7 @@ users = { admin = "admin-secret", alice = "alice-secret", bob = "bob-secret" }
 
 struct Served {
     process: Child,
-    /// Without a reader it ends.
+    /// Held open because the child exits on a broken pipe.
     _out: BufReader<ChildStdout>,
     at: String,
 }
@@ -86,7 +86,7 @@ fn bench(folder: &Path, arguments: &[&str]) -> Output {
     command.current_dir(folder).arg("bench").args(arguments).output().expect("the binary starts")
 }
 
-/// What is on the cluster: its topics without the cluster's own, and its groups.
+/// Lists the cluster's non-internal topics and its groups.
 fn left(at: &str, properties: &str) -> (Vec<String>, Vec<String>) {
     let properties =
         ClientProperties::parse(Path::new("admin"), properties.as_bytes()).expect("they are good");
@@ -103,7 +103,7 @@ fn a_guest_leaves_nothing_behind() {
     let served = serve(&folder, &[]);
     let output = bench(&folder, &[&SMALL[..], &["--bootstrap", &served.at]].concat());
     let said = String::from_utf8_lossy(&output.stdout);
-    // On a busy machine the load may be too much.
+    // A busy machine may not sustain the load.
     assert!(matches!(output.status.code(), Some(0 | 1)), "{said}{}", String::from_utf8_lossy(&output.stderr));
     assert!(said.lines().next().is_some_and(|line| line.ends_with("all times are real")), "{said}");
     assert!(folder.join("trial-report/bench/bench.json").is_file(), "{said}");

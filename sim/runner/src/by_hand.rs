@@ -1,4 +1,4 @@
-//! What an operator sees of a run while it goes on, and does to it: faults that no plan has.
+//! Manual control of a live run: inspects its state, and injects and heals faults.
 
 use serde_json::{Map, Value, json};
 use trial_faults::{Fault, FaultEntry, FaultPlan, Leadership, What};
@@ -9,15 +9,15 @@ use trial_world::{Engine, HostId, HostState};
 use crate::roles::Cast;
 use crate::run::Run;
 
-/// So many of the latest violations are shown with their evidence.
+/// The number of recent violations shown with their evidence.
 const VIOLATIONS_SHOWN: usize = 20;
 
 impl Run {
-    /// Injects a fault now: `text` is a scenario's `[[fault]]` in JSON, without `at`. With `every` and `times` it is
-    /// injected again, as in a scenario. Returns what was injected, in JSON.
+    /// Injects a fault now and returns a JSON description of it. `text` is a `[[fault]]` entry in JSON,
+    /// without `at`. `every` and `times` repeat the fault, as in a scenario.
     ///
     /// # Errors
-    /// What is wrong with it, as for a scenario's file; nothing has happened then.
+    /// The same validation errors as for a scenario file. An invalid fault leaves the run unchanged.
     pub fn inject_by_hand(&mut self, text: &str) -> Result<Value, String> {
         let mut entry = fault(text)?;
         if let Some(what) = entry.repeats.and_then(too_often) {
@@ -31,7 +31,7 @@ impl Run {
         let mut schedule = schedule.into_iter().map(|moment| trial_faults::Moment { entry: id, ..moment });
         let first = schedule.next().expect("a fault is injected at least once");
         for moment in schedule {
-            // Behind what is due at the same instant, as in the order of a plan.
+            // Insert after anything due at the same time, matching plan order.
             let place = self.moments.partition_point(|other| other.at <= moment.at);
             self.moments.insert(place, moment);
         }
@@ -43,10 +43,10 @@ impl Run {
         )
     }
 
-    /// Heals a fault that is in force, now, and injects it no more. Returns what was healed, in JSON.
+    /// Heals an active fault and cancels its repetitions. Returns the healed fault as JSON.
     ///
     /// # Errors
-    /// There is none of that id.
+    /// If no active fault has this id.
     pub fn heal_by_hand(&mut self, id: u64) -> Result<Value, String> {
         let entry = usize::try_from(id).ok();
         let Some(index) = self.active.iter().position(|active| Some(active.moment.entry) == entry) else {
@@ -57,7 +57,7 @@ impl Run {
             });
         };
         self.moments.retain(|moment| Some(moment.entry) != entry);
-        // Nor does the end of the run wait for what does not come any more.
+        // Update the plan so the run does not wait for cancelled repetitions.
         let of_entry = self.active.iter().filter(|active| Some(active.moment.entry) == entry);
         let injected = of_entry.map(|active| active.moment.repetition + 1).max();
         let repeats = &mut self.plan.entries[self.active[index].moment.entry].repeats;
@@ -68,10 +68,10 @@ impl Run {
         Ok(json!({ "healed": [healed] }))
     }
 
-    /// Heals every fault that is in force, now; what the plan has for later still comes. Returns what was healed, in JSON.
+    /// Heals all active faults and returns them as JSON. Faults scheduled for later still occur.
     ///
     /// # Errors
-    /// The world cannot; only a bug of ours makes it so.
+    /// If the world fails to heal a fault, which would be a bug in Trial.
     pub fn heal_all_by_hand(&mut self) -> Result<Value, String> {
         let mut healed = Vec::new();
         while let Some(active) = self.active.first() {
@@ -82,17 +82,17 @@ impl Run {
         Ok(json!({ "healed": healed }))
     }
 
-    /// Heals what was injected by hand, now, and injects it no more; what the scenario has planned goes on. Returns what was healed,
-    /// in JSON.
+    /// Heals all manual faults and cancels their repetitions; the scenario's own faults continue. Returns the
+    /// healed faults as JSON.
     ///
     /// # Errors
-    /// The world cannot; only a bug of ours makes it so.
+    /// If the world fails to heal a fault, which would be a bug in Trial.
     pub fn call_off_by_hand(&mut self) -> Result<Value, String> {
         let mut healed = Vec::new();
         while let Some(index) = self.active.iter().position(|active| active.moment.entry >= self.planned) {
             healed.push(self.heal_entry(index)?);
         }
-        // Nor does the end of the run wait for what does not come any more.
+        // Update the plan so the run does not wait for cancelled repetitions.
         let now = self.now();
         for (id, entry) in self.plan.entries.iter_mut().enumerate().skip(self.planned) {
             let mut last = Time::ZERO + entry.at;
@@ -107,7 +107,7 @@ impl Run {
         Ok(json!({ "healed": healed }))
     }
 
-    /// Heals what is in force at this place. The plan then says how long it really lasted.
+    /// Heals the active fault at `index` and records its actual duration in the plan.
     fn heal_entry(&mut self, index: usize) -> Result<Value, String> {
         let active = &self.active[index];
         let (id, what, since) = (active.moment.entry, active.fault.to_string(), active.moment.at);
@@ -120,7 +120,7 @@ impl Run {
         Ok(json!({ "id": id, "what": what, "lasted_ns": lasted.0 }))
     }
 
-    /// What is wrong with a fault that is to strike now.
+    /// Validates a fault against the current state of the cluster.
     fn check_by_hand(&self, fault: &Fault) -> Result<(), String> {
         let names = self.names();
         if let Some((_, what)) = names.misnomer(fault).or_else(|| names.without_disk(fault)) {
@@ -140,7 +140,7 @@ impl Run {
         fault.resolve(&cast).map(drop).map_err(|error| format!("fault: {error}"))
     }
 
-    /// Who and what a fault can name now.
+    /// Returns the names a fault may currently refer to.
     fn names(&self) -> Names {
         let mut hosts = plan::host_names(&self.scenario);
         hosts.push(OUTSIDE.to_owned());
@@ -161,8 +161,8 @@ impl Run {
         names
     }
 
-    /// The run as it is now: hosts, controller, partitions, faults in force and to come, violations so far, what clients from
-    /// outside have done.
+    /// Returns a JSON snapshot of the run: hosts, controller, partitions, active and scheduled faults,
+    /// violations and external traffic.
     pub fn state(&self) -> Value {
         let hosts: Vec<Value> =
             (0..self.world.host_count() as u32).map(HostId).map(|h| self.host(h)).collect();
@@ -234,7 +234,7 @@ impl Run {
         Value::Object(about)
     }
 
-    /// Every partition but those of the internal topics, as the newest metadata and its leader's log have it.
+    /// Describes every non-internal partition, using the newest metadata and the leader's log.
     fn partitions(&self) -> Vec<Value> {
         let ends = self.ends();
         let mut partitions = Vec::new();
@@ -270,7 +270,7 @@ impl Run {
     }
 }
 
-/// Reads a fault that is to happen now.
+/// Parses a fault that has no `at` field.
 fn fault(text: &str) -> Result<FaultEntry, String> {
     let table: Map<String, Value> = serde_json::from_str(text).map_err(|error| {
         format!("fault: {error}; write it as in {{\"kill\": \"broker-1\", \"for\": \"10s\"}}")
@@ -280,7 +280,7 @@ fn fault(text: &str) -> Result<FaultEntry, String> {
     }
     let read = |mut table: Map<String, Value>| {
         table.insert("at".to_owned(), json!("0s"));
-        // An unknown field is told which there are; of these it must leave out `at`.
+        // Remove `at` from the valid fields that serde lists after an unknown one.
         serde_json::from_value::<FaultEntry>(Value::Object(table))
             .map_err(|e| e.to_string().replace("`at`, ", ""))
     };
@@ -355,7 +355,7 @@ mod tests {
             let mut run = served();
             let fault = run.inject_by_hand(r#"{"disk_error": {"on": "broker-1"}}"#).expect("it can");
             run.run_until(run.now() + Span::from_secs(15)).expect("it goes on");
-            // It cannot start yet.
+            // The broker cannot start yet.
             run.inject_by_hand(start).expect("it can");
             run.run_until(run.now() + Span::from_secs(5)).expect("it goes on");
             let down = &run.state()["hosts"][0];

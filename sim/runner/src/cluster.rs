@@ -1,4 +1,4 @@
-//! A simulated cluster for others than scenarios to work with.
+//! Starts a simulated cluster for use outside a scenario run, such as in benchmarks.
 
 use trial_node::{Span, Time};
 use trial_scenarios::{Scenario, plan};
@@ -7,14 +7,14 @@ use trial_world::{Engine, HostId, HostSpec, Ignore, MachineProfile, World, World
 use crate::hosts::{self, HostPlan};
 use crate::member::{Member, MemberConfig};
 
-/// How often is looked whether the topics are there.
+/// Poll interval while waiting for topic creation.
 const STEP: Span = Span::from_millis(100);
 
-/// A world with the scenario's brokers on machines of this kind, and its topics: the cluster has formed, and every partition has a
-/// leader. Nothing else of the scenario takes part. `None` if that takes longer than the scenario's `settle`.
+/// Starts the scenario's brokers on `profile` machines, creates its topics and runs until every partition has
+/// a leader. Ignores the rest of the scenario. Returns `None` if this takes longer than `settle`.
 ///
 /// # Errors
-/// [`WorldError`]: a node has a bug.
+/// [`WorldError`] if a node has a bug.
 pub fn formed(
     scenario: &Scenario,
     profile: MachineProfile,
@@ -48,7 +48,7 @@ pub fn formed(
     Ok(None)
 }
 
-/// Where clients find the brokers of [`formed`].
+/// Returns the bootstrap endpoints of the cluster from [`formed`].
 pub fn bootstrap(scenario: &Scenario) -> Vec<trial_node::Endpoint> {
     plan::bootstrap(scenario)
 }

@@ -1,4 +1,4 @@
-//! A cluster's data on real disks, so that the next session finds it.
+//! Persists a served cluster's data on disk between sessions (`--data-dir`).
 
 use std::collections::VecDeque;
 use std::fs::{self, File, TryLockError};
@@ -15,53 +15,53 @@ use trial_world::HostId;
 
 use crate::run::{Run, RunError};
 
-/// The file that says whose data a folder holds.
+/// The manifest that identifies the cluster stored in a folder.
 const ABOUT: &str = "trial.json";
-/// That file, before all of it is written.
+/// The manifest's temporary name while it is being written.
 const ABOUT_NEW: &str = "trial.json.new";
-/// The file whose lock says that a process uses the folder.
+/// Locked while a process uses the folder.
 const LOCK: &str = ".lock";
 /// The version of the folder's layout.
 const FORMAT: u32 = 1;
 
-/// How long a cluster with data may take until it is served, however it is by then.
+/// Maximum wait for a restored cluster to recover. After that it is served anyway.
 const SETTLES: Span = Span::from_secs(60);
-/// How often it is looked at meanwhile.
+/// Poll interval during that wait.
 const STEP: Span = Span::from_millis(100);
 
-/// A folder with a cluster's data: a folder of each broker, named like its host. Locked as long as this lives.
+/// A cluster's data folder, with one subfolder per broker host. Locked until dropped.
 #[derive(Debug)]
 pub struct DataDir {
     root: PathBuf,
     _lock: File,
 }
 
-/// A folder that cannot hold a cluster's data.
+/// A folder cannot be used for the cluster's data.
 #[derive(Debug, thiserror::Error)]
 pub enum DataDirError {
-    /// The operating system says no.
+    /// An I/O operation failed.
     #[error("{path}: {error}", path = path.display())]
     Io {
         /// The file or folder.
         path: PathBuf,
-        /// What it says.
+        /// The underlying error.
         error: io::Error,
     },
-    /// Another process uses it.
+    /// Another process is using the folder.
     #[error("{path}: another process uses it", path = .0.display())]
     Locked(PathBuf),
-    /// It holds something else.
+    /// The folder contains unrelated files.
     #[error("{path}: it is not empty, and there is no {ABOUT} in it: choose another folder", path = .0.display())]
     Foreign(PathBuf),
-    /// It holds another cluster.
+    /// The folder belongs to a different cluster.
     #[error("{path}: {what}", path = path.display())]
     Other {
         /// The folder.
         path: PathBuf,
-        /// What is different.
+        /// A description of the mismatch.
         what: String,
     },
-    /// A broker's data is where its `log.dirs` does not look for it.
+    /// A broker has data in a directory that `log.dirs` does not list.
     #[error(
         "{path}: it is a log directory of the data, and log.dirs = \"{log_dirs}\" leaves it out: the broker would begin without it",
         path = path.display()
@@ -69,13 +69,13 @@ pub enum DataDirError {
     LeftOut {
         /// The log directory.
         path: PathBuf,
-        /// `log.dirs` as it is now.
+        /// The current value of `log.dirs`.
         log_dirs: String,
     },
     /// A broker's data cannot be read.
     #[error(transparent)]
     Disk(#[from] DiskError),
-    /// The scenario has load of its own.
+    /// The scenario has workloads.
     #[error(
         "scenario {0} has load of its own: the next session would find its records, and take them for duplicates of its own. \
          A data folder is for clusters without [[workload]]"
@@ -92,10 +92,10 @@ struct About {
 }
 
 impl DataDir {
-    /// The folder for this scenario's cluster; made if it is missing.
+    /// Opens and locks the data folder, creating it if needed.
     ///
     /// # Errors
-    /// [`DataDirError`].
+    /// See [`DataDirError`].
     pub fn open(root: &Path, scenario: &Scenario) -> Result<DataDir, DataDirError> {
         if !scenario.workloads.is_empty() {
             return Err(DataDirError::Loaded(scenario.name.clone()));
@@ -105,7 +105,7 @@ impl DataDir {
             move |error| DataDirError::Io { path, error }
         };
         fs::create_dir_all(root).map_err(at(root))?;
-        // First: what another process is about to make is not judged half made.
+        // Lock first, so we never inspect a folder that another process is still initializing.
         let lock_path = root.join(LOCK);
         let mut options = File::options();
         options.write(true);
@@ -138,7 +138,7 @@ impl DataDir {
         };
         if is_new {
             let text = serde_json::to_string(&about).expect("it is made of text and numbers");
-            // There as a whole, or not at all: a part of it would make no sense to the next session.
+            // Write atomically, since the next session could not parse a partial manifest.
             let new = root.join(ABOUT_NEW);
             let written = File::create(&new).and_then(|mut file| {
                 file.write_all(text.as_bytes())?;
@@ -166,7 +166,7 @@ impl DataDir {
     }
 }
 
-/// Looks whether a broker's folder has a log directory that is none of these.
+/// Checks that `log_dirs` lists every log directory in a broker's folder.
 fn all_named(broker: &Path, log_dirs: &[String]) -> Result<(), DataDirError> {
     let at = |error| DataDirError::Io { path: broker.to_owned(), error };
     let mut found = vec![("/".to_owned(), broker.to_owned())];
@@ -191,10 +191,10 @@ fn all_named(broker: &Path, log_dirs: &[String]) -> Result<(), DataDirError> {
 }
 
 impl Run {
-    /// Gives every broker the disk that the folder has for it. Before anything has happened.
+    /// Backs each broker's disk with its subfolder. Call this before the run starts.
     ///
     /// # Errors
-    /// [`DataDirError`]: a folder cannot be read, or has data that a broker would not find.
+    /// [`DataDirError`] if a folder is unreadable or has data outside `log.dirs`.
     pub fn keep_in(&mut self, data: &DataDir) -> Result<(), DataDirError> {
         let log_dirs = self.broker_config().log_dirs;
         for host in (0..self.scenario.cluster.nodes).map(HostId) {
@@ -207,11 +207,11 @@ impl Run {
         Ok(())
     }
 
-    /// Lets a cluster that has found data come to rest: the controller takes a broker back only when it has given up waiting for the
-    /// process that it knew (`broker.session.timeout.ms`), as after a crash of all of them.
+    /// Runs a restored cluster until it recovers. As after a full crash, the controller readmits a broker
+    /// only once its previous session expires (`broker.session.timeout.ms`).
     ///
     /// # Errors
-    /// [`RunError`]: the run cannot go on.
+    /// [`RunError`] if the run cannot continue.
     pub fn settle(&mut self) -> Result<(), RunError> {
         let deadline = self.now() + SETTLES;
         let mut applied = VecDeque::from([self.metadata_applied()]);
@@ -250,7 +250,7 @@ mod tests {
             topics
         };
         assert_eq!(session(&made), ["orders"]);
-        // Nothing in this one's scenario tells of it, and it is audited all the same.
+        // The topic is audited even though this scenario does not declare it.
         assert_eq!(session(&scenario(BARE)), ["orders"]);
     }
 

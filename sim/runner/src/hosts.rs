@@ -1,4 +1,4 @@
-//! The hosts of a scenario's world, what each is opened with, and what checkers must know of their load.
+//! Builds the config of each broker and client in a scenario, and describes the load to the checkers.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,19 +19,18 @@ use trial_wire::{StrBytes, TopicName};
 
 use crate::member::MemberConfig;
 
-/// One host of a scenario.
+/// A host's name and node config.
 #[derive(Clone, Debug)]
 pub(crate) struct HostPlan {
     pub(crate) name: String,
     pub(crate) config: MemberConfig,
 }
 
-/// Where those find the brokers who are trusted: who makes the topics, and who reads them at the end.
+/// Endpoints of the trusted listener, used by the operator and the auditor.
 fn trusted_bootstrap(scenario: &Scenario) -> Vec<Endpoint> {
     endpoints(scenario, trial_broker::BROKER_PORT)
 }
 
-/// The brokers.
 pub(crate) fn brokers(scenario: &Scenario) -> Vec<HostPlan> {
     let names = broker_names(scenario);
     let voters: BTreeMap<NodeId, StrBytes> =
@@ -54,7 +53,7 @@ pub(crate) fn brokers(scenario: &Scenario) -> Vec<HostPlan> {
         .collect()
 }
 
-/// The feature levels that the cluster starts at, where the scenario chooses.
+/// The initial feature levels set by the scenario and its variant.
 fn features(scenario: &Scenario) -> BTreeMap<String, i16> {
     let mut features = scenario.cluster.features.clone();
     let transaction_version = scenario.variant().transaction_version;
@@ -62,8 +61,8 @@ fn features(scenario: &Scenario) -> BTreeMap<String, i16> {
     features
 }
 
-/// The clients: first the operator, who makes the topics and carries out what an admin client must ask for, then those
-/// of the workloads. `corpus` gives the values of so many bytes.
+/// Builds the clients: first the operator, which creates topics and sends admin requests, then the workload
+/// clients. `corpus` returns values of a given size.
 pub(crate) fn clients(scenario: &Scenario, corpus: &mut dyn FnMut(u32) -> Corpus) -> Vec<HostPlan> {
     let process = |name: String, bootstrap, workloads: Vec<Arc<dyn WorkloadConfig>>| {
         let config = ClientConfig {
@@ -98,7 +97,7 @@ pub(crate) fn clients(scenario: &Scenario, corpus: &mut dyn FnMut(u32) -> Corpus
     hosts
 }
 
-/// The client that reads these topics once more at the end, and the number of its first consumer.
+/// Builds the client that rereads `topics` at the end. Also returns its first consumer number.
 pub(crate) fn auditor(scenario: &Scenario, topics: &[TopicName]) -> (HostPlan, u32) {
     let first = Numbers::of(scenario).1.consumer;
     let workloads = topics.iter().zip(first..).map(|(topic, number)| -> Arc<dyn WorkloadConfig> {
@@ -108,9 +107,9 @@ pub(crate) fn auditor(scenario: &Scenario, topics: &[TopicName]) -> (HostPlan, u
             group: None,
             config: BTreeMap::from([
                 ("auto.offset.reset".to_owned(), "earliest".to_owned()),
-                // What was aborted is not to be found: that is no loss.
+                // Aborted records should stay invisible and do not count as lost.
                 ("isolation.level".to_owned(), "read_committed".to_owned()),
-                // Whole logs are read: in pieces that fit the processor's cache, and memory that was just used.
+                // The audit reads whole logs. Small fetches fit in the CPU cache and reuse warm memory.
                 ("max.partition.fetch.bytes".to_owned(), "65536".to_owned()),
             ]),
         })
@@ -140,7 +139,7 @@ fn setup(scenario: &Scenario) -> SetupWorkload {
     SetupWorkload { brokers: scenario.cluster.nodes, topics: topics.collect(), config: BTreeMap::new() }
 }
 
-/// What a topic's configuration says of old records.
+/// Resolves a topic's retention and compaction settings.
 fn cleanup(scenario: &Scenario, config: &BTreeMap<String, Value>) -> Cleanup {
     let text = |name: &str, broker_name: &str| {
         config.get(name).or_else(|| scenario.cluster.config.get(broker_name)).map(Value::text)
@@ -157,7 +156,7 @@ fn cleanup(scenario: &Scenario, config: &BTreeMap<String, Value>) -> Cleanup {
     }
 }
 
-/// What checkers must know of the load.
+/// Describes the load to the checkers.
 pub(crate) fn load(scenario: &Scenario) -> Load {
     let (numbers, _) = Numbers::of(scenario);
     let mut load = Load::default();

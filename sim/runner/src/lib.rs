@@ -1,9 +1,9 @@
-//! Carries out scenarios: on any engine, watched by checkers, and written down at the end.
+//! Runs scenarios on any engine, checks them and records the results.
 //!
-//! - [`Run`]: a scenario with a seed, made into a world, run to its end, judged, and written down as a
-//!   [`trial_reports::RunRecord`]; clients from outside may take part.
-//! - [`guest`]: a scenario's clients on a cluster that runs elsewhere;
-//! - [`DataDir`]: the data of a served cluster that outlives its session.
+//! - [`Run`] runs a scenario with one seed and produces a [`trial_reports::RunRecord`]. External clients can
+//!   take part.
+//! - [`guest`] runs a scenario's clients against a real cluster.
+//! - [`DataDir`] keeps a served cluster's data between sessions.
 
 mod by_hand;
 pub mod cluster;

@@ -1,4 +1,4 @@
-//! The two kinds of node that a scenario's world holds.
+//! The node type of a scenario run: either a broker or a client.
 
 use trial_broker::{Broker, BrokerConfig};
 use trial_client::{ClientConfig, ClientNode};
@@ -13,12 +13,12 @@ pub enum Member {
     Client(Box<ClientNode>),
 }
 
-/// What a [`Member`] is opened with.
+/// The config for opening a [`Member`].
 #[derive(Clone, Debug)]
 pub enum MemberConfig {
-    /// A broker's.
+    /// A broker config.
     Broker(BrokerConfig),
-    /// A client process's.
+    /// A client config.
     Client(ClientConfig),
 }
 

@@ -1,4 +1,4 @@
-//! Throughput, latency and availability, from the clients' history.
+//! Computes throughput, latency and availability from the client history.
 
 use std::collections::BTreeMap;
 
@@ -7,17 +7,17 @@ use trial_node::{ClientEvent, RecordId, Span, Time, TopicPartition, TransactionE
 use trial_reports::{Distribution, Latencies, Series, Transactions};
 use trial_world::HostId;
 
-/// The length of one interval of the series.
+/// The bucket width of the time series.
 const INTERVAL: Span = Span::from_secs(1);
-/// Acknowledgements of one partition further apart than this may be an outage.
+/// A longer gap between a partition's acknowledgements may be an outage.
 const GAP_MIN: Span = Span::from_millis(200);
 
-/// A record that a producer has.
+/// A record handed to a producer.
 #[derive(Clone, Copy, Default)]
 struct Sent {
-    /// When it was meant to be sent, from which its latency is measured.
+    /// The scheduled send time. Latency is measured from here.
     intended: Time,
-    /// When the producer got it, from which the cluster is waited for.
+    /// The time the producer received the record. Unavailability is measured from here.
     invoked: Time,
     bytes: u32,
 }
@@ -26,9 +26,9 @@ struct Sent {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Acks {
     last: Time,
-    /// Stretches without any, longer than [`GAP_MIN`], in their order.
+    /// Periods longer than [`GAP_MIN`] with no acknowledgement, oldest first.
     silences: Vec<Silence>,
-    /// Since when a record waited that was given up after the last acknowledgement.
+    /// The earliest wait start among records that failed since the last acknowledgement.
     given_up: Option<Time>,
 }
 
@@ -36,11 +36,12 @@ pub(crate) struct Acks {
 struct Silence {
     from: Time,
     to: Time,
-    /// Since when a record waited, as far as one is known to have; what becomes of it may be known later than of others.
+    /// The earliest time a record is known to have been waiting. Records that complete later can move it
+    /// back.
     waited_from: Option<Time>,
 }
 
-/// Collects the numbers of a run as it goes on.
+/// Collects metrics during a run.
 pub(crate) struct Metrics {
     records: Vec<Vec<Sent>>,
     produce: Latency,
@@ -48,13 +49,13 @@ pub(crate) struct Metrics {
     interval: Interval,
     series: Series,
     acks: BTreeMap<TopicPartition, Acks>,
-    /// When each host that was paused last went on: until then its records waited for it, not for the cluster.
+    /// The time each paused host last resumed. Waiting before that is not the cluster's fault.
     resumed: BTreeMap<HostId, Time>,
     pub(crate) sent: u64,
     pub(crate) acked: u64,
     pub(crate) acked_bytes: u64,
     pub(crate) transactions: Transactions,
-    /// How many records producers gave up on, by error.
+    /// Failed record counts, by error.
     pub(crate) failed: BTreeMap<&'static str, u64>,
     pub(crate) read: u64,
 }
@@ -69,7 +70,7 @@ struct Interval {
     end_to_end: Vec<u64>,
 }
 
-/// A latency's distribution; the extremes exactly, which HDR rounds to its three digits.
+/// A latency histogram with an exact minimum and maximum, which HDR would round to three digits.
 pub(crate) struct Latency {
     histogram: Histogram<u64>,
     min: u64,
@@ -109,12 +110,12 @@ impl Metrics {
         }
     }
 
-    /// A host that was paused goes on.
+    /// Records that a paused host has resumed.
     pub(crate) fn resumed(&mut self, at: Time, host: HostId) {
         self.resumed.insert(host, at);
     }
 
-    /// Something that a client on `host` did or saw.
+    /// Records an event from a client on `host`.
     pub(crate) fn event(&mut self, at: Time, host: HostId, event: &ClientEvent) {
         self.advance(at);
         match event {
@@ -182,7 +183,7 @@ impl Metrics {
         records.and_then(|r| r.get(id.sequence as usize)).copied().unwrap_or_default()
     }
 
-    /// `from`, or when `host` went on, if that was later.
+    /// Returns the later of `from` and the time `host` last resumed.
     fn awake(&self, host: HostId, from: Time) -> Time {
         self.resumed.get(&host).map_or(from, |&resumed| resumed.max(from))
     }
@@ -194,7 +195,7 @@ impl Metrics {
         self.acks.get_mut(tp).expect("it is there by now")
     }
 
-    /// Closes the intervals that are over by `at`.
+    /// Closes the intervals that have ended by `at`.
     pub(crate) fn advance(&mut self, at: Time) {
         while at.0 >= (self.series.sent.len() as u64 + 1) * INTERVAL.0 {
             let mut interval = std::mem::take(&mut self.interval);
@@ -221,7 +222,7 @@ impl Metrics {
         }
     }
 
-    /// The series up to `end`, the last interval included.
+    /// Returns the series up to `end`, including the last partial interval.
     pub(crate) fn series(&mut self, end: Time) -> Series {
         self.advance(Time(end.0.next_multiple_of(INTERVAL.0)));
         self.series.clone()
@@ -231,14 +232,13 @@ impl Metrics {
         Latencies { produce: distribution(&self.produce), end_to_end: distribution(&self.end_to_end) }
     }
 
-    /// Every partition's acknowledgements.
     pub(crate) fn acks(&self) -> &BTreeMap<TopicPartition, Acks> {
         &self.acks
     }
 }
 
 impl Acks {
-    /// Records were acknowledged, the first of which had waited from `earliest`.
+    /// Notes acknowledged records, the oldest of which had waited since `earliest`.
     fn add(&mut self, at: Time, earliest: Time) {
         let given_up = self.given_up.take();
         if at.since(self.last) > GAP_MIN {
@@ -248,17 +248,17 @@ impl Acks {
         self.waited(earliest);
     }
 
-    /// Records were given up, the first of which had waited from `earliest`.
+    /// Notes failed records, the oldest of which had waited since `earliest`.
     fn give_up(&mut self, at: Time, earliest: Time) {
         let from = earliest.max(self.last);
-        // What is refused at once did not wait.
+        // An immediate rejection does not count as waiting.
         if at.since(from) > GAP_MIN {
             self.given_up = Some(self.given_up.map_or(from, |known| known.min(from)));
         }
         self.waited(earliest);
     }
 
-    /// A record waited in all silences since `earliest`.
+    /// Marks every silence since `earliest` as having a waiting record.
     fn waited(&mut self, earliest: Time) {
         for silence in self.silences.iter_mut().rev().take_while(|silence| silence.to > earliest) {
             let from = earliest.max(silence.from);
@@ -266,8 +266,9 @@ impl Acks {
         }
     }
 
-    /// Stretches, longer than [`GAP_MIN`], in which a record waited and none was acknowledged, the last one without an end if nothing
-    /// was acknowledged after a record that was given up. A partition that nobody writes to is not unavailable.
+    /// Returns the outages: periods longer than [`GAP_MIN`] in which a record waited and none was
+    /// acknowledged. The last is open-ended if a record failed and no acknowledgement followed. An idle
+    /// partition does not count as unavailable.
     pub(crate) fn gaps(&self) -> impl Iterator<Item = (Time, Option<Time>)> {
         let waited = self.silences.iter().filter_map(|silence| Some((silence.waited_from?, silence.to)));
         let over = waited.filter(|(from, to)| to.since(*from) > GAP_MIN);
@@ -275,7 +276,7 @@ impl Acks {
     }
 }
 
-/// Median, 99% and largest; zeros if there is nothing.
+/// Returns p50, p99 and the maximum, or zeros if `values` is empty.
 fn quantiles(values: &mut [u64]) -> [u64; 3] {
     if values.is_empty() {
         return [0; 3];
@@ -351,7 +352,7 @@ mod tests {
         assert_eq!((series.sent, series.acked), (vec![1, 1], vec![1, 1]));
         assert_eq!((series.produce_p50, series.produce_max), (vec![3_000, 500], vec![3_000, 500]));
         let produce = metrics.latencies().produce;
-        // The histogram keeps three digits, and takes the upper end of what they stand for.
+        // The histogram alone would round these up to three significant digits.
         assert_eq!((produce.count, produce.min, produce.max), (2, 500, 3_000));
     }
 
@@ -375,7 +376,7 @@ mod tests {
         acks.gaps().map(|(from, to)| (from.0 / 1_000_000, to.map(|to| to.0 / 1_000_000))).collect()
     }
 
-    /// Acknowledgements at the first instants of records that waited since the second, in ms.
+    /// Builds `Acks` from (acknowledged at, waiting since) pairs in ms.
     fn acks(list: &[(u64, u64)]) -> Acks {
         let mut acks = Acks::default();
         for (at, earliest) in list {

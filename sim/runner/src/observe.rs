@@ -1,4 +1,4 @@
-//! What watches a run: checkers, metrics, timeline.
+//! Feeds each step of a run to the checkers, the metrics and the timeline.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::ControlFlow;
@@ -12,10 +12,10 @@ use crate::member::Member;
 use crate::metrics::Metrics;
 use crate::timeline::TimelineBuilder;
 
-/// How many trace lines go with a violation.
+/// The number of trace lines kept with each violation.
 const TRACE_LINES: usize = 12;
 
-/// Watches a run.
+/// Holds a run's checkers, metrics and timeline.
 pub(crate) struct Watch {
     pub(crate) checkers: Checkers,
     pub(crate) metrics: Metrics,
@@ -23,18 +23,18 @@ pub(crate) struct Watch {
     /// The names of all hosts, by host id.
     pub(crate) hosts: Vec<String>,
     pub(crate) brokers: u32,
-    /// How many hosts belong to the load; those after them (the audit) do not count in metrics.
+    /// The number of initial hosts. Hosts added later, such as the auditor, are excluded from metrics.
     loaded: u32,
-    /// The kinds of trace event that happened since load began.
+    /// The trace event kinds seen since the load started.
     pub(crate) reached: BTreeSet<&'static str>,
     pub(crate) load_begins: Time,
-    /// What the first violations were preceded by.
+    /// The trace lines leading up to each recorded violation.
     pub(crate) traces: Vec<Vec<String>>,
-    /// Since when and why each host does not run that has stopped by itself, or did not start.
+    /// Hosts that halted or failed to start, with the time and reason.
     pub(crate) halted: BTreeMap<HostId, (Time, String)>,
-    /// A log could not be read.
+    /// Set if the checkers failed to read a log.
     pub(crate) disk_error: Option<DiskError>,
-    /// What clients did and saw, if somebody wants it.
+    /// The client history, if requested.
     pub(crate) history: Option<Vec<(Time, ClientEvent)>>,
     recent: VecDeque<(Time, HostId, TraceEvent)>,
 }
@@ -58,7 +58,7 @@ impl Watch {
         }
     }
 
-    /// A host that joins while the run goes on.
+    /// Registers a host that joins mid-run.
     pub(crate) fn add_host(&mut self, name: String) {
         self.hosts.push(name);
     }
@@ -71,7 +71,7 @@ impl Watch {
         self.recent.iter().map(line).collect()
     }
 
-    /// Keeps the trace lines of violations that are new.
+    /// Saves the recent trace lines for each new violation.
     pub(crate) fn keep_traces(&mut self) {
         while self.traces.len() < self.checkers.violations().len() {
             self.traces.push(self.recent());
@@ -87,8 +87,8 @@ impl Watch {
         if at >= self.load_begins {
             self.reached.insert(event.kind());
         }
-        // The two internal topics have fifty partitions each, and nobody reads a hundred lines for one crash; which coordinators
-        // moved is told by the coordinators.
+        // Skip internal topics: with fifty partitions each, one crash would log a hundred lines. Coordinators
+        // trace their own moves.
         if event.of_partition().is_some_and(|tp| trial_coordinator::is_internal(tp.topic.as_str())) {
             return;
         }

@@ -1,4 +1,4 @@
-//! Clients that are no part of the scenario: they share one host of its network, and somebody else says when they do what.
+//! Connects external clients to a run. They share one simulated host, and the caller drives their requests.
 
 use trial_broker::BrokerConfig;
 use trial_checkers::Checkers;
@@ -17,22 +17,22 @@ use crate::member::Member;
 use crate::run::{Run, RunError};
 use crate::traffic::Requested;
 
-/// The cluster as clients from outside see it. Needs [`RunOptions::outside`](crate::RunOptions::outside).
+/// The interface for external clients. Requires [`RunOptions::outside`](crate::RunOptions::outside).
 impl Run {
-    /// Where clients find the brokers, in the order of their ids, by the names that the brokers themselves tell.
+    /// Returns the brokers' advertised endpoints in node id order.
     pub fn bootstrap(&self) -> Vec<Endpoint> {
         plan::bootstrap(&self.scenario)
     }
 
-    /// Whether clients have listeners of their own, and must say who they are.
+    /// Returns true if clients use a separate listener with authentication or authorization.
     pub fn is_secured(&self) -> bool {
         BrokerConfig::is_secured(&properties(&self.scenario.cluster.config))
     }
 
-    /// The brokers' configs as the cluster begins.
+    /// Returns the initial broker config.
     ///
     /// # Panics
-    /// Never: the scenario was checked.
+    /// Never for a validated scenario.
     pub fn broker_config(&self) -> trial_metadata::config::BrokerConfig {
         let properties = properties(&self.scenario.cluster.config);
         let given = properties.iter().map(|(name, value)| (name.as_str(), value.as_str()));
@@ -40,26 +40,26 @@ impl Run {
         trial_metadata::config::BrokerConfig::resolve(&given, &MetadataImage::default(), NodeId(0))
     }
 
-    /// When load begins: by then the cluster has formed, and its topics are made.
+    /// The end of the warm-up, by which the cluster has formed and its topics exist.
     pub fn warm(&self) -> Time {
         Time::ZERO + self.scenario.warmup
     }
 
-    /// The instant that the run is at.
+    /// The current simulated time.
     pub fn now(&self) -> Time {
         self.world.now()
     }
 
-    /// When something happens next unless somebody outside does something before.
+    /// The time of the next event or fault, assuming no external input.
     pub fn next_event(&self) -> Option<Time> {
         let fault = self.moments.front().map(|moment| moment.at);
         self.world.next_event().into_iter().chain(fault).min()
     }
 
-    /// Runs up to and including an instant, faults included; the first time from the start.
+    /// Runs events and faults up to and including `until`. The first call starts the hosts.
     ///
     /// # Errors
-    /// [`RunError`]: the run cannot go on.
+    /// [`RunError`] if the run cannot continue.
     pub fn run_until(&mut self, until: Time) -> Result<(), RunError> {
         self.begin();
         while let Some(moment) = self.moments.front().copied().filter(|moment| moment.at <= until) {
@@ -69,7 +69,8 @@ impl Run {
         self.advance(until, &mut |_| ())
     }
 
-    /// An outside client connects. `None` while a fault keeps the host of outside clients down.
+    /// Opens an external client connection. Returns `None` while a fault keeps the external clients' host
+    /// down.
     pub fn connect(&mut self, to: &Endpoint) -> Option<ConnId> {
         let (world, host) = self.outside();
         let conn = world.outside_connect(host, to)?;
@@ -77,41 +78,41 @@ impl Run {
         Some(conn)
     }
 
-    /// An outside client sends a request; dropped if the connection has gone.
+    /// Sends an external client's request, or drops it if the connection is closed.
     ///
     /// # Errors
-    /// [`MessageError`] when the request's version cannot express it.
+    /// [`MessageError`] if the request cannot be encoded in its API version.
     pub fn request(&mut self, conn: ConnId, request: Request) -> Result<(), MessageError> {
         let requested = Requested::new(self.world.now(), &request);
         let asked = Asked::of(&request.body);
         let (world, host) = self.outside();
         world.outside_request(host, conn, request)?;
-        // What the world refuses has not been sent.
+        // Count the request only after the world has accepted it.
         self.traffic.request(conn, requested);
         asked.tell(&mut self.watch.checkers);
         Ok(())
     }
 
-    /// An outside client closes a connection.
+    /// Closes an external client connection.
     pub fn close(&mut self, conn: ConnId) {
         let (world, host) = self.outside();
         world.outside_close(host, conn);
         self.traffic.closed(conn);
     }
 
-    /// How many bytes an outside client has sent that the broker has not taken yet.
+    /// The number of bytes sent on `conn` that the broker has not read yet.
     pub fn unread(&self, conn: ConnId) -> u64 {
         self.outside.map_or(0, |host| self.world.outside_unread(host, conn))
     }
 
-    /// Takes out what has arrived at outside clients, in the order of arrival.
+    /// Drains the inputs delivered to external clients, in arrival order.
     pub fn arrivals(&mut self) -> Vec<Input> {
         let arrivals = self.world.arrivals();
         arrivals.iter().for_each(|arrival| self.traffic.arrived(arrival.at, &arrival.input));
         arrivals.into_iter().map(|arrival| arrival.input).collect()
     }
 
-    /// The checkpoint of the trace hash with this index, if the run has come to it: after how many events, when, and the hash.
+    /// Returns the event count, time and trace hash at a checkpoint, if the run has reached it.
     pub fn checkpoint(&self, index: usize) -> Option<(u64, Time, u128)> {
         self.world.checkpoints().get(index).map(|c| (c.event, c.at, c.hash))
     }
@@ -121,14 +122,14 @@ impl Run {
     }
 }
 
-/// What a request asks for that the checkers would take for a fault.
+/// Changes requested by an external client that the checkers would otherwise report as violations.
 #[derive(Default)]
 struct Asked {
-    /// The ends of transactions, as administrators may decide them.
+    /// Transaction markers written by an administrator.
     markers: Vec<((ProducerId, ProducerEpoch), bool, TopicPartition)>,
-    /// Records before an offset are to be deleted, or all of them.
+    /// Partitions and the offset to delete up to. `None` deletes all records.
     deletions: Vec<(TopicPartition, Option<Offset>)>,
-    /// Topics whose records may stay for another time from now on; `None`: all.
+    /// Topics whose retention may change. `None` means any topic.
     retention: Vec<Option<TopicName>>,
 }
 
@@ -163,13 +164,14 @@ impl Asked {
                 asked.retention =
                     request.resources.iter().map(|r| topic(r.resource_type, &r.resource_name)).collect();
             }
-            // Whoever asks for it next may make another one of it, with the broker's configs; by its id it may be any.
+            // A deleted topic may be recreated with the broker's defaults. A deletion by id could affect any
+            // topic.
             RequestKind::DeleteTopics(request) => {
                 let named = request.topic_names.iter().cloned().map(Some);
                 asked.retention =
                     request.topics.iter().map(|topic| topic.name.clone()).chain(named).collect();
             }
-            // The topic may have been deleted before, and be another now.
+            // This may recreate a deleted topic with different configs.
             RequestKind::CreateTopics(request) => {
                 asked.retention = request.topics.iter().map(|topic| Some(topic.name.clone())).collect();
             }
@@ -191,7 +193,7 @@ impl Asked {
     }
 }
 
-/// The topic that a resource is; `None` if it is another one, which may be a broker.
+/// Returns a config resource's topic, or `None` for other resources such as brokers.
 fn topic(resource_type: i8, name: &str) -> Option<TopicName> {
     const TOPIC: i8 = 2;
     (resource_type == TOPIC).then(|| topic_name(name))
@@ -250,7 +252,7 @@ mod tests {
         let mut run = Run::new(scenario, options).expect("there is no corpus to fail");
         run.run_until(run.warm()).expect("the cluster forms");
         let conn = run.connect(&run.bootstrap()[0]).expect("nothing keeps the host down");
-        // Version 4 is the first that can say so.
+        // This flag requires version 4 or later.
         let body = MetadataRequest::default().with_topics(None).with_allow_auto_topic_creation(false);
         let request = |api_version| Request {
             correlation_id: 1,

@@ -1,4 +1,4 @@
-//! Writing a finished run down.
+//! Builds the record of a finished run and evaluates the scenario's expectations.
 
 use trial_faults::FaultPlan;
 use trial_node::view::BrokerView;
@@ -14,7 +14,7 @@ use crate::member::Member;
 use crate::metrics::Metrics;
 use crate::run::{Run, RunError};
 
-/// How many stretches of lost records an expectation names; the record has all.
+/// The number of lost ranges listed in an expectation. The run record has them all.
 const LOST_NAMED: usize = 20;
 
 impl<E: Engine<Member>> Run<E> {
@@ -45,7 +45,7 @@ impl<E: Engine<Member>> Run<E> {
         };
         let counters = self.world.counters();
         let compression = match &self.guest {
-            // Nobody has looked into the brokers' logs.
+            // A real cluster's logs are not accessible.
             Some(_) => Compression::default(),
             None => Compression { record_bytes: self.watch.metrics.acked_bytes, batch_bytes },
         };
@@ -92,7 +92,7 @@ impl<E: Engine<Member>> Run<E> {
         })
     }
 
-    /// Acknowledged records that are not there any more.
+    /// Returns the acknowledged records that are missing from the log.
     fn lost(&self) -> Vec<LostRecords> {
         let lost = self.watch.checkers.lost().into_iter().map(|lost| LostRecords {
             producer: lost.first.producer,
@@ -104,7 +104,7 @@ impl<E: Engine<Member>> Run<E> {
         lost.collect()
     }
 
-    /// What became of the records that each pipeline read.
+    /// Returns each pipeline's record counts.
     fn pipelines(&self) -> Vec<PipelineRecord> {
         let pipelines = self.scenario.workloads.iter().filter_map(|workload| workload.get_ref().pipeline());
         pipelines
@@ -146,7 +146,7 @@ impl<E: Engine<Member>> Run<E> {
             let min = |field: fn(&ExpectedPipeline) -> Option<u64>| expected.and_then(field);
             let group = &found.group;
             for (min, what, count) in [
-                // A pipeline that wrote nothing has kept every promise.
+                // A pipeline that writes nothing would pass trivially.
                 (min(|p| p.outputs_min).or(Some(1)), "writes at least", found.outputs),
                 (min(|p| p.lost_min), "loses at least", found.lost),
                 (min(|p| p.duplicated_min), "duplicates at least", found.duplicated),
@@ -197,7 +197,8 @@ impl<E: Engine<Member>> Run<E> {
                 found: named(&lost),
             });
         }
-        // Where a message takes as long as the engine's tick, or the machine's other work, lets it, no scenario is to blame.
+        // Skip this on engines where latency reflects the tick length or machine load rather than the
+        // scenario.
         if let Some(limit) = expect.p99_ms_max.filter(|_| E::MODELS_COSTS || self.guest.is_some()) {
             let p99 = self.watch.metrics.latencies().produce.p99;
             list.push(Expectation {
@@ -209,7 +210,7 @@ impl<E: Engine<Member>> Run<E> {
         list
     }
 
-    /// The size of the committed batches of the workloads' topics, one replica of each.
+    /// The total size of committed batches in workload topics, counting one replica per partition.
     fn batch_bytes(&mut self) -> Result<u64, DiskError> {
         let mut partitions: Vec<(TopicIdPartition, NodeId)> = Vec::new();
         let brokers = (0..self.scenario.cluster.nodes).map(HostId);
@@ -220,7 +221,7 @@ impl<E: Engine<Member>> Run<E> {
             })
             .max_by_key(|b| b.metadata().offset);
         if let Some(broker) = newest {
-            // The internal topics hold no records of the load.
+            // Internal topics hold no workload records.
             broker.partitions(&mut |p| {
                 if !trial_coordinator::is_internal(p.topic.as_str()) {
                     partitions.push((p.id, p.leader));
@@ -245,7 +246,7 @@ impl<E: Engine<Member>> Run<E> {
     }
 }
 
-/// Lost records by name.
+/// Describes the lost records.
 fn named(lost: &[LostRecords]) -> String {
     let count: u64 = lost.iter().map(|lost| lost.count).sum();
     if count == 0 {
@@ -267,7 +268,7 @@ fn named(lost: &[LostRecords]) -> String {
     format!("{count} lost: {}{more}", names.join(", "))
 }
 
-/// The longest gap of each partition around each fault.
+/// Finds each partition's longest outage overlapping each fault.
 fn unavailability(metrics: &Metrics, faults: &[FaultSpan]) -> Vec<Unavailability> {
     let mut list = Vec::new();
     for fault in faults {
@@ -319,7 +320,7 @@ replication_factor = 1
         run.finish(&mut |_| {}).expect("the run comes to its end").record
     }
 
-    /// The producer and the partition's leader are cut off from the others, who elect another leader.
+    /// The producer and the leader are cut off from the other brokers, which elect a new leader.
     const LOSING: &str = r#"
 name = "losing"
 about = "Nobody but a leader without followers has the last records."

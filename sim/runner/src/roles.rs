@@ -1,4 +1,4 @@
-//! Who plays which role, as the brokers' own views tell.
+//! Resolves fault targets such as `controller` and `leader_of` to hosts, using the brokers' own state.
 
 use trial_broker::Broker;
 use trial_faults::Roles;
@@ -8,7 +8,7 @@ use trial_world::{Engine, HostId};
 
 use crate::member::Member;
 
-/// The roles in a world at this instant. Broker hosts are the first `brokers` hosts.
+/// Resolves roles at the current time. The first `brokers` hosts are the brokers.
 pub(crate) struct Cast<'a, E> {
     pub(crate) world: &'a E,
     pub(crate) brokers: u32,
@@ -27,7 +27,7 @@ impl<E: Engine<Member>> Cast<'_, E> {
         Some(self.world.name(HostId(index)).to_owned())
     }
 
-    /// The leader of the partition of an internal topic that a group or a transactional id belongs to.
+    /// Finds the leader of the internal topic partition that owns a group or transactional id.
     fn coordinator(&self, topic: &'static str, key: &str) -> Option<String> {
         let newest = self.running().max_by_key(|b| b.metadata().offset)?;
         let mut leaders = std::collections::BTreeMap::new();
@@ -41,7 +41,7 @@ impl<E: Engine<Member>> Cast<'_, E> {
         leaders.get(&partition).and_then(|leader| self.name_of(*leader))
     }
 
-    /// Leader and replicas of a partition, as the broker with the newest metadata knows them.
+    /// Returns a partition's leader and replicas according to the newest metadata.
     fn partition(&self, tp: &TopicPartition) -> Option<(NodeId, Vec<NodeId>)> {
         let newest = self.running().max_by_key(|b| b.metadata().offset)?;
         let mut found = None;
@@ -64,7 +64,7 @@ impl<E: Engine<Member>> Roles for Cast<'_, E> {
     }
 
     fn clients(&self) -> Vec<String> {
-        // The first host after the brokers is the operator's, who is no part of the load.
+        // Skip the operator, which follows the brokers and is not part of the load.
         (self.brokers + 1..self.world.host_count() as u32)
             .map(|i| self.world.name(HostId(i)).to_owned())
             .collect()

@@ -1,4 +1,4 @@
-//! Carrying out a scenario: set up, load, faults, drain, judgement.
+//! Runs a scenario: setup, load, faults, drain, audit and verdict.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -26,60 +26,60 @@ use crate::observe::Watch;
 use crate::roles::Cast;
 use crate::traffic::Traffic;
 
-/// What a run needs beyond its scenario.
+/// Run settings that are not part of the scenario.
 #[derive(Clone, Debug, Default)]
 pub struct RunOptions {
-    /// All randomness of the run comes from it.
+    /// Seed for all randomness in the run.
     pub seed: u64,
-    /// How messages travel.
+    /// The format of messages between nodes.
     pub wire: Wire,
-    /// A text to cut records from, with its file's name; the built-in text if there is none.
+    /// File name and text to take record values from. Defaults to the built-in text.
     pub corpus: Option<(String, Bytes)>,
-    /// The first and last of the events to write down in full.
+    /// The inclusive range of events to record in full.
     pub events: Option<(u64, u64)>,
-    /// Whether to keep what clients did and saw.
+    /// Keeps the client history if true.
     pub history: bool,
-    /// Whether clients from outside take part; what the wall clock shows at the start then, in milliseconds since the Unix
-    /// epoch, so that it agrees with theirs.
+    /// Enables external clients. The value is the wall-clock start time in milliseconds since the Unix epoch,
+    /// so the cluster's clock agrees with theirs.
     pub outside: Option<i64>,
 }
 
-/// A run that was carried to its end.
+/// A completed run.
 #[derive(Debug)]
 pub struct Finished {
-    /// What there is to say about it.
+    /// The results.
     pub record: RunRecord,
-    /// The events that were asked for, a line each.
+    /// The requested events, one per line.
     pub recorded: Vec<String>,
-    /// What clients did and saw, the audit included, if that was asked for.
+    /// The client history, including the audit. Empty unless requested.
     pub history: Vec<(Time, ClientEvent)>,
     /// The consumers with `isolation.level=read_uncommitted`, by number.
     pub read_uncommitted: BTreeSet<u32>,
 }
 
-/// A run that could not be carried to its end.
+/// An error that prevented a run from completing.
 #[derive(Debug, thiserror::Error)]
 pub enum RunError {
-    /// The corpus is of no use.
+    /// The corpus is unusable.
     #[error(transparent)]
     Corpus(#[from] CorpusError),
-    /// The engine cannot do what the scenario needs.
+    /// The engine does not support the scenario.
     #[error("engine {engine}: {what}")]
     Refused {
-        /// The engine.
+        /// The engine's name.
         engine: &'static str,
-        /// What it cannot do.
+        /// The unsupported feature.
         what: String,
     },
-    /// A node broke the rules of the world.
+    /// A node broke the simulator's rules.
     #[error("seed {seed}: {error}")]
     World {
         /// The seed.
         seed: u64,
-        /// What happened.
+        /// The underlying error.
         error: WorldError,
     },
-    /// The scenario can only be served.
+    /// The scenario only works with `trial serve`.
     #[error(
         "a fault of scenario {scenario} strikes \"outside\", the host of clients from outside: that is for `trial serve`"
     )]
@@ -90,65 +90,65 @@ pub enum RunError {
     /// The fault plan does not fit the cluster.
     #[error("fault at {at}: {what}")]
     Fault {
-        /// When.
+        /// The time of the fault.
         at: Time,
-        /// What is wrong.
+        /// The problem.
         what: String,
     },
-    /// A log could not be read for the checkers.
+    /// The checkers could not read a log.
     #[error("seed {seed}: reading a log for the checkers: {error}")]
     Disk {
         /// The seed.
         seed: u64,
-        /// What the disk said.
+        /// The underlying error.
         error: trial_node::DiskError,
     },
 }
 
-/// How often a draining cluster is looked at.
+/// Poll interval while the cluster drains.
 const DRAIN_STEP: Span = Span::from_millis(250);
-/// How long after it was committed a metadata record should be applied by every broker: two of the quorum's fetches, which
-/// wait 500 ms at most.
+/// Time allowed for every broker to apply a committed metadata record: two quorum fetches of up to 500 ms
+/// each.
 const METADATA_SPREADS: Span = Span::from_secs(1);
-/// How far a run goes between two reports of progress.
+/// Simulated time between progress updates.
 const PROGRESS_STEP: Span = Span::from_secs(1);
 
-/// A scenario that is being carried out.
+/// A scenario run in progress.
 pub struct Run<E = World<Member>> {
     pub(crate) scenario: Scenario,
     pub(crate) seed: u64,
     pub(crate) world: E,
     pub(crate) watch: Watch,
     pub(crate) plan: FaultPlan,
-    /// So many of the plan's entries are the scenario's; what follows was injected by hand.
+    /// The number of plan entries from the scenario. Later entries were injected by hand.
     pub(crate) planned: usize,
     pub(crate) injected: FaultPlan<Hosts>,
     pub(crate) spans: Vec<FaultSpan>,
-    /// The host of outside clients, if there are any.
+    /// The host shared by external clients, if enabled.
     pub(crate) outside: Option<HostId>,
-    /// What is still to be injected and healed, in order.
+    /// Upcoming injections and heals, in order.
     pub(crate) moments: VecDeque<Moment>,
     begun: bool,
     pub(crate) active: Vec<Active>,
-    /// What clients from outside have done.
+    /// Traffic from external clients.
     pub(crate) traffic: Traffic,
-    /// The cluster, if it runs elsewhere: no host is a broker then.
+    /// Set when running against a real cluster, in which case no host is a broker.
     pub(crate) guest: Option<GuestRecord>,
 }
 
-/// A fault that is in force.
+/// A fault that has been injected and not yet healed.
 pub(crate) struct Active {
-    /// Its injection.
+    /// The schedule entry that injected the fault.
     pub(crate) moment: Moment,
     pub(crate) fault: ResolvedFault,
-    /// Its place in [`Run::spans`].
+    /// Index into [`Run::spans`].
     span: usize,
-    /// Its place in [`Run::injected`].
+    /// Index into [`Run::injected`].
     injected: usize,
 }
 
 impl Run {
-    /// Makes the world of `scenario`; nothing has happened yet.
+    /// Sets up `scenario` in the simulator without starting it.
     ///
     /// # Errors
     /// [`RunError::Corpus`], [`RunError::NeedsOutside`].
@@ -164,7 +164,7 @@ impl Run {
 }
 
 impl<E: Engine<Member>> Run<E> {
-    /// Puts `scenario` on the engine that `make` makes; nothing has happened yet.
+    /// Sets up `scenario` on the engine returned by `make`, without starting it.
     ///
     /// # Errors
     /// [`RunError::Corpus`], [`RunError::Refused`], [`RunError::NeedsOutside`].
@@ -214,7 +214,7 @@ impl<E: Engine<Member>> Run<E> {
         Ok(Run::of(scenario, options.seed, plan, world, watch))
     }
 
-    /// A run of the hosts that `world` has.
+    /// Creates a run from an engine that already has its hosts.
     pub(crate) fn of(scenario: Scenario, seed: u64, plan: FaultPlan, world: E, watch: Watch) -> Run<E> {
         Run {
             scenario,
@@ -234,16 +234,16 @@ impl<E: Engine<Member>> Run<E> {
         }
     }
 
-    /// How far simulated time will go at least.
+    /// The earliest simulated time at which the run can end.
     pub fn planned(&self) -> Time {
         (Time::ZERO + self.scenario.duration).max(self.plan.last_heal())
     }
 
-    /// Runs to the end. `progress` is told now and then how far simulated time has gone. The record's `wall_ns` and `commit`
-    /// are left for the caller, who has a clock and knows the build.
+    /// Runs to completion, periodically calling `progress` with the simulated time. The caller fills in the
+    /// record's `wall_ns` and `commit`.
     ///
     /// # Errors
-    /// [`RunError`]: the run could not be carried out; a run that was, and violates its invariants, is no error.
+    /// [`RunError`] if the run cannot complete. An invariant violation is not an error.
     pub fn finish(mut self, progress: &mut dyn FnMut(Time)) -> Result<Finished, RunError> {
         self.begin();
         while let Some(moment) = self.moments.pop_front() {
@@ -276,8 +276,8 @@ impl<E: Engine<Member>> Run<E> {
         Ok(Finished { record: self.record()?, recorded, history, read_uncommitted })
     }
 
-    /// Reads every topic once more from its beginning, with a consumer of its own, so that what is lost is found even if it
-    /// was read before. Gives what could not be read.
+    /// Rereads every topic from the start with a fresh consumer, to catch records that were lost after being
+    /// read. Returns a message for each read that did not finish.
     fn audit(&mut self, progress: &mut dyn FnMut(Time)) -> Result<Vec<String>, RunError> {
         let topics = self.topics_at_the_end();
         if topics.is_empty() {
@@ -300,7 +300,7 @@ impl<E: Engine<Member>> Run<E> {
                     behind.push("the audit knows no partition of a topic".to_owned());
                 }
                 for p in consumer.partitions {
-                    // What lies above a high watermark that is stuck is not lost, though no consumer can read it.
+                    // Records above a stuck high watermark are unreadable but not lost.
                     match (p.position, ends.get(&p.tp)) {
                         (Some(position), Some((_, log_end_offset))) if position >= *log_end_offset => {
                             done.push(p.tp)
@@ -317,8 +317,8 @@ impl<E: Engine<Member>> Run<E> {
         Ok(vec!["the audit's client does not run".to_owned()])
     }
 
-    /// The topics that there should be: those of the scenario, or, if clients from outside could make some and delete others, those
-    /// that the newest metadata has.
+    /// Returns the topics to audit. These are the scenario's, or those in the newest metadata if external
+    /// clients could create and delete topics.
     pub(crate) fn topics_at_the_end(&self) -> Vec<TopicName> {
         let newest = self.newest().filter(|_| self.outside.is_some());
         let Some(newest) = newest else {
@@ -333,7 +333,7 @@ impl<E: Engine<Member>> Run<E> {
         topics.into_iter().collect()
     }
 
-    /// The running broker that knows the newest metadata.
+    /// The running broker with the newest metadata.
     pub(crate) fn newest(&self) -> Option<&dyn BrokerView> {
         self.brokers().map(|(_, broker)| broker).max_by_key(|broker| broker.metadata().offset)
     }
@@ -345,7 +345,7 @@ impl<E: Engine<Member>> Run<E> {
         })
     }
 
-    /// Starts every host, unless that was done before.
+    /// Starts every host. Later calls do nothing.
     pub(crate) fn begin(&mut self) {
         if !std::mem::replace(&mut self.begun, true) {
             for host in 0..self.world.host_count() as u32 {
@@ -354,7 +354,7 @@ impl<E: Engine<Member>> Run<E> {
         }
     }
 
-    /// Goes on to a moment of the fault plan and does what it says.
+    /// Advances to a scheduled moment, then injects or heals its fault.
     pub(crate) fn pass(&mut self, moment: Moment, progress: &mut dyn FnMut(Time)) -> Result<(), RunError> {
         self.advance(moment.at, progress)?;
         match moment.what {
@@ -384,7 +384,7 @@ impl<E: Engine<Member>> Run<E> {
         let cast = Cast { world: &self.world, brokers: self.scenario.cluster.nodes };
         let fault = match entry.fault.resolve(&cast) {
             Ok(fault) => fault,
-            // Nobody plays the role now: there is nothing to strike, and the timeline says so.
+            // No host has this role right now, so just note that in the timeline.
             Err(ResolveError::Vacant { role }) => {
                 let what = format!("{} (nobody: at this instant there is no {role})", entry.fault);
                 self.spans.push(FaultSpan { from_ns: moment.at.0, to_ns: moment.at.0, hosts: vec![], what });
@@ -395,7 +395,7 @@ impl<E: Engine<Member>> Run<E> {
         self.strike(moment, fault)
     }
 
-    /// Injects the fault of a moment, with the hosts that it strikes.
+    /// Injects a fault whose targets have been resolved to hosts.
     pub(crate) fn strike(&mut self, moment: Moment, fault: ResolvedFault) -> Result<(), RunError> {
         let entry = &self.plan.entries[moment.entry];
         let lasts = match fault {
@@ -405,7 +405,7 @@ impl<E: Engine<Member>> Run<E> {
         if fault.kind().harms_disks() {
             self.watch.checkers.disks_are_harmed();
         }
-        // A transfer of a partition's leadership is asked for by the operator's admin client, who has the plan.
+        // The operator's admin client requests partition leadership transfers on its own schedule.
         if !matches!(fault, Fault::TransferLeadership(Leadership::Partition(_))) {
             match self.world.apply(&fault, &mut self.watch) {
                 Ok(()) => {}
@@ -442,19 +442,19 @@ impl<E: Engine<Member>> Run<E> {
     pub(crate) fn heal(&mut self, moment: Moment) -> Result<(), RunError> {
         let of_moment =
             |a: &Active| (a.moment.entry, a.moment.repetition) == (moment.entry, moment.repetition);
-        // A fault that struck nobody has nothing to heal.
+        // A fault that had no target needs no healing.
         let Some(index) = self.active.iter().position(of_moment) else { return Ok(()) };
         self.heal_active(index)
     }
 
-    /// Heals a fault that is in force, now.
+    /// Heals the active fault at `index`.
     pub(crate) fn heal_active(&mut self, index: usize) -> Result<(), RunError> {
         let Active { moment, fault, span, injected } = self.active.remove(index);
         let now = self.world.now();
         let healed = self.world.heal(&fault, &mut self.watch);
         healed.map_err(|error| RunError::Fault { at: now, what: error.to_string() })?;
         self.spans[span].to_ns = now.0;
-        // A restart without a pause is over before it has begun, and stays as it was written.
+        // A restart with no downtime heals immediately, so leave its entry as written.
         let injected = &mut self.injected.entries[injected];
         if injected.lasts.is_some() || now > moment.at {
             injected.lasts = Some(now.since(moment.at));
@@ -462,7 +462,7 @@ impl<E: Engine<Member>> Run<E> {
         Ok(())
     }
 
-    /// Up to where any broker has applied the metadata, and when that was so.
+    /// Returns the current time and the highest metadata offset any broker has applied.
     pub(crate) fn metadata_applied(&self) -> (Time, Offset) {
         let hosts = (0..self.scenario.cluster.nodes).filter_map(|host| self.world.node(HostId(host)));
         let offsets = hosts.filter_map(|member| match member {
@@ -472,14 +472,15 @@ impl<E: Engine<Member>> Run<E> {
         (self.world.now(), offsets.max().unwrap_or(Offset::ZERO))
     }
 
-    /// What has not recovered yet. `applied` holds what was applied when, the oldest first.
+    /// Lists everything that has not recovered yet. `applied` holds samples from `metadata_applied`, oldest
+    /// first.
     pub(crate) fn pending(&self, applied: &mut VecDeque<(Time, Offset)>) -> Vec<String> {
         let brokers = self.scenario.cluster.nodes;
         applied.push_back(self.metadata_applied());
         while applied.get(1).is_some_and(|(at, _)| *at + METADATA_SPREADS <= self.world.now()) {
             applied.pop_front();
         }
-        // Clients from outside may move partitions as well.
+        // External clients may reassign partitions too.
         let assignments = match self.outside {
             None => trial_scenarios::operate::assignments(&self.scenario),
             Some(_) => BTreeMap::new(),
@@ -496,7 +497,7 @@ impl<E: Engine<Member>> Run<E> {
                     unfinished.extend(unfinished_at(&view));
                     for consumer in &view.consumers {
                         for p in &consumer.partitions {
-                            // What the consumer itself knows of the end is old if it has stopped fetching.
+                            // The consumer's own end offset is stale if it has stopped fetching.
                             let end =
                                 ends.get(&p.tp).map(|(high_watermark, _)| *high_watermark).max(p.end_offset);
                             if p.position.is_none() || p.position < end {
@@ -524,7 +525,7 @@ impl<E: Engine<Member>> Run<E> {
         pending
     }
 
-    /// The high watermark and log end offset of every partition's leader, as far as it runs.
+    /// The high watermark and log end offset of every partition with a running leader.
     pub(crate) fn ends(&self) -> BTreeMap<TopicPartition, (Offset, Offset)> {
         let mut ends = BTreeMap::new();
         for host in (0..self.scenario.cluster.nodes).map(HostId) {
@@ -541,7 +542,7 @@ impl<E: Engine<Member>> Run<E> {
         ends
     }
 
-    /// The offsets that groups have committed, as the coordinators that run know.
+    /// Committed group offsets, according to the running coordinators.
     fn committed_offsets(&self) -> BTreeMap<(String, TopicPartition), Offset> {
         let mut committed = BTreeMap::new();
         for host in (0..self.scenario.cluster.nodes).map(HostId) {
@@ -562,13 +563,13 @@ impl<E: Engine<Member>> Run<E> {
         committed
     }
 
-    /// Why a host's process does not run.
+    /// Explains why a host's process is down.
     pub(crate) fn why_down(&self, host: HostId) -> String {
         let halted = self.watch.halted.get(&host);
         halted.map_or("it is down".to_owned(), |(at, why)| format!("{why} (at {at})"))
     }
 
-    /// Shows the checkers every log, with a copy of the disk that it is on.
+    /// Passes every log to the checkers, along with a copy of its disk.
     fn open_logs_again(&mut self) {
         for host in (0..self.scenario.cluster.nodes).map(HostId) {
             let now = self.world.clocks(host);
@@ -581,14 +582,14 @@ impl<E: Engine<Member>> Run<E> {
         }
     }
 
-    /// Whether a fault that never heals keeps this host down.
+    /// Returns true if an unhealed fault targets this host.
     pub(crate) fn is_struck(&self, host: HostId) -> bool {
         let name = self.world.name(host);
         self.active.iter().any(|active| active.fault.hosts().names().iter().any(|n| n == name))
     }
 }
 
-/// What `make` makes with the values of records, which are cut from `corpus` or, if there is none, from the built-in text.
+/// Calls `make` with a source of record values, taken from `corpus` or else the built-in text.
 pub(crate) fn with_values<T>(
     corpus: Option<&(String, Bytes)>,
     make: impl FnOnce(&mut dyn FnMut(u32) -> Corpus) -> T,
@@ -604,7 +605,7 @@ pub(crate) fn with_values<T>(
     wrong.map_or(Ok(made), Err)
 }
 
-/// What the scenario needs and the engine cannot do, if there is anything.
+/// Returns the reason the engine cannot run the scenario, if any.
 fn refusal<E: Engine<Member>>(engine: &E, scenario: &Scenario, plan: &FaultPlan) -> Option<String> {
     if !E::MODELS_COSTS && !scenario.machine.is_free() {
         return Some("it does not model what machines cost: [machine] is not for it".to_owned());
@@ -618,14 +619,14 @@ fn refusal<E: Engine<Member>>(engine: &E, scenario: &Scenario, plan: &FaultPlan)
     })
 }
 
-/// Whether a fault names this host.
+/// Returns true if the fault targets `host` by name.
 fn names(fault: &Fault, host: &str) -> bool {
     let mut found = false;
     fault.for_each_target(&mut |target| found |= matches!(target, Target::Host(name) if name == host));
     found
 }
 
-/// What a client process has begun and not brought to an end.
+/// Lists a client's unfinished transactions, rebalances and offset commits.
 pub(crate) fn unfinished_at(view: &ClientView) -> Vec<String> {
     let transactions = view.producers.iter().filter_map(|producer| {
         let transaction = producer.transaction?;

@@ -1,14 +1,14 @@
-//! Lane by lane, what each host did.
+//! Builds the report's timeline, with one lane per host.
 
 use trial_node::view::BrokerView;
 use trial_node::{NodeId, Offset, Time, TraceEvent};
 use trial_reports::{FaultSpan, HostState, Lane, StateSpan, Timeline, TimelineEvent};
 use trial_world::{HostId, Lifecycle};
 
-/// How many trace events a record keeps; what comes after is counted only.
+/// The maximum number of trace events kept. Later events are only counted.
 const EVENTS_MAX: usize = 20_000;
 
-/// Collects a run's timeline as it goes on.
+/// Collects the timeline during a run.
 pub(crate) struct TimelineBuilder {
     lanes: Vec<LaneBuilder>,
     events: Vec<TimelineEvent>,
@@ -24,7 +24,7 @@ struct LaneBuilder {
 }
 
 impl TimelineBuilder {
-    /// Lanes for these hosts; the first `brokers` of them are brokers.
+    /// Creates a lane for each host. The first `brokers` hosts are the brokers.
     pub(crate) fn new(hosts: &[String], brokers: usize) -> TimelineBuilder {
         let lane = |(index, host): (usize, &String)| LaneBuilder {
             lane: Lane { host: host.clone(), broker: index < brokers, ..Lane::default() },
@@ -55,7 +55,7 @@ impl TimelineBuilder {
         }
     }
 
-    /// Takes a trace event.
+    /// Records a trace event.
     pub(crate) fn trace(&mut self, at: Time, host: HostId, name: &str, event: &TraceEvent) {
         self.note(at, name, event.kind(), event.to_string());
         let Some(lane) = self.lanes.get_mut(host.0 as usize) else { return };
@@ -68,7 +68,7 @@ impl TimelineBuilder {
         }
     }
 
-    /// Takes note of what no node has told.
+    /// Adds an event, which need not come from a node.
     pub(crate) fn note(&mut self, at: Time, host: &str, kind: &str, what: String) {
         if self.events.len() < EVENTS_MAX {
             self.events.push(TimelineEvent {
@@ -82,8 +82,7 @@ impl TimelineBuilder {
         }
     }
 
-    /// Looks at who leads and who is in sync, as a broker's metadata says, after a step in which a role changed somewhere. A
-    /// broker whose metadata is older than what was seen before has nothing to say.
+    /// Updates leader and ISR counts from a broker's metadata after a role change. Ignores stale metadata.
     pub(crate) fn roles(&mut self, at: Time, broker: &dyn BrokerView) {
         let offset = broker.metadata().offset;
         if offset < self.metadata_offset {

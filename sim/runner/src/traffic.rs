@@ -1,4 +1,4 @@
-//! What clients from outside have done, as their requests and the responses to them tell.
+//! Collects traffic statistics from external clients' requests and responses.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -11,15 +11,15 @@ use trial_wire::{Batch, ErrorCode, RequestKind, ResponseKind, TopicName, Uuid};
 
 use crate::metrics::{Latency, distribution};
 
-/// Counts over a run.
+/// Totals for a whole run.
 pub(crate) struct Traffic {
     counts: OutsideTraffic,
     latency: Latency,
-    /// Produce requests that wait for their responses, in their order.
+    /// Produce requests awaiting a response, in send order.
     produces: BTreeMap<ConnId, VecDeque<Produced>>,
 }
 
-/// What counts of a request.
+/// The parts of a request needed for statistics.
 pub(crate) struct Requested {
     produced: Option<Produced>,
     is_answered: bool,
@@ -49,7 +49,7 @@ struct Produced {
     partitions: Vec<Sent>,
 }
 
-/// What a request brings for one partition.
+/// One partition's data in a Produce request.
 struct Sent {
     /// The topic's name or, from version 13 on, its id; the other is empty.
     topic: (TopicName, Uuid),
@@ -65,7 +65,7 @@ impl Default for Traffic {
 }
 
 impl Traffic {
-    /// The numbers so far.
+    /// Returns the totals so far.
     pub(crate) fn record(&self) -> OutsideTraffic {
         OutsideTraffic { produce_latency_ns: distribution(&self.latency), ..self.counts.clone() }
     }
@@ -78,7 +78,7 @@ impl Traffic {
         self.produces.remove(&conn);
     }
 
-    /// Takes note of a request that was sent.
+    /// Counts a sent request.
     pub(crate) fn request(&mut self, conn: ConnId, requested: Requested) {
         self.counts.requests += 1;
         let Some(Produced { at, partitions, .. }) = &requested.produced else { return };
@@ -93,7 +93,7 @@ impl Traffic {
         }
     }
 
-    /// Takes note of what arrived at an outside client.
+    /// Counts a response or disconnect delivered to an external client.
     pub(crate) fn arrived(&mut self, at: Time, input: &Input) {
         match input {
             Input::Response { conn, response } => {
@@ -151,7 +151,7 @@ impl Traffic {
     }
 }
 
-/// How many records are in the batches, by their headers, and how many bytes the batches have.
+/// Returns the record count, taken from the batch headers, and the total size in bytes.
 fn batches(records: Option<&Bytes>) -> (u64, u64) {
     let Some(records) = records else { return (0, 0) };
     let (mut rest, mut count) = (&records[..], 0);

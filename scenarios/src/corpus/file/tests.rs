@@ -5,7 +5,6 @@ use proptest::prelude::*;
 
 use super::*;
 
-/// A folder with these files.
 fn folder(files: &[(&str, &[u8])]) -> tempfile::TempDir {
     let folder = tempfile::tempdir().expect("there is room");
     for (name, contents) in files {
@@ -21,7 +20,7 @@ fn values(contents: &Contents) -> Vec<String> {
     (0..contents.corpus.len() as u64).map(value).collect()
 }
 
-/// Reads a file of this name with these contents.
+/// Writes a temporary file and reads it back as a corpus.
 fn file(name: &str, contents: &[u8], value_bytes: Option<u32>) -> (String, Vec<String>) {
     let folder = folder(&[(name, contents)]);
     let contents = read(&folder.path().join(name), value_bytes).expect("it has records");
@@ -73,7 +72,7 @@ fn with_a_size_lines_are_joined_and_cut() {
     let (about, values) = file("words", text.replace('\n', "\r\n").as_bytes(), Some(5));
     assert_eq!(about, "2 values of 5 bytes, cut from 3 lines of words");
     assert_eq!(values, ["one\nt", "wo\nth"]);
-    // Longer lines than a record can be are no matter then.
+    // The record size limit does not apply to lines that get split.
     let long = "x".repeat(2_500_000);
     let (about, values) = file("long", format!("{long}\nlast").as_bytes(), Some(1_000_000));
     assert_eq!(about, "2 values of 1,000,000 bytes, cut from 2 lines of long");

@@ -23,17 +23,17 @@ A condition is a figure (throughput, p50, p99, p99.9, max, end to end p99, CPU, 
 
 Exit codes: 0 no condition holds, 1 one holds, 2 bad input, or a condition cannot be judged.")]
 pub struct Compare {
-    /// Reports of `trial bench`: their folders or bench.json files. The others are compared with the first. Records of `trial run
-    /// --json` and result files of the OpenMessaging Benchmark will do as well.
+    /// Report folders or bench.json files from `trial bench`; the first is the baseline. Also accepts `trial
+    /// run --json` output and OpenMessaging Benchmark results.
     #[arg(required = true, value_name = "REPORT")]
     pub reports: Vec<PathBuf>,
-    /// Exit with 1 if this holds for a report other than the first; may be given several times.
+    /// Exit with 1 if a report other than the baseline meets this condition. Can be repeated.
     #[arg(long, value_name = "CONDITION")]
     pub fail_if: Vec<Condition>,
     /// Print one JSON object (schema trial.compare/1) instead of the table.
     #[arg(long)]
     pub json: bool,
-    /// Also write the comparison as a page.
+    /// Also write the comparison as an HTML page.
     #[arg(long, value_name = "FILE")]
     pub html: Option<PathBuf>,
 }

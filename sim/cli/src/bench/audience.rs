@@ -1,4 +1,4 @@
-//! Who looks on while a benchmark runs: a progress line, Ctrl-C, and the process's own CPU time.
+//! Shows benchmark progress, handles Ctrl-C and reports the process's CPU time.
 
 use std::io::IsTerminal;
 use std::sync::Arc;
@@ -11,16 +11,17 @@ use trial_bench::session::{Audience, Phase, Stage};
 use trial_reports::BenchInterval;
 use trial_reports::words::{rate, span};
 
-/// Somebody at a terminal, or a log.
+/// The progress line and Ctrl-C state of a benchmark.
 pub struct Onlooker {
     bar: ProgressBar,
     interrupted: Arc<AtomicBool>,
-    /// Whether clients run in this process, in real time.
+    /// True if clients run in real time, so this process's CPU time is meaningful.
     real: bool,
 }
 
 impl Onlooker {
-    /// Shows progress if somebody watches. The first Ctrl-C ends the measurement in order, the second at once.
+    /// Shows progress if stderr is a terminal. The first Ctrl-C stops the measurement cleanly; the second
+    /// exits immediately.
     pub fn new(quiet: bool, real: bool) -> Result<Onlooker> {
         let interrupted = Arc::new(AtomicBool::new(false));
         let flag = interrupted.clone();
@@ -38,13 +39,13 @@ impl Onlooker {
         Ok(Onlooker { bar, interrupted, real })
     }
 
-    /// Says what goes on.
+    /// Sets the status message.
     pub fn say(&self, what: &str) {
         self.bar.set_message(what.to_owned());
         self.bar.tick();
     }
 
-    /// Takes the progress line away.
+    /// Clears the progress line.
     pub fn done(&self) {
         self.bar.finish_and_clear();
     }

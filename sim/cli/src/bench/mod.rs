@@ -1,4 +1,4 @@
-//! `trial bench`.
+//! `trial bench`: benchmarks a simulated or real cluster and writes the report.
 
 mod args;
 mod audience;
@@ -25,13 +25,13 @@ use real::{Guest, Served};
 
 pub use args::Bench;
 
-/// How a target is looked at: intervals, and how long a run is measured unless somebody says otherwise.
+/// The sampling interval and default measurement time for each kind of target.
 const SIMULATED: (Span, Span) = (Span::from_millis(250), Span::from_secs(5));
 const REAL: (Span, Span) = (Span::from_millis(500), Span::from_secs(20));
-/// How long warming up takes, when the room for all records is reckoned.
+/// Warm-up time assumed when estimating disk space.
 const WARM_UP: Span = Span::from_secs(10);
 
-/// Measures what was asked for; true unless no run could be trusted.
+/// Runs the benchmark. Returns true if at least one run produced usable results.
 pub fn bench(bench: &Bench) -> Result<bool> {
     if let Some((first, parts)) = bench.files.split_first()
         && first.as_os_str() == "merge"
@@ -52,7 +52,7 @@ pub fn bench(bench: &Bench) -> Result<bool> {
     finish(bench, &record, plan.driver.as_deref())
 }
 
-/// One record of the parts of a load.
+/// Merges the reports of a load that was split with `--share`.
 fn merge(parts: &[PathBuf]) -> Result<BenchRecord> {
     let mut records = Vec::new();
     for part in parts {
@@ -72,11 +72,11 @@ fn timing(bench: &Bench, plan: &Plan, (interval, measured): (Span, Span)) -> Tim
     }
 }
 
-/// Measures a cluster at an address.
+/// Measures a cluster over real sockets.
 fn load_real(bench: &Bench, plan: &mut Plan, at: Option<&str>, kind: TargetKind) -> Result<BenchRecord> {
     let timing = timing(bench, plan, REAL);
     let mut guest = Guest::connect(bench, at)?;
-    // The parts of a load share their groups.
+    // All parts of a split load use the same consumer groups.
     let own = real::prefix();
     let prefix = if bench.share.is_some() { "trial-bench" } else { &own };
     plan.rename(prefix, bench.topic.as_deref(), &own);
@@ -127,7 +127,7 @@ fn load_real(bench: &Bench, plan: &mut Plan, at: Option<&str>, kind: TargetKind)
     Ok(record)
 }
 
-/// What the client machine has to do with the figures.
+/// Warns if the client's CPU limited the results.
 fn client_notes(answer: &Answer) -> Vec<String> {
     let busy = |run: &BenchRun| run.client_cpu_ns.unwrap_or(0) * 10 >= run.measured_ns * 9;
     let concerned = answer.best.map_or_else(|| answer.runs.iter().any(busy), |best| busy(&answer.runs[best]));
@@ -190,7 +190,7 @@ fn record(bench: &Bench, plan: &Plan, target: Target, answer: Answer, mut notes:
     }
 }
 
-/// Writes the report, and says what came of it.
+/// Writes the report and prints the summary.
 fn finish(bench: &Bench, record: &BenchRecord, driver: Option<&str>) -> Result<bool> {
     if record.runs.iter().all(|run| run.measured_ns == 0) {
         bail!("it was interrupted before anything was measured");
@@ -206,7 +206,7 @@ fn finish(bench: &Bench, record: &BenchRecord, driver: Option<&str>) -> Result<b
             input::report_folder(folder)?;
             let page =
                 trial_reports::write_bench(record, folder).with_context(|| folder.display().to_string())?;
-            // The benchmark's scripts take a folder with nothing else in it.
+            // The OpenMessaging scripts expect a folder that holds only result files.
             let results = folder.join("openmessaging");
             std::fs::create_dir_all(&results).with_context(|| results.display().to_string())?;
             for (name, text) in openmessaging::results(record, driver.unwrap_or("Kafka")) {
@@ -225,7 +225,7 @@ fn finish(bench: &Bench, record: &BenchRecord, driver: Option<&str>) -> Result<b
     Ok(trusted)
 }
 
-/// A folder that no other benchmark has.
+/// Returns the first unused report folder.
 fn free_folder() -> PathBuf {
     let name = |n: u32| {
         Path::new("trial-report").join(if n == 1 { "bench".to_owned() } else { format!("bench-{n}") })

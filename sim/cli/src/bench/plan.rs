@@ -1,4 +1,4 @@
-//! From what was said on the command line, or stands in files, to checked loads and a question.
+//! Builds a validated benchmark plan from flags, a scenario or OpenMessaging files.
 
 use std::path::{Path, PathBuf};
 
@@ -17,32 +17,32 @@ use super::args::Bench;
 use crate::input;
 use crate::out::complain;
 
-/// The size of a value unless somebody says otherwise.
+/// The default value size.
 const VALUE_BYTES: u32 = 1_024;
-/// From the beginning of one burst to that of the next, and how long one is.
+/// The period and length of bursts.
 const BURSTS: (Span, Span) = (Span::from_secs(10), Span::from_secs(1));
 
-/// What is to be measured, whoever has described it.
+/// A benchmark to run, independent of how it was specified.
 #[derive(Debug)]
 pub struct Plan {
-    /// What the cluster is loaded with. Topics and groups have their names on a simulated cluster.
+    /// The loads. Topic and group names have no prefix until [`Plan::rename`] adds one.
     pub loads: Vec<Load>,
-    /// What is asked.
+    /// The kind of measurement.
     pub question: Question,
-    /// What records hold.
+    /// The record payloads.
     pub contents: Vec<Contents>,
     /// The brokers, if they are simulated.
     pub cluster: Cluster,
-    /// How long each run is measured, if that was said.
+    /// Measurement time per run, if specified.
     pub measured: Option<Span>,
-    /// What else there is to say.
+    /// Notes for the report.
     pub notes: Vec<String>,
-    /// The name of the driver, if the description is OpenMessaging Benchmark's: its results are written, too.
+    /// The OpenMessaging driver name, if any, for the result files written in that format.
     pub driver: Option<String>,
 }
 
 impl Plan {
-    /// The plan of a command line.
+    /// Builds and validates the plan.
     pub fn new(bench: &Bench) -> Result<Plan> {
         let is = |file: &Path, endings: [&str; 2]| {
             let ending = file.extension().and_then(|ending| ending.to_str()).unwrap_or_default();
@@ -89,7 +89,7 @@ impl Plan {
         })
     }
 
-    /// The loads of a scenario's topics. Its faults take no part.
+    /// Takes the loads from a scenario and ignores its faults.
     fn of_scenario(bench: &Bench, file: &Path) -> Result<Plan> {
         let named = file.to_str().context("the scenario's name is no text")?;
         let scenario = input::scenario(named)?;
@@ -175,14 +175,16 @@ impl Plan {
             question: question(bench, Some(asked)),
             contents: vec![described.contents],
             cluster: Cluster { nodes: bench.brokers, config: bench.broker_config.iter().cloned().collect() },
-            // Simulated minutes cost real ones, and steady figures do not become better by them.
+            // Ignore the file's duration when simulating: a longer run costs real time and does not improve
+            // steady results.
             measured: bench.duration.or(described.measured.filter(|_| real)),
             notes: described.ignored,
             driver: Some(described.driver),
         })
     }
 
-    /// Gives topics and groups names that nobody else on the cluster has. Parts of a load share `prefix`; `own` is this part's alone.
+    /// Gives topics and groups unique names. `prefix` is shared by all parts of a split load; `own` is unique
+    /// to this part.
     pub fn rename(&mut self, prefix: &str, topic: Option<&str>, own: &str) {
         for load in &mut self.loads {
             if load.transaction.is_some() {
@@ -200,7 +202,8 @@ impl Plan {
         }
     }
 
-    /// Adds what a properties file says: the login, and configs of producers and consumers unless the command line has them.
+    /// Applies the login and client configs from a properties file. Client configs on the command line take
+    /// precedence.
     pub fn connect(&mut self, properties: &Properties, login: &Properties) -> Result<()> {
         let mut unknown = Vec::new();
         for (name, value) in properties {
@@ -213,7 +216,7 @@ impl Plan {
                     load.producer.entry(name.clone()).or_insert_with(|| value.clone());
                 });
             }
-            // Groups are named by the benchmark.
+            // The benchmark picks its own group ids.
             if of_consumers && name != "group.id" {
                 self.loads.iter_mut().flat_map(|load| &mut load.groups).for_each(|group| {
                     group.config.entry(name.clone()).or_insert_with(|| value.clone());
@@ -234,7 +237,7 @@ impl Plan {
     }
 }
 
-/// Refuses flags that say what the file says already. `more` has those that only some files say.
+/// Rejects flags that conflict with the load file. `more` lists conflicts specific to the file type.
 fn described_elsewhere(bench: &Bench, more: &[(&str, bool)]) -> Result<()> {
     let flags = [
         ("--ramp", bench.ramp.is_some()),
@@ -256,12 +259,11 @@ fn described_elsewhere(bench: &Bench, more: &[(&str, bool)]) -> Result<()> {
     }
 }
 
-/// The rate of so many records per 1,000 seconds.
 fn per_1000_s(records: u64) -> Rate {
     Rate { records, per: Span::from_secs(1_000) }
 }
 
-/// What records hold.
+/// Reads or generates the record payloads.
 fn contents(bench: &Bench) -> Result<Contents> {
     let size = match bench.size {
         None => None,
@@ -277,11 +279,11 @@ fn contents(bench: &Bench) -> Result<Contents> {
     })
 }
 
-/// The load that the flags describe.
+/// Builds a load from the flags.
 fn load(bench: &Bench, contents: &Contents) -> Result<Load> {
     const NAME: &str = "bench";
     let numbered = |count: u32, n: u32| if count == 1 { NAME.to_owned() } else { format!("{NAME}-{n}") };
-    // A backlog has to stay until it is read.
+    // Retention must not delete a backlog before it is read.
     let keeps = bench.is_real() || bench.backlog.is_some();
     let mut topic_config = if keeps { Properties::new() } else { little_kept() };
     let (topics, groups) = (bench.topics.unwrap_or(1), bench.groups.unwrap_or(1));
@@ -290,7 +292,7 @@ fn load(bench: &Bench, contents: &Contents) -> Result<Load> {
     let topics = (0..topics).map(|n| Topic {
         name: numbered(topics, n),
         partitions: bench.partitions.unwrap_or(12),
-        // A real cluster may have fewer brokers; then it is corrected once it is known.
+        // Lowered after connecting if a real cluster has fewer brokers.
         replication_factor: bench.replication_factor.unwrap_or(3.min(bench.brokers)),
         config: topic_config.clone(),
     });
@@ -312,7 +314,7 @@ fn load(bench: &Bench, contents: &Contents) -> Result<Load> {
     })
 }
 
-/// What the flags ask; if they ask nothing, `described`, or whatever fits the load.
+/// Picks the measurement from the flags, falling back to `described` and then to the highest rate.
 fn question(bench: &Bench, described: Option<Question>) -> Question {
     if let Some((setting, values)) = &bench.sweep {
         let of = Properties::from([(setting.clone(), String::new())]);
@@ -344,7 +346,7 @@ fn pace(bench: &Bench) -> Pace {
     }
 }
 
-/// Topics of a simulated benchmark keep little: nobody reads their records a second time, and memory holds all of them.
+/// Short retention for simulated topics, whose records live in memory and are read only once.
 fn little_kept() -> Properties {
     [("retention.bytes", 16u64 << 20), ("segment.bytes", 4 << 20)]
         .map(|(name, bytes)| (name.to_owned(), bytes.to_string()))
@@ -374,12 +376,12 @@ fn producer_config(bench: &Bench) -> Result<Properties> {
     Ok(config)
 }
 
-/// Whether a client knows the names of its configs, whatever is wrong with their values.
+/// Returns true if the client recognizes all its config names, even if the values are invalid.
 fn is_known(client: &dyn WorkloadConfig) -> bool {
     client.check().map_or_else(|error| !error.to_string().contains("has no such config"), |()| true)
 }
 
-/// Refuses what clients would refuse when they start.
+/// Rejects configs that the clients would reject at startup.
 fn check(load: &Load) -> Result<()> {
     stream(load.producer.clone(), load.transaction).check().context("producers")?;
     load.groups.iter().try_for_each(|group| drain(group.config.clone()).check().context("consumers"))

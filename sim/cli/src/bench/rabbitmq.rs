@@ -1,4 +1,4 @@
-//! `trial bench --rabbitmq`.
+//! `trial bench --rabbitmq`: runs the benchmark against RabbitMQ.
 
 use std::time::SystemTime;
 
@@ -11,7 +11,7 @@ use super::audience::Onlooker;
 use super::plan::Plan;
 use super::{REAL, record, timing};
 
-/// Measures the RabbitMQ at this address.
+/// Measures the RabbitMQ server at `address`.
 pub fn measure(bench: &Bench, plan: &Plan, address: &str) -> Result<BenchRecord> {
     let address = Address::parse(address).context("--rabbitmq")?;
     let timing = timing(bench, plan, REAL);
@@ -24,7 +24,7 @@ pub fn measure(bench: &Bench, plan: &Plan, address: &str) -> Result<BenchRecord>
     let target = Target {
         kind: TargetKind::Rabbitmq,
         name: format!("{} at {address}", outcome.software),
-        // RabbitMQ does not tell its clients how many there are.
+        // RabbitMQ does not report its node count to clients.
         brokers: 0,
         profile: None,
     };

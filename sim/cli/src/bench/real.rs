@@ -1,4 +1,4 @@
-//! Clusters at an address, and Trial's own brokers over TCP: a load as a good guest.
+//! Sets up and cleans up benchmarks on a real cluster or a `trial serve` child process.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, RandomState};
@@ -22,31 +22,30 @@ use trial_world::WorldConfig;
 use super::args::Bench;
 use crate::out::complain;
 
-/// A load without a rate is reckoned with so many bytes per second when the room for it is looked at: nobody knows before what the
-/// cluster takes, and most runs are at lower rates.
+/// Throughput assumed when estimating disk space for a load without a fixed rate. The cluster's limit is not
+/// known in advance, and most runs are slower.
 const RECKONED_BYTES_PER_S: u64 = 60_000_000;
 
-/// A cluster that a load may use, and what must go again when it is over.
+/// A connection to the cluster under test. Deletes the benchmark's topics and groups on drop.
 pub struct Guest {
     admin: ClusterAdmin,
-    /// Where it is.
+    /// The bootstrap servers.
     pub bootstrap: Vec<Endpoint>,
-    /// How to connect.
     security: Security,
-    /// What else the properties file says, for producers and consumers.
+    /// The remaining producer and consumer configs from the properties file.
     pub properties: Properties,
     topics: Vec<String>,
     groups: Vec<String>,
 }
 
-/// A name that nobody else on the cluster has.
+/// Returns a unique prefix for topic and group names.
 pub fn prefix() -> String {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     format!("trial-bench-{:x}-{:x}", since.as_millis(), std::process::id())
 }
 
 impl Guest {
-    /// Looks at the cluster that the command line names.
+    /// Connects to the cluster and fetches its metadata.
     pub fn connect(bench: &Bench, at: Option<&str>) -> Result<Guest> {
         let file =
             bench.command_config.as_deref().map(ClientProperties::read).transpose()?.unwrap_or_default();
@@ -65,7 +64,7 @@ impl Guest {
         })
     }
 
-    /// The cluster in a few words.
+    /// Describes the cluster for the report.
     pub fn name(&self) -> String {
         let look = self.admin.look();
         let at: Vec<String> =
@@ -73,17 +72,17 @@ impl Guest {
         format!("{} at {}, {}", look.software, at.join(","), counted(look.brokers.len()))
     }
 
-    /// How many brokers it has.
+    /// The number of brokers.
     pub fn brokers(&self) -> u32 {
         self.admin.look().brokers.len() as u32
     }
 
-    /// The configs by which clients log in.
+    /// The clients' authentication configs.
     pub fn login(&self) -> Properties {
         self.security.client_configs()
     }
 
-    /// Makes the topics of these loads, unless the command line names one that exists.
+    /// Creates the loads' topics, unless `--topic` names an existing one.
     pub fn prepare(&mut self, bench: &Bench, loads: &mut [Load], longest: Span) -> Result<()> {
         if let Some(topic) = &bench.topic {
             let known = &self.admin.look().topics;
@@ -100,7 +99,7 @@ impl Guest {
             };
             (described.partitions, described.replication_factor) = (found.partitions, found.replicas);
             described.config.clear();
-            // What was there before is not the load's.
+            // Skip records that predate the benchmark.
             for group in &mut load.groups {
                 group.config.entry("auto.offset.reset".to_owned()).or_insert_with(|| "latest".to_owned());
             }
@@ -116,18 +115,19 @@ impl Guest {
                     configs: topic.config.clone(),
                 })
                 .collect();
-            // Nobody else has their names. If an answer is lost they may be there all the same.
+            // Register the topics for cleanup first: they may be created even if the response is lost. Their
+            // names are unique to this run.
             self.topics = topics.iter().map(|topic| topic.name.clone()).collect();
             if let Err(error) = self.admin.create_topics(&topics) {
                 if matches!(&error, ClusterError::Refused { code, .. } if *code != Some(ErrorCode::TopicAlreadyExists))
                 {
-                    // All of them were made, or none.
+                    // Creation is all or nothing, so there is nothing to delete.
                     self.topics.clear();
                 }
                 return Err(error.into());
             }
         }
-        // Parts of a load share their groups: whoever ends first must not take them from the others.
+        // The parts of a split load share their groups, so the first to finish must not delete them.
         if bench.share.is_none() {
             let groups = loads.iter().flat_map(|load| &load.groups);
             self.groups = groups.filter_map(|group| group.id.clone()).collect();
@@ -135,7 +135,7 @@ impl Guest {
         Ok(())
     }
 
-    /// Refuses a load that would fill the brokers' disks.
+    /// Rejects a load that would fill the brokers' disks.
     fn look_for_room(&mut self, loads: &[Load], longest: Span) -> Result<()> {
         let seconds = longest.0 / 1_000_000_000;
         let bytes_of = |load: &Load| {
@@ -152,7 +152,7 @@ impl Guest {
             per_s.saturating_mul(seconds).saturating_mul(replicas)
         };
         let needed: u64 = loads.iter().map(bytes_of).sum();
-        // Without the right to describe them nobody knows; older brokers do not say.
+        // Skip the check if we may not describe log directories or the brokers are too old.
         let Ok(dirs) = self.admin.log_dirs() else { return Ok(()) };
         let replicas = loads.iter().flat_map(|load| &load.topics);
         let replicas: u64 =
@@ -168,21 +168,21 @@ impl Guest {
         Ok(())
     }
 
-    /// Carries clients to the cluster.
+    /// Creates the engine that connects clients to the cluster.
     pub fn engine(&self) -> Result<Driver<Member, Remote>> {
         let remote = Remote::new(self.security.tls()).context("sockets")?;
-        // Logins need numbers that nobody can guess, and members of a group need ids of their own.
+        // Use a random seed: SASL needs unpredictable nonces and group members need unique ids.
         let mut config = WorldConfig::new(RandomState::new().hash_one(prefix()));
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         config.wall_start_ms = i64::try_from(now.as_millis()).context("the clock")?;
         Ok(Driver::new(&config, remote))
     }
 
-    /// Deletes what was made, and warns of what cannot be deleted.
+    /// Deletes the benchmark's topics and groups, and warns about any left behind.
     #[allow(clippy::disallowed_methods, reason = "the cluster and the clock are real")]
     pub fn clean(&mut self) {
         let (topics, groups) = (std::mem::take(&mut self.topics), std::mem::take(&mut self.groups));
-        // A broker that was loaded to its limit may need a moment before it takes a connection again.
+        // A saturated broker may need a moment before it accepts connections again.
         for _ in 0..10 {
             if topics.is_empty() && groups.is_empty() || self.admin.log_dirs().is_ok() {
                 break;
@@ -206,11 +206,12 @@ impl Guest {
     }
 }
 
-/// How much so many replicas may write before a broker's disk is full; `None` if the brokers do not say.
+/// Returns the bytes that `replicas` replicas can write before a disk fills, or `None` if brokers do not
+/// report free space.
 fn room(dirs: &[LogDir], replicas: u64) -> Option<u64> {
     let mut brokers: BTreeMap<i32, BTreeSet<(u64, u64)>> = BTreeMap::new();
     for dir in dirs {
-        // Directories of the same size with the same room are on one volume.
+        // Assume that directories with the same total and free space share a volume.
         brokers.entry(dir.broker).or_default().insert((dir.total?, dir.usable?));
     }
     let free = |volumes: &BTreeSet<(u64, u64)>| volumes.iter().map(|(_, usable)| usable).sum::<u64>();
@@ -234,18 +235,18 @@ fn bytes(n: u64) -> String {
     words::bytes_rate(n as f64).trim_end_matches("/s").to_owned()
 }
 
-/// Trial's own brokers, in a process of their own.
+/// A `trial serve` child process, killed on drop.
 pub struct Served {
     process: Child,
-    /// Without a reader it ends.
+    /// Held open because the child exits on a broken pipe.
     _out: BufReader<ChildStdout>,
     folder: std::path::PathBuf,
-    /// Where they are.
+    /// The bootstrap servers.
     pub bootstrap: String,
 }
 
 impl Served {
-    /// Starts them.
+    /// Starts the process and waits until it is listening.
     pub fn start() -> Result<Served> {
         let folder = std::env::temp_dir().join(prefix());
         let program = std::env::current_exe().context("the path of this program")?;
@@ -254,7 +255,7 @@ impl Served {
             .arg(&folder)
             .stdout(Stdio::piped())
             .stdin(Stdio::null())
-            // Ctrl-C is for the benchmark, which still needs its brokers to come to an end.
+            // Shield the brokers from Ctrl-C: the benchmark needs them to shut down cleanly.
             .process_group(0)
             .spawn()
             .context("trial serve cannot be started")?;
@@ -270,7 +271,7 @@ impl Served {
 
 impl Drop for Served {
     fn drop(&mut self) {
-        // Nobody reads its report.
+        // The child's report is not needed.
         self.process.kill().ok();
         self.process.wait().ok();
         std::fs::remove_dir_all(&self.folder).ok();

@@ -1,4 +1,4 @@
-//! The client processes of a guest.
+//! Builds the client configs for a run against a real cluster.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,14 +14,14 @@ use trial_wire::StrBytes;
 use crate::hosts::HostPlan;
 use crate::member::MemberConfig;
 
-/// What every client of the run is told.
+/// Settings shared by all clients in the run.
 #[derive(Clone)]
 pub(super) struct Common {
     pub bootstrap: Vec<Endpoint>,
-    /// The configs by which it logs in.
+    /// Authentication configs.
     pub login: BTreeMap<String, String>,
     pub mark: RunMark,
-    /// What its `client.id` begins with.
+    /// The `client.id` prefix.
     pub prefix: String,
 }
 
@@ -37,10 +37,10 @@ impl Common {
         HostPlan { name, config: MemberConfig::Client(config) }
     }
 
-    /// The clients of the workloads. `corpus` gives the values of so many bytes.
+    /// Builds the workload clients. `corpus` returns values of a given size.
     ///
     /// # Errors
-    /// A field that makes no sense; none once the scenario has been checked.
+    /// If a workload field is invalid, which cannot happen in a validated scenario.
     pub fn load(
         &self,
         scenario: &Scenario,
@@ -71,8 +71,9 @@ impl Common {
         Ok(hosts)
     }
 
-    /// The client that reads all topics once more at the end, each with a consumer of its own, and the number of the first. With a
-    /// group it begins where that has committed: behind what others have written.
+    /// Builds the auditor, which rereads each topic with a separate consumer at the end. Also returns its
+    /// first consumer number. If `group` names a group for a topic, the auditor starts at that group's
+    /// offsets to skip pre-existing records.
     pub fn auditor(&self, scenario: &Scenario, group: impl Fn(&str) -> Option<String>) -> (HostPlan, u32) {
         let first = Numbers::of(scenario).1.consumer;
         let mut config = self.login.clone();
@@ -80,7 +81,7 @@ impl Common {
             [
                 ("auto.offset.reset", "earliest"),
                 ("enable.auto.commit", "false"),
-                // What was aborted is not to be found: that is no loss.
+                // Aborted records should stay invisible and do not count as lost.
                 ("isolation.level", "read_committed"),
             ]
             .map(|(name, value)| (name.to_owned(), value.to_owned())),

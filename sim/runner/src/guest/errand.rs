@@ -1,4 +1,4 @@
-//! Questions to the cluster that clients do not wait for.
+//! Runs admin requests with retries, optionally on a background thread so that clients keep running.
 
 use std::sync::mpsc::{Receiver, TryRecvError, channel};
 use std::thread;
@@ -7,10 +7,10 @@ use std::time::{Duration, Instant};
 use trial_net::remote::{ClusterAdmin, ClusterError, Security};
 use trial_node::Endpoint;
 
-/// How long to wait before the cluster is asked again.
+/// The delay between retries.
 const AGAIN: Duration = Duration::from_millis(500);
 
-/// Where a cluster is, and how to connect.
+/// A cluster's bootstrap servers and security settings.
 #[derive(Clone)]
 pub(super) struct Address {
     pub bootstrap: Vec<Endpoint>,
@@ -18,7 +18,7 @@ pub(super) struct Address {
 }
 
 impl Address {
-    /// Asks on a new connection, again and again until there is an answer or `patience` is over.
+    /// Runs `ask` on a new connection, retrying transient errors until `timeout` expires.
     pub fn ask<T>(
         &self,
         patience: Duration,
@@ -36,20 +36,19 @@ impl Address {
     }
 }
 
-/// Whether the same question may have an answer later.
 fn may_pass(error: &ClusterError) -> bool {
     match error {
         ClusterError::Refused { code, .. } => code.is_some_and(|code| code.is_retriable()),
-        // A broker that was struck comes back, or is not named any more.
+        // A failed broker will either come back or drop out of the metadata.
         _ => true,
     }
 }
 
-/// A question that was asked on a thread of its own.
+/// An admin request running on a background thread.
 pub(super) struct Errand<T>(Receiver<Result<T, ClusterError>>);
 
 impl<T: Send + 'static> Errand<T> {
-    /// Asks as [`Address::ask`] does.
+    /// Runs [`Address::ask`] on a new thread.
     pub fn send(
         address: &Address,
         patience: Duration,
@@ -57,12 +56,12 @@ impl<T: Send + 'static> Errand<T> {
     ) -> Errand<T> {
         let (tell, told) = channel();
         let address = address.clone();
-        // Whoever has sent it may have lost interest.
+        // The receiver may have been dropped.
         thread::spawn(move || drop(tell.send(address.ask(patience, ask))));
         Errand(told)
     }
 
-    /// The answer, once it is there.
+    /// Returns the result if it is ready.
     pub fn answer(&self) -> Option<Result<T, ClusterError>> {
         match self.0.try_recv() {
             Ok(answer) => Some(answer),

@@ -1,60 +1,60 @@
-//! Faults that are commands, from their injection until they are healed.
+//! Tracks `exec` faults from injection until they are healed.
 
 use trial_faults::{Commands, Moment};
 use trial_node::{Span, Time};
 
 use super::shell::{self, Ended, Task};
 
-/// A command that heals waits so long for the one that strikes, in case that never ends.
+/// Maximum time a heal command waits for the fault command, which may never exit.
 const WAIT_MAX: Span = Span::from_secs(30);
 
-/// One fault.
+/// An active `exec` fault.
 struct Injected {
-    /// Its injection.
+    /// The schedule entry that injected the fault.
     moment: Moment,
-    /// Its place in the timeline.
+    /// The fault's index in the timeline.
     span: usize,
-    /// What makes something go wrong, as long as it runs.
+    /// The fault command, while it runs.
     strikes: Option<Task>,
-    /// What puts it right, until that is started.
+    /// The heal command, until it starts.
     heal: Option<String>,
-    /// The same, as long as it runs.
+    /// The heal command, while it runs.
     heals: Option<Task>,
-    /// It lasts until it is healed, and not only as long as its command.
+    /// True if the fault lasts until healed, even after its command exits.
     lasts: bool,
-    /// Since when it is time to heal it.
+    /// The time at which healing became due.
     due: Option<Time>,
 }
 
-/// What has become of a fault.
+/// A change in the state of an `exec` fault.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct News {
-    /// Its place in the timeline.
+    /// The fault's index in the timeline.
     pub span: usize,
     pub what: NewsKind,
 }
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum NewsKind {
-    /// A command of it has ended, or did not start.
+    /// A command exited or failed to start.
     Ended(Ended),
     /// The fault is over.
     Over,
 }
 
-/// All faults that are commands.
+/// All active `exec` faults.
 pub(super) struct InjectedCommands {
     environment: Vec<(&'static str, String)>,
     list: Vec<Injected>,
 }
 
 impl InjectedCommands {
-    /// None yet. Their commands find these variables in their environment.
+    /// Creates an empty set whose commands get these environment variables.
     pub fn new(environment: Vec<(&'static str, String)>) -> InjectedCommands {
         InjectedCommands { environment, list: Vec::new() }
     }
 
-    /// Starts the command of a fault, which is `span` in the timeline.
+    /// Starts a fault's command. `span` is the fault's index in the timeline.
     pub fn inject(&mut self, moment: Moment, commands: &Commands, lasts: bool, span: usize) -> Option<News> {
         let started = shell::start(&commands.run, &self.environment, moment.at);
         let heal = commands.heal.clone();
@@ -63,19 +63,20 @@ impl InjectedCommands {
         failed
     }
 
-    /// It is time to heal a fault: once its command has ended, or a while later.
+    /// Marks a fault for healing. Its heal command starts when the fault command exits, or after
+    /// [`WAIT_MAX`].
     pub fn heal(&mut self, now: Time, moment: Moment) {
         let id = |moment: &Moment| (moment.entry, moment.repetition);
         let of_moment = self.list.iter_mut().filter(|injected| id(&injected.moment) == id(&moment));
         of_moment.for_each(|injected| injected.due = Some(now));
     }
 
-    /// It is time to heal all.
+    /// Marks every fault for healing.
     pub fn heal_all(&mut self, now: Time) {
         self.list.iter_mut().for_each(|injected| injected.due = injected.due.or(Some(now)));
     }
 
-    /// Looks which commands have ended, and starts those that are due.
+    /// Reaps finished commands and starts those that are due.
     pub fn poll(&mut self, now: Time) -> Vec<News> {
         let mut news = Vec::new();
         let environment = &self.environment;
@@ -111,7 +112,8 @@ impl InjectedCommands {
         news
     }
 
-    /// Ends what still strikes, and heals what is not healed. Tells of what still heals: a server that was started again is to stay.
+    /// Terminates fault commands and starts any remaining heal commands. Running heal commands are reported
+    /// but not killed, since one may be a restarted server.
     pub fn leave(&mut self, now: Time) -> Vec<(usize, String)> {
         let mut left = Vec::new();
         for injected in &mut self.list {
@@ -130,7 +132,7 @@ impl InjectedCommands {
     }
 }
 
-/// A task, or the news that there is none.
+/// Splits a start result into a task or a failure event.
 fn either(started: Result<Task, Ended>, span: usize) -> (Option<Task>, Option<News>) {
     match started {
         Ok(task) => (Some(task), None),
@@ -148,7 +150,7 @@ mod tests {
         Moment { at: Time::ZERO, entry, repetition: 0, what: What::Inject }
     }
 
-    /// The next `count` things that become of faults: how commands have ended, and `over`.
+    /// Waits for `count` events and returns them as text: a command's result, or `over`.
     fn told(all: &mut InjectedCommands, count: usize) -> Vec<String> {
         let mut told = Vec::new();
         while told.len() < count {

@@ -1,4 +1,4 @@
-//! What a run has on a cluster that is not its own, and that it goes again.
+//! Creates a run's topics on a real cluster, and deletes its topics and groups afterwards.
 
 use std::time::Duration;
 
@@ -6,10 +6,10 @@ use trial_net::remote::{ClusterAdmin, ClusterError, NewTopic};
 
 use super::errand::Address;
 
-/// How long to try to remove things: a cluster that was just struck may need a while.
+/// Retry limit for cleanup. The cluster may still be recovering from a fault.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Topics and groups of a run. They are removed when it is dropped, unless that was done before.
+/// The topics and groups a run owns. Any that remain are deleted on drop.
 pub(super) struct Lodging {
     address: Address,
     topics: Vec<String>,
@@ -17,7 +17,7 @@ pub(super) struct Lodging {
 }
 
 impl Lodging {
-    /// Makes topics. What is there of them is removed with the lodging, whatever went wrong.
+    /// Creates the topics. They are cleaned up even if creation fails partway.
     pub fn new(
         address: Address,
         admin: &mut ClusterAdmin,
@@ -33,7 +33,7 @@ impl Lodging {
         Ok(lodging)
     }
 
-    /// Removes everything. Says what could not be removed, and why.
+    /// Deletes the groups and topics. Returns a message for each failure.
     pub fn leave(&mut self) -> Vec<String> {
         let mut left = Vec::new();
         for (kind, names) in [("groups", &mut self.groups), ("topics", &mut self.topics)] {

@@ -1,13 +1,13 @@
-//! A scenario on a cluster that runs elsewhere: its clients work there, and what clients can judge is judged.
+//! Runs a scenario's clients against a real cluster and applies the client-side checkers.
 //!
 //! ```text
-//! Scenario -> Plan: names of its own; faults that are commands or strike clients; checkers that need no broker
-//!    -> Lodging: topics are made; they and the groups go when it is dropped, whatever happens
-//!    -> Stay: a Run without brokers on Driver<Member, Remote>: load, faults, drain, audit, judgement
+//! Scenario -> Plan: prefixed names, exec and client faults, client-side checkers
+//!    -> ClusterResources: creates topics; deletes topics and groups on drop
+//!    -> GuestRun: a Run without brokers on Driver<Member, Remote>: load, faults, drain, audit, verdict
 //! ```
 //!
-//! Architecture invariant: nothing is changed on the cluster but topics and groups whose names begin with the run's prefix, and topics
-//! that somebody has named.
+//! Architecture invariant: a run only modifies topics and groups that start with its prefix, and topics that
+//! the user named explicitly.
 
 #![allow(
     clippy::disallowed_types,
@@ -51,75 +51,75 @@ use lodging::Lodging;
 use plan::Plan;
 use stay::Stay;
 
-/// Where a scenario goes, and as whom.
+/// Options for a run against a real cluster.
 #[derive(Clone, Debug)]
 pub struct GuestOptions {
-    /// The cluster's brokers, at least one.
+    /// The bootstrap servers. Must not be empty.
     pub bootstrap: Vec<Endpoint>,
-    /// How to connect.
+    /// TLS and SASL settings.
     pub security: Security,
-    /// Topics of the scenario that the cluster has already. They are used as they are, and stay.
+    /// Scenario topics that already exist on the cluster. They are used as is and not deleted.
     pub existing: BTreeSet<String>,
-    /// Tells this run from all others: by the names of what it makes, and in its records.
+    /// A unique run id, used in resource names and in records.
     pub mark: RunMark,
-    /// What the wall clock shows now, in milliseconds since the Unix epoch.
+    /// The current wall-clock time in milliseconds since the Unix epoch.
     pub wall_ms: i64,
-    /// The clients' randomness comes from it.
+    /// Seed for the clients' randomness.
     pub seed: u64,
-    /// A text to cut records from, with its file's name; the built-in text if there is none.
+    /// File name and text to take record values from. Defaults to the built-in text.
     pub corpus: Option<(String, Bytes)>,
-    /// Whether to keep what clients did and saw.
+    /// Keeps the client history if true.
     pub history: bool,
 }
 
-/// Somebody who looks on.
+/// Receives progress updates and reports user interrupts.
 pub trait Audience {
-    /// Hears what goes on.
+    /// Sets the status message.
     fn say(&mut self, what: &str);
 
-    /// Sees how far the run is, of how far it is to go at least.
+    /// Reports the current time and the earliest planned end.
     fn progress(&mut self, now: Time, planned: Time);
 
-    /// How often somebody has asked for the end: once to end early and judge what was done, twice to end at once.
+    /// The number of interrupts so far. One ends the run early with a verdict; two abort it.
     fn interrupts(&self) -> u32;
 }
 
-/// Why there is no verdict.
+/// An error that prevented a verdict.
 #[derive(Debug, thiserror::Error)]
 pub enum GuestError {
     /// The cluster cannot be used.
     #[error(transparent)]
     Cluster(#[from] ClusterError),
-    /// The corpus is of no use.
+    /// The corpus is unusable.
     #[error(transparent)]
     Corpus(#[from] CorpusError),
     /// The scenario does not fit the cluster.
     #[error("{0}")]
     Unfit(String),
-    /// The operating system gives no sockets.
+    /// Socket setup failed.
     #[error("sockets: {0}")]
     Io(#[from] io::Error),
-    /// The clients could not go on.
+    /// The clients could not continue.
     #[error(transparent)]
     Run(#[from] RunError),
-    /// Somebody did not want to wait.
+    /// The user aborted the run.
     #[error("it was interrupted: nothing was judged")]
     Interrupted,
-    /// There is something left on the cluster as well.
+    /// The run failed, and so did its cleanup.
     #[error("{error}\nleft behind on the cluster: {}", left.join("; "))]
     LeftBehind {
-        /// Why there is no verdict.
+        /// The original error.
         error: Box<GuestError>,
-        /// What could not be removed, and why.
+        /// The resources that could not be deleted, with reasons.
         left: Vec<String>,
     },
 }
 
-/// Runs a scenario's clients on a cluster that runs elsewhere, and judges what they can judge. Commands that the scenario has as faults
-/// are run as they stand. The record's `wall_ns` and `commit` are left for the caller.
+/// Runs a scenario's clients against a real cluster and applies the client-side checkers. `exec` faults are
+/// run verbatim in a shell. The caller fills in the record's `wall_ns` and `commit`.
 ///
 /// # Errors
-/// [`GuestError`]; a run that violates its invariants is none.
+/// See [`GuestError`]. An invariant violation is not an error.
 pub fn visit(
     scenario: Scenario,
     options: GuestOptions,
@@ -133,13 +133,13 @@ pub fn visit(
     let plan = Plan::new(scenario, &namespace, &look).map_err(GuestError::Unfit)?;
     for topic in &namespace.existing {
         let run = plan.scenario.duration + plan.scenario.settle.times(2);
-        // Who may not see the configs has to know them.
+        // Without permission to read the configs, trust the user's choice of topic.
         let configs = admin.topic_configs(topic).unwrap_or_default();
         if let Some(gone) = plan::lets_go(topic, &configs, run) {
             return Err(GuestError::Unfit(gone));
         }
     }
-    // Who may not know how much room there is, is not told; the cluster will say when it is full.
+    // Without permission to describe log directories, skip the disk space check.
     let dirs = admin.log_dirs().unwrap_or_default();
     if let Some(lacks) = space::lacking(space::planned(&plan.scenario), &look, &dirs) {
         return Err(GuestError::Unfit(lacks));
@@ -153,7 +153,7 @@ pub fn visit(
     let load = with_values(options.corpus.as_ref(), |values| common.load(&plan.scenario, values))?;
     let load = load.map_err(|misfit| GuestError::Unfit(misfit.what))?;
 
-    // Brokers that clients know may be there when those of the command line are not.
+    // Add the discovered brokers in case the bootstrap servers go down.
     let mut known = options.bootstrap.clone();
     known.extend(look.brokers.iter().map(|broker| broker.endpoint.clone()));
     let address = Address { bootstrap: known, security: options.security.clone() };
@@ -204,7 +204,7 @@ pub fn visit(
     }
 }
 
-/// Lets groups that read topics of others begin behind what is there.
+/// Commits the end offsets of existing topics, so the run's groups skip older records.
 fn begin_at_the_end(
     admin: &mut ClusterAdmin,
     plan: &Plan,
@@ -221,7 +221,7 @@ fn begin_at_the_end(
     Ok(())
 }
 
-/// The run with all its clients; nothing has happened yet.
+/// Builds the run and its clients without starting them.
 fn clients_run(
     plan: &Plan,
     options: &GuestOptions,
@@ -251,7 +251,7 @@ fn written(at: &Endpoint) -> String {
     if host.contains(':') { format!("[{host}]:{}", at.port) } else { format!("{host}:{}", at.port) }
 }
 
-/// What the names of a run's topics, groups and transactional ids begin with.
+/// Returns the prefix for a run's topics, groups and transactional ids.
 pub fn prefix(mark: RunMark) -> String {
     const DIGITS: &[u8; 32] = b"0123456789abcdefghjkmnpqrstvwxyz";
     let digits = (0..8).map(|place| char::from(DIGITS[(mark.0 >> (place * 5)) as usize % 32]));

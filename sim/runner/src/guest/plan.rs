@@ -1,4 +1,4 @@
-//! A scenario as a guest of a cluster carries it out: with names of its own, and without what only a cluster of Trial's own has.
+//! Adapts a scenario to a real cluster: prefixes its names and drops anything that needs the simulator.
 
 use std::collections::BTreeMap;
 
@@ -11,37 +11,37 @@ use trial_node::quantity::format_span;
 use trial_node::{Span, nearest};
 use trial_scenarios::{GroupProtocol, Network, PROPERTIES, Scenario, Topic, Which, plan};
 
-/// What says how long records stay. All that a run writes stays to its end: what is gone would count as lost.
+/// Topic configs that disable retention and compaction, since deleted records would count as lost.
 const KEPT: [(&str, &str); 3] =
     [("cleanup.policy", "delete"), ("retention.bytes", "-1"), ("retention.ms", "-1")];
-/// The longest name that a topic can have.
+/// The maximum length of a topic name.
 const NAME_MAX: usize = 249;
-/// The first release in which groups of KIP-848 are for everybody.
+/// The first Kafka release in which KIP-848 is generally available.
 const KIP_848: (u32, u32) = (4, 0);
-/// The only trace event that clients tell of.
+/// The only trace event that clients emit.
 const CLIENT_ERROR: &str = "client-error";
 
-/// What a guest does.
+/// A scenario adapted to a real cluster.
 pub(super) struct Plan {
-    /// The scenario with the names that it has on the cluster, and no broker.
+    /// The scenario with prefixed names and no brokers.
     pub scenario: Scenario,
-    /// Commands, and what happens to clients.
+    /// The `exec` faults and client faults.
     pub faults: FaultPlan,
-    /// The topics to make.
+    /// The topics to create.
     pub topics: Vec<NewTopic>,
-    /// Its groups, each with the topic that it reads.
+    /// Each group and the topic it reads.
     pub groups: Vec<(String, String)>,
-    /// What it leaves out, with the reason.
+    /// Skipped parts of the scenario, with reasons.
     pub skipped: Vec<String>,
-    /// Checkers that need a look into brokers.
+    /// Checkers skipped because they need broker internals.
     pub not_judged: Vec<String>,
 }
 
 impl Plan {
-    /// What can be done of a scenario on a cluster.
+    /// Adapts `scenario` to the cluster.
     ///
     /// # Errors
-    /// Why it does not fit there, and what to do.
+    /// A message explaining why the scenario cannot run there and how to fix it.
     pub fn new(mut scenario: Scenario, namespace: &Namespace, look: &ClusterLook) -> Result<Plan, String> {
         check_protocol(&scenario, look)?;
         let existing = existing_topics(&scenario, namespace, look)?;
@@ -89,7 +89,7 @@ impl Plan {
     }
 }
 
-/// The topics of the scenario that the cluster has, by name.
+/// Looks up the scenario topics that must already exist on the cluster.
 fn existing_topics(
     scenario: &Scenario,
     namespace: &Namespace,
@@ -120,7 +120,7 @@ fn existing_topics(
     Ok(existing)
 }
 
-/// Why records of a topic with these configs may be gone before they are judged, if they may.
+/// Returns an error message if retention or compaction could delete records before they are checked.
 pub(super) fn lets_go(topic: &str, configs: &BTreeMap<String, String>, run: Span) -> Option<String> {
     let number = |name: &str| configs.get(name)?.parse::<u64>().ok();
     let name = if configs.get("cleanup.policy").is_some_and(|policy| policy.contains("compact")) {
@@ -138,7 +138,7 @@ pub(super) fn lets_go(topic: &str, configs: &BTreeMap<String, String>, run: Span
     ))
 }
 
-/// Refuses groups of a protocol that the cluster does not have.
+/// Rejects a group protocol that the cluster does not support.
 fn check_protocol(scenario: &Scenario, look: &ClusterLook) -> Result<(), String> {
     let wanted = scenario.variant().group_protocol.filter(|protocol| *protocol != GroupProtocol::Classic);
     let release = look.software.release.and_then(|release| {
@@ -155,7 +155,7 @@ fn check_protocol(scenario: &Scenario, look: &ClusterLook) -> Result<(), String>
     }
 }
 
-/// Settings of the scenario that are for a cluster of Trial's own.
+/// Lists the scenario settings that only apply to a simulated cluster.
 fn skipped_settings(scenario: &Scenario) -> Vec<String> {
     let mut skipped = Vec::new();
     let is_of_topics =
@@ -186,7 +186,7 @@ fn skipped_settings(scenario: &Scenario) -> Vec<String> {
     skipped
 }
 
-/// Why a guest cannot do it, if it cannot.
+/// Returns the reason a fault cannot be injected on a real cluster, if any.
 fn left_out(entry: &FaultEntry, clients: &[String]) -> Option<&'static str> {
     let mut of_clients = true;
     entry.fault.for_each_target(&mut |target| {
@@ -211,7 +211,7 @@ fn left_out(entry: &FaultEntry, clients: &[String]) -> Option<&'static str> {
     }
 }
 
-/// Leaves out what only brokers could tell. Returns the checkers that do not take part.
+/// Drops checkers and expectations that need broker internals. Returns the dropped checkers.
 fn judge_by_clients(scenario: &mut Scenario, skipped: &mut Vec<String>) -> Result<Vec<String>, String> {
     let wanted = match &scenario.expect.checkers {
         Which::All => PROPERTIES.iter().map(|property| property.name.to_owned()).collect(),
@@ -240,7 +240,7 @@ fn judge_by_clients(scenario: &mut Scenario, skipped: &mut Vec<String>) -> Resul
     Ok(not_judged)
 }
 
-/// Configs of topics that the scenario sets for all brokers.
+/// Converts the scenario's broker-level defaults to topic configs.
 fn topic_defaults(scenario: &Scenario) -> BTreeMap<String, Value> {
     let of_brokers = |link: &ConfigLink| match link {
         ConfigLink::Broker(name) => scenario.cluster.config.get(*name).cloned(),

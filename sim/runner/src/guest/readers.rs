@@ -1,4 +1,4 @@
-//! Whether those who read a topic together have read all of it, as far as they know themselves.
+//! Checks whether consumers have caught up, using only their own view of the end offsets.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +10,7 @@ use crate::member::Member;
 
 use super::stay::ClientRun;
 
-/// Partitions that nobody has read to their ends: of each topic that a group reads, or the consumers of a workload that share it.
+/// Lists the partitions that each group, or each workload without a group, has not read to the end.
 pub(super) fn behind(run: &ClientRun) -> Vec<String> {
     let mut consumers: BTreeMap<u32, ConsumerView> = BTreeMap::new();
     for host in (0..run.world.host_count() as u32).map(HostId) {
@@ -20,7 +20,7 @@ pub(super) fn behind(run: &ClientRun) -> Vec<String> {
     }
     let mut missing: BTreeMap<(String, &str), BTreeSet<i32>> = BTreeMap::new();
     let mut read: BTreeMap<(String, &str), BTreeSet<i32>> = BTreeMap::new();
-    // Hosts are in the order of workloads.
+    // Hosts are numbered in workload order.
     let mut next_host = 0;
     let workloads = run.scenario.workloads.iter().map(|workload| workload.get_ref());
     for (workload, numbers) in workloads.zip(Numbers::of(&run.scenario).0) {
@@ -28,7 +28,7 @@ pub(super) fn behind(run: &ClientRun) -> Vec<String> {
         next_host = hosts.end;
         let Some(consumer) = workload.consumer() else { continue };
         let struck = hosts.clone().filter(|host| run.is_struck(HostId(*host))).count();
-        // Members of a group take over what others had; who shares a topic by assignment does not.
+        // Group members take over a failed member's partitions; manually assigned consumers do not.
         let excused = if consumer.group.is_some() { struck == hosts.len() } else { struck > 0 };
         if excused {
             continue;

@@ -1,4 +1,4 @@
-//! Commands of the user's.
+//! Runs the shell commands of `exec` faults and captures their output.
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
@@ -6,34 +6,34 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 
 use trial_node::{Span, Time};
 
-/// How much of what a command prints is kept: its end.
+/// The number of trailing output bytes to keep.
 const OUTPUT_MAX: u64 = 4_000;
 
-/// A command that was started.
+/// A running command.
 pub(super) struct Task {
     command: String,
     child: Child,
-    /// A file and no pipe: a server that the command starts has it as well, and goes on writing when nobody reads.
+    /// A file rather than a pipe, because a server started by the command inherits it and keeps writing after
+    /// we stop reading.
     output: File,
     began: Time,
-    /// Its time is over.
+    /// True once we have asked the command to terminate.
     is_over: bool,
 }
 
-/// A command that has ended.
+/// The result of a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Ended {
-    /// It did what it was to do, as far as its exit code tells.
+    /// True if the command exited with 0 or we terminated it.
     pub is_well: bool,
-    /// The command, how it ended, and what it printed.
+    /// The command, its exit status and its output.
     pub what: String,
 }
 
-/// Starts a command as it stands, through the shell, in the folder that this process is in. With these variables in its
-/// environment.
+/// Starts a command verbatim in a shell, in the current directory and with extra environment variables.
 ///
 /// # Errors
-/// What there is to say of one that cannot be started.
+/// A failed [`Ended`] if the command cannot be started.
 pub(super) fn start(command: &str, environment: &[(&str, String)], now: Time) -> Result<Task, Ended> {
     let begin = || {
         let output = tempfile::tempfile()?;
@@ -56,7 +56,7 @@ pub(super) fn start(command: &str, environment: &[(&str, String)], now: Time) ->
 fn shell(command: &str) -> Command {
     use std::os::unix::process::CommandExt;
     let mut shell = Command::new("sh");
-    // In a group of its own, so that Ctrl-C does not end what has to put the cluster right again.
+    // Use a separate process group so that Ctrl-C cannot kill a heal command.
     shell.arg("-c").arg(command).process_group(0);
     shell
 }
@@ -69,7 +69,7 @@ fn shell(command: &str) -> Command {
 }
 
 impl Task {
-    /// How it has ended, if it has.
+    /// Returns the result if the command has exited.
     pub fn ended(&mut self, now: Time) -> Option<Ended> {
         let how = self.child.try_wait().transpose()?;
         let is_well = self.is_over || how.as_ref().is_ok_and(ExitStatus::success);
@@ -82,21 +82,21 @@ impl Task {
         Some(Ended { is_well, what: format!("`{}` ended after {took} {how}{said}", self.command) })
     }
 
-    /// Asks it to end, with all that it has started: its time is over.
+    /// Asks the command and its children to terminate.
     pub fn terminate(&mut self) {
         if std::mem::replace(&mut self.is_over, true) {
             return;
         }
         #[cfg(unix)]
         if let Some(group) = i32::try_from(self.child.id()).ok().and_then(rustix::process::Pid::from_raw) {
-            // If it has ended in the meantime there is nothing to do.
+            // The process may have exited already.
             rustix::process::kill_process_group(group, rustix::process::Signal::TERM).ok();
         }
         #[cfg(not(unix))]
         self.child.kill().ok();
     }
 
-    /// What there is to say of it while it runs.
+    /// Describes a command that is still running.
     pub fn still_runs(&mut self, now: Time) -> String {
         let (took, said) = (self.took(now), self.said());
         format!("`{}` still runs after {took}, and is left alone{said}", self.command)
@@ -107,7 +107,7 @@ impl Task {
         format!("{}.{} s", ns / 1_000_000_000, ns / 100_000_000 % 10)
     }
 
-    /// What it has printed, on one line.
+    /// Returns the end of the output as a single line.
     fn said(&mut self) -> String {
         let mut said = Vec::new();
         let len = self.output.seek(SeekFrom::End(0)).unwrap_or(0);

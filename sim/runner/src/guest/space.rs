@@ -1,4 +1,4 @@
-//! Whether the brokers have room for what a run will write.
+//! Checks that the brokers have enough disk space for a run.
 
 use std::collections::BTreeMap;
 
@@ -7,14 +7,14 @@ use trial_net::remote::{ClusterLook, LogDir};
 use trial_reports::words::bytes;
 use trial_scenarios::Scenario;
 
-/// What a record takes beside its value: its id, its key, lengths, and its part of the batch's header.
+/// Bytes per record besides the value: id, key, lengths and a share of the batch header.
 const RECORD_OVERHEAD: u64 = 70;
-/// The value of a record that is not cut from a corpus.
+/// The size of a value that does not come from a corpus.
 const SMALL_VALUE: u64 = 16;
-/// The most records that a transaction writes.
+/// The maximum number of records per transaction.
 const TRANSACTION_RECORDS: u64 = 4;
 
-/// How many bytes a run writes at most, over all brokers: as if no codec made anything smaller.
+/// Returns an upper bound on the bytes written across all brokers, assuming no compression.
 pub(super) fn planned(scenario: &Scenario) -> u64 {
     let load = u128::from((scenario.duration - scenario.warmup).0);
     let mut of_topic: BTreeMap<&str, u64> = BTreeMap::new();
@@ -28,7 +28,7 @@ pub(super) fn planned(scenario: &Scenario) -> u64 {
         let bytes = of_topic.entry(workload.topics()[0]).or_default();
         *bytes = bytes.saturating_add(records.saturating_mul(each));
     }
-    // A pipeline writes what it reads, and another may read that.
+    // A pipeline writes as much as it reads, and pipelines can be chained.
     let written = of_topic.clone();
     for _ in workloads().filter_map(Kind::pipeline) {
         let mut next = written.clone();
@@ -47,13 +47,14 @@ pub(super) fn planned(scenario: &Scenario) -> u64 {
     bytes.fold(0, u64::saturating_add)
 }
 
-/// What is in the way of so many bytes, if anything is. Brokers that do not say how much room they have are believed to have enough.
+/// Returns an error message if a broker lacks space for its share of `planned` bytes. Brokers that do not
+/// report free space are assumed to have enough.
 pub(super) fn lacking(planned: u64, look: &ClusterLook, dirs: &[LogDir]) -> Option<String> {
     let each = planned / (look.brokers.len() as u64).max(1);
     look.brokers.iter().find_map(|broker| {
         let of_broker = dirs.iter().filter(|dir| dir.broker == broker.id);
         let usable = of_broker.map(|dir| dir.usable).sum::<Option<u64>>().filter(|usable| *usable < each)?;
-        // Without any directory there is nothing to go by.
+        // Skip brokers that reported no directories.
         dirs.iter().any(|dir| dir.broker == broker.id).then(|| {
             format!(
                 "the run may write {} to each broker, and broker {} has room for {}; make room there, or the run shorter, its \

@@ -1,4 +1,4 @@
-//! A run on a cluster that is not its own, from the first client to the judgement.
+//! Drives a run against a real cluster: load, faults, drain, audit and verdict.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,29 +18,29 @@ use super::errand::{Address, Errand};
 use super::injected::{InjectedCommands, News, NewsKind};
 use super::{Audience, GuestError, readers};
 
-/// How long clients work between two looks at everything else.
+/// Clients run for this long between polls of commands, connection errors and interrupts.
 const STEP: Span = Span::from_millis(100);
-/// Everything is read once nothing new has come for so long: twice what a fetch waits for (`fetch.max.wait.ms`).
+/// Consumers must stay caught up this long to end the drain. Twice `fetch.max.wait.ms`.
 const QUIET: Span = Span::from_secs(1);
-/// How long clients may take to end in an orderly way.
+/// Time allowed for clients to shut down cleanly.
 const FAREWELL_MAX: Span = Span::from_secs(20);
-/// How long everything may take that comes after a run was broken off.
+/// Time allowed for each remaining step after an interrupt.
 const HURRY_MAX: Span = Span::from_secs(30);
-/// The same obstacle is told of once in this time.
+/// Identical connection errors are logged at most once per interval.
 const OBSTACLE_EVERY: Span = Span::from_secs(5);
-/// How many characters of a command's output an expectation shows.
+/// The number of characters of command output shown in an expectation.
 const SHORT: usize = 300;
-/// What the timeline calls those who are neither broker nor client.
+/// The timeline's host name for events that belong to no broker or client.
 const NOBODY: &str = "";
 
-/// A run with the clients of a scenario.
+/// A run with clients only.
 pub(super) type ClientRun = Run<Driver<Member, Remote>>;
 
-/// Why a run does not go on as planned.
+/// The reason a run stops early.
 pub(super) enum Stop {
-    /// Somebody has asked for its end.
+    /// The user asked to end the run early.
     BrokenOff,
-    /// It has failed, or somebody does not want to wait for its end.
+    /// The run failed or the user aborted it.
     Failed(GuestError),
 }
 
@@ -50,29 +50,28 @@ impl From<RunError> for Stop {
     }
 }
 
-/// A run that goes on.
+/// A run in progress against a real cluster.
 pub(super) struct Stay<'a> {
     pub run: ClientRun,
     pub commands: InjectedCommands,
     pub address: Address,
-    /// Who reads all topics once more at the end, and the number of its first consumer.
+    /// The client that rereads all topics at the end, and its first consumer number.
     pub auditor: (HostPlan, u32),
-    /// The groups whose offsets are judged.
+    /// The groups whose committed offsets are checked.
     pub groups: Vec<String>,
     pub audience: &'a mut dyn Audience,
-    /// Somebody has asked for its end.
+    /// True if the user asked to end the run early.
     pub broken_off: bool,
-    /// Commands that did not do what they were to do.
     pub failed_commands: Vec<String>,
-    /// What was in the way of connections, and when that was last told.
+    /// Connection errors and when each was last logged.
     pub obstacles: BTreeMap<String, Time>,
 }
 
 impl Stay<'_> {
-    /// Carries the run to its end, and judges it.
+    /// Runs to completion and checks the results.
     pub fn carry_out(mut self) -> Result<Finished, GuestError> {
         let outcome = self.go_through();
-        // Whatever has happened: what was broken is mended.
+        // Always heal faults, even if the run failed.
         self.commands.heal_all(self.run.world.now());
         self.look_after_commands();
         let ended = self.farewell(false);
@@ -130,7 +129,7 @@ impl Stay<'_> {
         Ok(())
     }
 
-    /// Lets clients work until `until`, and looks after everything else meanwhile.
+    /// Runs the clients until `until`, polling commands, connection errors and interrupts.
     fn go_on(&mut self, until: Time) -> Result<(), Stop> {
         loop {
             let now = self.run.world.now();
@@ -153,7 +152,7 @@ impl Stay<'_> {
         }
     }
 
-    /// Load and faults, as planned.
+    /// Runs the load and the fault schedule.
     fn load(&mut self) -> Result<(), Stop> {
         self.run.begin();
         while let Some(moment) = self.run.moments.front().copied() {
@@ -164,7 +163,7 @@ impl Stay<'_> {
         self.go_on(self.run.planned())
     }
 
-    /// Does what the fault plan has for a moment.
+    /// Injects or heals one scheduled fault.
     fn pass(&mut self, moment: Moment) -> Result<(), Stop> {
         let entry = self.run.plan.entries[moment.entry].clone();
         match (&entry.fault, moment.what) {
@@ -215,13 +214,13 @@ impl Stay<'_> {
         }
     }
 
-    /// Writes down what a command of a fault has done.
+    /// Adds a fault command's result to the timeline.
     fn note(&mut self, span: usize, what: String) {
         let what = format!("F{}: {what}", span + 1);
         self.run.watch.timeline.note(self.run.world.now(), NOBODY, "command", what);
     }
 
-    /// Writes down what is in the way of connections.
+    /// Adds connection errors to the timeline.
     fn look_for_obstacles(&mut self) {
         let now = self.run.world.now();
         for error in self.run.world.fabric().take_errors() {
@@ -234,7 +233,7 @@ impl Stay<'_> {
         }
     }
 
-    /// Waits until clients have recovered and read everything. Returns what is still not as it should be when patience ends.
+    /// Waits for clients to recover and catch up. Returns anything still pending when `settle` expires.
     fn drain(&mut self) -> Result<Vec<String>, Stop> {
         self.audience.say("waits until everything is read");
         let deadline = self.run.world.now() + self.run.scenario.settle;
@@ -250,7 +249,7 @@ impl Stay<'_> {
         }
     }
 
-    /// What clients have not brought to an end.
+    /// Lists the clients' unfinished work.
     fn pending(&self) -> Vec<String> {
         let world = &self.run.world;
         let mut pending = Vec::new();
@@ -273,7 +272,7 @@ impl Stay<'_> {
         pending
     }
 
-    /// Asks the cluster for something while clients go on.
+    /// Sends an admin request while the clients keep running.
     fn ask<T: Send + 'static>(
         &mut self,
         patience: Span,
@@ -288,8 +287,8 @@ impl Stay<'_> {
         }
     }
 
-    /// Reads every topic once more, with a consumer of its own, so that what is lost is found even if it was read before. Returns
-    /// what could not be read.
+    /// Rereads every topic with a fresh consumer, to catch records that were lost after being read. Returns a
+    /// message for each read that did not finish.
     fn audit(&mut self, patience: Span) -> Result<Vec<String>, Stop> {
         let topics =
             self.run.scenario.topics.iter().map(|topic| topic.get_ref().name.clone()).collect::<Vec<_>>();
@@ -318,7 +317,7 @@ impl Stay<'_> {
         }
     }
 
-    /// The partitions that the auditor has read to their ends.
+    /// Returns the partitions the auditor has read to the end.
     fn audited(&self, host: HostId, ends: &BTreeMap<TopicPartition, Offset>) -> Vec<TopicPartition> {
         let Some(Member::Client(auditor)) = self.run.world.node(host) else { return Vec::new() };
         let partitions = auditor.view().consumers.into_iter().flat_map(|consumer| consumer.partitions);
@@ -326,7 +325,7 @@ impl Stay<'_> {
         read.map(|p| p.tp).collect()
     }
 
-    /// Ends load and faults before their time.
+    /// Stops the load and heals all faults early.
     fn break_off(&mut self) -> Result<(), Stop> {
         self.run.moments.clear();
         self.commands.heal_all(self.run.world.now());
@@ -336,7 +335,8 @@ impl Stay<'_> {
         self.farewell(true).map_err(Stop::Failed)
     }
 
-    /// Lets all clients end in an orderly way: they flush, commit, and leave their groups. What they do is judged, or not any more.
+    /// Shuts all clients down cleanly: they flush, commit and leave their groups. The checkers see this only
+    /// if `is_judged` is set.
     fn farewell(&mut self, is_judged: bool) -> Result<(), GuestError> {
         let Run { world, watch, .. } = &mut self.run;
         if is_judged { end_clients(world, watch) } else { end_clients(world, &mut Ignore) }
@@ -350,7 +350,7 @@ impl Stay<'_> {
         let planned = run.planned();
         let mut record = run.record()?;
         if has_commands {
-            // A fault that has not happened proves nothing.
+            // If a fault command failed, a passing run would prove nothing.
             let found = match &failed[..] {
                 [] => "all did".to_owned(),
                 [first, rest @ ..] => {
@@ -396,13 +396,13 @@ fn end_clients(
     Ok(())
 }
 
-/// The beginning of what a command has said: the timeline has all of it.
+/// Truncates command output. The timeline has the full text.
 fn shortened(text: &str) -> String {
     let end = text.char_indices().nth(SHORT).map_or(text.len(), |(at, _)| at);
     if end < text.len() { format!("{}... (see the timeline)", &text[..end]) } else { text.to_owned() }
 }
 
-/// The roles that there are among a guest's hosts: none is a broker.
+/// Resolves fault targets in a run that has only client hosts.
 struct Clients<'a>(&'a Driver<Member, Remote>);
 
 impl Roles for Clients<'_> {
