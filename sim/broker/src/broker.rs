@@ -15,19 +15,19 @@ use trial_wire::{ApiKey, RequestKind, ResponseKind, StrBytes, TopicName};
 use crate::channel::{ChannelId, Channels, Completion, Purpose, SendError};
 use crate::connections::{CONTROLLER_PORT, Connections};
 use crate::controller::ActiveController;
-use crate::coordinator::{Coordinators, Question, topics};
+use crate::coordinator::{Coordinators, Verification, topics};
 use crate::lifecycle::{BrokerState, Identity, Lifecycle, LifecycleConfig, LifecycleEvent};
 use crate::loader::SnapshotDue;
-use crate::published::Published;
+use crate::published::PublishedMetadata;
 use crate::quorum::{Quorum, env};
 use crate::quotas::Quotas;
-use crate::replica::{self, Context, ReplicaConfig, ReplicaManager, RequestFailure};
+use crate::replica::{self, ReplicaConfig, ReplicaContext, ReplicaManager, RequestFailure};
 use crate::security::Security;
 use crate::shutdown::Phase;
-use crate::to_controller::{Answer, ToController};
+use crate::to_controller::{ControllerResponse, ToController};
 use crate::{BrokerConfig, Token, apis, log_dirs};
 
-/// How long a forwarded request may wait for an active controller (60 s in Kafka, not configurable there).
+/// The timeout for a forwarded request (fixed at 60 s in Kafka).
 const FORWARDING_TIMEOUT: Span = Span::from_secs(60);
 /// The origin of a forwarded request.
 #[derive(Clone, Debug)]
@@ -56,7 +56,7 @@ pub struct Broker {
     pub(crate) quorum: Quorum,
     pub(crate) quorum_changed: bool,
     pub(crate) controller: Option<ActiveController>,
-    pub(crate) published: Published,
+    pub(crate) published: PublishedMetadata,
     pub(crate) snapshot_due: SnapshotDue,
     pub(crate) lifecycle: Lifecycle,
     /// True if the metadata shows this incarnation of the broker as unfenced.
@@ -84,7 +84,7 @@ impl Node for Broker {
         let endpoint = config.broker_endpoint()?;
         let static_config = Arc::new(config.static_config()?);
         let features = config.bootstrap_features()?;
-        let published = Published::new(config.node_id, static_config.clone());
+        let published = PublishedMetadata::new(config.node_id, static_config.clone());
         let effective =
             trial_metadata::BrokerConfig::resolve(&static_config, &published.image, config.node_id);
         let directories = log_dirs::open(&config, &effective, io)?;
@@ -219,9 +219,10 @@ impl Broker {
         &mut self,
         now: Now,
         io: &mut Io<'_>,
-        call: impl FnOnce(&mut ReplicaManager, &mut Context<'_>) -> T,
+        call: impl FnOnce(&mut ReplicaManager, &mut ReplicaContext<'_>) -> T,
     ) -> T {
-        let mut ctx = Context { now, disk: &mut *io.disk, rng: &mut *io.rng, metadata: &self.published };
+        let mut ctx =
+            ReplicaContext { now, disk: &mut *io.disk, rng: &mut *io.rng, metadata: &self.published };
         call(&mut self.replicas, &mut ctx)
     }
 
@@ -272,9 +273,9 @@ impl Broker {
             self.replicate(now, io, |replicas, ctx| replicas.handle_timeout(ctx));
         }
         if self.coordinators.deadline() <= now.mono {
-            self.coordinate(now, io, |coordinators, around| {
-                coordinators.groups.timeout(around);
-                coordinators.transactions.timeout(around);
+            self.coordinate(now, io, |coordinators, context| {
+                coordinators.groups.timeout(context);
+                coordinators.transactions.timeout(context);
             });
         }
         if self.lifecycle.registration_timed_out(now) {
@@ -376,14 +377,20 @@ impl Broker {
                 partitions,
                 add,
             } => {
-                let question =
-                    Question { asker: id, transactional_id, producer_id, producer_epoch, partitions, add };
-                self.verify_transaction(now, io, question);
+                let verification = Verification {
+                    verification_id: id,
+                    transactional_id,
+                    producer_id,
+                    producer_epoch,
+                    partitions,
+                    add,
+                };
+                self.verify_transaction(now, io, verification);
             }
             replica::Output::Leadership { tp, leader_epoch } => {
-                self.coordinate(now, io, |coordinators, around| {
-                    coordinators.groups.leadership(around, tp, leader_epoch);
-                    coordinators.transactions.leadership(around, tp, leader_epoch);
+                self.coordinate(now, io, |coordinators, context| {
+                    coordinators.groups.leadership(context, tp, leader_epoch);
+                    coordinators.transactions.leadership(context, tp, leader_epoch);
                 });
             }
             replica::Output::Committed { waiter, result } => self.committed(now, io, waiter, result),
@@ -444,7 +451,7 @@ impl Broker {
         }
     }
 
-    fn lifecycle_answer(&mut self, now: Now, io: &mut Io<'_>, answer: Answer<()>) {
+    fn lifecycle_answer(&mut self, now: Now, io: &mut Io<'_>, answer: ControllerResponse<()>) {
         match self.lifecycle.handle_response(now, io, answer.response) {
             Some(LifecycleEvent::Registered { broker_epoch }) => self.replicas.set_broker_epoch(broker_epoch),
             Some(LifecycleEvent::CaughtUp) => self.start_replicas(now, io),
@@ -453,12 +460,17 @@ impl Broker {
         }
     }
 
-    fn replication_answer(&mut self, now: Now, io: &mut Io<'_>, answer: Answer<replica::RequestId>) {
+    fn replication_answer(
+        &mut self,
+        now: Now,
+        io: &mut Io<'_>,
+        answer: ControllerResponse<replica::RequestId>,
+    ) {
         let result = answer.response.map(Box::new).ok_or(RequestFailure::TimedOut);
         self.replicate(now, io, |replicas, ctx| replicas.handle_response(ctx, answer.tag, result));
     }
 
-    fn forwarding_answer(&mut self, now: Now, io: &mut Io<'_>, answer: Answer<Forwarded>) {
+    fn forwarding_answer(&mut self, now: Now, io: &mut Io<'_>, answer: ControllerResponse<Forwarded>) {
         match answer.tag {
             Forwarded::Client { token, timed_out } => {
                 let response = answer.response.unwrap_or(*timed_out);

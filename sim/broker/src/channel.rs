@@ -205,7 +205,7 @@ impl Channels {
         });
         if channel.endpoint != *endpoint {
             self.disconnect(io, id);
-            channel = self.channels.get_mut(&id).expect("it was there");
+            channel = self.channels.get_mut(&id).expect("the entry was just looked up");
             channel.endpoint = endpoint.clone();
         }
         match channel.link {
@@ -398,7 +398,7 @@ pub(crate) fn backoff(first: Span, max: Span, failures: u32, io: &mut Io<'_>) ->
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{Surroundings, at};
+    use crate::testing::{TestIo, at};
     use trial_node::{Effect, Message};
     use trial_wire::messages::{ApiVersionsRequest, ApiVersionsResponse};
 
@@ -428,24 +428,24 @@ mod tests {
         Some(Completion { channel: CHANNEL, tag, result: Err(error) })
     }
 
-    fn channels() -> (Channels, Surroundings) {
-        (Channels::new(StrBytes::from_static_str("0")), Surroundings::new())
+    fn channels() -> (Channels, TestIo) {
+        (Channels::new(StrBytes::from_static_str("0")), TestIo::new())
     }
 
     #[test]
     fn requests_wait_for_the_connection_and_are_answered_in_order() {
-        let (mut channels, mut around) = channels();
+        let (mut channels, mut test_io) = channels();
         let timeout = Span::from_secs(30);
         let ((), effects) =
-            around.call(|io| channels.send(at(0), io, CHANNEL, &endpoint(), request(7), timeout));
+            test_io.call(|io| channels.send(at(0), io, CHANNEL, &endpoint(), request(7), timeout));
         assert_eq!(effects, [Effect::Connect { conn: ConnId(1), to: endpoint() }]);
         let ((), effects) =
-            around.call(|io| channels.send(at(1), io, CHANNEL, &endpoint(), request(8), timeout));
+            test_io.call(|io| channels.send(at(1), io, CHANNEL, &endpoint(), request(8), timeout));
         assert_eq!(effects, []);
-        let (ours, effects) = around.call(|io| channels.connected(io, ConnId(1)));
+        let (ours, effects) = test_io.call(|io| channels.connected(io, ConnId(1)));
         assert!(ours);
         assert_eq!(effects, [sent(1, 1), sent(1, 2)]);
-        let (ours, _) = around.call(|io| channels.response(at(2), io, ConnId(1), response(1)));
+        let (ours, _) = test_io.call(|io| channels.response(at(2), io, ConnId(1), response(1)));
         assert!(ours);
         let completion = channels.take_completion().expect("an answer");
         assert_eq!((completion.tag, completion.result), (7, Ok(response(1).body)));
@@ -453,35 +453,35 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_to_another_question_ends_the_connection() {
-        let (mut channels, mut around) = channels();
+    fn a_wrong_correlation_id_closes_the_connection() {
+        let (mut channels, mut test_io) = channels();
         let timeout = Span::from_secs(30);
-        around.call(|io| channels.send(at(0), io, CHANNEL, &endpoint(), request(7), timeout));
-        around.call(|io| channels.connected(io, ConnId(1)));
-        let (_, effects) = around.call(|io| channels.response(at(2), io, ConnId(1), response(5)));
+        test_io.call(|io| channels.send(at(0), io, CHANNEL, &endpoint(), request(7), timeout));
+        test_io.call(|io| channels.connected(io, ConnId(1)));
+        let (_, effects) = test_io.call(|io| channels.response(at(2), io, ConnId(1), response(5)));
         assert_eq!(effects, [Effect::Close { conn: ConnId(1) }]);
         assert_eq!(channels.take_completion(), failed(7, SendError::Disconnected));
-        let (ours, _) = around.call(|io| channels.closed(at(3), io, ConnId(1)));
+        let (ours, _) = test_io.call(|io| channels.closed(at(3), io, ConnId(1)));
         assert!(!ours);
     }
 
     #[test]
-    fn a_lost_connection_fails_everything_and_is_made_again_after_a_growing_wait() {
-        let (mut channels, mut around) = channels();
+    fn a_lost_connection_fails_requests_and_reconnects_with_backoff() {
+        let (mut channels, mut test_io) = channels();
         let timeout = Span::from_secs(30);
         let mut now = at(0);
         for (attempt, wait) in [(1, 40..=60), (2, 80..=120), (3, 160..=240), (4, 320..=480), (5, 400..=600)] {
             let ((), effects) =
-                around.call(|io| channels.send(now, io, CHANNEL, &endpoint(), request(attempt), timeout));
+                test_io.call(|io| channels.send(now, io, CHANNEL, &endpoint(), request(attempt), timeout));
             if attempt == 1 {
                 assert_eq!(effects, [Effect::Connect { conn: ConnId(1), to: endpoint() }]);
             } else {
                 assert_eq!(effects, []);
                 now = Now { mono: channels.deadline(), wall_ms: 0 };
-                let ((), effects) = around.call(|io| channels.timeout(now, io));
+                let ((), effects) = test_io.call(|io| channels.timeout(now, io));
                 assert_eq!(effects, [Effect::Connect { conn: ConnId(attempt), to: endpoint() }]);
             }
-            around.call(|io| channels.closed(now, io, ConnId(attempt)));
+            test_io.call(|io| channels.closed(now, io, ConnId(attempt)));
             assert_eq!(channels.take_completion(), failed(attempt, SendError::Disconnected));
             let Link::Down { retry_at } = channels.channels[&CHANNEL].link else { panic!("it is down") };
             assert!(wait.contains(&retry_at.since(now.mono).as_millis()), "attempt {attempt}");
@@ -490,14 +490,14 @@ mod tests {
 
     #[test]
     fn a_request_without_a_response_in_time_closes_the_connection() {
-        let (mut channels, mut around) = channels();
-        around.call(|io| {
+        let (mut channels, mut test_io) = channels();
+        test_io.call(|io| {
             channels.send(at(0), io, CHANNEL, &endpoint(), request(7), Span::from_millis(100));
             channels.connected(io, ConnId(1));
             channels.send(at(50), io, CHANNEL, &endpoint(), request(8), Span::from_millis(100));
         });
         assert_eq!(channels.deadline(), at(100).mono);
-        let ((), effects) = around.call(|io| channels.timeout(at(100), io));
+        let ((), effects) = test_io.call(|io| channels.timeout(at(100), io));
         assert_eq!(effects, [Effect::Close { conn: ConnId(1) }]);
         assert_eq!(channels.take_completion(), failed(7, SendError::TimedOut));
         assert_eq!(channels.take_completion(), failed(8, SendError::TimedOut));
@@ -505,12 +505,12 @@ mod tests {
     }
 
     #[test]
-    fn a_connection_that_does_not_come_about_is_given_up() {
-        let (mut channels, mut around) = channels();
+    fn a_connection_attempt_times_out() {
+        let (mut channels, mut test_io) = channels();
         let timeout = Span::from_secs(30);
-        around.call(|io| channels.send(at(0), io, CHANNEL, &endpoint(), request(7), timeout));
+        test_io.call(|io| channels.send(at(0), io, CHANNEL, &endpoint(), request(7), timeout));
         assert_eq!(channels.deadline(), at(10_000).mono);
-        let ((), effects) = around.call(|io| channels.timeout(at(10_000), io));
+        let ((), effects) = test_io.call(|io| channels.timeout(at(10_000), io));
         assert_eq!(effects, [Effect::Close { conn: ConnId(1) }]);
         assert_eq!(channels.take_completion(), failed(7, SendError::Disconnected));
     }

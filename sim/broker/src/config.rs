@@ -16,8 +16,8 @@ pub struct BrokerConfig {
     pub node_id: NodeId,
     /// The cluster id. Nodes from other clusters are rejected.
     pub cluster_id: StrBytes,
-    /// `controller.quorum.voters`: every voter's host, this node's included. All listen on port 9092 for clients and brokers
-    /// and on port 9093 for the quorum.
+    /// `controller.quorum.voters`: every voter's host, this node's included. All listen on port 9092 for
+    /// clients and brokers and on port 9093 for the quorum.
     pub voters: BTreeMap<NodeId, StrBytes>,
     /// `broker.rack`.
     pub rack: Option<StrBytes>,

@@ -82,7 +82,7 @@ impl Connections {
     /// Registers changes to apply to the response for `token`.
     pub(crate) fn amend(&mut self, token: Token, amendment: Amendment) {
         let connection = self.connections.get_mut(&token.conn).expect("a request is served on a connection");
-        assert_eq!(connection.in_progress, Some(token.correlation_id), "it has not been answered yet");
+        assert_eq!(connection.in_progress, Some(token.correlation_id), "request already answered");
         connection.amendment = Some(Box::new(amendment));
     }
 
@@ -217,7 +217,7 @@ impl Connections {
         assert_eq!(
             connection.in_progress,
             Some(token.correlation_id),
-            "a request is answered once, and while it is in progress"
+            "response to a request that is not in progress"
         );
         connection.in_progress = None;
         let amendment = connection.amendment.take();
@@ -287,7 +287,7 @@ impl Connection {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::Surroundings;
+    use crate::testing::TestIo;
     use trial_node::{Effect, Message};
     use trial_wire::messages::{ApiVersionsRequest, ApiVersionsResponse};
 
@@ -313,17 +313,17 @@ mod tests {
 
     #[test]
     fn the_next_request_is_held_until_the_response_is_out() {
-        let (mut connections, mut around) = (Connections::default(), Surroundings::new());
+        let (mut connections, mut test_io) = (Connections::default(), TestIo::new());
         connections.accepted(CONN, BROKER_PORT, None);
         (1..=3).for_each(|id| connections.request(CONN, request(id)));
         let first = next(&mut connections).expect("the first takes its turn");
         assert_eq!(first, Token { conn: CONN, correlation_id: 1, api_version: 4 });
         assert_eq!(next(&mut connections), None);
-        let ((), effects) = around.call(|io| connections.respond(io, first, answer()));
+        let ((), effects) = test_io.call(|io| connections.respond(io, first, answer()));
         assert_eq!(effects, [sent(1)]);
         let second = next(&mut connections).expect("the second takes its turn");
         assert_eq!(second.correlation_id, 2);
-        around.call(|io| connections.no_response(io, second));
+        test_io.call(|io| connections.no_response(io, second));
         assert_eq!(next(&mut connections).expect("the third takes its turn").correlation_id, 3);
     }
 
@@ -339,45 +339,45 @@ mod tests {
     }
 
     #[test]
-    fn a_connection_that_has_gone_gets_nothing() {
-        let (mut connections, mut around) = (Connections::default(), Surroundings::new());
+    fn responses_to_a_closed_connection_are_dropped() {
+        let (mut connections, mut test_io) = (Connections::default(), TestIo::new());
         connections.accepted(CONN, BROKER_PORT, None);
         connections.request(CONN, request(1));
         connections.request(CONN, request(2));
         let first = next(&mut connections).expect("the first takes its turn");
         assert!(connections.closed(CONN));
-        let ((), effects) = around.call(|io| connections.respond(io, first, answer()));
+        let ((), effects) = test_io.call(|io| connections.respond(io, first, answer()));
         assert_eq!(effects, []);
         assert_eq!(next(&mut connections), None);
     }
 
     #[test]
-    fn clients_are_disconnected_with_what_they_are_owed() {
-        let (mut connections, mut around) = (Connections::default(), Surroundings::new());
+    fn closing_clients_drops_their_pending_requests() {
+        let (mut connections, mut test_io) = (Connections::default(), TestIo::new());
         connections.accepted(CONN, BROKER_PORT, None);
         connections.accepted(ConnId(6), CONTROLLER_PORT, None);
         connections.request(CONN, request(1));
-        let ((), effects) = around.call(|io| connections.close_clients(io));
+        let ((), effects) = test_io.call(|io| connections.close_clients(io));
         assert_eq!(effects, [Effect::Close { conn: CONN }]);
         assert_eq!(next(&mut connections), None);
         assert!(connections.closed(ConnId(6)));
     }
 
     #[test]
-    fn a_muted_connection_has_its_answer_and_waits_with_the_next_request() {
-        let (mut connections, mut around) = (Connections::default(), Surroundings::new());
+    fn a_muted_connection_gets_its_response_but_holds_the_next_request() {
+        let (mut connections, mut test_io) = (Connections::default(), TestIo::new());
         connections.accepted(CONN, BROKER_PORT, None);
         connections.request(CONN, request(1));
         let first = next(&mut connections).expect("the first takes its turn");
         connections.mute(CONN, Time::ZERO + trial_node::Span::from_millis(7));
         connections.mute(CONN, Time::ZERO + trial_node::Span::from_millis(5));
-        let ((), effects) = around.call(|io| connections.respond(io, first, answer()));
+        let ((), effects) = test_io.call(|io| connections.respond(io, first, answer()));
         assert_eq!(effects, [sent(1)]);
         connections.request(CONN, request(2));
         assert_eq!(connections.deadline(), Time::ZERO + trial_node::Span::from_millis(7));
-        around.call(|io| connections.timeout(Time::ZERO + trial_node::Span::from_millis(6), io));
+        test_io.call(|io| connections.timeout(Time::ZERO + trial_node::Span::from_millis(6), io));
         assert_eq!(next(&mut connections), None);
-        around.call(|io| connections.timeout(Time::ZERO + trial_node::Span::from_millis(7), io));
+        test_io.call(|io| connections.timeout(Time::ZERO + trial_node::Span::from_millis(7), io));
         assert_eq!(next(&mut connections).map(|token| token.correlation_id), Some(2));
         assert_eq!(connections.deadline(), Time::MAX);
     }

@@ -11,7 +11,7 @@ use trial_node::{Io, LeaderEpoch, Now, Offset, Time, TraceEvent};
 use trial_raft::{AppendError, Env, Raft};
 use trial_wire::{ErrorCode, ResponseKind};
 
-use crate::apis::{ControllerRequest, Surroundings};
+use crate::apis::{ControllerContext, ControllerRequest};
 use crate::metadata_log::MetadataLog;
 use crate::mutations::Mutations;
 use crate::quorum::env;
@@ -108,7 +108,7 @@ impl Broker {
         let Some(active) = &mut self.controller else {
             return self.connections.respond(io, token, refusal);
         };
-        let mut at = Surroundings {
+        let mut at = ControllerContext {
             now,
             api_version: token.api_version,
             next_offset: active.next_offset,
@@ -131,7 +131,7 @@ impl Broker {
             };
             return self.connections.respond(io, token, refusal);
         }
-        let active = self.controller.as_mut().expect("an append that succeeds keeps it");
+        let active = self.controller.as_mut().expect("a successful append keeps the controller");
         let response = response.into();
         active.deferred.push_back(Deferred { committed_at: active.next_offset, token, response, refusal });
         self.commit_decisions(io);
@@ -152,7 +152,8 @@ impl Broker {
         let Some(active) = &mut self.controller else { return };
         let committed = self.quorum.raft.high_watermark().unwrap_or(Offset::ZERO);
         while active.deferred.front().is_some_and(|first| first.committed_at <= committed) {
-            let Deferred { token, response, .. } = active.deferred.pop_front().expect("there is a first");
+            let Deferred { token, response, .. } =
+                active.deferred.pop_front().expect("the queue is not empty");
             self.connections.respond(io, token, response);
         }
     }
@@ -237,10 +238,10 @@ mod tests {
 
     use super::*;
     use crate::BrokerConfig;
-    use crate::testing::{Surroundings, at};
+    use crate::testing::{TestIo, at};
 
     /// Starts a single-node cluster with an active controller.
-    fn only_node(around: &mut Surroundings) -> Broker {
+    fn only_node(test_io: &mut TestIo) -> Broker {
         let config = BrokerConfig {
             node_id: NodeId(0),
             cluster_id: StrBytes::from_static_str("trial"),
@@ -251,7 +252,7 @@ mod tests {
             acls: Vec::new(),
             features: BTreeMap::new(),
         };
-        let (broker, _) = around.call(|io| {
+        let (broker, _) = test_io.call(|io| {
             let mut broker = Broker::open(config, io, at(0)).expect("the broker starts");
             broker.handle(at(100), Input::Timeout, io);
             broker
@@ -262,8 +263,8 @@ mod tests {
 
     #[test]
     fn a_decision_that_does_not_fit_a_batch_is_split_unless_it_is_atomic() {
-        let mut around = Surroundings::new();
-        let mut broker = only_node(&mut around);
+        let mut test_io = TestIo::new();
+        let mut broker = only_node(&mut test_io);
         let value = StrBytes::from("x".repeat(1 << 20));
         let record = |i: i32| MetadataRecord::Config {
             resource: ConfigResource::Broker(NodeId(i)),
@@ -273,14 +274,14 @@ mod tests {
         let records: Vec<_> = (0..20).map(record).collect();
         let next = |broker: &Broker| broker.controller.as_ref().expect("it is active").next_offset;
         let before = next(&broker);
-        let append = |broker: &mut Broker, around: &mut Surroundings, is_atomic| {
-            around.call(|io| broker.append_records(at(200), io, &records, is_atomic)).0
+        let append = |broker: &mut Broker, test_io: &mut TestIo, is_atomic| {
+            test_io.call(|io| broker.append_records(at(200), io, &records, is_atomic)).0
         };
-        assert!(!append(&mut broker, &mut around, true));
+        assert!(!append(&mut broker, &mut test_io, true));
         assert_eq!(next(&broker), before, "all or nothing");
-        assert!(append(&mut broker, &mut around, false));
+        assert!(append(&mut broker, &mut test_io, false));
         assert_eq!(next(&broker), before + 20);
-        let (_, _) = around.call(|io| broker.handle(at(300), Input::Timeout, io));
+        let (_, _) = test_io.call(|io| broker.handle(at(300), Input::Timeout, io));
         assert_eq!(broker.quorum().log_end_offset, before + 20, "they are in the log");
         assert_eq!(
             broker.published.image.config(&ConfigResource::Broker(NodeId(19))).map(|c| c.len()),

@@ -97,10 +97,10 @@ pub struct Lifecycle {
     registration_deadline: Time,
     /// Failed log directories, in order of failure. Every heartbeat lists them (KIP-858).
     offline_log_dirs: Vec<Uuid>,
-    /// The number of failures the controller has acknowledged. `offline_told` is the number in the latest
+    /// The number of failures the controller has acknowledged. `offline_sent` is the number in the latest
     /// heartbeat.
-    offline_known: usize,
-    offline_told: usize,
+    offline_acked: usize,
+    offline_sent: usize,
     /// The deadline for the controller to acknowledge all failures.
     directory_failure_deadline: Time,
 }
@@ -123,8 +123,8 @@ impl Lifecycle {
             got_shutdown_response: false,
             registration_deadline: now.mono + config.registration_timeout,
             offline_log_dirs: Vec::new(),
-            offline_known: 0,
-            offline_told: 0,
+            offline_acked: 0,
+            offline_sent: 0,
             directory_failure_deadline: Time::MAX,
         }
     }
@@ -177,7 +177,7 @@ impl Lifecycle {
     fn next_request(&mut self, metadata_offset: Offset) -> RequestKind {
         self.in_flight = true;
         self.next_communication = Time::MAX;
-        self.offline_told = self.offline_log_dirs.len();
+        self.offline_sent = self.offline_log_dirs.len();
         if self.registered { self.heartbeat(metadata_offset) } else { self.registration() }
     }
 
@@ -200,8 +200,8 @@ impl Lifecycle {
             }
             Some(ResponseKind::BrokerHeartbeat(response)) if response.error_code == 0 => {
                 self.failed_attempts = 0;
-                self.offline_known = self.offline_told;
-                if self.offline_known == self.offline_log_dirs.len() {
+                self.offline_acked = self.offline_sent;
+                if self.offline_acked == self.offline_log_dirs.len() {
                     self.directory_failure_deadline = Time::MAX;
                 }
                 self.heartbeat_answered(
@@ -366,16 +366,16 @@ pub(crate) fn random_uuid(io: &mut Io<'_>) -> Uuid {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{Surroundings, at};
+    use crate::testing::{TestIo, at};
     use trial_wire::messages::{BrokerHeartbeatResponse, BrokerRegistrationResponse};
 
     struct Test {
         lifecycle: Lifecycle,
-        around: Surroundings,
+        test_io: TestIo,
     }
 
     fn test() -> Test {
-        let mut around = Surroundings::new();
+        let mut test_io = TestIo::new();
         let identity = Identity {
             node_id: NodeId(3),
             cluster_id: StrBytes::from_static_str("cluster"),
@@ -391,13 +391,13 @@ mod tests {
             registration_timeout: Span::from_secs(60),
             log_dir_failure_timeout: Span::from_secs(30),
         };
-        let (lifecycle, _) = around.call(|io| Lifecycle::new(identity, config, at(0), io));
-        Test { lifecycle, around }
+        let (lifecycle, _) = test_io.call(|io| Lifecycle::new(identity, config, at(0), io));
+        Test { lifecycle, test_io }
     }
 
     impl Test {
         fn answer(&mut self, ms: u64, response: Option<ResponseKind>) -> Option<LifecycleEvent> {
-            self.around.call(|io| self.lifecycle.handle_response(at(ms), io, response)).0
+            self.test_io.call(|io| self.lifecycle.handle_response(at(ms), io, response)).0
         }
 
         fn heartbeat(&mut self, ms: u64) -> BrokerHeartbeatRequest {
@@ -457,7 +457,7 @@ mod tests {
     }
 
     #[test]
-    fn failures_are_repeated_after_a_growing_wait() {
+    fn failed_requests_are_retried_with_backoff() {
         let mut test = test();
         let mut now = 0;
         for wait in [80..=120, 160..=240, 320..=480] {
@@ -478,7 +478,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_directory_is_told_at_once_and_again_until_the_controller_knows() {
+    fn a_failed_directory_is_reported_until_acknowledged() {
         let mut test = Test::running();
         let failed = Uuid::from_u128(10);
         assert!(test.heartbeat(2_500).offline_log_dirs.is_empty());

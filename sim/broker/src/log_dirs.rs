@@ -93,11 +93,11 @@ mod tests {
     use trial_wire::StrBytes;
 
     use super::*;
-    use crate::published::Published;
-    use crate::testing::Surroundings;
+    use crate::published::PublishedMetadata;
+    use crate::testing::TestIo;
 
     #[test]
-    fn all_directories_must_say_that_they_were_closed_in_order_and_an_emptied_one_cannot() {
+    fn a_clean_shutdown_needs_a_valid_marker_in_every_directory() {
         let config = BrokerConfig {
             node_id: NodeId(0),
             cluster_id: StrBytes::from_static_str("trial"),
@@ -109,7 +109,7 @@ mod tests {
             features: BTreeMap::new(),
         };
         let static_config = Arc::new(config.static_config().unwrap());
-        let published = Published::new(config.node_id, static_config.clone());
+        let published = PublishedMetadata::new(config.node_id, static_config.clone());
         let effective =
             trial_metadata::BrokerConfig::resolve(&static_config, &published.image, config.node_id);
         // The file lost before the restart, and the expected epoch.
@@ -122,7 +122,7 @@ mod tests {
             (Some(log), -1),
         ];
         for (lost, expected) in cases {
-            let (epoch, _) = Surroundings::new().call(|io| {
+            let (epoch, _) = TestIo::new().call(|io| {
                 let first = open(&config, &effective, io).unwrap();
                 assert_eq!(previous_broker_epoch(&first), -1);
                 let file = io.disk.open(log, true).unwrap();

@@ -17,7 +17,7 @@ pub(crate) const LISTENER: &str = "PLAINTEXT";
 
 /// The result of applying a prefix of the metadata log.
 #[derive(Clone, Debug)]
-pub(crate) struct Published {
+pub(crate) struct PublishedMetadata {
     node_id: NodeId,
     static_config: Arc<StaticConfig>,
     pub image: MetadataImage,
@@ -28,9 +28,9 @@ pub(crate) struct Published {
     endpoints: BTreeMap<NodeId, Endpoint>,
 }
 
-impl Published {
-    pub fn new(node_id: NodeId, static_config: Arc<StaticConfig>) -> Published {
-        Published {
+impl PublishedMetadata {
+    pub fn new(node_id: NodeId, static_config: Arc<StaticConfig>) -> PublishedMetadata {
+        PublishedMetadata {
             node_id,
             static_config,
             image: MetadataImage::default(),
@@ -93,7 +93,7 @@ impl Published {
     }
 }
 
-impl trial_coordinator::ClusterMetadata for Published {
+impl trial_coordinator::ClusterMetadata for PublishedMetadata {
     fn topic_id(&self, name: &TopicName) -> Option<Uuid> {
         self.image.topic_ids().get(name).copied()
     }
@@ -104,7 +104,7 @@ impl trial_coordinator::ClusterMetadata for Published {
 
     fn partition_count(&self, name: &TopicName) -> Option<i32> {
         let partitions = self.image.topic_named(name)?.partitions.len();
-        Some(i32::try_from(partitions).expect("partitions are counted in 32 bits"))
+        Some(i32::try_from(partitions).expect("the partition count fits in i32"))
     }
 
     fn topic_names(&self, each: &mut dyn FnMut(&TopicName)) {
@@ -131,7 +131,7 @@ impl trial_coordinator::ClusterMetadata for Published {
     }
 }
 
-impl ClusterMetadata for Published {
+impl ClusterMetadata for PublishedMetadata {
     fn topic_id(&self, name: &TopicName) -> Option<Uuid> {
         self.image.topic_ids().get(name).copied()
     }

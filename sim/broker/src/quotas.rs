@@ -345,7 +345,7 @@ fn withhold(response: &mut FetchResponse, is_full: bool) {
 /// The frame size, excluding the length prefix.
 fn request_size(token: Token, client_id: &StrBytes, request: &RequestKind) -> u64 {
     let mut body = bytes::BytesMut::new();
-    encode_request(request, token.api_version, &mut body).expect("what was decoded can be encoded");
+    encode_request(request, token.api_version, &mut body).expect("a decoded request can be encoded");
     let header = request_overhead(ApiKey::Produce, token.api_version, client_id) - 4;
     (header + body.len()) as u64
 }
@@ -353,7 +353,7 @@ fn request_size(token: Token, client_id: &StrBytes, request: &RequestKind) -> u6
 fn response_size(token: Token, response: &FetchResponse) -> u64 {
     let mut body = bytes::BytesMut::new();
     encode_response(&ResponseKind::Fetch(response.clone()), token.api_version, &mut body)
-        .expect("what is sent next can be encoded");
+        .expect("the response can be encoded");
     body.len() as u64
 }
 
@@ -368,7 +368,7 @@ mod tests {
     }
 
     #[test]
-    fn who_uses_too_much_waits_until_the_rate_is_the_quota() {
+    fn throttle_time_brings_the_rate_down_to_the_quota() {
         let mut rate = Rate::default();
         rate.record(WINDOWS, 5_000, 10_000);
         // With no history, the 10 kB are averaged over ten seconds.
@@ -384,7 +384,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_older_than_the_windows_does_not_count() {
+    fn expired_samples_do_not_count() {
         let mut rate = Rate::default();
         for second in 0..12 {
             rate.record(WINDOWS, 1000 * second, 1000);
@@ -399,7 +399,7 @@ mod tests {
     }
 
     #[test]
-    fn whose_a_forwarded_request_is_can_be_told_whatever_their_names() {
+    fn forwarded_user_and_client_id_round_trip() {
         for (user, client_id) in [("alice", "app"), ("a\nb", "c\nd"), ("3\n", "\n"), ("", ""), ("ü", "ü")] {
             let name = forward_as(user, client_id).unwrap();
             assert_eq!(forwarded_for(&name), Some((user, client_id)));
@@ -412,7 +412,7 @@ mod tests {
     }
 
     #[test]
-    fn a_small_quota_makes_wait_long_and_never_overflows() {
+    fn a_tiny_quota_does_not_overflow_the_throttle_time() {
         let mut rate = Rate::default();
         rate.record(WINDOWS, 0, i64::MAX);
         assert_eq!(rate.excess_ms(WINDOWS, 0, quota(1e-9)), u64::MAX);

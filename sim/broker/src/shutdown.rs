@@ -6,9 +6,9 @@ use crate::Broker;
 use crate::lifecycle::LifecycleEvent;
 use crate::quorum::env;
 
-/// How long a controlled shutdown may take (5 min in Kafka, not configurable there).
+/// The timeout for a controlled shutdown (fixed at 5 min in Kafka).
 const CONTROLLED_SHUTDOWN_TIMEOUT: Span = Span::from_secs(300);
-/// How long a stopping quorum leader waits for a successor (5 s in Kafka, not configurable there).
+/// The time a stopping quorum leader waits for a successor (fixed at 5 s in Kafka).
 const RESIGNATION_TIMEOUT: Span = Span::from_secs(5);
 
 /// The node's progress through shutdown.

@@ -4,15 +4,15 @@ use trial_disk::SimDisk;
 use trial_node::{Effect, Io, Now, Rng, Time};
 
 /// The disk and random stream behind a test's `Io`.
-pub(crate) struct Surroundings {
+pub(crate) struct TestIo {
     disk: SimDisk,
     rng: Rng,
     last_conn: u64,
 }
 
-impl Surroundings {
-    pub fn new() -> Surroundings {
-        Surroundings { disk: SimDisk::new(), rng: Rng::named(1, "test"), last_conn: 0 }
+impl TestIo {
+    pub fn new() -> TestIo {
+        TestIo { disk: SimDisk::new(), rng: Rng::named(1, "test"), last_conn: 0 }
     }
 
     /// Runs `call` and returns its result and effects.

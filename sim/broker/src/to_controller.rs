@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use trial_node::{Endpoint, Io, NodeId, Now, Span, Time};
 use trial_wire::{RequestKind, ResponseKind, StrBytes};
 
-use crate::apis::says_not_controller;
+use crate::apis::is_not_controller;
 use crate::channel::{ChannelId, Channels, Completion, Outgoing, Purpose, SendError, backoff};
 
 const RETRY_BACKOFF: Span = Span::from_millis(50);
@@ -16,7 +16,7 @@ const SOCKET_TIMEOUT: Span = Span::from_secs(30);
 
 /// The outcome of a request to the active controller.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Answer<T> {
+pub struct ControllerResponse<T> {
     /// The tag the caller gave the request.
     pub tag: T,
     /// The response, or `None` on timeout.
@@ -119,20 +119,20 @@ impl<T: Clone> ToController<T> {
         io: &mut Io<'_>,
         channels: &mut Channels,
         completion: Completion,
-    ) -> Option<Answer<T>> {
+    ) -> Option<ControllerResponse<T>> {
         if self.in_flight != Some((completion.channel.node, completion.tag)) {
             return None;
         }
         self.in_flight = None;
         match completion.result {
-            Ok(body) if says_not_controller(&body) => {
+            Ok(body) if is_not_controller(&body) => {
                 channels.disconnect(io, completion.channel);
                 self.retry_at = now.mono + backoff(RETRY_BACKOFF, RETRY_BACKOFF, 0, io);
                 None
             }
             Ok(body) => {
-                let item = self.queue.pop_front().expect("the request in flight is the queue's first");
-                Some(Answer { tag: item.tag, response: Some(*body) })
+                let item = self.queue.pop_front().expect("the in-flight request heads the queue");
+                Some(ControllerResponse { tag: item.tag, response: Some(*body) })
             }
             Err(SendError::Disconnected | SendError::TimedOut) => {
                 self.retry_at = now.mono + backoff(RETRY_BACKOFF, RETRY_BACKOFF, 0, io);
@@ -143,14 +143,14 @@ impl<T: Clone> ToController<T> {
 
     /// Removes and returns the next request that has timed out.
     #[inline]
-    pub fn take_expired(&mut self, now: Now) -> Option<Answer<T>> {
+    pub fn take_expired(&mut self, now: Now) -> Option<ControllerResponse<T>> {
         let first = usize::from(self.in_flight.is_some());
         // All requests have the same timeout, so they expire in order.
         if self.queue.get(first)?.expires > now.mono {
             return None;
         }
-        let item = self.queue.remove(first).expect("it was there");
-        Some(Answer { tag: item.tag, response: None })
+        let item = self.queue.remove(first).expect("the entry was just looked up");
+        Some(ControllerResponse { tag: item.tag, response: None })
     }
 
     /// The next retry or expiry time, or [`Time::MAX`] if there is none.
@@ -165,7 +165,7 @@ impl<T: Clone> ToController<T> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{Surroundings, at};
+    use crate::testing::{TestIo, at};
     use trial_node::{ConnId, Effect, Response};
     use trial_wire::ErrorCode;
     use trial_wire::messages::{UnregisterBrokerRequest, UnregisterBrokerResponse};
@@ -173,14 +173,14 @@ mod tests {
     struct Test {
         requests: ToController<char>,
         channels: Channels,
-        around: Surroundings,
+        test_io: TestIo,
     }
 
     fn test(retry_timeout: Span) -> Test {
         Test {
             requests: ToController::new(Purpose::Forwarding, retry_timeout),
             channels: Channels::new(StrBytes::from_static_str("0")),
-            around: Surroundings::new(),
+            test_io: TestIo::new(),
         }
     }
 
@@ -196,14 +196,20 @@ mod tests {
         fn drive(&mut self, now: Now, controller: i32) -> Vec<Effect> {
             let endpoint = endpoint(controller);
             let controller = Some((NodeId(controller), &endpoint));
-            self.around.call(|io| self.requests.drive(now, io, &mut self.channels, controller)).1
+            self.test_io.call(|io| self.requests.drive(now, io, &mut self.channels, controller)).1
         }
 
-        fn answer(&mut self, now: Now, conn: u64, correlation_id: i32, error: i16) -> Option<Answer<char>> {
+        fn answer(
+            &mut self,
+            now: Now,
+            conn: u64,
+            correlation_id: i32,
+            error: i16,
+        ) -> Option<ControllerResponse<char>> {
             let body = UnregisterBrokerResponse::default().with_error_code(error).into();
             let response = Response { correlation_id, api_version: 0, body: Box::new(body) };
-            let Test { requests, channels, around } = self;
-            let (answer, _) = around.call(|io| {
+            let Test { requests, channels, test_io } = self;
+            let (answer, _) = test_io.call(|io| {
                 channels.response(now, io, ConnId(conn), response);
                 let completion = channels.take_completion().expect("a response completes a request");
                 requests.complete(now, io, channels, completion)
@@ -212,7 +218,7 @@ mod tests {
         }
 
         fn connected(&mut self, conn: u64) -> Vec<Effect> {
-            self.around.call(|io| self.channels.connected(io, ConnId(conn))).1
+            self.test_io.call(|io| self.channels.connected(io, ConnId(conn))).1
         }
     }
 
@@ -231,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_goes_to_the_next_controller_when_the_last_one_is_none_any_more() {
+    fn not_controller_retries_on_the_next_controller() {
         let mut test = test(Span::from_secs(60));
         test.enqueue(at(0), 'a');
         test.drive(at(0), 1);
@@ -247,12 +253,15 @@ mod tests {
     }
 
     #[test]
-    fn a_request_that_no_controller_takes_is_given_up() {
+    fn a_request_expires_without_a_controller() {
         let mut test = test(Span::from_secs(60));
         test.enqueue(at(5), 'a');
         assert_eq!(test.requests.deadline(false), at(60_005).mono);
         assert_eq!(test.requests.take_expired(at(60_004)), None);
-        assert_eq!(test.requests.take_expired(at(60_005)), Some(Answer { tag: 'a', response: None }));
+        assert_eq!(
+            test.requests.take_expired(at(60_005)),
+            Some(ControllerResponse { tag: 'a', response: None })
+        );
         assert_eq!(test.requests.deadline(false), Time::MAX);
     }
 
@@ -261,8 +270,8 @@ mod tests {
         let mut test = test(Span::from_secs(60));
         test.enqueue(at(0), 'a');
         test.drive(at(0), 1);
-        let Test { requests, channels, around } = &mut test;
-        let (answer, _) = around.call(|io| {
+        let Test { requests, channels, test_io } = &mut test;
+        let (answer, _) = test_io.call(|io| {
             channels.closed(at(1), io, ConnId(1));
             let completion = channels.take_completion().expect("the request failed");
             requests.complete(at(1), io, channels, completion)

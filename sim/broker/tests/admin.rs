@@ -33,7 +33,7 @@ macro_rules! ask {
     ($cluster:expr, $to:expr, $kind:ident, $request:expr) => {
         match $cluster.ask($to, BROKER_PORT, $request) {
             ResponseKind::$kind(response) => response,
-            other => panic!("not an answer: {other:?}"),
+            other => panic!("unexpected response: {other:?}"),
         }
     };
 }
@@ -151,7 +151,7 @@ fn configs_are_changed_and_described_with_their_source() {
 }
 
 #[test]
-fn configs_that_nothing_obeys_are_shown_and_stay_as_they_are() {
+fn unimplemented_configs_are_described_but_cannot_change() {
     let mut cluster = Cluster::running(3, &[]);
     create(&mut cluster, "orders");
     let (invalid, refused) = (ErrorCode::InvalidConfig.code(), ErrorCode::InvalidRequest.code());
@@ -222,7 +222,7 @@ fn leaderships_go_back_to_the_preferred_replica() {
 fn every_broker_describes_cluster_and_quorum() {
     let mut cluster = Cluster::running(3, &[]);
     cluster.run(Span::from_secs(2));
-    let controller = cluster.quorum_leader().expect("one leads") as i32;
+    let controller = cluster.quorum_leader().expect("there is a leader") as i32;
     for i in 0..3 {
         let response =
             ask!(cluster, i, DescribeCluster, DescribeClusterRequest::default().with_endpoint_type(1));
@@ -245,13 +245,13 @@ fn every_broker_describes_cluster_and_quorum() {
         ErrorCode::MismatchedEndpointType.code()
     );
     let ResponseKind::DescribeCluster(response) = cluster.ask(0, CONTROLLER_PORT, mismatched) else {
-        panic!("not an answer")
+        panic!("unexpected response")
     };
     assert_eq!((response.controller_id.0, response.brokers.len()), (controller, 3));
 }
 
 #[test]
-fn each_listener_says_what_it_speaks() {
+fn each_listener_advertises_its_own_apis() {
     let mut cluster = Cluster::running(1, &[]);
     let request = ApiVersionsRequest::default()
         .with_client_software_name(text("trial"))
@@ -260,7 +260,7 @@ fn each_listener_says_what_it_speaks() {
         [(BROKER_PORT, ApiKey::Produce, ApiKey::Vote), (CONTROLLER_PORT, ApiKey::Vote, ApiKey::Produce)]
     {
         let ResponseKind::ApiVersions(response) = cluster.ask(0, port, request.clone()) else {
-            panic!("not an answer")
+            panic!("unexpected response")
         };
         assert_eq!(response.error_code, 0);
         let speaks = |key: ApiKey| response.api_keys.iter().any(|api| api.api_key == key as i16);
@@ -274,7 +274,7 @@ fn each_listener_says_what_it_speaks() {
     }
     let nameless = ApiVersionsRequest::default().with_client_software_name(text("-"));
     let ResponseKind::ApiVersions(response) = cluster.ask(0, BROKER_PORT, nameless) else {
-        panic!("not an answer")
+        panic!("unexpected response")
     };
     assert_eq!(response.error_code, ErrorCode::InvalidRequest.code());
 }
@@ -282,7 +282,7 @@ fn each_listener_says_what_it_speaks() {
 #[test]
 fn a_broker_is_taken_out_of_the_cluster() {
     let mut cluster = Cluster::running(3, &[]);
-    let gone = (cluster.quorum_leader().expect("one leads") + 1) % 3;
+    let gone = (cluster.quorum_leader().expect("there is a leader") + 1) % 3;
     cluster.kill(gone);
     let other = (gone + 1) % 3;
     let request = UnregisterBrokerRequest::default().with_broker_id(BrokerId(gone as i32));
@@ -293,9 +293,9 @@ fn a_broker_is_taken_out_of_the_cluster() {
 }
 
 #[test]
-fn who_waits_for_a_controller_that_loses_its_majority_is_told() {
+fn pending_requests_fail_when_the_controller_loses_its_majority() {
     let mut cluster = Cluster::running(3, &[]);
-    let controller = cluster.quorum_leader().expect("one leads");
+    let controller = cluster.quorum_leader().expect("there is a leader");
     (0..3).filter(|i| *i != controller).for_each(|i| cluster.isolate(i));
     let conn = cluster.connect(controller, CONTROLLER_PORT);
     let topic = CreatableTopic::default()
@@ -305,8 +305,8 @@ fn who_waits_for_a_controller_that_loses_its_majority_is_told() {
     let request = CreateTopicsRequest::default().with_topics(vec![topic]).with_timeout_ms(1_000);
     cluster.send(conn, 7, RequestKind::CreateTopics(request));
     cluster.run_until("an answer", |cluster| !cluster.inbox.is_empty());
-    let Some((_, Received::Response(response))) = cluster.inbox.pop() else { panic!("not an answer") };
-    let ResponseKind::CreateTopics(response) = *response.body else { panic!("not an answer") };
+    let Some((_, Received::Response(response))) = cluster.inbox.pop() else { panic!("unexpected response") };
+    let ResponseKind::CreateTopics(response) = *response.body else { panic!("unexpected response") };
     assert_eq!(response.topics[0].error_code, ErrorCode::NotController.code());
     assert!(!cluster.broker(controller).quorum().is_leader);
 }
@@ -314,7 +314,7 @@ fn who_waits_for_a_controller_that_loses_its_majority_is_told() {
 #[test]
 fn a_forwarded_request_waits_for_a_controller_and_is_given_up_after_a_minute() {
     let mut cluster = Cluster::running(3, &[]);
-    let controller = cluster.quorum_leader().expect("one leads");
+    let controller = cluster.quorum_leader().expect("there is a leader");
     let other = (controller + 1) % 3;
     (0..3).filter(|i| *i != other).for_each(|i| cluster.kill(i));
     let conn = cluster.connect(other, BROKER_PORT);
@@ -327,15 +327,15 @@ fn a_forwarded_request_waits_for_a_controller_and_is_given_up_after_a_minute() {
     cluster.run(Span::from_secs(59));
     assert!(cluster.inbox.is_empty());
     cluster.run(Span::from_secs(2));
-    let Some((_, Received::Response(response))) = cluster.inbox.pop() else { panic!("not an answer") };
-    let ResponseKind::CreateTopics(response) = *response.body else { panic!("not an answer") };
+    let Some((_, Received::Response(response))) = cluster.inbox.pop() else { panic!("unexpected response") };
+    let ResponseKind::CreateTopics(response) = *response.body else { panic!("unexpected response") };
     assert_eq!(response.topics[0].error_code, ErrorCode::RequestTimedOut.code());
 
     cluster.send(conn, 7, RequestKind::CreateTopics(request));
     cluster.run(Span::from_secs(5));
     cluster.start(controller);
     cluster.run_until("an answer", |cluster| !cluster.inbox.is_empty());
-    let Some((_, Received::Response(response))) = cluster.inbox.pop() else { panic!("not an answer") };
-    let ResponseKind::CreateTopics(response) = *response.body else { panic!("not an answer") };
+    let Some((_, Received::Response(response))) = cluster.inbox.pop() else { panic!("unexpected response") };
+    let ResponseKind::CreateTopics(response) = *response.body else { panic!("unexpected response") };
     assert_eq!(response.topics[0].error_code, 0);
 }

@@ -32,7 +32,7 @@ macro_rules! ask {
     ($cluster:expr, $kind:ident, $request:expr) => {
         match $cluster.ask(0, BROKER_PORT, $request) {
             ResponseKind::$kind(response) => response,
-            other => panic!("not an answer: {other:?}"),
+            other => panic!("unexpected response: {other:?}"),
         }
     };
 }
@@ -111,7 +111,7 @@ fn log_directories_say_how_large_replicas_are() {
 }
 
 #[test]
-fn features_go_down_only_if_that_is_said_and_all_or_none_change() {
+fn feature_updates_are_atomic_and_downgrades_must_be_explicit() {
     let mut cluster = Cluster::running(3, &[]);
     let mut update = |updates: &[(&str, i16, i8)]| {
         let updates = updates.iter().map(|(feature, level, upgrade_type)| {
@@ -131,14 +131,14 @@ fn features_go_down_only_if_that_is_said_and_all_or_none_change() {
     assert_eq!(update(&[("no.such.version", 1, 1)]), refused);
     assert_eq!(update(&[("metadata.version", 24, 2)]), refused);
     assert_eq!(update(&[("transaction.version", 1, 2), ("group.version", 5, 1)]), refused);
-    assert_eq!(update(&[("transaction.version", 2, 2)]), (0, 0), "the level that it is at");
+    assert_eq!(update(&[("transaction.version", 2, 2)]), (0, 0), "the current level");
     assert_eq!(update(&[("transaction.version", 1, 2)]), (0, 0));
     assert_eq!(update(&[("transaction.version", 2, 2)]), refused, "a downgrade does not go up");
     assert_eq!(update(&[("transaction.version", 2, 1)]), (0, 0));
 }
 
 #[test]
-fn what_the_old_request_does_not_name_goes() {
+fn legacy_alter_configs_removes_unlisted_configs() {
     let mut cluster = created(&[("a", 1)]);
     let mut alter = |configs: &[(&str, &str)], validate_only| {
         let configs = configs.iter().map(|(name, value)| {
@@ -189,7 +189,7 @@ fn resources_with_configs_are_listed_by_type() {
 }
 
 #[test]
-fn creating_a_topic_only_to_see_says_all_and_does_nothing() {
+fn validate_only_describes_the_topic_without_creating_it() {
     let mut cluster = Cluster::running(1, &[]);
     let config =
         CreatableTopicConfig::default().with_name(text("max.message.bytes")).with_value(Some(text("1000")));
@@ -210,7 +210,7 @@ fn creating_a_topic_only_to_see_says_all_and_does_nothing() {
 }
 
 #[test]
-fn a_topic_that_is_created_again_is_another() {
+fn a_recreated_topic_gets_a_new_id() {
     let mut cluster = created(&[("a", 1)]);
     let id = |cluster: &mut Cluster| {
         let asked = MetadataRequestTopic::default().with_name(Some(name("a")));

@@ -50,7 +50,7 @@ impl Producer {
         if let Some((conn, value)) = self.waiting {
             let Some(at) = cluster.inbox.iter().position(|(from, _)| *from == conn) else { return };
             if let Received::Response(response) = cluster.inbox.remove(at).1 {
-                let ResponseKind::Produce(body) = *response.body else { panic!("not an answer") };
+                let ResponseKind::Produce(body) = *response.body else { panic!("unexpected response") };
                 let partition = &body.responses[0].partition_responses[0];
                 if partition.error_code == 0 {
                     let other = self.acknowledged.insert(partition.base_offset, value);
@@ -93,7 +93,7 @@ fn read_all(cluster: &mut Cluster, topic_id: Uuid) -> BTreeMap<i64, u64> {
             .with_session_epoch(-1)
             .with_topics(vec![topic]);
         let ResponseKind::Fetch(response) = cluster.ask(leader, BROKER_PORT, request) else {
-            panic!("not an answer")
+            panic!("unexpected response")
         };
         let partition = &response.responses[0].partitions[0];
         assert_eq!(partition.error_code, 0);
@@ -102,7 +102,7 @@ fn read_all(cluster: &mut Cluster, topic_id: Uuid) -> BTreeMap<i64, u64> {
             return read;
         }
         for batch in Batches::new(records) {
-            for record in batch.expect("a whole batch").records(1 << 20).expect("sound records") {
+            for record in batch.expect("a whole batch").records(1 << 20).expect("valid records") {
                 let value = String::from_utf8(record.value.expect("a value").to_vec()).expect("text");
                 read.insert(record.offset, value.parse().expect("a number"));
             }
@@ -121,7 +121,7 @@ fn survive(seed: u64) {
     let request = CreateTopicsRequest::default().with_topics(vec![topic]).with_timeout_ms(10_000);
     cluster.ask(0, BROKER_PORT, request);
     cluster.run_until("the topic exists", |cluster| topic_id(cluster).is_some());
-    let topic_id = topic_id(&cluster).expect("it does");
+    let topic_id = topic_id(&cluster).expect("the condition was just checked");
     let mut producer = Producer::default();
     for _ in 0..300 {
         let victim = rng.below(BROKERS as u64) as usize;

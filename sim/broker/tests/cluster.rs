@@ -34,7 +34,7 @@ fn create_topic(cluster: &mut Cluster, to: usize, topic: &str, partitions: i32, 
     let request = CreateTopicsRequest::default().with_topics(vec![topic]).with_timeout_ms(10_000);
     match cluster.ask(to, BROKER_PORT, request) {
         ResponseKind::CreateTopics(response) => response.topics[0].error_code,
-        other => panic!("not an answer: {other:?}"),
+        other => panic!("unexpected response: {other:?}"),
     }
 }
 
@@ -45,7 +45,7 @@ fn metadata(cluster: &mut Cluster, to: usize, topic: &str) -> MetadataResponse {
         MetadataRequest::default().with_topics(Some(vec![topic])).with_allow_auto_topic_creation(false);
     match cluster.ask(to, BROKER_PORT, request) {
         ResponseKind::Metadata(response) => response,
-        other => panic!("not an answer: {other:?}"),
+        other => panic!("unexpected response: {other:?}"),
     }
 }
 
@@ -85,7 +85,7 @@ fn wait_for_leader(cluster: &mut Cluster, topic: &str) -> usize {
         }
     };
     cluster.run_until("all agree on the leader", |cluster| agreed(cluster).is_some());
-    agreed(cluster).expect("they do")
+    agreed(cluster).expect("the brokers agree")
 }
 
 /// Produces `values` with `acks=all`. Returns the error code and base offset.
@@ -105,7 +105,7 @@ fn produce(cluster: &mut Cluster, to: usize, topic: &str, values: &[&str]) -> (i
             let partition = &response.responses[0].partition_responses[0];
             (partition.error_code, partition.base_offset)
         }
-        other => panic!("not an answer: {other:?}"),
+        other => panic!("unexpected response: {other:?}"),
     }
 }
 
@@ -127,13 +127,13 @@ fn fetch(cluster: &mut Cluster, to: usize, topic: &str) -> Vec<String> {
         .with_topics(vec![topic]);
     let response = match cluster.ask(to, BROKER_PORT, request) {
         ResponseKind::Fetch(response) => response,
-        other => panic!("not an answer: {other:?}"),
+        other => panic!("unexpected response: {other:?}"),
     };
     let partition = &response.responses[0].partitions[0];
     assert_eq!(partition.error_code, 0);
     let mut values = Vec::new();
     for batch in Batches::new(partition.records.clone().unwrap_or_default()) {
-        for record in batch.expect("a whole batch").records(1 << 20).expect("sound records") {
+        for record in batch.expect("a whole batch").records(1 << 20).expect("valid records") {
             values.push(String::from_utf8(record.value.expect("a value").to_vec()).expect("text"));
         }
     }
@@ -152,7 +152,7 @@ fn wait_for_full_isr(cluster: &mut Cluster, topic: &str, replicas: usize) {
 #[test]
 fn three_brokers_elect_a_controller_and_are_unfenced() {
     let mut cluster = Cluster::running(3, &[]);
-    let controller = cluster.quorum_leader().expect("one leads");
+    let controller = cluster.quorum_leader().expect("there is a leader");
     let activated = |event: &TraceEvent| matches!(event, TraceEvent::ControllerActivated { .. });
     let activations: Vec<usize> =
         cluster.traces.iter().filter(|(_, _, event)| activated(event)).map(|(_, host, _)| *host).collect();
@@ -170,7 +170,7 @@ fn three_brokers_elect_a_controller_and_are_unfenced() {
 }
 
 #[test]
-fn what_is_produced_is_fetched() {
+fn produced_records_can_be_fetched() {
     let mut cluster = Cluster::running(3, &[]);
     assert_eq!(create_topic(&mut cluster, 0, "orders", 1, 3), 0);
     let leader = wait_for_leader(&mut cluster, "orders");
@@ -209,7 +209,9 @@ fn asking_for_an_unknown_topic_creates_it() {
     let topic = MetadataRequestTopic::default().with_name(Some(name("fresh")));
     let request =
         MetadataRequest::default().with_topics(Some(vec![topic])).with_allow_auto_topic_creation(true);
-    let ResponseKind::Metadata(first) = cluster.ask(2, BROKER_PORT, request) else { panic!("not an answer") };
+    let ResponseKind::Metadata(first) = cluster.ask(2, BROKER_PORT, request) else {
+        panic!("unexpected response")
+    };
     assert_eq!(first.topics[0].error_code, ErrorCode::UnknownTopicOrPartition.code());
     cluster.run_until("the topic exists", |cluster| topic_id(cluster, "fresh").is_some());
     cluster.run(Span::from_secs(1));
@@ -221,7 +223,7 @@ fn asking_for_an_unknown_topic_creates_it() {
 #[test]
 fn a_dead_controller_is_replaced() {
     let mut cluster = Cluster::running(3, &[]);
-    let old = cluster.quorum_leader().expect("one leads");
+    let old = cluster.quorum_leader().expect("there is a leader");
     cluster.kill(old);
     cluster.run_until("another controller is active", |cluster| {
         let active = |event: &TraceEvent| matches!(event, TraceEvent::ControllerActivated { .. });
@@ -303,7 +305,7 @@ fn a_broker_that_is_stopped_before_it_loaded_its_logs_was_not_shut_down_cleanly(
     let mut cluster = Cluster::running(3, &[]);
     assert_eq!(create_topic(&mut cluster, 0, "orders", 1, 3), 0);
     let clean = |cluster: &mut Cluster| {
-        let files = cluster.disk(0).list("").expect("the disk lists");
+        let files = cluster.disk(0).list("").expect("the disk can be listed");
         files.contains(&".kafka_cleanshutdown".to_owned())
     };
     cluster.lose_power(0);
@@ -319,10 +321,10 @@ fn a_broker_that_is_stopped_before_it_loaded_its_logs_was_not_shut_down_cleanly(
 }
 
 #[test]
-fn a_disk_that_fails_at_the_end_makes_no_clean_shutdown() {
+fn a_disk_error_during_shutdown_makes_it_unclean() {
     for brokers in [1, 3] {
         let mut cluster = Cluster::running(brokers, &[]);
-        let leader = cluster.quorum_leader().expect("one leads");
+        let leader = cluster.quorum_leader().expect("there is a leader");
         assert_eq!(create_topic(&mut cluster, 0, "orders", 1, brokers as i16), 0);
         // Block the clean shutdown marker by creating a folder at its path.
         cluster.disk(leader).open(".kafka_cleanshutdown/in-the-way", true).expect("the disk works");
@@ -345,7 +347,7 @@ fn metadata_of_a_topic_that_is_asked_for_twice_comes_once() {
     let request = |topics| MetadataRequest::default().with_topics(Some(topics));
     let by_name = request(["orders", "no", "orders", "none", "no"].map(named).to_vec());
     let ResponseKind::Metadata(response) = cluster.ask(0, BROKER_PORT, by_name) else {
-        panic!("not an answer")
+        panic!("unexpected response")
     };
     let unknown = ErrorCode::UnknownTopicOrPartition.code();
     let answered: Vec<_> = response
@@ -358,7 +360,7 @@ fn metadata_of_a_topic_that_is_asked_for_twice_comes_once() {
     let with_id = |id| MetadataRequestTopic::default().with_name(None).with_topic_id(id);
     let by_id = request([id, Uuid::from_u128(9), id, Uuid::from_u128(9)].map(with_id).to_vec());
     let ResponseKind::Metadata(response) = cluster.ask(0, BROKER_PORT, by_id) else {
-        panic!("not an answer")
+        panic!("unexpected response")
     };
     let answered: Vec<_> = response.topics.iter().map(|topic| (topic.topic_id, topic.error_code)).collect();
     assert_eq!(answered, [(id, 0), (Uuid::from_u128(9), ErrorCode::UnknownTopicId.code())]);
@@ -367,7 +369,7 @@ fn metadata_of_a_topic_that_is_asked_for_twice_comes_once() {
 #[test]
 fn an_isolated_controller_gives_up() {
     let mut cluster = Cluster::running(3, &[]);
-    let old = cluster.quorum_leader().expect("one leads");
+    let old = cluster.quorum_leader().expect("there is a leader");
     cluster.isolate(old);
     cluster.run_until("another one leads", |cluster| cluster.quorum_leader() != Some(old));
     cluster.run(Span::from_secs(3));
@@ -387,7 +389,7 @@ fn an_isolated_controller_gives_up() {
 #[test]
 fn an_operator_moves_the_controller() {
     let mut cluster = Cluster::running(3, &[]);
-    let old = cluster.quorum_leader().expect("one leads");
+    let old = cluster.quorum_leader().expect("there is a leader");
     cluster.signal(old, Signal::ResignQuorumLeadership);
     cluster.run_until("another one is active", |cluster| {
         let active = |event: &TraceEvent| matches!(event, TraceEvent::ControllerActivated { .. });
@@ -419,7 +421,7 @@ fn the_metadata_log_is_replaced_by_snapshots() {
 }
 
 #[test]
-fn a_run_repeats() {
+fn runs_are_deterministic() {
     let run = || {
         let mut cluster = Cluster::running(3, &[]);
         create_topic(&mut cluster, 0, "orders", 3, 3);
@@ -472,11 +474,11 @@ fn an_unknown_version_is_refused() {
     match cluster.inbox.pop() {
         Some((_, Received::Response(response))) => {
             assert_eq!(response.api_version, 0);
-            let ResponseKind::ApiVersions(body) = *response.body else { panic!("not an answer") };
+            let ResponseKind::ApiVersions(body) = *response.body else { panic!("unexpected response") };
             assert_eq!(body.error_code, ErrorCode::UnsupportedVersion.code());
             assert_eq!(body.api_keys.len(), 1);
         }
-        other => panic!("not an answer: {other:?}"),
+        other => panic!("unexpected response: {other:?}"),
     }
     cluster.send(conn, 99, RequestKind::Metadata(MetadataRequest::default()));
     cluster.run(Span::from_millis(1));

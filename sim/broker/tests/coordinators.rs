@@ -54,7 +54,7 @@ macro_rules! ask {
     ($cluster:expr, $to:expr, $kind:ident, $request:expr) => {
         match $cluster.ask($to, BROKER_PORT, $request) {
             ResponseKind::$kind(response) => response,
-            other => panic!("not an answer: {other:?}"),
+            other => panic!("unexpected response: {other:?}"),
         }
     };
 }
@@ -65,7 +65,7 @@ fn ask_in(cluster: &mut Cluster, to: usize, version: i16, body: impl Into<Reques
     let conn = cluster.connect(to, BROKER_PORT);
     cluster.send(conn, version, body.into());
     cluster.run_until("the response", |cluster| cluster.inbox.iter().any(|(from, _)| *from == conn));
-    let at = cluster.inbox.iter().position(|(from, _)| *from == conn).expect("it has come");
+    let at = cluster.inbox.iter().position(|(from, _)| *from == conn).expect("the response arrived");
     match cluster.inbox.remove(at).1 {
         Received::Response(response) => *response.body,
         Received::Closed(reason) => panic!("closed: {reason:?}"),
@@ -88,7 +88,7 @@ fn orders(partitions: i32, config: &[(&str, &str)]) -> Cluster {
 #[track_caller]
 fn find(cluster: &mut Cluster, key_type: i8, key: &str) -> usize {
     for _ in 0..100 {
-        let (to, _) = cluster.up().next().expect("somebody is up");
+        let (to, _) = cluster.up().next().expect("a broker is running");
         let request =
             FindCoordinatorRequest::default().with_key_type(key_type).with_coordinator_keys(vec![text(key)]);
         let found = ask!(cluster, to, FindCoordinator, request).coordinators.remove(0);
@@ -186,7 +186,7 @@ fn committed(cluster: &mut Cluster, to: usize, groups: &[&str]) -> Vec<(String, 
 
 fn topic_id(cluster: &Cluster, topic: &str) -> Uuid {
     let mut found = None;
-    let (_, broker) = cluster.up().next().expect("somebody is up");
+    let (_, broker) = cluster.up().next().expect("a broker is running");
     broker.partitions(&mut |partition| {
         if partition.topic.as_str() == topic {
             found = Some(partition.id.topic_id);
@@ -197,7 +197,7 @@ fn topic_id(cluster: &Cluster, topic: &str) -> Uuid {
 
 fn leader(cluster: &Cluster, topic: &str, index: i32) -> usize {
     let mut leader = NodeId::NONE;
-    let (_, broker) = cluster.up().next().expect("somebody is up");
+    let (_, broker) = cluster.up().next().expect("a broker is running");
     broker.partitions(&mut |partition| {
         if partition.topic.as_str() == topic && partition.id.partition == index {
             leader = partition.leader;
@@ -271,7 +271,7 @@ fn a_group_and_its_offsets_survive_their_coordinator() {
 }
 
 #[test]
-fn what_is_not_replicated_in_time_is_not_promised() {
+fn an_unreplicated_offset_commit_is_not_acknowledged() {
     let mut cluster = orders(1, CONFIG);
     let node = loaded(&mut cluster, GROUP, "billing");
     let joined = join_alone(&mut cluster, node, "billing", "");
@@ -300,7 +300,7 @@ fn what_is_not_replicated_in_time_is_not_promised() {
     cluster.run(Span::from_secs(20));
     let node = loaded(&mut cluster, GROUP, "billing");
     let [(_, 0, offset)] = committed(&mut cluster, node, &["billing"])[..] else { panic!() };
-    assert!([-1, 42].contains(&offset), "it is as if it had been committed, or as if it had not: {offset}");
+    assert!([-1, 42].contains(&offset), "expected the old or the new offset, got {offset}");
 }
 
 #[test]
@@ -342,7 +342,7 @@ fn requests_about_several_groups_are_put_together_from_their_coordinators() {
 }
 
 #[test]
-fn whoever_asks_while_the_log_is_read_is_told_so() {
+fn a_loading_coordinator_returns_load_in_progress() {
     let mut cluster = orders(1, CONFIG);
     let node = loaded(&mut cluster, GROUP, "billing");
     let partition = partition_for("billing", 6);
@@ -363,7 +363,7 @@ fn whoever_asks_while_the_log_is_read_is_told_so() {
         })
     };
     cluster.run_until("another broker leads", |cluster| leads(cluster).is_some());
-    let next = leads(&cluster).expect("it does");
+    let next = leads(&cluster).expect("the condition was just checked");
     let loading = ErrorCode::CoordinatorLoadInProgress.code();
     assert_eq!(committed(&mut cluster, next, &["billing"]), [("billing".to_owned(), loading, -2)]);
     cluster.run_until("it is loaded", |cluster| {
@@ -506,7 +506,7 @@ fn read(cluster: &mut Cluster, partition: i32, committed: bool) -> Vec<String> {
     let mut skipping = Vec::new();
     let mut values = Vec::new();
     for batch in Batches::new(fetched.records.clone().unwrap_or_default()) {
-        let batch = batch.expect("it is whole");
+        let batch = batch.expect("the batch is complete");
         let header = *batch.header();
         while aborted.first().is_some_and(|(_, first)| *first <= header.last_offset()) {
             skipping.push(aborted.remove(0).0);
@@ -656,7 +656,7 @@ fn offsets_are_kept_by_the_ids_of_topics() {
     let by_id = request.topics.remove(0).with_name(name("")).with_topic_id(id);
     request.topics = vec![by_id.clone().with_topic_id(unknown), by_id];
     let ResponseKind::OffsetCommit(response) = cluster.ask_in(10, at, BROKER_PORT, request.into()) else {
-        panic!("not an answer")
+        panic!("unexpected response")
     };
     let mut told = response.topics.iter().map(|topic| {
         let errors = topic.partitions.iter().map(|p| (p.partition_index, p.error_code));
@@ -673,7 +673,7 @@ fn offsets_are_kept_by_the_ids_of_topics() {
         let group = OffsetFetchRequestGroup::default().with_group_id(group_id("billing")).with_topics(topics);
         let request = OffsetFetchRequest::default().with_groups(vec![group]).with_require_stable(true);
         let ResponseKind::OffsetFetch(response) = cluster.ask_in(10, at, BROKER_PORT, request.into()) else {
-            panic!("not an answer")
+            panic!("unexpected response")
         };
         assert_eq!((response.groups.len(), response.groups[0].error_code), (1, 0));
         let topics = response.groups[0].topics.iter().map(|topic| {

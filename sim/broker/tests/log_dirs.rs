@@ -74,7 +74,7 @@ fn produce(cluster: &mut Cluster, asked: usize) -> Vec<i16> {
 }
 
 #[test]
-fn a_directory_that_fails_loses_what_is_there_until_it_is_back_after_a_restart() {
+fn a_failed_directory_stays_offline_until_restart() {
     let mut cluster = cluster();
     let at_first = directories(&mut cluster, 0);
     let paths: Vec<&str> = at_first.iter().map(|(path, _)| path.as_str()).collect();

@@ -24,7 +24,7 @@ macro_rules! ask {
     ($cluster:expr, $kind:ident, $request:expr) => {
         match $cluster.ask(0, BROKER_PORT, $request) {
             ResponseKind::$kind(response) => response,
-            other => panic!("not an answer: {other:?}"),
+            other => panic!("unexpected response: {other:?}"),
         }
     };
 }
@@ -85,7 +85,7 @@ fn at_once(cluster: &mut Cluster, conn: trial_node::ConnId, body: RequestKind) -
 }
 
 #[test]
-fn who_produces_too_much_is_told_and_not_listened_to() {
+fn a_producer_over_quota_is_throttled_and_muted() {
     let mut cluster = Cluster::running(1, &[]);
     create(&mut cluster, "orders", 1);
     assert_eq!(set(&mut cluster, "producer_byte_rate", 1000.0), 0);
@@ -94,7 +94,7 @@ fn who_produces_too_much_is_told_and_not_listened_to() {
     assert_eq!(response.throttle_time_ms, 0);
     let ResponseKind::Produce(response) = at_once(&mut cluster, conn, produce(3_000)) else { panic!() };
     let partition = &response.responses[0].partition_responses[0];
-    assert_eq!((partition.error_code, partition.base_offset), (0, 1), "it is written all the same");
+    assert_eq!((partition.error_code, partition.base_offset), (0, 1), "a throttled write still succeeds");
     // 12,000 bytes of records plus overhead, against an allowance of 10,000 per 10 s.
     assert!((2_150..2_400).contains(&response.throttle_time_ms), "{}", response.throttle_time_ms);
 
@@ -109,7 +109,7 @@ fn who_produces_too_much_is_told_and_not_listened_to() {
 }
 
 #[test]
-fn who_consumes_too_much_gets_nothing_for_a_while() {
+fn a_consumer_over_quota_gets_empty_responses() {
     let mut cluster = Cluster::running(1, &[]);
     create(&mut cluster, "orders", 1);
     let conn = cluster.connect(0, BROKER_PORT);
@@ -135,7 +135,7 @@ fn who_consumes_too_much_gets_nothing_for_a_while() {
 }
 
 #[test]
-fn a_session_goes_on_as_if_what_was_withheld_had_not_been_read() {
+fn a_throttled_fetch_does_not_advance_its_session() {
     let mut cluster = Cluster::running(1, &[]);
     create(&mut cluster, "orders", 1);
     let conn = cluster.connect(0, BROKER_PORT);
@@ -156,12 +156,12 @@ fn a_session_goes_on_as_if_what_was_withheld_had_not_been_read() {
     let (error, same, throttled, told) = fetched(&mut cluster, (id, 1), 0);
     assert!((error, same, told) == (0, id, vec![]) && throttled > 0);
     cluster.run(Span::from_millis(u64::from(throttled.unsigned_abs()) + 2_000));
-    assert_eq!(fetched(&mut cluster, (id, 2), 21), (0, id, 0, vec![21]), "that the log has grown is news");
+    assert_eq!(fetched(&mut cluster, (id, 2), 21), (0, id, 0, vec![21]), "the log's growth is reported");
     assert_eq!(fetched(&mut cluster, (id, 3), 21), (0, id, 0, vec![]));
 }
 
 #[test]
-fn who_creates_too_many_partitions_is_refused_for_a_while() {
+fn creating_too_many_partitions_is_throttled() {
     let mut cluster = Cluster::running(1, &[]);
     assert_eq!(set(&mut cluster, "controller_mutation_rate", 1.0), 0);
     assert_eq!(create(&mut cluster, "a", 11).topics[0].error_code, 0);

@@ -57,8 +57,10 @@ fn answer(
 
 #[track_caller]
 fn next(cluster: &mut Cluster, conn: ConnId) -> Received {
-    cluster.run_until("something comes", |cluster| cluster.inbox.iter().any(|(from, _)| *from == conn));
-    let at = cluster.inbox.iter().position(|(from, _)| *from == conn).expect("it has come");
+    cluster.run_until("the client receives an event", |cluster| {
+        cluster.inbox.iter().any(|(from, _)| *from == conn)
+    });
+    let at = cluster.inbox.iter().position(|(from, _)| *from == conn).expect("the response arrived");
     cluster.inbox.remove(at).1
 }
 
@@ -66,7 +68,7 @@ macro_rules! answer {
     ($cluster:expr, $conn:expr, $version:expr, $kind:ident, $request:expr) => {
         match answer($cluster, $conn, $version, $request) {
             ResponseKind::$kind(response) => response,
-            other => panic!("not an answer: {other:?}"),
+            other => panic!("unexpected response: {other:?}"),
         }
     };
 }
@@ -81,7 +83,7 @@ fn cluster(properties: &[(&str, &str)]) -> Cluster {
     });
     let request = CreateTopicsRequest::default().with_topics(topics.to_vec()).with_timeout_ms(10_000);
     let ResponseKind::CreateTopics(created) = cluster.ask(0, BROKER_PORT, request) else {
-        panic!("it is what was asked")
+        panic!("wrong request type")
     };
     assert!(created.topics.iter().all(|topic| topic.error_code == 0));
     cluster.run(Span::from_millis(500));
@@ -103,7 +105,7 @@ fn allow_on(cluster: &mut Cluster, operation: i8, resource_type: i8, name: &str)
         .with_permission_type(ALLOW);
     let request = CreateAclsRequest::default().with_creations(vec![creation]);
     let ResponseKind::CreateAcls(created) = cluster.ask(0, BROKER_PORT, request) else {
-        panic!("it is what was asked")
+        panic!("wrong request type")
     };
     assert_eq!(created.results[0].error_code, 0);
     cluster.run(Span::from_millis(100));
@@ -115,7 +117,7 @@ fn metadata(cluster: &mut Cluster, topics: Option<&[&str]>) -> MetadataResponse 
     });
     match cluster.ask(0, CLIENT_PORT, MetadataRequest::default().with_topics(topics)) {
         ResponseKind::Metadata(metadata) => metadata,
-        other => panic!("not an answer: {other:?}"),
+        other => panic!("unexpected response: {other:?}"),
     }
 }
 
@@ -138,26 +140,26 @@ fn metadata_hides_what_a_client_may_not_see() {
 }
 
 #[test]
-fn a_page_of_topics_does_not_tell_of_what_a_client_may_not_see() {
+fn topic_pagination_does_not_leak_hidden_topics() {
     let mut cluster = cluster(&[]);
     allow(&mut cluster, READ, "orders");
     let request = DescribeTopicPartitionsRequest::default().with_response_partition_limit(1);
     let ResponseKind::DescribeTopicPartitions(page) = cluster.ask(0, CLIENT_PORT, request.clone()) else {
-        panic!("it is what was asked")
+        panic!("wrong request type")
     };
     let names = |page: &DescribeTopicPartitionsResponse| -> Vec<String> {
         page.topics.iter().map(|topic| topic.name.as_ref().unwrap().to_string()).collect()
     };
     assert_eq!((names(&page), &page.next_cursor), (vec!["orders".to_owned()], &None));
     let ResponseKind::DescribeTopicPartitions(page) = cluster.ask(0, BROKER_PORT, request) else {
-        panic!("it is what was asked")
+        panic!("wrong request type")
     };
     let next = page.next_cursor.as_ref().map(|next| next.topic_name.to_string());
     assert_eq!((names(&page), next), (vec!["orders".to_owned()], Some("secrets".to_owned())));
 }
 
 #[test]
-fn a_request_is_served_as_far_as_its_client_has_rights() {
+fn only_the_authorized_parts_of_a_request_are_served() {
     let mut cluster = cluster(&[]);
     allow(&mut cluster, WRITE, "orders");
     let topics = ["orders", "secrets"].map(|topic| {
@@ -182,7 +184,7 @@ fn a_request_is_served_as_far_as_its_client_has_rights() {
 }
 
 #[test]
-fn a_regular_expression_stands_for_what_its_member_may_describe() {
+fn a_regex_subscription_matches_only_describable_topics() {
     let mut cluster = cluster(&[]);
     allow(&mut cluster, DESCRIBE, "orders");
     allow_on(&mut cluster, READ, GROUP, "billing");
@@ -211,7 +213,7 @@ fn a_regular_expression_stands_for_what_its_member_may_describe() {
 }
 
 #[test]
-fn a_fetch_session_loses_what_its_client_may_not_read_any_more() {
+fn revoking_read_access_affects_existing_fetch_sessions() {
     let mut cluster = cluster(&[]);
     allow(&mut cluster, READ, "orders");
     let conn = cluster.connect(0, CLIENT_PORT);
@@ -250,7 +252,7 @@ fn a_fetch_session_loses_what_its_client_may_not_read_any_more() {
         let next = answer!(&mut cluster, conn, 12, Fetch, fetch(first.session_id, epoch, &[]));
         let mut seen = told(&next);
         seen.sort();
-        assert_eq!(seen, [refused("orders"), refused("secrets")], "every fetch tells, not the first only");
+        assert_eq!(seen, [refused("orders"), refused("secrets")], "every fetch reports the error");
     }
     allow(&mut cluster, READ, "orders");
     let next = answer!(&mut cluster, conn, 12, Fetch, fetch(first.session_id, 3, &[]));
@@ -260,7 +262,7 @@ fn a_fetch_session_loses_what_its_client_may_not_read_any_more() {
 }
 
 #[test]
-fn only_who_may_alter_the_cluster_changes_acls() {
+fn changing_acls_requires_alter_on_the_cluster() {
     let mut cluster = cluster(&[("super.users", "User:CN=root;User:admin")]);
     allow(&mut cluster, READ, "orders");
     let describe = || {
@@ -294,7 +296,7 @@ fn only_who_may_alter_the_cluster_changes_acls() {
 }
 
 #[test]
-fn what_does_not_fit_a_batch_is_refused_as_a_whole() {
+fn an_oversized_request_is_rejected_atomically() {
     let mut cluster = cluster(&[]);
     let creation = |i: i32| {
         AclCreation::default()
@@ -309,7 +311,7 @@ fn what_does_not_fit_a_batch_is_refused_as_a_whole() {
     let create = |cluster: &mut Cluster, range: std::ops::Range<i32>| {
         let request = CreateAclsRequest::default().with_creations(range.map(creation).collect());
         let ResponseKind::CreateAcls(created) = cluster.ask(0, BROKER_PORT, request) else {
-            panic!("it is what was asked")
+            panic!("wrong request type")
         };
         created.results.iter().map(|result| result.error_code).collect::<Vec<_>>()
     };
@@ -329,7 +331,7 @@ fn what_does_not_fit_a_batch_is_refused_as_a_whole() {
             .with_permission_type(ALLOW);
         let request = DeleteAclsRequest::default().with_filters(vec![filter]);
         let ResponseKind::DeleteAcls(deleted) = cluster.ask(0, BROKER_PORT, request) else {
-            panic!("it is what was asked")
+            panic!("wrong request type")
         };
         (deleted.filter_results[0].error_code, deleted.filter_results[0].matching_acls.len())
     };
@@ -343,13 +345,13 @@ fn without_an_authorizer_there_are_no_acls() {
     let mut cluster = Cluster::running(1, &[]);
     let ResponseKind::DescribeAcls(response) = cluster.ask(0, BROKER_PORT, DescribeAclsRequest::default())
     else {
-        panic!("it is what was asked")
+        panic!("wrong request type")
     };
     assert_eq!(response.error_code, ErrorCode::SecurityDisabled.code());
 }
 
 #[test]
-fn who_cannot_log_in_is_told_so_after_a_while_and_disconnected() {
+fn a_failed_login_gets_a_delayed_error_and_is_disconnected() {
     let properties = [("sasl.enabled.mechanisms", "PLAIN"), ("offsets.topic.replication.factor", "1")];
     let mut cluster = Cluster::running(1, &properties);
     let conn = cluster.connect(0, CLIENT_PORT);

@@ -4,9 +4,9 @@ use trial_node::view::CoordinatorKind;
 use trial_wire::ErrorCode;
 use trial_wire::messages::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse};
 
-use super::coordinated::Keyed;
+use super::coordinated::CoordinatorRequest;
 
-impl Keyed for AddOffsetsToTxnRequest {
+impl CoordinatorRequest for AddOffsetsToTxnRequest {
     type Response = AddOffsetsToTxnResponse;
     const KIND: CoordinatorKind = CoordinatorKind::Transaction;
 

@@ -111,7 +111,7 @@ fn batched(results: Vec<AddPartitionsToTxnResult>) -> ResponseKind {
 }
 
 pub(super) fn refuse(request: &RequestKind, version: i16, error: ErrorCode) -> ResponseKind {
-    let RequestKind::AddPartitionsToTxn(request) = request else { unreachable!("it is what was asked") };
+    let RequestKind::AddPartitionsToTxn(request) = request else { unreachable!("wrong request type") };
     if version < BATCHED_VERSION {
         let results = results(&request.v3_and_below_topics, |_, _| error);
         return AddPartitionsToTxnResponse::default().with_results_by_topic_v3_and_below(results).into();

@@ -4,7 +4,7 @@ use trial_metadata::{ControllerResult, QuorumController};
 use trial_wire::ErrorCode;
 use trial_wire::messages::{AllocateProducerIdsRequest, AllocateProducerIdsResponse};
 
-use super::controller_request::{ControllerRequest, Surroundings};
+use super::controller_request::{ControllerContext, ControllerRequest};
 
 impl ControllerRequest for AllocateProducerIdsRequest {
     type Response = AllocateProducerIdsResponse;
@@ -12,7 +12,7 @@ impl ControllerRequest for AllocateProducerIdsRequest {
     fn decide(
         &self,
         controller: &mut QuorumController,
-        _: &mut Surroundings<'_>,
+        _: &mut ControllerContext<'_>,
     ) -> ControllerResult<AllocateProducerIdsResponse> {
         controller.allocate_producer_ids(self)
     }

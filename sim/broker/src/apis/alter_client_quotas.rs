@@ -6,7 +6,7 @@ use trial_wire::messages::alter_client_quotas_request::EntryData;
 use trial_wire::messages::alter_client_quotas_response::{EntityData, EntryData as EntryResult};
 use trial_wire::messages::{AlterClientQuotasRequest, AlterClientQuotasResponse};
 
-use super::controller_request::{ControllerRequest, Surroundings};
+use super::controller_request::{ControllerContext, ControllerRequest};
 
 impl ControllerRequest for AlterClientQuotasRequest {
     type Response = AlterClientQuotasResponse;
@@ -14,7 +14,7 @@ impl ControllerRequest for AlterClientQuotasRequest {
     fn decide(
         &self,
         controller: &mut QuorumController,
-        _: &mut Surroundings<'_>,
+        _: &mut ControllerContext<'_>,
     ) -> ControllerResult<AlterClientQuotasResponse> {
         controller.alter_client_quotas(self)
     }

@@ -7,7 +7,7 @@ use trial_wire::messages::alter_configs_request::AlterConfigsResource;
 use trial_wire::messages::alter_configs_response::AlterConfigsResourceResponse;
 use trial_wire::messages::{AlterConfigsRequest, AlterConfigsResponse};
 
-use super::controller_request::{ControllerRequest, Surroundings};
+use super::controller_request::{ControllerContext, ControllerRequest};
 
 impl ControllerRequest for AlterConfigsRequest {
     type Response = AlterConfigsResponse;
@@ -15,7 +15,7 @@ impl ControllerRequest for AlterConfigsRequest {
     fn decide(
         &self,
         controller: &mut QuorumController,
-        _: &mut Surroundings<'_>,
+        _: &mut ControllerContext<'_>,
     ) -> ControllerResult<AlterConfigsResponse> {
         controller.alter_configs(self)
     }

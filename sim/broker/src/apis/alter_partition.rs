@@ -4,7 +4,7 @@ use trial_metadata::{ControllerResult, QuorumController};
 use trial_wire::ErrorCode;
 use trial_wire::messages::{AlterPartitionRequest, AlterPartitionResponse};
 
-use super::controller_request::{ControllerRequest, Surroundings};
+use super::controller_request::{ControllerContext, ControllerRequest};
 
 impl ControllerRequest for AlterPartitionRequest {
     type Response = AlterPartitionResponse;
@@ -12,7 +12,7 @@ impl ControllerRequest for AlterPartitionRequest {
     fn decide(
         &self,
         controller: &mut QuorumController,
-        at: &mut Surroundings<'_>,
+        at: &mut ControllerContext<'_>,
     ) -> ControllerResult<AlterPartitionResponse> {
         controller.alter_partition(at.api_version, self)
     }

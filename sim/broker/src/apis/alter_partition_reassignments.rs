@@ -4,7 +4,7 @@ use trial_metadata::{ControllerResult, QuorumController};
 use trial_wire::ErrorCode;
 use trial_wire::messages::{AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse};
 
-use super::controller_request::{ControllerRequest, Surroundings};
+use super::controller_request::{ControllerContext, ControllerRequest};
 
 impl ControllerRequest for AlterPartitionReassignmentsRequest {
     type Response = AlterPartitionReassignmentsResponse;
@@ -12,7 +12,7 @@ impl ControllerRequest for AlterPartitionReassignmentsRequest {
     fn decide(
         &self,
         controller: &mut QuorumController,
-        _: &mut Surroundings<'_>,
+        _: &mut ControllerContext<'_>,
     ) -> ControllerResult<AlterPartitionReassignmentsResponse> {
         controller.alter_partition_reassignments(self)
     }

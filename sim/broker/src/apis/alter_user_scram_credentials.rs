@@ -7,7 +7,7 @@ use trial_wire::messages::alter_user_scram_credentials_response::AlterUserScramC
 use trial_wire::messages::{AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse};
 use trial_wire::{ErrorCode, StrBytes};
 
-use super::controller_request::{ControllerRequest, Surroundings};
+use super::controller_request::{ControllerContext, ControllerRequest};
 
 impl ControllerRequest for AlterUserScramCredentialsRequest {
     type Response = AlterUserScramCredentialsResponse;
@@ -15,7 +15,7 @@ impl ControllerRequest for AlterUserScramCredentialsRequest {
     fn decide(
         &self,
         controller: &mut QuorumController,
-        _: &mut Surroundings<'_>,
+        _: &mut ControllerContext<'_>,
     ) -> ControllerResult<AlterUserScramCredentialsResponse> {
         controller.alter_user_scram_credentials(self)
     }

@@ -11,7 +11,7 @@ use super::Caller;
 use crate::{Broker, Token};
 
 pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, request: &ApiVersionsRequest) {
-    let own = lookup(ApiKey::ApiVersions).expect("it is being served");
+    let own = lookup(ApiKey::ApiVersions).expect("ApiVersions is in the API table");
     let version = caller.token.api_version;
     if !own.supports(version) {
         // Every client can parse version 0, and the response lists the versions it can retry with.

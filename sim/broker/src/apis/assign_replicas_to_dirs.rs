@@ -5,7 +5,7 @@ use trial_metadata::{ControllerResult, QuorumController};
 use trial_wire::ErrorCode;
 use trial_wire::messages::{AssignReplicasToDirsRequest, AssignReplicasToDirsResponse};
 
-use super::controller_request::{ControllerRequest, Surroundings};
+use super::controller_request::{ControllerContext, ControllerRequest};
 
 impl ControllerRequest for AssignReplicasToDirsRequest {
     type Response = AssignReplicasToDirsResponse;
@@ -13,7 +13,7 @@ impl ControllerRequest for AssignReplicasToDirsRequest {
     fn decide(
         &self,
         controller: &mut QuorumController,
-        _: &mut Surroundings<'_>,
+        _: &mut ControllerContext<'_>,
     ) -> ControllerResult<AssignReplicasToDirsResponse> {
         controller.assign_replicas_to_dirs(self)
     }

@@ -4,7 +4,7 @@ use trial_metadata::{ControllerResult, QuorumController};
 use trial_wire::ErrorCode;
 use trial_wire::messages::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 
-use super::controller_request::{ControllerRequest, Surroundings};
+use super::controller_request::{ControllerContext, ControllerRequest};
 
 impl ControllerRequest for BrokerHeartbeatRequest {
     type Response = BrokerHeartbeatResponse;
@@ -12,7 +12,7 @@ impl ControllerRequest for BrokerHeartbeatRequest {
     fn decide(
         &self,
         controller: &mut QuorumController,
-        at: &mut Surroundings<'_>,
+        at: &mut ControllerContext<'_>,
     ) -> ControllerResult<BrokerHeartbeatResponse> {
         controller.broker_heartbeat(at.now.mono, self)
     }

@@ -4,7 +4,7 @@ use trial_metadata::{ControllerResult, QuorumController};
 use trial_wire::ErrorCode;
 use trial_wire::messages::{BrokerRegistrationRequest, BrokerRegistrationResponse};
 
-use super::controller_request::{ControllerRequest, Surroundings};
+use super::controller_request::{ControllerContext, ControllerRequest};
 
 impl ControllerRequest for BrokerRegistrationRequest {
     type Response = BrokerRegistrationResponse;
@@ -12,7 +12,7 @@ impl ControllerRequest for BrokerRegistrationRequest {
     fn decide(
         &self,
         controller: &mut QuorumController,
-        at: &mut Surroundings<'_>,
+        at: &mut ControllerContext<'_>,
     ) -> ControllerResult<BrokerRegistrationResponse> {
         controller.register_broker(at.now.mono, self, at.next_offset)
     }

@@ -9,7 +9,7 @@ use trial_wire::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeat
 use trial_wire::{ErrorCode, StrBytes};
 
 use super::Caller;
-use super::coordinated::{self, Keyed};
+use super::coordinated::{self, CoordinatorRequest};
 use crate::Broker;
 
 pub(super) fn serve(
@@ -26,7 +26,7 @@ pub(super) fn serve(
     coordinated::serve(broker, now, io, (caller, client_id), request);
 }
 
-impl Keyed for ConsumerGroupHeartbeatRequest {
+impl CoordinatorRequest for ConsumerGroupHeartbeatRequest {
     type Response = ConsumerGroupHeartbeatResponse;
     const KIND: CoordinatorKind = CoordinatorKind::Group;
 

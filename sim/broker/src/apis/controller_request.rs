@@ -13,7 +13,7 @@ use crate::mutations::MutationQuota;
 pub(super) const QUOTA_EXCEEDED: &str = "The throttling quota has been exceeded.";
 
 /// Inputs to a controller decision, other than the metadata.
-pub(crate) struct Surroundings<'a> {
+pub(crate) struct ControllerContext<'a> {
     pub now: Now,
     pub api_version: i16,
     /// The offset that the decision's first record will get.
@@ -30,7 +30,7 @@ pub(crate) trait ControllerRequest: Into<RequestKind> {
     fn decide(
         &self,
         controller: &mut QuorumController,
-        at: &mut Surroundings<'_>,
+        at: &mut ControllerContext<'_>,
     ) -> ControllerResult<Self::Response>;
 
     /// Builds a response that fails the whole request with `error`.

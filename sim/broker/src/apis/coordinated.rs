@@ -10,10 +10,10 @@ use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
 
 use super::Caller;
 use crate::Broker;
-use crate::coordinator::{Gathering, Merge};
+use crate::coordinator::{Merge, PartialResponse};
 
 /// A request about one group or transactional id.
-pub(super) trait Keyed: Into<RequestKind> {
+pub(super) trait CoordinatorRequest: Into<RequestKind> {
     type Response: Into<ResponseKind>;
     /// The kind of coordinator that serves the request.
     const KIND: CoordinatorKind;
@@ -26,7 +26,7 @@ pub(super) trait Keyed: Into<RequestKind> {
 }
 
 /// Serves a request for one group or transactional id, if this broker is its coordinator.
-pub(super) fn serve<R: Keyed>(
+pub(super) fn serve<R: CoordinatorRequest>(
     broker: &mut Broker,
     now: Now,
     io: &mut Io<'_>,
@@ -68,19 +68,19 @@ pub(super) fn serve_parts(
     merge: Merge,
 ) {
     let token = caller.token;
-    let mut gathering = Gathering::new(token, merge);
+    let mut partial = PartialResponse::new(token, merge);
     let mut calls = Vec::new();
     for part in parts {
         match part {
-            Part::Done(answer) => gathering.done(answer),
+            Part::Done(answer) => partial.done(answer),
             Part::Ask(partition, body, refuse) => match broker.coordinators.check(kind, partition) {
-                Err(error) => gathering.done(refuse(&body, token.api_version, error)),
-                Ok(()) => calls.push((partition, CallId(broker.next_id()), gathering.pending(), body)),
+                Err(error) => partial.done(refuse(&body, token.api_version, error)),
+                Ok(()) => calls.push((partition, CallId(broker.next_id()), partial.pending(), body)),
             },
         }
     }
     let id = broker.next_id();
-    broker.gather(io, id, gathering);
+    broker.gather(io, id, partial);
     for (partition, call, at, body) in calls {
         broker.coordinators.calls.part(call, id, at);
         let call = (call, token.api_version, client_id);
@@ -126,7 +126,7 @@ macro_rules! answers {
     ($parts:expr, $kind:ident) => {
         $parts.into_iter().map(|part| match part {
             trial_wire::ResponseKind::$kind(response) => response,
-            other => unreachable!("a coordinator answers what it was asked, not with {other:?}"),
+            other => unreachable!("unexpected response type: {other:?}"),
         })
     };
 }

@@ -5,7 +5,7 @@ use trial_wire::ErrorCode;
 use trial_wire::messages::create_acls_response::AclCreationResult;
 use trial_wire::messages::{CreateAclsRequest, CreateAclsResponse};
 
-use super::controller_request::{ControllerRequest, Surroundings};
+use super::controller_request::{ControllerContext, ControllerRequest};
 
 impl ControllerRequest for CreateAclsRequest {
     type Response = CreateAclsResponse;
@@ -13,7 +13,7 @@ impl ControllerRequest for CreateAclsRequest {
     fn decide(
         &self,
         controller: &mut QuorumController,
-        at: &mut Surroundings<'_>,
+        at: &mut ControllerContext<'_>,
     ) -> ControllerResult<CreateAclsResponse> {
         controller.create_acls(self, at.rng)
     }

@@ -6,7 +6,7 @@ use trial_wire::messages::create_partitions_response::CreatePartitionsTopicResul
 use trial_wire::messages::{CreatePartitionsRequest, CreatePartitionsResponse};
 use trial_wire::{ErrorCode, StrBytes};
 
-use super::controller_request::{ControllerRequest, QUOTA_EXCEEDED, Surroundings};
+use super::controller_request::{ControllerContext, ControllerRequest, QUOTA_EXCEEDED};
 use crate::mutations::MutationQuota;
 
 impl ControllerRequest for CreatePartitionsRequest {
@@ -15,7 +15,7 @@ impl ControllerRequest for CreatePartitionsRequest {
     fn decide(
         &self,
         controller: &mut QuorumController,
-        at: &mut Surroundings<'_>,
+        at: &mut ControllerContext<'_>,
     ) -> ControllerResult<CreatePartitionsResponse> {
         controller.create_partitions(self, at.rng)
     }

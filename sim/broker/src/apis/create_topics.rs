@@ -6,7 +6,7 @@ use trial_wire::messages::create_topics_response::CreatableTopicResult;
 use trial_wire::messages::{CreateTopicsRequest, CreateTopicsResponse};
 use trial_wire::{ErrorCode, StrBytes};
 
-use super::controller_request::{ControllerRequest, QUOTA_EXCEEDED, Surroundings};
+use super::controller_request::{ControllerContext, ControllerRequest, QUOTA_EXCEEDED};
 use crate::mutations::MutationQuota;
 
 impl ControllerRequest for CreateTopicsRequest {
@@ -15,7 +15,7 @@ impl ControllerRequest for CreateTopicsRequest {
     fn decide(
         &self,
         controller: &mut QuorumController,
-        at: &mut Surroundings<'_>,
+        at: &mut ControllerContext<'_>,
     ) -> ControllerResult<CreateTopicsResponse> {
         controller.create_topics(self, at.rng)
     }

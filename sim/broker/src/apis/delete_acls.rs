@@ -5,7 +5,7 @@ use trial_wire::ErrorCode;
 use trial_wire::messages::delete_acls_response::DeleteAclsFilterResult;
 use trial_wire::messages::{DeleteAclsRequest, DeleteAclsResponse};
 
-use super::controller_request::{ControllerRequest, Surroundings};
+use super::controller_request::{ControllerContext, ControllerRequest};
 
 impl ControllerRequest for DeleteAclsRequest {
     type Response = DeleteAclsResponse;
@@ -13,7 +13,7 @@ impl ControllerRequest for DeleteAclsRequest {
     fn decide(
         &self,
         controller: &mut QuorumController,
-        _: &mut Surroundings<'_>,
+        _: &mut ControllerContext<'_>,
     ) -> ControllerResult<DeleteAclsResponse> {
         controller.delete_acls(self)
     }

@@ -33,7 +33,7 @@ pub(super) fn serve(
 }
 
 pub(super) fn refuse(request: &RequestKind, _: i16, error: ErrorCode) -> ResponseKind {
-    let RequestKind::DeleteGroups(request) = request else { unreachable!("it is what was asked") };
+    let RequestKind::DeleteGroups(request) = request else { unreachable!("wrong request type") };
     let results = request.groups_names.iter().map(|group| {
         DeletableGroupResult::default().with_group_id(group.clone()).with_error_code(error.code())
     });

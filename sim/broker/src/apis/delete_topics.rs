@@ -5,7 +5,7 @@ use trial_wire::messages::delete_topics_response::DeletableTopicResult;
 use trial_wire::messages::{DeleteTopicsRequest, DeleteTopicsResponse};
 use trial_wire::{ErrorCode, StrBytes, Uuid};
 
-use super::controller_request::{ControllerRequest, QUOTA_EXCEEDED, Surroundings};
+use super::controller_request::{ControllerContext, ControllerRequest, QUOTA_EXCEEDED};
 use crate::mutations::MutationQuota;
 
 impl ControllerRequest for DeleteTopicsRequest {
@@ -14,7 +14,7 @@ impl ControllerRequest for DeleteTopicsRequest {
     fn decide(
         &self,
         controller: &mut QuorumController,
-        _: &mut Surroundings<'_>,
+        _: &mut ControllerContext<'_>,
     ) -> ControllerResult<DeleteTopicsResponse> {
         controller.delete_topics(self)
     }

@@ -16,7 +16,7 @@ const MATCH_DEFAULT: i8 = 1;
 const MATCH_SPECIFIED: i8 = 2;
 
 /// A filter on one entity component; `None` matches any name.
-type Wanted = Option<QuotaName>;
+type NameFilter = Option<QuotaName>;
 
 pub(super) fn serve(
     broker: &mut Broker,
@@ -45,7 +45,7 @@ pub(super) fn serve(
 }
 
 /// Validates the request's filters and indexes them by entity type.
-fn filter(request: &DescribeClientQuotasRequest) -> Result<BTreeMap<&str, Wanted>, (ErrorCode, String)> {
+fn filter(request: &DescribeClientQuotasRequest) -> Result<BTreeMap<&str, NameFilter>, (ErrorCode, String)> {
     let invalid = |what: String| Err((ErrorCode::InvalidRequest, what));
     let mut wanted = BTreeMap::new();
     for component in &request.components {
@@ -76,7 +76,7 @@ fn filter(request: &DescribeClientQuotasRequest) -> Result<BTreeMap<&str, Wanted
     Ok(wanted)
 }
 
-fn matches(entity: &QuotaEntity, wanted: &BTreeMap<&str, Wanted>, strict: bool) -> bool {
+fn matches(entity: &QuotaEntity, wanted: &BTreeMap<&str, NameFilter>, strict: bool) -> bool {
     if strict && entity.parts().count() != wanted.len() {
         return false;
     }

@@ -29,7 +29,7 @@ pub(super) fn serve(
 }
 
 pub(super) fn refuse(request: &RequestKind, _: i16, error: ErrorCode) -> ResponseKind {
-    let RequestKind::DescribeGroups(request) = request else { unreachable!("it is what was asked") };
+    let RequestKind::DescribeGroups(request) = request else { unreachable!("wrong request type") };
     let groups = request
         .groups
         .iter()

@@ -14,7 +14,7 @@ use trial_wire::{ErrorCode, ResponseKind, TopicName};
 use super::Caller;
 use super::metadata::{is_offline, topic_name_is_valid};
 use crate::Broker;
-use crate::published::Published;
+use crate::published::PublishedMetadata;
 use crate::security::Access;
 
 pub(super) fn serve(
@@ -33,7 +33,7 @@ pub(super) fn serve(
 /// Returns up to `limit` partitions and the next cursor. A request for all topics covers only those that
 /// `access` may describe.
 fn describe(
-    published: &Published,
+    published: &PublishedMetadata,
     request: &DescribeTopicPartitionsRequest,
     limit: usize,
     access: Option<&Access>,
@@ -99,7 +99,7 @@ fn failed(name: &TopicName, error: ErrorCode) -> DescribeTopicPartitionsResponse
 }
 
 fn of_topic(
-    published: &Published,
+    published: &PublishedMetadata,
     topic: &TopicImage,
     partitions: &[(&i32, &PartitionRegistration)],
 ) -> DescribeTopicPartitionsResponseTopic {
@@ -112,7 +112,7 @@ fn of_topic(
 }
 
 fn of_partition(
-    published: &Published,
+    published: &PublishedMetadata,
     index: i32,
     state: &PartitionRegistration,
 ) -> DescribeTopicPartitionsResponsePartition {

@@ -27,7 +27,7 @@ pub(super) fn serve(
 }
 
 pub(super) fn refuse(request: &RequestKind, _: i16, error: ErrorCode) -> ResponseKind {
-    let RequestKind::DescribeTransactions(request) = request else { unreachable!("it is what was asked") };
+    let RequestKind::DescribeTransactions(request) = request else { unreachable!("wrong request type") };
     let states = request.transactional_ids.iter().map(|id| {
         TransactionState::default().with_transactional_id(id.clone()).with_error_code(error.code())
     });

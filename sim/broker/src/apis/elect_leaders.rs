@@ -6,7 +6,7 @@ use trial_wire::messages::elect_leaders_request::TopicPartitions;
 use trial_wire::messages::elect_leaders_response::{PartitionResult, ReplicaElectionResult};
 use trial_wire::messages::{ElectLeadersRequest, ElectLeadersResponse};
 
-use super::controller_request::{ControllerRequest, Surroundings};
+use super::controller_request::{ControllerContext, ControllerRequest};
 
 impl ControllerRequest for ElectLeadersRequest {
     type Response = ElectLeadersResponse;
@@ -14,7 +14,7 @@ impl ControllerRequest for ElectLeadersRequest {
     fn decide(
         &self,
         controller: &mut QuorumController,
-        _: &mut Surroundings<'_>,
+        _: &mut ControllerContext<'_>,
     ) -> ControllerResult<ElectLeadersResponse> {
         controller.elect_leaders(self)
     }

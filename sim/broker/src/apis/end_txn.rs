@@ -4,9 +4,9 @@ use trial_node::view::CoordinatorKind;
 use trial_wire::ErrorCode;
 use trial_wire::messages::{EndTxnRequest, EndTxnResponse};
 
-use super::coordinated::Keyed;
+use super::coordinated::CoordinatorRequest;
 
-impl Keyed for EndTxnRequest {
+impl CoordinatorRequest for EndTxnRequest {
     type Response = EndTxnResponse;
     const KIND: CoordinatorKind = CoordinatorKind::Transaction;
 

@@ -4,9 +4,9 @@ use trial_node::view::CoordinatorKind;
 use trial_wire::ErrorCode;
 use trial_wire::messages::{HeartbeatRequest, HeartbeatResponse};
 
-use super::coordinated::Keyed;
+use super::coordinated::CoordinatorRequest;
 
-impl Keyed for HeartbeatRequest {
+impl CoordinatorRequest for HeartbeatRequest {
     type Response = HeartbeatResponse;
     const KIND: CoordinatorKind = CoordinatorKind::Group;
 

@@ -6,7 +6,7 @@ use trial_wire::messages::incremental_alter_configs_request::AlterConfigsResourc
 use trial_wire::messages::incremental_alter_configs_response::AlterConfigsResourceResponse;
 use trial_wire::messages::{IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse};
 
-use super::controller_request::{ControllerRequest, Surroundings};
+use super::controller_request::{ControllerContext, ControllerRequest};
 
 impl ControllerRequest for IncrementalAlterConfigsRequest {
     type Response = IncrementalAlterConfigsResponse;
@@ -14,7 +14,7 @@ impl ControllerRequest for IncrementalAlterConfigsRequest {
     fn decide(
         &self,
         controller: &mut QuorumController,
-        _: &mut Surroundings<'_>,
+        _: &mut ControllerContext<'_>,
     ) -> ControllerResult<IncrementalAlterConfigsResponse> {
         controller.incremental_alter_configs(self)
     }

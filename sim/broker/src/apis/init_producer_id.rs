@@ -6,7 +6,7 @@ use trial_wire::messages::{InitProducerIdRequest, InitProducerIdResponse};
 use trial_wire::{ErrorCode, StrBytes};
 
 use super::Caller;
-use super::coordinated::{self, Keyed};
+use super::coordinated::{self, CoordinatorRequest};
 use crate::Broker;
 
 pub(super) fn serve(
@@ -26,7 +26,7 @@ pub(super) fn serve(
     }
 }
 
-impl Keyed for InitProducerIdRequest {
+impl CoordinatorRequest for InitProducerIdRequest {
     type Response = InitProducerIdResponse;
     const KIND: CoordinatorKind = CoordinatorKind::Transaction;
 

@@ -4,9 +4,9 @@ use trial_node::view::CoordinatorKind;
 use trial_wire::ErrorCode;
 use trial_wire::messages::{JoinGroupRequest, JoinGroupResponse};
 
-use super::coordinated::Keyed;
+use super::coordinated::CoordinatorRequest;
 
-impl Keyed for JoinGroupRequest {
+impl CoordinatorRequest for JoinGroupRequest {
     type Response = JoinGroupResponse;
     const KIND: CoordinatorKind = CoordinatorKind::Group;
 

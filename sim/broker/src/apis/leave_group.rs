@@ -4,9 +4,9 @@ use trial_node::view::CoordinatorKind;
 use trial_wire::ErrorCode;
 use trial_wire::messages::{LeaveGroupRequest, LeaveGroupResponse};
 
-use super::coordinated::Keyed;
+use super::coordinated::CoordinatorRequest;
 
-impl Keyed for LeaveGroupRequest {
+impl CoordinatorRequest for LeaveGroupRequest {
     type Response = LeaveGroupResponse;
     const KIND: CoordinatorKind = CoordinatorKind::Group;
 

@@ -4,7 +4,7 @@ use trial_metadata::{ControllerResult, QuorumController};
 use trial_wire::ErrorCode;
 use trial_wire::messages::{ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse};
 
-use super::controller_request::{ControllerRequest, Surroundings};
+use super::controller_request::{ControllerContext, ControllerRequest};
 
 impl ControllerRequest for ListPartitionReassignmentsRequest {
     type Response = ListPartitionReassignmentsResponse;
@@ -12,7 +12,7 @@ impl ControllerRequest for ListPartitionReassignmentsRequest {
     fn decide(
         &self,
         controller: &mut QuorumController,
-        _: &mut Surroundings<'_>,
+        _: &mut ControllerContext<'_>,
     ) -> ControllerResult<ListPartitionReassignmentsResponse> {
         controller.list_partition_reassignments(self)
     }

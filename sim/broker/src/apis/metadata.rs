@@ -12,7 +12,7 @@ use trial_wire::{ErrorCode, ResponseKind, TopicName, Uuid};
 
 use super::Caller;
 use crate::Broker;
-use crate::published::Published;
+use crate::published::PublishedMetadata;
 
 pub(super) fn serve(
     broker: &mut Broker,
@@ -57,7 +57,7 @@ pub(super) fn serve(
 /// Returns the response entries for existing topics and unknown ids, and the names of missing topics.
 /// Duplicates are dropped.
 fn topics(
-    published: &Published,
+    published: &PublishedMetadata,
     version: i16,
     request: &MetadataRequest,
 ) -> (Vec<MetadataResponseTopic>, Vec<TopicName>) {
@@ -101,7 +101,7 @@ fn unknown_id(topic_id: Uuid) -> MetadataResponseTopic {
         .with_error_code(ErrorCode::UnknownTopicId.code())
 }
 
-fn of_topic(published: &Published, version: i16, topic: &TopicImage) -> MetadataResponseTopic {
+fn of_topic(published: &PublishedMetadata, version: i16, topic: &TopicImage) -> MetadataResponseTopic {
     let partitions = topic.partitions.iter();
     MetadataResponseTopic::default()
         .with_name(Some(topic.name.clone()))
@@ -113,7 +113,7 @@ fn of_topic(published: &Published, version: i16, topic: &TopicImage) -> Metadata
 }
 
 fn of_partition(
-    published: &Published,
+    published: &PublishedMetadata,
     version: i16,
     index: i32,
     state: &PartitionRegistration,
@@ -149,7 +149,7 @@ fn of_partition(
 }
 
 /// Returns true if the replica's broker is fenced or its log directory is offline (KIP-858).
-pub(super) fn is_offline(published: &Published, state: &PartitionRegistration, node: NodeId) -> bool {
+pub(super) fn is_offline(published: &PublishedMetadata, state: &PartitionRegistration, node: NodeId) -> bool {
     published
         .image
         .broker(node)

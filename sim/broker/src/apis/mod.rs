@@ -69,8 +69,8 @@ use crate::connections::{CONTROLLER_PORT, Call};
 use crate::security::trusts;
 use crate::{Broker, Token};
 
-pub(crate) use controller_request::{ControllerRequest, Surroundings};
-pub(crate) use not_controller::says_not_controller;
+pub(crate) use controller_request::{ControllerContext, ControllerRequest};
+pub(crate) use not_controller::is_not_controller;
 
 /// The origin of a request.
 #[derive(Clone, Copy, Debug)]
@@ -105,9 +105,9 @@ pub(crate) fn serve(broker: &mut Broker, now: Now, io: &mut Io<'_>, call: Call) 
         return;
     }
     match gate::check(broker, token, &mut body) {
-        gate::Ruling::Serve => {}
-        gate::Ruling::Refuse(refusal) => return broker.connections.respond_boxed(io, token, refusal),
-        gate::Ruling::Close => return broker.connections.close(io, token.conn),
+        gate::Authorization::Serve => {}
+        gate::Authorization::Refuse(refusal) => return broker.connections.respond_boxed(io, token, refusal),
+        gate::Authorization::Close => return broker.connections.close(io, token.conn),
     }
     broker.note_client(token, port, &client_id, &mut body);
     match *body {

@@ -8,7 +8,7 @@ use trial_wire::{ErrorCode, ResponseKind};
 /// Kafka sets this error on the envelope of a forwarded request, and the broker tries the next controller
 /// (KIP-590). Per-partition errors in AlterPartition are left to the leader: they mean the controller's state
 /// is older than its own.
-pub(crate) fn says_not_controller(response: &ResponseKind) -> bool {
+pub(crate) fn is_not_controller(response: &ResponseKind) -> bool {
     let not_controller = ErrorCode::NotController.code();
     let is = |code: i16| code == not_controller;
     match response {

@@ -84,7 +84,7 @@ fn errors(topics: &[OffsetCommitRequestTopic], error: ErrorCode) -> ResponseKind
 }
 
 pub(super) fn refuse(request: &RequestKind, _: i16, error: ErrorCode) -> ResponseKind {
-    let RequestKind::OffsetCommit(request) = request else { unreachable!("it is what was asked") };
+    let RequestKind::OffsetCommit(request) = request else { unreachable!("wrong request type") };
     errors(&request.topics, error)
 }
 

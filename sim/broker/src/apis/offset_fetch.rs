@@ -105,7 +105,7 @@ fn unknown_topic(topic: &OffsetFetchRequestTopics) -> OffsetFetchResponseTopics 
 /// commit has no id and is omitted.
 fn merge_by_topic_id(parts: Vec<ResponseKind>) -> ResponseKind {
     let mut parts = answers!(parts, OffsetFetch);
-    let names = parts.next().and_then(|mut names| names.groups.pop()).expect("it is the first part");
+    let names = parts.next().and_then(|mut names| names.groups.pop()).expect("the topic ids come first");
     let id_of = |name: &TopicName| {
         let at = names.topics.binary_search_by(|topic| topic.name.cmp(name)).ok()?;
         Some(names.topics[at].topic_id)
@@ -126,7 +126,7 @@ fn merge_by_topic_id(parts: Vec<ResponseKind>) -> ResponseKind {
 }
 
 pub(super) fn refuse(request: &RequestKind, version: i16, error: ErrorCode) -> ResponseKind {
-    let RequestKind::OffsetFetch(request) = request else { unreachable!("it is what was asked") };
+    let RequestKind::OffsetFetch(request) = request else { unreachable!("wrong request type") };
     let response = OffsetFetchResponse::default();
     let response = if version >= BATCHED_VERSION {
         let groups = request.groups.iter().map(|group| {

@@ -4,9 +4,9 @@ use trial_node::view::CoordinatorKind;
 use trial_wire::ErrorCode;
 use trial_wire::messages::{SyncGroupRequest, SyncGroupResponse};
 
-use super::coordinated::Keyed;
+use super::coordinated::CoordinatorRequest;
 
-impl Keyed for SyncGroupRequest {
+impl CoordinatorRequest for SyncGroupRequest {
     type Response = SyncGroupResponse;
     const KIND: CoordinatorKind = CoordinatorKind::Group;
 

@@ -14,7 +14,7 @@ use super::Caller;
 use super::coordinated::answers;
 use super::known_partitions::take_unknown;
 use crate::Broker;
-use crate::coordinator::{Gathering, Unverified};
+use crate::coordinator::{PartialResponse, UnverifiedCommit};
 use crate::replica::{TransactionSupport, Waiter};
 
 /// The first version whose clients can handle COORDINATOR_LOAD_IN_PROGRESS (KAFKA-7296).
@@ -29,7 +29,7 @@ pub(super) fn serve(
 ) {
     let token = caller.token;
     let merge = if token.api_version < LOADING_VERSION { merge_for_old_clients } else { merge };
-    let mut gathering = Gathering::new(token, merge);
+    let mut partial = PartialResponse::new(token, merge);
     let mut unknown = Vec::new();
     request.topics.retain_mut(|topic| {
         let gone = take_unknown(broker, &topic.name, &mut topic.partitions, |p| p.partition_index);
@@ -39,11 +39,11 @@ pub(super) fn serve(
         !topic.partitions.is_empty()
     });
     if !unknown.is_empty() {
-        gathering.done(errors(&unknown, ErrorCode::UnknownTopicOrPartition));
+        partial.done(errors(&unknown, ErrorCode::UnknownTopicOrPartition));
     }
     let id = broker.next_id();
     if request.topics.is_empty() && !unknown.is_empty() {
-        return broker.gather(io, id, gathering);
+        return broker.gather(io, id, partial);
     }
     let kind = CoordinatorKind::Group;
     let partition = broker.coordinator_partition(kind, &request.group_id);
@@ -52,15 +52,15 @@ pub(super) fn serve(
         false => broker.coordinators.check(kind, partition),
     };
     let log = match fit {
-        Ok(()) => broker.coordinators.groups.log(partition).expect("it was found fit"),
+        Ok(()) => broker.coordinators.groups.log(partition).expect("the coordinator is loaded"),
         Err(error) => {
-            gathering.done(errors(&request.topics, error));
-            return broker.gather(io, id, gathering);
+            partial.done(errors(&request.topics, error));
+            return broker.gather(io, id, partial);
         }
     };
     let call = CallId(broker.next_id());
-    broker.coordinators.calls.part(call, id, gathering.pending());
-    broker.gather(io, id, gathering);
+    broker.coordinators.calls.part(call, id, partial.pending());
+    broker.gather(io, id, partial);
 
     let transactional_id = request.transactional_id.0.clone();
     let producer = (ProducerId(*request.producer_id), ProducerEpoch(request.producer_epoch));
@@ -72,7 +72,7 @@ pub(super) fn serve(
     let waiter = Waiter(broker.next_id());
     broker.coordinators.unverified.insert(
         waiter,
-        Unverified {
+        UnverifiedCommit {
             partition,
             call,
             version: token.api_version,
@@ -102,7 +102,7 @@ pub(super) fn errors(topics: &[TxnOffsetCommitRequestTopic], error: ErrorCode) -
 
 /// Builds the response for a failed verification, using errors that clients expect from a group coordinator.
 fn refuse(request: &RequestKind, error: ErrorCode) -> ResponseKind {
-    let RequestKind::TxnOffsetCommit(request) = request else { unreachable!("it is what was asked") };
+    let RequestKind::TxnOffsetCommit(request) = request else { unreachable!("wrong request type") };
     let error = match error {
         // Only the transaction coordinator was unreachable, so the client can retry without a new lookup.
         ErrorCode::NetworkException => ErrorCode::CoordinatorLoadInProgress,

@@ -4,7 +4,7 @@ use trial_metadata::{ControllerResult, QuorumController};
 use trial_wire::ErrorCode;
 use trial_wire::messages::{UnregisterBrokerRequest, UnregisterBrokerResponse};
 
-use super::controller_request::{ControllerRequest, Surroundings};
+use super::controller_request::{ControllerContext, ControllerRequest};
 
 impl ControllerRequest for UnregisterBrokerRequest {
     type Response = UnregisterBrokerResponse;
@@ -12,7 +12,7 @@ impl ControllerRequest for UnregisterBrokerRequest {
     fn decide(
         &self,
         controller: &mut QuorumController,
-        _: &mut Surroundings<'_>,
+        _: &mut ControllerContext<'_>,
     ) -> ControllerResult<UnregisterBrokerResponse> {
         controller.unregister_broker(self)
     }

@@ -4,7 +4,7 @@ use trial_metadata::{ControllerResult, QuorumController};
 use trial_wire::ErrorCode;
 use trial_wire::messages::{UpdateFeaturesRequest, UpdateFeaturesResponse};
 
-use super::controller_request::{ControllerRequest, Surroundings};
+use super::controller_request::{ControllerContext, ControllerRequest};
 
 impl ControllerRequest for UpdateFeaturesRequest {
     type Response = UpdateFeaturesResponse;
@@ -12,7 +12,7 @@ impl ControllerRequest for UpdateFeaturesRequest {
     fn decide(
         &self,
         controller: &mut QuorumController,
-        at: &mut Surroundings<'_>,
+        at: &mut ControllerContext<'_>,
     ) -> ControllerResult<UpdateFeaturesResponse> {
         controller.update_features(self, at.api_version)
     }

@@ -11,7 +11,7 @@ use trial_wire::{ErrorCode, TopicName};
 
 use super::Caller;
 use crate::Broker;
-use crate::coordinator::Place;
+use crate::coordinator::MarkerIndex;
 use crate::replica::{TransactionMarker, Waiter};
 
 pub(super) fn serve(
@@ -38,8 +38,11 @@ pub(super) fn serve(
                 let appended = append(broker, now, io, &topic.name, index, written);
                 let error = match appended {
                     Ok(waiter) => {
-                        let place =
-                            Place { marker: results.len(), topic: topics.len(), partition: partitions.len() };
+                        let place = MarkerIndex {
+                            marker: results.len(),
+                            topic: topics.len(),
+                            partition: partitions.len(),
+                        };
                         waits.push((waiter, place));
                         0
                     }
@@ -80,9 +83,9 @@ fn append(
     let tp = TopicIdPartition { topic_id: *topic_id.ok_or(ErrorCode::UnknownTopicOrPartition)?, partition };
     let timeout = broker.effective.request_timeout;
     let of_group = topic.as_str() == trial_coordinator::CONSUMER_OFFSETS;
-    broker.coordinate(now, io, |coordinators, around| {
+    broker.coordinate(now, io, |coordinators, context| {
         let end = if of_group {
-            let appended = coordinators.groups.append_marker(around, partition, marker);
+            let appended = coordinators.groups.append_marker(context, partition, marker);
             appended.map_err(|error| match error {
                 // The transaction coordinator retries on this error.
                 ErrorCode::NotCoordinator | ErrorCode::CoordinatorLoadInProgress => {
@@ -91,8 +94,8 @@ fn append(
                 error => error,
             })?
         } else {
-            around.replicate(|replicas, ctx| replicas.append_marker(ctx, tp, marker))?.last_offset + 1
+            context.replicate(|replicas, ctx| replicas.append_marker(ctx, tp, marker))?.last_offset + 1
         };
-        Ok(around.await_committed(tp, end, timeout))
+        Ok(context.await_committed(tp, end, timeout))
     })
 }

@@ -12,15 +12,15 @@ pub(crate) type Merge = fn(Vec<ResponseKind>) -> ResponseKind;
 
 /// Collects the responses to the parts of a split request.
 #[derive(Clone, Debug)]
-pub(crate) struct Gathering {
+pub(crate) struct PartialResponse {
     token: Token,
     merge: Merge,
     parts: Vec<Option<ResponseKind>>,
 }
 
-impl Gathering {
-    pub fn new(token: Token, merge: Merge) -> Gathering {
-        Gathering { token, merge, parts: Vec::new() }
+impl PartialResponse {
+    pub fn new(token: Token, merge: Merge) -> PartialResponse {
+        PartialResponse { token, merge, parts: Vec::new() }
     }
 
     /// Adds a completed part.
@@ -46,14 +46,14 @@ impl Gathering {
 #[derive(Clone, Copy, Debug)]
 enum Destination {
     Client(Token),
-    Part { gathering: u64, at: usize },
+    Part { partial: u64, at: usize },
 }
 
 /// Coordinator calls awaiting a response.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Calls {
     waiting: BTreeMap<CallId, Destination>,
-    gatherings: BTreeMap<u64, Gathering>,
+    partials: BTreeMap<u64, PartialResponse>,
 }
 
 impl Calls {
@@ -63,16 +63,16 @@ impl Calls {
     }
 
     /// Registers `call` as serving part `at` of a split request.
-    pub fn part(&mut self, call: CallId, gathering: u64, at: usize) {
-        self.waiting.insert(call, Destination::Part { gathering, at });
+    pub fn part(&mut self, call: CallId, partial: u64, at: usize) {
+        self.waiting.insert(call, Destination::Part { partial, at });
     }
 
     /// Stores a partial response, or returns the merged response if it is already complete.
-    pub fn gather(&mut self, id: u64, gathering: Gathering) -> Option<(Token, ResponseKind)> {
-        if gathering.is_complete() {
-            return Some(gathering.finish());
+    pub fn gather(&mut self, id: u64, partial: PartialResponse) -> Option<(Token, ResponseKind)> {
+        if partial.is_complete() {
+            return Some(partial.finish());
         }
-        self.gatherings.insert(id, gathering);
+        self.partials.insert(id, partial);
         None
     }
 
@@ -80,13 +80,13 @@ impl Calls {
     pub fn answered(&mut self, call: CallId, body: ResponseKind) -> Option<(Token, ResponseKind)> {
         match self.waiting.remove(&call).expect("a call is answered once") {
             Destination::Client(token) => Some((token, body)),
-            Destination::Part { gathering: id, at } => {
-                let gathering = self.gatherings.get_mut(&id).expect("it waits for its parts");
-                gathering.parts[at] = Some(body);
-                if !gathering.is_complete() {
+            Destination::Part { partial: id, at } => {
+                let partial = self.partials.get_mut(&id).expect("the response is still pending");
+                partial.parts[at] = Some(body);
+                if !partial.is_complete() {
                     return None;
                 }
-                self.gatherings.remove(&id).map(Gathering::finish)
+                self.partials.remove(&id).map(PartialResponse::finish)
             }
         }
     }

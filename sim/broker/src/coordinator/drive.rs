@@ -14,8 +14,8 @@ use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName};
 
 use super::runtime::Output;
 use super::topics::{configured_partitions, topic_of};
-use super::verifier::{Question, Verdict};
-use super::{Around, Calls, Gathering, Markers, Runtime, Settings, Verifier};
+use super::verifier::{Verification, VerificationResult};
+use super::{Calls, Markers, PartialResponse, Runtime, RuntimeContext, Settings, Verifier};
 use crate::channel::{ChannelId, Completion, Purpose};
 use crate::replica::Waiter;
 use crate::security::Access;
@@ -33,14 +33,14 @@ pub(crate) struct Coordinators {
     pub markers: Markers,
     pub verifier: Verifier,
     /// Transactional offset commits waiting for their partition to be verified as part of the transaction.
-    pub unverified: BTreeMap<Waiter, Unverified>,
+    pub unverified: BTreeMap<Waiter, UnverifiedCommit>,
     /// The partitions whose coordinators were loaded, changed or removed by the last call.
     pub changed: Vec<TopicIdPartition>,
 }
 
 /// An offset commit waiting for transaction verification.
 #[derive(Clone, Debug)]
-pub(crate) struct Unverified {
+pub(crate) struct UnverifiedCommit {
     /// The group's partition.
     pub partition: i32,
     pub call: CallId,
@@ -142,10 +142,10 @@ impl Broker {
         &mut self,
         now: Now,
         io: &mut Io<'_>,
-        call: impl FnOnce(&mut Coordinators, &mut Around<'_, '_>) -> T,
+        call: impl FnOnce(&mut Coordinators, &mut RuntimeContext<'_, '_>) -> T,
     ) -> T {
         let Broker { coordinators, replicas, published, last_id, .. } = self;
-        call(coordinators, &mut Around { now, io, replicas, published, last_id })
+        call(coordinators, &mut RuntimeContext { now, io, replicas, published, last_id })
     }
 
     /// Allocates an id for an internal request or waiter.
@@ -172,7 +172,7 @@ impl Broker {
 
     /// Passes a request to a coordinator. [`Coordinators::check`] must have succeeded. `access` holds the
     /// client's permissions; `None` means unrestricted.
-    #[allow(clippy::too_many_arguments, reason = "a request, whom it is from and whom it is for")]
+    #[allow(clippy::too_many_arguments, reason = "a request, its sender and its destination")]
     pub(crate) fn call_coordinator(
         &mut self,
         now: Now,
@@ -187,9 +187,9 @@ impl Broker {
             access.map(|access| move |name: &TopicName| access.topic(AclOperation::Describe, name));
         let describes = describes.as_ref().map(|describes| describes as &dyn Fn(&TopicName) -> bool);
         let request = Request { call, version, client_id, client_host: CLIENT_HOST, describes, body };
-        self.coordinate(now, io, |coordinators, around| match kind {
-            CoordinatorKind::Group => coordinators.groups.handle(around, partition, request),
-            CoordinatorKind::Transaction => coordinators.transactions.handle(around, partition, request),
+        self.coordinate(now, io, |coordinators, context| match kind {
+            CoordinatorKind::Group => coordinators.groups.handle(context, partition, request),
+            CoordinatorKind::Transaction => coordinators.transactions.handle(context, partition, request),
         });
     }
 
@@ -198,18 +198,18 @@ impl Broker {
         let concerned = !(delta.partitions.is_empty() && delta.deleted_topics.is_empty());
         let concerns_both = concerned || !delta.brokers.is_empty();
         if concerns_both || !delta.acls.is_empty() {
-            self.coordinate(now, io, |Coordinators { groups, transactions, .. }, around| {
-                groups.metadata_changed(around);
+            self.coordinate(now, io, |Coordinators { groups, transactions, .. }, context| {
+                groups.metadata_changed(context);
                 if concerns_both {
-                    transactions.metadata_changed(around);
+                    transactions.metadata_changed(context);
                 }
             });
         }
     }
 
     /// Sends the merged response as soon as all its parts are complete.
-    pub(crate) fn gather(&mut self, io: &mut Io<'_>, id: u64, gathering: Gathering) {
-        let complete = self.coordinators.calls.gather(id, gathering);
+    pub(crate) fn gather(&mut self, io: &mut Io<'_>, id: u64, partial: PartialResponse) {
+        let complete = self.coordinators.calls.gather(id, partial);
         self.respond_if(io, complete);
     }
 
@@ -253,11 +253,11 @@ impl Broker {
         tag: u64,
         response: Option<ResponseKind>,
     ) {
-        self.coordinate(now, io, |Coordinators { groups, transactions, .. }, around| {
+        self.coordinate(now, io, |Coordinators { groups, transactions, .. }, context| {
             let of_groups = groups.is_awaited(tag);
             match of_groups {
-                true => groups.handle_response(around, tag, response),
-                false => transactions.handle_response(around, tag, response),
+                true => groups.handle_response(context, tag, response),
+                false => transactions.handle_response(context, tag, response),
             }
         });
     }
@@ -270,9 +270,9 @@ impl Broker {
         waiter: Waiter,
         result: Result<(), ErrorCode>,
     ) {
-        let complete = self.coordinate(now, io, |coordinators, around| {
+        let complete = self.coordinate(now, io, |coordinators, context| {
             let Coordinators { groups, transactions, markers, .. } = coordinators;
-            if groups.committed(around, waiter, result) || transactions.committed(around, waiter, result) {
+            if groups.committed(context, waiter, result) || transactions.committed(context, waiter, result) {
                 return None;
             }
             markers.committed(waiter, result)
@@ -289,7 +289,7 @@ impl Broker {
         result: Result<(), ErrorCode>,
     ) {
         let Some(unverified) = self.coordinators.unverified.remove(&waiter) else { return };
-        let Unverified { partition, call, version, client_id, body, refuse } = unverified;
+        let UnverifiedCommit { partition, call, version, client_id, body, refuse } = unverified;
         let kind = CoordinatorKind::Group;
         match result.and_then(|()| self.coordinators.check(kind, partition)) {
             Ok(()) => {
@@ -303,28 +303,32 @@ impl Broker {
     }
 
     /// Asks a transaction's coordinator whether partitions belong to the transaction.
-    pub(crate) fn verify_transaction(&mut self, now: Now, io: &mut Io<'_>, question: Question) {
+    pub(crate) fn verify_transaction(&mut self, now: Now, io: &mut Io<'_>, verification: Verification) {
         let kind = CoordinatorKind::Transaction;
-        let settled = match self.coordinator_node(kind, &question.transactional_id) {
+        let settled = match self.coordinator_node(kind, &verification.transactional_id) {
             Some(to) => {
-                let settled = self.coordinators.verifier.ask(to, question);
+                let settled = self.coordinators.verifier.ask(to, verification);
                 self.send_verification(now, io, to);
                 settled
             }
-            None => Some(question.all(ErrorCode::CoordinatorNotAvailable)),
+            None => Some(verification.all(ErrorCode::CoordinatorNotAvailable)),
         };
-        if let Some((asker, results)) = settled {
-            self.replicate(now, io, |replicas, ctx| replicas.handle_verification(ctx, asker, results));
+        if let Some((verification_id, results)) = settled {
+            self.replicate(now, io, |replicas, ctx| {
+                replicas.handle_verification(ctx, verification_id, results)
+            });
         }
     }
 
     /// Handles the outcome of a verification request.
     pub(crate) fn verification_answer(&mut self, now: Now, io: &mut Io<'_>, completion: Completion) {
         let node = completion.channel.node;
-        let verdicts: Vec<Verdict> =
+        let verdicts: Vec<VerificationResult> =
             self.coordinators.verifier.answered(node, completion.result.ok().map(|body| *body));
-        for (asker, results) in verdicts {
-            self.replicate(now, io, |replicas, ctx| replicas.handle_verification(ctx, asker, results));
+        for (verification_id, results) in verdicts {
+            self.replicate(now, io, |replicas, ctx| {
+                replicas.handle_verification(ctx, verification_id, results)
+            });
         }
         self.send_verification(now, io, node);
     }
@@ -338,9 +342,9 @@ impl Broker {
                 self.channels.send(now, io, channel, endpoint, (0, version, body), timeout);
             }
             None => {
-                for (asker, results) in self.coordinators.verifier.answered(to, None) {
+                for (verification_id, results) in self.coordinators.verifier.answered(to, None) {
                     self.replicate(now, io, |replicas, ctx| {
-                        replicas.handle_verification(ctx, asker, results);
+                        replicas.handle_verification(ctx, verification_id, results);
                     });
                 }
             }

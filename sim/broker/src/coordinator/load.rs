@@ -4,7 +4,7 @@ use trial_coordinator::{Coordinator, CorruptRecord, LogRecord, Marker};
 use trial_node::{Offset, ProducerEpoch, ProducerId, TopicIdPartition};
 use trial_wire::{Batch, BatchError, Batches, ControlType, ErrorCode};
 
-use super::Around;
+use super::RuntimeContext;
 
 /// The maximum decompressed size of a batch, in bytes.
 const BATCH_BYTES_MAX: usize = 64 << 20;
@@ -30,16 +30,16 @@ pub(super) enum LoadError {
 /// Replays the next chunk of the log and advances `applied`. Loading runs to the log end offset, because
 /// uncommitted records will be committed as long as this broker stays leader.
 pub(super) fn load_chunk<C: Coordinator>(
-    around: &mut Around<'_, '_>,
+    context: &mut RuntimeContext<'_, '_>,
     coordinator: &mut C,
     tp: TopicIdPartition,
     applied: &mut Offset,
     max_bytes: usize,
 ) -> Result<Progress, LoadError> {
-    let bounds = around.replicas.log_bounds(tp).ok_or(LoadError::Read(ErrorCode::NotLeaderOrFollower))?;
+    let bounds = context.replicas.log_bounds(tp).ok_or(LoadError::Read(ErrorCode::NotLeaderOrFollower))?;
     if *applied < bounds.log_end_offset {
         let from = *applied;
-        let chunk = around.replicate(|replicas, ctx| replicas.read_local(ctx, tp, from, max_bytes));
+        let chunk = context.replicate(|replicas, ctx| replicas.read_local(ctx, tp, from, max_bytes));
         let mut batches = Batches::new(chunk.map_err(LoadError::Read)?);
         while let Some(batch) = batches.next_trusted() {
             let batch = batch?;

@@ -10,7 +10,7 @@ use crate::replica::Waiter;
 
 /// The indexes of a marker's result within the response.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Place {
+pub(crate) struct MarkerIndex {
     pub marker: usize,
     pub topic: usize,
     pub partition: usize,
@@ -28,7 +28,7 @@ struct Delayed {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Markers {
     requests: BTreeMap<u64, Delayed>,
-    waits: BTreeMap<Waiter, (u64, Place)>,
+    waits: BTreeMap<Waiter, (u64, MarkerIndex)>,
 }
 
 impl Markers {
@@ -38,7 +38,7 @@ impl Markers {
         id: u64,
         token: Token,
         response: WriteTxnMarkersResponse,
-        waits: Vec<(Waiter, Place)>,
+        waits: Vec<(Waiter, MarkerIndex)>,
     ) -> Option<(Token, ResponseKind)> {
         if waits.is_empty() {
             return Some((token, response.into()));
@@ -55,7 +55,7 @@ impl Markers {
         result: Result<(), ErrorCode>,
     ) -> Option<(Token, ResponseKind)> {
         let (id, place) = self.waits.remove(&waiter)?;
-        let delayed = self.requests.get_mut(&id).expect("it waits for its markers");
+        let delayed = self.requests.get_mut(&id).expect("the request is still pending");
         if let Err(error) = result {
             let marker = &mut delayed.response.markers[place.marker];
             marker.topics[place.topic].partitions[place.partition].error_code = error.code();

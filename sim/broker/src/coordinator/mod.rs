@@ -15,8 +15,8 @@ mod runtime;
 pub(crate) mod topics;
 mod verifier;
 
-pub(crate) use calls::{Calls, Gathering, Merge};
-pub(crate) use drive::{Coordinators, Unverified};
-pub(crate) use markers::{Markers, Place};
-pub(crate) use runtime::{Around, Runtime, Settings};
-pub(crate) use verifier::{Question, Verifier};
+pub(crate) use calls::{Calls, Merge, PartialResponse};
+pub(crate) use drive::{Coordinators, UnverifiedCommit};
+pub(crate) use markers::{MarkerIndex, Markers};
+pub(crate) use runtime::{Runtime, RuntimeContext, Settings};
+pub(crate) use verifier::{Verification, Verifier};

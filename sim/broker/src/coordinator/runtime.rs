@@ -12,12 +12,12 @@ use trial_node::{
 use trial_wire::{Batch, BatchBuilder, Compression, ErrorCode, RequestKind, ResponseKind, TopicName};
 
 use super::load::{Progress, load_chunk};
-use crate::published::Published;
-use crate::replica::{Context, ReplicaManager, TransactionMarker, Waiter};
+use crate::published::PublishedMetadata;
+use crate::replica::{ReplicaContext, ReplicaManager, TransactionMarker, Waiter};
 
 /// The delay between chunks while loading, on top of disk time. Kafka loads on a separate thread, so requests
 /// can arrive mid-load and get COORDINATOR_LOAD_IN_PROGRESS.
-const LOADER_TURN: Span = Span::from_millis(1);
+const LOAD_CHUNK_DELAY: Span = Span::from_millis(1);
 
 /// Runtime settings that differ between group and transaction coordinators.
 #[derive(Clone, Copy, Debug)]
@@ -32,17 +32,17 @@ pub(crate) struct Settings {
 }
 
 /// Broker state that the runtime borrows for one call.
-pub(crate) struct Around<'a, 'io> {
+pub(crate) struct RuntimeContext<'a, 'io> {
     pub now: Now,
     /// The node's disk and random stream.
     pub io: &'a mut Io<'io>,
     pub replicas: &'a mut ReplicaManager,
-    pub published: &'a Published,
+    pub published: &'a PublishedMetadata,
     /// The last id assigned to an internal request or waiter.
     pub last_id: &'a mut u64,
 }
 
-impl Around<'_, '_> {
+impl RuntimeContext<'_, '_> {
     /// Allocates an id for an internal request or waiter.
     pub fn next_id(&mut self) -> u64 {
         *self.last_id += 1;
@@ -50,8 +50,11 @@ impl Around<'_, '_> {
     }
 
     /// Runs `call` with the replica manager and its context.
-    pub fn replicate<T>(&mut self, call: impl FnOnce(&mut ReplicaManager, &mut Context<'_>) -> T) -> T {
-        let mut ctx = Context {
+    pub fn replicate<T>(
+        &mut self,
+        call: impl FnOnce(&mut ReplicaManager, &mut ReplicaContext<'_>) -> T,
+    ) -> T {
+        let mut ctx = ReplicaContext {
             now: self.now,
             disk: &mut *self.io.disk,
             rng: &mut *self.io.rng,
@@ -142,16 +145,16 @@ impl<C: Coordinator> Runtime<C> {
     /// leads. Ignores partitions of other topics.
     pub fn leadership(
         &mut self,
-        around: &mut Around<'_, '_>,
+        context: &mut RuntimeContext<'_, '_>,
         tp: TopicIdPartition,
         leader_epoch: Option<LeaderEpoch>,
     ) {
         if self.shards.get(&tp.partition).is_some_and(|shard| shard.tp == tp) {
             self.resign(tp.partition);
         }
-        let own = || around.published.image.topic(tp.topic_id).is_some_and(|topic| self.is_own(&topic.name));
+        let own = || context.published.image.topic(tp.topic_id).is_some_and(|topic| self.is_own(&topic.name));
         let Some(leader_epoch) = leader_epoch.filter(|_| own()) else { return };
-        let start = around.replicas.log_bounds(tp).map_or(Offset::ZERO, |bounds| bounds.log_start_offset);
+        let start = context.replicas.log_bounds(tp).map_or(Offset::ZERO, |bounds| bounds.log_start_offset);
         self.shards.insert(
             tp.partition,
             Shard {
@@ -164,7 +167,7 @@ impl<C: Coordinator> Runtime<C> {
             },
         );
         if self.loading.is_empty() {
-            self.load_at = around.now.mono + LOADER_TURN;
+            self.load_at = context.now.mono + LOAD_CHUNK_DELAY;
         }
         self.loading.push_back(tp.partition);
     }
@@ -192,10 +195,10 @@ impl<C: Coordinator> Runtime<C> {
     }
 
     /// Passes a request to the coordinator of `partition`. [`Runtime::check`] must have succeeded.
-    pub fn handle(&mut self, around: &mut Around<'_, '_>, partition: i32, request: Request<'_>) {
+    pub fn handle(&mut self, context: &mut RuntimeContext<'_, '_>, partition: i32, request: Request<'_>) {
         let Some(shard) = self.shards.get_mut(&partition) else { return };
-        around.env(|env| shard.coordinator.handle(env, request));
-        self.settle(around, partition);
+        context.env(|env| shard.coordinator.handle(env, request));
+        self.settle(context, partition);
     }
 
     /// Appends a transaction marker to `partition`. Returns the high watermark at which it is committed.
@@ -204,35 +207,35 @@ impl<C: Coordinator> Runtime<C> {
     /// See [`Runtime::check`] and [`ReplicaManager::append_marker`].
     pub fn append_marker(
         &mut self,
-        around: &mut Around<'_, '_>,
+        context: &mut RuntimeContext<'_, '_>,
         partition: i32,
         marker: TransactionMarker,
     ) -> Result<Offset, ErrorCode> {
         self.check(partition)?;
-        let shard = self.shards.get_mut(&partition).expect("it was found fit");
-        let info = around.replicate(|replicas, ctx| replicas.append_marker(ctx, shard.tp, marker))?;
+        let shard = self.shards.get_mut(&partition).expect("the coordinator is loaded");
+        let info = context.replicate(|replicas, ctx| replicas.append_marker(ctx, shard.tp, marker))?;
         let TransactionMarker { producer_id, producer_epoch, commit, .. } = marker;
         shard.coordinator.replay_marker(Marker { producer_id, producer_epoch, commit });
         shard.applied = info.last_offset + 1;
         self.changed.insert(shard.tp);
         let end = shard.applied;
-        self.settle(around, partition);
+        self.settle(context, partition);
         Ok(end)
     }
 
     /// Completes a commit wait. Returns false if `waiter` does not belong to this runtime.
     pub fn committed(
         &mut self,
-        around: &mut Around<'_, '_>,
+        context: &mut RuntimeContext<'_, '_>,
         waiter: Waiter,
         result: Result<(), ErrorCode>,
     ) -> bool {
         let Some((partition, wait)) = self.waits.remove(&waiter) else { return false };
         match wait {
             Wait::Append { ticket, end } => {
-                let shard = self.shards.get_mut(&partition).expect("waits go with their coordinator");
-                around.env(|env| shard.coordinator.completed(env, ticket, result.map(|()| end)));
-                self.settle(around, partition);
+                let shard = self.shards.get_mut(&partition).expect("waits are removed with their shard");
+                context.env(|env| shard.coordinator.completed(env, ticket, result.map(|()| end)));
+                self.settle(context, partition);
             }
             Wait::Respond { call, body, instead } => {
                 let body = if result.is_ok() { body } else { instead };
@@ -248,21 +251,26 @@ impl<C: Coordinator> Runtime<C> {
     }
 
     /// Handles the outcome of an [`Output::Send`]. Stale responses are ignored.
-    pub fn handle_response(&mut self, around: &mut Around<'_, '_>, tag: u64, response: Option<ResponseKind>) {
+    pub fn handle_response(
+        &mut self,
+        context: &mut RuntimeContext<'_, '_>,
+        tag: u64,
+        response: Option<ResponseKind>,
+    ) {
         let Some((partition, id)) = self.sends.remove(&tag) else { return };
-        let shard = self.shards.get_mut(&partition).expect("requests go with their coordinator");
-        around.env(|env| shard.coordinator.handle_response(env, id, response));
-        self.settle(around, partition);
+        let shard = self.shards.get_mut(&partition).expect("requests are removed with their shard");
+        context.env(|env| shard.coordinator.handle_response(env, id, response));
+        self.settle(context, partition);
     }
 
     /// Notifies loaded coordinators that topics or leaders have changed.
-    pub fn metadata_changed(&mut self, around: &mut Around<'_, '_>) {
+    pub fn metadata_changed(&mut self, context: &mut RuntimeContext<'_, '_>) {
         let active: Vec<i32> =
             self.shards.iter().filter(|(_, shard)| !shard.loading).map(|(partition, _)| *partition).collect();
         for partition in active {
             let Some(shard) = self.shards.get_mut(&partition) else { continue };
-            around.env(|env| shard.coordinator.metadata_changed(env));
-            self.settle(around, partition);
+            context.env(|env| shard.coordinator.metadata_changed(env));
+            self.settle(context, partition);
         }
     }
 
@@ -272,16 +280,16 @@ impl<C: Coordinator> Runtime<C> {
     }
 
     /// Fires expired coordinator timers and loads the next chunk if it is due.
-    pub fn timeout(&mut self, around: &mut Around<'_, '_>) {
-        let due = self.deadlines.iter().take_while(|(at, _)| *at <= around.now.mono);
+    pub fn timeout(&mut self, context: &mut RuntimeContext<'_, '_>) {
+        let due = self.deadlines.iter().take_while(|(at, _)| *at <= context.now.mono);
         let due: Vec<i32> = due.map(|(_, partition)| *partition).collect();
         for partition in due {
-            let shard = self.shards.get_mut(&partition).expect("deadlines go with their coordinator");
-            around.env(|env| shard.coordinator.handle_timeout(env));
-            self.settle(around, partition);
+            let shard = self.shards.get_mut(&partition).expect("deadlines are removed with their shard");
+            context.env(|env| shard.coordinator.handle_timeout(env));
+            self.settle(context, partition);
         }
-        if self.load_at <= around.now.mono {
-            self.load(around);
+        if self.load_at <= context.now.mono {
+            self.load(context);
         }
     }
 
@@ -300,7 +308,8 @@ impl<C: Coordinator> Runtime<C> {
         *self = Runtime { changed, ..Runtime::new(self.settings, self.config.clone()) };
     }
 
-    /// Moves the partitions whose coordinators were loaded, changed or removed since the last call into `all`.
+    /// Moves the partitions whose coordinators were loaded, changed or removed since the last call into
+    /// `all`.
     pub fn take_changed(&mut self, all: &mut Vec<TopicIdPartition>) {
         // This runs after every step, and few steps touch a coordinator.
         if !self.changed.is_empty() {
@@ -335,12 +344,12 @@ impl<C: Coordinator> Runtime<C> {
 
     /// Loads the next chunk of the first queued partition, and activates its coordinator after the last
     /// chunk.
-    fn load(&mut self, around: &mut Around<'_, '_>) {
+    fn load(&mut self, context: &mut RuntimeContext<'_, '_>) {
         self.load_at = Time::MAX;
         let Some(&partition) = self.loading.front() else { return };
-        let shard = self.shards.get_mut(&partition).expect("who resigns leaves the line");
+        let shard = self.shards.get_mut(&partition).expect("resigned shards leave the load queue");
         let max_bytes = self.settings.load_buffer_size;
-        match load_chunk(around, &mut shard.coordinator, shard.tp, &mut shard.applied, max_bytes) {
+        match load_chunk(context, &mut shard.coordinator, shard.tp, &mut shard.applied, max_bytes) {
             Ok(Progress::More) => {}
             Ok(Progress::Done) => {
                 self.loading.pop_front();
@@ -349,14 +358,14 @@ impl<C: Coordinator> Runtime<C> {
                 let topic = self.settings.topic;
                 // Don't trace empty logs: a new cluster has a hundred of them.
                 if shard.applied > Offset::ZERO {
-                    around.io.trace(TraceEvent::CoordinatorLoaded {
+                    context.io.trace(TraceEvent::CoordinatorLoaded {
                         tp: TopicPartition::new(topic.to_owned(), partition),
                         leader_epoch: shard.leader_epoch,
                         applied: shard.applied,
                     });
                 }
-                around.env(|env| shard.coordinator.activate(env, shard.leader_epoch));
-                self.settle(around, partition);
+                context.env(|env| shard.coordinator.activate(env, shard.leader_epoch));
+                self.settle(context, partition);
             }
             // Leadership was lost, possibly to a directory failure. The notification will follow.
             Err(super::load::LoadError::Read(
@@ -371,7 +380,7 @@ impl<C: Coordinator> Runtime<C> {
             }
         }
         if !self.loading.is_empty() {
-            self.load_at = around.now.mono + LOADER_TURN;
+            self.load_at = context.now.mono + LOAD_CHUNK_DELAY;
         }
     }
 
@@ -400,25 +409,25 @@ impl<C: Coordinator> Runtime<C> {
                 trial_coordinator::Output::Respond { call, body } => {
                     self.outputs.push_back(Output::Respond { call, body });
                 }
-                other => panic!("who resigns only answers, and does not want {other:?}"),
+                other => panic!("a resigning coordinator may only respond, but emitted {other:?}"),
             }
         }
     }
 
     /// Executes a coordinator's outputs and reschedules its timer.
-    fn settle(&mut self, around: &mut Around<'_, '_>, partition: i32) {
+    fn settle(&mut self, context: &mut RuntimeContext<'_, '_>, partition: i32) {
         let Some(shard) = self.shards.get_mut(&partition) else { return };
         while let Some(output) = shard.coordinator.poll_output() {
             match output {
                 trial_coordinator::Output::Append { ticket, records, transaction } => {
-                    match shard.append(around, &records, transaction) {
+                    match shard.append(context, &records, transaction) {
                         Ok(end) => {
                             self.changed.insert(shard.tp);
-                            let waiter = around.await_committed(shard.tp, end, self.settings.append_timeout);
+                            let waiter = context.await_committed(shard.tp, end, self.settings.append_timeout);
                             self.waits.insert(waiter, (partition, Wait::Append { ticket, end }));
                         }
                         Err(error) => {
-                            around.env(|env| shard.coordinator.completed(env, ticket, Err(error)));
+                            context.env(|env| shard.coordinator.completed(env, ticket, Err(error)));
                         }
                     }
                 }
@@ -426,26 +435,26 @@ impl<C: Coordinator> Runtime<C> {
                     self.outputs.push_back(Output::Respond { call, body });
                 }
                 trial_coordinator::Output::RespondOnceCommitted { call, body, instead } => {
-                    let bounds = around.replicas.log_bounds(shard.tp);
+                    let bounds = context.replicas.log_bounds(shard.tp);
                     if bounds.is_some_and(|bounds| bounds.high_watermark >= shard.applied) {
                         self.outputs.push_back(Output::Respond { call, body });
                     } else {
                         let timeout = self.settings.append_timeout;
-                        let waiter = around.await_committed(shard.tp, shard.applied, timeout);
+                        let waiter = context.await_committed(shard.tp, shard.applied, timeout);
                         self.waits.insert(waiter, (partition, Wait::Respond { call, body, instead }));
                     }
                 }
                 trial_coordinator::Output::Send { id, to, version, body } => {
-                    let tag = around.next_id();
+                    let tag = context.next_id();
                     self.sends.insert(tag, (partition, id));
                     self.outputs.push_back(Output::Send { tag, to, version, body });
                 }
                 trial_coordinator::Output::ProducerId { id } => {
-                    let result = around.replicas.take_producer_id();
+                    let result = context.replicas.take_producer_id();
                     let result = result.ok_or(ErrorCode::CoordinatorLoadInProgress);
-                    around.env(|env| shard.coordinator.producer_id(env, id, result));
+                    context.env(|env| shard.coordinator.producer_id(env, id, result));
                 }
-                trial_coordinator::Output::Trace(event) => around.io.trace(event),
+                trial_coordinator::Output::Trace(event) => context.io.trace(event),
             }
         }
         let due = shard.coordinator.poll_timeout();
@@ -465,17 +474,17 @@ impl<C: Coordinator> Shard<C> {
     /// Appends records as one batch and replays them on the coordinator. Returns the new log end offset.
     fn append(
         &mut self,
-        around: &mut Around<'_, '_>,
+        context: &mut RuntimeContext<'_, '_>,
         records: &[Record],
         transaction: Option<(ProducerId, ProducerEpoch)>,
     ) -> Result<Offset, ErrorCode> {
-        let batch = batch(around.now.wall_ms, records, transaction);
-        let info =
-            around.replicate(|replicas, ctx| replicas.append_own(ctx, self.tp, &batch, self.leader_epoch))?;
+        let batch = batch(context.now.wall_ms, records, transaction);
+        let info = context
+            .replicate(|replicas, ctx| replicas.append_own(ctx, self.tp, &batch, self.leader_epoch))?;
         let mut offset = info.first_offset;
         for Record { key, value } in records {
             let record = LogRecord { offset, transaction, key, value: value.as_deref() };
-            self.coordinator.replay(record).expect("a coordinator knows what it has just written");
+            self.coordinator.replay(record).expect("a coordinator can replay its own records");
             offset += 1;
         }
         self.applied = offset;

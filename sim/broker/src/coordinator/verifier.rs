@@ -17,15 +17,13 @@ use crate::replica::VerificationId;
 /// The inter-broker version of AddPartitionsToTxn, which supports TRANSACTION_ABORTABLE.
 const VERSION: i16 = 5;
 
-pub(crate) type Asker = VerificationId;
-
 /// The per-partition results of one verification.
-pub(crate) type Verdict = (Asker, Vec<(TopicPartition, Result<(), ErrorCode>)>);
+pub(crate) type VerificationResult = (VerificationId, Vec<(TopicPartition, Result<(), ErrorCode>)>);
 
 /// A request to verify partitions for one transaction.
 #[derive(Clone, Debug)]
-pub(crate) struct Question {
-    pub asker: Asker,
+pub(crate) struct Verification {
+    pub verification_id: VerificationId,
     pub transactional_id: StrBytes,
     pub producer_id: ProducerId,
     pub producer_epoch: ProducerEpoch,
@@ -34,18 +32,18 @@ pub(crate) struct Question {
     pub add: bool,
 }
 
-impl Question {
+impl Verification {
     /// Fails every partition with `error`.
-    pub fn all(self, error: ErrorCode) -> Verdict {
-        (self.asker, self.partitions.into_iter().map(|tp| (tp, Err(error))).collect())
+    pub fn all(self, error: ErrorCode) -> VerificationResult {
+        (self.verification_id, self.partitions.into_iter().map(|tp| (tp, Err(error))).collect())
     }
 }
 
 /// The in-flight and queued verifications for one broker. At most one is queued per transactional id.
 #[derive(Clone, Debug, Default)]
 struct Queue {
-    in_flight: Option<Vec<Question>>,
-    next: BTreeMap<StrBytes, Question>,
+    in_flight: Option<Vec<Verification>>,
+    next: BTreeMap<StrBytes, Verification>,
 }
 
 /// Batches verifications by broker, with at most one request in flight to each.
@@ -57,21 +55,21 @@ pub(crate) struct Verifier {
 impl Verifier {
     /// Queues a verification for broker `to`. If one is already queued for the same transactional id, fails
     /// the superseded one and returns its result.
-    pub fn ask(&mut self, to: NodeId, question: Question) -> Option<Verdict> {
+    pub fn ask(&mut self, to: NodeId, verification: Verification) -> Option<VerificationResult> {
         let queue = self.queues.entry(to).or_default();
         let mut settled = None;
-        if let Some(earlier) = queue.next.get(&question.transactional_id) {
-            if earlier.producer_epoch > question.producer_epoch {
-                return Some(question.all(ErrorCode::InvalidProducerEpoch));
+        if let Some(earlier) = queue.next.get(&verification.transactional_id) {
+            if earlier.producer_epoch > verification.producer_epoch {
+                return Some(verification.all(ErrorCode::InvalidProducerEpoch));
             }
             // If the epochs are equal, the client must have abandoned the earlier request.
-            let error = match earlier.producer_epoch < question.producer_epoch {
+            let error = match earlier.producer_epoch < verification.producer_epoch {
                 true => ErrorCode::InvalidProducerEpoch,
                 false => ErrorCode::NetworkException,
             };
-            settled = queue.next.remove(&question.transactional_id).map(|earlier| earlier.all(error));
+            settled = queue.next.remove(&verification.transactional_id).map(|earlier| earlier.all(error));
         }
-        queue.next.insert(question.transactional_id.clone(), question);
+        queue.next.insert(verification.transactional_id.clone(), verification);
         settled
     }
 
@@ -81,31 +79,34 @@ impl Verifier {
         if queue.in_flight.is_some() || queue.next.is_empty() {
             return None;
         }
-        let questions: Vec<Question> = std::mem::take(&mut queue.next).into_values().collect();
-        let transactions = questions.iter().map(|question| {
+        let verifications: Vec<Verification> = std::mem::take(&mut queue.next).into_values().collect();
+        let transactions = verifications.iter().map(|verification| {
             AddPartitionsToTxnTransaction::default()
-                .with_transactional_id(TransactionalId(question.transactional_id.clone()))
-                .with_producer_id(question.producer_id.0.into())
-                .with_producer_epoch(question.producer_epoch.0)
-                .with_verify_only(!question.add)
-                .with_topics(by_topic(&question.partitions))
+                .with_transactional_id(TransactionalId(verification.transactional_id.clone()))
+                .with_producer_id(verification.producer_id.0.into())
+                .with_producer_epoch(verification.producer_epoch.0)
+                .with_verify_only(!verification.add)
+                .with_topics(by_topic(&verification.partitions))
         });
         let body = AddPartitionsToTxnRequest::default().with_transactions(transactions.collect()).into();
-        queue.in_flight = Some(questions);
+        queue.in_flight = Some(verifications);
         Some((VERSION, body))
     }
 
     /// Completes the in-flight request to broker `to`. `response` is `None` if the request failed.
-    pub fn answered(&mut self, to: NodeId, response: Option<ResponseKind>) -> Vec<Verdict> {
-        let questions = self.queues.get_mut(&to).and_then(|queue| queue.in_flight.take()).unwrap_or_default();
-        let all = |error: ErrorCode| questions.iter().cloned().map(|question| question.all(error)).collect();
+    pub fn answered(&mut self, to: NodeId, response: Option<ResponseKind>) -> Vec<VerificationResult> {
+        let verifications =
+            self.queues.get_mut(&to).and_then(|queue| queue.in_flight.take()).unwrap_or_default();
+        let all = |error: ErrorCode| {
+            verifications.iter().cloned().map(|verification| verification.all(error)).collect()
+        };
         let response = match response {
             Some(ResponseKind::AddPartitionsToTxn(response)) => response,
             Some(_) | None => return all(ErrorCode::NetworkException),
         };
         match ErrorCode::try_from_code(response.error_code) {
             Some(error) => all(error),
-            None => questions.into_iter().map(|question| verdict(question, &response)).collect(),
+            None => verifications.into_iter().map(|verification| verdict(verification, &response)).collect(),
         }
     }
 }
@@ -125,10 +126,11 @@ fn by_topic(partitions: &[TopicPartition]) -> Vec<AddPartitionsToTxnTopic> {
     topics
 }
 
-fn verdict(question: Question, response: &AddPartitionsToTxnResponse) -> Verdict {
+fn verdict(verification: Verification, response: &AddPartitionsToTxnResponse) -> VerificationResult {
     let mut results = response.results_by_transaction.iter();
-    let Some(result) = results.find(|result| *result.transactional_id == question.transactional_id) else {
-        return question.all(ErrorCode::UnknownServerError);
+    let Some(result) = results.find(|result| *result.transactional_id == verification.transactional_id)
+    else {
+        return verification.all(ErrorCode::UnknownServerError);
     };
     let mut results = Vec::new();
     for topic in &result.topic_results {
@@ -145,7 +147,7 @@ fn verdict(question: Question, response: &AddPartitionsToTxnResponse) -> Verdict
             ));
         }
     }
-    (question.asker, results)
+    (verification.verification_id, results)
 }
 
 #[cfg(test)]
@@ -162,9 +164,9 @@ mod tests {
         TopicPartition::new("orders".to_owned(), partition)
     }
 
-    fn question(asker: u64, id: &str, epoch: i16, partitions: &[i32]) -> Question {
-        Question {
-            asker: VerificationId(asker),
+    fn verification(verification_id: u64, id: &str, epoch: i16, partitions: &[i32]) -> Verification {
+        Verification {
+            verification_id: VerificationId(verification_id),
             transactional_id: StrBytes::from(id.to_owned()),
             producer_id: ProducerId(9),
             producer_epoch: ProducerEpoch(epoch),
@@ -199,12 +201,12 @@ mod tests {
     }
 
     #[test]
-    fn what_is_asked_while_a_request_is_in_flight_goes_with_the_next() {
+    fn verifications_are_batched_while_a_request_is_in_flight() {
         let mut verifier = Verifier::default();
-        assert_eq!(verifier.ask(TO, question(1, "a", 0, &[0])), None);
+        assert_eq!(verifier.ask(TO, verification(1, "a", 0, &[0])), None);
         assert_eq!(next(&mut verifier), Some(vec!["a".to_owned()]));
-        assert_eq!(verifier.ask(TO, question(2, "b", 0, &[0])), None);
-        assert_eq!(verifier.ask(TO, question(3, "c", 0, &[1])), None);
+        assert_eq!(verifier.ask(TO, verification(2, "b", 0, &[0])), None);
+        assert_eq!(verifier.ask(TO, verification(3, "c", 0, &[1])), None);
         assert_eq!(next(&mut verifier), None);
         let verdicts = verifier.answered(TO, answer(&[("a", 0, 0)]));
         assert_eq!(verdicts, [(VerificationId(1), vec![(tp(0), Ok(()))])]);
@@ -218,7 +220,7 @@ mod tests {
     #[test]
     fn a_lost_request_is_an_error_for_each_of_its_partitions() {
         let mut verifier = Verifier::default();
-        verifier.ask(TO, question(1, "a", 0, &[0, 1]));
+        verifier.ask(TO, verification(1, "a", 0, &[0, 1]));
         assert!(next(&mut verifier).is_some());
         let error = Err(ErrorCode::NetworkException);
         let verdicts = verifier.answered(TO, None);
@@ -226,14 +228,16 @@ mod tests {
     }
 
     #[test]
-    fn of_two_questions_about_one_transactional_id_the_newer_epoch_counts() {
+    fn the_newer_epoch_wins_for_the_same_transactional_id() {
         let mut verifier = Verifier::default();
-        verifier.ask(TO, question(1, "a", 3, &[0]));
+        verifier.ask(TO, verification(1, "a", 3, &[0]));
         let retried = (VerificationId(1), vec![(tp(0), Err(ErrorCode::NetworkException))]);
-        assert_eq!(verifier.ask(TO, question(2, "a", 3, &[0])), Some(retried));
-        let fenced = |asker| (VerificationId(asker), vec![(tp(0), Err(ErrorCode::InvalidProducerEpoch))]);
-        assert_eq!(verifier.ask(TO, question(3, "a", 2, &[0])), Some(fenced(3)));
-        assert_eq!(verifier.ask(TO, question(4, "a", 4, &[0])), Some(fenced(2)));
+        assert_eq!(verifier.ask(TO, verification(2, "a", 3, &[0])), Some(retried));
+        let fenced = |verification_id| {
+            (VerificationId(verification_id), vec![(tp(0), Err(ErrorCode::InvalidProducerEpoch))])
+        };
+        assert_eq!(verifier.ask(TO, verification(3, "a", 2, &[0])), Some(fenced(3)));
+        assert_eq!(verifier.ask(TO, verification(4, "a", 4, &[0])), Some(fenced(2)));
         assert_eq!(next(&mut verifier), Some(vec!["a".to_owned()]));
     }
 }

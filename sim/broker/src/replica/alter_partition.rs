@@ -12,7 +12,7 @@ use trial_wire::{ErrorCode, RequestKind, ResponseKind, api};
 use super::isr::{IsrChange, Proposal};
 use super::partition::{AlterOutcome, AlteredPartition, Partition};
 use super::timers::Timer;
-use super::{Context, Happened, Output, ReplicaManager, RequestFailure, Sent};
+use super::{ChangeFlags, Output, ReplicaContext, ReplicaManager, RequestFailure, RequestPurpose};
 
 /// The backoff after a top-level error or an unreachable controller.
 const RETRY_BACKOFF: Span = Span::from_millis(50);
@@ -79,7 +79,7 @@ impl ReplicaManager {
             .with_broker_id(BrokerId(me.0))
             .with_broker_epoch(self.broker_epoch)
             .with_topics(topics);
-        let id = self.send(Sent::AlterPartition);
+        let id = self.send(RequestPurpose::AlterPartition);
         self.after.outputs.push_back(Output::ToController {
             id,
             version: api::latest(ApiKey::AlterPartition),
@@ -89,13 +89,13 @@ impl ReplicaManager {
 
     pub(super) fn handle_alter_partition_response(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         result: Result<Box<ResponseKind>, RequestFailure>,
     ) {
         let sent = std::mem::take(&mut self.alter_partition.in_flight);
         match result.as_deref() {
             Ok(ResponseKind::AlterPartition(response)) if response.error_code == 0 => {
-                self.take_over_answers(ctx, &sent, response);
+                self.apply_alter_partition_results(ctx, &sent, response);
             }
             // Retry until the controller responds. If the partition changes meanwhile, the response is
             // ignored.
@@ -106,13 +106,13 @@ impl ReplicaManager {
         }
     }
 
-    fn take_over_answers(
+    fn apply_alter_partition_results(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         sent: &[TopicIdPartition],
         response: &AlterPartitionResponse,
     ) {
-        let around = self.surroundings(ctx);
+        let partition_ctx = self.partition_context(ctx);
         for topic in &response.topics {
             for answer in &topic.partitions {
                 let tp = TopicIdPartition { topic_id: topic.topic_id, partition: answer.partition_index };
@@ -130,7 +130,7 @@ impl ReplicaManager {
                     }),
                     code => Err(ErrorCode::try_from_code(code).unwrap_or(ErrorCode::UnknownServerError)),
                 };
-                match partition.handle_alter_partition(&proposal, result, around) {
+                match partition.handle_alter_partition(&proposal, result, partition_ctx) {
                     AlterOutcome::Ignored => {}
                     AlterOutcome::Retry => {
                         self.alter_partition.unanswered.insert(tp, proposal);
@@ -138,12 +138,12 @@ impl ReplicaManager {
                         self.timers.set(ctx.now.mono + RETRY_BACKOFF, Timer::AlterPartition);
                     }
                     AlterOutcome::Committed { change, high_watermark_moved } => {
-                        let happened = Happened {
+                        let flags = ChangeFlags {
                             high_watermark: high_watermark_moved,
                             isr: true,
-                            ..Happened::default()
+                            ..ChangeFlags::default()
                         };
-                        self.after.note(partition, &mut self.sessions, happened);
+                        self.after.note(partition, &mut self.sessions, flags);
                         self.trace_isr(tp, change);
                         if high_watermark_moved {
                             self.high_watermark_moved(ctx.now.mono);

@@ -11,12 +11,14 @@ use super::directories::{Directory, as_disk_error};
 use super::metadata::PartitionState;
 use super::partition::{Partition, RoleChange, Throttled};
 use super::throttle::is_listed;
-use super::{ClusterMetadata, Context, Happened, MetadataChanges, Output, ReplicaConfig, ReplicaManager};
+use super::{
+    ChangeFlags, ClusterMetadata, MetadataChanges, Output, ReplicaConfig, ReplicaContext, ReplicaManager,
+};
 
 impl ReplicaManager {
     /// Applies `changes`; `ctx.metadata` must already include them. At startup, `changes` lists every
     /// partition.
-    pub fn apply(&mut self, ctx: &mut Context<'_>, changes: &MetadataChanges) {
+    pub fn apply(&mut self, ctx: &mut ReplicaContext<'_>, changes: &MetadataChanges) {
         if self.stopped {
             return;
         }
@@ -43,7 +45,7 @@ impl ReplicaManager {
 
     /// Deletes stray replicas: folders of partitions this broker no longer hosts. Call once, after the broker
     /// first catches up with the metadata log.
-    pub fn remove_strays(&mut self, ctx: &mut Context<'_>) {
+    pub fn remove_strays(&mut self, ctx: &mut ReplicaContext<'_>) {
         self.loaded = true;
         for directory in self.online() {
             let folders = std::mem::take(&mut self.directories[directory].checkpoints.folders);
@@ -70,7 +72,7 @@ impl ReplicaManager {
         self.verifications = super::Verifications::default();
     }
 
-    fn host(&mut self, ctx: &mut Context<'_>, tp: TopicIdPartition, state: &PartitionState<'_>) {
+    fn host(&mut self, ctx: &mut ReplicaContext<'_>, tp: TopicIdPartition, state: &PartitionState<'_>) {
         if !self.partitions.contains_key(&tp) {
             if self.offline.contains(&tp) {
                 return;
@@ -98,11 +100,11 @@ impl ReplicaManager {
         }
     }
 
-    fn lead(&mut self, ctx: &mut Context<'_>, tp: TopicIdPartition, state: &PartitionState<'_>) {
-        let around = self.surroundings(ctx);
+    fn lead(&mut self, ctx: &mut ReplicaContext<'_>, tp: TopicIdPartition, state: &PartitionState<'_>) {
+        let partition_ctx = self.partition_context(ctx);
         let Some(partition) = self.partitions.get_mut(&tp) else { return };
         let old_leader = partition.leader;
-        let change = match partition.become_leader(ctx.disk, state, around) {
+        let change = match partition.become_leader(ctx.disk, state, partition_ctx) {
             Ok(Some(change)) => change,
             Ok(None) => return,
             Err(error) => return self.after.directory_failed(partition.directory, error),
@@ -123,7 +125,7 @@ impl ReplicaManager {
         self.watch_lag(ctx.now.mono, tp);
     }
 
-    fn follow(&mut self, ctx: &mut Context<'_>, tp: TopicIdPartition, state: &PartitionState<'_>) {
+    fn follow(&mut self, ctx: &mut ReplicaContext<'_>, tp: TopicIdPartition, state: &PartitionState<'_>) {
         let Some(partition) = self.partitions.get_mut(&tp) else { return };
         let old_leader = partition.leader;
         let Some(change) = partition.become_follower(state) else { return };
@@ -150,24 +152,25 @@ impl ReplicaManager {
         self.after.outputs.push_back(Output::Leadership { tp, leader_epoch });
     }
 
-    fn role_changed(&mut self, ctx: &Context<'_>, tp: TopicIdPartition, change: RoleChange) {
+    fn role_changed(&mut self, ctx: &ReplicaContext<'_>, tp: TopicIdPartition, change: RoleChange) {
         let Some(partition) = self.partitions.get_mut(&tp) else { return };
-        let happened = Happened {
+        let flags = ChangeFlags {
             high_watermark: change.high_watermark_moved,
             role: change.new_epoch || change.lost_leadership,
             isr: change.isr.is_some(),
-            ..Happened::default()
+            ..ChangeFlags::default()
         };
-        self.after.note(partition, &mut self.sessions, happened);
+        self.after.note(partition, &mut self.sessions, flags);
         if change.high_watermark_moved {
             self.high_watermark_moved(ctx.now.mono);
         }
     }
 
-    /// Opens a replica's log. A folder of the same name that belongs to an older topic of that name is deleted first.
+    /// Opens a replica's log. A folder of the same name that belongs to an older topic of that name is
+    /// deleted first.
     fn open_log(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         tp: TopicIdPartition,
         topic: TopicName,
         directory: usize,
@@ -217,22 +220,22 @@ impl ReplicaManager {
         Ok(partition)
     }
 
-    fn configure(&mut self, ctx: &Context<'_>, topic_id: Uuid) {
+    fn configure(&mut self, ctx: &ReplicaContext<'_>, topic_id: Uuid) {
         let config = log_config(&self.config, ctx.metadata, topic_id);
         let min_insync_replicas = min_insync_replicas(ctx.metadata, topic_id);
-        let around = self.surroundings(ctx);
+        let partition_ctx = self.partition_context(ctx);
         let first = TopicIdPartition { topic_id, partition: 0 };
         let last = TopicIdPartition { topic_id, partition: i32::MAX };
         let mut moved = false;
         for partition in self.partitions.range_mut(first..=last).map(|(_, partition)| partition) {
             partition.log.set_config(config);
             partition.min_insync_replicas = min_insync_replicas;
-            partition.throttled = throttled(around.metadata, partition.id, around.me);
+            partition.throttled = throttled(partition_ctx.metadata, partition.id, partition_ctx.me);
             // Lowering `min.insync.replicas` can let the high watermark advance.
-            if partition.maybe_increment_high_watermark(around) {
+            if partition.maybe_increment_high_watermark(partition_ctx) {
                 moved = true;
-                let happened = Happened { high_watermark: true, ..Happened::default() };
-                self.after.note(partition, &mut self.sessions, happened);
+                let flags = ChangeFlags { high_watermark: true, ..ChangeFlags::default() };
+                self.after.note(partition, &mut self.sessions, flags);
             }
         }
         if moved {
@@ -240,7 +243,7 @@ impl ReplicaManager {
         }
     }
 
-    fn delete(&mut self, ctx: &mut Context<'_>, tp: TopicIdPartition) {
+    fn delete(&mut self, ctx: &mut ReplicaContext<'_>, tp: TopicIdPartition) {
         // Files in an offline directory are cleaned up at the next startup.
         self.offline.remove(&tp);
         let Some(partition) = self.partitions.get(&tp) else { return };
@@ -256,7 +259,7 @@ impl ReplicaManager {
 /// Parses a numeric topic config. Returns `default` if the topic no longer exists.
 fn number<T: std::str::FromStr>(metadata: &dyn ClusterMetadata, topic_id: Uuid, key: &str, default: T) -> T {
     let parsed = metadata.topic_config(topic_id, key).map(|value| value.parse().ok());
-    parsed.map_or(default, |number| number.expect("the config's range is within the type's"))
+    parsed.map_or(default, |number| number.expect("the validated config fits its type"))
 }
 
 /// Looks up this replica in the topic's throttled replica lists (KIP-73).

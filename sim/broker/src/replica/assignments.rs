@@ -13,7 +13,7 @@ use trial_wire::{RequestKind, ResponseKind, Uuid, api};
 
 use super::metadata::PartitionState;
 use super::timers::Timer;
-use super::{Context, Output, ReplicaManager, RequestFailure, Sent};
+use super::{Output, ReplicaContext, ReplicaManager, RequestFailure, RequestPurpose};
 
 /// The maximum number of replicas per request (`MAX_ASSIGNMENTS_PER_REQUEST` in Kafka).
 const MAX_ASSIGNMENTS: usize = 2_250;
@@ -59,7 +59,7 @@ impl ReplicaManager {
     }
 
     /// Sends the queued assignments that are still needed.
-    pub(super) fn send_assignments(&mut self, ctx: &Context<'_>) {
+    pub(super) fn send_assignments(&mut self, ctx: &ReplicaContext<'_>) {
         let queue = &self.assignments;
         if queue.waiting.is_empty() || !queue.in_flight.is_empty() || queue.failed {
             return;
@@ -95,7 +95,7 @@ impl ReplicaManager {
             .with_broker_id(BrokerId(self.config.node_id.0))
             .with_broker_epoch(self.broker_epoch)
             .with_directories(directories.collect());
-        let id = self.send(Sent::AssignReplicasToDirs);
+        let id = self.send(RequestPurpose::AssignReplicasToDirs);
         self.after.outputs.push_back(Output::ToController {
             id,
             version: api::latest(ApiKey::AssignReplicasToDirs),
@@ -106,7 +106,7 @@ impl ReplicaManager {
     /// Handles the response. Failed assignments are retried for as long as they apply.
     pub(super) fn handle_assignments_response(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         result: Result<Box<ResponseKind>, RequestFailure>,
     ) {
         let queue = &mut self.assignments;

@@ -10,7 +10,7 @@ use trial_wire::Uuid;
 use super::directories::Directory;
 use super::partition::Partition;
 use super::timers::Timer;
-use super::{Context, ReplicaManager};
+use super::{ReplicaContext, ReplicaManager};
 
 /// A directory's checkpoints as read at startup, and flags for those that need rewriting.
 #[derive(Clone, Debug, Default)]
@@ -137,19 +137,19 @@ impl ReplicaManager {
     }
 
     /// Writes the checkpoints that cannot wait for the next tick.
-    pub(super) fn checkpoint_at_once(&mut self, ctx: &mut Context<'_>) {
+    pub(super) fn write_urgent_checkpoints(&mut self, ctx: &mut ReplicaContext<'_>) {
         for directory in 0..self.directories.len() {
             if !self.directories[directory].checkpoints.are_urgent() {
                 continue;
             }
-            let written = self.checkpoint_directory_at_once(ctx, directory);
+            let written = self.write_urgent_checkpoints_in(ctx, directory);
             self.fail_on_error(directory, written);
         }
     }
 
-    fn checkpoint_directory_at_once(
+    fn write_urgent_checkpoints_in(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         directory: usize,
     ) -> Result<(), DiskError> {
         let checkpoints = &mut self.directories[directory].checkpoints;
@@ -179,7 +179,7 @@ impl ReplicaManager {
     /// Checkpoints a directory's log start offsets, if any has moved.
     pub(super) fn checkpoint_log_starts(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         directory: usize,
     ) -> Result<(), DiskError> {
         let checkpoints = &mut self.directories[directory].checkpoints;
@@ -191,7 +191,7 @@ impl ReplicaManager {
         self.write_checkpoint(ctx.disk, directory, CheckpointFile::LogStartOffset, offset)
     }
 
-    pub(super) fn checkpoint_high_watermarks(&mut self, ctx: &mut Context<'_>) {
+    pub(super) fn checkpoint_high_watermarks(&mut self, ctx: &mut ReplicaContext<'_>) {
         self.checkpoints_due.high_watermarks = false;
         for directory in self.online() {
             let written = self.write_high_watermarks(ctx.disk, directory);
@@ -199,7 +199,7 @@ impl ReplicaManager {
         }
     }
 
-    pub(super) fn checkpoint_recovery_points(&mut self, ctx: &mut Context<'_>) {
+    pub(super) fn checkpoint_recovery_points(&mut self, ctx: &mut ReplicaContext<'_>) {
         self.checkpoints_due.recovery_points = false;
         for directory in self.online() {
             let written = self.flush_rolled(ctx, directory);
@@ -207,7 +207,7 @@ impl ReplicaManager {
         }
     }
 
-    fn flush_rolled(&mut self, ctx: &mut Context<'_>, directory: usize) -> Result<(), DiskError> {
+    fn flush_rolled(&mut self, ctx: &mut ReplicaContext<'_>, directory: usize) -> Result<(), DiskError> {
         let mut any = false;
         for partition in self.partitions.values_mut().filter(|p| p.directory == directory) {
             any |= partition.log.flush_rolled(ctx.disk)?;
@@ -220,7 +220,7 @@ impl ReplicaManager {
     ///
     /// # Errors
     /// The first disk error. The other directories are still closed cleanly.
-    pub fn shutdown(&mut self, ctx: &mut Context<'_>) -> Result<(), DiskError> {
+    pub fn shutdown(&mut self, ctx: &mut ReplicaContext<'_>) -> Result<(), DiskError> {
         let mut closed = Ok(());
         for directory in self.online() {
             closed = closed.and(self.close_directory(ctx, directory));
@@ -229,7 +229,7 @@ impl ReplicaManager {
         closed
     }
 
-    fn close_directory(&mut self, ctx: &mut Context<'_>, directory: usize) -> Result<(), DiskError> {
+    fn close_directory(&mut self, ctx: &mut ReplicaContext<'_>, directory: usize) -> Result<(), DiskError> {
         for partition in self.partitions.values_mut().filter(|p| p.directory == directory) {
             partition.log.flush(ctx.disk)?;
         }

@@ -4,8 +4,8 @@ use trial_node::{Offset, Span, TopicIdPartition};
 use trial_wire::ErrorCode;
 
 use super::directories::not_served;
-use super::purgatory::Verdict;
-use super::{Context, Output, ReplicaManager};
+use super::purgatory::WatchStatus;
+use super::{Output, ReplicaContext, ReplicaManager};
 
 /// A caller-chosen id that matches an [`Output`] to the operation waiting for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -24,7 +24,7 @@ impl ReplicaManager {
     /// as their offsets allow.
     pub fn await_committed(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         tp: TopicIdPartition,
         offset: Offset,
         waiter: Waiter,
@@ -49,20 +49,20 @@ impl ReplicaManager {
     /// Completes the waits on `tp` that now have a result.
     pub(super) fn complete_commits(&mut self, tp: TopicIdPartition) {
         let outputs = &mut self.after.outputs;
-        let look = |wait: &mut CommitWait| {
+        let try_complete = |wait: &mut CommitWait| {
             let result = match self.partitions.get(&tp) {
                 Some(partition) => partition.acknowledgement(wait.required),
                 None => Some(Err(not_served(&self.offline, tp))),
             };
             match result {
-                None => Verdict::Waits,
+                None => WatchStatus::Waits,
                 Some(result) => {
                     outputs.push_back(Output::Committed { waiter: wait.waiter, result });
-                    Verdict::Complete
+                    WatchStatus::Complete
                 }
             }
         };
-        self.commits.check(tp, look, drop);
+        self.commits.check(tp, try_complete, drop);
     }
 
     /// Fails a wait that timed out.

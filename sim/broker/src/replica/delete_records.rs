@@ -7,8 +7,8 @@ use trial_wire::messages::{DeleteRecordsRequest, DeleteRecordsResponse};
 use trial_wire::{ErrorCode, ResponseKind, TopicName};
 
 use super::partition::{Partition, Role};
-use super::purgatory::Verdict;
-use super::{ClusterMetadata, Context, Happened, ReplicaManager};
+use super::purgatory::WatchStatus;
+use super::{ChangeFlags, ClusterMetadata, ReplicaContext, ReplicaManager};
 use crate::Token;
 
 /// The sentinel offset for deleting all committed records.
@@ -53,7 +53,7 @@ impl ReplicaManager {
     /// Handles a DeleteRecords request.
     pub fn handle_delete_records(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         token: Token,
         request: DeleteRecordsRequest,
     ) {
@@ -94,7 +94,7 @@ impl ReplicaManager {
     /// watermark.
     fn delete_records(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         topic: &TopicName,
         partition: i32,
         offset: i64,
@@ -121,8 +121,8 @@ impl ReplicaManager {
             Ok(true) => {
                 let name = TopicPartition { topic: topic.clone(), partition: tp.partition };
                 self.after.trace(TraceEvent::LogStartAdvanced { tp: name, from, to: required });
-                let happened = Happened { high_watermark: true, ..Happened::default() };
-                self.after.note(partition, &mut self.sessions, happened);
+                let flags = ChangeFlags { high_watermark: true, ..ChangeFlags::default() };
+                self.after.note(partition, &mut self.sessions, flags);
                 let low_watermark = partition.low_watermark(ctx.metadata)?;
                 self.directories[partition.directory].checkpoints.log_start_moved();
                 Ok((tp, required, low_watermark))
@@ -136,7 +136,7 @@ impl ReplicaManager {
     }
 
     /// Rechecks the DeleteRecords requests waiting on `tp`.
-    pub(super) fn complete_deletions(&mut self, ctx: &Context<'_>, tp: TopicIdPartition) {
+    pub(super) fn complete_deletions(&mut self, ctx: &ReplicaContext<'_>, tp: TopicIdPartition) {
         let low_watermark = || match self.partitions.get(&tp) {
             Some(partition) => partition.low_watermark(ctx.metadata),
             None => Err(match self.offline.contains(&tp) {
@@ -144,7 +144,7 @@ impl ReplicaManager {
                 false => ErrorCode::UnknownTopicOrPartition,
             }),
         };
-        let look = |delayed: &mut DelayedDeleteRecords| {
+        let try_complete = |delayed: &mut DelayedDeleteRecords| {
             let low_watermark = low_watermark();
             let (mut waits, others): (Vec<Wait>, Vec<Wait>) =
                 std::mem::take(&mut delayed.waits).into_iter().partition(|wait| wait.tp == tp);
@@ -159,16 +159,16 @@ impl ReplicaManager {
                 false
             });
             let verdict = match (waits.is_empty(), others.is_empty()) {
-                (false, _) => Verdict::Waits,
-                (true, true) => Verdict::Complete,
-                (true, false) => Verdict::Unwatches,
+                (false, _) => WatchStatus::Waits,
+                (true, true) => WatchStatus::Complete,
+                (true, false) => WatchStatus::Unwatches,
             };
             delayed.waits = others;
             delayed.waits.append(&mut waits);
             verdict
         };
         let after = &mut self.after;
-        self.deletions.check(tp, look, |delayed| {
+        self.deletions.check(tp, try_complete, |delayed| {
             after.respond(delayed.token, ResponseKind::DeleteRecords(delayed.response));
         });
     }

@@ -16,7 +16,7 @@ use trial_wire::{ErrorCode, Uuid};
 use super::checkpoints::Checkpoints;
 use super::metadata::PartitionState;
 use super::partition::{Partition, Watcher};
-use super::{Aftermath, Context, Happened, Output, ReplicaManager};
+use super::{ChangeFlags, Output, PendingWork, ReplicaContext, ReplicaManager};
 
 /// A log directory as found at startup.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -89,7 +89,7 @@ pub struct DirectoryView<'a> {
 /// directories.
 pub(super) fn not_hosted(
     offline: &BTreeSet<TopicIdPartition>,
-    ctx: &Context<'_>,
+    ctx: &ReplicaContext<'_>,
     tp: TopicIdPartition,
 ) -> ErrorCode {
     match ctx.metadata.partition(tp) {
@@ -106,7 +106,7 @@ pub(super) fn not_served(offline: &BTreeSet<TopicIdPartition>, tp: TopicIdPartit
     }
 }
 
-impl Aftermath {
+impl PendingWork {
     /// Records a disk error. The directory goes offline at the end of the step, before any delayed operation
     /// completes.
     pub(super) fn directory_failed(&mut self, directory: usize, error: DiskError) {
@@ -160,7 +160,7 @@ impl ReplicaManager {
     }
 
     /// The error for a partition that this broker does not serve.
-    pub(super) fn not_hosted(&self, ctx: &Context<'_>, tp: TopicIdPartition) -> ErrorCode {
+    pub(super) fn not_hosted(&self, ctx: &ReplicaContext<'_>, tp: TopicIdPartition) -> ErrorCode {
         not_hosted(&self.offline, ctx, tp)
     }
 
@@ -210,8 +210,8 @@ impl ReplicaManager {
 
     /// The directory the metadata assigns to this replica, or nil if unassigned.
     pub(super) fn assigned_directory(&self, state: &PartitionState<'_>) -> Uuid {
-        let place = state.replicas.iter().position(|id| *id == self.config.node_id);
-        place.and_then(|place| state.directories.get(place).copied()).unwrap_or_default()
+        let slot = state.replicas.iter().position(|id| *id == self.config.node_id);
+        slot.and_then(|slot| state.directories.get(slot).copied()).unwrap_or_default()
     }
 
     /// The online directory with the fewest partitions. Ties go to the first.
@@ -229,7 +229,7 @@ impl ReplicaManager {
     }
 
     /// Takes every directory with a recorded error offline.
-    pub(super) fn take_failed_offline(&mut self, ctx: &mut Context<'_>) {
+    pub(super) fn take_failed_offline(&mut self, ctx: &mut ReplicaContext<'_>) {
         if self.after.failed.is_empty() {
             return;
         }
@@ -239,7 +239,7 @@ impl ReplicaManager {
     }
 
     /// Takes a directory offline and stops its replicas.
-    pub(super) fn take_offline(&mut self, ctx: &mut Context<'_>, index: usize, error: DiskError) {
+    pub(super) fn take_offline(&mut self, ctx: &mut ReplicaContext<'_>, index: usize, error: DiskError) {
         let directory = &mut self.directories[index];
         if !std::mem::replace(&mut directory.online, false) {
             return;
@@ -253,7 +253,7 @@ impl ReplicaManager {
         let there = self.partitions.iter().filter(|(_, partition)| partition.directory == index);
         let there: Vec<TopicIdPartition> = there.map(|(tp, _)| *tp).collect();
         for tp in there {
-            let changed = self.partitions.get(&tp).is_some_and(|it| it.noted_in == self.after.noting);
+            let changed = self.partitions.get(&tp).is_some_and(|it| it.changed_in == self.after.generation);
             if let Some(partition) = self.take_partition(tp) {
                 // Keep a changed leader for observers, since its committed records are still in its files.
                 // Followers promise nothing.
@@ -268,7 +268,7 @@ impl ReplicaManager {
 
     /// Removes a replica from memory but keeps its files. Operations waiting on it fail at the end of the
     /// step.
-    pub(super) fn drop_partition(&mut self, ctx: &mut Context<'_>, tp: TopicIdPartition) {
+    pub(super) fn drop_partition(&mut self, ctx: &mut ReplicaContext<'_>, tp: TopicIdPartition) {
         if let Some(partition) = self.take_partition(tp) {
             partition.log.abandon(ctx.disk);
         }
@@ -280,11 +280,15 @@ impl ReplicaManager {
         if partition.is_leader() {
             self.leadership_changed(tp, None);
         }
-        self.after.note(&mut partition, &mut self.sessions, Happened { role: true, ..Happened::default() });
+        self.after.note(
+            &mut partition,
+            &mut self.sessions,
+            ChangeFlags { role: true, ..ChangeFlags::default() },
+        );
         // Sessions must register again, since the replica may be recreated before their next fetch.
-        for Watcher { key, place, .. } in partition.watchers.drain(..) {
+        for Watcher { key, slot, .. } in partition.watchers.drain(..) {
             if let Some(session) = self.sessions.get_mut(key) {
-                session.partitions[place].watching = false;
+                session.partitions[slot].watching = false;
             }
         }
         Some(partition)

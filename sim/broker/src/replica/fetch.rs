@@ -14,12 +14,12 @@ use bytes::Bytes;
 
 use super::directories::not_hosted;
 use super::fetch_session::{
-    Ended, FetchKey, FetchParams, FetchSession, FetchedPartition, NO_TOPIC_ID, Waiting,
+    DelayedFetch, EndedSession, FetchKey, FetchParams, FetchSession, FetchedPartition, NO_TOPIC_ID,
 };
 use super::partition::{FollowerFetch, LogRead, ReadBound, Watcher};
-use super::places::Place;
 use super::read_replica::preferred_read_replica;
-use super::{Aftermath, Context, Happened, ReplicaManager};
+use super::slots::Slot;
+use super::{ChangeFlags, PendingWork, ReplicaContext, ReplicaManager};
 use crate::Token;
 use crate::security::Access;
 
@@ -42,7 +42,7 @@ const CURRENT_LEADER_VERSION: i16 = 16;
 pub(super) struct PartitionRead {
     tp: TopicIdPartition,
     /// The partition's slot in the session.
-    place: Place,
+    slot: Slot,
     outcome: Result<Read, ErrorCode>,
     /// The fetch offset.
     offset: Offset,
@@ -50,7 +50,7 @@ pub(super) struct PartitionRead {
     /// True if the next request must reread the partition even if nothing changes.
     again: bool,
     /// True if the result contains anything the client has not been sent yet.
-    news: bool,
+    has_changes: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -68,7 +68,7 @@ struct Read {
 
 impl Read {
     /// A result with the partition's offsets and no records.
-    fn told(partition: &super::partition::Partition, preferred: Option<NodeId>) -> Read {
+    fn offsets_only(partition: &super::partition::Partition, preferred: Option<NodeId>) -> Read {
         Read {
             high_watermark: partition.log.high_watermark(),
             last_stable_offset: partition.log.last_stable_offset(),
@@ -96,7 +96,7 @@ impl ReplicaManager {
     /// Handles a Fetch request. `access` holds the client's permissions; `None` means unrestricted.
     pub(crate) fn handle_fetch(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         token: Token,
         version: i16,
         request: &FetchRequest,
@@ -156,7 +156,7 @@ impl ReplicaManager {
 
     fn begin_fetch(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         token: Token,
         version: i16,
         key: FetchKey,
@@ -177,8 +177,8 @@ impl ReplicaManager {
             self.answer_fetch(ctx, token, version, key, &mut reads);
         } else {
             let deadline = ctx.now.mono + Span::from_millis(u64::from(max_wait_ms.unsigned_abs()));
-            session.waiting = Some(Waiting { token, version, deadline });
-            go_on_waiting(session, &reads);
+            session.waiting = Some(DelayedFetch { token, version, deadline });
+            requeue_for_response(session, &reads);
             self.fetch_waits.set(deadline, key);
         }
         reads.clear();
@@ -186,7 +186,7 @@ impl ReplicaManager {
     }
 
     /// Retries a delayed fetch. If `expired`, responds with whatever is available.
-    pub(super) fn complete_fetch(&mut self, ctx: &mut Context<'_>, key: FetchKey, expired: bool) {
+    pub(super) fn complete_fetch(&mut self, ctx: &mut ReplicaContext<'_>, key: FetchKey, expired: bool) {
         if self.sessions.get_mut(key).is_none_or(|session| session.waiting.is_none()) {
             return;
         }
@@ -200,7 +200,7 @@ impl ReplicaManager {
                 self.fetch_waits.clear(waiting.deadline, key);
                 self.answer_fetch(ctx, waiting.token, waiting.version, key, &mut reads);
             } else {
-                go_on_waiting(session, &reads);
+                requeue_for_response(session, &reads);
             }
         }
         reads.clear();
@@ -208,13 +208,13 @@ impl ReplicaManager {
     }
 
     /// Reads from every partition in a session's queue, and empties the queue.
-    fn read_queued(&mut self, ctx: &mut Context<'_>, key: FetchKey, reads: &mut Vec<PartitionRead>) {
+    fn read_queued(&mut self, ctx: &mut ReplicaContext<'_>, key: FetchKey, reads: &mut Vec<PartitionRead>) {
         let Some(session) = self.sessions.get_mut(key) else { return };
         let FetchSession { params, partitions, queue, rack, access, .. } = session;
         let mut budget = params.max_bytes;
         let mut min_one = true;
-        while let Some(place) = queue.pop_front() {
-            let fetched = &mut partitions[place];
+        while let Some(slot) = queue.pop_front() {
+            let fetched = &mut partitions[slot];
             fetched.queued = false;
             let tp = fetched.tp;
             let readable = access.as_deref().is_none_or(|access| {
@@ -240,7 +240,7 @@ impl ReplicaManager {
                             (None, false) => ReadBound::HighWatermark,
                             (None, true) => ReadBound::LastStableOffset,
                         };
-                        partition.watchers.push(Watcher { key, place, bound });
+                        partition.watchers.push(Watcher { key, slot, bound });
                     }
                     let throttled = self.leader_throttle.is_on()
                         && partition.throttled.leader
@@ -256,15 +256,15 @@ impl ReplicaManager {
                             preferred_read_replica(ctx.metadata, partition, me, rack, offset)
                         })
                         .flatten();
-                    let reading = Reading { params, limit, min_one, elsewhere };
+                    let reading = ReadOptions { params, limit, min_one, elsewhere };
                     read_partition(ctx, partition, fetched, reading, &mut self.after)
                 }
             };
             let read = PartitionRead {
                 tp,
-                place,
+                slot,
                 again: behind || outcome.is_err(),
-                news: outcome.as_ref().map_or(true, |read| {
+                has_changes: outcome.as_ref().map_or(true, |read| {
                     !read.records.is_empty()
                         || read.diverging.is_some()
                         || read.preferred.is_some()
@@ -284,13 +284,13 @@ impl ReplicaManager {
     /// Updates the follower's progress from its fetch offsets.
     fn update_follower(
         &mut self,
-        ctx: &Context<'_>,
+        ctx: &ReplicaContext<'_>,
         key: FetchKey,
         replica: NodeId,
         broker_epoch: i64,
         reads: &mut [PartitionRead],
     ) {
-        let around = self.surroundings(ctx);
+        let partition_ctx = self.partition_context(ctx);
         for read in reads.iter_mut() {
             let Ok(Read { diverging: None, .. }) = read.outcome else { continue };
             let Some(partition) = self.partitions.get_mut(&read.tp) else { continue };
@@ -299,12 +299,12 @@ impl ReplicaManager {
                 broker_epoch,
                 offset: read.offset,
                 log_start_offset: read.log_start_offset,
-                session: (!key.is_passing()).then_some(key),
+                session: (!key.is_temporary()).then_some(key),
             };
-            match partition.update_follower(fetch, around) {
+            match partition.update_follower(fetch, partition_ctx) {
                 Err(code) => {
                     read.outcome = Err(code);
-                    read.news = true;
+                    read.has_changes = true;
                     read.again = true;
                 }
                 Ok(update) => {
@@ -315,8 +315,8 @@ impl ReplicaManager {
                         self.after.acknowledged.push(read.tp);
                     }
                     if update.high_watermark_moved {
-                        let happened = Happened { high_watermark: true, ..Happened::default() };
-                        self.after.note(partition, &mut self.sessions, happened);
+                        let flags = ChangeFlags { high_watermark: true, ..ChangeFlags::default() };
+                        self.after.note(partition, &mut self.sessions, flags);
                         self.high_watermark_moved(ctx.now.mono);
                     }
                 }
@@ -326,7 +326,7 @@ impl ReplicaManager {
 
     fn answer_fetch(
         &mut self,
-        ctx: &Context<'_>,
+        ctx: &ReplicaContext<'_>,
         token: Token,
         version: i16,
         key: FetchKey,
@@ -352,14 +352,14 @@ impl ReplicaManager {
         // For fairness, partitions that returned no data go first next time.
         for served in [false, true] {
             for read in reads.iter().filter(|read| read.again && (read.len() > 0) == served) {
-                session.enqueue(read.place);
+                session.enqueue(read.slot);
             }
         }
         for read in reads {
-            if !full && !read.news {
+            if !full && !read.has_changes {
                 continue;
             }
-            let fetched = &mut session.partitions[read.place];
+            let fetched = &mut session.partitions[read.slot];
             let sent = read.outcome.as_ref().ok();
             fetched.sent_high_watermark = sent.map_or(Offset::UNKNOWN, |read| read.high_watermark);
             fetched.sent_log_start_offset = sent.map_or(Offset::UNKNOWN, |read| read.log_start_offset);
@@ -388,7 +388,7 @@ impl ReplicaManager {
                 false => partition_data(read, &session.params),
             };
             if version >= CURRENT_LEADER_VERSION && data.error_code != 0 {
-                name_current_leader(ctx, tp, &mut data, &mut response.node_endpoints);
+                add_current_leader(ctx, tp, &mut data, &mut response.node_endpoints);
             }
             let by_name = session.params.by_name;
             match response.responses.last_mut().filter(|topic| topic_is(ctx, topic, tp, by_name)) {
@@ -410,7 +410,7 @@ impl ReplicaManager {
                 }
             }
         }
-        if key.is_passing()
+        if key.is_temporary()
             && let Some(ended) = self.sessions.end(key)
         {
             self.fetch_session_ended(ended);
@@ -420,17 +420,17 @@ impl ReplicaManager {
 
     /// Rolls the session back when a response is withheld for exceeding a quota. If the response `begins` the
     /// session, the session is closed.
-    pub(crate) fn withhold_fetch(&mut self, ctx: &Context<'_>, answer: &FetchResponse, begins: bool) {
+    pub(crate) fn withhold_fetch(&mut self, ctx: &ReplicaContext<'_>, answer: &FetchResponse, begins: bool) {
         let Some(session) = self.sessions.of_id(answer.session_id) else { return };
         let key = session.key;
         if !begins {
-            session.untell(ctx.metadata, answer);
+            session.mark_unsent(ctx.metadata, answer);
         } else if let Some(ended) = self.sessions.end(key) {
             self.fetch_session_ended(ended);
         }
     }
 
-    fn fetch_session_ended(&mut self, ended: Ended) {
+    fn fetch_session_ended(&mut self, ended: EndedSession) {
         for tp in ended.watched {
             self.unwatch(tp, ended.key, ended.replica);
         }
@@ -438,7 +438,7 @@ impl ReplicaManager {
     }
 
     /// Fails a delayed fetch whose session has ended or received a newer request.
-    fn fail_waiting(&mut self, key: FetchKey, waiting: Option<Waiting>) {
+    fn fail_waiting(&mut self, key: FetchKey, waiting: Option<DelayedFetch>) {
         if let Some(waiting) = waiting {
             self.fetch_waits.clear(waiting.deadline, key);
             let code = ErrorCode::InvalidFetchSessionEpoch.code();
@@ -460,7 +460,7 @@ impl ReplicaManager {
 
 /// Options for reading one partition.
 #[derive(Clone, Copy)]
-struct Reading<'a> {
+struct ReadOptions<'a> {
     params: &'a FetchParams,
     /// The byte limit. With `min_one`, the first batch may exceed it.
     limit: usize,
@@ -471,18 +471,18 @@ struct Reading<'a> {
 
 /// Reads one partition. The flag is true if the next fetch must read it again.
 fn read_partition(
-    ctx: &mut Context<'_>,
+    ctx: &mut ReplicaContext<'_>,
     partition: &super::partition::Partition,
     fetched: &FetchedPartition,
-    reading: Reading<'_>,
-    after: &mut Aftermath,
+    reading: ReadOptions<'_>,
+    after: &mut PendingWork,
 ) -> (Result<Read, ErrorCode>, bool) {
-    let Reading { params, limit, min_one, elsewhere } = reading;
+    let ReadOptions { params, limit, min_one, elsewhere } = reading;
     if let Err(code) = partition.check(fetched.current_leader_epoch, params.leader_only) {
         return (Err(code), true);
     }
     if let Some(elsewhere) = elsewhere {
-        return (Ok(Read::told(partition, Some(elsewhere))), true);
+        return (Ok(Read::offsets_only(partition, Some(elsewhere))), true);
     }
     let bound = match params.replica {
         Some(replica) if !partition.is_assigned(replica) => {
@@ -501,7 +501,7 @@ fn read_partition(
     let limits = (enough, limit);
     let read =
         partition.read(ctx.disk, fetched.fetch_offset, fetched.last_fetched_epoch, limits, bound, min_one);
-    let mut told = Read::told(partition, None);
+    let mut told = Read::offsets_only(partition, None);
     match read {
         Err(error) => return (Err(after.read_failed(partition.directory, error)), true),
         Ok(LogRead::Diverging(epoch, end_offset)) => told.diverging = Some((epoch, end_offset)),
@@ -532,15 +532,20 @@ fn is_satisfied(session: &FetchSession, reads: &[PartitionRead]) -> bool {
 }
 
 /// Requeues the partitions that the delayed response must include.
-fn go_on_waiting(session: &mut FetchSession, reads: &[PartitionRead]) {
+fn requeue_for_response(session: &mut FetchSession, reads: &[PartitionRead]) {
     for read in reads {
-        if read.again || read.news || session.params.full {
-            session.enqueue(read.place);
+        if read.again || read.has_changes || session.params.full {
+            session.enqueue(read.slot);
         }
     }
 }
 
-fn topic_is(ctx: &Context<'_>, topic: &FetchableTopicResponse, tp: TopicIdPartition, by_name: bool) -> bool {
+fn topic_is(
+    ctx: &ReplicaContext<'_>,
+    topic: &FetchableTopicResponse,
+    tp: TopicIdPartition,
+    by_name: bool,
+) -> bool {
     if by_name {
         ctx.metadata.topic_name(tp.topic_id).is_some_and(|name| *name == topic.topic)
     } else {
@@ -583,8 +588,8 @@ fn partition_data(read: &mut PartitionRead, params: &FetchParams) -> PartitionDa
 }
 
 /// Adds the current leader to the response if the client used the wrong broker or a stale epoch.
-fn name_current_leader(
-    ctx: &Context<'_>,
+fn add_current_leader(
+    ctx: &ReplicaContext<'_>,
     tp: TopicIdPartition,
     data: &mut PartitionData,
     endpoints: &mut Vec<NodeEndpoint>,

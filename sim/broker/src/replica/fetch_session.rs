@@ -13,7 +13,7 @@ use trial_wire::messages::{FetchRequest, FetchResponse};
 use trial_wire::{ErrorCode, StrBytes, Uuid};
 
 use super::metadata::ClusterMetadata;
-use super::places::{Place, Places};
+use super::slots::{PartitionSlots, Slot};
 use crate::Token;
 use crate::security::Access;
 
@@ -30,7 +30,7 @@ pub(super) struct FetchKey(i64);
 
 impl FetchKey {
     /// Returns true if the session lasts for a single request.
-    pub fn is_passing(self) -> bool {
+    pub fn is_temporary(self) -> bool {
         self.0 < 0
     }
 }
@@ -56,7 +56,7 @@ pub(super) struct FetchedPartition {
 
 /// A fetch waiting for data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Waiting {
+pub(super) struct DelayedFetch {
     pub token: Token,
     pub version: i16,
     pub deadline: Time,
@@ -82,9 +82,9 @@ pub(super) struct FetchSession {
     /// The epoch expected in the next request.
     pub next_epoch: i32,
     pub params: FetchParams,
-    pub partitions: Places<FetchedPartition>,
-    pub queue: VecDeque<Place>,
-    pub waiting: Option<Waiting>,
+    pub partitions: PartitionSlots<FetchedPartition>,
+    pub queue: VecDeque<Slot>,
+    pub waiting: Option<DelayedFetch>,
     /// The consumer's `client.rack` if it can be redirected to another replica (KIP-392), otherwise empty.
     pub rack: StrBytes,
     /// The client's permissions as of its last fetch; `None` means unrestricted.
@@ -97,38 +97,38 @@ pub(super) struct FetchSession {
 impl FetchSession {
     /// The session id sent to the client; 0 for a sessionless fetch.
     pub fn id(&self) -> i32 {
-        i32::try_from(self.key.0.max(0)).expect("keys of sessions are made from i32")
+        i32::try_from(self.key.0.max(0)).expect("session ids fit in i32")
     }
 
     /// Updates the client's permissions. If they may have changed, requeues every partition.
     pub fn set_access(&mut self, access: Access) {
         if !self.access.as_deref().is_some_and(|before| before.is_same(&access)) {
-            let partitions: Vec<_> = self.partitions.iter().map(|(_, place)| place).collect();
-            partitions.into_iter().for_each(|place| self.enqueue(place));
+            let partitions: Vec<_> = self.partitions.iter().map(|(_, slot)| slot).collect();
+            partitions.into_iter().for_each(|slot| self.enqueue(slot));
         }
         self.access = Some(Box::new(access));
     }
 
     /// Queues a partition unless it is already queued.
-    pub fn enqueue(&mut self, place: Place) {
-        if !mem::replace(&mut self.partitions[place].queued, true) {
-            self.queue.push_back(place);
+    pub fn enqueue(&mut self, slot: Slot) {
+        if !mem::replace(&mut self.partitions[slot].queued, true) {
+            self.queue.push_back(slot);
         }
     }
 
     /// Marks the partitions of a withheld response as unsent, so a later response includes them.
-    pub fn untell(&mut self, metadata: &dyn ClusterMetadata, answer: &FetchResponse) {
+    pub fn mark_unsent(&mut self, metadata: &dyn ClusterMetadata, answer: &FetchResponse) {
         for topic in &answer.responses {
             let id = if self.params.by_name { metadata.topic_id(&topic.topic) } else { Some(topic.topic_id) };
             for told in &topic.partitions {
                 let tp = id.map(|topic_id| TopicIdPartition { topic_id, partition: told.partition_index });
                 match tp {
                     Some(tp) => {
-                        if let Some(place) = self.partitions.find(tp) {
-                            let partition = &mut self.partitions[place];
+                        if let Some(slot) = self.partitions.find(tp) {
+                            let partition = &mut self.partitions[slot];
                             partition.sent_high_watermark = Offset::UNKNOWN;
                             partition.sent_log_start_offset = Offset::UNKNOWN;
-                            self.enqueue(place);
+                            self.enqueue(slot);
                         }
                     }
                     // The topic was deleted; that error is repeated anyway.
@@ -152,17 +152,17 @@ impl FetchSession {
             queued: false,
             watching: false,
         };
-        let place = self.partitions.find(tp).unwrap_or_else(|| self.partitions.insert(tp, new()));
-        let partition = &mut self.partitions[place];
+        let slot = self.partitions.find(tp).unwrap_or_else(|| self.partitions.insert(tp, new()));
+        let partition = &mut self.partitions[slot];
         partition.fetch_offset = Offset(wanted.fetch_offset);
         partition.max_bytes = wanted.partition_max_bytes;
         partition.current_leader_epoch = wanted.current_leader_epoch;
         partition.last_fetched_epoch = wanted.last_fetched_epoch;
         partition.log_start_offset = Offset(wanted.log_start_offset);
-        self.enqueue(place);
+        self.enqueue(slot);
     }
 
-    fn take_over(&mut self, metadata: &dyn ClusterMetadata, request: &FetchRequest) {
+    fn update_partitions(&mut self, metadata: &dyn ClusterMetadata, request: &FetchRequest) {
         for topic in &request.topics {
             let id = if self.params.by_name { metadata.topic_id(&topic.topic) } else { Some(topic.topic_id) };
             for wanted in &topic.partitions {
@@ -179,22 +179,22 @@ impl FetchSession {
 
 /// The result of matching a request to a session.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Began {
+pub(super) struct SessionUpdate {
     /// The request's session.
     pub key: FetchKey,
     /// Partitions removed from the session.
     pub forgotten: Vec<TopicIdPartition>,
     /// Sessions that were closed or evicted.
-    pub ended: Vec<Ended>,
+    pub ended: Vec<EndedSession>,
 }
 
 /// The state to clean up after a session ends.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Ended {
+pub(super) struct EndedSession {
     pub key: FetchKey,
     pub replica: Option<NodeId>,
     /// The session's delayed fetch, if any.
-    pub waiting: Option<Waiting>,
+    pub waiting: Option<DelayedFetch>,
     /// The partitions that it watched.
     pub watched: Vec<TopicIdPartition>,
 }
@@ -205,8 +205,8 @@ pub(super) struct FetchSessions {
     sessions: BTreeMap<FetchKey, FetchSession>,
     slots: usize,
     /// The number of sessions, excluding temporary ones.
-    lasting: usize,
-    last_passing: i64,
+    cached: usize,
+    last_temporary: i64,
 }
 
 impl FetchSessions {
@@ -217,7 +217,7 @@ impl FetchSessions {
 
     /// Creates a cache for up to `slots` sessions, not counting temporary ones.
     pub fn new(slots: usize) -> FetchSessions {
-        FetchSessions { sessions: BTreeMap::new(), slots, lasting: 0, last_passing: 0 }
+        FetchSessions { sessions: BTreeMap::new(), slots, cached: 0, last_temporary: 0 }
     }
 
     pub fn get_mut(&mut self, key: FetchKey) -> Option<&mut FetchSession> {
@@ -235,10 +235,10 @@ impl FetchSessions {
     }
 
     /// Removes a session.
-    pub fn end(&mut self, key: FetchKey) -> Option<Ended> {
+    pub fn end(&mut self, key: FetchKey) -> Option<EndedSession> {
         let session = self.sessions.remove(&key)?;
-        self.lasting -= usize::from(key.0 > 0);
-        Some(Ended {
+        self.cached -= usize::from(key.0 > 0);
+        Some(EndedSession {
             key,
             replica: session.params.replica,
             waiting: session.waiting,
@@ -258,7 +258,7 @@ impl FetchSessions {
         now: Time,
         params: FetchParams,
         request: &FetchRequest,
-    ) -> Result<Began, ErrorCode> {
+    ) -> Result<SessionUpdate, ErrorCode> {
         match request.session_epoch {
             FINAL_EPOCH | INITIAL_EPOCH => {
                 let mut ended = Vec::new();
@@ -269,12 +269,12 @@ impl FetchSessions {
                 if lasts {
                     lasts = self.make_room(params.replica, partition_count(request), now, &mut ended);
                 }
-                let key = if lasts { self.new_id(rng) } else { self.passing() };
+                let key = if lasts { self.new_id(rng) } else { self.temporary_key() };
                 let mut session = FetchSession {
                     key,
                     next_epoch: 1,
                     params: FetchParams { full: true, ..params },
-                    partitions: Places::default(),
+                    partitions: PartitionSlots::default(),
                     queue: VecDeque::new(),
                     waiting: None,
                     rack: StrBytes::new(),
@@ -282,10 +282,10 @@ impl FetchSessions {
                     unknown: Vec::new(),
                     last_used: now,
                 };
-                session.take_over(metadata, request);
-                self.lasting += usize::from(lasts);
+                session.update_partitions(metadata, request);
+                self.cached += usize::from(lasts);
                 self.sessions.insert(key, session);
-                Ok(Began { key, forgotten: Vec::new(), ended })
+                Ok(SessionUpdate { key, forgotten: Vec::new(), ended })
             }
             epoch => {
                 let key = FetchKey(i64::from(request.session_id));
@@ -303,7 +303,7 @@ impl FetchSessions {
                 session.next_epoch = if epoch == i32::MAX { 1 } else { epoch + 1 };
                 session.params = params;
                 session.last_used = now;
-                session.take_over(metadata, request);
+                session.update_partitions(metadata, request);
                 let mut forgotten = Vec::new();
                 for topic in &request.forgotten_topics_data {
                     let id =
@@ -311,8 +311,8 @@ impl FetchSessions {
                     let Some(topic_id) = id else { continue };
                     for partition in &topic.partitions {
                         let tp = TopicIdPartition { topic_id, partition: *partition };
-                        let Some(place) = session.partitions.remove(tp) else { continue };
-                        let gone = &mut session.partitions[place];
+                        let Some(slot) = session.partitions.remove(tp) else { continue };
+                        let gone = &mut session.partitions[slot];
                         gone.queued = false;
                         if gone.watching {
                             forgotten.push(tp);
@@ -321,16 +321,16 @@ impl FetchSessions {
                 }
                 if !request.forgotten_topics_data.is_empty() {
                     let partitions = &session.partitions;
-                    session.queue.retain(|place| partitions[*place].queued);
+                    session.queue.retain(|slot| partitions[*slot].queued);
                 }
-                Ok(Began { key, forgotten, ended: Vec::new() })
+                Ok(SessionUpdate { key, forgotten, ended: Vec::new() })
             }
         }
     }
 
-    fn passing(&mut self) -> FetchKey {
-        self.last_passing -= 1;
-        FetchKey(self.last_passing)
+    fn temporary_key(&mut self) -> FetchKey {
+        self.last_temporary -= 1;
+        FetchKey(self.last_temporary)
     }
 
     fn new_id(&mut self, rng: &mut Rng) -> FetchKey {
@@ -345,24 +345,30 @@ impl FetchSessions {
 
     /// Frees a cache slot if needed, and returns whether one is available. Stale sessions are evicted first.
     /// Failing that, a follower or a larger session evicts the smallest consumer session.
-    fn make_room(&mut self, replica: Option<NodeId>, size: usize, now: Time, ended: &mut Vec<Ended>) -> bool {
+    fn make_room(
+        &mut self,
+        replica: Option<NodeId>,
+        size: usize,
+        now: Time,
+        ended: &mut Vec<EndedSession>,
+    ) -> bool {
         if replica.is_some() {
             // A follower has one fetcher per leader, so its older sessions are dead and not worth updating.
             let dead: Vec<FetchKey> =
-                self.lasting().filter(|session| session.params.replica == replica).map(|s| s.key).collect();
+                self.cached().filter(|session| session.params.replica == replica).map(|s| s.key).collect();
             for key in dead {
                 ended.extend(self.end(key));
             }
         }
-        if self.lasting < self.slots {
+        if self.cached < self.slots {
             return true;
         }
         let stale = self
-            .lasting()
+            .cached()
             .filter(|session| now.since(session.last_used) > EVICTION_AGE)
             .min_by_key(|session| (session.last_used, session.key));
         let victim = stale.or_else(|| {
-            self.lasting()
+            self.cached()
                 .filter(|session| session.params.replica.is_none())
                 .min_by_key(|session| (session.partitions.len(), session.key))
                 .filter(|session| replica.is_some() || session.partitions.len() < size)
@@ -376,7 +382,7 @@ impl FetchSessions {
         }
     }
 
-    fn lasting(&self) -> impl Iterator<Item = &FetchSession> {
+    fn cached(&self) -> impl Iterator<Item = &FetchSession> {
         self.sessions.range(FetchKey(1)..).map(|(_, session)| session)
     }
 }
@@ -384,7 +390,7 @@ impl FetchSessions {
 impl FetchSession {
     /// The partitions this session is registered with as a watcher.
     fn watched(&self) -> impl Iterator<Item = TopicIdPartition> {
-        self.partitions.iter().filter(|(_, place)| self.partitions[*place].watching).map(|(tp, _)| tp)
+        self.partitions.iter().filter(|(_, slot)| self.partitions[*slot].watching).map(|(tp, _)| tp)
     }
 }
 
@@ -459,7 +465,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_cache_gives_way_to_followers_to_larger_sessions_and_to_time() {
+    fn a_full_cache_evicts_stale_and_smaller_consumer_sessions() {
         let mut sessions = FetchSessions::new(2);
         let (small, _) = begin(&mut sessions, None, 2, 1);
         let (large, _) = begin(&mut sessions, None, 5, 2);
@@ -470,7 +476,7 @@ mod tests {
         assert_eq!((follower.is_some(), ended), (true, vec![larger.unwrap()]));
         let (stale, ended) = begin(&mut sessions, None, 1, 123);
         assert_eq!((stale.is_some(), ended), (true, vec![large.unwrap()]), "unused for over two minutes");
-        assert_eq!(sessions.lasting, 2);
+        assert_eq!(sessions.cached, 2);
     }
 
     #[test]

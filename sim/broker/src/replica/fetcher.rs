@@ -15,9 +15,9 @@ use trial_wire::messages::{
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, api};
 
 use super::list_offsets::{EARLIEST, LATEST};
-use super::places::{Place, Places};
+use super::slots::{PartitionSlots, Slot};
 use super::timers::Timer;
-use super::{Context, Happened, Output, ReplicaManager, RequestFailure, RequestId, Sent};
+use super::{ChangeFlags, Output, ReplicaContext, ReplicaManager, RequestFailure, RequestId, RequestPurpose};
 
 /// A partition's state in its fetcher.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -77,7 +77,7 @@ impl Fetching {
 /// Follows one leader.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Fetcher {
-    partitions: Places<Fetching>,
+    partitions: PartitionSlots<Fetching>,
     /// The number of partitions in [`Phase::Fetching`].
     active: usize,
     /// Partitions to update in the leader's fetch session.
@@ -101,8 +101,8 @@ enum InFlight {
 
 impl Fetcher {
     fn set_phase(&mut self, tp: TopicIdPartition, phase: Phase) {
-        let Some(place) = self.partitions.find(tp) else { return };
-        let fetching = &mut self.partitions[place];
+        let Some(slot) = self.partitions.find(tp) else { return };
+        let fetching = &mut self.partitions[slot];
         let was_active = fetching.phase == Phase::Fetching;
         fetching.phase = phase;
         match (was_active, phase == Phase::Fetching) {
@@ -122,8 +122,8 @@ impl Fetcher {
     }
 
     fn remove(&mut self, tp: TopicIdPartition) {
-        if let Some(place) = self.partitions.remove(tp) {
-            let fetching = &self.partitions[place];
+        if let Some(slot) = self.partitions.remove(tp) {
+            let fetching = &self.partitions[slot];
             self.active -= usize::from(fetching.phase == Phase::Fetching);
             if fetching.sent.is_some() {
                 self.forgotten.push(tp);
@@ -132,8 +132,8 @@ impl Fetcher {
     }
 
     /// Updates a partition's fetch position.
-    fn reposition(&mut self, place: Place, position: Position) -> &mut Fetching {
-        let fetching = &mut self.partitions[place];
+    fn reposition(&mut self, slot: Slot, position: Position) -> &mut Fetching {
+        let fetching = &mut self.partitions[slot];
         fetching.position = position;
         if !fetching.changed && fetching.phase == Phase::Fetching {
             fetching.changed = true;
@@ -188,8 +188,8 @@ impl Fetcher {
             });
         } else {
             for tp in &changed {
-                let Some(place) = self.partitions.find(*tp) else { continue };
-                let fetching = &mut self.partitions[place];
+                let Some(slot) = self.partitions.find(*tp) else { continue };
+                let fetching = &mut self.partitions[slot];
                 fetching.changed = false;
                 if fetching.phase == Phase::Fetching && !fetching.is_sent() {
                     add(fetching);
@@ -201,7 +201,7 @@ impl Fetcher {
         let mut forgotten: Vec<ForgottenTopic> = Vec::new();
         for tp in self.forgotten.drain(..) {
             // The partition may have been added back since.
-            if self.partitions.find(tp).is_some_and(|place| self.partitions[place].sent.is_some()) {
+            if self.partitions.find(tp).is_some_and(|slot| self.partitions[slot].sent.is_some()) {
                 continue;
             }
             match forgotten.last_mut().filter(|topic| topic.topic_id == tp.topic_id) {
@@ -219,8 +219,8 @@ impl Fetcher {
         if self.active == self.partitions.len() {
             return None;
         }
-        self.partitions.iter().find_map(|(tp, place)| {
-            let fetching = &self.partitions[place];
+        self.partitions.iter().find_map(|(tp, slot)| {
+            let fetching = &self.partitions[slot];
             match fetching.phase {
                 Phase::OutOfRange(timestamp) => Some((tp, fetching.leader_epoch, timestamp)),
                 _ => None,
@@ -261,7 +261,7 @@ impl ReplicaManager {
     }
 
     /// Sends a fetcher's next request, unless one is in flight or there is nothing to fetch.
-    pub(super) fn drive_fetcher(&mut self, ctx: &mut Context<'_>, leader: NodeId) {
+    pub(super) fn drive_fetcher(&mut self, ctx: &mut ReplicaContext<'_>, leader: NodeId) {
         let Some(fetcher) = self.fetchers.get_mut(&leader) else { return };
         if fetcher.partitions.is_empty() {
             // Abandon the in-flight request. A crashed leader could be back long before it times out.
@@ -308,7 +308,7 @@ impl ReplicaManager {
         } else {
             return;
         };
-        let id = self.send(Sent::Fetcher(leader));
+        let id = self.send(RequestPurpose::Fetcher(leader));
         if let Some(fetcher) = self.fetchers.get_mut(&leader) {
             fetcher.in_flight = Some((id, in_flight));
         }
@@ -324,8 +324,8 @@ impl ReplicaManager {
         let held: Vec<TopicIdPartition> = fetcher
             .partitions
             .iter()
-            .filter(|(tp, place)| {
-                let fetching = &fetcher.partitions[*place];
+            .filter(|(tp, slot)| {
+                let fetching = &fetcher.partitions[*slot];
                 fetching.phase == Phase::Fetching && !fetching.caught_up && throttled(tp)
             })
             .map(|(tp, _)| tp)
@@ -337,7 +337,7 @@ impl ReplicaManager {
 
     pub(super) fn handle_leader_response(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         leader: NodeId,
         mut result: Result<Box<ResponseKind>, RequestFailure>,
     ) {
@@ -362,7 +362,12 @@ impl ReplicaManager {
         self.after.fetchers.push(leader);
     }
 
-    fn handle_fetch_response(&mut self, ctx: &mut Context<'_>, leader: NodeId, response: &mut FetchResponse) {
+    fn handle_fetch_response(
+        &mut self,
+        ctx: &mut ReplicaContext<'_>,
+        leader: NodeId,
+        response: &mut FetchResponse,
+    ) {
         let Some(fetcher) = self.fetchers.get_mut(&leader) else { return };
         if response.error_code != 0 {
             let gone = response.error_code == ErrorCode::FetchSessionIdNotFound.code();
@@ -385,15 +390,15 @@ impl ReplicaManager {
 
     fn handle_partition_data(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         leader: NodeId,
         tp: TopicIdPartition,
         data: &mut PartitionData,
     ) {
         let Some(fetcher) = self.fetchers.get_mut(&leader) else { return };
         // The partition may have changed its epoch, position or leader since the request.
-        let Some(place) = fetcher.partitions.find(tp) else { return };
-        let fetching = &fetcher.partitions[place];
+        let Some(slot) = fetcher.partitions.find(tp) else { return };
+        let fetching = &fetcher.partitions[slot];
         if fetching.phase != Phase::Fetching || !fetching.is_sent() {
             return;
         }
@@ -406,7 +411,7 @@ impl ReplicaManager {
                 let epoch = LeaderEpoch(data.diverging_epoch.epoch);
                 self.truncate_diverged(ctx, tp, epoch, Offset(data.diverging_epoch.end_offset));
                 self.reposition(leader, tp);
-                if self.fetchers.get(&leader).is_some_and(|fetcher| fetcher.partitions[place].is_sent()) {
+                if self.fetchers.get(&leader).is_some_and(|fetcher| fetcher.partitions[slot].is_sent()) {
                     // Truncation changed nothing, so an immediate retry would loop.
                     self.delay(ctx.now.mono, leader, tp);
                 }
@@ -416,7 +421,7 @@ impl ReplicaManager {
                 match self.append_from_leader(ctx, tp, data) {
                     Ok(Some(position)) => {
                         if let Some(fetcher) = self.fetchers.get_mut(&leader) {
-                            let fetching = fetcher.reposition(place, position);
+                            let fetching = fetcher.reposition(slot, position);
                             fetching.caught_up = high_watermark <= position.offset;
                         }
                     }
@@ -432,9 +437,9 @@ impl ReplicaManager {
 
     fn reposition(&mut self, leader: NodeId, tp: TopicIdPartition) {
         if let (Some(fetcher), Some(partition)) = (self.fetchers.get_mut(&leader), self.partitions.get(&tp))
-            && let Some(place) = fetcher.partitions.find(tp)
+            && let Some(slot) = fetcher.partitions.find(tp)
         {
-            fetcher.reposition(place, Position::of(&partition.log));
+            fetcher.reposition(slot, Position::of(&partition.log));
         }
     }
 
@@ -442,7 +447,7 @@ impl ReplicaManager {
     /// new position, or `None` if the replica is gone.
     fn append_from_leader(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         tp: TopicIdPartition,
         data: &mut PartitionData,
     ) -> Result<Option<Position>, AppendError> {
@@ -473,9 +478,9 @@ impl ReplicaManager {
         let moved = high_watermark != old_high_watermark;
         let start_moved = partition.log.log_start_offset() != old_start;
         if grew || moved || start_moved {
-            let happened =
-                Happened { log_end: grew, high_watermark: moved || start_moved, ..Happened::default() };
-            self.after.note(partition, &mut self.sessions, happened);
+            let flags =
+                ChangeFlags { log_end: grew, high_watermark: moved || start_moved, ..ChangeFlags::default() };
+            self.after.note(partition, &mut self.sessions, flags);
         }
         if start_moved {
             self.directories[partition.directory].checkpoints.log_start_moved();
@@ -494,7 +499,7 @@ impl ReplicaManager {
     /// `end_offset` on the leader. Removes later epochs and everything from that offset on.
     fn truncate_diverged(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         tp: TopicIdPartition,
         epoch: LeaderEpoch,
         end_offset: Offset,
@@ -508,7 +513,7 @@ impl ReplicaManager {
         self.truncate(ctx, tp, to);
     }
 
-    fn truncate(&mut self, ctx: &mut Context<'_>, tp: TopicIdPartition, to: Offset) {
+    fn truncate(&mut self, ctx: &mut ReplicaContext<'_>, tp: TopicIdPartition, to: Offset) {
         let Some(partition) = self.partitions.get_mut(&tp) else { return };
         let from = partition.log.log_end_offset();
         let high_watermark = partition.log.high_watermark();
@@ -533,8 +538,8 @@ impl ReplicaManager {
             to: partition.log.log_end_offset(),
         });
         let moved = partition.log.high_watermark() != high_watermark;
-        let happened = Happened { log_end: true, high_watermark: moved, ..Happened::default() };
-        self.after.note(partition, &mut self.sessions, happened);
+        let flags = ChangeFlags { log_end: true, high_watermark: moved, ..ChangeFlags::default() };
+        self.after.note(partition, &mut self.sessions, flags);
         if moved {
             self.high_watermark_moved(now);
         }
@@ -551,7 +556,7 @@ impl ReplicaManager {
     /// Handles the ListOffsets response for an out-of-range partition.
     fn handle_lookup(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         leader: NodeId,
         tp: TopicIdPartition,
         epoch: LeaderEpoch,
@@ -559,8 +564,8 @@ impl ReplicaManager {
         response: &ListOffsetsResponse,
     ) {
         let Some(fetcher) = self.fetchers.get_mut(&leader) else { return };
-        let current = fetcher.partitions.find(tp).is_some_and(|place| {
-            let fetching = &fetcher.partitions[place];
+        let current = fetcher.partitions.find(tp).is_some_and(|slot| {
+            let fetching = &fetcher.partitions[slot];
             fetching.leader_epoch == epoch && fetching.phase == Phase::OutOfRange(timestamp)
         });
         let Some(partition) = self.partitions.get_mut(&tp).filter(|_| current) else { return };
@@ -601,8 +606,8 @@ impl ReplicaManager {
 
     pub(super) fn fetched_partition_backed_off(&mut self, leader: NodeId, tp: TopicIdPartition, now: Time) {
         if let Some(fetcher) = self.fetchers.get_mut(&leader)
-            && let Some(place) = fetcher.partitions.find(tp)
-            && matches!(fetcher.partitions[place].phase, Phase::Delayed(until) if until <= now)
+            && let Some(slot) = fetcher.partitions.find(tp)
+            && matches!(fetcher.partitions[slot].phase, Phase::Delayed(until) if until <= now)
         {
             fetcher.set_phase(tp, Phase::Fetching);
             self.after.fetchers.push(leader);
@@ -612,7 +617,7 @@ impl ReplicaManager {
 
 /// Returns true if any records were appended.
 fn append_as_follower(
-    ctx: &mut Context<'_>,
+    ctx: &mut ReplicaContext<'_>,
     partition: &mut super::Partition,
     records: Bytes,
 ) -> Result<bool, AppendError> {

@@ -64,7 +64,7 @@ impl RemoteReplica {
 
     /// Called when the leader appends past `leader_end`. A follower at that offset was caught up as of its
     /// session's last fetch.
-    pub fn leader_moves_on(&mut self, leader_end: Offset, session_last_used: Option<Time>) {
+    pub fn leader_appended(&mut self, leader_end: Offset, session_last_used: Option<Time>) {
         if self.log_end_offset == leader_end && session_last_used.is_some() {
             self.last_fetch = self.last_fetch.max(session_last_used);
             self.last_caught_up = self.last_caught_up.max(session_last_used);
@@ -72,7 +72,8 @@ impl RemoteReplica {
     }
 
     fn reset(&mut self, now: Time, leader_end: Offset, new_leader: bool, in_sync: bool) {
-        // A follower outside the ISR must fetch before it counts as caught up, or it would hold the high watermark back.
+        // A follower outside the ISR must fetch before it counts as caught up, or it would hold the high
+        // watermark back.
         let caught_up = in_sync.then_some(now);
         if new_leader {
             *self = RemoteReplica { last_caught_up: caught_up, ..RemoteReplica::new(self.id) };
@@ -112,7 +113,8 @@ impl RemoteReplica {
 pub(super) struct Proposal {
     pub leader_epoch: LeaderEpoch,
     pub partition_epoch: i32,
-    /// The members and the broker epochs that they fetched with; the leader's own is filled in when the request is sent.
+    /// The members and the broker epochs that they fetched with; the leader's own is filled in when the
+    /// request is sent.
     pub isr: Vec<(NodeId, i64)>,
 }
 
@@ -425,7 +427,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_outside_the_isr_but_caught_up_and_eligible_is_waited_for() {
+    fn the_high_watermark_waits_for_eligible_caught_up_followers() {
         let mut l = leadership(&[ME, B]);
         fetched(&mut l, B, 20, 20, 10, secs(101));
         fetched(&mut l, C, 15, 15, 10, secs(101));
@@ -435,7 +437,7 @@ mod tests {
         assert_eq!(at, Some(Offset(20)), "its log directory has failed");
         assert_eq!(high_watermark(&l, 20, 1, secs(132)), Some(20), "no longer caught up");
         fetched(&mut l, C, 15, 15, 9, secs(140));
-        assert_eq!(high_watermark(&l, 20, 1, secs(140)), Some(20), "of an earlier life");
+        assert_eq!(high_watermark(&l, 20, 1, secs(140)), Some(20), "stale broker epoch");
     }
 
     #[test]
@@ -451,23 +453,23 @@ mod tests {
         r.fetched(Offset(20), Offset(0), Offset(20), 10, secs(3));
         assert!(r.is_caught_up(Offset(21), secs(33), MAX_LAG));
         assert!(!r.is_caught_up(Offset(21), secs(34), MAX_LAG));
-        assert!(r.is_caught_up(Offset(20), secs(1_000), MAX_LAG), "who has everything is");
+        assert!(r.is_caught_up(Offset(20), secs(1_000), MAX_LAG), "a follower at the log end is caught up");
     }
 
     #[test]
     fn a_follower_that_idled_at_the_end_was_caught_up_until_its_sessions_last_fetch() {
         let mut r = RemoteReplica::new(B);
         r.fetched(Offset(10), Offset(0), Offset(10), 10, secs(1));
-        r.leader_moves_on(Offset(10), Some(secs(500)));
+        r.leader_appended(Offset(10), Some(secs(500)));
         assert!(r.is_caught_up(Offset(11), secs(530), MAX_LAG));
         assert!(!r.is_caught_up(Offset(11), secs(531), MAX_LAG));
         // Once the leader has appended, session activity no longer counts as being caught up.
-        r.leader_moves_on(Offset(11), Some(secs(600)));
+        r.leader_appended(Offset(11), Some(secs(600)));
         assert!(!r.is_caught_up(Offset(12), secs(601), MAX_LAG));
     }
 
     #[test]
-    fn only_who_has_everything_committed_and_the_epochs_start_may_join() {
+    fn joining_the_isr_requires_the_high_watermark_and_epoch_start() {
         let mut l = leadership(&[ME, B]);
         fetched(&mut l, C, 9, 20, 10, secs(101));
         let expand = |l: &mut Leadership, hw: i64, brokers: &Brokers| {
@@ -498,7 +500,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_behind_for_too_long_is_proposed_to_leave_and_counts_until_confirmed() {
+    fn a_lagging_follower_counts_until_its_removal_is_confirmed() {
         let mut l = leadership(&[ME, B, C]);
         fetched(&mut l, B, 20, 20, 10, secs(110));
         let shrink = |l: &mut Leadership, at| l.maybe_shrink(ME, Offset(20), LeaderEpoch(3), 7, at, MAX_LAG);

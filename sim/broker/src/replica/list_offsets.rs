@@ -11,7 +11,7 @@ use trial_wire::messages::{
 use trial_wire::{ErrorCode, ResponseKind, TopicName};
 
 use super::partition::{Partition, Role};
-use super::{Context, ReplicaManager};
+use super::{ReplicaContext, ReplicaManager};
 use crate::Token;
 
 /// Asks for the end of the range the client may read.
@@ -31,7 +31,7 @@ const OFFSET_NOT_AVAILABLE_VERSION: i16 = 5;
 
 /// The request-level parameters of a lookup.
 #[derive(Clone, Copy)]
-struct Asker {
+struct LookupParams {
     replica: i32,
     read_committed: bool,
     version: i16,
@@ -39,27 +39,27 @@ struct Asker {
 
 /// The result of an offset lookup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Found {
+struct FoundOffset {
     timestamp: i64,
     offset: Offset,
     leader_epoch: LeaderEpoch,
 }
 
 /// The reason a lookup failed.
-enum Fault {
+enum LookupError {
     Code(ErrorCode),
     Read(ReadError),
 }
 
-impl From<ErrorCode> for Fault {
-    fn from(code: ErrorCode) -> Fault {
-        Fault::Code(code)
+impl From<ErrorCode> for LookupError {
+    fn from(code: ErrorCode) -> LookupError {
+        LookupError::Code(code)
     }
 }
 
-impl From<ReadError> for Fault {
-    fn from(error: ReadError) -> Fault {
-        Fault::Read(error)
+impl From<ReadError> for LookupError {
+    fn from(error: ReadError) -> LookupError {
+        LookupError::Read(error)
     }
 }
 
@@ -67,20 +67,23 @@ impl ReplicaManager {
     /// Handles a ListOffsets request.
     pub fn handle_list_offsets(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         token: Token,
         version: i16,
         request: ListOffsetsRequest,
     ) {
-        let asker =
-            Asker { replica: request.replica_id.0, read_committed: request.isolation_level == 1, version };
+        let params = LookupParams {
+            replica: request.replica_id.0,
+            read_committed: request.isolation_level == 1,
+            version,
+        };
         let mut topics = Vec::with_capacity(request.topics.len());
         for topic in request.topics {
             let mut answers = Vec::with_capacity(topic.partitions.len());
             for wanted in &topic.partitions {
                 let answer =
                     ListOffsetsPartitionResponse::default().with_partition_index(wanted.partition_index);
-                let found = self.find_offset(ctx, &topic.name, wanted, asker);
+                let found = self.find_offset(ctx, &topic.name, wanted, params);
                 answers.push(match found {
                     Ok(Some(found)) => answer
                         .with_timestamp(found.timestamp)
@@ -99,23 +102,23 @@ impl ReplicaManager {
 
     fn find_offset(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         topic: &TopicName,
         wanted: &ListOffsetsPartition,
-        asker: Asker,
-    ) -> Result<Option<Found>, ErrorCode> {
+        params: LookupParams,
+    ) -> Result<Option<FoundOffset>, ErrorCode> {
         let partition = self.partition_named(ctx, topic, wanted.partition_index)?;
         let directory = partition.directory;
-        find_offset(ctx, partition, wanted, asker).map_err(|fault| match fault {
-            Fault::Code(code) => code,
-            Fault::Read(error) => self.after.read_failed(directory, error),
+        find_offset(ctx, partition, wanted, params).map_err(|fault| match fault {
+            LookupError::Code(code) => code,
+            LookupError::Read(error) => self.after.read_failed(directory, error),
         })
     }
 
     /// Handles an OffsetForLeaderEpoch request (KIP-101, KIP-320).
     pub fn handle_offset_for_leader_epoch(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         token: Token,
         request: OffsetForLeaderEpochRequest,
     ) {
@@ -145,7 +148,7 @@ impl ReplicaManager {
 
     fn partition_named(
         &self,
-        ctx: &Context<'_>,
+        ctx: &ReplicaContext<'_>,
         topic: &TopicName,
         partition: i32,
     ) -> Result<&Partition, ErrorCode> {
@@ -156,14 +159,14 @@ impl ReplicaManager {
 }
 
 fn find_offset(
-    ctx: &mut Context<'_>,
+    ctx: &mut ReplicaContext<'_>,
     partition: &Partition,
     wanted: &ListOffsetsPartition,
-    asker: Asker,
-) -> Result<Option<Found>, Fault> {
-    partition.check(wanted.current_leader_epoch, asker.replica != DEBUGGING_REPLICA)?;
+    params: LookupParams,
+) -> Result<Option<FoundOffset>, LookupError> {
+    partition.check(wanted.current_leader_epoch, params.replica != DEBUGGING_REPLICA)?;
     let log = &partition.log;
-    let end = match (asker.replica < 0, asker.read_committed) {
+    let end = match (params.replica < 0, params.read_committed) {
         (false, _) => log.log_end_offset(),
         (true, true) => log.last_stable_offset(),
         (true, false) => log.high_watermark(),
@@ -172,36 +175,36 @@ fn find_offset(
         EARLIEST | EARLIEST_LOCAL => {
             let offset = log.log_start_offset();
             let leader_epoch = log.epoch_for_offset(offset).unwrap_or(LeaderEpoch::NONE);
-            return Ok(Some(Found { timestamp: -1, offset, leader_epoch }));
+            return Ok(Some(FoundOffset { timestamp: -1, offset, leader_epoch }));
         }
         LATEST_TIERED => return Ok(None),
         LATEST => {
-            may_tell_end(partition, asker)?;
+            check_latest_available(partition, params)?;
             let leader_epoch = partition.leader_epoch;
-            return Ok(Some(Found { timestamp: -1, offset: end, leader_epoch }));
+            return Ok(Some(FoundOffset { timestamp: -1, offset: end, leader_epoch }));
         }
         MAX_TIMESTAMP => log.offset_of_max_timestamp(ctx.disk),
         timestamp if timestamp >= 0 => log.offset_for_timestamp(ctx.disk, timestamp),
-        _ => return Err(Fault::Code(ErrorCode::UnsupportedVersion)),
+        _ => return Err(LookupError::Code(ErrorCode::UnsupportedVersion)),
     };
     match by_time?.filter(|found| found.offset < end) {
-        Some(found) => Ok(Some(Found {
+        Some(found) => Ok(Some(FoundOffset {
             timestamp: found.timestamp,
             offset: found.offset,
             leader_epoch: found.leader_epoch,
         })),
-        None => Ok(may_tell_end(partition, asker).map(|()| None)?),
+        None => Ok(check_latest_available(partition, params).map(|()| None)?),
     }
 }
 
 /// Withholds the latest offset from clients until a new leader's high watermark reaches the start of its
 /// epoch. Before that, it could be lower than one they have already seen (KIP-207).
-fn may_tell_end(partition: &Partition, asker: Asker) -> Result<(), ErrorCode> {
+fn check_latest_available(partition: &Partition, params: LookupParams) -> Result<(), ErrorCode> {
     match &partition.role {
         Role::Leader(leadership)
-            if asker.replica < 0 && leadership.epoch_start_offset > partition.log.high_watermark() =>
+            if params.replica < 0 && leadership.epoch_start_offset > partition.log.high_watermark() =>
         {
-            Err(if asker.version >= OFFSET_NOT_AVAILABLE_VERSION {
+            Err(if params.version >= OFFSET_NOT_AVAILABLE_VERSION {
                 ErrorCode::OffsetNotAvailable
             } else {
                 ErrorCode::LeaderNotAvailable

@@ -6,7 +6,7 @@ use trial_storage::{AppendInfo, AppendOrigin};
 use trial_wire::{Batch, ErrorCode};
 
 use super::directories::not_served;
-use super::{Context, ReplicaManager};
+use super::{ReplicaContext, ReplicaManager};
 
 /// The boundary offsets of a replica's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,7 +36,7 @@ impl ReplicaManager {
     /// appended.
     pub fn append_own(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         tp: TopicIdPartition,
         batch: &Batch,
         leader_epoch: LeaderEpoch,
@@ -58,7 +58,7 @@ impl ReplicaManager {
     /// NOT_LEADER_OR_FOLLOWER, OFFSET_OUT_OF_RANGE, CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR.
     pub fn read_local(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         tp: TopicIdPartition,
         from: Offset,
         max_bytes: usize,

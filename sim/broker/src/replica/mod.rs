@@ -32,12 +32,12 @@ mod list_offsets;
 mod local;
 pub mod metadata;
 mod partition;
-mod places;
 mod produce;
 mod producer_ids;
 mod purgatory;
 mod read_replica;
 mod retention;
+mod slots;
 #[cfg(test)]
 mod tests;
 mod throttle;
@@ -66,7 +66,7 @@ use directories::Directory;
 use fetch::PartitionRead;
 use fetch_session::{FetchKey, FetchSessions};
 use fetcher::Fetcher;
-use partition::{Partition, ReadBound, Surroundings};
+use partition::{Partition, PartitionContext, ReadBound};
 use produce::DelayedProduce;
 use producer_ids::ProducerIds;
 use purgatory::Purgatory;
@@ -189,7 +189,7 @@ pub enum Output {
 }
 
 /// Broker state that the replica manager borrows for one call.
-pub struct Context<'a> {
+pub struct ReplicaContext<'a> {
     /// The current monotonic and wall-clock time.
     pub now: Now,
     /// The broker's disk.
@@ -295,7 +295,7 @@ pub struct ReplicaManager {
     alter_partition: AlterPartitionQueue,
     producer_ids: ProducerIds,
     /// Outbound requests awaiting a response.
-    requests: Vec<(RequestId, Sent)>,
+    requests: Vec<(RequestId, RequestPurpose)>,
     last_request: u64,
     /// Partitions with a lagging ISR member, queued for the next shrink check.
     lagging: Vec<TopicIdPartition>,
@@ -311,7 +311,7 @@ pub struct ReplicaManager {
     checkpoints_due: CheckpointsDue,
     timers: Deadlines<Timer>,
     started: Time,
-    after: Aftermath,
+    after: PendingWork,
     /// Rate limits for throttled replicas.
     leader_throttle: Throttle,
     follower_throttle: Throttle,
@@ -323,7 +323,7 @@ pub struct ReplicaManager {
 
 /// The purpose of an outbound request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Sent {
+enum RequestPurpose {
     Fetcher(NodeId),
     AlterPartition,
     AllocateProducerIds,
@@ -333,12 +333,12 @@ enum Sent {
 /// Work deferred to the end of a step, so that a multi-partition request is checked once instead of once per
 /// partition.
 #[derive(Clone, Debug, Default)]
-struct Aftermath {
+struct PendingWork {
     outputs: VecDeque<Output>,
     /// Replicas that observers must recheck.
     changed: Vec<TopicIdPartition>,
     /// Incremented whenever `changed` is cleared. Replicas in the list are stamped with this value.
-    noting: u64,
+    generation: u64,
     /// Partitions whose delayed produces, commit waits and deletions need rechecking.
     acknowledged: Vec<TopicIdPartition>,
     /// Delayed fetches that may now complete.
@@ -351,7 +351,7 @@ struct Aftermath {
 
 /// Flags for the parts of a replica that changed.
 #[derive(Clone, Copy, Debug, Default)]
-struct Happened {
+struct ChangeFlags {
     /// The log end offset moved.
     log_end: bool,
     /// The high watermark, last stable offset or log start offset moved.
@@ -362,14 +362,14 @@ struct Happened {
     isr: bool,
 }
 
-impl Aftermath {
+impl PendingWork {
     /// Notifies observers, purgatories and fetch sessions that a replica changed.
-    fn note(&mut self, partition: &mut Partition, sessions: &mut FetchSessions, happened: Happened) {
-        if partition.noted_in != self.noting {
-            partition.noted_in = self.noting;
+    fn note(&mut self, partition: &mut Partition, sessions: &mut FetchSessions, flags: ChangeFlags) {
+        if partition.changed_in != self.generation {
+            partition.changed_in = self.generation;
             self.changed.push(partition.id);
         }
-        if happened.high_watermark || happened.role {
+        if flags.high_watermark || flags.role {
             self.acknowledged.push(partition.id);
         }
         let last_stable_offset = partition.log.last_stable_offset();
@@ -377,16 +377,16 @@ impl Aftermath {
         partition.noted_last_stable_offset = last_stable_offset;
         for watcher in &partition.watchers {
             let readable = match watcher.bound {
-                ReadBound::LogEnd => happened.log_end,
-                ReadBound::HighWatermark => happened.high_watermark,
+                ReadBound::LogEnd => flags.log_end,
+                ReadBound::HighWatermark => flags.high_watermark,
                 ReadBound::LastStableOffset => stable_moved,
             };
-            let concerned = readable || happened.role || happened.high_watermark;
-            if (concerned || (happened.isr && watcher.bound == ReadBound::LogEnd))
+            let concerned = readable || flags.role || flags.high_watermark;
+            if (concerned || (flags.isr && watcher.bound == ReadBound::LogEnd))
                 && let Some(session) = sessions.get_mut(watcher.key)
             {
-                session.enqueue(watcher.place);
-                if (readable || happened.role) && session.waiting.is_some() {
+                session.enqueue(watcher.slot);
+                if (readable || flags.role) && session.waiting.is_some() {
                     self.woken.push(watcher.key);
                 }
             }
@@ -441,7 +441,7 @@ impl ReplicaManager {
             checkpoints_due: CheckpointsDue::default(),
             timers,
             started: now.mono,
-            after: Aftermath::default(),
+            after: PendingWork::default(),
             leader_throttle: Throttle::new(),
             follower_throttle: Throttle::new(),
             stopped: false,
@@ -480,15 +480,17 @@ impl ReplicaManager {
     /// Handles the outcome of an outbound request. Responses to abandoned requests are ignored.
     pub fn handle_response(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         id: RequestId,
         result: Result<Box<ResponseKind>, RequestFailure>,
     ) {
         match self.take_request(id) {
-            Some(Sent::Fetcher(leader)) => self.handle_leader_response(ctx, leader, result),
-            Some(Sent::AlterPartition) => self.handle_alter_partition_response(ctx, result),
-            Some(Sent::AllocateProducerIds) => self.handle_allocate_producer_ids_response(ctx, result),
-            Some(Sent::AssignReplicasToDirs) => self.handle_assignments_response(ctx, result),
+            Some(RequestPurpose::Fetcher(leader)) => self.handle_leader_response(ctx, leader, result),
+            Some(RequestPurpose::AlterPartition) => self.handle_alter_partition_response(ctx, result),
+            Some(RequestPurpose::AllocateProducerIds) => {
+                self.handle_allocate_producer_ids_response(ctx, result)
+            }
+            Some(RequestPurpose::AssignReplicasToDirs) => self.handle_assignments_response(ctx, result),
             None => {}
         }
         self.settle(ctx);
@@ -512,7 +514,7 @@ impl ReplicaManager {
     /// Resets the change list and closes the logs of lost replicas.
     pub fn clear_changed(&mut self, disk: &mut dyn Disk) {
         self.after.changed.clear();
-        self.after.noting += 1;
+        self.after.generation += 1;
         if !self.lost.is_empty() {
             self.lost.drain(..).for_each(|partition| partition.log.abandon(disk));
         }
@@ -551,8 +553,8 @@ impl ReplicaManager {
         }
     }
 
-    fn surroundings<'a>(&self, ctx: &Context<'a>) -> Surroundings<'a> {
-        Surroundings {
+    fn partition_context<'a>(&self, ctx: &ReplicaContext<'a>) -> PartitionContext<'a> {
+        PartitionContext {
             me: self.config.node_id,
             now: ctx.now.mono,
             replica_lag_time_max: self.config.replica_lag_time_max,
@@ -561,7 +563,7 @@ impl ReplicaManager {
     }
 
     /// Registers an outbound request and returns its id.
-    fn send(&mut self, sent: Sent) -> RequestId {
+    fn send(&mut self, sent: RequestPurpose) -> RequestId {
         self.last_request += 1;
         let id = RequestId(self.last_request);
         self.requests.push((id, sent));
@@ -569,19 +571,19 @@ impl ReplicaManager {
     }
 
     /// Removes a pending request and returns its purpose.
-    fn take_request(&mut self, id: RequestId) -> Option<Sent> {
+    fn take_request(&mut self, id: RequestId) -> Option<RequestPurpose> {
         // The list is short: one request per fetcher and a few others.
-        let place = self.requests.iter().position(|(other, _)| *other == id)?;
-        Some(self.requests.swap_remove(place).1)
+        let slot = self.requests.iter().position(|(other, _)| *other == id)?;
+        Some(self.requests.swap_remove(slot).1)
     }
 
     /// Runs the work deferred to the end of the step.
-    fn settle(&mut self, ctx: &mut Context<'_>) {
+    fn settle(&mut self, ctx: &mut ReplicaContext<'_>) {
         loop {
             // Take failed directories offline first, so that their data is not acknowledged or served. Urgent
             // checkpoints come next, because they must precede any response and can fail too.
             self.take_failed_offline(ctx);
-            self.checkpoint_at_once(ctx);
+            self.write_urgent_checkpoints(ctx);
             if !self.after.failed.is_empty() {
                 continue;
             }

@@ -8,7 +8,7 @@ use trial_wire::{Batch, ErrorCode, TopicName};
 use super::fetch_session::{FetchKey, FetchSessions};
 use super::isr::{IsrChange, Leadership, Proposal};
 use super::metadata::{ClusterMetadata, PartitionState};
-use super::places::Place;
+use super::slots::Slot;
 
 /// This broker's role for a partition.
 #[derive(Clone, Debug)]
@@ -22,7 +22,7 @@ pub(super) enum Role {
 pub(super) struct Watcher {
     pub key: FetchKey,
     /// The partition's slot in the session.
-    pub place: Place,
+    pub slot: Slot,
     pub bound: ReadBound,
 }
 
@@ -39,7 +39,7 @@ pub(super) enum ReadBound {
 
 /// Broker state that partition operations depend on.
 #[derive(Clone, Copy)]
-pub(super) struct Surroundings<'a> {
+pub(super) struct PartitionContext<'a> {
     pub me: NodeId,
     pub now: Time,
     pub replica_lag_time_max: Span,
@@ -99,7 +99,7 @@ pub(super) struct Partition {
     pub throttled: Throttled,
     pub watchers: Vec<Watcher>,
     /// The generation of the last change list that included this replica.
-    pub noted_in: u64,
+    pub changed_in: u64,
     /// The last stable offset when watchers were last notified.
     pub noted_last_stable_offset: Offset,
 }
@@ -125,7 +125,7 @@ impl Partition {
             min_insync_replicas,
             throttled: Throttled::default(),
             watchers: Vec::new(),
-            noted_in: u64::MAX,
+            changed_in: u64::MAX,
             noted_last_stable_offset: Offset::UNKNOWN,
         }
     }
@@ -138,7 +138,7 @@ impl Partition {
         &mut self,
         disk: &mut dyn Disk,
         state: &PartitionState<'_>,
-        around: Surroundings<'_>,
+        ctx: PartitionContext<'_>,
     ) -> Result<Option<RoleChange>, DiskError> {
         // An AlterPartition response can deliver an epoch before the metadata does. Seeing that epoch again
         // must not withdraw a later proposal, which the controller may be about to apply.
@@ -154,19 +154,19 @@ impl Partition {
         // Another broker may have led the skipped epochs, and followers may have truncated to its log. Their
         // recorded positions are no longer valid.
         let new_leader = new_leader || state.leader_epoch.0 > self.leader_epoch.0 + 1;
-        leadership.assign(around.me, state.replicas);
+        leadership.assign(ctx.me, state.replicas);
         let isr = leadership.isr.commit(state.isr);
         change.isr = isr.filter(|_| !new_leader);
         if change.new_epoch {
             let end = self.log.log_end_offset();
             self.log.assign_epoch_start(disk, state.leader_epoch)?;
-            leadership.begin_epoch(end, state.isr, new_leader, around.now);
+            leadership.begin_epoch(end, state.isr, new_leader, ctx.now);
             self.leader_epoch = state.leader_epoch;
         }
         self.partition_epoch = state.partition_epoch;
-        self.leader = around.me;
+        self.leader = ctx.me;
         self.role = Role::Leader(leadership);
-        change.high_watermark_moved = self.maybe_increment_high_watermark(around);
+        change.high_watermark_moved = self.maybe_increment_high_watermark(ctx);
         Ok(Some(change))
     }
 
@@ -260,7 +260,7 @@ impl Partition {
         disk: &mut dyn Disk,
         append: LeaderAppend<'_>,
         sessions: &FetchSessions,
-        around: Surroundings<'_>,
+        ctx: PartitionContext<'_>,
     ) -> Result<(AppendInfo, bool), LeaderAppendError> {
         let Role::Leader(leadership) = &mut self.role else { return Err(LeaderAppendError::NotLeader) };
         let LeaderAppend { batch, acks, origin, now_ms } = append;
@@ -275,24 +275,18 @@ impl Partition {
         for remote in &mut leadership.remotes {
             if !info.duplicate && remote.log_end_offset == end {
                 let last_used = remote.session.and_then(|key| sessions.last_used(key));
-                remote.leader_moves_on(end, last_used);
+                remote.leader_appended(end, last_used);
             }
         }
-        Ok((info, self.maybe_increment_high_watermark(around)))
+        Ok((info, self.maybe_increment_high_watermark(ctx)))
     }
 
     /// Advances the leader's high watermark as far as the followers allow. Returns true if it moved.
-    pub fn maybe_increment_high_watermark(&mut self, around: Surroundings<'_>) -> bool {
+    pub fn maybe_increment_high_watermark(&mut self, ctx: PartitionContext<'_>) -> bool {
         let Role::Leader(leadership) = &self.role else { return false };
         let end = self.log.log_end_offset();
         leadership
-            .high_watermark(
-                end,
-                self.min_insync_replicas,
-                around.now,
-                around.replica_lag_time_max,
-                around.metadata,
-            )
+            .high_watermark(end, self.min_insync_replicas, ctx.now, ctx.replica_lag_time_max, ctx.metadata)
             .and_then(|high_watermark| self.log.maybe_increment_high_watermark(high_watermark))
             .is_some()
     }
@@ -308,8 +302,8 @@ impl Partition {
         Some(if enough { Ok(()) } else { Err(ErrorCode::NotEnoughReplicasAfterAppend) })
     }
 
-    /// Reads for a fetch. `last_fetched_epoch` (−1: unknown) lets the leader see where the fetcher's log diverges from its
-    /// own (KIP-595).
+    /// Reads for a fetch. `last_fetched_epoch` (−1: unknown) lets the leader see where the fetcher's log
+    /// diverges from its own (KIP-595).
     ///
     /// # Errors
     /// [`ReadError`].
@@ -350,11 +344,11 @@ impl Partition {
     pub fn update_follower(
         &mut self,
         fetch: FollowerFetch,
-        around: Surroundings<'_>,
+        ctx: PartitionContext<'_>,
     ) -> Result<FollowerUpdate, ErrorCode> {
         let Role::Leader(leadership) = &mut self.role else { return Err(ErrorCode::NotLeaderOrFollower) };
         if fetch.broker_epoch != -1
-            && around.metadata.broker(fetch.replica).is_some_and(|broker| broker.epoch > fetch.broker_epoch)
+            && ctx.metadata.broker(fetch.replica).is_some_and(|broker| broker.epoch > fetch.broker_epoch)
         {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
@@ -362,16 +356,16 @@ impl Partition {
         let remote = leadership.remote(fetch.replica).ok_or(ErrorCode::NotLeaderOrFollower)?;
         let moved = remote.log_end_offset != fetch.offset;
         let log_start_moved = remote.log_start_offset != fetch.log_start_offset;
-        remote.fetched(fetch.offset, fetch.log_start_offset, end, fetch.broker_epoch, around.now);
+        remote.fetched(fetch.offset, fetch.log_start_offset, end, fetch.broker_epoch, ctx.now);
         remote.session = fetch.session;
         let proposal = leadership.maybe_expand(
             fetch.replica,
             self.log.high_watermark(),
             self.leader_epoch,
             self.partition_epoch,
-            around.metadata,
+            ctx.metadata,
         );
-        let high_watermark_moved = moved && self.maybe_increment_high_watermark(around);
+        let high_watermark_moved = moved && self.maybe_increment_high_watermark(ctx);
         Ok(FollowerUpdate { proposal, high_watermark_moved, log_start_moved })
     }
 
@@ -385,16 +379,16 @@ impl Partition {
     }
 
     /// Proposes a smaller ISR if some member has been behind for too long.
-    pub fn maybe_shrink_isr(&mut self, around: Surroundings<'_>) -> Option<Proposal> {
+    pub fn maybe_shrink_isr(&mut self, ctx: PartitionContext<'_>) -> Option<Proposal> {
         let end = self.log.log_end_offset();
         let (leader_epoch, partition_epoch) = (self.leader_epoch, self.partition_epoch);
         self.leadership()?.maybe_shrink(
-            around.me,
+            ctx.me,
             end,
             leader_epoch,
             partition_epoch,
-            around.now,
-            around.replica_lag_time_max,
+            ctx.now,
+            ctx.replica_lag_time_max,
         )
     }
 
@@ -403,7 +397,7 @@ impl Partition {
         &mut self,
         proposal: &Proposal,
         answer: Result<AlteredPartition<'_>, ErrorCode>,
-        around: Surroundings<'_>,
+        ctx: PartitionContext<'_>,
     ) -> AlterOutcome {
         let (leader_epoch, partition_epoch) = (self.leader_epoch, self.partition_epoch);
         let Some(leadership) = self.leadership().filter(|l| l.isr.is_pending(proposal)) else {
@@ -416,7 +410,7 @@ impl Partition {
                 let change = leadership.isr.commit(altered.isr);
                 self.partition_epoch = altered.partition_epoch;
                 // Removing a lagging member can let the high watermark advance.
-                let high_watermark_moved = self.maybe_increment_high_watermark(around);
+                let high_watermark_moved = self.maybe_increment_high_watermark(ctx);
                 AlterOutcome::Committed { change, high_watermark_moved }
             }
             Ok(_) => AlterOutcome::Ignored,

@@ -15,8 +15,8 @@ use trial_wire::{Batch, BatchError, Compression, ErrorCode, ResponseKind, StrByt
 
 use super::directories::not_served;
 use super::partition::{LeaderAppend, LeaderAppendError, Partition};
-use super::purgatory::Verdict;
-use super::{Aftermath, Context, Happened, Output, ReplicaManager};
+use super::purgatory::WatchStatus;
+use super::{ChangeFlags, Output, PendingWork, ReplicaContext, ReplicaManager};
 use crate::Token;
 
 /// The first version with zstd (KIP-110).
@@ -80,7 +80,7 @@ impl ReplicaManager {
     /// Handles a Produce request.
     pub fn handle_produce(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         token: Token,
         version: i16,
         request: ProduceRequest,
@@ -90,14 +90,14 @@ impl ReplicaManager {
         } else {
             Ok(Some(request))
         };
-        self.go_on_with_produce(ctx, token, version, verified);
+        self.continue_produce(ctx, token, version, verified);
         self.settle(ctx);
     }
 
     /// Appends or rejects a request, unless it is waiting for transaction verification.
-    pub(super) fn go_on_with_produce(
+    pub(super) fn continue_produce(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         token: Token,
         version: i16,
         verified: Result<Option<ProduceRequest>, (ErrorCode, ProduceRequest)>,
@@ -124,7 +124,7 @@ impl ReplicaManager {
     /// Appends to every partition not in `refused`, then responds or delays the request.
     pub(super) fn append_produce(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         token: Token,
         version: i16,
         request: ProduceRequest,
@@ -209,7 +209,7 @@ impl ReplicaManager {
 
     fn append(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         tp: TopicIdPartition,
         (acks, version): (i16, i16),
         records: Option<Bytes>,
@@ -230,27 +230,27 @@ impl ReplicaManager {
     /// Appends a batch as leader and notifies the partition's watchers.
     pub(super) fn append_batch(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         tp: TopicIdPartition,
         acks: i16,
         batch: &Batch,
         origin: AppendOrigin,
     ) -> Result<AppendInfo, Rejection> {
-        let around = self.surroundings(ctx);
+        let partition_ctx = self.partition_context(ctx);
         let Some(partition) = self.partitions.get_mut(&tp) else {
             return Err(self.not_hosted(ctx, tp).into());
         };
         let append = LeaderAppend { batch, acks, origin, now_ms: ctx.now.wall_ms };
-        let appended = partition.append_as_leader(ctx.disk, append, &self.sessions, around);
+        let appended = partition.append_as_leader(ctx.disk, append, &self.sessions, partition_ctx);
         match appended {
             Ok((info, high_watermark_moved)) => {
                 if !info.duplicate || high_watermark_moved {
-                    let happened = Happened {
+                    let flags = ChangeFlags {
                         log_end: !info.duplicate,
                         high_watermark: high_watermark_moved,
-                        ..Happened::default()
+                        ..ChangeFlags::default()
                     };
-                    self.after.note(partition, &mut self.sessions, happened);
+                    self.after.note(partition, &mut self.sessions, flags);
                     let begins_to_lag = partition.begins_to_lag();
                     self.appended(ctx.now.mono);
                     if high_watermark_moved {
@@ -280,7 +280,7 @@ impl ReplicaManager {
     }
 
     /// Responds if all records are committed, and otherwise adds the request to the purgatory.
-    fn answer_or_wait(&mut self, ctx: &Context<'_>, mut delayed: DelayedProduce, timeout: Span) {
+    fn answer_or_wait(&mut self, ctx: &ReplicaContext<'_>, mut delayed: DelayedProduce, timeout: Span) {
         let mut waits = std::mem::take(&mut delayed.waits);
         waits.retain(|wait| match acknowledgement(self.served(wait.tp), wait.required) {
             Some(result) => {
@@ -301,11 +301,11 @@ impl ReplicaManager {
     }
 
     /// Rechecks the Produce requests waiting on `tp`.
-    pub(super) fn complete_produces(&mut self, ctx: &Context<'_>, tp: TopicIdPartition) {
+    pub(super) fn complete_produces(&mut self, ctx: &ReplicaContext<'_>, tp: TopicIdPartition) {
         // Look up lazily: this also runs for follower partitions, which have no waiters.
         let partition =
             LazyCell::new(|| self.partitions.get(&tp).ok_or_else(|| not_served(&self.offline, tp)));
-        let look = |delayed: &mut DelayedProduce| {
+        let try_complete = |delayed: &mut DelayedProduce| {
             let (mut at, mut waits) = (0, false);
             // A request may name a partition more than once.
             while let Some(wait) = delayed.waits.get(at).copied() {
@@ -321,16 +321,16 @@ impl ReplicaManager {
                 }
             }
             match (waits, delayed.waits.is_empty()) {
-                (true, _) => Verdict::Waits,
-                (false, true) => Verdict::Complete,
-                (false, false) => Verdict::Unwatches,
+                (true, _) => WatchStatus::Waits,
+                (false, true) => WatchStatus::Complete,
+                (false, false) => WatchStatus::Unwatches,
             }
         };
-        self.produces.check(tp, look, |delayed| answer_produce(ctx, &mut self.after, delayed));
+        self.produces.check(tp, try_complete, |delayed| answer_produce(ctx, &mut self.after, delayed));
     }
 
     /// Times out the partitions still pending. Their records may be committed later.
-    pub(super) fn expire_produce(&mut self, ctx: &Context<'_>, mut delayed: DelayedProduce) {
+    pub(super) fn expire_produce(&mut self, ctx: &ReplicaContext<'_>, mut delayed: DelayedProduce) {
         for wait in std::mem::take(&mut delayed.waits) {
             delayed.partition(wait).error_code = ErrorCode::RequestTimedOut.code();
         }
@@ -338,9 +338,9 @@ impl ReplicaManager {
     }
 }
 
-fn answer_produce(ctx: &Context<'_>, after: &mut Aftermath, mut delayed: DelayedProduce) {
+fn answer_produce(ctx: &ReplicaContext<'_>, after: &mut PendingWork, mut delayed: DelayedProduce) {
     if delayed.version >= CURRENT_LEADER_VERSION {
-        name_current_leaders(ctx, delayed.version, &mut delayed.response);
+        add_current_leaders(ctx, delayed.version, &mut delayed.response);
     }
     after.respond(delayed.token, ResponseKind::Produce(delayed.response));
 }
@@ -357,7 +357,7 @@ fn acknowledgement(
 }
 
 /// Adds the current leader to the response if the producer used the wrong broker.
-fn name_current_leaders(ctx: &Context<'_>, version: i16, response: &mut ProduceResponse) {
+fn add_current_leaders(ctx: &ReplicaContext<'_>, version: i16, response: &mut ProduceResponse) {
     for topic in &mut response.responses {
         for answer in &mut topic.partition_responses {
             if answer.error_code != ErrorCode::NotLeaderOrFollower.code() {

@@ -7,7 +7,7 @@ use trial_wire::messages::{
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, api};
 
 use super::timers::Timer;
-use super::{Context, Output, ReplicaManager, RequestFailure, Sent};
+use super::{Output, ReplicaContext, ReplicaManager, RequestFailure, RequestPurpose};
 use crate::Token;
 
 /// The backoff after a failed allocation.
@@ -68,7 +68,7 @@ impl ReplicaManager {
         let request = AllocateProducerIdsRequest::default()
             .with_broker_id(BrokerId(self.config.node_id.0))
             .with_broker_epoch(self.broker_epoch);
-        let id = self.send(Sent::AllocateProducerIds);
+        let id = self.send(RequestPurpose::AllocateProducerIds);
         self.after.outputs.push_back(Output::ToController {
             id,
             version: api::latest(ApiKey::AllocateProducerIds),
@@ -78,7 +78,7 @@ impl ReplicaManager {
 
     pub(super) fn handle_allocate_producer_ids_response(
         &mut self,
-        ctx: &Context<'_>,
+        ctx: &ReplicaContext<'_>,
         result: Result<Box<ResponseKind>, RequestFailure>,
     ) {
         match result.as_deref() {

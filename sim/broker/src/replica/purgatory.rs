@@ -10,7 +10,7 @@ pub struct OperationId(u64);
 
 /// The result of checking a delayed operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum WatchStatus {
     /// Keep watching this key.
     Waits,
     /// Stop watching this key, but keep waiting on others.
@@ -67,16 +67,21 @@ impl<K: Ord + Copy, T> Purgatory<K, T> {
         self.operations.insert(id, (deadline, operation));
     }
 
-    /// Calls `look` on each operation watching `key`, in arrival order, and passes the finished ones to
-    /// `complete`.
-    pub fn check(&mut self, key: K, mut look: impl FnMut(&mut T) -> Verdict, mut complete: impl FnMut(T)) {
+    /// Calls `try_complete` on each operation watching `key`, in arrival order, and passes the finished ones
+    /// to `complete`.
+    pub fn check(
+        &mut self,
+        key: K,
+        mut try_complete: impl FnMut(&mut T) -> WatchStatus,
+        mut complete: impl FnMut(T),
+    ) {
         let Some(watchers) = self.watchers.get_mut(&key) else { return };
         watchers.retain(|id| {
             let Some((deadline, operation)) = self.operations.get_mut(id) else { return false };
-            match look(operation) {
-                Verdict::Waits => true,
-                Verdict::Unwatches => false,
-                Verdict::Complete => {
+            match try_complete(operation) {
+                WatchStatus::Waits => true,
+                WatchStatus::Unwatches => false,
+                WatchStatus::Complete => {
                     self.deadlines.clear(*deadline, *id);
                     if let Some((_, operation)) = self.operations.remove(id) {
                         complete(operation);
@@ -107,7 +112,11 @@ impl<K: Ord + Copy, T> Purgatory<K, T> {
 mod tests {
     use super::*;
 
-    fn drain(purgatory: &mut Purgatory<i32, char>, key: i32, verdict: impl Fn(char) -> Verdict) -> Vec<char> {
+    fn drain(
+        purgatory: &mut Purgatory<i32, char>,
+        key: i32,
+        verdict: impl Fn(char) -> WatchStatus,
+    ) -> Vec<char> {
         let mut completed = Vec::new();
         purgatory.check(key, |operation| verdict(*operation), |operation| completed.push(operation));
         completed
@@ -119,22 +128,22 @@ mod tests {
         for operation in ['a', 'b', 'c'] {
             purgatory.watch(operation, [1].into_iter(), Time(10));
         }
-        let but_b = |operation| if operation == 'b' { Verdict::Waits } else { Verdict::Complete };
+        let but_b = |operation| if operation == 'b' { WatchStatus::Waits } else { WatchStatus::Complete };
         assert_eq!(drain(&mut purgatory, 1, but_b), ['a', 'c']);
-        assert_eq!(drain(&mut purgatory, 1, |_| Verdict::Complete), ['b']);
+        assert_eq!(drain(&mut purgatory, 1, |_| WatchStatus::Complete), ['b']);
         assert_eq!(purgatory.next_deadline(), None);
         assert!(purgatory.watchers.is_empty() && purgatory.operations.is_empty());
     }
 
     #[test]
-    fn an_operation_is_not_looked_at_for_a_key_that_it_unwatched_or_after_it_is_complete() {
+    fn unwatched_and_completed_operations_are_not_rechecked() {
         let mut purgatory = Purgatory::new();
         purgatory.watch('a', [1, 2].into_iter(), Time(10));
-        assert_eq!(drain(&mut purgatory, 1, |_| Verdict::Unwatches), []);
+        assert_eq!(drain(&mut purgatory, 1, |_| WatchStatus::Unwatches), []);
         assert_eq!(drain(&mut purgatory, 1, |_| panic!("unwatched")), []);
-        assert_eq!(drain(&mut purgatory, 2, |_| Verdict::Complete), ['a']);
+        assert_eq!(drain(&mut purgatory, 2, |_| WatchStatus::Complete), ['a']);
         purgatory.watch('b', [1, 2].into_iter(), Time(10));
-        assert_eq!(drain(&mut purgatory, 2, |_| Verdict::Complete), ['b']);
+        assert_eq!(drain(&mut purgatory, 2, |_| WatchStatus::Complete), ['b']);
         assert_eq!(drain(&mut purgatory, 1, |_| panic!("complete")), []);
         assert!(purgatory.watchers.is_empty());
     }
@@ -147,7 +156,7 @@ mod tests {
         purgatory.watch('c', [1].into_iter(), Time(10));
         assert_eq!(purgatory.next_deadline(), Some(Time(5)));
         assert_eq!(purgatory.pop_expired(Time(4)), None);
-        assert_eq!(drain(&mut purgatory, 2, |_| Verdict::Complete), ['b']);
+        assert_eq!(drain(&mut purgatory, 2, |_| WatchStatus::Complete), ['b']);
         assert_eq!(purgatory.next_deadline(), Some(Time(10)));
         assert_eq!(purgatory.pop_expired(Time(10)), Some('a'));
         assert_eq!(purgatory.pop_expired(Time(10)), Some('c'));

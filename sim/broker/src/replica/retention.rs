@@ -7,7 +7,7 @@ use trial_storage::CleanError;
 
 use super::partition::Partition;
 use super::timers::Timer;
-use super::{Context, Happened, ReplicaManager};
+use super::{ChangeFlags, ReplicaContext, ReplicaManager};
 
 /// Bytes per key in the dedupe buffer: a hash and an offset.
 const KEY_SIZE: u64 = 24;
@@ -26,7 +26,7 @@ fn name(partition: &Partition) -> TopicPartition {
 
 impl ReplicaManager {
     /// Compacts the logs that are due for cleaning under their `cleanup.policy`.
-    pub(super) fn clean_logs(&mut self, ctx: &mut Context<'_>) {
+    pub(super) fn clean_logs(&mut self, ctx: &mut ReplicaContext<'_>) {
         let mut cleaned = BTreeSet::new();
         for partition in self.partitions.values_mut() {
             if !partition.log.is_cleaning_due(ctx.now.wall_ms) {
@@ -56,7 +56,7 @@ impl ReplicaManager {
 
     /// Deletes segments that exceed `retention.ms` or `retention.bytes`, or end before the log start offset.
     /// Each replica does this independently.
-    pub(super) fn delete_old_segments(&mut self, ctx: &mut Context<'_>) {
+    pub(super) fn delete_old_segments(&mut self, ctx: &mut ReplicaContext<'_>) {
         for directory in self.online() {
             let deleted = self.delete_old_segments_in(ctx, directory);
             self.fail_on_error(directory, deleted);
@@ -64,7 +64,11 @@ impl ReplicaManager {
         self.timers.set(ctx.now.mono + self.config.log_retention_check_interval, Timer::DeleteOldSegments);
     }
 
-    fn delete_old_segments_in(&mut self, ctx: &mut Context<'_>, directory: usize) -> Result<(), DiskError> {
+    fn delete_old_segments_in(
+        &mut self,
+        ctx: &mut ReplicaContext<'_>,
+        directory: usize,
+    ) -> Result<(), DiskError> {
         for partition in self.partitions.values_mut().filter(|p| p.directory == directory) {
             let from = partition.log.log_start_offset();
             if !partition.log.enforce_retention(ctx.disk, ctx.now.wall_ms)? {
@@ -75,8 +79,8 @@ impl ReplicaManager {
                 let (tp, to) = (name(partition), partition.log.log_start_offset());
                 self.after.trace(TraceEvent::LogStartAdvanced { tp, from, to });
             }
-            let happened = Happened { high_watermark: true, ..Happened::default() };
-            self.after.note(partition, &mut self.sessions, happened);
+            let flags = ChangeFlags { high_watermark: true, ..ChangeFlags::default() };
+            self.after.note(partition, &mut self.sessions, flags);
         }
         self.checkpoint_log_starts(ctx, directory)?;
         for partition in self.partitions.values_mut().filter(|p| p.directory == directory) {
@@ -91,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn keys_find_room_as_in_kafka() {
+    fn cleaner_key_capacity_matches_kafka() {
         assert_eq!(cleaner_keys_max(128 << 20, 900_000), 5_033_164);
         assert_eq!(cleaner_keys_max((1 << 20) + 1, 500_000), 21_845);
         assert_eq!(cleaner_keys_max(i64::MAX, 1_000_000), 89_478_485);

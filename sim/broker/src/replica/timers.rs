@@ -4,7 +4,7 @@ use trial_node::{NodeId, Span, Time, TopicIdPartition};
 
 use super::partition::Partition;
 use super::verification::VerificationId;
-use super::{Context, ReplicaManager};
+use super::{ReplicaContext, ReplicaManager};
 
 /// A scheduled task.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -49,7 +49,7 @@ impl ReplicaManager {
     }
 
     /// Fires expired timers and times out delayed operations.
-    pub fn handle_timeout(&mut self, ctx: &mut Context<'_>) {
+    pub fn handle_timeout(&mut self, ctx: &mut ReplicaContext<'_>) {
         let now = ctx.now.mono;
         while let Some(timer) = self.timers.pop(now) {
             match timer {
@@ -105,15 +105,15 @@ impl ReplicaManager {
         self.lagging.push(tp);
     }
 
-    fn check_isr(&mut self, ctx: &mut Context<'_>) {
-        let around = self.surroundings(ctx);
+    fn check_isr(&mut self, ctx: &mut ReplicaContext<'_>) {
+        let partition_ctx = self.partition_context(ctx);
         let mut lagging = std::mem::take(&mut self.lagging);
         // A partition is listed twice if leadership was lost and regained since the last check.
         lagging.sort_unstable();
         lagging.dedup();
         lagging.retain(|tp| {
             let Some(partition) = self.partitions.get_mut(tp) else { return false };
-            if let Some(proposal) = partition.maybe_shrink_isr(around) {
+            if let Some(proposal) = partition.maybe_shrink_isr(partition_ctx) {
                 self.alter_partition.submit(*tp, proposal, partition);
             }
             let end = partition.log.log_end_offset();

@@ -10,7 +10,7 @@ use trial_wire::{BatchBuilder, Compression, ControlRecord, ErrorCode, ResponseKi
 
 use super::partition::Partition;
 use super::timers::Timer;
-use super::{Context, ReplicaManager};
+use super::{ReplicaContext, ReplicaManager};
 use crate::Token;
 
 /// A coordinator's decision to commit or abort a transaction, as written to one partition (KIP-98).
@@ -40,7 +40,7 @@ impl ReplicaManager {
     /// TRANSACTION_COORDINATOR_FENCED, KAFKA_STORAGE_ERROR. Nothing was appended.
     pub fn append_marker(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         tp: TopicIdPartition,
         marker: TransactionMarker,
     ) -> Result<AppendInfo, ErrorCode> {
@@ -58,7 +58,7 @@ impl ReplicaManager {
     /// Handles a DescribeProducers request (KIP-664).
     pub fn handle_describe_producers(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         token: Token,
         request: DescribeProducersRequest,
     ) {
@@ -80,14 +80,19 @@ impl ReplicaManager {
 
     /// Looks up a local replica. Followers count too, because `kafka-transactions find-hanging --broker-id`
     /// queries all of a broker's replicas.
-    fn hosted(&self, ctx: &Context<'_>, topic: &TopicName, partition: i32) -> Result<&Partition, ErrorCode> {
+    fn hosted(
+        &self,
+        ctx: &ReplicaContext<'_>,
+        topic: &TopicName,
+        partition: i32,
+    ) -> Result<&Partition, ErrorCode> {
         let topic_id = ctx.metadata.topic_id(topic).ok_or(ErrorCode::UnknownTopicOrPartition)?;
         let tp = TopicIdPartition { topic_id, partition };
         self.partitions.get(&tp).ok_or_else(|| self.not_hosted(ctx, tp))
     }
 
     /// Removes producers that have been idle for `producer.id.expiration.ms`.
-    pub(super) fn expire_producers(&mut self, ctx: &Context<'_>) {
+    pub(super) fn expire_producers(&mut self, ctx: &ReplicaContext<'_>) {
         for partition in self.partitions.values_mut() {
             partition.log.remove_expired_producers(ctx.now.wall_ms);
         }

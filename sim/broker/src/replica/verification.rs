@@ -13,10 +13,10 @@ use trial_wire::{Batch, ErrorCode, StrBytes};
 use super::committed::Waiter;
 use super::produce::{Rejection, TOPIC_ID_VERSION};
 use super::timers::Timer;
-use super::{Context, Output, ReplicaManager};
+use super::{Output, ReplicaContext, ReplicaManager};
 use crate::Token;
 
-/// How long a Produce request that adds partitions waits for the previous transaction to finish, before the
+/// The time a Produce request that adds partitions waits for the previous transaction to finish, before the
 /// client must retry (`add.partitions.to.txn.retry.backoff.max.ms`).
 const CONCURRENT_TRANSACTIONS_WAIT_MAX: Span = Span::from_millis(100);
 /// The backoff between those attempts (`add.partitions.to.txn.retry.backoff.ms`).
@@ -61,29 +61,29 @@ impl TransactionSupport {
 /// Verifications awaiting a result.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Verifications {
-    waiting: BTreeMap<VerificationId, Question>,
+    waiting: BTreeMap<VerificationId, PendingVerification>,
     last_id: u64,
 }
 
 #[derive(Clone, Debug)]
-struct Question {
+struct PendingVerification {
     producer_id: ProducerId,
     producer_epoch: ProducerEpoch,
     support: TransactionSupport,
-    asked: Vec<Asked>,
-    asker: Asker,
+    asked: Vec<GuardedPartition>,
+    requester: Requester,
 }
 
 /// A partition whose transaction is being verified.
 #[derive(Clone, Copy, Debug)]
-struct Asked {
+struct GuardedPartition {
     tp: TopicIdPartition,
     guard: VerificationGuard,
 }
 
 /// The operation to resume after verification.
 #[derive(Clone, Debug)]
-enum Asker {
+enum Requester {
     Produce(Box<UnverifiedProduce>),
     Own(Waiter),
 }
@@ -107,7 +107,7 @@ impl ReplicaManager {
     /// is off and the partition need not be added.
     pub fn verify_own(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         tp: TopicIdPartition,
         transactional_id: &StrBytes,
         (producer_id, producer_epoch): (ProducerId, ProducerEpoch),
@@ -126,9 +126,15 @@ impl ReplicaManager {
         let Some(guard) = guard else {
             return self.after.outputs.push_back(Output::Verified { waiter, result: Ok(()) });
         };
-        let asked = vec![Asked { tp, guard }];
-        let question = Question { producer_id, producer_epoch, support, asked, asker: Asker::Own(waiter) };
-        self.ask(transactional_id.clone(), question);
+        let asked = vec![GuardedPartition { tp, guard }];
+        let verification = PendingVerification {
+            producer_id,
+            producer_epoch,
+            support,
+            asked,
+            requester: Requester::Own(waiter),
+        };
+        self.ask(transactional_id.clone(), verification);
     }
 
     /// Handles the per-partition results of an [`Output::VerifyTransaction`]. Omitted partitions count as
@@ -138,39 +144,43 @@ impl ReplicaManager {
     /// unknown.
     pub fn handle_verification(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut ReplicaContext<'_>,
         id: VerificationId,
         results: Vec<(TopicPartition, Result<(), ErrorCode>)>,
     ) {
-        let Some(question) = self.verifications.waiting.get(&id) else { return };
+        let Some(verification) = self.verifications.waiting.get(&id) else { return };
         let busy =
             |(_, result): &(_, Result<(), ErrorCode>)| *result == Err(ErrorCode::ConcurrentTransactions);
-        if let Asker::Produce(unverified) = &question.asker
-            && question.support == TransactionSupport::AddPartition
+        if let Requester::Produce(unverified) = &verification.requester
+            && verification.support == TransactionSupport::AddPartition
             && ctx.now.mono < unverified.retry_until
             && results.iter().any(busy)
         {
             let at = ctx.now.mono + CONCURRENT_TRANSACTIONS_BACKOFF;
             return self.timers.set(at, Timer::Verify(id));
         }
-        let question = self.verifications.waiting.remove(&id).expect("it was just there");
+        let verification = self.verifications.waiting.remove(&id).expect("the entry was just looked up");
         let mut refused = Vec::new();
-        for &Asked { tp, guard } in &question.asked {
+        for &GuardedPartition { tp, guard } in &verification.asked {
             let Some(partition) = self.partitions.get_mut(&tp) else { continue };
             let named = |(name, _): &&(TopicPartition, _)| {
                 name.partition == tp.partition && name.topic == partition.topic
             };
             match results.iter().find(named) {
-                Some((_, Err(code))) => refused.push((tp, question.support.error(*code))),
-                _ => partition.log.confirm_verification(question.producer_id, question.producer_epoch, guard),
+                Some((_, Err(code))) => refused.push((tp, verification.support.error(*code))),
+                _ => partition.log.confirm_verification(
+                    verification.producer_id,
+                    verification.producer_epoch,
+                    guard,
+                ),
             }
         }
-        match question.asker {
-            Asker::Own(waiter) => {
+        match verification.requester {
+            Requester::Own(waiter) => {
                 let result = refused.first().map_or(Ok(()), |(_, code)| Err(own_error(*code)));
                 self.after.outputs.push_back(Output::Verified { waiter, result });
             }
-            Asker::Produce(unverified) => {
+            Requester::Produce(unverified) => {
                 let UnverifiedProduce { token, version, request, .. } = *unverified;
                 let refused = refused.into_iter().map(|(tp, code)| (tp, produce_rejection(code))).collect();
                 self.append_produce(ctx, token, version, request, refused);
@@ -186,7 +196,7 @@ impl ReplicaManager {
     /// INVALID_PRODUCER_ID_MAPPING, with the request, if it has batches from more than one producer.
     pub(super) fn verify_produce(
         &mut self,
-        ctx: &Context<'_>,
+        ctx: &ReplicaContext<'_>,
         token: Token,
         version: i16,
         request: ProduceRequest,
@@ -198,7 +208,7 @@ impl ReplicaManager {
 
     fn verify_unverified(
         &mut self,
-        ctx: &Context<'_>,
+        ctx: &ReplicaContext<'_>,
         unverified: UnverifiedProduce,
     ) -> Result<Option<ProduceRequest>, (ErrorCode, ProduceRequest)> {
         let support = TransactionSupport::of_produce(unverified.version);
@@ -230,15 +240,18 @@ impl ReplicaManager {
                 let Some(partition) = partition else { continue };
                 let (sequence, now_ms) = (header.base_sequence, ctx.now.wall_ms);
                 if let Some(guard) = partition.log.begin_verification(own.0, own.1, sequence, now_ms) {
-                    asked.push(Asked { tp, guard });
+                    asked.push(GuardedPartition { tp, guard });
                 }
             }
         }
         let Some((producer_id, producer_epoch)) = producer.filter(|_| !asked.is_empty()) else {
             return Ok(Some(unverified.request));
         };
-        let asker = Asker::Produce(Box::new(unverified));
-        self.ask(transactional_id, Question { producer_id, producer_epoch, support, asked, asker });
+        let requester = Requester::Produce(Box::new(unverified));
+        self.ask(
+            transactional_id,
+            PendingVerification { producer_id, producer_epoch, support, asked, requester },
+        );
         Ok(None)
     }
 
@@ -248,33 +261,34 @@ impl ReplicaManager {
         self.config.transaction_partition_verification || support == TransactionSupport::AddPartition
     }
 
-    fn ask(&mut self, transactional_id: StrBytes, question: Question) {
+    fn ask(&mut self, transactional_id: StrBytes, verification: PendingVerification) {
         self.verifications.last_id += 1;
         let id = VerificationId(self.verifications.last_id);
-        let partitions = question.asked.iter().filter_map(|asked| {
+        let partitions = verification.asked.iter().filter_map(|asked| {
             let partition = self.partitions.get(&asked.tp)?;
             Some(TopicPartition { topic: partition.topic.clone(), partition: asked.tp.partition })
         });
         self.after.outputs.push_back(Output::VerifyTransaction {
             id,
             transactional_id,
-            producer_id: question.producer_id,
-            producer_epoch: question.producer_epoch,
+            producer_id: verification.producer_id,
+            producer_epoch: verification.producer_epoch,
             partitions: partitions.collect(),
-            add: question.support == TransactionSupport::AddPartition,
+            add: verification.support == TransactionSupport::AddPartition,
         });
-        self.verifications.waiting.insert(id, question);
+        self.verifications.waiting.insert(id, verification);
     }
 
     /// Retries a verification after CONCURRENT_TRANSACTIONS.
-    pub(super) fn verify_again(&mut self, ctx: &mut Context<'_>, id: VerificationId) {
-        let Some(Question { asker: Asker::Produce(unverified), .. }) = self.verifications.waiting.remove(&id)
+    pub(super) fn verify_again(&mut self, ctx: &mut ReplicaContext<'_>, id: VerificationId) {
+        let Some(PendingVerification { requester: Requester::Produce(unverified), .. }) =
+            self.verifications.waiting.remove(&id)
         else {
             return;
         };
         let (token, version) = (unverified.token, unverified.version);
         let verified = self.verify_unverified(ctx, *unverified);
-        self.go_on_with_produce(ctx, token, version, verified);
+        self.continue_produce(ctx, token, version, verified);
     }
 }
 

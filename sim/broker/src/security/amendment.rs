@@ -33,14 +33,14 @@ impl Amendment {
             metadata.topics.clear();
         }
         if self.operations || self.cluster_operations {
-            self.tell_operations(response);
+            self.add_authorized_operations(response);
         }
         if let Some(refused) = self.refused {
             add(response, refused);
         }
     }
 
-    fn tell_operations(&self, response: &mut ResponseKind) {
+    fn add_authorized_operations(&self, response: &mut ResponseKind) {
         let access = self.access.as_ref();
         let topic = |name: &str| authorized_operations(access, ResourceType::Topic, name);
         let group = |id: &str| authorized_operations(access, ResourceType::Group, id);

@@ -26,7 +26,7 @@ use crate::{Broker, BrokerConfig, Token};
 
 pub(crate) use access::Access;
 pub(crate) use amendment::Amendment;
-pub(crate) use session::{Session, Surroundings, Verdict};
+pub(crate) use session::{AuthAction, AuthContext, Session};
 
 /// The port of the listener for clients of a cluster with an authorizer or SASL.
 pub const CLIENT_PORT: u16 = 9094;
@@ -187,7 +187,7 @@ impl Broker {
     /// rejecting an unauthenticated client.
     pub(crate) fn admits(&mut self, now: Now, io: &mut Io<'_>, token: Token, request: &RequestKind) -> bool {
         let Some(session) = self.connections.session_mut(token.conn) else { return true };
-        let mut around = Surroundings {
+        let mut ctx = AuthContext {
             now: now.mono,
             version: token.api_version,
             credentials: &Users { passwords: &self.config.users, image: &self.published.image },
@@ -198,14 +198,14 @@ impl Broker {
                 format!("{:032x}", u128::from_be_bytes(bytes))
             },
         };
-        match session.take(request, &mut around) {
-            Verdict::Serve => return true,
-            Verdict::Respond(body) => self.connections.respond(io, token, body),
-            Verdict::Fail(body) => {
+        match session.take(request, &mut ctx) {
+            AuthAction::Serve => return true,
+            AuthAction::Respond(body) => self.connections.respond(io, token, body),
+            AuthAction::Fail(body) => {
                 let at = now.mono + self.effective.connection_failed_authentication_delay;
                 self.connections.close_at(at, token, body);
             }
-            Verdict::Close => self.connections.close(io, token.conn),
+            AuthAction::Close => self.connections.close(io, token.conn),
         }
         false
     }

@@ -21,13 +21,13 @@ pub(crate) struct Session {
     /// The listener's mechanisms; empty if authentication is not required.
     mechanisms: Arc<[SaslMechanism]>,
     /// The client's identity, once authenticated.
-    known: Option<Known>,
+    known: Option<ClientIdentity>,
     /// True if the client supports session lifetimes.
     knows_lifetime: bool,
 }
 
 #[derive(Clone, Debug)]
-struct Known {
+struct ClientIdentity {
     principal: KafkaPrincipal,
     mechanism: Option<SaslMechanism>,
     /// After this time the client must re-authenticate.
@@ -51,7 +51,7 @@ enum State {
 }
 
 /// Inputs to one authentication step.
-pub(crate) struct Surroundings<'a> {
+pub(crate) struct AuthContext<'a> {
     pub now: Time,
     pub version: i16,
     pub credentials: &'a dyn Credentials,
@@ -63,7 +63,7 @@ pub(crate) struct Surroundings<'a> {
 
 /// The action to take for a request.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Verdict {
+pub(crate) enum AuthAction {
     /// Pass the request to its handler.
     Serve,
     /// Send this response.
@@ -77,7 +77,7 @@ pub(crate) enum Verdict {
 impl Session {
     /// Creates a session that requires one of `mechanisms`. If there are none, the client is anonymous.
     pub fn new(mechanisms: Arc<[SaslMechanism]>) -> Session {
-        let anonymous = || Known {
+        let anonymous = || ClientIdentity {
             principal: KafkaPrincipal::anonymous(),
             mechanism: None,
             expires_at: Time::MAX,
@@ -98,50 +98,50 @@ impl Session {
     }
 
     /// Advances the session with the client's next request.
-    pub fn take(&mut self, request: &RequestKind, around: &mut Surroundings<'_>) -> Verdict {
+    pub fn take(&mut self, request: &RequestKind, ctx: &mut AuthContext<'_>) -> AuthAction {
         let state = std::mem::replace(&mut self.state, State::Failed);
         match (state, request) {
             (State::Fresh, RequestKind::ApiVersions(_)) => {
                 // After an unsupported version, the client retries with an older one (KIP-511).
-                let spoken = lookup(ApiKey::ApiVersions).is_some_and(|api| api.supports(around.version));
+                let spoken = lookup(ApiKey::ApiVersions).is_some_and(|api| api.supports(ctx.version));
                 self.state = if spoken { State::Versioned } else { State::Fresh };
-                Verdict::Serve
+                AuthAction::Serve
             }
             (State::Fresh | State::Versioned, RequestKind::SaslHandshake(request)) => {
-                self.handshake(request, around)
+                self.handshake(request, ctx)
             }
             (State::Authenticating { mechanism, server }, RequestKind::SaslAuthenticate(request)) => {
-                self.authenticate(mechanism, server, request, around)
+                self.authenticate(mechanism, server, request, ctx)
             }
             (State::Open, request) => {
                 self.state = State::Open;
-                self.take_when_open(request, around)
+                self.take_when_open(request, ctx)
             }
-            _ => Verdict::Fail(None),
+            _ => AuthAction::Fail(None),
         }
     }
 
-    fn take_when_open(&mut self, request: &RequestKind, around: &mut Surroundings<'_>) -> Verdict {
+    fn take_when_open(&mut self, request: &RequestKind, ctx: &mut AuthContext<'_>) -> AuthAction {
         let known = self.known.as_mut().expect("an open session has a principal");
         if let RequestKind::SaslHandshake(request) = request
             && known.mechanism.is_some()
-            && known.reauthenticated_at.is_none_or(|at| at + REAUTHENTICATION_INTERVAL <= around.now)
+            && known.reauthenticated_at.is_none_or(|at| at + REAUTHENTICATION_INTERVAL <= ctx.now)
         {
-            known.reauthenticated_at = Some(around.now);
+            known.reauthenticated_at = Some(ctx.now);
             self.state = State::Failed;
-            return self.handshake(request, around);
+            return self.handshake(request, ctx);
         }
-        if known.expires_at < around.now { Verdict::Close } else { Verdict::Serve }
+        if known.expires_at < ctx.now { AuthAction::Close } else { AuthAction::Serve }
     }
 
-    fn handshake(&mut self, request: &SaslHandshakeRequest, around: &mut Surroundings<'_>) -> Verdict {
+    fn handshake(&mut self, request: &SaslHandshakeRequest, ctx: &mut AuthContext<'_>) -> AuthAction {
         let names = self.mechanisms.iter().map(|mechanism| StrBytes::from_static_str(mechanism.name()));
         let response = SaslHandshakeResponse::default().with_mechanisms(names.collect());
         let refuse = |response: SaslHandshakeResponse, error: ErrorCode| {
-            Verdict::Fail(Some(response.with_error_code(error.code()).into()))
+            AuthAction::Fail(Some(response.with_error_code(error.code()).into()))
         };
         // A version 0 handshake is followed by raw tokens instead of Kafka requests.
-        if around.version == 0 {
+        if ctx.version == 0 {
             return refuse(response, ErrorCode::UnsupportedVersion);
         }
         let asked = SaslMechanism::named(&request.mechanism);
@@ -151,10 +151,10 @@ impl Session {
         let before = self.known.as_ref().and_then(|known| known.mechanism);
         // As in Kafka, re-authenticating with a different mechanism fails only on the next request.
         if before.is_none_or(|before| before == mechanism) {
-            let server = SaslServer::new(mechanism, &mut *around.nonce);
+            let server = SaslServer::new(mechanism, &mut *ctx.nonce);
             self.state = State::Authenticating { mechanism, server };
         }
-        Verdict::Respond(response.into())
+        AuthAction::Respond(response.into())
     }
 
     fn authenticate(
@@ -162,19 +162,19 @@ impl Session {
         mechanism: SaslMechanism,
         mut server: SaslServer,
         request: &SaslAuthenticateRequest,
-        around: &mut Surroundings<'_>,
-    ) -> Verdict {
-        self.knows_lifetime |= around.version > 0;
+        ctx: &mut AuthContext<'_>,
+    ) -> AuthAction {
+        self.knows_lifetime |= ctx.version > 0;
         let refuse = |message: String| {
             let response = SaslAuthenticateResponse::default()
                 .with_error_code(ErrorCode::SaslAuthenticationFailed.code())
                 .with_error_message(Some(StrBytes::from_string(message)));
-            Verdict::Fail(Some(response.into()))
+            AuthAction::Fail(Some(response.into()))
         };
-        match server.step(&request.auth_bytes, around.credentials) {
+        match server.step(&request.auth_bytes, ctx.credentials) {
             Ok(Step::Continue(token)) => {
                 self.state = State::Authenticating { mechanism, server };
-                Verdict::Respond(SaslAuthenticateResponse::default().with_auth_bytes(token).into())
+                AuthAction::Respond(SaslAuthenticateResponse::default().with_auth_bytes(token).into())
             }
             Ok(Step::Done { token, principal }) => {
                 if let Some(before) = self.principal().filter(|before| **before != principal) {
@@ -185,18 +185,18 @@ impl Session {
                 // TLS clients cannot re-authenticate, so only SASL sessions expire, as in Kafka.
                 let lifetime = match mechanism {
                     SaslMechanism::External => Span::ZERO,
-                    SaslMechanism::Plain | SaslMechanism::Scram(_) => around.session_lifetime,
+                    SaslMechanism::Plain | SaslMechanism::Scram(_) => ctx.session_lifetime,
                 };
-                let expires_at = if lifetime == Span::ZERO { Time::MAX } else { around.now + lifetime };
+                let expires_at = if lifetime == Span::ZERO { Time::MAX } else { ctx.now + lifetime };
                 let reauthenticated_at = self.known.as_ref().and_then(|known| known.reauthenticated_at);
                 let mechanism = Some(mechanism);
-                self.known = Some(Known { principal, mechanism, expires_at, reauthenticated_at });
+                self.known = Some(ClientIdentity { principal, mechanism, expires_at, reauthenticated_at });
                 self.state = State::Open;
                 let lifetime_ms = i64::try_from(lifetime.as_millis()).unwrap_or(i64::MAX);
                 let response = SaslAuthenticateResponse::default()
                     .with_auth_bytes(token)
                     .with_session_lifetime_ms(if self.knows_lifetime { lifetime_ms } else { 0 });
-                Verdict::Respond(response.into())
+                AuthAction::Respond(response.into())
             }
             Err(Refusal::Credentials) => {
                 let again = if self.known.is_some() { "re-authentication" } else { "authentication" };

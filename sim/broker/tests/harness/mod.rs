@@ -114,7 +114,7 @@ impl Cluster {
     pub fn start(&mut self, i: usize) {
         let now = self.clocks();
         let host = &mut self.hosts[i];
-        assert!(host.broker.is_none(), "broker {i} runs already");
+        assert!(host.broker.is_none(), "broker {i} is already running");
         host.generation += 1;
         host.halted = None;
         let mut effects = Vec::new();
@@ -226,7 +226,7 @@ impl Cluster {
         let end = self.now + Span::from_secs(60);
         while !done(self) {
             if !self.step(end) {
-                panic!("a minute has passed, but not yet: {what}; last:\n{}", self.last_traces());
+                panic!("timed out after 60 s waiting for: {what}; last events:\n{}", self.last_traces());
             }
         }
     }
@@ -276,7 +276,7 @@ impl Cluster {
         self.run_until("the response to a request", |cluster| {
             cluster.inbox.iter().any(|(from, _)| *from == conn)
         });
-        let at = self.inbox.iter().position(|(from, _)| *from == conn).expect("it has come");
+        let at = self.inbox.iter().position(|(from, _)| *from == conn).expect("the response arrived");
         match self.inbox.remove(at).1 {
             Received::Response(response) => *response.body,
             Received::Closed(reason) => panic!("broker {to} closed the connection: {reason:?}"),
@@ -326,7 +326,7 @@ impl Cluster {
         let timeout = input == Input::Timeout;
         broker.handle(now, input, &mut io);
         let stuck = timeout && effects.is_empty() && broker.poll_timeout().is_some_and(|at| at <= now.mono);
-        assert!(!stuck, "broker {i} wants the same time-out again and again");
+        assert!(!stuck, "broker {i} is stuck on the same timeout");
         self.carry_out(i, effects);
     }
 
@@ -337,7 +337,7 @@ impl Cluster {
             }
             Input::Closed { conn, reason } => self.inbox.push((conn, Received::Closed(reason))),
             Input::Connected { .. } => {}
-            other => panic!("a client does not get {other:?}"),
+            other => panic!("unexpected client input: {other:?}"),
         }
     }
 

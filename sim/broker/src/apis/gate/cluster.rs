@@ -42,7 +42,7 @@ impl Gate<'_> {
                 .with_resource_name(of.resource_name)
         });
         let refused = DescribeConfigsResponse::default().with_results(results.collect());
-        self.partly(Some(refused.into()), request.resources.is_empty())
+        self.refuse_parts(Some(refused.into()), request.resources.is_empty())
     }
 
     pub fn alter_configs(&mut self, request: &mut AlterConfigsRequest) -> Refusal {
@@ -54,7 +54,7 @@ impl Gate<'_> {
             let error = configs(response.resource_type, &response.resource_name).err();
             response.error_code = error.map_or(0, |error| error.code());
         }
-        self.partly(Some(refused.into()), request.resources.is_empty())
+        self.refuse_parts(Some(refused.into()), request.resources.is_empty())
     }
 
     pub fn incremental_alter_configs(&mut self, request: &mut IncrementalAlterConfigsRequest) -> Refusal {
@@ -67,7 +67,7 @@ impl Gate<'_> {
             let error = configs(response.resource_type, &response.resource_name).err();
             response.error_code = error.map_or(0, |error| error.code());
         }
-        self.partly(Some(refused.into()), request.resources.is_empty())
+        self.refuse_parts(Some(refused.into()), request.resources.is_empty())
     }
 
     pub fn list_config_resources(&self) -> Refusal {

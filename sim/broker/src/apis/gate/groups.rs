@@ -16,7 +16,7 @@ use trial_wire::messages::{
 };
 use trial_wire::{ErrorCode, StrBytes, TopicName, Uuid};
 
-use super::{Gate, Keyed, Refusal, take};
+use super::{CoordinatorRequest, Gate, Refusal, take};
 use crate::apis::{
     consumer_group_describe, delete_groups, describe_groups, offset_commit, offset_delete, offset_fetch,
 };
@@ -58,7 +58,7 @@ impl Gate<'_> {
                 .with_port(-1)
         });
         let refused = FindCoordinatorResponse::default().with_coordinators(refused.collect());
-        self.partly(Some(refused.into()), request.coordinator_keys.is_empty())
+        self.refuse_parts(Some(refused.into()), request.coordinator_keys.is_empty())
     }
 
     pub fn consumer_group_heartbeat(&mut self, request: &ConsumerGroupHeartbeatRequest) -> Refusal {
@@ -77,7 +77,7 @@ impl Gate<'_> {
         let refused = take(&mut request.topics, |topic| self.reads(&topic.name, topic.topic_id))?;
         let refused = OffsetCommitRequest::default().with_topics(refused).into();
         let refused = offset_commit::refuse(&refused, self.version, TOPIC_REFUSED);
-        self.partly(Some(refused), request.topics.is_empty())
+        self.refuse_parts(Some(refused), request.topics.is_empty())
     }
 
     /// Checks Read permission on a topic, looked up by id if the name is empty. Unknown ids pass.
@@ -132,7 +132,7 @@ impl Gate<'_> {
             );
         }
         let some = (!refused.groups.is_empty()).then(|| refused.into());
-        self.partly(some, request.groups.is_empty())
+        self.refuse_parts(some, request.groups.is_empty())
     }
 
     fn offset_fetch_of_one(&mut self, request: &mut OffsetFetchRequest) -> Refusal {
@@ -152,7 +152,7 @@ impl Gate<'_> {
             OffsetFetchResponseTopic::default().with_name(topic.name).with_partitions(partitions.collect())
         });
         let refused = OffsetFetchResponse::default().with_topics(hidden.collect());
-        self.partly(Some(refused.into()), topics.is_empty())
+        self.refuse_parts(Some(refused.into()), topics.is_empty())
     }
 
     pub fn offset_delete(&mut self, request: &mut OffsetDeleteRequest) -> Refusal {
@@ -169,14 +169,14 @@ impl Gate<'_> {
             OffsetDeleteResponseTopic::default().with_name(topic.name).with_partitions(partitions.collect())
         });
         let refused = OffsetDeleteResponse::default().with_topics(topics.collect());
-        self.partly(Some(refused.into()), request.topics.is_empty())
+        self.refuse_parts(Some(refused.into()), request.topics.is_empty())
     }
 
     pub fn describe_groups(&mut self, request: &mut DescribeGroupsRequest) -> Refusal {
         let refused = take(&mut request.groups, |group| self.access.group(Describe, group))?;
         let refused = DescribeGroupsRequest::default().with_groups(refused).into();
         let refused = describe_groups::refuse(&refused, self.version, GROUP_REFUSED);
-        self.partly(Some(refused), request.groups.is_empty())
+        self.refuse_parts(Some(refused), request.groups.is_empty())
     }
 
     pub fn consumer_group_describe(&mut self, request: &mut ConsumerGroupDescribeRequest) -> Refusal {
@@ -184,7 +184,7 @@ impl Gate<'_> {
         let refused = take(&mut request.group_ids, |group| self.access.group(Describe, group))?;
         let refused = ConsumerGroupDescribeRequest::default().with_group_ids(refused).into();
         let refused = consumer_group_describe::refuse(&refused, self.version, GROUP_REFUSED);
-        self.partly(Some(refused), request.group_ids.is_empty())
+        self.refuse_parts(Some(refused), request.group_ids.is_empty())
     }
 
     /// A client with Describe on the cluster sees all groups. Other clients see only the groups they may
@@ -198,6 +198,6 @@ impl Gate<'_> {
         let refused = take(&mut request.groups_names, |group| self.access.group(Delete, group))?;
         let refused = DeleteGroupsRequest::default().with_groups_names(refused).into();
         let refused = delete_groups::refuse(&refused, self.version, GROUP_REFUSED);
-        self.partly(Some(refused), request.groups_names.is_empty())
+        self.refuse_parts(Some(refused), request.groups_names.is_empty())
     }
 }

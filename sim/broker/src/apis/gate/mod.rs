@@ -15,13 +15,13 @@ use trial_metadata::MetadataImage;
 use trial_security::acl::AclOperation;
 use trial_wire::{ErrorCode, RequestKind, ResponseKind};
 
-use super::coordinated::Keyed;
+use super::coordinated::CoordinatorRequest;
 use super::{add_partitions_to_txn, controller_request::ControllerRequest};
 use crate::security::{Access, Amendment};
 use crate::{Broker, Token};
 
 /// The outcome of authorizing a request.
-pub(super) enum Ruling {
+pub(super) enum Authorization {
     /// Serve the remaining parts of the request.
     Serve,
     /// Send this error response.
@@ -45,11 +45,11 @@ type Refusal = Option<ResponseKind>;
 
 /// Authorizes a request and removes the parts that are denied. For an unrestricted client this costs one
 /// match on the request type.
-pub(super) fn check(broker: &mut Broker, token: Token, request: &mut RequestKind) -> Ruling {
+pub(super) fn check(broker: &mut Broker, token: Token, request: &mut RequestKind) -> Authorization {
     let access = broker.access(token.conn);
     let (operations, cluster_operations) = wanted_operations(request);
     if access.is_none() && !operations && !cluster_operations {
-        return Ruling::Serve;
+        return Authorization::Serve;
     }
     let mut amendment = Amendment { operations, cluster_operations, ..Amendment::default() };
     if let Some(access) = &access {
@@ -60,14 +60,14 @@ pub(super) fn check(broker: &mut Broker, token: Token, request: &mut RequestKind
             may_create_topics: broker.effective.auto_create_topics_enable,
             amendment: &mut amendment,
         };
-        match gate.rule(request) {
-            Ruling::Serve => {}
-            ruling => return ruling,
+        match gate.authorize(request) {
+            Authorization::Serve => {}
+            authorization => return authorization,
         }
     }
     amendment.access = access;
     broker.connections.amend(token, amendment);
-    Ruling::Serve
+    Authorization::Serve
 }
 
 /// Returns whether the request asks for authorized operations on its resources and on the cluster, in that
@@ -87,7 +87,7 @@ fn wanted_operations(request: &RequestKind) -> (bool, bool) {
 
 impl Gate<'_> {
     /// Dispatches on the request type. A new client API must be listed here, or it closes the connection.
-    fn rule(&mut self, request: &mut RequestKind) -> Ruling {
+    fn authorize(&mut self, request: &mut RequestKind) -> Authorization {
         use AclOperation::{Alter, AlterConfigs, Describe};
         use RequestKind as Kind;
         let refusal = match request {
@@ -136,44 +136,44 @@ impl Gate<'_> {
             Kind::ListConfigResources(_) => self.list_config_resources(),
             Kind::DescribeLogDirs(_) => self.describe_log_dirs(),
             Kind::DescribeClientQuotas(_) => self.describe_client_quotas(),
-            Kind::AlterClientQuotas(request) => self.controlled(AlterConfigs, request),
+            Kind::AlterClientQuotas(request) => self.cluster_request(AlterConfigs, request),
             Kind::DescribeAcls(_) => self.describe_acls(),
-            Kind::CreateAcls(request) => self.controlled(Alter, request),
-            Kind::DeleteAcls(request) => self.controlled(Alter, request),
+            Kind::CreateAcls(request) => self.cluster_request(Alter, request),
+            Kind::DeleteAcls(request) => self.cluster_request(Alter, request),
             Kind::DescribeUserScramCredentials(_) => self.describe_user_scram_credentials(),
-            Kind::AlterUserScramCredentials(request) => self.controlled(Alter, request),
+            Kind::AlterUserScramCredentials(request) => self.cluster_request(Alter, request),
             Kind::DescribeQuorum(_) => self.describe_quorum(),
-            Kind::ElectLeaders(request) => self.controlled(Alter, request),
-            Kind::AlterPartitionReassignments(request) => self.controlled(Alter, request),
-            Kind::ListPartitionReassignments(request) => self.controlled(Describe, request),
-            Kind::UpdateFeatures(request) => self.controlled(Alter, request),
-            Kind::UnregisterBroker(request) => self.controlled(Alter, request),
-            _ => return Ruling::Close,
+            Kind::ElectLeaders(request) => self.cluster_request(Alter, request),
+            Kind::AlterPartitionReassignments(request) => self.cluster_request(Alter, request),
+            Kind::ListPartitionReassignments(request) => self.cluster_request(Describe, request),
+            Kind::UpdateFeatures(request) => self.cluster_request(Alter, request),
+            Kind::UnregisterBroker(request) => self.cluster_request(Alter, request),
+            _ => return Authorization::Close,
         };
-        refusal.map_or(Ruling::Serve, |refusal| Ruling::Refuse(Box::new(refusal)))
+        refusal.map_or(Authorization::Serve, |refusal| Authorization::Refuse(Box::new(refusal)))
     }
 
     /// Authorizes a request against the cluster resource.
-    fn controlled<R: ControllerRequest>(&self, operation: AclOperation, request: &R) -> Refusal {
+    fn cluster_request<R: ControllerRequest>(&self, operation: AclOperation, request: &R) -> Refusal {
         let allowed = self.access.cluster(operation);
         (!allowed).then(|| request.refuse(ErrorCode::ClusterAuthorizationFailed).into())
     }
 
     /// Requires Read on the request's group.
-    fn keyed_group<R: Keyed>(&self, request: &R) -> Refusal {
+    fn keyed_group<R: CoordinatorRequest>(&self, request: &R) -> Refusal {
         let allowed = self.access.group(AclOperation::Read, request.key());
         (!allowed).then(|| request.refuse(self.version, ErrorCode::GroupAuthorizationFailed).into())
     }
 
     /// Requires Write on the request's transactional id.
-    fn keyed_transaction<R: Keyed>(&self, request: &R) -> Refusal {
+    fn keyed_transaction<R: CoordinatorRequest>(&self, request: &R) -> Refusal {
         let allowed = self.access.transactional_id(AclOperation::Write, request.key());
         (!allowed).then(|| request.refuse(self.version, ErrorCode::TransactionalIdAuthorizationFailed).into())
     }
 
     /// Returns the errors in `refused` if nothing is left to serve. Otherwise saves them to be merged into
     /// the response.
-    fn partly(&mut self, refused: Refusal, nothing_left: bool) -> Refusal {
+    fn refuse_parts(&mut self, refused: Refusal, nothing_left: bool) -> Refusal {
         if nothing_left && refused.is_some() {
             return refused;
         }

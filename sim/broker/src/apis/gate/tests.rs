@@ -25,7 +25,7 @@ fn oldest_and_newest() -> impl Iterator<Item = (&'static Api, i16)> {
 }
 
 /// Authorizes an anonymous client's request.
-fn rule(authorizer: Authorizer, version: i16, request: &mut RequestKind) -> (Ruling, Amendment) {
+fn authorize(authorizer: Authorizer, version: i16, request: &mut RequestKind) -> (Authorization, Amendment) {
     let access = Access::new(Arc::new(authorizer), KafkaPrincipal::anonymous());
     let mut amendment = Amendment::default();
     let mut gate = Gate {
@@ -35,11 +35,11 @@ fn rule(authorizer: Authorizer, version: i16, request: &mut RequestKind) -> (Rul
         may_create_topics: true,
         amendment: &mut amendment,
     };
-    (gate.rule(request), amendment)
+    (gate.authorize(request), amendment)
 }
 
 #[test]
-fn nobody_is_served_without_rights() {
+fn requests_are_denied_without_acls() {
     let free = [
         ApiKey::ApiVersions,
         ApiKey::SaslHandshake,
@@ -48,11 +48,11 @@ fn nobody_is_served_without_rights() {
         ApiKey::DescribeCluster,
     ];
     for (api, version) in oldest_and_newest() {
-        let (ruling, amendment) = rule(Authorizer::default(), version, &mut seed(api, version));
-        let limited = match ruling {
-            Ruling::Refuse(_) => true,
-            Ruling::Serve => amendment.refused.is_some() || amendment.hide,
-            Ruling::Close => panic!("{:?} has no line in the gate's list", api.key),
+        let (authorization, amendment) = authorize(Authorizer::default(), version, &mut seed(api, version));
+        let limited = match authorization {
+            Authorization::Refuse(_) => true,
+            Authorization::Serve => amendment.refused.is_some() || amendment.hide,
+            Authorization::Close => panic!("{:?} has no authorization rule", api.key),
         };
         // The newest version asks for an unknown topic id.
         let is_free = free.contains(&api.key) || api.key == ApiKey::Metadata && version > 0;
@@ -61,33 +61,33 @@ fn nobody_is_served_without_rights() {
 }
 
 #[test]
-fn who_may_do_everything_is_refused_nothing() {
+fn an_unrestricted_client_is_never_denied() {
     for (api, version) in oldest_and_newest() {
         let all = Authorizer::new([StrBytes::from_static_str("User:ANONYMOUS")], false);
-        let (ruling, amendment) = rule(all, version, &mut seed(api, version));
-        assert!(matches!(ruling, Ruling::Serve), "{:?}", api.key);
+        let (authorization, amendment) = authorize(all, version, &mut seed(api, version));
+        assert!(matches!(authorization, Authorization::Serve), "{:?}", api.key);
         assert_eq!(amendment.refused, None, "{:?}", api.key);
     }
 }
 
 #[test]
-fn producers_that_wait_for_no_answer_are_cut_off_afterwards() {
+fn a_denied_acks_zero_produce_closes_the_connection() {
     use trial_wire::messages::produce_request::TopicProduceData;
     let topics = vec![TopicProduceData::default().with_name(TopicName(StrBytes::from_static_str("orders")))];
     let request = |acks| {
         let mut request = ProduceRequest::default().with_topic_data(topics.clone()).with_acks(acks).into();
-        rule(Authorizer::default(), 12, &mut request)
+        authorize(Authorizer::default(), 12, &mut request)
     };
-    let (Ruling::Refuse(refusal), _) = request(1) else { panic!("nothing is left of it") };
+    let (Authorization::Refuse(refusal), _) = request(1) else { panic!("the whole request was denied") };
     assert!(matches!(*refusal, ResponseKind::Produce(_)));
-    let (ruling, amendment) = request(0);
-    assert!(matches!(ruling, Ruling::Serve) && amendment.refused.is_some());
+    let (authorization, amendment) = request(0);
+    assert!(matches!(authorization, Authorization::Serve) && amendment.refused.is_some());
     // A client that is denied its transactional id gets no response either.
     let id = Some(TransactionalId(StrBytes::from_static_str("billing")));
     let mut request =
         ProduceRequest::default().with_transactional_id(id).with_topic_data(topics).with_acks(0).into();
-    let (ruling, amendment) = rule(Authorizer::default(), 12, &mut request);
-    assert!(matches!(ruling, Ruling::Serve) && amendment.refused.is_some());
+    let (authorization, amendment) = authorize(Authorizer::default(), 12, &mut request);
+    assert!(matches!(authorization, Authorization::Serve) && amendment.refused.is_some());
 }
 
 #[test]
@@ -96,6 +96,6 @@ fn the_oldest_metadata_request_does_not_turn_into_one_for_all_topics() {
     let topic =
         MetadataRequestTopic::default().with_name(Some(TopicName(StrBytes::from_static_str("orders"))));
     let request = || RequestKind::Metadata(MetadataRequest::default().with_topics(Some(vec![topic.clone()])));
-    assert!(rule(Authorizer::default(), 0, &mut request()).1.no_topics);
-    assert!(!rule(Authorizer::default(), 1, &mut request()).1.no_topics);
+    assert!(authorize(Authorizer::default(), 0, &mut request()).1.no_topics);
+    assert!(!authorize(Authorizer::default(), 1, &mut request()).1.no_topics);
 }

@@ -40,7 +40,7 @@ impl Gate<'_> {
         if id.is_some_and(|id| !self.access.transactional_id(Write, id)) {
             let error = ErrorCode::TransactionalIdAuthorizationFailed;
             let refused = not_produced(&std::mem::take(&mut request.topic_data), error);
-            return self.partly(Some(refused.into()), request.acks != 0);
+            return self.refuse_parts(Some(refused.into()), request.acks != 0);
         }
         let by_id = self.version >= TOPIC_ID_VERSION;
         let refused = take(&mut request.topic_data, |topic| {
@@ -50,7 +50,7 @@ impl Gate<'_> {
         let refused = refused.map(|topics| not_produced(&topics, REFUSED).into());
         // With `acks=0`, the rest is served first and the error is signalled by closing the connection.
         let nothing_left = request.topic_data.is_empty() && request.acks != 0;
-        self.partly(refused, nothing_left)
+        self.refuse_parts(refused, nothing_left)
     }
 
     /// Authorizes follower fetches only. A consumer's fetch session authorizes each partition as it is read.
@@ -86,7 +86,7 @@ impl Gate<'_> {
             ListOffsetsTopicResponse::default().with_name(topic.name).with_partitions(partitions.collect())
         });
         let refused = ListOffsetsResponse::default().with_topics(topics.collect());
-        self.partly(Some(refused.into()), request.topics.is_empty())
+        self.refuse_parts(Some(refused.into()), request.topics.is_empty())
     }
 
     pub fn offset_for_leader_epoch(&mut self, request: &mut OffsetForLeaderEpochRequest) -> Refusal {
@@ -103,7 +103,7 @@ impl Gate<'_> {
                 .with_partitions(partitions.collect())
         });
         let refused = OffsetForLeaderEpochResponse::default().with_topics(topics.collect());
-        self.partly(Some(refused.into()), request.topics.is_empty())
+        self.refuse_parts(Some(refused.into()), request.topics.is_empty())
     }
 
     pub fn describe_producers(&mut self, request: &mut DescribeProducersRequest) -> Refusal {
@@ -115,7 +115,7 @@ impl Gate<'_> {
             TopicResponse::default().with_name(topic.name).with_partitions(partitions.collect())
         });
         let refused = DescribeProducersResponse::default().with_topics(topics.collect());
-        self.partly(Some(refused.into()), request.topics.is_empty())
+        self.refuse_parts(Some(refused.into()), request.topics.is_empty())
     }
 
     pub fn delete_records(&mut self, request: &mut DeleteRecordsRequest) -> Refusal {
@@ -130,7 +130,7 @@ impl Gate<'_> {
             DeleteRecordsTopicResult::default().with_name(topic.name).with_partitions(partitions.collect())
         });
         let refused = DeleteRecordsResponse::default().with_topics(topics.collect());
-        self.partly(Some(refused.into()), request.topics.is_empty())
+        self.refuse_parts(Some(refused.into()), request.topics.is_empty())
     }
 
     /// Only clients that may describe a topic can learn whether it exists.
@@ -183,7 +183,7 @@ impl Gate<'_> {
                 .with_error_code(REFUSED.code())
         });
         let refused = DescribeTopicPartitionsResponse::default().with_topics(topics.collect());
-        self.partly(Some(refused.into()), request.topics.is_empty())
+        self.refuse_parts(Some(refused.into()), request.topics.is_empty())
     }
 
     pub fn create_topics(&mut self, request: &mut CreateTopicsRequest) -> Refusal {
@@ -197,7 +197,7 @@ impl Gate<'_> {
         for topic in &mut refused.topics {
             topic.error_message = Some(StrBytes::from_static_str("Authorization failed."));
         }
-        self.partly(Some(refused.into()), request.topics.is_empty())
+        self.refuse_parts(Some(refused.into()), request.topics.is_empty())
     }
 
     pub fn delete_topics(&mut self, request: &mut DeleteTopicsRequest) -> Refusal {
@@ -223,13 +223,13 @@ impl Gate<'_> {
         });
         let refused: Vec<_> = refused.collect();
         let some = (!refused.is_empty()).then(|| DeleteTopicsResponse::default().with_responses(refused));
-        self.partly(some.map(Into::into), request.topic_names.is_empty() && request.topics.is_empty())
+        self.refuse_parts(some.map(Into::into), request.topic_names.is_empty() && request.topics.is_empty())
     }
 
     pub fn create_partitions(&mut self, request: &mut CreatePartitionsRequest) -> Refusal {
         let refused = take(&mut request.topics, |topic| self.access.topic(Alter, &topic.name))?;
         let refused = CreatePartitionsRequest::default().with_topics(refused).refuse(REFUSED);
-        self.partly(Some(refused.into()), request.topics.is_empty())
+        self.refuse_parts(Some(refused.into()), request.topics.is_empty())
     }
 }
 

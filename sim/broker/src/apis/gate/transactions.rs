@@ -11,7 +11,7 @@ use trial_wire::messages::{
 };
 use trial_wire::{ErrorCode, TopicName};
 
-use super::{Gate, Keyed, Refusal, add_partitions_to_txn, take};
+use super::{CoordinatorRequest, Gate, Refusal, add_partitions_to_txn, take};
 use crate::apis::{describe_transactions, txn_offset_commit};
 
 const ID_REFUSED: ErrorCode = ErrorCode::TransactionalIdAuthorizationFailed;
@@ -69,7 +69,7 @@ impl Gate<'_> {
         }
         let refused = take(&mut request.topics, |topic| self.access.topic(Read, &topic.name))?;
         let refused = txn_offset_commit::errors(&refused, ErrorCode::TopicAuthorizationFailed);
-        self.partly(Some(refused), request.topics.is_empty())
+        self.refuse_parts(Some(refused), request.topics.is_empty())
     }
 
     pub fn write_txn_markers(&self, request: &WriteTxnMarkersRequest) -> Refusal {
@@ -99,7 +99,7 @@ impl Gate<'_> {
         let refused = take(&mut request.transactional_ids, |id| self.access.transactional_id(Describe, id))?;
         let refused = DescribeTransactionsRequest::default().with_transactional_ids(refused).into();
         let refused = describe_transactions::refuse(&refused, self.version, ID_REFUSED);
-        self.partly(Some(refused), request.transactional_ids.is_empty())
+        self.refuse_parts(Some(refused), request.transactional_ids.is_empty())
     }
 
     pub fn list_transactions(&mut self) -> Refusal {

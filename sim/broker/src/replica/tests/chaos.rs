@@ -239,7 +239,7 @@ impl Chaos {
 }
 
 #[test]
-fn nothing_acknowledged_is_lost_and_everything_comes_together_again() {
+fn acknowledged_records_survive_and_replicas_converge() {
     let mut acknowledged = 0;
     for seed in 0..40 {
         let mut chaos = Chaos::new(seed);

@@ -21,7 +21,9 @@ impl Cluster {
 
     /// Error and low watermark of the only partition in the answer.
     fn deleted(&mut self, token: Token) -> Option<(Option<ErrorCode>, i64)> {
-        let ResponseKind::DeleteRecords(response) = self.answer(token)? else { panic!("of another kind") };
+        let ResponseKind::DeleteRecords(response) = self.answer(token)? else {
+            panic!("wrong response type")
+        };
         let partition = &response.topics[0].partitions[0];
         Some((ErrorCode::try_from_code(partition.error_code), partition.low_watermark))
     }
@@ -48,7 +50,7 @@ fn records_are_deleted_once_all_live_replicas_have_done_so() {
     let response = cluster.fetched(token).unwrap();
     assert_eq!(told(&response), [(0, ErrorCode::OffsetOutOfRange.code(), -1, vec![])]);
     let token = cluster.delete_records(A, 0, 3);
-    assert_eq!(cluster.deleted(token), Some((None, 7)), "that is gone already");
+    assert_eq!(cluster.deleted(token), Some((None, 7)), "already deleted");
     // The deletion survives an immediate power loss.
     let mut disk = cluster.kill(C);
     disk.lose_power(&mut Rng::named(1, "power"));
@@ -76,7 +78,7 @@ fn a_request_may_name_a_partition_more_than_once() {
 }
 
 #[test]
-fn who_is_dead_is_not_waited_for() {
+fn deletion_does_not_wait_for_dead_replicas() {
     let mut cluster = Cluster::new(&[]);
     cluster.produce(A, ALL, &[(P0, batch("a", 3))]);
     cluster.advance(Span::from_secs(1));
@@ -107,7 +109,7 @@ fn who_is_dead_is_not_waited_for() {
 }
 
 #[test]
-fn what_cannot_be_deleted_is_refused() {
+fn invalid_deletions_are_rejected() {
     let mut cluster = Cluster::new(&[]);
     cluster.produce(A, ALL, &[(P0, batch("a", 3))]);
     cluster.advance(Span::from_secs(1));
@@ -125,7 +127,7 @@ fn what_cannot_be_deleted_is_refused() {
 }
 
 #[test]
-fn each_replica_deletes_what_is_too_much_by_itself() {
+fn each_replica_enforces_retention_independently() {
     let mut cluster = Cluster::new(&[("segment.bytes", "500"), ("retention.bytes", "1000")]);
     for _ in 0..30 {
         cluster.produce(A, ALL, &[(P0, batch("a", 3))]);
@@ -181,7 +183,7 @@ fn make_topic_again(cluster: &mut Cluster) -> TopicIdPartition {
 }
 
 #[test]
-fn a_topic_that_is_made_again_does_not_inherit_where_the_old_one_started() {
+fn a_recreated_topic_does_not_inherit_the_log_start_offset() {
     let mut cluster = Cluster::new(&[("segment.bytes", "500"), ("retention.bytes", "1000")]);
     for _ in 0..30 {
         cluster.produce(A, ALL, &[(P0, batch("a", 3))]);

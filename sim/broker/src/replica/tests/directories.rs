@@ -53,7 +53,7 @@ fn an_append_that_fails_is_not_acknowledged_and_takes_the_directory_offline() {
     assert_eq!(cluster.produced_one(token), Some((ErrorCode::KafkaStorageError.code(), -1)));
     assert_eq!(cluster.failed_directories, [(A, String::new())]);
     assert!(cluster.nodes[&A].replicas.replica(P0).is_none());
-    assert!(cluster.nodes[&A].replicas.replica(P1).is_none(), "all that is in the directory goes");
+    assert!(cluster.nodes[&A].replicas.replica(P1).is_none(), "all replicas in the directory go offline");
     let traced = cluster.traced();
     assert!(
         traced.iter().any(|event| event.contains("log-dir-offline") || event.contains("/:")),
@@ -65,11 +65,11 @@ fn an_append_that_fails_is_not_acknowledged_and_takes_the_directory_offline() {
     let token = cluster.fetch(A, fetch_request((0, -1), 0, &[wanted(0, 0)]));
     let response = cluster.fetched(token).unwrap();
     assert_eq!(told(&response)[0].1, ErrorCode::KafkaStorageError.code());
-    assert_eq!(cluster.failed_directories.len(), 1, "it is told once");
+    assert_eq!(cluster.failed_directories.len(), 1, "the failure is reported once");
 }
 
 #[test]
-fn what_a_leader_did_before_its_directory_failed_in_the_same_step_can_be_seen() {
+fn observers_see_a_leaders_last_changes_before_its_directory_fails() {
     let mut cluster = with_two_directories();
     cluster.elect(P0, A, &[A]);
     cluster.publish();
@@ -95,7 +95,7 @@ fn what_a_leader_did_before_its_directory_failed_in_the_same_step_can_be_seen() 
 }
 
 #[test]
-fn a_follower_whose_disk_is_full_does_not_say_what_it_has_appended() {
+fn a_follower_with_a_full_disk_does_not_acknowledge_its_append() {
     let mut start = Cluster::new(&[]);
     start.produce(A, ALL, &[(P0, batch("a", 3))]);
     start.advance(Span::from_secs(1));
@@ -115,7 +115,7 @@ fn a_follower_whose_disk_is_full_does_not_say_what_it_has_appended() {
 }
 
 #[test]
-fn who_waits_for_a_replica_in_a_directory_that_fails_is_told() {
+fn a_directory_failure_fails_delayed_requests() {
     let mut cluster = with_two_directories();
     cluster.cut.extend([B, C]);
     let (x, y) =
@@ -126,7 +126,7 @@ fn who_waits_for_a_replica_in_a_directory_that_fails_is_told() {
     fail(&mut cluster, A, "x", WRITES);
     cluster.produce(A, 1, &[(P0, batch("c", 1))]);
     assert_eq!(cluster.produced_one(x), Some((ErrorCode::KafkaStorageError.code(), 0)), "it may be there");
-    assert_eq!(cluster.produced_one(y), None, "the other directory goes on");
+    assert_eq!(cluster.produced_one(y), None, "the other directory stays online");
     assert_eq!(cluster.failed_directories, [(A, "x".to_owned())]);
     let token = cluster.produce(A, 1, &[(P1, batch("d", 1))]);
     assert_eq!(cluster.produced_one(token), Some((0, 1)));
@@ -170,7 +170,7 @@ fn a_follower_whose_directory_fails_fetches_no_more() {
 }
 
 #[test]
-fn new_replicas_go_where_there_are_the_fewest_and_the_controller_is_told() {
+fn new_replicas_use_the_emptiest_directory_and_are_reported() {
     let cluster = with_two_directories();
     assert_eq!([P0, P1].map(|tp| place(&cluster, A, tp)), ["x/orders-0", "y/orders-1"]);
     let assigned = [P0, P1].map(|tp| cluster.metadata.partitions[&tp].directories[0]);
@@ -191,7 +191,11 @@ fn a_restart_finds_replicas_where_they_are_and_creates_none_while_a_directory_is
     cluster.start_in(A, disk.clone(), &["x", "y"]);
     cluster.publish();
     assert_eq!([P0, P1].map(|tp| place(&cluster, A, tp)), ["x/orders-0", "y/orders-1"]);
-    assert_eq!(cluster.metadata.partitions[&P0].directories[0], directory_id(A, "x"), "told right");
+    assert_eq!(
+        cluster.metadata.partitions[&P0].directories[0],
+        directory_id(A, "x"),
+        "the assignment is corrected"
+    );
 
     cluster.kill(A);
     let mut replicas_in_x = cluster.clone();
@@ -208,7 +212,7 @@ fn a_restart_finds_replicas_where_they_are_and_creates_none_while_a_directory_is
 }
 
 #[test]
-fn a_replica_that_is_assigned_to_none_is_created_while_a_directory_is_offline_only_if_it_is_new() {
+fn only_new_unassigned_replicas_are_created_while_a_directory_is_offline() {
     let mut cluster = with_two_directories();
     let mut disk = cluster.kill(A);
     disk.crash_process();
@@ -239,7 +243,7 @@ fn a_replica_that_is_assigned_to_none_is_created_while_a_directory_is_offline_on
 }
 
 #[test]
-fn a_refused_assignment_is_asked_for_again_after_longer_and_longer_waits() {
+fn a_rejected_assignment_is_retried_with_backoff() {
     let mut cluster = with_two_directories();
     let mut disk = cluster.kill(A);
     disk.crash_process();

@@ -107,7 +107,7 @@ fn max_bytes_lets_the_first_batch_through_and_turns_to_the_others_next() {
 }
 
 #[test]
-fn a_session_tells_only_what_changed() {
+fn a_session_returns_only_changed_partitions() {
     let mut cluster = Cluster::new(&[]);
     cluster.produce(A, ALL, &[(P0, batch("a", 1))]);
     let token = cluster.fetch(A, fetch_request((0, 0), 500, &[wanted(0, 0), wanted(1, 0)]));
@@ -157,7 +157,7 @@ fn a_poll_hears_of_a_replica_that_left_and_came_back_between_two_fetches() {
 }
 
 #[test]
-fn a_high_watermark_that_moved_is_told_even_without_records() {
+fn a_new_high_watermark_is_sent_even_without_records() {
     let mut cluster = Cluster::new(&[]);
     cluster.cut.extend([B, C]);
     cluster.advance(Span::from_secs(1));
@@ -168,13 +168,13 @@ fn a_high_watermark_that_moved_is_told_even_without_records() {
     cluster.cut.clear();
     cluster.advance(Span::from_secs(2));
     let token = cluster.fetch(A, fetch_request((response.session_id, 1), 500, &[]));
-    assert_eq!(cluster.fetched(token), None, "it is no reason to answer at once");
+    assert_eq!(cluster.fetched(token), None, "this does not complete the fetch early");
     cluster.advance(Span::from_millis(500));
     assert_eq!(told(&cluster.fetched(token).unwrap()), [(0, 0, 2, vec![])]);
 }
 
 #[test]
-fn what_was_withheld_is_told_later_and_a_session_that_was_withheld_is_none() {
+fn a_withheld_response_is_resent_and_creates_no_session() {
     let mut cluster = Cluster::new(&[]);
     let token = cluster.fetch(A, fetch_request((0, 0), 0, &[wanted(0, 0)]));
     let id = cluster.fetched(token).unwrap().session_id;
@@ -200,7 +200,7 @@ fn what_was_withheld_is_told_later_and_a_session_that_was_withheld_is_none() {
 }
 
 #[test]
-fn a_session_must_be_known_and_in_step() {
+fn session_id_and_epoch_are_validated() {
     let mut cluster = Cluster::new(&[]);
     let token = cluster.fetch(A, fetch_request((0, 0), 0, &[wanted(0, 0)]));
     let id = cluster.fetched(token).unwrap().session_id;
@@ -218,7 +218,7 @@ fn a_session_must_be_known_and_in_step() {
 }
 
 #[test]
-fn a_new_session_in_the_place_of_an_old_one_ends_its_poll() {
+fn replacing_a_session_fails_its_delayed_fetch() {
     let mut cluster = Cluster::new(&[]);
     let token = cluster.fetch(A, fetch_request((0, 0), 0, &[wanted(0, 0)]));
     let id = cluster.fetched(token).unwrap().session_id;
@@ -288,7 +288,7 @@ fn offsets_are_found_by_time_and_by_epoch() {
     assert_eq!(list(&mut cluster, A, -1, 1, 0), (0, 3, -1, 0), "replicas: the log's end");
     assert_eq!(list(&mut cluster, A, -2, -1, -1), (0, 0, -1, 0));
     assert_eq!(list(&mut cluster, A, 1_000, -1, -1), (0, 0, 1_000, 0));
-    assert_eq!(list(&mut cluster, A, 1_001, -1, -1), (0, -1, -1, -1), "none so late");
+    assert_eq!(list(&mut cluster, A, 1_001, -1, -1), (0, -1, -1, -1), "no record is that recent");
     assert_eq!(list(&mut cluster, A, -3, -1, -1), (0, 0, 1_000, 0));
     let not_leader = ErrorCode::NotLeaderOrFollower.code();
     assert_eq!(list(&mut cluster, B, -1, -1, -1).0, not_leader);
@@ -324,7 +324,7 @@ fn offsets_are_found_by_time_and_by_epoch() {
 }
 
 #[test]
-fn watches_lead_to_their_partitions_whatever_comes_and_goes() {
+fn watchers_stay_consistent_as_partitions_come_and_go() {
     use trial_wire::messages::fetch_request::ForgottenTopic;
     let (mut served, mut left) = (0, 0);
     for seed in 0..150 {

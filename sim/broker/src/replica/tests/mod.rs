@@ -30,7 +30,7 @@ use trial_wire::{BatchBuilder, Batches, Compression, ErrorCode, RequestKind, Res
 
 use super::metadata::{BrokerState, ClusterMetadata, PartitionState};
 use super::{
-    Context, FoundDirectory, LogDirectory, MetadataChanges, Output, ReplicaConfig, ReplicaManager,
+    FoundDirectory, LogDirectory, MetadataChanges, Output, ReplicaConfig, ReplicaContext, ReplicaManager,
     RequestFailure, RequestId,
 };
 use crate::Token;
@@ -251,11 +251,15 @@ impl Cluster {
         Now { mono: self.now, wall_ms: i64::try_from(self.now.0 / 1_000_000).unwrap() }
     }
 
-    fn with<T>(&mut self, id: NodeId, call: impl FnOnce(&mut ReplicaManager, &mut Context<'_>) -> T) -> T {
+    fn with<T>(
+        &mut self,
+        id: NodeId,
+        call: impl FnOnce(&mut ReplicaManager, &mut ReplicaContext<'_>) -> T,
+    ) -> T {
         let now = self.clock();
         let node = self.nodes.get_mut(&id).unwrap();
         let disk = &mut node.disk.for_node();
-        let mut ctx = Context { now, disk, rng: &mut node.rng, metadata: &node.metadata };
+        let mut ctx = ReplicaContext { now, disk, rng: &mut node.rng, metadata: &node.metadata };
         let result = call(&mut node.replicas, &mut ctx);
         check_watches(&node.replicas);
         result
@@ -436,8 +440,8 @@ impl Cluster {
                         return answer.with_error_code(ErrorCode::IneligibleReplica.code());
                     }
                     let assigned = self.metadata.partitions.get_mut(&tp).unwrap();
-                    let place = assigned.replicas.iter().position(|id| *id == from).unwrap();
-                    assigned.directories[place] = directory.id;
+                    let slot = assigned.replicas.iter().position(|id| *id == from).unwrap();
+                    assigned.directories[slot] = directory.id;
                     assigned.partition_epoch += 1;
                     answer
                 });
@@ -557,21 +561,19 @@ fn check_watches(replicas: &ReplicaManager) {
             watches += 1;
             let session =
                 replicas.sessions.all().find(|session| session.key == watcher.key).expect("a session");
-            assert_eq!(session.partitions.find(*tp), Some(watcher.place));
-            assert!(
-                session.partitions[watcher.place].watching && session.partitions[watcher.place].tp == *tp
-            );
+            assert_eq!(session.partitions.find(*tp), Some(watcher.slot));
+            assert!(session.partitions[watcher.slot].watching && session.partitions[watcher.slot].tp == *tp);
         }
     }
     let mut known = 0;
     for session in replicas.sessions.all() {
         let mut queued = 0;
-        for (tp, place) in session.partitions.iter() {
-            let fetched = &session.partitions[place];
+        for (tp, slot) in session.partitions.iter() {
+            let fetched = &session.partitions[slot];
             assert_eq!(fetched.tp, tp);
             known += usize::from(fetched.watching);
             queued += usize::from(fetched.queued);
-            assert_eq!(fetched.queued, session.queue.contains(&place));
+            assert_eq!(fetched.queued, session.queue.contains(&slot));
             // An unwatched partition must be queued.
             assert!(fetched.watching || fetched.queued, "{tp:?}");
         }

@@ -47,7 +47,7 @@ fn acks_one_is_answered_and_acks_zero_is_not() {
 }
 
 #[test]
-fn what_is_not_committed_in_time_times_out() {
+fn an_uncommitted_produce_times_out() {
     let mut cluster = Cluster::new(&[]);
     cluster.controller_is_prompt = false;
     cluster.cut.extend([B, C]);
@@ -59,7 +59,7 @@ fn what_is_not_committed_in_time_times_out() {
 }
 
 #[test]
-fn too_small_an_isr_takes_nothing_and_commits_nothing() {
+fn under_min_isr_nothing_is_accepted_or_committed() {
     let mut cluster = Cluster::new(&[("min.insync.replicas", "2")]);
     cluster.elect(P0, A, &[A]);
     cluster.cut.extend([B, C]);
@@ -73,7 +73,7 @@ fn too_small_an_isr_takes_nothing_and_commits_nothing() {
 }
 
 #[test]
-fn what_was_appended_before_the_isr_became_too_small_is_acknowledged_once_it_is_large_enough() {
+fn a_pending_produce_completes_when_the_isr_recovers() {
     let mut cluster = Cluster::new(&[("min.insync.replicas", "2")]);
     cluster.cut.insert(C);
     cluster.advance(Span::from_secs(1));
@@ -110,7 +110,7 @@ fn a_replica_that_is_about_to_join_the_isr_is_waited_for() {
 }
 
 #[test]
-fn a_leader_that_loses_office_answers_who_waits_and_names_its_successor() {
+fn a_deposed_leader_fails_pending_produces_and_names_the_new_leader() {
     let mut cluster = Cluster::new(&[]);
     cluster.cut.extend([B, C]);
     let token = cluster.produce(A, ALL, &[(P0, batch("a", 1))]);
@@ -127,7 +127,7 @@ fn a_leader_that_loses_office_answers_who_waits_and_names_its_successor() {
 }
 
 #[test]
-fn a_deleted_topic_answers_who_waits() {
+fn deleting_a_topic_fails_pending_produces() {
     let mut cluster = Cluster::new(&[]);
     cluster.cut.extend([B, C]);
     let token = cluster.produce(A, ALL, &[(P0, batch("a", 1))]);
@@ -142,7 +142,7 @@ fn a_deleted_topic_answers_who_waits() {
 }
 
 #[test]
-fn what_is_not_one_good_batch_is_refused() {
+fn produce_requires_exactly_one_valid_batch() {
     let mut cluster = Cluster::new(&[]);
     let good = batch("a", 1);
     let mut flipped = good.to_vec();

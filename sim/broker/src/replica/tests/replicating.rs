@@ -19,7 +19,7 @@ fn followers_hold_what_the_leader_holds_and_learn_the_high_watermark() {
     assert_eq!(cluster.high_watermark(A, P1), 5);
     cluster.advance(Span::from_millis(500));
     for id in [B, C] {
-        assert_eq!(cluster.high_watermark(id, P0), 10, "told by the fetch after at the latest");
+        assert_eq!(cluster.high_watermark(id, P0), 10, "propagated by the next fetch");
     }
 }
 
@@ -32,7 +32,7 @@ fn an_idle_cluster_only_fetches_every_half_second() {
     cluster.advance(Span::from_secs(10));
     assert_eq!(cluster.fetches - before, 2 * 20);
     for tp in [P0, P1] {
-        assert_eq!(cluster.isr(A, tp), [A, B, C], "whoever has everything stays in sync however idle");
+        assert_eq!(cluster.isr(A, tp), [A, B, C], "idle, caught-up followers stay in sync");
     }
 }
 
@@ -116,13 +116,13 @@ fn a_refused_expansion_is_proposed_again_when_the_follower_is_eligible() {
     cluster.metadata.brokers.get_mut(&C).unwrap().fenced = false;
     cluster.publish_to(A);
     cluster.advance(Span::from_secs(1));
-    assert_eq!(cluster.to_controller.len(), 1, "an idle follower outside the ISR is still looked at");
+    assert_eq!(cluster.to_controller.len(), 1, "an idle follower can rejoin the ISR");
     cluster.answer_controller();
     assert_eq!(cluster.isr(A, P0), [A, B, C]);
 }
 
 #[test]
-fn a_controller_that_cannot_be_reached_is_asked_again_with_the_same() {
+fn a_proposal_is_retried_if_the_controller_is_unreachable() {
     let mut cluster = Cluster::new(&[]);
     cluster.controller_is_prompt = false;
     cluster.cut.insert(C);
@@ -140,7 +140,7 @@ fn a_controller_that_cannot_be_reached_is_asked_again_with_the_same() {
 }
 
 #[test]
-fn an_earlier_life_of_a_broker_does_not_count() {
+fn a_follower_with_a_stale_broker_epoch_cannot_join_the_isr() {
     let mut cluster = Cluster::new(&[]);
     cluster.elect(P0, A, &[A, B]);
     // C has restarted and re-registered, but its old process is still fetching.
@@ -154,7 +154,7 @@ fn an_earlier_life_of_a_broker_does_not_count() {
 }
 
 #[test]
-fn a_fetch_of_an_earlier_life_of_a_broker_is_refused() {
+fn a_fetch_with_a_stale_broker_epoch_is_rejected() {
     use trial_wire::messages::fetch_request::ReplicaState;
     let mut cluster = Cluster::new(&[]);
     cluster.cut.extend([B, C]);
@@ -174,7 +174,7 @@ fn a_fetch_of_an_earlier_life_of_a_broker_is_refused() {
 }
 
 #[test]
-fn a_follower_that_falls_silent_after_a_long_rest_has_its_full_time() {
+fn an_idle_follower_gets_the_full_lag_time() {
     let mut cluster = Cluster::new(&[]);
     cluster.advance(Span::from_secs(600));
     cluster.cut.insert(C);
@@ -201,11 +201,11 @@ fn an_answer_from_before_a_leader_change_is_ignored() {
     };
     let diverging = EpochEndOffset::default().with_epoch(0).with_end_offset(1);
     cluster.with(B, |replicas, ctx| replicas.handle_response(ctx, id, Ok(Box::new(answer(diverging)))));
-    assert_eq!(cluster.log_end_offset(B, P0), 3, "the leader of epoch 0 has nothing to say in epoch 1");
+    assert_eq!(cluster.log_end_offset(B, P0), 3, "a response from epoch 0 is ignored in epoch 1");
 }
 
 #[test]
-fn a_divergence_at_no_offset_cuts_nothing_off() {
+fn an_invalid_diverging_offset_does_not_truncate() {
     use trial_wire::messages::fetch_response::{EpochEndOffset, FetchableTopicResponse, PartitionData};
     let mut cluster = Cluster::new(&[]);
     cluster.produce(A, ALL, &[(P0, batch("a", 3))]);
@@ -268,7 +268,8 @@ fn a_divergent_tail_that_is_shorter_than_the_leaders_log_is_cut_off_too() {
     assert!(traced.contains(&"0: log-truncated orders-0 from=4 to=2".to_owned()), "{traced:?}");
 }
 
-/// KAFKA-6361 (KIP-279): two fast leader changes leave a follower with an epoch that the last leader never had.
+/// KAFKA-6361 (KIP-279): two fast leader changes leave a follower with an epoch that the last leader never
+/// had.
 #[test]
 fn a_tail_of_an_epoch_that_the_leader_never_had_is_cut_off_step_by_step() {
     let mut cluster = Cluster::new(&[]);
@@ -346,7 +347,7 @@ fn a_leader_that_appended_nothing_forgets_its_epoch_under_its_successor() {
     cluster.advance(Span::from_secs(3));
     let fetches = cluster.fetches;
     cluster.advance(Span::from_secs(10));
-    assert_eq!(cluster.fetches - fetches, 2 * 20, "nobody goes round in circles");
+    assert_eq!(cluster.fetches - fetches, 2 * 20, "the fetcher does not loop");
     let token = cluster.produce(A, ALL, &[(P0, batch("b", 1))]);
     assert_eq!(cluster.produced_one(token), Some((0, 1)));
     assert_eq!(cluster.log(B, P0), cluster.log(A, P0));
@@ -354,7 +355,7 @@ fn a_leader_that_appended_nothing_forgets_its_epoch_under_its_successor() {
 }
 
 #[test]
-fn a_leader_that_died_in_silence_is_followed_at_once_when_it_is_back() {
+fn fetching_resumes_immediately_when_a_crashed_leader_returns() {
     let mut cluster = Cluster::new(&[]);
     cluster.produce(A, ALL, &[(P0, batch("a", 1))]);
     // The machine is gone: the fetches that wait there are never answered.
@@ -376,7 +377,7 @@ fn a_leader_that_died_in_silence_is_followed_at_once_when_it_is_back() {
 }
 
 #[test]
-fn replicas_say_that_they_changed_once_per_step() {
+fn a_changed_replica_is_listed_once_per_step() {
     let mut cluster = Cluster::new(&[]);
     assert_eq!(cluster.nodes[&A].replicas.changed(), [P0, P1]);
     cluster.with(A, |replicas, ctx| replicas.clear_changed(ctx.disk));
@@ -388,7 +389,7 @@ fn replicas_say_that_they_changed_once_per_step() {
 }
 
 #[test]
-fn a_leader_that_missed_another_ones_term_forgets_how_far_its_followers_had_come() {
+fn a_leader_that_skipped_an_epoch_resets_follower_progress() {
     let mut cluster = Cluster::new(&[]);
     cluster.produce(A, ALL, &[(P0, batch("a", 3))]);
     cluster.advance(Span::from_secs(1));

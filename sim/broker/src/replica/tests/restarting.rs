@@ -39,7 +39,7 @@ fn a_follower_that_was_killed_catches_up() {
 }
 
 #[test]
-fn a_leader_that_was_restarted_in_order_goes_on_where_it_was() {
+fn a_leader_resumes_after_a_clean_restart() {
     let mut cluster = Cluster::new(&[]);
     cluster.produce(A, ALL, &[(P0, batch("a", 3))]);
     cluster.with(A, |replicas, ctx| replicas.shutdown(ctx)).unwrap();

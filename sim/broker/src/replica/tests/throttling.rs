@@ -82,8 +82,8 @@ fn a_consumer_is_sent_to_a_replica_in_its_rack_that_is_in_sync() {
     cluster.produce(A, -1, &[(P0, batch("a", 3))]);
     let everything = read_from(&mut cluster, "", 0).1;
     assert!(everything > 0);
-    assert_eq!(read_from(&mut cluster, "x", 0), (-1, everything), "the leader is there");
-    assert_eq!(read_from(&mut cluster, "z", 0), (-1, everything), "nobody is there");
+    assert_eq!(read_from(&mut cluster, "x", 0), (-1, everything), "the leader is in that rack");
+    assert_eq!(read_from(&mut cluster, "z", 0), (-1, everything), "no replica is in that rack");
     let (preferred, bytes) = read_from(&mut cluster, "y", 0);
     assert!([B.0, C.0].contains(&preferred) && bytes == 0);
     // B falls behind: first it does not have the offset, then it is not in sync.
@@ -94,5 +94,5 @@ fn a_consumer_is_sent_to_a_replica_in_its_rack_that_is_in_sync() {
     assert_eq!((cluster.isr(A, P0), read_from(&mut cluster, "y", 0).0), (vec![A, C], C.0));
     cluster.metadata.brokers.get_mut(&C).unwrap().fenced = true;
     cluster.publish_to(A);
-    assert_eq!(read_from(&mut cluster, "y", 0).0, -1, "nobody who can be reached");
+    assert_eq!(read_from(&mut cluster, "y", 0).0, -1, "no reachable replica");
 }

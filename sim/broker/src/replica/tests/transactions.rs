@@ -62,13 +62,13 @@ impl Cluster {
         let (asked, rest): (Vec<_>, Vec<_>) =
             outputs.into_iter().partition(|(_, output)| matches!(output, Output::VerifyTransaction { .. }));
         self.for_coordinators = rest;
-        let question = |(_, output)| match output {
+        let verification = |(_, output)| match output {
             Output::VerifyTransaction { id, partitions, add, .. } => {
                 (id, partitions.iter().map(|tp| tp.partition).collect(), add)
             }
             other => panic!("{other:?}"),
         };
-        asked.into_iter().map(question).collect()
+        asked.into_iter().map(verification).collect()
     }
 
     fn confirm(&mut self, id: VerificationId, results: &[(i32, Result<(), ErrorCode>)]) {
@@ -181,7 +181,7 @@ fn partitions_are_added_to_transactions_even_where_nothing_is_verified() {
 }
 
 #[test]
-fn errors_of_the_coordinator_are_told_as_the_clients_version_knows_them() {
+fn verification_errors_are_mapped_to_the_client_version() {
     for (version, code, told) in [
         (12, ErrorCode::NotCoordinator, ErrorCode::NotEnoughReplicas),
         (11, ErrorCode::NetworkException, ErrorCode::NotEnoughReplicas),
@@ -228,7 +228,7 @@ fn a_coordinator_that_is_busy_with_the_last_transaction_is_asked_again_for_a_whi
 }
 
 #[test]
-fn what_was_verified_before_a_marker_does_not_begin_the_next_transaction() {
+fn a_marker_invalidates_an_earlier_verification() {
     let mut cluster = Cluster::new(&[]);
     let token = cluster.produce_transactional(11, &[(P0, transactional(0, 0))]);
     let [(id, _, _)] = cluster.asked()[..] else { panic!("not verified") };
@@ -317,7 +317,7 @@ fn a_reader_of_committed_data_waits_for_the_marker_and_is_told_of_aborted_transa
 }
 
 #[test]
-fn transactional_records_of_no_transaction_in_particular_are_refused() {
+fn transactional_records_require_a_transactional_id() {
     let mut cluster = Cluster::new(&[]);
     let token = cluster.produce(A, ALL, &[(P0, transactional(0, 0))]);
     let refused = ErrorCode::TransactionalIdAuthorizationFailed.code();
@@ -326,7 +326,7 @@ fn transactional_records_of_no_transaction_in_particular_are_refused() {
 }
 
 #[test]
-fn a_cleaning_goes_as_far_as_there_is_room_for_keys() {
+fn compaction_stops_when_the_offset_map_is_full() {
     let mut cluster = Cluster::new(&[("cleanup.policy", "compact"), ("segment.bytes", "500")]);
     let interval = Span::from_secs(15);
     cluster.nodes.get_mut(&A).unwrap().replicas.set_cleaner(interval, 2);
