@@ -2,11 +2,13 @@
 //!
 //! - [`Load`](load::Load) describes the topics, producers and consumers.
 //! - [`Session`](session::Session) runs the clients on any engine, one stage at a time.
-//! - [`ask`](question::ask) runs the stages needed to answer a question.
+//! - [`question`] plans the stages needed to answer a question.
 //! - [`openmessaging`] reads and writes OpenMessaging Benchmark files.
 //! - [`rabbitmq`] runs the same load on RabbitMQ.
 
 pub mod amounts;
+mod answer;
+mod highest_rate;
 pub mod load;
 pub mod machines;
 pub mod meter;

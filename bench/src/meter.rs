@@ -37,6 +37,9 @@ pub struct Meter {
     topics: BTreeMap<TopicName, (usize, usize)>,
     /// Load and group index of each consumer, by consumer number.
     consumers: Vec<Option<(usize, usize)>>,
+    /// Load index of each producer, by producer number.
+    producers: Vec<usize>,
+    stage_start: Time,
     measuring: bool,
     /// Recent client errors, newest last.
     client_errors: VecDeque<String>,
@@ -115,6 +118,8 @@ impl Meter {
             loads: loads.collect(),
             topics,
             consumers: Vec::new(),
+            producers: Vec::new(),
+            stage_start: Time::ZERO,
             measuring: false,
             client_errors: VecDeque::new(),
             halted: None,
@@ -130,8 +135,14 @@ impl Meter {
         self.consumers[first..end].fill(Some((load, group)));
     }
 
+    /// Registers the load of the next `count` producers.
+    pub fn producers(&mut self, count: u32, load: usize) {
+        self.producers.resize(self.producers.len() + count as usize, load);
+    }
+
     /// Begins a stage, discarding interval counts left over from the previous one.
-    pub fn begin_stage(&mut self) {
+    pub fn begin_stage(&mut self, now: Time) {
+        self.stage_start = now;
         self.loads.iter_mut().for_each(|load| load.latest = Latest::default());
     }
 
@@ -200,7 +211,7 @@ impl Meter {
                 (histogram.count() > 0).then(|| histogram.hdr().value_at_quantile(quantile))
             };
             BenchInterval {
-                from_ns: from.0,
+                from_ns: from.since(self.stage_start).0,
                 length_ns: now.since(from).0,
                 measured,
                 acked_records: latest.acked_records,
@@ -282,12 +293,8 @@ impl Meter {
                     load.read(group, read_at, intended, measuring);
                 }
             }
-            Measure::Failed { tp, intended, error, .. } => {
-                // Without a partition the failure cannot be traced to a load, so charge it to the first.
-                let load = match tp {
-                    Some(tp) => self.topics.get(&tp.topic).map(|(load, _)| *load),
-                    None => Some(0),
-                };
+            Measure::Failed { producer, intended, error, .. } => {
+                let load = self.producers.get(*producer as usize).copied();
                 if let Some(load) = load.filter(|_| measuring).and_then(|load| self.loads.get_mut(load)) {
                     *load.total.failed.entry((*error).to_owned()).or_default() += count(intended);
                 }

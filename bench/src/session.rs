@@ -73,7 +73,7 @@ pub struct Stage {
 }
 
 /// Receives a benchmark's progress and can interrupt it.
-pub trait Audience {
+pub trait ProgressListener {
     /// Called at the end of each interval.
     fn interval(&mut self, stage: &Stage, phase: Phase, latest: &[BenchInterval]);
     /// Returns true if the benchmark should stop.
@@ -164,8 +164,12 @@ impl<E: Engine<Member>> Session<E> {
     ///
     /// # Errors
     /// [`SessionError`].
-    pub fn run(&mut self, stage: &Stage, audience: &mut dyn Audience) -> Result<BenchRun, SessionError> {
-        self.run_stage(stage, self.timing.warmup_max, End::After(self.timing.measured), audience)
+    pub fn run(
+        &mut self,
+        stage: &Stage,
+        progress: &mut dyn ProgressListener,
+    ) -> Result<BenchRun, SessionError> {
+        self.run_stage(stage, self.timing.warmup_max, End::After(self.timing.measured), progress)
     }
 
     /// Runs a stage for `length`, without warm-up.
@@ -176,9 +180,9 @@ impl<E: Engine<Member>> Session<E> {
         &mut self,
         stage: &Stage,
         length: Span,
-        audience: &mut dyn Audience,
+        progress: &mut dyn ProgressListener,
     ) -> Result<BenchRun, SessionError> {
-        self.run_stage(stage, Span::ZERO, End::After(length), audience)
+        self.run_stage(stage, Span::ZERO, End::After(length), progress)
     }
 
     /// Runs a stage without warm-up until consumers have nearly caught up or `most` has elapsed.
@@ -189,9 +193,9 @@ impl<E: Engine<Member>> Session<E> {
         &mut self,
         stage: &Stage,
         most: Span,
-        audience: &mut dyn Audience,
+        progress: &mut dyn ProgressListener,
     ) -> Result<BenchRun, SessionError> {
-        self.run_stage(stage, Span::ZERO, End::Read { most }, audience)
+        self.run_stage(stage, Span::ZERO, End::Read { most }, progress)
     }
 
     fn run_stage(
@@ -199,42 +203,42 @@ impl<E: Engine<Member>> Session<E> {
         stage: &Stage,
         warmup_max: Span,
         end: End,
-        audience: &mut dyn Audience,
+        progress: &mut dyn ProgressListener,
     ) -> Result<BenchRun, SessionError> {
         let begun = self.engine.now();
-        self.meter.begin_stage();
+        self.meter.begin_stage(begun);
         self.consume(stage)?;
         self.produce(stage);
         let mut series: Vec<Vec<BenchInterval>> = vec![Vec::new(); self.loads.len()];
         let mut steady = warmup_max == Span::ZERO;
-        while !steady && self.engine.now().since(begun) < warmup_max && !audience.is_interrupted() {
-            self.interval(stage, begun, Phase::WarmUp, &mut series, audience)?;
+        while !steady && self.engine.now().since(begun) < warmup_max && !progress.is_interrupted() {
+            self.interval(stage, Phase::WarmUp, &mut series, progress)?;
             let read = |load: &Load| stage.consumes && !load.groups.is_empty();
             steady =
                 series.iter().zip(&self.loads).all(|(series, load)| steady::is_steady(series, read(load)));
         }
         let silent = |load: &Vec<BenchInterval>| load.iter().all(|interval| interval.acked_records == 0);
-        if !steady && series.iter().all(silent) && !audience.is_interrupted() {
+        if !steady && series.iter().all(silent) && !progress.is_interrupted() {
             let last_error = self.meter.client_errors().last();
             let last_error = last_error.map_or(String::new(), |what| format!("; last client error: {what}"));
             return Err(SessionError::Silent { waited: warmup_max, last_error });
         }
         let (from, first) = (self.engine.now(), series.first().map_or(0, Vec::len));
-        let (cpu_before, work_before) = (audience.cpu_ns(), self.work());
+        let (cpu_before, work_before) = (progress.cpu_ns(), self.work());
         self.meter.begin();
         let latest = match end {
             End::After(length) => from + length,
             End::Read { most } => from + most,
         };
-        while self.engine.now() < latest && !audience.is_interrupted() {
+        while self.engine.now() < latest && !progress.is_interrupted() {
             let left = latest.since(self.engine.now());
-            self.interval(stage, begun, Phase::Measured { left }, &mut series, audience)?;
+            self.interval(stage, Phase::Measured { left }, &mut series, progress)?;
             if matches!(end, End::Read { .. }) && series.iter().all(|load| has_caught_up(load)) {
                 break;
             }
         }
         let measured = self.engine.now().since(from);
-        let client_cpu_ns = audience.cpu_ns().zip(cpu_before).map(|(after, before)| after - before);
+        let client_cpu_ns = progress.cpu_ns().zip(cpu_before).map(|(after, before)| after - before);
         let machines = self
             .work()
             .iter()
@@ -250,7 +254,7 @@ impl<E: Engine<Member>> Session<E> {
             state = worse(state, steady::judge(&series[first..], offered, paced, steady));
             load.series = series;
         }
-        if audience.is_interrupted() {
+        if progress.is_interrupted() {
             state = RunState::Interrupted;
         }
         self.stop_producers(stage)?;
@@ -280,12 +284,11 @@ impl<E: Engine<Member>> Session<E> {
     fn interval(
         &mut self,
         stage: &Stage,
-        begun: Time,
         phase: Phase,
         series: &mut [Vec<BenchInterval>],
-        audience: &mut dyn Audience,
+        progress: &mut dyn ProgressListener,
     ) -> Result<(), SessionError> {
-        let (from, cpu_before) = (self.engine.now(), audience.cpu_ns());
+        let (from, cpu_before) = (self.engine.now(), progress.cpu_ns());
         self.engine.run_until(from + self.timing.interval, &mut self.meter)?;
         if let Some((host, why)) = self.meter.halted() {
             return Err(SessionError::Halted {
@@ -295,13 +298,12 @@ impl<E: Engine<Member>> Session<E> {
         }
         let now = self.engine.now();
         let status = self.status(stage);
-        let since = |at: Time| Time(at.since(begun).0);
-        let mut latest = self.meter.interval((since(from), since(now)), &status);
-        let used = audience.cpu_ns().zip(cpu_before).map(|(after, before)| after - before);
+        let mut latest = self.meter.interval((from, now), &status);
+        let used = progress.cpu_ns().zip(cpu_before).map(|(after, before)| after - before);
         for interval in &mut latest {
             interval.client_cpu_permille = used.map(|ns| ns * 1_000 / interval.length_ns.max(1));
         }
-        audience.interval(stage, phase, &latest);
+        progress.interval(stage, phase, &latest);
         series.iter_mut().zip(latest).for_each(|(series, interval)| series.push(interval));
         Ok(())
     }
@@ -377,6 +379,7 @@ impl<E: Engine<Member>> Session<E> {
                 let host = self.start("producer", workload);
                 self.producers.push(Client { host, load: index });
             }
+            self.meter.producers(of, index);
             self.next.0 += of;
         }
     }

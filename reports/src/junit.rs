@@ -18,7 +18,7 @@ pub struct JunitRun<'a> {
 
 /// A run that aborted or never started.
 #[derive(Clone, Copy, Debug)]
-pub struct JunitBroken<'a> {
+pub struct JunitAbortedRun<'a> {
     /// The scenario's name, with any variant in parentheses; the user's argument if no scenario was loaded.
     pub scenario: &'a str,
     /// The aborted run's seed and the command that reproduces it; `None` if no run started.
@@ -32,7 +32,7 @@ pub struct JunitBroken<'a> {
 /// A failure lists the violations and unmet expectations, their evidence, the last trace lines and the
 /// command to reproduce the run. A run that aborted or never started is an error, not a failure. Times are
 /// wall time, as CI servers expect.
-pub fn junit(runs: &[JunitRun<'_>], broken: Option<JunitBroken<'_>>) -> String {
+pub fn junit(runs: &[JunitRun<'_>], broken: Option<JunitAbortedRun<'_>>) -> String {
     let mut suites: Vec<TestSuite> = Vec::new();
     let ended = runs.iter().map(|run| (suite_name(run.record), test_case(run)));
     let broken = broken.iter().map(|broken| (broken.scenario.to_owned(), broken_case(broken)));
@@ -76,7 +76,7 @@ fn test_case(JunitRun { record, repeat }: &JunitRun<'_>) -> TestCase {
     case
 }
 
-fn broken_case(broken: &JunitBroken<'_>) -> TestCase {
+fn broken_case(broken: &JunitAbortedRun<'_>) -> TestCase {
     let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
     status.set_message(broken.error);
     let Some((seed, repeat)) = broken.run else { return TestCase::new("input", status) };

@@ -30,7 +30,7 @@ pub mod words {
     pub use crate::format::{bytes, span};
 }
 pub use history::{history_edn, history_ndjson};
-pub use junit::{JunitBroken, JunitRun, junit};
+pub use junit::{JunitAbortedRun, JunitRun, junit};
 pub use page::to_html;
 pub use record::*;
 pub use tables::{latency_csv, series_csv, timeline_csv};

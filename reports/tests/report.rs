@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 use expect_test::expect_file;
 use trial_reports::{
-    JunitBroken, JunitRun, RunRecord, history_edn, history_ndjson, junit, latency_csv, series_csv,
+    JunitAbortedRun, JunitRun, RunRecord, history_edn, history_ndjson, junit, latency_csv, series_csv,
     timeline_csv, to_html, to_json, write,
 };
 
@@ -35,7 +35,7 @@ fn junit_has_a_suite_per_scenario_and_a_case_per_seed() {
     let next = RunRecord { seed: small.seed + 1, ..small.clone() };
     let other = RunRecord { variant: "transaction.version=1".into(), ..small.clone() };
     let run = |record| JunitRun { record, repeat: "trial run this --seed 7" };
-    let broken = JunitBroken {
+    let broken = JunitAbortedRun {
         scenario: "unclean-election",
         run: Some((8, "trial run unclean-election --seed 8")),
         error: "seed 8: a node took a million steps in one instant",

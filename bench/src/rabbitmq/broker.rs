@@ -12,7 +12,7 @@ use super::address::Address;
 use super::error::RabbitError;
 use super::probe::RESPONSE_TIMEOUT;
 use super::topology::{Queue, Topology};
-use crate::session::Audience;
+use crate::session::ProgressListener;
 
 /// Opens a connection that RabbitMQ lists under `name`.
 pub(super) async fn connect(address: &Address, name: &str) -> Result<Connection, RabbitError> {
@@ -29,7 +29,7 @@ pub(super) async fn declare(
     connection: &Connection,
     topology: &Topology,
     planned: Span,
-    audience: &dyn Audience,
+    progress: &dyn ProgressListener,
 ) -> Result<(), RabbitError> {
     let of = |error| RabbitError::of(address, error);
     let channel = connection.create_channel().await.map_err(of)?;
@@ -42,7 +42,7 @@ pub(super) async fn declare(
         declared.map_err(of)?;
     }
     for queue in &topology.queues {
-        if audience.is_interrupted() {
+        if progress.is_interrupted() {
             return Err(RabbitError::Interrupted);
         }
         let options = QueueDeclareOptions { durable: true, ..QueueDeclareOptions::default() };

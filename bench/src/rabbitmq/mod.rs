@@ -30,7 +30,7 @@ pub use topology::{Exchange, Queue, Reader, Topology, UnsupportedLoad};
 
 use crate::load::Load;
 use crate::question::{Answer, Question};
-use crate::session::{Audience, Timing};
+use crate::session::{ProgressListener, Timing};
 
 /// Upper bound on the number of runs in a benchmark.
 const RUNS_MAX: u64 = 24;
@@ -62,13 +62,13 @@ pub fn measure(
     loads: &[Load],
     question: &Question,
     timing: Timing,
-    audience: &mut dyn Audience,
+    progress: &mut dyn ProgressListener,
 ) -> Result<Outcome, RabbitError> {
     question::check(question)?;
     let topology = Topology::of(loads, &prefix())?;
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
     let runtime = runtime.map_err(RabbitError::Threads)?;
-    let measured = runtime.block_on(run_and_clean_up(address, loads, &topology, question, timing, audience));
+    let measured = runtime.block_on(run_and_clean_up(address, loads, &topology, question, timing, progress));
     runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
     let (software, answer) = measured?;
     let settings = report::settings(address, loads, &topology);
@@ -85,15 +85,15 @@ async fn run_and_clean_up(
     topology: &Topology,
     question: &Question,
     timing: Timing,
-    audience: &mut dyn Audience,
+    progress: &mut dyn ProgressListener,
 ) -> Result<(Software, Answer), RabbitError> {
     let software = probe::probe(address).await?;
     let connection = broker::connect(address, "trial-bench").await?;
     let answer = async {
         let planned = (timing.warmup_max + timing.measured).times(RUNS_MAX);
-        broker::declare(address, &connection, topology, planned, audience).await?;
+        broker::declare(address, &connection, topology, planned, progress).await?;
         let mut session = session::Session::open(address, topology, loads, timing, &connection).await?;
-        question::ask(&mut session, question, audience).await
+        question::ask(&mut session, question, progress).await
     };
     let answer = answer.await;
     let deleted = broker::delete(address, &connection, topology).await;

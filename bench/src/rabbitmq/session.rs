@@ -20,7 +20,7 @@ use super::error::RabbitError;
 use super::schedule::{Clock, Schedule};
 use super::topology::Topology;
 use crate::load::Load;
-use crate::session::{Audience, Phase, Stage, Timing};
+use crate::session::{Phase, ProgressListener, Stage, Timing};
 use crate::steady;
 
 /// Each client gets its own connection up to this limit; beyond it, clients share.
@@ -135,14 +135,18 @@ impl<'a> Session<'a> {
     ///
     /// # Errors
     /// [`RabbitError`].
-    pub async fn run(&mut self, stage: &Stage, audience: &mut dyn Audience) -> Result<BenchRun, RabbitError> {
+    pub async fn run(
+        &mut self,
+        stage: &Stage,
+        progress: &mut dyn ProgressListener,
+    ) -> Result<BenchRun, RabbitError> {
         let begun = self.clock.now();
         let mut work = self.produce(stage);
         let mut series: Vec<Vec<BenchInterval>> = vec![Vec::new(); self.loads.len()];
         let mut steady = self.timing.warmup_max == Span::ZERO;
-        while !steady && self.clock.now().since(begun) < self.timing.warmup_max && !audience.is_interrupted()
+        while !steady && self.clock.now().since(begun) < self.timing.warmup_max && !progress.is_interrupted()
         {
-            self.interval(stage, begun, Phase::WarmUp, &mut work, &mut series, audience).await?;
+            self.interval(stage, begun, Phase::WarmUp, &mut work, &mut series, progress).await?;
             let is_steady = |(series, load): (&Vec<BenchInterval>, &Load)| {
                 steady::is_steady(series, !load.groups.is_empty())
             };
@@ -151,19 +155,19 @@ impl<'a> Session<'a> {
                 return Err(RabbitError::Blocked);
             }
         }
-        if !steady && is_silent(&series) && !audience.is_interrupted() {
+        if !steady && is_silent(&series) && !progress.is_interrupted() {
             return Err(RabbitError::Unconfirmed { waited: self.timing.warmup_max });
         }
         let (from, first) = (self.clock.now(), series.first().map_or(0, Vec::len));
-        let cpu_before = audience.cpu_ns();
+        let cpu_before = progress.cpu_ns();
         self.shared.iter().for_each(|load| load.tally().begin());
         let until = from + self.timing.measured;
-        while self.clock.now() < until && !audience.is_interrupted() {
+        while self.clock.now() < until && !progress.is_interrupted() {
             let left = until.since(self.clock.now());
-            self.interval(stage, begun, Phase::Measured { left }, &mut work, &mut series, audience).await?;
+            self.interval(stage, begun, Phase::Measured { left }, &mut work, &mut series, progress).await?;
         }
         let measured = self.clock.now().since(from);
-        let client_cpu_ns = audience.cpu_ns().zip(cpu_before).map(|(after, before)| after - before);
+        let client_cpu_ns = progress.cpu_ns().zip(cpu_before).map(|(after, before)| after - before);
         let mut state = RunState::Sustained;
         let mut results = Vec::new();
         for (index, (load, series)) in self.loads.iter().zip(series).enumerate() {
@@ -182,10 +186,10 @@ impl<'a> Session<'a> {
             result.series = series;
             results.push(result);
         }
-        if audience.is_interrupted() {
+        if progress.is_interrupted() {
             state = RunState::Interrupted;
         }
-        self.stop(work, audience).await?;
+        self.stop(work, progress).await?;
         Ok(BenchRun {
             name: stage.name.clone(),
             state,
@@ -223,9 +227,9 @@ impl<'a> Session<'a> {
         phase: Phase,
         work: &mut StageTasks,
         series: &mut [Vec<BenchInterval>],
-        audience: &mut dyn Audience,
+        progress: &mut dyn ProgressListener,
     ) -> Result<(), RabbitError> {
-        let (from, cpu_before) = (self.clock.now(), audience.cpu_ns());
+        let (from, cpu_before) = (self.clock.now(), progress.cpu_ns());
         sleep(Duration::from_nanos(self.timing.interval.0)).await;
         self.check(&mut work.producers)?;
         let since = |at: Time| Time(at.since(begun).0);
@@ -234,11 +238,11 @@ impl<'a> Session<'a> {
             shared.tally().interval(times, schedule.intended())
         };
         let mut latest: Vec<BenchInterval> = self.shared.iter().zip(&work.schedules).map(close).collect();
-        let used = audience.cpu_ns().zip(cpu_before).map(|(after, before)| after - before);
+        let used = progress.cpu_ns().zip(cpu_before).map(|(after, before)| after - before);
         for interval in &mut latest {
             interval.client_cpu_permille = used.map(|ns| ns * 1_000 / interval.length_ns.max(1));
         }
-        audience.interval(stage, phase, &latest);
+        progress.interval(stage, phase, &latest);
         series.iter_mut().zip(latest).for_each(|(series, interval)| series.push(interval));
         Ok(())
     }
@@ -260,7 +264,11 @@ impl<'a> Session<'a> {
     }
 
     /// Stops the stage's producers, lets consumers catch up, and purges anything they do not read in time.
-    async fn stop(&mut self, mut work: StageTasks, audience: &dyn Audience) -> Result<(), RabbitError> {
+    async fn stop(
+        &mut self,
+        mut work: StageTasks,
+        progress: &dyn ProgressListener,
+    ) -> Result<(), RabbitError> {
         work.schedules.iter().for_each(|schedule| schedule.stop());
         let all = async { while work.producers.join_next().await.is_some() {} };
         let is_over = timeout(STOP_TIMEOUT, all).await.is_ok();
@@ -270,10 +278,10 @@ impl<'a> Session<'a> {
         let deadline = self.clock.now() + Span(STOP_TIMEOUT.as_nanos() as u64);
         let unread =
             |session: &Self| session.shared.iter().any(|load| load.tally().lags().any(|lag| lag > 0));
-        while unread(self) && self.clock.now() < deadline && !audience.is_interrupted() {
+        while unread(self) && self.clock.now() < deadline && !progress.is_interrupted() {
             sleep(Duration::from_millis(20)).await;
         }
-        if unread(self) && !audience.is_interrupted() {
+        if unread(self) && !progress.is_interrupted() {
             self.purge().await?;
         }
         Ok(())

@@ -29,11 +29,13 @@ impl Default for Histogram {
 
 impl Histogram {
     /// Adds a latency.
+    #[inline]
     pub fn record(&mut self, ns: u64) {
         self.0.saturating_record(ns);
     }
 
     /// Adds the same latency several times.
+    #[inline]
     pub fn record_n(&mut self, ns: u64, times: u64) {
         self.0.saturating_record_n(ns, times);
     }

@@ -47,10 +47,11 @@ pub fn merge(parts: &[BenchRecord]) -> Result<BenchRecord, MergeError> {
         .collect();
     let mut runs = Vec::new();
     for run in 0..first.runs.len() {
+        let start = offsets.iter().copied().min().unwrap_or(0);
         let of_run: Vec<Part<'_>> = order
             .iter()
             .zip(&offsets)
-            .map(|(part, offset)| Part { run: &parts[*part].runs[run], offset: *offset })
+            .map(|(part, offset)| Part { run: &parts[*part].runs[run], offset: offset - start })
             .collect();
         let common = combine::overlap_percent(&of_run);
         if common < OVERLAP_PERCENT_MIN {

@@ -195,6 +195,10 @@ fn runs(record: &BenchRecord) -> String {
         out += "</tr>\n";
     }
     out += "</tbody>\n</table>\n</div>\n";
+    if rows.len() > ROWS_MAX {
+        out +=
+            &format!("<p class=\"note\">Showing the first {ROWS_MAX} rows; see runs.csv for the rest.</p>\n");
+    }
     out += &format!(
         "<p class=\"note\">Produce latency, from the intended send time to the acknowledgement, in {} time. {NONE}: too few samples for this percentile.",
         record.target.kind.time()

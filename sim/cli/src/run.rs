@@ -9,8 +9,8 @@ use anyhow::{Context, Result, ensure};
 use indicatif::{ProgressBar, ProgressStyle};
 use trial_net::engine::{Driver, Tcp, Turmoil};
 use trial_reports::{
-    Distribution, GuestRecord, JunitBroken, JunitRun, Latencies, OutsideTraffic, RunRecord, Series, Timeline,
-    Transactions, Verdict,
+    Distribution, GuestRecord, JunitAbortedRun, JunitRun, Latencies, OutsideTraffic, RunRecord, Series,
+    Timeline, Transactions, Verdict,
 };
 use trial_runner::{Finished, Member, Run as ScenarioRun, RunOptions};
 use trial_scenarios::{Scenario, Variant};
@@ -262,8 +262,8 @@ fn write_junit(run: &Run, suites: &Suites, error: Option<&str>) -> Result<()> {
     let ended = suites.ended.iter().zip(&repeats);
     let runs: Vec<JunitRun<'_>> = ended.map(|((_, record), repeat)| JunitRun { record, repeat }).collect();
     let broken = error.map(|error| match &suites.under_way {
-        Some((scenario, seed, repeat)) => JunitBroken { scenario, run: Some((*seed, repeat)), error },
-        None => JunitBroken { scenario: &run.scenario, run: None, error },
+        Some((scenario, seed, repeat)) => JunitAbortedRun { scenario, run: Some((*seed, repeat)), error },
+        None => JunitAbortedRun { scenario: &run.scenario, run: None, error },
     });
     input::write("--junit", file, &trial_reports::junit(&runs, broken))
 }

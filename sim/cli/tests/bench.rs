@@ -109,7 +109,7 @@ fn what_makes_no_sense_is_refused_at_once() {
     std::fs::write(folder.join("empty.txt"), "\n\n").expect("it can be written");
     std::fs::write(folder.join("bad.yaml"), "topics: 1\npartitionsPerTopik: 2\n").expect("it can be written");
     let cases: [(&[&str], &str); 9] = [
-        (&["--rate", "fast"], "records per time"),
+        (&["--rate", "fast"], "is not a rate"),
         (&["--size", "2MB"], "1 byte to 1 MB"),
         (&["--payload", "missing.txt"], "missing.txt"),
         (&["--payload", "empty.txt"], "empty.txt"),

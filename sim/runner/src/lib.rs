@@ -8,6 +8,7 @@
 mod by_hand;
 pub mod cluster;
 mod data_dir;
+mod engines;
 pub mod guest;
 mod hosts;
 mod member;
@@ -21,6 +22,7 @@ mod timeline;
 mod traffic;
 
 pub use data_dir::{DataDir, DataDirError};
+pub use engines::{EngineChoice, run_scenario};
 pub use member::{Member, MemberConfig};
 pub use run::{Finished, Run, RunError, RunOptions};
 pub use trial_world::Wire;

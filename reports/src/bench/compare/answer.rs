@@ -14,7 +14,7 @@ pub(crate) fn answers(cases: &[Matched<'_>], loads: &[ComparedLoad]) -> Vec<Stri
     let sides = cases.first().map_or(0, |case| case.sides.len());
     let answer = |side: usize| {
         let mut real = Vec::new();
-        let mut open = false;
+        let (mut open, mut noise) = (false, false);
         for load in judged() {
             // Byte throughput is redundant unless the record size changed.
             let changed = |nth: usize| load.figures.get(nth)?.differences[side - 1]?.change;
@@ -25,6 +25,7 @@ pub(crate) fn answers(cases: &[Matched<'_>], loads: &[ComparedLoad]) -> Vec<Stri
                     continue;
                 };
                 open |= matches!(judgement, Judgement::Unknown | Judgement::Incomparable);
+                noise |= judgement == Judgement::Noise;
                 if let (Judgement::Real, Some(share)) = (judgement, share) {
                     let of = if several { format!(" of {}", load.name) } else { String::new() };
                     real.push(format!("{}{of} {}", figure.name, change(share)));
@@ -33,6 +34,7 @@ pub(crate) fn answers(cases: &[Matched<'_>], loads: &[ComparedLoad]) -> Vec<Stri
         }
         let (side, rest) = (letter(side), if open { " (not all figures can be judged)" } else { "" });
         match &real[..] {
+            [] if !noise => format!("{side} against A: no figure can be judged; see the notes."),
             [] => format!("{side} against A: no difference beyond noise{rest}."),
             real => format!("{side} against A: {}{rest}.", real.join(", ")),
         }

@@ -82,8 +82,12 @@ fn difference(a: &BenchRecord, b: &BenchRecord) -> Option<String> {
         record.settings.iter().filter(|setting| !seed(setting)).cloned().collect()
     };
     let (a, b) = (settings(a), settings(b));
-    let (one, other) = a.iter().zip(&b).find(|(a, b)| a != b)?;
-    Some(format!("{} {} is {}, {} {} is {}", one.of, one.name, one.value, other.of, other.name, other.value))
+    let nth = (0..a.len().max(b.len())).find(|nth| a.get(*nth) != b.get(*nth))?;
+    let show = |settings: &[Setting]| match settings.get(nth) {
+        Some(setting) => format!("{} {} is {}", setting.of, setting.name, setting.value),
+        None => "unset in the other".to_owned(),
+    };
+    Some(format!("{}, {}", show(&a), show(&b)))
 }
 
 /// Groups a side's runs by name, skipping those without measurements.

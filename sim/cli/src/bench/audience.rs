@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use anyhow::{Context, Result};
 use indicatif::{ProgressBar, ProgressStyle};
 use rustix::time::{ClockId, clock_gettime};
-use trial_bench::session::{Audience, Phase, Stage};
+use trial_bench::session::{Phase, ProgressListener, Stage};
 use trial_reports::BenchInterval;
 use trial_reports::words::{rate, span};
 
@@ -51,7 +51,7 @@ impl Onlooker {
     }
 }
 
-impl Audience for Onlooker {
+impl ProgressListener for Onlooker {
     fn interval(&mut self, stage: &Stage, phase: Phase, latest: &[BenchInterval]) {
         let per_s = |of: fn(&BenchInterval) -> u64| {
             latest

@@ -92,7 +92,7 @@ fn load_real(bench: &Bench, plan: &mut Plan, at: Option<&str>, kind: TargetKind)
     let share = bench.share.map_or((0, 1), |(part, of)| (part - 1, of));
     let engine = guest.engine()?;
     let mut session = Session::new(engine, guest.bootstrap.clone(), plan.loads.clone(), timing, share);
-    let answer = question::ask(&mut session, &plan.question, !bench.no_reuse, &mut onlooker);
+    let answer = session.ask(&plan.question, !bench.no_reuse, &mut onlooker);
     let obstacle = session.engine.fabric().take_errors().pop();
     let answer = match (answer, obstacle) {
         (Err(error), Some(obstacle)) => return Err(anyhow::Error::from(error).context(obstacle.to_string())),
@@ -149,7 +149,7 @@ fn simulate(bench: &Bench, plan: &Plan) -> Result<BenchRecord> {
     let simulated = simulated::form(&plan.cluster, &plan.loads, machine, bench.seed)?;
     let timing = timing(bench, plan, SIMULATED);
     let mut session = Session::new(simulated.world, simulated.bootstrap, plan.loads.clone(), timing, (0, 1));
-    let answer = question::ask(&mut session, &plan.question, !bench.no_reuse, &mut onlooker)?;
+    let answer = session.ask(&plan.question, !bench.no_reuse, &mut onlooker)?;
     onlooker.done();
     let target = Target {
         kind: TargetKind::Simulated,

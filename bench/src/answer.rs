@@ -1,0 +1,154 @@
+//! Turns measured runs into the sentence that opens a report.
+
+use std::collections::BTreeMap;
+
+use trial_reports::words::{self, span};
+use trial_reports::{BenchInterval, BenchRun, Histogram, RunState};
+
+/// The words that an answer uses for its target.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Terms {
+    pub target: &'static str,
+    items: &'static str,
+    /// The event that ends produce latency.
+    done: &'static str,
+}
+
+impl Terms {
+    pub const KAFKA: Terms = Terms { target: "The cluster", items: "records", done: "acknowledged" };
+    pub const NO_ACKS: Terms = Terms { done: "sent (acks=0)", ..Terms::KAFKA };
+    pub const RABBITMQ: Terms = Terms { target: "RabbitMQ", items: "messages", done: "confirmed" };
+}
+
+/// Describes the worst interval of a burst or ramp, which percentiles over the whole run would hide.
+pub(crate) fn peak(run: &BenchRun) -> Option<String> {
+    let measured = || run.loads.iter().flat_map(|load| &load.series).filter(|interval| interval.measured);
+    let median = |interval: &BenchInterval| interval.produce_p50_ns;
+    let calm = measured().find_map(median)?;
+    let worst = measured().max_by_key(|interval| median(interval))?;
+    let per_s =
+        |interval: &BenchInterval| interval.acked_records as f64 * 1e9 / interval.length_ns.max(1) as f64;
+    Some(format!(
+        "Throughput peaks at {} and the backlog at {} records; median latency starts at {} and is worst after {}, at {}.",
+        words::rate(measured().map(per_s).fold(0.0, f64::max)),
+        measured().map(|interval| interval.backlog).max()?,
+        span(calm),
+        span(worst.from_ns + worst.length_ns),
+        span(median(worst)?),
+    ))
+}
+
+/// Returns true if the cluster kept up with the load, even without reaching a steady state.
+pub(crate) fn was_reached(run: &BenchRun) -> bool {
+    matches!(run.state, RunState::Sustained | RunState::Unsteady)
+}
+
+pub(crate) fn acked_per_1000_s(run: &BenchRun, acked: u64) -> u64 {
+    (u128::from(acked) * 1_000_000_000_000 / u128::from(run.measured_ns.max(1))) as u64
+}
+
+pub(crate) fn rate_name(per_1000_s: u64) -> String {
+    words::rate(per_1000_s as f64 / 1e3)
+}
+
+pub(crate) fn bytes_rate(per_s: u64) -> String {
+    words::bytes_rate(per_s as f64)
+}
+
+/// Merges the produce latencies of all loads.
+pub(crate) fn merged(run: &BenchRun) -> Histogram {
+    let mut all = Histogram::default();
+    run.loads.iter().for_each(|load| all.merge(&load.produce));
+    all
+}
+
+pub(crate) fn latencies(run: &BenchRun, terms: Terms) -> String {
+    let acked: u64 = run.loads.iter().map(|load| acked_per_1000_s(run, load.acked_records)).sum();
+    match run.state {
+        RunState::Overloaded => {
+            format!("The load is too high: throughput reached {} and the backlog grew.", rate_name(acked))
+        }
+        _ => format!("At {}, {}.", rate_name(acked), latencies_of(run, terms)),
+    }
+}
+
+/// "99 % of all records are acknowledged within ..., and read within ...".
+pub(crate) fn latencies_of(run: &BenchRun, terms: Terms) -> String {
+    let Terms { items, done, .. } = terms;
+    let mut read = Histogram::default();
+    run.loads.iter().flat_map(|load| &load.groups).for_each(|group| read.merge(&group.end_to_end));
+    let produce = merged(run);
+    let (share, ppm) =
+        if produce.percentile(990_000).is_some() { ("99 %", 990_000) } else { ("half", 500_000) };
+    let Some(acked) = produce.percentile(ppm) else {
+        return format!("too few {items} were {done} to give a latency");
+    };
+    let read = read.percentile(ppm).map_or(String::new(), |ns| format!(" and read within {}", span(ns)));
+    format!("{share} of all {items} are {done} within {}{read}", span(acked))
+}
+
+/// Picks the best run and describes it: by lowest p99 if the rate was fixed, otherwise by highest throughput.
+pub(crate) fn best_of(runs: &[BenchRun], terms: Terms) -> (Option<usize>, String) {
+    let at_a_rate = runs.iter().flat_map(|run| &run.loads).all(|load| load.offered_per_1000_s.is_some());
+    // With acks=0 the clock stops when a record is sent, so that run would always win.
+    let comparable = |run: &BenchRun| run.name != "acks=0" || runs.len() == 1;
+    let kept_up = |run: &&BenchRun| comparable(run) && (!at_a_rate || was_reached(run));
+    let candidates: BTreeMap<usize, &BenchRun> =
+        runs.iter().enumerate().filter(|(_, run)| kept_up(run)).collect();
+    let acked = |run: &BenchRun| -> u64 {
+        run.loads.iter().map(|load| acked_per_1000_s(run, load.acked_bytes) / 1_000).sum()
+    };
+    let best = if at_a_rate {
+        let p99 = |run: &BenchRun| merged(run).percentile(990_000).or(merged(run).max()).unwrap_or(u64::MAX);
+        candidates.iter().min_by_key(|(_, run)| p99(run))
+    } else {
+        candidates.iter().max_by_key(|(_, run)| acked(run))
+    };
+    let Some((place, run)) = best else {
+        return (None, "The load was too high for every value.".to_owned());
+    };
+    let what = if at_a_rate {
+        latencies_of(run, terms)
+    } else {
+        format!("throughput is {}", bytes_rate(acked(run)))
+    };
+    let ranked = runs.iter().filter(|run| comparable(run)).count();
+    let unranked = if ranked < runs.len() {
+        " acks=0 is not ranked, because its latency ends when a record is sent."
+    } else {
+        ""
+    };
+    (Some(*place), format!("With {}, the best of {ranked}, {what}.{unranked}", run.name))
+}
+
+/// Picks the codec with the smallest batches among those that reach 80 % of the best throughput.
+pub(crate) fn best_codec(runs: &[BenchRun]) -> (Option<usize>, String) {
+    let at_a_rate = runs.iter().flat_map(|run| &run.loads).all(|load| load.offered_per_1000_s.is_some());
+    let bytes = |run: &BenchRun| run.loads.iter().map(|load| load.acked_bytes).sum::<u64>();
+    let sent = |run: &BenchRun| run.loads.iter().map(|load| load.batch_bytes).sum::<u64>();
+    let per_s = |run: &BenchRun| acked_per_1000_s(run, bytes(run)) / 1_000;
+    let percent = |run: &BenchRun| (u128::from(sent(run)) * 100 / u128::from(bytes(run).max(1))) as u64;
+    let fastest = runs.iter().map(per_s).max().unwrap_or(0);
+    let fast_enough = runs.iter().enumerate().filter(|(_, run)| {
+        bytes(run) > 0 && (!at_a_rate || was_reached(run)) && per_s(run) * 10 >= fastest * 8
+    });
+    let Some((place, best)) = fast_enough.min_by_key(|(_, run)| percent(run)) else {
+        return (None, "The load was too high for every codec.".to_owned());
+    };
+    let smallest = runs.iter().filter(|run| bytes(run) > 0).min_by_key(|run| percent(run)).unwrap_or(best);
+    let mut answer = format!(
+        "{} is the best choice: {} % of the original size at {}",
+        best.name,
+        percent(best),
+        bytes_rate(per_s(best))
+    );
+    if smallest.name != best.name && percent(smallest) < percent(best) {
+        answer += &format!(
+            "; {} compresses to {} % at {}",
+            smallest.name,
+            percent(smallest),
+            bytes_rate(per_s(smallest))
+        );
+    }
+    (Some(place), answer + ".")
+}

@@ -1,0 +1,115 @@
+//! Plans the runs that find the highest sustained rate, by the same rules for every target.
+
+use trial_client::{Pace, Rate};
+use trial_node::Span;
+use trial_reports::BenchRun;
+use trial_reports::words::span;
+
+use crate::answer::{Terms, acked_per_1000_s, bytes_rate, latencies_of, merged, rate_name, was_reached};
+use crate::question::Answer;
+use crate::search::Search;
+use crate::session::Stage;
+
+/// Searches below the unthrottled throughput, then measures half of the rate it found.
+///
+/// Run [`HighestRate::next_stage`] and pass the result to [`HighestRate::record`] until there is no next
+/// stage, then call [`HighestRate::answer`].
+pub(crate) struct HighestRate {
+    base: Stage,
+    p99: Option<Span>,
+    search: Search,
+    /// The unthrottled run, then the runs of the search.
+    runs: Vec<BenchRun>,
+    best: Option<usize>,
+    half: Option<BenchRun>,
+}
+
+impl HighestRate {
+    /// The stage to run before [`HighestRate::new`].
+    pub fn unthrottled(base: &Stage) -> Stage {
+        let paces = vec![Pace::Unlimited; base.paces.len()];
+        Stage { name: "as fast as it goes".to_owned(), paces, ..base.clone() }
+    }
+
+    pub fn new(base: Stage, p99: Option<Span>, unthrottled: BenchRun) -> HighestRate {
+        let search = Search::below(rates(&unthrottled).sum());
+        HighestRate { base, p99, search, runs: vec![unthrottled], best: None, half: None }
+    }
+
+    pub fn next_stage(&self) -> Option<Stage> {
+        let half = self.search.found().filter(|_| self.half.is_none()).map(|found| found / 2);
+        let rate = self.search.next().or(half)?;
+        // Each load keeps its share of the unthrottled throughput.
+        let total: u64 = rates(&self.runs[0]).sum();
+        let paces = rates(&self.runs[0]).map(|share| {
+            let records = u128::from(rate) * u128::from(share) / u128::from(total.max(1));
+            Pace::Steady(Rate { records: records.max(1) as u64, per: Span::from_secs(1_000) })
+        });
+        Some(Stage { name: rate_name(rate), paces: paces.collect(), ..self.base.clone() })
+    }
+
+    pub fn record(&mut self, run: BenchRun) {
+        let Some(rate) = self.search.next() else {
+            self.half = Some(run);
+            return;
+        };
+        // With too few samples for a p99, the slowest record must meet the bound.
+        let latencies = merged(&run);
+        let slow = latencies.percentile(990_000).or(latencies.max());
+        let held = was_reached(&run) && self.p99.is_none_or(|bound| slow.is_some_and(|ns| ns <= bound.0));
+        self.search.tried(rate, held);
+        if held && self.search.found() == Some(rate) {
+            self.best = Some(self.runs.len());
+        }
+        self.runs.push(run);
+    }
+
+    pub fn answer(mut self, terms: Terms, interrupted: bool) -> Answer {
+        let bound = self.p99.map_or(String::new(), |p99| format!(" with a p99 of at most {}", span(p99.0)));
+        let answer = match self.search.found().zip(self.best) {
+            None if interrupted => "Interrupted before a sustainable rate was found.".to_owned(),
+            None => {
+                format!("No rate was sustained{bound}: even {} was too high.", rate_name(self.search.fails()))
+            }
+            Some((found, best)) => {
+                let run = &self.runs[best];
+                let bytes: u64 = run.loads.iter().map(|load| acked_per_1000_s(run, load.acked_bytes)).sum();
+                let (rate, bytes) = (rate_name(found), bytes_rate(bytes / 1_000));
+                let mut answer = format!("{} sustains {rate} ({bytes}){bound}", terms.target);
+                answer.extend(limit(&self.runs[0]).map(|resource| format!("; the limit is {resource}")));
+                let half = self.half.as_ref().filter(|half| was_reached(half));
+                answer.extend(half.map(|half| format!("; at half that rate, {}", latencies_of(half, terms))));
+                answer + "."
+            }
+        };
+        self.runs.extend(self.half);
+        Answer {
+            question: format!("the highest sustained rate{bound}"),
+            answer,
+            runs: self.runs,
+            best: self.best,
+        }
+    }
+}
+
+/// The throughput of each load, in records per 1,000 seconds.
+fn rates(run: &BenchRun) -> impl Iterator<Item = u64> {
+    run.loads.iter().map(|load| acked_per_1000_s(run, load.acked_records))
+}
+
+/// Names the saturated resource of the simulated machines, if any.
+fn limit(run: &BenchRun) -> Option<String> {
+    /// Utilization, in permille, at which a resource counts as saturated.
+    const BUSY: u64 = 850;
+    let parts = run.machines.iter().flat_map(|machine| {
+        let node = machine.cpu_permille + machine.disk_permille;
+        let slower = if machine.cpu_permille >= machine.disk_permille { "CPU" } else { "disk" };
+        [
+            (node, slower),
+            (machine.network_in_permille, "inbound network"),
+            (machine.network_out_permille, "outbound network"),
+        ]
+    });
+    let (permille, what) = parts.max()?;
+    (permille >= BUSY).then(|| format!("the brokers' {what}"))
+}
