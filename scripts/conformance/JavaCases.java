@@ -1,4 +1,4 @@
-// The Java client's cases. Argument: bootstrap servers. Run by scripts/conformance/java-client.
+// Conformance cases for the Java client. Argument: bootstrap servers. Run by scripts/conformance/java-client.
 
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -83,7 +83,7 @@ public class JavaCases {
         if (!what) throw new AssertionError(String.valueOf(otherwise));
     }
 
-    /** The body must fail with this exception, or one that has it as its cause. */
+    /** Asserts that the body throws this exception, directly or as a cause. */
     static void refused(Class<? extends Throwable> wanted, Body body) {
         try {
             body.run();
@@ -96,7 +96,7 @@ public class JavaCases {
         throw new AssertionError("wanted " + wanted.getSimpleName() + ", got no error");
     }
 
-    /** Asks until the answer is right: metadata reaches brokers one after the other. */
+    /** Retries until the answer is right, because metadata takes time to reach every broker. */
     static <T> T eventually(java.util.concurrent.Callable<T> ask, Predicate<T> right) throws Exception {
         T last = null;
         Exception error = null;
@@ -154,7 +154,7 @@ public class JavaCases {
         return records;
     }
 
-    /** Everything that is in a partition. */
+    /** Reads a whole partition. */
     static List<String> values(String topic, int count, Object... pairs) {
         try (Consumer<String, String> reader = consumer(pairs)) {
             reader.assign(List.of(new TopicPartition(topic, 0)));
@@ -631,7 +631,7 @@ public class JavaCases {
                     two.subscribe(List.of(name));
                     Set<String> seen = new HashSet<>();
                     long end = System.nanoTime() + 40_000_000_000L;
-                    // who takes a partition over begins it anew
+                    // A partition's new owner reads it from the start.
                     while ((one.assignment().size() != 2 || two.assignment().size() != 2 || read(one) + read(two) < RECORDS)
                         && System.nanoTime() < end) {
                         one.poll(Duration.ofMillis(100)).forEach(record -> seen.add(record.value()));

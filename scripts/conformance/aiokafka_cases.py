@@ -1,4 +1,4 @@
-"""aiokafka's cases. Argument: bootstrap servers."""
+"""Conformance cases for aiokafka. Argument: bootstrap servers."""
 
 import asyncio
 import sys
@@ -20,7 +20,7 @@ table = Table()
 
 
 def case(name):
-    """A case that is a coroutine."""
+    """Runs a coroutine as a case."""
     return lambda function: table.case(name)(lambda: asyncio.run(function()))
 
 
@@ -30,7 +30,7 @@ async def topic(name, partitions=1, **config):
     await admin.start()
     made = await admin.create_topics([NewTopic(f"{RUN}-{name}", partitions, 1, topic_configs=named)])
     await admin.close()
-    await asyncio.sleep(0.5)  # until every broker knows it
+    await asyncio.sleep(0.5)  # wait for the topic to reach every broker
     assert made.topic_errors[0][1] == 0, made
     return f"{RUN}-{name}"
 

@@ -1,4 +1,4 @@
-"""A table of cases: name, result."""
+"""Runs cases and prints one result per line."""
 
 import signal
 
@@ -11,7 +11,7 @@ class Table:
         self.failed = False
 
     def case(self, name):
-        """Runs the function that it decorates, for so many seconds at most, and prints a line."""
+        """Runs the decorated function with a timeout and prints the result."""
 
         def late(*_):
             raise TimeoutError(f"still not done after {SECONDS} s")
@@ -22,7 +22,7 @@ class Table:
             result = "ok"
             try:
                 function()
-            except Exception as error:  # any failure is a line of the table
+            except Exception as error:  # report any failure as a result
                 self.failed = True
                 result = f"FAIL: {type(error).__name__}: {error}".replace("\n", " ")
             finally:
@@ -34,7 +34,7 @@ class Table:
 
 
 def raises(*wanted):
-    """`with raises(Error):` fails unless the block ends with such an error, or one that has it as its first argument."""
+    """`with raises(Error):` fails unless the block raises that error, or one with it as the first argument."""
 
     class Raises:
         def __enter__(self):

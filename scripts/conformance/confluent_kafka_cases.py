@@ -1,4 +1,4 @@
-"""confluent-kafka's (librdkafka's) cases. Argument: bootstrap servers."""
+"""Conformance cases for confluent-kafka (librdkafka). Argument: bootstrap servers."""
 
 import sys
 import time
@@ -50,7 +50,7 @@ case = table.case
 
 
 def done(futures):
-    """The results of several futures, or of the only one."""
+    """Returns the futures' results, or the single result if there is only one."""
     if isinstance(futures, dict):
         return [future.result(20) for future in futures.values()]
     return futures.result(20)
@@ -72,7 +72,7 @@ def refused(code):
 def topic(name, partitions=1, **config):
     named = {key.replace("_", "."): str(value) for key, value in config.items()}
     done(admin.create_topics([NewTopic(f"{RUN}-{name}", partitions, config=named)]))
-    time.sleep(0.5)  # until every broker knows it
+    time.sleep(0.5)  # wait for the topic to reach every broker
     return f"{RUN}-{name}"
 
 
@@ -91,7 +91,7 @@ def fill(name, records=RECORDS, **config):
 
 
 def outcome(name, value=b"x", **config):
-    """The error of one record, or none."""
+    """Returns one record's delivery error, or None."""
     errors = []
     named = {key.replace("_", "."): value for key, value in config.items()}
     producer = Producer(SERVER | {"message.timeout.ms": 5000} | named)
@@ -108,7 +108,7 @@ def consumer(group, **config):
 
 
 def take(reader, count, seconds=20):
-    """So many records, or as many as come in time."""
+    """Reads the requested number of records, or fewer on timeout."""
     records: list = []
     end = time.monotonic() + seconds
     while len(records) < count and time.monotonic() < end:

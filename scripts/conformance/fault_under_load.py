@@ -1,6 +1,6 @@
 """Produces and consumes with librdkafka while the leader of a partition loses power. Argument: bootstrap servers.
 
-CONTROL is where the cluster takes orders (`trial serve --control`).
+CONTROL is the address of the control API (`trial serve --control`).
 """
 
 import json
@@ -47,7 +47,7 @@ def read_in_group():
 
 
 def everything():
-    """What is in the topic, from its beginning to its end."""
+    """Reads the whole topic."""
     reader = Consumer(SERVER | {"group.id": "audit", "enable.auto.commit": False})
     ends = {p: reader.get_watermark_offsets(TopicPartition(TOPIC, p), 30)[1] for p in range(PARTITIONS)}
     reader.assign([TopicPartition(TOPIC, p, 0) for p in range(PARTITIONS)])

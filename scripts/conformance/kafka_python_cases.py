@@ -1,4 +1,4 @@
-"""kafka-python's cases. Argument: bootstrap servers."""
+"""Conformance cases for kafka-python. Argument: bootstrap servers."""
 
 import sys
 import time
@@ -36,7 +36,7 @@ def consumer(*topics, **config):
 def topic(name, partitions=1, **config):
     named = {key.replace("_", "."): str(value) for key, value in config.items()}
     admin.create_topics([NewTopic(f"{RUN}-{name}", partitions, 1, topic_configs=named)])
-    time.sleep(0.5)  # until every broker knows it
+    time.sleep(0.5)  # wait for the topic to reach every broker
     return f"{RUN}-{name}"
 
 

@@ -1,4 +1,4 @@
-// franz-go's cases. Argument: bootstrap servers.
+// Conformance cases for franz-go. Argument: bootstrap servers.
 package main
 
 import (
@@ -52,7 +52,7 @@ func topic(ctx context.Context, name string, partitions int32) (string, error) {
 	c := client()
 	defer c.Close()
 	made, err := kadm.NewClient(c).CreateTopic(ctx, partitions, -1, nil, run+"-"+name)
-	time.Sleep(500 * time.Millisecond) // until every broker knows it
+	time.Sleep(500 * time.Millisecond) // wait for the topic to reach every broker
 	return made.Topic, err
 }
 
@@ -65,7 +65,7 @@ func fill(ctx context.Context, topic string, options ...kgo.Opt) error {
 	return c.Flush(ctx)
 }
 
-// take reads so many records, or as many as come in time.
+// take reads the requested number of records, or fewer on timeout.
 func take(ctx context.Context, c *kgo.Client, count int, patience time.Duration) ([]*kgo.Record, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()

@@ -1,4 +1,4 @@
-//! The rdkafka crate's cases. Argument: bootstrap servers.
+//! Conformance cases for the rdkafka crate. Argument: bootstrap servers.
 
 use std::collections::BTreeSet;
 use std::future::Future;
@@ -69,7 +69,7 @@ impl Cases {
         for made in self.admin()?.create_topics([&new], &AdminOptions::new()).await? {
             made.map_err(|(_, code)| KafkaError::AdminOp(code))?;
         }
-        // until every broker knows it
+        // wait for the topic to reach every broker
         tokio::time::sleep(Duration::from_millis(500)).await;
         Ok(name)
     }

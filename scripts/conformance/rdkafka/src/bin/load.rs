@@ -1,8 +1,8 @@
-//! Loads a cluster with librdkafka, and prints one number.
+//! Generates load with librdkafka and prints one measurement.
 //!
 //! Arguments: bootstrap servers, topic, and one of
-//! `produce SIZE RECORDS` (MB/s, acks=all), `consume SIZE RECORDS` (MB/s), `sync SIZE RECORDS` (median of the round trips of
-//! records that are sent one after the other with acks=all, in µs).
+//! `produce SIZE RECORDS` (MB/s, acks=all), `consume SIZE RECORDS` (MB/s), `sync SIZE RECORDS` (median round trip in µs,
+//! sending one record at a time with acks=all).
 
 use std::collections::BTreeSet;
 use std::error::Error;
@@ -42,8 +42,8 @@ fn main() -> Result<(), Box<dyn Error>> {
         }
         "consume" => {
             config.set("group.id", "load").set("fetch.message.max.bytes", "4194304");
-            // By default it stops asking for a partition whenever it is 100,000 records or 64 MiB ahead, and asks again when a
-            // Fetch of the others that has nothing left to get has waited for half a second.
+            // By default, librdkafka stops fetching a partition once it has buffered 100,000 records or 64 MiB. It resumes only
+            // after an empty Fetch for the other partitions has waited half a second.
             config.set("queued.min.messages", "10000000").set("queued.max.messages.kbytes", "1048576");
             let consumer: BaseConsumer = config.create()?;
             let mut partitions = TopicPartitionList::new();
@@ -54,7 +54,7 @@ fn main() -> Result<(), Box<dyn Error>> {
             let next = || -> Result<_, Box<dyn Error>> {
                 Ok(consumer.poll(Duration::from_secs(30)).ok_or("nothing more comes")??)
             };
-            // Once all partitions have come, from the beginning again: the client may wait for a second until it has connections.
+            // Rewind once every partition has delivered, because the client can take a second to connect.
             let mut come = BTreeSet::new();
             while come.len() < PARTITIONS as usize {
                 come.insert(next()?.partition());
@@ -108,7 +108,7 @@ fn send(
     Ok(())
 }
 
-/// Makes the topic with as many replicas as the cluster gives by default, and waits until it has leaders.
+/// Creates the topic with the cluster's default replication factor and waits for its leaders.
 fn create(config: &ClientConfig, topic: &str) -> Result<(), Box<dyn Error>> {
     let admin: AdminClient<DefaultClientContext> = config.create()?;
     let new = NewTopic::new(topic, PARTITIONS, TopicReplication::Fixed(-1));
