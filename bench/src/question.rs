@@ -110,7 +110,7 @@ impl Session<World<Member>> {
 }
 
 impl Session<Driver<Member, Remote>> {
-    /// Runs the stages needed to answer `question` on a real cluster.
+    /// Runs the stages needed to answer `question` on a real cluster, then stops the clients.
     ///
     /// # Errors
     /// [`SessionError`].
@@ -120,11 +120,14 @@ impl Session<Driver<Member, Remote>> {
         reuse: bool,
         progress: &mut dyn ProgressListener,
     ) -> Result<Answer, SessionError> {
-        ask(self, question, reuse, progress)
+        let answer = ask(self, question, reuse, progress);
+        // A group can only be deleted once its members have left, so they stop after an error too.
+        let stopped = self.end();
+        answer.and_then(|answer| stopped.map(|()| answer))
     }
 }
 
-/// Private so that it is compiled here: the `release` profile does not optimize the calling crate.
+/// Private so that it is compiled here: the `release` profile optimizes the calling crate for size.
 fn ask<E: Engine<Member>>(
     session: &mut Session<E>,
     question: &Question,

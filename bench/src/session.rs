@@ -16,6 +16,8 @@ use crate::steady;
 
 /// Time allowed for a stage's clients to stop.
 const STOP_TIMEOUT: Span = Span::from_secs(20);
+/// A warm-up without a single acknowledgement in this time has failed.
+const SILENCE_MAX: Span = Span::from_secs(15);
 
 /// The reason a benchmark cannot continue.
 #[derive(Debug, thiserror::Error)]
@@ -35,7 +37,9 @@ pub enum SessionError {
         why: String,
     },
     /// No record was acknowledged during warm-up.
-    #[error("nothing was acknowledged within {waited}{last_error}")]
+    #[error(
+        "nothing was acknowledged within {waited}{last_error}; check write permissions, min.insync.replicas and the brokers' disks"
+    )]
     Silent {
         /// The time spent waiting.
         waited: Span,
@@ -216,12 +220,15 @@ impl<E: Engine<Member>> Session<E> {
             let read = |load: &Load| stage.consumes && !load.groups.is_empty();
             steady =
                 series.iter().zip(&self.loads).all(|(series, load)| steady::is_steady(series, read(load)));
-        }
-        let silent = |load: &Vec<BenchInterval>| load.iter().all(|interval| interval.acked_records == 0);
-        if !steady && series.iter().all(silent) && !progress.is_interrupted() {
-            let last_error = self.meter.client_errors().last();
-            let last_error = last_error.map_or(String::new(), |what| format!("; last client error: {what}"));
-            return Err(SessionError::Silent { waited: warmup_max, last_error });
+            let waited = self.engine.now().since(begun);
+            if waited >= warmup_max.min(SILENCE_MAX)
+                && series.iter().flatten().all(|interval| interval.acked_records == 0)
+            {
+                let last_error = self.meter.client_errors().last();
+                let last_error =
+                    last_error.map_or(String::new(), |what| format!(" (last client error: {what})"));
+                return Err(SessionError::Silent { waited: warmup_max.min(SILENCE_MAX), last_error });
+            }
         }
         let (from, first) = (self.engine.now(), series.first().map_or(0, Vec::len));
         let (cpu_before, work_before) = (progress.cpu_ns(), self.work());

@@ -21,7 +21,7 @@ use crate::loader::SnapshotDue;
 use crate::published::PublishedMetadata;
 use crate::quorum::{Quorum, env};
 use crate::quotas::Quotas;
-use crate::replica::{self, ReplicaConfig, ReplicaContext, ReplicaManager, RequestFailure};
+use crate::replica::{self, ReplicaContext, ReplicaManager, RequestFailure};
 use crate::security::Security;
 use crate::shutdown::Phase;
 use crate::to_controller::{ControllerResponse, ToController};
@@ -91,8 +91,7 @@ impl Node for Broker {
         let previous_broker_epoch = log_dirs::previous_broker_epoch(&directories);
         let metadata_log_dir = directories[0].path.clone();
         let quorum = Quorum::open(&config, &effective, &metadata_log_dir, io, now)?;
-        let replica_config = replica_config(config.node_id, &effective);
-        let replicas = ReplicaManager::open(replica_config, io.disk, directories, now);
+        let replicas = ReplicaManager::open(config.node_id, effective.clone(), io.disk, directories, now);
         let coordinators = Coordinators::new(&effective);
         let quotas = Quotas::new(&effective);
         let security = Security::new(&effective);
@@ -481,36 +480,5 @@ impl Broker {
                 self.auto_creating.remove(&topic);
             }
         }
-    }
-}
-
-/// The number of keys that fit in the log cleaner's offset map.
-pub(crate) fn cleaner_keys_max(effective: &trial_metadata::BrokerConfig) -> usize {
-    let load_factor = parse_ratio(&effective.log_cleaner_io_buffer_load_factor);
-    let load_factor = load_factor.expect("a config's value was validated when it was set");
-    replica::cleaner_keys_max(effective.log_cleaner_dedupe_buffer_size, load_factor)
-}
-
-fn replica_config(node_id: NodeId, effective: &trial_metadata::BrokerConfig) -> ReplicaConfig {
-    ReplicaConfig {
-        replica_lag_time_max: effective.replica_lag_time_max,
-        replica_fetch_wait_max: effective.replica_fetch_wait_max,
-        replica_fetch_min_bytes: effective.replica_fetch_min_bytes,
-        replica_fetch_max_bytes: effective.replica_fetch_max_bytes,
-        replica_fetch_response_max_bytes: effective.replica_fetch_response_max_bytes,
-        replica_fetch_backoff: effective.replica_fetch_backoff,
-        high_watermark_checkpoint_interval: effective.replica_high_watermark_checkpoint_interval,
-        recovery_point_checkpoint_interval: effective.log_flush_offset_checkpoint_interval,
-        fetch_session_slots: usize::try_from(effective.max_incremental_fetch_session_cache_slots)
-            .expect("validated not to be negative"),
-        fetch_max_bytes: effective.fetch_max_bytes,
-        rack_aware_selector: effective.replica_selector_class.ends_with("RackAwareReplicaSelector"),
-        transaction_partition_verification: effective.transaction_partition_verification_enable,
-        producer_id_expiration: effective.producer_id_expiration,
-        producer_id_expiration_check_interval: effective.producer_id_expiration_check_interval,
-        log_cleaner_backoff: effective.log_cleaner_backoff,
-        log_cleaner_keys_max: cleaner_keys_max(effective),
-        log_retention_check_interval: effective.log_retention_check_interval,
-        ..ReplicaConfig::new(node_id)
     }
 }

@@ -10,7 +10,6 @@ use trial_wire::messages::{SnapshotFooterRecord, SnapshotHeaderRecord};
 use trial_wire::{Batch, BatchBuilder, Batches, Compression};
 
 use crate::Broker;
-use crate::broker::cleaner_keys_max;
 
 /// Bytes to read from the log at a time.
 const READ_BYTES: u32 = 1 << 20;
@@ -126,12 +125,7 @@ impl Broker {
             let image = &self.published.image;
             let node = self.config.node_id;
             self.effective = trial_metadata::BrokerConfig::resolve(&self.static_config, image, node);
-            self.replicas.set_throttles(
-                self.effective.leader_replication_throttled_rate,
-                self.effective.follower_replication_throttled_rate,
-            );
-            let keys_max = cleaner_keys_max(&self.effective);
-            self.replicas.set_cleaner(self.effective.log_cleaner_backoff, keys_max);
+            self.replicas.set_config(self.effective.clone());
         }
         if delta.brokers.contains(&self.config.node_id) {
             self.registration_changed(io);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use trial_metadata::config::topic_value;
+use trial_metadata::config::TopicConfig;
 use trial_metadata::{
     BrokerRegistration, ConfigResource, LeaderRecoveryState, MetadataDelta, MetadataImage, StaticConfig,
 };
@@ -173,9 +173,10 @@ impl ClusterMetadata for PublishedMetadata {
         self.image.broker(id).filter(|broker| !broker.fenced)?.rack.as_ref()
     }
 
-    fn topic_config(&self, id: Uuid, key: &str) -> Option<&str> {
-        let name = &self.image.topic(id)?.name;
-        topic_value(&self.static_config, &self.image, self.node_id, name, key)
+    fn topic_config(&self, id: Uuid) -> TopicConfig {
+        self.image.topic(id).map_or_else(TopicConfig::default, |topic| {
+            TopicConfig::resolve(&self.static_config, &self.image, self.node_id, &topic.name)
+        })
     }
 }
 

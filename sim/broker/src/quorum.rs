@@ -40,7 +40,11 @@ impl Quorum {
             request_timeout: effective.controller_quorum_request_timeout,
             retry_backoff: effective.controller_quorum_retry_backoff,
             append_linger: effective.controller_quorum_append_linger,
-            ..RaftConfig::new(config.node_id, config.cluster_id.clone(), voters)
+            node_id: config.node_id,
+            cluster_id: config.cluster_id.clone(),
+            voters,
+            fetch_max_wait: RaftConfig::FETCH_MAX_WAIT,
+            fetch_max_bytes: RaftConfig::FETCH_MAX_BYTES,
         };
         let segment_bytes =
             u32::try_from(effective.metadata_log_segment_bytes).expect("validated to be positive");

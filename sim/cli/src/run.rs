@@ -7,14 +7,13 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 use indicatif::{ProgressBar, ProgressStyle};
-use trial_net::engine::{Driver, Tcp, Turmoil};
+use trial_net::engine::Tcp;
 use trial_reports::{
     Distribution, GuestRecord, JunitAbortedRun, JunitRun, Latencies, OutsideTraffic, RunRecord, Series,
     Timeline, Transactions, Verdict,
 };
-use trial_runner::{Finished, Member, Run as ScenarioRun, RunOptions};
+use trial_runner::{EngineChoice, Finished, RunOptions, run_scenario};
 use trial_scenarios::{Scenario, Variant};
-use trial_world::Engine as Carries;
 
 use crate::args::{Engine, GroupProtocol, Run, Seeds, VariantArgs, Wire};
 use crate::guest;
@@ -271,34 +270,24 @@ fn write_junit(run: &Run, suites: &Suites, error: Option<&str>) -> Result<()> {
 /// Runs one seed, optionally with a progress bar.
 fn one(engine: Engine, scenario: &Scenario, options: RunOptions, bar: bool) -> Result<Finished> {
     let began = Instant::now();
-    let (name, scenario) = (bar.then_some(scenario.name.as_str()), scenario.clone());
-    let mut finished = match engine {
-        Engine::World => carry_out(ScenarioRun::new(scenario, options)?, name),
-        Engine::Turmoil => {
-            let make = |config| Driver::<Member, _>::new(&config, Turmoil::new(&config));
-            carry_out(ScenarioRun::on(scenario, options, make)?, name)
-        }
-        Engine::Tcp => {
-            let sockets = Tcp::new().context("sockets")?;
-            carry_out(ScenarioRun::on(scenario, options, |config| Driver::new(&config, sockets))?, name)
-        }
-    }?;
-    finished.record.wall_ns = u64::try_from(began.elapsed().as_nanos()).unwrap_or(u64::MAX);
-    finished.record.commit = env!("TRIAL_COMMIT").to_owned();
-    Ok(finished)
-}
-
-/// Runs to completion. Shows a progress bar labelled `bar` if stderr is a terminal.
-fn carry_out<E: Carries<Member>>(run: ScenarioRun<E>, bar: Option<&str>) -> Result<Finished> {
-    let planned = run.planned().0 / 1_000_000_000;
-    let bar = if let Some(name) = bar.filter(|_| std::io::stderr().is_terminal()) {
+    let engine = match engine {
+        Engine::World => EngineChoice::World,
+        Engine::Turmoil => EngineChoice::Turmoil,
+        Engine::Tcp => EngineChoice::Tcp(Box::new(Tcp::new().context("cannot set up sockets")?)),
+    };
+    let bar = if bar && std::io::stderr().is_terminal() {
         let style = ProgressStyle::with_template("{msg} {wide_bar} {pos}/{len} seconds")?;
-        ProgressBar::new(planned).with_style(style).with_message(name.to_owned())
+        ProgressBar::no_length().with_style(style).with_message(scenario.name.clone())
     } else {
         ProgressBar::hidden()
     };
-    let finished = run.finish(&mut |now| bar.set_position(now.0 / 1_000_000_000))?;
+    let mut finished = run_scenario(engine, scenario.clone(), options, &mut |now, planned| {
+        bar.set_length(planned.0 / 1_000_000_000);
+        bar.set_position(now.0 / 1_000_000_000);
+    })?;
     bar.finish_and_clear();
+    finished.record.wall_ns = u64::try_from(began.elapsed().as_nanos()).unwrap_or(u64::MAX);
+    finished.record.commit = env!("TRIAL_COMMIT").to_owned();
     Ok(finished)
 }
 

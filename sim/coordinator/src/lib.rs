@@ -26,6 +26,6 @@ mod runtime;
 
 pub use partition::{CONSUMER_OFFSETS, TRANSACTION_STATE, is_internal, partition_for};
 pub use runtime::{
-    CallId, ClusterMetadata, Coordinator, CorruptRecord, Env, LogRecord, Marker, Output, Record, Request,
-    SendId, Ticket,
+    CallId, ClusterMetadata, Coordinator, CoordinatorContext, CorruptRecord, LogRecord, Marker, Output,
+    Record, Request, SendId, Ticket,
 };

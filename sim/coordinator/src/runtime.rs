@@ -94,7 +94,7 @@ pub trait ClusterMetadata {
 }
 
 /// The clocks, randomness and metadata available to a coordinator during one call.
-pub struct Env<'a> {
+pub struct CoordinatorContext<'a> {
     /// Monotonic and wall-clock time.
     pub now: Now,
     /// The broker's random stream.
@@ -180,26 +180,42 @@ pub trait Coordinator: Clone + fmt::Debug {
     fn replay_marker(&mut self, marker: Marker);
 
     /// Starts serving in `leader_epoch`, after the whole log has been replayed.
-    fn activate(&mut self, env: &mut Env<'_>, leader_epoch: LeaderEpoch);
+    fn activate(&mut self, env: &mut CoordinatorContext<'_>, leader_epoch: LeaderEpoch);
 
     /// Handles a request. All of its groups or transactional ids must belong to this coordinator.
-    fn handle(&mut self, env: &mut Env<'_>, request: Request<'_>);
+    fn handle(&mut self, env: &mut CoordinatorContext<'_>, request: Request<'_>);
 
     /// Reports the result of an [`Output::Append`]: the offset after its last record, or an error.
-    fn completed(&mut self, env: &mut Env<'_>, ticket: Ticket, result: Result<Offset, ErrorCode>);
+    fn completed(
+        &mut self,
+        env: &mut CoordinatorContext<'_>,
+        ticket: Ticket,
+        result: Result<Offset, ErrorCode>,
+    );
 
     /// Reports the response to an [`Output::Send`], or `None` if there was none.
-    fn handle_response(&mut self, env: &mut Env<'_>, id: SendId, response: Option<ResponseKind>);
+    fn handle_response(
+        &mut self,
+        env: &mut CoordinatorContext<'_>,
+        id: SendId,
+        response: Option<ResponseKind>,
+    );
 
     /// Reports the result of an [`Output::ProducerId`]: a new id, or the error to return to the client. Only
     /// coordinators that allocate ids need to implement this.
-    fn producer_id(&mut self, _env: &mut Env<'_>, _id: SendId, _result: Result<ProducerId, ErrorCode>) {}
+    fn producer_id(
+        &mut self,
+        _env: &mut CoordinatorContext<'_>,
+        _id: SendId,
+        _result: Result<ProducerId, ErrorCode>,
+    ) {
+    }
 
     /// Notifies the coordinator that topics or partition leaders changed.
-    fn metadata_changed(&mut self, env: &mut Env<'_>);
+    fn metadata_changed(&mut self, env: &mut CoordinatorContext<'_>);
 
     /// Fires expired timers.
-    fn handle_timeout(&mut self, env: &mut Env<'_>);
+    fn handle_timeout(&mut self, env: &mut CoordinatorContext<'_>);
 
     /// Returns the next time [`Coordinator::handle_timeout`] should be called. Cheap.
     fn poll_timeout(&self) -> Option<Time>;

@@ -37,6 +37,11 @@ pub struct RaftConfig {
 }
 
 impl RaftConfig {
+    /// Kafka's fixed wait for quorum fetches.
+    pub const FETCH_MAX_WAIT: Span = Span::from_millis(500);
+    /// Kafka's fixed size limit for quorum fetches.
+    pub const FETCH_MAX_BYTES: u32 = 8 << 20;
+
     /// Kafka's defaults for member `node_id` of the cluster `cluster_id`.
     pub fn new(node_id: NodeId, cluster_id: StrBytes, voters: Vec<(NodeId, Endpoint)>) -> RaftConfig {
         RaftConfig {
@@ -50,8 +55,8 @@ impl RaftConfig {
             request_timeout: Span::from_millis(2_000),
             retry_backoff: Span::from_millis(20),
             append_linger: Span::from_millis(25),
-            fetch_max_wait: Span::from_millis(500),
-            fetch_max_bytes: 8 << 20,
+            fetch_max_wait: RaftConfig::FETCH_MAX_WAIT,
+            fetch_max_bytes: RaftConfig::FETCH_MAX_BYTES,
         }
     }
 

@@ -1,7 +1,7 @@
 //! Runs a scenario on an engine that is chosen at run time.
 //!
-//! The entry point is not generic, so the engines are compiled in this crate. The `release` profile does not
-//! optimize the calling crate.
+//! The entry point is not generic, so the engines are compiled in this crate. The `release` profile optimizes
+//! the calling crate for size.
 
 use trial_net::engine::{Driver, Tcp, Turmoil};
 use trial_node::Time;
@@ -44,5 +44,5 @@ pub fn run_scenario(
 
 fn finish(run: Run<impl Engine<Member>>, progress: &mut dyn FnMut(Time, Time)) -> Result<Finished, RunError> {
     let planned = run.planned();
-    run.finish(&mut |now| progress(now, planned))
+    run.run_to_end(&mut |now| progress(now, planned))
 }

@@ -161,6 +161,14 @@ impl Run {
         });
         Ok(run)
     }
+
+    /// Runs the rest of the scenario and judges it. `progress` receives the current time.
+    ///
+    /// # Errors
+    /// [`RunError`].
+    pub fn finish(self, progress: &mut dyn FnMut(Time)) -> Result<Finished, RunError> {
+        self.run_to_end(progress)
+    }
 }
 
 impl<E: Engine<Member>> Run<E> {
@@ -168,7 +176,7 @@ impl<E: Engine<Member>> Run<E> {
     ///
     /// # Errors
     /// [`RunError::Corpus`], [`RunError::Refused`], [`RunError::NeedsOutside`].
-    pub fn on(
+    pub(crate) fn on(
         scenario: Scenario,
         options: RunOptions,
         make: impl FnOnce(WorldConfig) -> E,
@@ -244,7 +252,7 @@ impl<E: Engine<Member>> Run<E> {
     ///
     /// # Errors
     /// [`RunError`] if the run cannot complete. An invariant violation is not an error.
-    pub fn finish(mut self, progress: &mut dyn FnMut(Time)) -> Result<Finished, RunError> {
+    pub(crate) fn run_to_end(mut self, progress: &mut dyn FnMut(Time)) -> Result<Finished, RunError> {
         self.begin();
         while let Some(moment) = self.moments.pop_front() {
             self.pass(moment, progress)?;

@@ -3,7 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use trial_coordinator::{CallId, Coordinator, Env, LogRecord, Marker, Record, Request, SendId, Ticket};
+use trial_coordinator::{
+    CallId, Coordinator, CoordinatorContext, LogRecord, Marker, Record, Request, SendId, Ticket,
+};
 use trial_node::view::{CoordinatorEntry, CoordinatorKind, CoordinatorView};
 use trial_node::{
     Io, LeaderEpoch, NodeId, Now, Offset, ProducerEpoch, ProducerId, Span, Time, TopicIdPartition,
@@ -71,8 +73,8 @@ impl RuntimeContext<'_, '_> {
     }
 
     /// Runs `call` with a coordinator context.
-    fn env<T>(&mut self, call: impl FnOnce(&mut Env<'_>) -> T) -> T {
-        call(&mut Env { now: self.now, rng: &mut *self.io.rng, metadata: self.published })
+    fn env<T>(&mut self, call: impl FnOnce(&mut CoordinatorContext<'_>) -> T) -> T {
+        call(&mut CoordinatorContext { now: self.now, rng: &mut *self.io.rng, metadata: self.published })
     }
 }
 

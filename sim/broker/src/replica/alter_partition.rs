@@ -55,7 +55,7 @@ impl ReplicaManager {
         if queue.unanswered.is_empty() || !queue.in_flight.is_empty() || queue.backing_off {
             return;
         }
-        let me = self.config.node_id;
+        let me = self.node_id;
         let mut topics: Vec<TopicData> = Vec::new();
         for (tp, proposal) in &queue.unanswered {
             queue.in_flight.push(*tp);

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use trial_metadata::config::{BrokerConfig, TopicConfig};
 use trial_node::{LeaderEpoch, NodeId, Offset, OpenError, TopicIdPartition, TopicPartition, TraceEvent};
 use trial_storage::{LogConfig, LogOpen, TimestampType, UnifiedLog, log_dir};
 use trial_wire::{Compression, TopicName, Uuid};
@@ -11,9 +12,7 @@ use super::directories::{Directory, as_disk_error};
 use super::metadata::PartitionState;
 use super::partition::{Partition, RoleChange, Throttled};
 use super::throttle::is_listed;
-use super::{
-    ChangeFlags, ClusterMetadata, MetadataChanges, Output, ReplicaConfig, ReplicaContext, ReplicaManager,
-};
+use super::{ChangeFlags, MetadataChanges, Output, ReplicaContext, ReplicaManager};
 
 impl ReplicaManager {
     /// Applies `changes`; `ctx.metadata` must already include them. At startup, `changes` lists every
@@ -93,7 +92,7 @@ impl ReplicaManager {
                 }
             }
         }
-        if state.leader == self.config.node_id {
+        if state.leader == self.node_id {
             self.lead(ctx, tp, state);
         } else {
             self.follow(ctx, tp, state);
@@ -191,18 +190,17 @@ impl ReplicaManager {
             checkpoints.forget(&key);
         }
         let checkpointed = |file: &log_dir::OffsetCheckpoint| file.get(&key).copied().unwrap_or(Offset::ZERO);
+        let topic_config = ctx.metadata.topic_config(tp.topic_id);
         let options = LogOpen {
-            config: log_config(&self.config, ctx.metadata, tp.topic_id),
+            config: log_config(&self.config, &topic_config),
             clean_shutdown: checkpoints.clean_shutdown,
             recovery_point: checkpointed(&checkpoints.recovery_points),
             log_start_offset: checkpointed(&checkpoints.log_starts),
             high_watermark: checkpointed(&checkpoints.high_watermarks),
         };
         let (mut log, report) = UnifiedLog::open(ctx.disk, &folder, options, ctx.now.wall_ms)?;
-        let others = ctx
-            .metadata
-            .partition(tp)
-            .is_some_and(|state| state.isr.iter().any(|id| *id != self.config.node_id));
+        let others =
+            ctx.metadata.partition(tp).is_some_and(|state| state.isr.iter().any(|id| *id != self.node_id));
         if report.lost_front && others {
             // Another ISR member has the full log. Refetch it all, so this replica never leads with its start
             // missing.
@@ -214,23 +212,22 @@ impl ReplicaManager {
         checkpoints.recovery_point_moved(recovery_point, log.recovery_point());
         log.set_cleaned_to(checkpointed(&checkpoints.cleaned_to));
         log.assign_topic_id(ctx.disk, tp.topic_id)?;
-        let min_insync_replicas = min_insync_replicas(ctx.metadata, tp.topic_id);
-        let mut partition = Partition::new(tp, topic, directory, log, min_insync_replicas);
-        partition.throttled = throttled(ctx.metadata, tp, self.config.node_id);
+        let mut partition = Partition::new(tp, topic, directory, log, topic_config.min_insync_replicas);
+        partition.throttled = throttled(&topic_config, tp, self.node_id);
         Ok(partition)
     }
 
     fn configure(&mut self, ctx: &ReplicaContext<'_>, topic_id: Uuid) {
-        let config = log_config(&self.config, ctx.metadata, topic_id);
-        let min_insync_replicas = min_insync_replicas(ctx.metadata, topic_id);
+        let topic_config = ctx.metadata.topic_config(topic_id);
+        let config = log_config(&self.config, &topic_config);
         let partition_ctx = self.partition_context(ctx);
         let first = TopicIdPartition { topic_id, partition: 0 };
         let last = TopicIdPartition { topic_id, partition: i32::MAX };
         let mut moved = false;
         for partition in self.partitions.range_mut(first..=last).map(|(_, partition)| partition) {
             partition.log.set_config(config);
-            partition.min_insync_replicas = min_insync_replicas;
-            partition.throttled = throttled(partition_ctx.metadata, partition.id, partition_ctx.me);
+            partition.min_insync_replicas = topic_config.min_insync_replicas;
+            partition.throttled = throttled(&topic_config, partition.id, partition_ctx.me);
             // Lowering `min.insync.replicas` can let the high watermark advance.
             if partition.maybe_increment_high_watermark(partition_ctx) {
                 moved = true;
@@ -256,88 +253,64 @@ impl ReplicaManager {
     }
 }
 
-/// Parses a numeric topic config. Returns `default` if the topic no longer exists.
-fn number<T: std::str::FromStr>(metadata: &dyn ClusterMetadata, topic_id: Uuid, key: &str, default: T) -> T {
-    let parsed = metadata.topic_config(topic_id, key).map(|value| value.parse().ok());
-    parsed.map_or(default, |number| number.expect("the validated config fits its type"))
-}
-
-/// Looks up this replica in the topic's throttled replica lists (KIP-73).
-fn throttled(metadata: &dyn ClusterMetadata, tp: TopicIdPartition, me: NodeId) -> Throttled {
-    let listed = |key| {
-        let list = metadata.topic_config(tp.topic_id, key);
-        list.is_some_and(|list| is_listed(list, tp.partition, me))
-    };
+/// Looks this broker's replica up in the topic's lists of throttled replicas (KIP-73).
+fn throttled(topic: &TopicConfig, tp: TopicIdPartition, me: NodeId) -> Throttled {
     Throttled {
-        leader: listed("leader.replication.throttled.replicas"),
-        follower: listed("follower.replication.throttled.replicas"),
+        leader: is_listed(&topic.leader_replication_throttled_replicas, tp.partition, me),
+        follower: is_listed(&topic.follower_replication_throttled_replicas, tp.partition, me),
     }
 }
 
-fn min_insync_replicas(metadata: &dyn ClusterMetadata, topic_id: Uuid) -> usize {
-    number(metadata, topic_id, "min.insync.replicas", 1)
-}
-
-/// The codec and level the leader must recompress with, according to `compression.type`.
-fn compression(metadata: &dyn ClusterMetadata, topic_id: Uuid) -> Option<(Compression, i32)> {
-    // `producer` is not a codec, so it yields `None`.
-    let codec = Compression::from_name(metadata.topic_config(topic_id, "compression.type")?)?;
+/// The codec and level that the leader recompresses with; `None` for `compression.type=producer`.
+fn compression(topic: &TopicConfig) -> Option<(Compression, i32)> {
+    let codec = Compression::from_name(&topic.compression_type)?;
     let level = match codec {
-        Compression::None | Compression::Snappy => None,
-        Compression::Gzip => Some("compression.gzip.level"),
-        Compression::Lz4 => Some("compression.lz4.level"),
-        Compression::Zstd => Some("compression.zstd.level"),
+        Compression::None | Compression::Snappy => codec.default_level(),
+        Compression::Gzip => topic.compression_gzip_level,
+        Compression::Lz4 => topic.compression_lz4_level,
+        Compression::Zstd => topic.compression_zstd_level,
     };
-    let default = codec.default_level();
-    Some((codec, level.map_or(default, |key| number(metadata, topic_id, key, default))))
+    Some((codec, level))
 }
 
-fn log_config(replica: &ReplicaConfig, metadata: &dyn ClusterMetadata, topic_id: Uuid) -> LogConfig {
-    let default = LogConfig::default();
-    let long = |key, default| number(metadata, topic_id, key, default);
-    let policies = metadata.topic_config(topic_id, "cleanup.policy").unwrap_or("delete");
-    let has_policy = |policy| policies.split(',').any(|item| item.trim() == policy);
-    let log_append_time = metadata
-        .topic_config(topic_id, "message.timestamp.type")
-        .is_some_and(|value| value == "LogAppendTime");
+fn log_config(broker: &BrokerConfig, topic: &TopicConfig) -> LogConfig {
+    let has_policy = |policy| topic.cleanup_policy.iter().any(|item| item == policy);
     LogConfig {
-        segment_bytes: number(metadata, topic_id, "segment.bytes", default.segment_bytes),
-        segment_ms: long("segment.ms", default.segment_ms),
-        segment_jitter_ms: long("segment.jitter.ms", default.segment_jitter_ms),
-        segment_index_bytes: number(metadata, topic_id, "segment.index.bytes", default.segment_index_bytes),
-        index_interval_bytes: number(
-            metadata,
-            topic_id,
-            "index.interval.bytes",
-            default.index_interval_bytes,
-        ),
-        max_message_bytes: number(metadata, topic_id, "max.message.bytes", default.max_message_bytes),
-        flush_messages: long("flush.messages", default.flush_messages),
-        message_timestamp_type: match log_append_time {
-            true => TimestampType::LogAppendTime,
-            false => TimestampType::CreateTime,
+        segment_bytes: topic.segment_bytes,
+        segment_ms: topic.segment_ms,
+        segment_jitter_ms: topic.segment_jitter_ms,
+        segment_index_bytes: topic.segment_index_bytes,
+        index_interval_bytes: topic.index_interval_bytes,
+        max_message_bytes: topic.max_message_bytes,
+        flush_messages: topic.flush_messages,
+        message_timestamp_before_max_ms: topic.message_timestamp_before_max_ms,
+        message_timestamp_after_max_ms: topic.message_timestamp_after_max_ms,
+        retention_ms: topic.retention_ms,
+        retention_bytes: topic.retention_bytes,
+        file_delete_delay_ms: topic.file_delete_delay_ms,
+        min_compaction_lag_ms: topic.min_compaction_lag_ms,
+        max_compaction_lag_ms: topic.max_compaction_lag_ms,
+        delete_retention_ms: topic.delete_retention_ms,
+        message_timestamp_type: match topic.message_timestamp_type.as_str() {
+            "LogAppendTime" => TimestampType::LogAppendTime,
+            _ => TimestampType::CreateTime,
         },
-        message_timestamp_before_max_ms: long("message.timestamp.before.max.ms", i64::MAX),
-        message_timestamp_after_max_ms: long(
-            "message.timestamp.after.max.ms",
-            default.message_timestamp_after_max_ms,
-        ),
-        compression: compression(metadata, topic_id),
+        compression: compression(topic),
         compact: has_policy("compact"),
         delete: has_policy("delete"),
-        retention_ms: long("retention.ms", default.retention_ms),
-        retention_bytes: long("retention.bytes", default.retention_bytes),
-        file_delete_delay_ms: long("file.delete.delay.ms", default.file_delete_delay_ms),
-        min_cleanable_dirty_ratio: metadata
-            .topic_config(topic_id, "min.cleanable.dirty.ratio")
-            .map_or(default.min_cleanable_dirty_ratio, |text| {
-                trial_metadata::config::parse_ratio(text).expect("the config was validated")
-            }),
-        min_compaction_lag_ms: long("min.compaction.lag.ms", default.min_compaction_lag_ms),
-        max_compaction_lag_ms: long("max.compaction.lag.ms", default.max_compaction_lag_ms),
-        delete_retention_ms: long("delete.retention.ms", default.delete_retention_ms),
-        transaction_partition_verification: replica.transaction_partition_verification,
-        producer_id_expiration_ms: i64::try_from(replica.producer_id_expiration.as_millis())
+        min_cleanable_dirty_ratio: topic.min_cleanable_dirty_ratio.0,
+        transaction_partition_verification: broker.transaction_partition_verification_enable,
+        producer_id_expiration_ms: i64::try_from(broker.producer_id_expiration.as_millis())
             .unwrap_or(i64::MAX),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_log_and_the_config_tables_agree_on_defaults() {
+        assert_eq!(log_config(&BrokerConfig::default(), &TopicConfig::default()), LogConfig::default());
     }
 }

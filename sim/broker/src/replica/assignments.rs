@@ -92,7 +92,7 @@ impl ReplicaManager {
             .into_iter()
             .map(|(id, topics)| DirectoryData::default().with_id(id).with_topics(topics));
         let request = AssignReplicasToDirsRequest::default()
-            .with_broker_id(BrokerId(self.config.node_id.0))
+            .with_broker_id(BrokerId(self.node_id.0))
             .with_broker_epoch(self.broker_epoch)
             .with_directories(directories.collect());
         let id = self.send(RequestPurpose::AssignReplicasToDirs);

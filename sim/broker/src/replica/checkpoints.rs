@@ -122,7 +122,7 @@ impl ReplicaManager {
     pub(super) fn high_watermark_moved(&mut self, now: Time) {
         if !self.checkpoints_due.high_watermarks {
             self.checkpoints_due.high_watermarks = true;
-            let at = self.next_tick(now, self.config.high_watermark_checkpoint_interval);
+            let at = self.next_tick(now, self.config.replica_high_watermark_checkpoint_interval);
             self.timers.set(at, Timer::CheckpointHighWatermarks);
         }
     }
@@ -131,7 +131,7 @@ impl ReplicaManager {
     pub(super) fn appended(&mut self, now: Time) {
         if !self.checkpoints_due.recovery_points {
             self.checkpoints_due.recovery_points = true;
-            let at = self.next_tick(now, self.config.recovery_point_checkpoint_interval);
+            let at = self.next_tick(now, self.config.log_flush_offset_checkpoint_interval);
             self.timers.set(at, Timer::CheckpointRecoveryPoints);
         }
     }

@@ -210,7 +210,7 @@ impl ReplicaManager {
 
     /// The directory the metadata assigns to this replica, or nil if unassigned.
     pub(super) fn assigned_directory(&self, state: &PartitionState<'_>) -> Uuid {
-        let slot = state.replicas.iter().position(|id| *id == self.config.node_id);
+        let slot = state.replicas.iter().position(|id| *id == self.node_id);
         slot.and_then(|slot| state.directories.get(slot).copied()).unwrap_or_default()
     }
 
@@ -296,6 +296,6 @@ impl ReplicaManager {
 
     /// Returns true if `replicas` includes this broker.
     pub(super) fn is_replica(&self, replicas: &[NodeId]) -> bool {
-        replicas.contains(&self.config.node_id)
+        replicas.contains(&self.node_id)
     }
 }

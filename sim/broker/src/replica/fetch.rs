@@ -115,7 +115,7 @@ impl ReplicaManager {
                 for tp in began.forgotten {
                     self.unwatch(tp, began.key, params.replica);
                 }
-                if self.config.rack_aware_selector
+                if self.config.replica_selector_class.ends_with("RackAwareReplicaSelector")
                     && params.replica.is_none()
                     && version >= FETCH_FROM_FOLLOWER_VERSION
                     && let Some(session) = self.sessions.get_mut(began.key)
@@ -252,7 +252,7 @@ impl ReplicaManager {
                     };
                     let elsewhere = (!rack.is_empty())
                         .then(|| {
-                            let (me, offset) = (self.config.node_id, fetched.fetch_offset);
+                            let (me, offset) = (self.node_id, fetched.fetch_offset);
                             preferred_read_replica(ctx.metadata, partition, me, rack, offset)
                         })
                         .flatten();

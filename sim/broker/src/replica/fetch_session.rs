@@ -425,8 +425,8 @@ mod tests {
         fn broker(&self, _: NodeId) -> Option<BrokerState<'_>> {
             None
         }
-        fn topic_config(&self, _: Uuid, _: &str) -> Option<&str> {
-            None
+        fn topic_config(&self, _: Uuid) -> trial_metadata::config::TopicConfig {
+            Default::default()
         }
     }
 

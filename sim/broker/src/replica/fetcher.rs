@@ -286,7 +286,7 @@ impl ReplicaManager {
                 .with_timestamp(timestamp);
             let topic = ListOffsetsTopic::default().with_name(name.clone()).with_partitions(vec![wanted]);
             let request = ListOffsetsRequest::default()
-                .with_replica_id(BrokerId(self.config.node_id.0))
+                .with_replica_id(BrokerId(self.node_id.0))
                 .with_topics(vec![topic]);
             let in_flight = InFlight::Lookup(tp, epoch, timestamp);
             (in_flight, api::latest(ApiKey::ListOffsets), Box::new(RequestKind::ListOffsets(request)))
@@ -295,7 +295,7 @@ impl ReplicaManager {
             let max_wait = self.config.replica_fetch_wait_max.as_millis();
             // Assign fields directly; each `with_` call would move the whole struct.
             let mut request = FetchRequest::default();
-            request.replica_state.replica_id = BrokerId(self.config.node_id.0);
+            request.replica_state.replica_id = BrokerId(self.node_id.0);
             request.replica_state.replica_epoch = self.broker_epoch;
             request.max_wait_ms = i32::try_from(max_wait).unwrap_or(i32::MAX);
             request.min_bytes = self.config.replica_fetch_min_bytes;

@@ -375,8 +375,8 @@ mod tests {
         fn has_log(&self, _: TopicIdPartition, replica: NodeId) -> bool {
             replica != self.3
         }
-        fn topic_config(&self, _: Uuid, _: &str) -> Option<&str> {
-            None
+        fn topic_config(&self, _: Uuid) -> trial_metadata::config::TopicConfig {
+            Default::default()
         }
     }
 

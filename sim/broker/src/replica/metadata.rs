@@ -1,5 +1,6 @@
 //! The interface through which the replica manager reads cluster metadata.
 
+use trial_metadata::config::TopicConfig;
 use trial_node::{Endpoint, LeaderEpoch, NodeId, TopicIdPartition};
 use trial_wire::{StrBytes, TopicName, Uuid};
 
@@ -59,7 +60,6 @@ pub trait ClusterMetadata {
         None
     }
 
-    /// The effective value of a topic config such as `min.insync.replicas`, falling back to the broker,
-    /// cluster and Kafka defaults. `None` if there is no such config. Not called on the request path.
-    fn topic_config(&self, id: Uuid, key: &str) -> Option<&str>;
+    /// The effective configs of a topic, or the defaults if it is unknown. Too slow to call per request.
+    fn topic_config(&self, id: Uuid) -> TopicConfig;
 }

@@ -48,6 +48,7 @@ mod views;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use trial_metadata::BrokerConfig;
 use trial_node::view::{BatchView, ReplicaView};
 use trial_node::{
     Deadlines, Disk, DiskError, LeaderEpoch, NodeId, Now, Offset, ProducerEpoch, ProducerId, Rng, Span, Time,
@@ -79,7 +80,6 @@ pub(crate) use directories::as_disk_error;
 pub use directories::{DirectoryView, FoundDirectory, LogDirectory};
 pub use local::LogBounds;
 pub use metadata::{BrokerState, ClusterMetadata, PartitionState};
-pub(crate) use retention::cleaner_keys_max;
 pub use transactions::TransactionMarker;
 pub use verification::{TransactionSupport, VerificationId};
 
@@ -200,74 +200,6 @@ pub struct ReplicaContext<'a> {
     pub metadata: &'a dyn ClusterMetadata,
 }
 
-/// The broker configs that affect replication, with Kafka's names and defaults.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ReplicaConfig {
-    /// `node.id`.
-    pub node_id: NodeId,
-    /// `replica.lag.time.max.ms`: a follower that lags for this long is removed from the ISR.
-    pub replica_lag_time_max: Span,
-    /// `replica.fetch.wait.max.ms`.
-    pub replica_fetch_wait_max: Span,
-    /// `replica.fetch.min.bytes`.
-    pub replica_fetch_min_bytes: i32,
-    /// `replica.fetch.max.bytes`: per partition.
-    pub replica_fetch_max_bytes: i32,
-    /// `replica.fetch.response.max.bytes`.
-    pub replica_fetch_response_max_bytes: i32,
-    /// `replica.fetch.backoff.ms`.
-    pub replica_fetch_backoff: Span,
-    /// `replica.high.watermark.checkpoint.interval.ms`.
-    pub high_watermark_checkpoint_interval: Span,
-    /// `log.flush.offset.checkpoint.interval.ms`.
-    pub recovery_point_checkpoint_interval: Span,
-    /// `max.incremental.fetch.session.cache.slots`.
-    pub fetch_session_slots: usize,
-    /// `fetch.max.bytes`.
-    pub fetch_max_bytes: i32,
-    /// True if `replica.selector.class` is rack-aware, which directs consumers to a replica in their rack
-    /// (KIP-392).
-    pub rack_aware_selector: bool,
-    /// `transaction.partition.verification.enable` (KIP-890).
-    pub transaction_partition_verification: bool,
-    /// `producer.id.expiration.ms` (KIP-854).
-    pub producer_id_expiration: Span,
-    /// `producer.id.expiration.check.interval.ms`.
-    pub producer_id_expiration_check_interval: Span,
-    /// `log.cleaner.backoff.ms`.
-    pub log_cleaner_backoff: Span,
-    /// The number of keys that fit in `log.cleaner.dedupe.buffer.size`.
-    pub log_cleaner_keys_max: usize,
-    /// `log.retention.check.interval.ms`.
-    pub log_retention_check_interval: Span,
-}
-
-impl ReplicaConfig {
-    /// Kafka's defaults for the broker `node_id`.
-    pub fn new(node_id: NodeId) -> ReplicaConfig {
-        ReplicaConfig {
-            node_id,
-            replica_lag_time_max: Span::from_secs(30),
-            replica_fetch_wait_max: Span::from_millis(500),
-            replica_fetch_min_bytes: 1,
-            replica_fetch_max_bytes: 1 << 20,
-            replica_fetch_response_max_bytes: 10 << 20,
-            replica_fetch_backoff: Span::from_secs(1),
-            high_watermark_checkpoint_interval: Span::from_secs(5),
-            recovery_point_checkpoint_interval: Span::from_secs(60),
-            fetch_session_slots: 1_000,
-            fetch_max_bytes: 55 << 20,
-            rack_aware_selector: false,
-            transaction_partition_verification: true,
-            producer_id_expiration: Span::from_secs(24 * 3600),
-            producer_id_expiration_check_interval: Span::from_secs(600),
-            log_cleaner_backoff: Span::from_secs(15),
-            log_cleaner_keys_max: cleaner_keys_max(128 << 20, 900_000),
-            log_retention_check_interval: Span::from_secs(300),
-        }
-    }
-}
-
 /// Metadata changes that affect replication.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MetadataChanges {
@@ -282,7 +214,8 @@ pub struct MetadataChanges {
 /// Owns this broker's replicas. The module docs explain how to drive it.
 #[derive(Clone, Debug)]
 pub struct ReplicaManager {
-    config: ReplicaConfig,
+    node_id: NodeId,
+    config: BrokerConfig,
     broker_epoch: i64,
     partitions: BTreeMap<TopicIdPartition, Partition>,
     sessions: FetchSessions,
@@ -408,7 +341,8 @@ impl ReplicaManager {
     /// metadata assigns them to this broker. An unreadable directory starts offline and emits
     /// [`Output::DirectoryFailed`].
     pub fn open(
-        config: ReplicaConfig,
+        node_id: NodeId,
+        config: BrokerConfig,
         disk: &mut dyn Disk,
         directories: Vec<LogDirectory>,
         now: Now,
@@ -418,7 +352,8 @@ impl ReplicaManager {
         timers.set(now.mono + config.log_cleaner_backoff, Timer::CleanLogs);
         timers.set(now.mono + config.log_retention_check_interval, Timer::DeleteOldSegments);
         let mut replicas = ReplicaManager {
-            sessions: FetchSessions::new(config.fetch_session_slots),
+            sessions: FetchSessions::new(config.max_incremental_fetch_session_cache_slots),
+            node_id,
             config,
             broker_epoch: -1,
             partitions: BTreeMap::new(),
@@ -462,19 +397,12 @@ impl ReplicaManager {
         self.broker_epoch = epoch;
     }
 
-    /// Sets `leader.replication.throttled.rate` and `follower.replication.throttled.rate`, in bytes per
-    /// second. `i64::MAX` means unlimited.
-    pub fn set_throttles(&mut self, leader: i64, follower: i64) {
+    /// Applies the broker's configs after a dynamic change.
+    pub fn set_config(&mut self, config: BrokerConfig) {
         let limit = |rate: i64| u64::try_from(rate).ok().filter(|_| rate < i64::MAX).unwrap_or(u64::MAX);
-        self.leader_throttle.set_limit(limit(leader));
-        self.follower_throttle.set_limit(limit(follower));
-    }
-
-    /// Sets `log.cleaner.backoff.ms` and the key capacity of the dedupe buffer, starting with the next
-    /// cleaner pass.
-    pub fn set_cleaner(&mut self, backoff: Span, keys_max: usize) {
-        self.config.log_cleaner_backoff = backoff;
-        self.config.log_cleaner_keys_max = keys_max;
+        self.leader_throttle.set_limit(limit(config.leader_replication_throttled_rate));
+        self.follower_throttle.set_limit(limit(config.follower_replication_throttled_rate));
+        self.config = config;
     }
 
     /// Handles the outcome of an outbound request. Responses to abandoned requests are ignored.
@@ -555,7 +483,7 @@ impl ReplicaManager {
 
     fn partition_context<'a>(&self, ctx: &ReplicaContext<'a>) -> PartitionContext<'a> {
         PartitionContext {
-            me: self.config.node_id,
+            me: self.node_id,
             now: ctx.now.mono,
             replica_lag_time_max: self.config.replica_lag_time_max,
             metadata: ctx.metadata,

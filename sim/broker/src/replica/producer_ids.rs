@@ -66,7 +66,7 @@ impl ReplicaManager {
 
     pub(super) fn request_producer_ids(&mut self) {
         let request = AllocateProducerIdsRequest::default()
-            .with_broker_id(BrokerId(self.config.node_id.0))
+            .with_broker_id(BrokerId(self.node_id.0))
             .with_broker_epoch(self.broker_epoch);
         let id = self.send(RequestPurpose::AllocateProducerIds);
         self.after.outputs.push_back(Output::ToController {

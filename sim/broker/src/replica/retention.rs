@@ -14,7 +14,7 @@ const KEY_SIZE: u64 = 24;
 
 /// The number of keys that fit in the cleaner's offset map, given `log.cleaner.dedupe.buffer.size` in bytes
 /// and `log.cleaner.io.buffer.load.factor` in millionths.
-pub(crate) fn cleaner_keys_max(buffer_size: i64, load_factor: u32) -> usize {
+fn cleaner_keys_max(buffer_size: i64, load_factor: u32) -> usize {
     // As in Kafka, the buffer is capped at 2 GiB.
     let buffer = u64::try_from(buffer_size).unwrap_or(0).min(i32::MAX as u64);
     usize::try_from(buffer / KEY_SIZE * u64::from(load_factor) / 1_000_000).expect("far below 2^32")
@@ -32,7 +32,11 @@ impl ReplicaManager {
             if !partition.log.is_cleaning_due(ctx.now.wall_ms) {
                 continue;
             }
-            match partition.log.clean(ctx.disk, ctx.now.wall_ms, self.config.log_cleaner_keys_max) {
+            let keys_max = cleaner_keys_max(
+                self.config.log_cleaner_dedupe_buffer_size,
+                self.config.log_cleaner_io_buffer_load_factor.0,
+            );
+            match partition.log.clean(ctx.disk, ctx.now.wall_ms, keys_max) {
                 Ok(sizes) => {
                     cleaned.insert(partition.directory);
                     self.after.trace(TraceEvent::LogCompacted {

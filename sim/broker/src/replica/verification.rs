@@ -258,7 +258,7 @@ impl ReplicaManager {
     /// Returns true if the coordinator must be contacted. Version 2 clients need this even with verification
     /// off, or their partitions would never be added and would get no markers.
     fn asks_coordinator(&self, support: TransactionSupport) -> bool {
-        self.config.transaction_partition_verification || support == TransactionSupport::AddPartition
+        self.config.transaction_partition_verification_enable || support == TransactionSupport::AddPartition
     }
 
     fn ask(&mut self, transactional_id: StrBytes, verification: PendingVerification) {

@@ -98,7 +98,6 @@ fn load_real(bench: &Bench, plan: &mut Plan, at: Option<&str>, kind: TargetKind)
         (Err(error), Some(obstacle)) => return Err(anyhow::Error::from(error).context(obstacle.to_string())),
         (answer, _) => answer?,
     };
-    session.end()?;
     onlooker.done();
     let target = Target {
         kind,

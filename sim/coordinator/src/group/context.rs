@@ -9,12 +9,12 @@ use trial_wire::{ErrorCode, ResponseKind, StrBytes};
 use super::refusal::{append_error, refuse};
 use super::timers::{Timer, Timers};
 use super::{GroupConfig, classic};
-use crate::{CallId, Env, Output, Record, Ticket};
+use crate::{CallId, CoordinatorContext, Output, Record, Ticket};
 
 /// The inputs and outbox available to a group during one call.
 pub(super) struct GroupContext<'c, 'e> {
     /// Clocks, randomness and cluster metadata.
-    pub(super) env: &'c mut Env<'e>,
+    pub(super) env: &'c mut CoordinatorContext<'e>,
     pub(super) config: &'c GroupConfig,
     pub(super) out: &'c mut Outbox,
 }

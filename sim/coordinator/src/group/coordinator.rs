@@ -15,7 +15,10 @@ use super::record::{ConsumerGroupRecord, GroupMetadata, GroupRecord};
 use super::refusal::{append_error, refuse};
 use super::timers::Timer;
 use super::{GroupConfig, admin, classic, offsets};
-use crate::{Coordinator, CorruptRecord, Env, LogRecord, Marker, Output, Record, Request, SendId, Ticket};
+use crate::{
+    Coordinator, CoordinatorContext, CorruptRecord, LogRecord, Marker, Output, Record, Request, SendId,
+    Ticket,
+};
 
 /// Coordinates the groups in one partition of `__consumer_offsets`.
 #[derive(Clone, Debug)]
@@ -100,7 +103,7 @@ impl Coordinator for GroupCoordinator {
         self.offsets.replay_marker(marker);
     }
 
-    fn activate(&mut self, env: &mut Env<'_>, _leader_epoch: LeaderEpoch) {
+    fn activate(&mut self, env: &mut CoordinatorContext<'_>, _leader_epoch: LeaderEpoch) {
         self.active = true;
         self.offsets.activate(env.metadata);
         let mut ctx = GroupContext { env, config: &self.config, out: &mut self.out };
@@ -113,7 +116,7 @@ impl Coordinator for GroupCoordinator {
         ctx.schedule(Timer::OffsetExpiry, ctx.config.offsets_retention_check_interval);
     }
 
-    fn handle(&mut self, env: &mut Env<'_>, request: Request<'_>) {
+    fn handle(&mut self, env: &mut CoordinatorContext<'_>, request: Request<'_>) {
         let Request { call, version, client_id, client_host, describes, body } = request;
         let mut ctx = GroupContext { env, config: &self.config, out: &mut self.out };
         let caller = classic::Caller { call, version, client_id, client_host, describes };
@@ -162,7 +165,12 @@ impl Coordinator for GroupCoordinator {
         }
     }
 
-    fn completed(&mut self, env: &mut Env<'_>, ticket: Ticket, result: Result<Offset, ErrorCode>) {
+    fn completed(
+        &mut self,
+        env: &mut CoordinatorContext<'_>,
+        ticket: Ticket,
+        result: Result<Offset, ErrorCode>,
+    ) {
         // An append may complete after `resign` has already failed its request.
         let Some(then) = self.out.take_waiting(ticket) else { return };
         let mut ctx = GroupContext { env, config: &self.config, out: &mut self.out };
@@ -181,11 +189,16 @@ impl Coordinator for GroupCoordinator {
         }
     }
 
-    fn handle_response(&mut self, _env: &mut Env<'_>, _id: SendId, _response: Option<ResponseKind>) {
+    fn handle_response(
+        &mut self,
+        _env: &mut CoordinatorContext<'_>,
+        _id: SendId,
+        _response: Option<ResponseKind>,
+    ) {
         unreachable!("a group coordinator sends nothing");
     }
 
-    fn metadata_changed(&mut self, env: &mut Env<'_>) {
+    fn metadata_changed(&mut self, env: &mut CoordinatorContext<'_>) {
         let mut ctx = GroupContext { env, config: &self.config, out: &mut self.out };
         self.offsets.metadata_changed(&mut ctx);
         for group in self.groups.values_mut() {
@@ -195,7 +208,7 @@ impl Coordinator for GroupCoordinator {
         }
     }
 
-    fn handle_timeout(&mut self, env: &mut Env<'_>) {
+    fn handle_timeout(&mut self, env: &mut CoordinatorContext<'_>) {
         let mut ctx = GroupContext { env, config: &self.config, out: &mut self.out };
         // Stop at the first append, so that later timers see the state after its records are replayed.
         while !ctx.out.will_append() {

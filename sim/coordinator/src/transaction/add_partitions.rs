@@ -20,7 +20,7 @@ use super::answer::{Caller, fencing_code};
 use super::coordinator::transaction_version;
 use super::metadata::ProducerIdAndEpoch;
 use super::state;
-use crate::{CallId, Env, Output, partition_for};
+use crate::{CallId, CoordinatorContext, Output, partition_for};
 
 /// First version that is sent by brokers and can carry several transactions.
 const BATCHED: i16 = 4;
@@ -38,7 +38,7 @@ pub(super) struct Batch {
 impl TransactionCoordinator {
     pub(super) fn add_partitions_to_txn(
         &mut self,
-        env: &mut Env<'_>,
+        env: &mut CoordinatorContext<'_>,
         call: CallId,
         version: i16,
         body: AddPartitionsToTxnRequest,
@@ -73,7 +73,7 @@ impl TransactionCoordinator {
 
     fn add_transaction(
         &mut self,
-        env: &mut Env<'_>,
+        env: &mut CoordinatorContext<'_>,
         call: CallId,
         version: i16,
         index: usize,
@@ -133,7 +133,7 @@ impl TransactionCoordinator {
 
     pub(super) fn add_offsets_to_txn(
         &mut self,
-        env: &mut Env<'_>,
+        env: &mut CoordinatorContext<'_>,
         call: CallId,
         version: i16,
         body: AddOffsetsToTxnRequest,
@@ -152,7 +152,7 @@ impl TransactionCoordinator {
 
     fn add(
         &mut self,
-        env: &mut Env<'_>,
+        env: &mut CoordinatorContext<'_>,
         id: &StrBytes,
         producer: ProducerIdAndEpoch,
         partitions: Vec<TopicPartition>,

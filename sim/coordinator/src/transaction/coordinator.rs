@@ -12,7 +12,10 @@ use super::markers::Markers;
 use super::metadata::TransactionMetadata;
 use super::timers::Timers;
 use super::{TransactionConfig, record, state};
-use crate::{CallId, Coordinator, CorruptRecord, Env, LogRecord, Marker, Output, Request, SendId, Ticket};
+use crate::{
+    CallId, Coordinator, CoordinatorContext, CorruptRecord, LogRecord, Marker, Output, Request, SendId,
+    Ticket,
+};
 
 /// The coordinator of one partition of `__transaction_state` (KIP-98, KIP-890).
 ///
@@ -135,7 +138,7 @@ impl TransactionCoordinator {
     /// Appends a transition to `next` and responds to `caller` when it commits.
     pub(super) fn append(
         &mut self,
-        env: &Env<'_>,
+        env: &CoordinatorContext<'_>,
         id: &StrBytes,
         next: Option<TransactionMetadata>,
         caller: Caller,
@@ -147,7 +150,7 @@ impl TransactionCoordinator {
     /// Starts a transition and returns the record to append.
     fn begin(
         &mut self,
-        env: &Env<'_>,
+        env: &CoordinatorContext<'_>,
         id: &StrBytes,
         next: Option<TransactionMetadata>,
         caller: Caller,
@@ -167,13 +170,13 @@ impl TransactionCoordinator {
     }
 
     /// Deletes transactional ids in one batch.
-    pub(super) fn append_tombstones(&mut self, env: &Env<'_>, ids: Vec<StrBytes>) {
+    pub(super) fn append_tombstones(&mut self, env: &CoordinatorContext<'_>, ids: Vec<StrBytes>) {
         let records = ids.iter().map(|id| self.begin(env, id, None, Caller::Nobody)).collect();
         self.push_append(ids, records);
     }
 
     /// Handles the result of a transition's append.
-    fn settle(&mut self, env: &mut Env<'_>, id: &StrBytes, result: Result<(), ErrorCode>) {
+    fn settle(&mut self, env: &mut CoordinatorContext<'_>, id: &StrBytes, result: Result<(), ErrorCode>) {
         let entry = self.entry(id);
         let Some(PendingTransition { committed, step: Step::Append { next, is_written, caller } }) =
             entry.pending.take()
@@ -205,7 +208,7 @@ impl TransactionCoordinator {
     }
 
     /// Starts the timers or markers that an id's newly committed state requires.
-    fn committed(&mut self, env: &mut Env<'_>, id: &StrBytes) {
+    fn committed(&mut self, env: &mut CoordinatorContext<'_>, id: &StrBytes) {
         let now = env.now.mono;
         self.timers.expire(now, self.config.transaction_remove_expired_transaction_cleanup_interval);
         match self.entry(id).logged.as_ref().map(|known| known.log.state) {
@@ -221,7 +224,7 @@ impl TransactionCoordinator {
     }
 
     /// Retries appends that failed or timed out.
-    pub(super) fn retry_appends(&mut self, env: &mut Env<'_>) {
+    pub(super) fn retry_appends(&mut self, env: &mut CoordinatorContext<'_>) {
         for id in std::mem::take(&mut self.unwritten) {
             match self.entry(&id).pending.as_mut() {
                 // Committing the copy also commits the original before it.
@@ -243,7 +246,7 @@ impl TransactionCoordinator {
     }
 
     /// Appends a record, if needed, to confirm that the loaded state is committed.
-    fn confirm(&mut self, env: &mut Env<'_>) {
+    fn confirm(&mut self, env: &mut CoordinatorContext<'_>) {
         let open = self.ids.iter().find_map(|(id, entry)| {
             let known = entry.logged.as_ref()?;
             let matters = known.log.state == TransactionState::Ongoing || state::is_prepared(known.log.state);
@@ -257,7 +260,7 @@ impl TransactionCoordinator {
         }
     }
 
-    fn confirmed(&mut self, env: &mut Env<'_>) {
+    fn confirmed(&mut self, env: &mut CoordinatorContext<'_>) {
         self.is_confirmed = true;
         let ids: Vec<StrBytes> = self.ids.keys().cloned().collect();
         for id in ids {
@@ -267,7 +270,7 @@ impl TransactionCoordinator {
 }
 
 /// The cluster's `transaction.version`.
-pub(super) fn transaction_version(env: &Env<'_>) -> i16 {
+pub(super) fn transaction_version(env: &CoordinatorContext<'_>) -> i16 {
     env.metadata.feature_level("transaction.version").clamp(0, 2)
 }
 
@@ -341,7 +344,7 @@ impl Coordinator for TransactionCoordinator {
 
     fn replay_marker(&mut self, _marker: Marker) {}
 
-    fn activate(&mut self, env: &mut Env<'_>, leader_epoch: LeaderEpoch) {
+    fn activate(&mut self, env: &mut CoordinatorContext<'_>, leader_epoch: LeaderEpoch) {
         self.coordinator_epoch = leader_epoch;
         if !self.ids.is_empty() {
             let interval = self.config.transaction_remove_expired_transaction_cleanup_interval;
@@ -350,7 +353,7 @@ impl Coordinator for TransactionCoordinator {
         self.confirm(env);
     }
 
-    fn handle(&mut self, env: &mut Env<'_>, request: Request<'_>) {
+    fn handle(&mut self, env: &mut CoordinatorContext<'_>, request: Request<'_>) {
         let Request { call, version, body, .. } = request;
         let is_confirmed = self.is_confirmed;
         match body {
@@ -378,7 +381,12 @@ impl Coordinator for TransactionCoordinator {
         }
     }
 
-    fn completed(&mut self, env: &mut Env<'_>, ticket: Ticket, result: Result<Offset, ErrorCode>) {
+    fn completed(
+        &mut self,
+        env: &mut CoordinatorContext<'_>,
+        ticket: Ticket,
+        result: Result<Offset, ErrorCode>,
+    ) {
         match self.appends.remove(&ticket).expect("an append completes only once") {
             Appended::Steps(ids) => {
                 for id in ids {
@@ -391,12 +399,22 @@ impl Coordinator for TransactionCoordinator {
         self.send_markers(env);
     }
 
-    fn handle_response(&mut self, env: &mut Env<'_>, id: SendId, response: Option<ResponseKind>) {
+    fn handle_response(
+        &mut self,
+        env: &mut CoordinatorContext<'_>,
+        id: SendId,
+        response: Option<ResponseKind>,
+    ) {
         self.handle_markers_response(env, id, response);
         self.send_markers(env);
     }
 
-    fn producer_id(&mut self, env: &mut Env<'_>, id: SendId, result: Result<ProducerId, ErrorCode>) {
+    fn producer_id(
+        &mut self,
+        env: &mut CoordinatorContext<'_>,
+        id: SendId,
+        result: Result<ProducerId, ErrorCode>,
+    ) {
         let id = self.producer_id_requests.remove(&id).expect("an allocation completes only once");
         let entry = self.entry(&id);
         let Some(PendingTransition { committed, step: Step::ProducerId(purpose) }) = entry.pending.take()
@@ -434,12 +452,12 @@ impl Coordinator for TransactionCoordinator {
         self.append(env, &id, Some(next), caller);
     }
 
-    fn metadata_changed(&mut self, env: &mut Env<'_>) {
+    fn metadata_changed(&mut self, env: &mut CoordinatorContext<'_>) {
         self.markers.retry_all();
         self.send_markers(env);
     }
 
-    fn handle_timeout(&mut self, env: &mut Env<'_>) {
+    fn handle_timeout(&mut self, env: &mut CoordinatorContext<'_>) {
         self.run_timers(env);
         self.send_markers(env);
     }

@@ -12,7 +12,7 @@ use trial_wire::messages::{
 use trial_wire::{ErrorCode, ResponseKind, StrBytes};
 
 use super::{TransactionCoordinator, state};
-use crate::{CallId, Env, Output, pattern};
+use crate::{CallId, CoordinatorContext, Output, pattern};
 
 impl TransactionCoordinator {
     pub(super) fn describe_transactions(&mut self, call: CallId, body: DescribeTransactionsRequest) {
@@ -52,7 +52,12 @@ impl TransactionCoordinator {
             .with_topics(topics)
     }
 
-    pub(super) fn list_transactions(&mut self, env: &Env<'_>, call: CallId, body: ListTransactionsRequest) {
+    pub(super) fn list_transactions(
+        &mut self,
+        env: &CoordinatorContext<'_>,
+        call: CallId,
+        body: ListTransactionsRequest,
+    ) {
         let mut states: BTreeSet<TransactionState> = BTreeSet::new();
         let mut unknown: Vec<StrBytes> = Vec::new();
         for filter in &body.state_filters {

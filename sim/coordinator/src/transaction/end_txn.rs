@@ -9,7 +9,7 @@ use super::TransactionCoordinator;
 use super::answer::Caller;
 use super::coordinator::{Entry, ProducerIdPurpose, transaction_version};
 use super::metadata::{LAST_EPOCH, ProducerIdAndEpoch, TransactionMetadata};
-use crate::{CallId, Env};
+use crate::{CallId, CoordinatorContext};
 
 /// The action to take for a valid EndTxn.
 enum Decision {
@@ -20,7 +20,13 @@ enum Decision {
 }
 
 impl TransactionCoordinator {
-    pub(super) fn end_txn(&mut self, env: &mut Env<'_>, call: CallId, version: i16, body: EndTxnRequest) {
+    pub(super) fn end_txn(
+        &mut self,
+        env: &mut CoordinatorContext<'_>,
+        call: CallId,
+        version: i16,
+        body: EndTxnRequest,
+    ) {
         let caller = Caller::EndTxn { call, version };
         let id: StrBytes = body.transactional_id.0;
         let commit = body.committed;

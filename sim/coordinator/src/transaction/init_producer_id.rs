@@ -9,7 +9,7 @@ use super::TransactionCoordinator;
 use super::answer::Caller;
 use super::coordinator::{ProducerIdPurpose, transaction_version};
 use super::metadata::{NO_EPOCH, NextEpoch, ProducerIdAndEpoch};
-use crate::{CallId, Env};
+use crate::{CallId, CoordinatorContext};
 
 /// The longest transactional id, in bytes, that a record's key can hold.
 const ID_LENGTH_MAX: usize = i16::MAX as usize;
@@ -17,7 +17,7 @@ const ID_LENGTH_MAX: usize = i16::MAX as usize;
 impl TransactionCoordinator {
     pub(super) fn init_producer_id(
         &mut self,
-        env: &mut Env<'_>,
+        env: &mut CoordinatorContext<'_>,
         call: CallId,
         version: i16,
         body: InitProducerIdRequest,
@@ -36,7 +36,7 @@ impl TransactionCoordinator {
 
     fn try_init_producer_id(
         &mut self,
-        env: &mut Env<'_>,
+        env: &mut CoordinatorContext<'_>,
         (call, version): (CallId, i16),
         id: &StrBytes,
         producer: ProducerIdAndEpoch,
@@ -89,7 +89,7 @@ impl TransactionCoordinator {
     }
 
     /// Aborts the open transaction and fences the producer that started it.
-    pub(super) fn fence(&mut self, env: &mut Env<'_>, id: &StrBytes, caller: Caller) {
+    pub(super) fn fence(&mut self, env: &mut CoordinatorContext<'_>, id: &StrBytes, caller: Caller) {
         let version = transaction_version(env);
         let known = self.entry(id).logged.as_ref().expect("transaction is ongoing");
         // The fencing epoch must never be one that a producer uses (KAFKA-20090).

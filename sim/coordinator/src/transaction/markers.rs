@@ -13,7 +13,7 @@ use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
 use super::TransactionCoordinator;
 use super::answer::Caller;
 use super::state;
-use crate::{Env, Output, SendId};
+use crate::{CoordinatorContext, Output, SendId};
 
 /// The version of WriteTxnMarkers.
 const VERSION: i16 = 1;
@@ -92,7 +92,7 @@ fn outcome(code: Option<i16>) -> Outcome {
 
 impl TransactionCoordinator {
     /// Queues a transaction's markers once its prepare record has committed.
-    pub(super) fn start_markers(&mut self, env: &mut Env<'_>, id: &StrBytes) {
+    pub(super) fn start_markers(&mut self, env: &mut CoordinatorContext<'_>, id: &StrBytes) {
         let entry = self.entry(id);
         let known = entry.logged.as_ref().expect("transaction is prepared");
         entry.unmarked = known.log.partitions.clone();
@@ -102,7 +102,7 @@ impl TransactionCoordinator {
     }
 
     /// Completes a prepared transaction if all its markers have been written.
-    pub(super) fn complete_if_marked(&mut self, env: &mut Env<'_>, id: &StrBytes) {
+    pub(super) fn complete_if_marked(&mut self, env: &mut CoordinatorContext<'_>, id: &StrBytes) {
         let entry = self.entry(id);
         if entry.pending.is_some() || !entry.unmarked.is_empty() {
             return;
@@ -115,7 +115,7 @@ impl TransactionCoordinator {
     }
 
     /// Sends the ready markers to leaders that are not busy.
-    pub(super) fn send_markers(&mut self, env: &mut Env<'_>) {
+    pub(super) fn send_markers(&mut self, env: &mut CoordinatorContext<'_>) {
         let mut by_broker: BTreeMap<NodeId, Vec<SentMarker>> = BTreeMap::new();
         for (id, tp) in std::mem::take(&mut self.markers.ready) {
             let is_deleted =
@@ -182,7 +182,7 @@ impl TransactionCoordinator {
     /// Handles the result of a WriteTxnMarkers request.
     pub(super) fn handle_markers_response(
         &mut self,
-        env: &mut Env<'_>,
+        env: &mut CoordinatorContext<'_>,
         id: SendId,
         response: Option<ResponseKind>,
     ) {

@@ -6,7 +6,7 @@ use trial_wire::StrBytes;
 
 use super::TransactionCoordinator;
 use super::answer::Caller;
-use crate::{Env, Output};
+use crate::{CoordinatorContext, Output};
 
 /// Delay before retrying a marker or an append. Matches Kafka's reconnect backoff.
 const RETRY_BACKOFF: Span = Span::from_millis(50);
@@ -44,7 +44,7 @@ impl Timers {
 }
 
 impl TransactionCoordinator {
-    pub(super) fn run_timers(&mut self, env: &mut Env<'_>) {
+    pub(super) fn run_timers(&mut self, env: &mut CoordinatorContext<'_>) {
         let now = env.now.mono;
         if self.timers.retry.take_if(|due| *due <= now).is_some() {
             self.markers.retry_all();
@@ -58,7 +58,7 @@ impl TransactionCoordinator {
         }
     }
 
-    fn abort_timed_out(&mut self, env: &mut Env<'_>) {
+    fn abort_timed_out(&mut self, env: &mut CoordinatorContext<'_>) {
         let now_ms = env.now.wall_ms;
         let mut late: Vec<(StrBytes, ProducerId, ProducerEpoch)> = Vec::new();
         for (id, entry) in &self.ids {
@@ -84,7 +84,7 @@ impl TransactionCoordinator {
         }
     }
 
-    fn forget_expired(&mut self, env: &mut Env<'_>) {
+    fn forget_expired(&mut self, env: &mut CoordinatorContext<'_>) {
         let oldest_ms = env.now.wall_ms - i64::from(self.config.transactional_id_expiration_ms);
         let is_expired = |(id, entry): (&StrBytes, &super::coordinator::Entry)| {
             let known = entry.logged.as_ref()?;

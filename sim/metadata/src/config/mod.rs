@@ -17,11 +17,10 @@ pub use group::GROUP_CONFIGS;
 pub use ignored::{FIXED_BROKER_CONFIGS, FIXED_TOPIC_CONFIGS, KEPT_BROKER_CONFIGS};
 pub(crate) use parse::suggestion;
 pub use parse::{ConfigDef, ConfigError, ConfigKind, ConfigLink, Millionths};
-pub(crate) use resolve::describe_topic_with;
 pub use resolve::{
     ConfigEntry, ConfigSource, StaticConfig, describe_client_metrics, describe_group, describe_topic,
-    topic_value,
 };
+pub(crate) use resolve::{describe_topic_with, topic_value};
 pub use topic::{TOPIC_CONFIGS, TopicConfig};
 
 /// Declares a config table and, optionally, a struct with the parsed value of each entry.

@@ -214,7 +214,7 @@ pub(crate) fn describe_topic_with(
 }
 
 /// Returns the validated, trimmed value of a topic config on broker `node`, or `None` if `name` is unknown.
-pub fn topic_value<'a>(
+pub(crate) fn topic_value<'a>(
     static_config: &'a StaticConfig,
     image: &'a MetadataImage,
     node: NodeId,

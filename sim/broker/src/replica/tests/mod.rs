@@ -14,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::Bytes;
 use trial_disk::SimDisk;
+use trial_metadata::config::{BrokerConfig, TopicConfig};
 use trial_node::view::BatchView;
 use trial_node::{
     ConnId, Endpoint, LeaderEpoch, NodeId, Now, Offset, Rng, Span, Time, TopicIdPartition, TraceEvent,
@@ -30,8 +31,8 @@ use trial_wire::{BatchBuilder, Batches, Compression, ErrorCode, RequestKind, Res
 
 use super::metadata::{BrokerState, ClusterMetadata, PartitionState};
 use super::{
-    FoundDirectory, LogDirectory, MetadataChanges, Output, ReplicaConfig, ReplicaContext, ReplicaManager,
-    RequestFailure, RequestId,
+    FoundDirectory, LogDirectory, MetadataChanges, Output, ReplicaContext, ReplicaManager, RequestFailure,
+    RequestId,
 };
 use crate::Token;
 
@@ -108,8 +109,8 @@ impl ClusterMetadata for TestMetadata {
     fn rack(&self, id: NodeId) -> Option<&trial_wire::StrBytes> {
         self.racks.get(&id).filter(|_| self.brokers.get(&id).is_some_and(|broker| !broker.fenced))
     }
-    fn topic_config(&self, _: Uuid, key: &str) -> Option<&str> {
-        self.configs.get(key).map(String::as_str)
+    fn topic_config(&self, _: Uuid) -> TopicConfig {
+        TopicConfig::from_values(|def| self.configs.get(def.name).map_or(def.default, String::as_str))
     }
 }
 
@@ -208,7 +209,9 @@ impl Cluster {
         let rack = |rack| trial_wire::StrBytes::from_static_str(rack);
         cluster.metadata.racks = racks.iter().map(|(id, name)| (*id, rack(name))).collect();
         for id in [A, B, C] {
-            cluster.with(id, |replicas, _| replicas.config.rack_aware_selector = true);
+            cluster.with(id, |replicas, _| {
+                replicas.config.replica_selector_class = "RackAwareReplicaSelector".to_owned()
+            });
         }
         cluster.publish();
         cluster
@@ -227,8 +230,13 @@ impl Cluster {
                 .map(|clean_shutdown| FoundDirectory { id: directory_id(id, path), clean_shutdown }),
         });
         let directories = directories.collect();
-        let mut replicas =
-            ReplicaManager::open(ReplicaConfig::new(id), &mut disk.for_node(), directories, self.clock());
+        let mut replicas = ReplicaManager::open(
+            id,
+            BrokerConfig::default(),
+            &mut disk.for_node(),
+            directories,
+            self.clock(),
+        );
         replicas.set_broker_epoch(self.metadata.brokers[&id].epoch);
         let rng = Rng::named(1, &format!("broker {id} at {}", self.now));
         self.nodes.insert(id, TestNode { replicas, disk, rng, metadata: TestMetadata::default() });

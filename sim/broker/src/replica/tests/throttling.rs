@@ -20,7 +20,13 @@ fn behind(leader: i64, follower: i64, configs: &[(&'static str, &str)]) -> Clust
     cluster.advance(Span::from_secs(60));
     assert_eq!((cluster.isr(A, P0), cluster.isr(A, P1)), (vec![A, B], vec![A, B]));
     for id in [A, B, C] {
-        cluster.with(id, |replicas, _| replicas.set_throttles(leader, follower));
+        cluster.with(id, |replicas, _| {
+            replicas.set_config(BrokerConfig {
+                leader_replication_throttled_rate: leader,
+                follower_replication_throttled_rate: follower,
+                ..BrokerConfig::default()
+            })
+        });
     }
     cluster.cut.clear();
     cluster

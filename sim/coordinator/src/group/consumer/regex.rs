@@ -15,7 +15,7 @@ use super::member::MemberMetadata;
 use super::target::Members;
 use crate::group::context::owned;
 use crate::group::record::RegularExpression;
-use crate::{Env, Record, pattern};
+use crate::{CoordinatorContext, Record, pattern};
 
 /// Resolved subscriptions, keyed by regex.
 pub(super) type Regexes = BTreeMap<StrBytes, ResolvedRegex>;
@@ -72,7 +72,7 @@ impl ConsumerGroup {
         &self,
         members: &Members<'_>,
         sender: &MemberMetadata,
-        env: &Env<'_>,
+        env: &CoordinatorContext<'_>,
         resolving: RegexResolution<'_>,
         records: &mut Vec<Record>,
     ) -> Result<Cow<'_, Regexes>, InvalidRegex> {
@@ -131,7 +131,7 @@ impl ConsumerGroup {
 /// Returns the topics, including internal ones, that fully match and that the caller may describe.
 fn matching(
     regex: &StrBytes,
-    env: &Env<'_>,
+    env: &CoordinatorContext<'_>,
     describes: Option<&dyn Fn(&TopicName) -> bool>,
 ) -> Result<BTreeSet<TopicName>, InvalidRegex> {
     let pattern = pattern::whole(regex).map_err(|error| {

@@ -18,7 +18,10 @@ use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName, Uuid
 
 use crate::group::record::GroupRecord;
 use crate::group::{GroupConfig, GroupCoordinator};
-use crate::{CallId, ClusterMetadata, Coordinator, Env, LogRecord, Marker, Output, Record, Request, Ticket};
+use crate::{
+    CallId, ClusterMetadata, Coordinator, CoordinatorContext, LogRecord, Marker, Output, Record, Request,
+    Ticket,
+};
 
 pub(super) const GROUP: &str = "billing";
 
@@ -109,10 +112,13 @@ impl Driver {
         driver
     }
 
-    fn with_env(&mut self, run: impl FnOnce(&mut GroupCoordinator, &mut Env<'_>)) {
+    fn with_env(&mut self, run: impl FnOnce(&mut GroupCoordinator, &mut CoordinatorContext<'_>)) {
         let wall_ms = (self.now.0 / 1_000_000).cast_signed();
         let now = Now { mono: self.now, wall_ms };
-        run(&mut self.coordinator, &mut Env { now, rng: &mut self.rng, metadata: &self.topics });
+        run(
+            &mut self.coordinator,
+            &mut CoordinatorContext { now, rng: &mut self.rng, metadata: &self.topics },
+        );
         while let Some(output) = self.coordinator.poll_output() {
             match output {
                 Output::Append { ticket, records, transaction } => self.append(ticket, records, transaction),

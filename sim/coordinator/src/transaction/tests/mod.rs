@@ -28,7 +28,10 @@ use trial_wire::messages::{
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName, Uuid};
 
 use super::{TransactionConfig, TransactionCoordinator, marker_transaction_version, record, state};
-use crate::{CallId, ClusterMetadata, Coordinator, Env, LogRecord, Output, Record, Request, SendId, Ticket};
+use crate::{
+    CallId, ClusterMetadata, Coordinator, CoordinatorContext, LogRecord, Output, Record, Request, SendId,
+    Ticket,
+};
 
 /// Topics with their partitions' leaders.
 #[derive(Clone, Debug, Default)]
@@ -117,12 +120,15 @@ impl Harness {
         harness
     }
 
-    fn with(&mut self, act: impl FnOnce(&mut TransactionCoordinator, &mut Env<'_>)) -> Vec<String> {
-        let mut env = Env { now: self.now, rng: &mut self.rng, metadata: &self.metadata };
+    fn with(
+        &mut self,
+        act: impl FnOnce(&mut TransactionCoordinator, &mut CoordinatorContext<'_>),
+    ) -> Vec<String> {
+        let mut env = CoordinatorContext { now: self.now, rng: &mut self.rng, metadata: &self.metadata };
         act(&mut self.coordinator, &mut env);
         let mut lines = Vec::new();
         while let Some(output) = self.coordinator.poll_output() {
-            let mut env = Env { now: self.now, rng: &mut self.rng, metadata: &self.metadata };
+            let mut env = CoordinatorContext { now: self.now, rng: &mut self.rng, metadata: &self.metadata };
             match output {
                 Output::Append { ticket, records, transaction: None } => {
                     lines.extend(records.iter().map(show_record));

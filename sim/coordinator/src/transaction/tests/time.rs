@@ -7,7 +7,7 @@ use trial_wire::messages::{
 use trial_wire::{RequestKind, ResponseKind, StrBytes};
 
 use super::{Harness, NEW, START_MS};
-use crate::{CallId, Coordinator, Env, Output, Request};
+use crate::{CallId, Coordinator, CoordinatorContext, Output, Request};
 
 const B0: &[(&str, &[i32])] = &[("b", &[0])];
 
@@ -49,7 +49,7 @@ fn idle_transactional_id_expires() {
 }
 
 fn answer(harness: &mut Harness, body: RequestKind) -> ResponseKind {
-    let mut env = Env { now: harness.now, rng: &mut harness.rng, metadata: &harness.metadata };
+    let mut env = CoordinatorContext { now: harness.now, rng: &mut harness.rng, metadata: &harness.metadata };
     let request =
         Request { call: CallId(0), version: 0, client_id: "", client_host: "", describes: None, body };
     harness.coordinator.handle(&mut env, request);

@@ -13,7 +13,7 @@ use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName, Uuid
 
 use crate::group::record::{ConsumerGroupRecord, GroupRecord};
 use crate::group::{GroupConfig, GroupCoordinator};
-use crate::{CallId, ClusterMetadata, Coordinator, Env, LogRecord, Output, Record, Request};
+use crate::{CallId, ClusterMetadata, Coordinator, CoordinatorContext, LogRecord, Output, Record, Request};
 
 pub(super) const GROUP: &str = "billing";
 
@@ -98,9 +98,12 @@ impl Driver {
         driver
     }
 
-    fn with_env<T>(&mut self, run: impl FnOnce(&mut GroupCoordinator, &mut Env<'_>) -> T) -> T {
+    fn with_env<T>(
+        &mut self,
+        run: impl FnOnce(&mut GroupCoordinator, &mut CoordinatorContext<'_>) -> T,
+    ) -> T {
         let now = Now { mono: self.now, wall_ms: 0 };
-        let mut env = Env { now, rng: &mut self.rng, metadata: &self.topics };
+        let mut env = CoordinatorContext { now, rng: &mut self.rng, metadata: &self.topics };
         let result = run(&mut self.coordinator, &mut env);
         self.drain();
         result
@@ -113,7 +116,7 @@ impl Driver {
                     assert_eq!(transaction, None);
                     let result = self.append(records);
                     let now = Now { mono: self.now, wall_ms: 0 };
-                    let mut env = Env { now, rng: &mut self.rng, metadata: &self.topics };
+                    let mut env = CoordinatorContext { now, rng: &mut self.rng, metadata: &self.topics };
                     self.coordinator.completed(&mut env, ticket, result);
                 }
                 Output::Respond { call, body } | Output::RespondOnceCommitted { call, body, .. } => {

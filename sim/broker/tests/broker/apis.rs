@@ -1,8 +1,6 @@
 //! Tests for admin APIs that describe or change topics, log directories, configs and features.
 
-mod harness;
-
-use harness::Cluster;
+use crate::harness::Cluster;
 use trial_broker::BROKER_PORT;
 use trial_node::Span;
 use trial_wire::messages::alter_configs_request::{AlterConfigsResource, AlterableConfig};

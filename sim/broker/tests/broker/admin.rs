@@ -1,8 +1,6 @@
 //! Tests that admin requests work through any broker.
 
-mod harness;
-
-use harness::{Cluster, Received};
+use crate::harness::{Cluster, Received};
 use trial_broker::{BROKER_PORT, CONTROLLER_PORT};
 use trial_node::view::BrokerView;
 use trial_node::{NodeId, Span};

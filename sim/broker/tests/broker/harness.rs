@@ -1,6 +1,5 @@
 //! A small, deterministic in-memory cluster: brokers on simulated disks, a network with fixed latency, and
 //! one client driven by the test.
-#![allow(dead_code, reason = "each test program uses a part")]
 
 use std::collections::{BTreeMap, BTreeSet};
 

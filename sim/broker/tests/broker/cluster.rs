@@ -1,10 +1,8 @@
 //! End-to-end tests of a three-broker in-memory cluster.
 
-mod harness;
-
 use std::collections::BTreeSet;
 
-use harness::{Cluster, Received};
+use crate::harness::{Cluster, Received};
 use trial_broker::{BROKER_PORT, CONTROLLER_PORT};
 use trial_node::view::BrokerView;
 use trial_node::{Disk as _, HaltReason, NodeId, Offset, Signal, Span, TopicIdPartition, TraceEvent};

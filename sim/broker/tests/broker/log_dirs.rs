@@ -1,8 +1,6 @@
 //! Tests for brokers with several log directories (KIP-112, KIP-858).
 
-mod harness;
-
-use harness::Cluster;
+use crate::harness::Cluster;
 use trial_broker::BROKER_PORT;
 use trial_disk::{DiskFault, DiskPart, FailingOps};
 use trial_node::{HaltReason, Rng, Span};

@@ -1,11 +1,9 @@
 //! Tests a cluster under load with random crashes, power losses and network isolation. Afterwards it must
 //! recover with every acknowledged record.
 
-mod harness;
-
 use std::collections::{BTreeMap, BTreeSet};
 
-use harness::{Cluster, Received};
+use crate::harness::{Cluster, Received};
 use trial_broker::BROKER_PORT;
 use trial_node::view::BrokerView;
 use trial_node::{ConnId, NodeId, Rng, Span, TopicIdPartition, TraceEvent};

@@ -1,8 +1,6 @@
 //! Tests for client quotas: throttle times and connection muting.
 
-mod harness;
-
-use harness::{Cluster, Received};
+use crate::harness::{Cluster, Received};
 use trial_broker::BROKER_PORT;
 use trial_node::Span;
 use trial_wire::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};

@@ -1,9 +1,7 @@
 //! Tests for client authentication and authorization.
 
-mod harness;
-
+use crate::harness::{Cluster, Received};
 use bytes::Bytes;
-use harness::{Cluster, Received};
 use trial_broker::{BROKER_PORT, CLIENT_PORT, TLS_PORT, tls_login};
 use trial_node::{CloseReason, ConnId, Span};
 use trial_wire::messages::create_acls_request::AclCreation;

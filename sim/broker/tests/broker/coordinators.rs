@@ -1,8 +1,6 @@
 //! End-to-end tests of the group and transaction coordinators.
 
-mod harness;
-
-use harness::{Cluster, Received};
+use crate::harness::{Cluster, Received};
 use trial_broker::BROKER_PORT;
 use trial_coordinator::partition_for;
 use trial_node::view::{BrokerView, CoordinatorEntry, CoordinatorKind, TransactionState};

@@ -1,0 +1,11 @@
+//! Tests of whole brokers, on the small in-memory cluster in `harness`.
+
+mod admin;
+mod apis;
+mod chaos;
+mod cluster;
+mod coordinators;
+mod harness;
+mod log_dirs;
+mod quotas;
+mod security;
