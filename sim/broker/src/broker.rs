@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::sync::Arc;
 
-use trial_metadata::config::parse_ratio;
 use trial_metadata::{BootstrapFeatures, StaticConfig, supported_features};
 use trial_node::{HaltReason, Input, Io, Node, NodeId, Now, OpenError, Signal, Span, Time, TraceEvent};
 use trial_wire::api::latest;

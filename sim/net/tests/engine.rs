@@ -7,7 +7,9 @@ use trial_node::{
 };
 use trial_wire::messages::{DeleteGroupsRequest, DeleteGroupsResponse, GroupId};
 use trial_wire::{RequestKind, ResponseKind, StrBytes};
-use trial_world::{Engine, FaultError, HostId, HostSpec, Ignore, MachineProfile, RunEnd, WorldConfig};
+use trial_world::{
+    Engine, FaultError, HostId, HostSpec, Ignore, MachineProfile, Platform, RunEnd, WorldConfig,
+};
 
 /// A client sends requests to `server` at its times and at every signal, a server answers them. Both note what they get.
 #[derive(Clone)]

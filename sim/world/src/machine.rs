@@ -125,21 +125,21 @@ impl Machine {
     }
 
     pub(crate) fn is_off(&self) -> bool {
-        self.state == HostState::Off
+        self.core.state == HostState::Off
     }
 
     /// Whether its node can take an input now.
     pub(crate) fn is_ready(&self) -> bool {
-        self.state == HostState::Running && self.busy == Busy::No
+        self.core.state == HostState::Running && self.busy == Busy::No
     }
 
     /// Whether the use of its disk can cost anything.
     pub(crate) fn is_metered(&self) -> bool {
-        self.profile.disk != DiskProfile::default() || self.holds.stalled > 0
+        self.profile.disk != DiskProfile::default() || self.core.holds.stalled > 0
     }
 
     fn slowness(&self) -> u64 {
-        self.holds.slow.iter().fold(1, |all, one| all.saturating_mul(u64::from(*one)))
+        self.core.holds.slow.iter().fold(1, |all, one| all.saturating_mul(u64::from(*one)))
     }
 
     /// What a step's use of the disk costs, from `now` on; the device is busy for its part of it.
@@ -169,7 +169,7 @@ impl Machine {
 
     /// The kernel writes back dirty pages: the device is busy for so long.
     pub(crate) fn write_back(&mut self, now: Time) {
-        let bytes = self.disk.write_back();
+        let bytes = self.core.disk.write_back();
         if self.profile.disk.ahead_max > Span::ZERO {
             // The device has been at it since they were written.
             return;
@@ -248,7 +248,7 @@ mod tests {
         assert_eq!(machine.disk_cost(Time(0), &synced), Span::from_millis(2));
         // The second waits for the first.
         assert_eq!(machine.disk_cost(Time(500_000), &synced), Span(3_500_000));
-        machine.holds.slow.push(3);
+        machine.core.holds.slow.push(3);
         assert_eq!(machine.disk_cost(Time(4_000_000), &synced), Span::from_millis(6));
     }
 }

@@ -37,7 +37,7 @@ impl<N: Node> World<N> {
         let mut machine =
             Machine::new(seed, name.to_owned(), Vec::new(), MachineProfile::default(), wall_start_ms);
         machine.outside = true;
-        machine.state = HostState::Running;
+        machine.core.state = HostState::Running;
         self.add_machine(machine, None)
     }
 
@@ -49,11 +49,11 @@ impl<N: Node> World<N> {
     /// An outside host asks for a connection. `None` if it is down.
     pub fn outside_connect(&mut self, host: HostId, to: &Endpoint) -> Option<ConnId> {
         let machine = self.outside_mut(host);
-        if !machine.has_process() {
+        if !machine.core.has_process() {
             return None;
         }
-        machine.last_conn += 1;
-        let conn = ConnId(machine.last_conn);
+        machine.core.last_conn += 1;
+        let conn = ConnId(machine.core.last_conn);
         self.note(host, &Effect::Connect { conn, to: to.clone() });
         self.sim.connect(host.0, conn, to);
         Some(conn)
@@ -129,7 +129,7 @@ impl<N: Node> World<N> {
 
     fn outside_mut(&mut self, host: HostId) -> &mut Machine {
         let machine = &mut self.sim.machines[host.0 as usize];
-        assert!(machine.outside, "{} has a node of its own", machine.name);
+        assert!(machine.outside, "{} has a node of its own", machine.core.name);
         machine
     }
 
@@ -140,7 +140,7 @@ impl<N: Node> World<N> {
 
     fn record(&mut self, host: HostId, effect: &Effect) {
         if self.sim.trace.records() {
-            let name = &self.sim.machines[host.0 as usize].name;
+            let name = &self.sim.machines[host.0 as usize].core.name;
             self.sim.trace.record(self.sim.now, name, format!("{effect:?}"));
         }
     }

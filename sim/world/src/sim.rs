@@ -52,7 +52,7 @@ impl Sim {
     /// If the kernel has dirty pages and no plan to write them back, it makes one.
     pub(crate) fn plan_write_back(&mut self, host: u32) {
         let machine = &mut self.machines[host as usize];
-        if !machine.writes_back && machine.disk.dirty_bytes() > 0 {
+        if !machine.writes_back && machine.core.disk.dirty_bytes() > 0 {
             machine.writes_back = true;
             let epoch = machine.disk_epoch;
             let ahead_max = machine.profile.disk.ahead_max;

@@ -13,6 +13,7 @@ use trial_wire::message::{
 
 use crate::config::Wire;
 use crate::error::WorldError;
+use crate::lifecycle::HostControl;
 use crate::machine::{Busy, Pending};
 use crate::net::EndState;
 use crate::observer::{Observer, Step, StepInput};
@@ -107,7 +108,7 @@ impl<N: Node> World<N> {
         observer: &mut impl Observer<N>,
     ) {
         if self.sim.trace.records() {
-            let name = &self.sim.machines[host as usize].name;
+            let name = &self.sim.machines[host as usize].core.name;
             self.sim.trace.record(self.sim.now, name, format!("{input:?}"));
         }
         let h = host as usize;
@@ -117,18 +118,18 @@ impl<N: Node> World<N> {
         }
         if machine.is_metered() {
             // What observers read is not the node's.
-            machine.disk.take_usage();
+            machine.core.disk.take_usage();
         }
         let cpu = if machine.computes { machine.profile.cpu.input(&input, bytes) } else { Span::ZERO };
         let node = self.nodes[h].as_mut().expect("a running host has a node");
-        let mut disk = machine.disk.for_node();
+        let mut disk = machine.core.disk.for_node();
         let mut io = Io {
             disk: &mut disk,
-            rng: &mut machine.node_rng,
+            rng: &mut machine.core.node_rng,
             effects: &mut self.effects,
-            last_conn: &mut machine.last_conn,
+            last_conn: &mut machine.core.last_conn,
         };
-        node.handle(machine.clock.now(self.sim.now), input, &mut io);
+        node.handle(machine.core.clock.now(self.sim.now), input, &mut io);
         self.settle(host, summary, cpu, observer);
     }
 
@@ -151,7 +152,7 @@ impl<N: Node> World<N> {
         let (cost, stalled) = self.step_cost(host, cpu_in);
         let done = if stalled { Time::MAX } else { now + cost };
         let node = self.nodes[h].as_ref().expect("a node that was called is there");
-        let disk = &mut self.sim.machines[h].disk;
+        let disk = &mut self.sim.machines[h].core.disk;
         let step = Step { at: now, done, host: HostId(host), input, effects: &self.effects, node, disk };
         if observer.step(step) == ControlFlow::Break(()) {
             self.stopped_at = Some(host);
@@ -178,14 +179,14 @@ impl<N: Node> World<N> {
         }
         *steps += 1;
         if *steps > STEPS_PER_INSTANT_MAX {
-            let host = self.sim.machines[host as usize].name.clone();
+            let host = self.sim.machines[host as usize].core.name.clone();
             self.failed.get_or_insert(WorldError::Livelock { at: *at, host, steps: *steps });
         }
     }
 
     /// What the step that just was costs, and whether it waits for a stalled fsync first.
     fn step_cost(&mut self, host: u32, cpu_in: Span) -> (Span, bool) {
-        let usage = self.sim.machines[host as usize].disk.take_usage();
+        let usage = self.sim.machines[host as usize].core.disk.take_usage();
         if usage.bytes_written > 0 {
             self.sim.plan_write_back(host);
         }
@@ -201,7 +202,7 @@ impl<N: Node> World<N> {
             return (cost, false);
         }
         cost += machine.disk_cost(self.sim.now + cost, &usage);
-        (cost, machine.holds.stalled > 0 && usage.syncs > 0)
+        (cost, machine.core.holds.stalled > 0 && usage.syncs > 0)
     }
 
     /// Hashes each effect of the step and notes the sizes of messages. On the wire of bytes, each message becomes what its
@@ -209,7 +210,7 @@ impl<N: Node> World<N> {
     fn hash_effects(&mut self, host: u32) -> Result<(), WorldError> {
         let Sim { now, trace, machines, .. } = &mut self.sim;
         let (now, wire) = (*now, self.config.wire);
-        let name = &machines[host as usize].name;
+        let name = &machines[host as usize].core.name;
         self.sizes.clear();
         for effect in &mut self.effects {
             let size = match effect {
@@ -239,7 +240,7 @@ impl<N: Node> World<N> {
         if machine.step_epoch != epoch {
             return None;
         }
-        if machine.state == HostState::Paused {
+        if machine.core.state == HostState::Paused {
             machine.busy = Busy::Paid;
             return None;
         }
@@ -268,7 +269,7 @@ impl<N: Node> World<N> {
                     let opened = pipe & 1 == 0;
                     if matches!(message, Message::Request(_)) != opened {
                         let what = if opened { "response" } else { "request" };
-                        let (at, host) = (self.sim.now, self.sim.machines[host as usize].name.clone());
+                        let (at, host) = (self.sim.now, self.sim.machines[host as usize].core.name.clone());
                         self.failed.get_or_insert(WorldError::WrongEnd { at, host, conn: conn.0, what });
                         continue;
                     }

@@ -5,6 +5,7 @@ use trial_node::{Effect, Node, Now, Time};
 
 use crate::config::{HostSpec, LinkProfile, MachineProfile, WorldConfig};
 use crate::error::WorldError;
+use crate::lifecycle::HostControl;
 use crate::machine::{Machine, Work};
 use crate::net::Link;
 use crate::observer::Observer;
@@ -106,8 +107,8 @@ impl<N: Node> World<N> {
 
     pub(crate) fn add_machine(&mut self, machine: Machine, config: Option<N::Config>) -> HostId {
         let id = self.nodes.len() as u32;
-        let taken = self.sim.names.insert(machine.name.clone(), id);
-        assert!(taken.is_none(), "two hosts called {}", machine.name);
+        let taken = self.sim.names.insert(machine.core.name.clone(), id);
+        assert!(taken.is_none(), "two hosts called {}", machine.core.name);
         let link = || Link::new(self.config.link);
         for row in &mut self.sim.net.links {
             row.push(link());
@@ -199,7 +200,7 @@ impl<N: Node> World<N> {
 
     /// Both clocks of a host.
     pub fn clocks(&self, host: HostId) -> Now {
-        self.machine(host).clock.now(self.sim.now)
+        self.machine(host).core.clock.now(self.sim.now)
     }
 
     /// How many hosts there are; their ids are all the numbers below.
@@ -214,12 +215,12 @@ impl<N: Node> World<N> {
 
     /// A host's name.
     pub fn name(&self, host: HostId) -> &str {
-        &self.machine(host).name
+        &self.machine(host).core.name
     }
 
     /// What a host is doing.
     pub fn state(&self, host: HostId) -> HostState {
-        self.machine(host).state
+        self.machine(host).core.state
     }
 
     /// A host's node, running or paused.
@@ -230,12 +231,12 @@ impl<N: Node> World<N> {
     /// A host's node and disk, to read its log by the views' methods. Costs the node nothing.
     pub fn node_and_disk(&mut self, host: HostId) -> (Option<&N>, &mut SimDisk) {
         let host = host.0 as usize;
-        (self.nodes[host].as_ref(), &mut self.sim.machines[host].disk)
+        (self.nodes[host].as_ref(), &mut self.sim.machines[host].core.disk)
     }
 
     /// Replaces a machine's disk, before its node is started for the first time.
     pub fn set_disk(&mut self, host: HostId, disk: SimDisk) {
-        self.sim.machines[host.0 as usize].disk = disk;
+        self.sim.machines[host.0 as usize].core.disk = disk;
     }
 
     /// Replaces what the node is opened with at the next start.

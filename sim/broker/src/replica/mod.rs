@@ -51,7 +51,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use trial_metadata::BrokerConfig;
 use trial_node::view::{BatchView, ReplicaView};
 use trial_node::{
-    Deadlines, Disk, DiskError, LeaderEpoch, NodeId, Now, Offset, ProducerEpoch, ProducerId, Rng, Span, Time,
+    Deadlines, Disk, DiskError, LeaderEpoch, NodeId, Now, Offset, ProducerEpoch, ProducerId, Rng, Time,
     TopicIdPartition, TopicPartition, TraceEvent,
 };
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, Uuid};

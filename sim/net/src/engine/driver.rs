@@ -91,7 +91,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
         };
         let h = &mut self.hosts[host as usize];
         // What was meant for a process that is gone goes with it, and who has connected to it is told.
-        if h.has_process() {
+        if h.core.has_process() {
             h.waiting.push_back(waiting);
         }
     }
@@ -120,7 +120,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
 
     /// The sockets have done what they must not do.
     pub(super) fn fail(&mut self, host: u32, what: String) {
-        let host = self.hosts[host as usize].name.clone();
+        let host = self.hosts[host as usize].core.name.clone();
         self.failed.get_or_insert(WorldError::Sockets { at: self.now, host, what });
     }
 
@@ -128,12 +128,12 @@ impl<N: Node, F: Fabric> Driver<N, F> {
     fn step_all(&mut self, observer: &mut impl Observer<N>) {
         for host in 0..self.hosts.len() as u32 {
             let h = &self.hosts[host as usize];
-            if h.restarts && !h.has_process() {
+            if h.core.restarts && !h.core.has_process() {
                 self.start(HostId(host), observer);
             }
             let h = &mut self.hosts[host as usize];
             if h.write_back_at <= self.now {
-                h.disk.write_back();
+                h.core.disk.write_back();
                 h.write_back_at = self.now + WRITE_BACK_EVERY;
             }
             self.wake(host, observer);
@@ -205,7 +205,7 @@ impl<N: Node, F: Fabric> Engine<N> for Driver<N, F> {
     }
 
     fn clocks(&self, host: HostId) -> Now {
-        self.hosts[host.0 as usize].clock.now(self.now)
+        self.hosts[host.0 as usize].core.clock.now(self.now)
     }
 
     fn host_count(&self) -> usize {
@@ -217,7 +217,7 @@ impl<N: Node, F: Fabric> Engine<N> for Driver<N, F> {
     }
 
     fn name(&self, host: HostId) -> &str {
-        &self.hosts[host.0 as usize].name
+        &self.hosts[host.0 as usize].core.name
     }
 
     fn node(&self, host: HostId) -> Option<&N> {
@@ -226,7 +226,7 @@ impl<N: Node, F: Fabric> Engine<N> for Driver<N, F> {
 
     fn node_and_disk(&mut self, host: HostId) -> (Option<&N>, &mut SimDisk) {
         let host = &mut self.hosts[host.0 as usize];
-        (host.node.as_ref(), &mut host.disk)
+        (host.node.as_ref(), &mut host.core.disk)
     }
 
     fn counters(&self) -> Counters {

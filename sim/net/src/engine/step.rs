@@ -7,7 +7,7 @@ use bytes::Bytes;
 use trial_node::{ConnId, Effect, Input, Io, Message, Node, Request, Response};
 use trial_wire::frame::decode_response_frame;
 use trial_wire::message::{request_api, response_api};
-use trial_world::{HostId, HostState, Kind, Observer, Step, StepInput, WorldError, hash_notice};
+use trial_world::{HostControl, HostId, HostState, Kind, Observer, Step, StepInput, WorldError, hash_notice};
 
 use super::driver::Driver;
 use super::fabric::Fabric;
@@ -21,7 +21,7 @@ const STEPS_PER_INSTANT_MAX: u64 = 1_000_000;
 impl<N: Node> Host<N> {
     /// Whether its node can take an input now.
     pub(super) fn is_ready(&self) -> bool {
-        self.state == HostState::Running
+        self.core.state == HostState::Running
     }
 }
 
@@ -58,8 +58,8 @@ impl<N: Node, F: Fabric> Driver<N, F> {
                 if process != h.process {
                     return None;
                 }
-                h.last_conn += 1;
-                let conn = ConnId(h.last_conn);
+                h.core.last_conn += 1;
+                let conn = ConnId(h.core.last_conn);
                 h.ends.insert(conn, End { socket, to: None, asked: None });
                 let input = Input::Accepted { conn, port };
                 (input, StepInput::Accepted(conn, port), Kind::Accepted, conn.0, u64::from(port))
@@ -104,17 +104,17 @@ impl<N: Node, F: Fabric> Driver<N, F> {
     fn handle(&mut self, host: u32, input: Input, summary: StepInput, observer: &mut impl Observer<N>) {
         let h = &mut self.hosts[host as usize];
         if self.trace.records() {
-            self.trace.record(self.now, &h.name, format!("{input:?}"));
+            self.trace.record(self.now, &h.core.name, format!("{input:?}"));
         }
         let node = h.node.as_mut().expect("a running host has a node");
-        let mut disk = h.disk.for_node();
+        let mut disk = h.core.disk.for_node();
         let mut io = Io {
             disk: &mut disk,
-            rng: &mut h.node_rng,
+            rng: &mut h.core.node_rng,
             effects: &mut self.effects,
-            last_conn: &mut h.last_conn,
+            last_conn: &mut h.core.last_conn,
         };
-        node.handle(h.clock.now(self.now), input, &mut io);
+        node.handle(h.core.clock.now(self.now), input, &mut io);
         self.settle(host, summary, observer);
     }
 
@@ -124,7 +124,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
         self.steps_now += 1;
         if self.steps_now > STEPS_PER_INSTANT_MAX {
             let (at, steps) = (self.now, self.steps_now);
-            let host = self.hosts[host as usize].name.clone();
+            let host = self.hosts[host as usize].core.name.clone();
             self.failed.get_or_insert(WorldError::Livelock { at, host, steps });
         }
         if let Err(error) = self.encode(host) {
@@ -141,7 +141,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
             input,
             effects: &self.effects,
             node: h.node.as_ref().expect("a node that was called is there"),
-            disk: &mut h.disk,
+            disk: &mut h.core.disk,
         };
         if observer.step(step) == ControlFlow::Break(()) {
             self.stopped = true;
@@ -151,7 +151,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
 
     /// Makes a frame of each message of the step, and hashes each effect.
     fn encode(&mut self, host: u32) -> Result<(), WorldError> {
-        let name = &self.hosts[host as usize].name;
+        let name = &self.hosts[host as usize].core.name;
         if !F::HASHES {
             self.counters.events += self.effects.len() as u64;
         }
@@ -208,7 +208,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
                         (None, Message::Response(_)) => {}
                         (asked, _) => {
                             let what = if asked.is_some() { "response" } else { "request" };
-                            let (at, host) = (self.now, h.name.clone());
+                            let (at, host) = (self.now, h.core.name.clone());
                             self.failed.get_or_insert(WorldError::WrongEnd { at, host, conn: conn.0, what });
                             continue;
                         }

@@ -57,7 +57,7 @@ impl Sim {
         if machine.is_off() || self.net.is_cut(from, to) || self.net.is_cut(to, from) {
             return self.syn_lost(slot);
         }
-        let answer = match machine.has_process() && machine.ports.contains(&conn.port) {
+        let answer = match machine.core.has_process() && machine.core.ports.contains(&conn.port) {
             true => Event::SynAck { conn: slot, epoch },
             false => Event::Refused { conn: slot, epoch },
         };
@@ -126,13 +126,13 @@ impl Sim {
     pub(crate) fn accept(&mut self, slot: u32) {
         let conn = &mut self.net.conns[slot as usize];
         let machine = &mut self.machines[conn.ends[1].host as usize];
-        if !machine.has_process() {
+        if !machine.core.has_process() {
             conn.ends[1].state = EndState::Closed;
             self.send_reset(slot, 0);
             return;
         }
-        machine.last_conn += 1;
-        let id = ConnId(machine.last_conn);
+        machine.core.last_conn += 1;
+        let id = ConnId(machine.core.last_conn);
         conn.ends[1].id = id;
         conn.ends[1].state = EndState::Open;
         machine.conns.insert(id, slot << 1 | 1);

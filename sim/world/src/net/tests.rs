@@ -9,6 +9,7 @@ use trial_wire::{RequestKind, ResponseKind, StrBytes};
 use crate::config::{HostSpec, Latency, LinkProfile, MachineProfile, WorldConfig};
 use crate::observer::Ignore;
 use crate::world::{HostId, World};
+use crate::{Engine, HostControl};
 
 const HOSTS: [&str; 3] = ["a", "b", "c"];
 

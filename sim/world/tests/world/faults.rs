@@ -2,7 +2,7 @@
 
 use trial_faults::{Fault, Hosts, Leadership, Links, ResolvedFault};
 use trial_node::{Span, TopicPartition};
-use trial_world::{FaultError, HostState, Ignore, World, WorldConfig};
+use trial_world::{Engine, FaultError, HostControl, HostState, Ignore, World, WorldConfig};
 
 use crate::probe::{Config, Do, Probe, log, pair, run, spec};
 

@@ -2,7 +2,7 @@
 
 use trial_faults::{Fault, Hosts};
 use trial_node::{Disk as _, Span};
-use trial_world::{CpuProfile, DiskProfile, Ignore, MachineProfile, World, WorldConfig};
+use trial_world::{CpuProfile, DiskProfile, Engine, HostControl, Ignore, MachineProfile, World, WorldConfig};
 
 use crate::probe::{Config, Do, Probe, log, pair_with, run};
 

@@ -1,7 +1,9 @@
 //! TCP as an application sees it.
 
 use trial_node::{Signal, Span};
-use trial_world::{HostState, Ignore, Latency, LinkProfile, MachineProfile, WorldConfig, WorldError};
+use trial_world::{
+    HostControl, HostState, Ignore, Latency, LinkProfile, MachineProfile, WorldConfig, WorldError,
+};
 
 use crate::probe::{Config, Do, at, log, pair, pair_with, run, spec};
 

@@ -5,7 +5,7 @@ use trial_faults::{Fault, Hosts, Links};
 use trial_node::{CloseReason, ConnId, Endpoint, Input, Request};
 use trial_wire::messages::{ApiVersionsRequest, SaslAuthenticateRequest};
 use trial_wire::{RequestKind, StrBytes};
-use trial_world::{HostId, HostState, Ignore, MachineProfile, World, WorldConfig};
+use trial_world::{Engine, HostControl, HostId, HostState, Ignore, MachineProfile, World, WorldConfig};
 
 use crate::probe::{Config, Probe, at, log, run, spec};
 

@@ -6,7 +6,7 @@ use trial_node::{
 };
 use trial_wire::messages::{DeleteGroupsRequest, DeleteGroupsResponse, GroupId};
 use trial_wire::{RequestKind, ResponseKind, StrBytes};
-use trial_world::{HostId, HostSpec, Ignore, MachineProfile, RunEnd, World, WorldConfig};
+use trial_world::{HostControl, HostId, HostSpec, Ignore, MachineProfile, RunEnd, World, WorldConfig};
 
 /// One thing that a probe is told to do.
 #[derive(Clone, Copy, Debug)]

@@ -329,7 +329,13 @@ fn transactional_records_require_a_transactional_id() {
 fn compaction_stops_when_the_offset_map_is_full() {
     let mut cluster = Cluster::new(&[("cleanup.policy", "compact"), ("segment.bytes", "500")]);
     let interval = Span::from_secs(15);
-    cluster.nodes.get_mut(&A).unwrap().replicas.set_cleaner(interval, 2);
+    // Three 24-byte slots at a load factor of 0.9 hold two keys.
+    let config = BrokerConfig {
+        log_cleaner_backoff: interval,
+        log_cleaner_dedupe_buffer_size: 72,
+        ..BrokerConfig::default()
+    };
+    cluster.nodes.get_mut(&A).unwrap().replicas.set_config(config);
     for i in 0..50 {
         let mut builder = BatchBuilder::new(Compression::None);
         builder.push(1_000, Some(format!("key {}", i % 5).as_bytes()), Some(b"value"), &[]);
