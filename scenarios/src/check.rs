@@ -41,7 +41,7 @@ impl Scenario {
     pub fn from_toml(file: &str, text: &str) -> Result<Scenario, ScenarioError> {
         let scenario = Scenario::to_serve(file, text)?;
         if scenario.topics.is_empty() {
-            let what = "no [[topic]]: a scenario has at least one, and load for it; only `trial serve` takes one without";
+            let what = "no [[topic]] found; add a topic and a workload, or use `trial serve`, which needs neither";
             let emptied = text.lines().position(|line| {
                 line.strip_prefix("topic").is_some_and(|rest| rest.trim_start().starts_with('='))
             });
@@ -80,7 +80,7 @@ impl Scenario {
     fn check(&self) -> Result<(), Complaint> {
         let complain = |from, needle: &str, what| Err(Complaint { from, needle: needle.to_owned(), what });
         if !is_name(&self.name) {
-            let what = format!("name {:?}: use small letters, digits and dashes", self.name);
+            let what = format!("name {:?}: use lowercase letters, digits and dashes", self.name);
             return complain(0, "name", what);
         }
         if self.duration <= self.warmup {
@@ -93,7 +93,7 @@ impl Scenario {
             return complain(
                 0,
                 "nodes",
-                format!("nodes = {}: a cluster has 1 to 99 nodes", self.cluster.nodes),
+                format!("nodes = {}: must be from 1 to 99", self.cluster.nodes),
             );
         }
         for (key, value) in properties(&self.cluster.config) {
@@ -108,7 +108,7 @@ impl Scenario {
         }
         let nodes = self.cluster.nodes as usize;
         if !self.cluster.racks.is_empty() && self.cluster.racks.len() != nodes {
-            let what = format!("racks: {} for {nodes} nodes: name one for each", self.cluster.racks.len());
+            let what = format!("racks: got {} for {nodes} nodes; list one per node", self.cluster.racks.len());
             return complain(0, "racks", what);
         }
         let features = self.cluster.features.iter().map(|(name, level)| (name.as_str(), *level));
@@ -119,7 +119,7 @@ impl Scenario {
             && !self.variants.transaction_version.is_empty()
         {
             let what =
-                "cluster.features: [variants] chooses transaction.version; leave it out here, or there";
+                "cluster.features: transaction.version is also set in [variants]; remove one of them";
             return complain(0, "features", what.to_owned());
         }
         if let Some(version) = self.variants.transaction_version.iter().find(|v| !(1..=2).contains(*v)) {
@@ -127,7 +127,7 @@ impl Scenario {
             return complain(0, "transaction_version", what);
         }
         if !self.cluster.users.is_empty() && !self.has_sasl() {
-            let what = "cluster.users: nobody logs in unless the config \"sasl.enabled.mechanisms\" says how, as in \"PLAIN\"";
+            let what = "cluster.users: SASL is off; set the config \"sasl.enabled.mechanisms\", for example to \"PLAIN\"";
             return complain(0, "users", what.to_owned());
         }
         self.check_topics()?;
@@ -148,19 +148,19 @@ impl Scenario {
                 Err(Complaint { from: spanned.span().start, needle: needle.to_owned(), what })
             };
             if seen.contains(&topic.name.as_str()) {
-                return complain("name", format!("topic {:?} is there twice", topic.name));
+                return complain("name", format!("topic {:?} is listed twice", topic.name));
             }
             seen.push(&topic.name);
             if !is_topic_name(&topic.name) {
-                let what = "letters, digits, dots, dashes and underscores, 249 at most, not beginning with two underscores";
-                return complain("name", format!("topic {:?}: a name has {what}", topic.name));
+                let what = "up to 249 letters, digits, dots, dashes or underscores, and do not start with __";
+                return complain("name", format!("topic {:?}: use {what}", topic.name));
             }
             if !(1..=10_000).contains(&topic.partitions) {
-                return complain("partitions", format!("partitions = {}: 1 to 10000", topic.partitions));
+                return complain("partitions", format!("partitions = {}: must be from 1 to 10000", topic.partitions));
             }
             if !(1..=self.cluster.nodes).contains(&topic.replication_factor) {
                 let what = format!(
-                    "replication_factor = {}: 1 to the number of nodes, {}",
+                    "replication_factor = {}: must be from 1 to the number of nodes, {}",
                     topic.replication_factor, self.cluster.nodes
                 );
                 return complain("replication_factor", what);
@@ -195,7 +195,7 @@ impl Scenario {
                 Err(Complaint { from: spanned.span().start, needle: needle.to_owned(), what })
             };
             if !(1..=1_000).contains(&workload.clients()) {
-                return complain("clients", format!("clients = {}: 1 to 1000", workload.clients()));
+                return complain("clients", format!("clients = {}: must be from 1 to 1000", workload.clients()));
             }
             for topic in workload.topics() {
                 if let Some(what) = self.unknown_topic(topic) {
@@ -240,11 +240,11 @@ impl Scenario {
     fn chosen_elsewhere(&self, workload: &Workload) -> Option<(&'static str, String)> {
         let config = workload.consumer().filter(|consumer| consumer.group.is_some())?.config;
         if config.contains_key("group.id") {
-            let what = "group.id: the group is what the workload's field `group` says".to_owned();
+            let what = "group.id: use the workload's `group` field instead".to_owned();
             return Some(("group.id", what));
         }
         if config.contains_key("group.protocol") && !self.variants.group_protocol.is_empty() {
-            let what = "group.protocol: [variants] chooses it; leave it out here, or there".to_owned();
+            let what = "group.protocol: also set in [variants]; remove one of them".to_owned();
             return Some(("group.protocol", what));
         }
         None
@@ -268,7 +268,7 @@ impl Scenario {
             if entry.at >= self.duration {
                 return complain(
                     "at",
-                    format!("it comes at {}, when load is over (duration {})", entry.at, self.duration),
+                    format!("scheduled at {}, but must start before the load ends (duration {})", entry.at, self.duration),
                 );
             }
             if matches!(entry.fault, Fault::SlowDisk { .. }) && !self.machine.has_disk() {
@@ -327,21 +327,21 @@ impl Scenario {
             let group = &pipeline.group;
             if !groups().any(|g| g == group) {
                 let what =
-                    format!("there is no pipeline of group {group:?}{}", meant(nearest(group, groups())));
+                    format!("no pipeline uses group {group:?}{}", meant(nearest(group, groups())));
                 return Err(Complaint { from: 0, needle: "pipelines".to_owned(), what });
             }
         }
         for error in expect.failed_min.keys() {
             if !errors::names().any(|name| name == error) {
                 let what =
-                    format!("no client says the error {error:?}{}", meant(nearest(error, errors::names())));
+                    format!("unknown client error {error:?}{}", meant(nearest(error, errors::names())));
                 return Err(Complaint { from: 0, needle: error.clone(), what });
             }
         }
         for kind in &expect.reached {
             if !TraceEvent::KINDS.contains(&kind.as_str()) {
                 let meant = match nearest(kind, TraceEvent::KINDS) {
-                    None => format!("; there are {}", TraceEvent::KINDS.join(", ")),
+                    None => format!("; expected one of {}", TraceEvent::KINDS.join(", ")),
                     near => meant(near),
                 };
                 let what = format!("there is no event {kind:?}{meant}");
@@ -353,8 +353,8 @@ impl Scenario {
 }
 
 /// Error message for a `slow_disk` fault in a scenario without disk costs.
-pub const NO_SLOW_DISK: &str = "the disks cost no time, so none can be slow: give [machine] an fsync, disk or \
-                                       page_cache, as in fsync = \"1ms\"";
+pub const NO_SLOW_DISK: &str = "slow_disk needs disk costs; set fsync, disk or page_cache in [machine], \
+                                       for example fsync = \"1ms\"";
 
 /// The names that a fault may refer to.
 pub struct Names {
@@ -429,7 +429,7 @@ impl Names {
             }
             Target::Broker(broker) if *broker >= self.brokers => {
                 let what =
-                    format!("there is no broker {broker}: the cluster has {}, counted from 0", self.brokers);
+                    format!("there is no broker {broker}: the cluster has {}, numbered from 0", self.brokers);
                 Some(("broker".to_owned(), what))
             }
             Target::LeaderOf(tp) | Target::FollowersOf(tp) => self.unknown_partition(tp),
@@ -449,19 +449,19 @@ impl Names {
         }
         let count = *self.topics.get(name)?;
         (tp.partition as u32 >= count)
-            .then(|| (needle, format!("there is no partition {tp}: {name} has {count}, counted from 0")))
+            .then(|| (needle, format!("there is no partition {tp}: {name} has {count}, numbered from 0")))
     }
 
     fn unknown_log_dir(&self, dir: &str) -> Option<(String, String)> {
         let near = nearest(dir, self.log_dirs.iter().map(String::as_str));
         let what = match self.log_dirs.is_empty() {
             true => {
-                format!("there is no log directory {dir:?}: the config log.dirs names none, as in \"/{dir}\"")
+                format!("there is no log directory {dir:?}: log.dirs is not set; set it to something like \"/{dir}\"")
             }
             false if near.is_some() => format!("there is no log directory {dir:?}{}", meant(near)),
             false => {
                 let names = self.log_dirs.join(", ");
-                format!("there is no log directory {dir:?}: the config log.dirs names {names}")
+                format!("there is no log directory {dir:?}: log.dirs lists {names}")
             }
         };
         (!self.log_dirs.iter().any(|known| known == dir)).then(|| (format!("\"{dir}\""), what))
@@ -478,7 +478,7 @@ pub fn log_dirs(config: &BTreeMap<String, Value>) -> Vec<String> {
 /// Returns an error message if a fault repeats too often. Each repetition takes one schedule entry.
 pub fn too_often(repeats: Repeats) -> Option<String> {
     let Repeats { times, .. } = repeats;
-    (times > 1_000_000).then(|| format!("times = {times}: 1 to 1000000"))
+    (times > 1_000_000).then(|| format!("times = {times}: must be from 1 to 1000000"))
 }
 
 pub(crate) fn unknown_topic<'a, I: Iterator<Item = &'a str>>(
@@ -495,7 +495,7 @@ pub(crate) fn wrong_config(table: &'static [ConfigDef], name: &str, value: &str)
     let error = ConfigDef::find(table, name).and_then(|def| def.validate(value)).err()?;
     let ConfigError::Unknown { nearest, .. } = error else { return Some(error.to_string()) };
     let near = nearest.map_or(String::new(), |near| format!("; did you mean {near}?"));
-    Some(format!("{name} is no config that trial obeys: `trial list --configs` shows those{near}"))
+    Some(format!("{name} is not a supported config (see `trial list --configs`){near}"))
 }
 
 fn is_name(name: &str) -> bool {
@@ -545,13 +545,13 @@ reached = ["leader-elected"]
     /// Replaces `from` with `to` in a valid scenario and checks the resulting error.
     fn refused(from: &str, to: &str, expected: Expect) {
         assert!(GOOD.contains(from), "{from}");
-        let error = Scenario::from_toml("s.toml", &GOOD.replace(from, to)).expect_err("it is wrong");
+        let error = Scenario::from_toml("s.toml", &GOOD.replace(from, to)).expect_err("invalid input");
         expected.assert_eq(&error.to_string());
     }
 
     #[test]
     fn a_good_scenario_is_taken() {
-        let scenario = Scenario::from_toml("s.toml", GOOD).expect("it is good");
+        let scenario = Scenario::from_toml("s.toml", GOOD).expect("valid input");
         assert_eq!((scenario.warmup, scenario.settle), (Span::from_secs(5), Span::from_secs(180)));
         assert_eq!(scenario.plan().entries.len(), 1);
     }
@@ -562,7 +562,7 @@ reached = ["leader-elected"]
         let earlier = "[[fault]]\nat = \"9s\"\npause = \"broker-1\"\nfor = \"1s\"\n[[fault]]";
         let wrong = |fault: &str, expected: Expect| {
             let text = GOOD.replace("[[fault]]", earlier).replace(kill, fault);
-            expected.assert_eq(&Scenario::from_toml("s.toml", &text).expect_err("it is wrong").to_string());
+            expected.assert_eq(&Scenario::from_toml("s.toml", &text).expect_err("invalid input").to_string());
         };
         wrong(
             "partition = { between = [\"broker-1\"] }",
@@ -594,7 +594,7 @@ reached = ["leader-elected"]
         let bare = GOOD[..topic].replace("duration", "topic = []\nduration");
         assert!(Scenario::to_serve("s.toml", &bare).is_ok());
         let error = Scenario::from_toml("s.toml", &bare).expect_err("there is nothing to run");
-        expect!["s.toml:4: no [[topic]]: a scenario has at least one, and load for it; only `trial serve` takes one without"]
+        expect!["s.toml:4: no [[topic]] found; add a topic and a workload, or use `trial serve`, which needs neither"]
             .assert_eq(&error.to_string());
     }
 
@@ -604,9 +604,9 @@ reached = ["leader-elected"]
             r#"kill = { leader_of = "orders-0" }"#,
             r#"disk_error = { on = "broker-1", dir = "data" }"#,
         );
-        let refused = |text: &str| Scenario::from_toml("s.toml", text).expect_err("it is wrong").to_string();
+        let refused = |text: &str| Scenario::from_toml("s.toml", text).expect_err("invalid input").to_string();
         expect![[
-            r#"s.toml:19: fault: there is no log directory "data": the config log.dirs names none, as in "/data""#
+            r#"s.toml:19: fault: there is no log directory "data": log.dirs is not set; set it to something like "/data""#
         ]]
         .assert_eq(&refused(&text));
         let text = text.replace(r#""min.insync.replicas" = 2"#, r#""log.dirs" = "/meta, /data""#);
@@ -614,7 +614,7 @@ reached = ["leader-elected"]
         expect![[r#"s.toml:19: fault: there is no log directory "dta"; did you mean "data"?"#]]
             .assert_eq(&refused(&text.replace(r#"dir = "data""#, r#"dir = "dta""#)));
         expect![[
-            r#"s.toml:19: fault: there is no log directory "d9": the config log.dirs names meta, data"#
+            r#"s.toml:19: fault: there is no log directory "d9": log.dirs lists meta, data"#
         ]]
         .assert_eq(&refused(&text.replace(r#"dir = "data""#, r#"dir = "d9""#)));
         expect![[r#"s.toml:19: disk_error: dir = "/data": write it without the slash, "data""#]]
@@ -631,14 +631,14 @@ users = { alice = "secret" }"#;
             config,
             sasl,
             expect![
-                "s.toml:14: the cluster has sasl.enabled.mechanisms: say by user as whom these clients log in"
+                "s.toml:14: the cluster requires SASL (sasl.enabled.mechanisms); set `user` on this workload"
             ],
         );
         refused(
             rate,
             "rate = \"1000/s\"\nuser = \"alice\"",
             expect![[
-                r#"s.toml:16: user = "alice": to log in, the cluster needs the config sasl.enabled.mechanisms"#
+                r#"s.toml:16: user = "alice": SASL is off; set sasl.enabled.mechanisms in the cluster config"#
             ]],
         );
         let with_users = GOOD.replace(config, sasl);
@@ -657,24 +657,24 @@ users = { alice = "secret" }"#;
         let whole = "allow = \"alice\"\noperations = [\"Read\"]\ntopic = \"orders\"";
         assert_eq!(acl(whole), None);
         let wrong = |from: &str, to: &str, expected: Expect| {
-            expected.assert_eq(&acl(&whole.replace(from, to)).expect("it is wrong"));
+            expected.assert_eq(&acl(&whole.replace(from, to)).expect("invalid input"));
         };
-        wrong("allow", "deny = \"bob\"\nallow", expect!["give either allow or deny, a user each"]);
+        wrong("allow", "deny = \"bob\"\nallow", expect!["set exactly one of allow or deny to a user name"]);
         wrong(
             "topic =",
             "cluster = true\ntopic =",
-            expect!["give one of topic, group, transactional_id, cluster = true"],
+            expect!["set exactly one of topic, group, transactional_id or cluster = true"],
         );
         wrong(
             "alice",
             "User:alice",
-            expect![[r#"allow = "User:alice": write the user's name alone, "alice""#]],
+            expect![[r#"allow = "User:alice": drop the prefix and write "alice""#]],
         );
         wrong(
             "Read",
             "Reed",
             expect![[
-                r#"operation "Reed": here there are Read, Write, Create, Describe, Delete, Alter, DescribeConfigs, AlterConfigs, All; did you mean "Read"?"#
+                r#"operation "Reed": this resource supports Read, Write, Create, Describe, Delete, Alter, DescribeConfigs, AlterConfigs, All; did you mean "Read"?"#
             ]],
         );
     }
@@ -684,7 +684,7 @@ users = { alice = "secret" }"#;
         refused(
             "for = \"2s\"",
             "for = \"2s\"\nevery = \"3s\"\ntimes = 4000000000",
-            expect!["s.toml:22: fault: times = 4000000000: 1 to 1000000"],
+            expect!["s.toml:22: fault: times = 4000000000: must be from 1 to 1000000"],
         );
         refused(
             "duration",
@@ -699,26 +699,26 @@ users = { alice = "secret" }"#;
             expect![["s.toml:4: duration 5.000s must be longer than warmup 5.000s"]],
         );
         refused(r#""20s""#, r#""0s""#, expect![["s.toml:4: duration 0s must be longer than warmup 5.000s"]]);
-        refused("nodes = 3", "nodes = 0", expect![["s.toml:6: nodes = 0: a cluster has 1 to 99 nodes"]]);
+        refused("nodes = 3", "nodes = 0", expect![["s.toml:6: nodes = 0: must be from 1 to 99"]]);
         refused(
             "min.insync",
             "min.insink",
             expect![[
-                "s.toml:7: cluster.config: min.insink.replicas is no config that trial obeys: `trial list --configs` shows those; did you mean min.insync.replicas?"
+                "s.toml:7: cluster.config: min.insink.replicas is not a supported config (see `trial list --configs`); did you mean min.insync.replicas?"
             ]],
         );
         refused(
             "\"min.insync.replicas\" = 2",
             "\"num.io.threads\" = 16",
             expect![[
-                "s.toml:7: cluster.config: num.io.threads is no config that trial obeys: `trial list --configs` shows those"
+                "s.toml:7: cluster.config: num.io.threads is not a supported config (see `trial list --configs`)"
             ]],
         );
-        refused("partitions = 6", "partitions = 0", expect![["s.toml:10: partitions = 0: 1 to 10000"]]);
+        refused("partitions = 6", "partitions = 0", expect![["s.toml:10: partitions = 0: must be from 1 to 10000"]]);
         refused(
             "replication_factor = 3",
             "replication_factor = 4",
-            expect![["s.toml:11: replication_factor = 4: 1 to the number of nodes, 3"]],
+            expect![["s.toml:11: replication_factor = 4: must be from 1 to the number of nodes, 3"]],
         );
         refused(
             r#"topic = "orders""#,
@@ -738,7 +738,7 @@ users = { alice = "secret" }"#;
         refused(
             "orders-0",
             "orders-6",
-            expect![["s.toml:19: fault: there is no partition orders-6: orders has 6, counted from 0"]],
+            expect![["s.toml:19: fault: there is no partition orders-6: orders has 6, numbered from 0"]],
         );
         refused(
             r#"{ leader_of = "orders-0" }"#,
@@ -772,7 +772,7 @@ users = { alice = "secret" }"#;
             r#"reached = ["leader-elected"]"#,
             &failures("TOPIC_AUTHORISATION_FAILED"),
             expect![[
-                r#"s.toml:24: no client says the error "TOPIC_AUTHORISATION_FAILED"; did you mean "TOPIC_AUTHORIZATION_FAILED"?"#
+                r#"s.toml:24: unknown client error "TOPIC_AUTHORISATION_FAILED"; did you mean "TOPIC_AUTHORIZATION_FAILED"?"#
             ]],
         );
         for error in ["NETWORK_EXCEPTION", "TRANSACTION_ABORTABLE", "UNKNOWN_SERVER_ERROR"] {
@@ -789,7 +789,7 @@ users = { alice = "secret" }"#;
             "1000/s",
             "9999999999/s",
             expect![[
-                r#"s.toml:15: rate "9999999999/s": that makes 149999999985, and a run has at most 100000000"#
+                r#"s.toml:15: rate "9999999999/s": 149999999985 in total exceeds the limit of 100000000"#
             ]],
         );
         refused(
@@ -801,7 +801,7 @@ users = { alice = "secret" }"#;
             "[[fault]]",
             &with(&format!("{bank}[[workload]]\n{bank}")),
             expect![[
-                r#"s.toml:21: transactional.id "bank-0" is another workload's, too: they would fence each other; give one a config of its own"#
+                r#"s.toml:21: transactional.id "bank-0" is used by two workloads, which would fence each other; change one"#
             ]],
         );
         refused(
@@ -913,7 +913,7 @@ users = { alice = "secret" }"#;
             "nodes = 3",
             "nodes = 3\nusers = { alice = \"secret\" }",
             expect![[
-                r#"s.toml:7: cluster.users: nobody logs in unless the config "sasl.enabled.mechanisms" says how, as in "PLAIN""#
+                r#"s.toml:7: cluster.users: SASL is off; set the config "sasl.enabled.mechanisms", for example to "PLAIN""#
             ]],
         );
         refused(

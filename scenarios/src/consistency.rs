@@ -84,7 +84,7 @@ impl Scenario {
         let (planned, text) = self.planned(workload)?;
         (planned > MOST_PLANNED).then(|| Misfit {
             needle: "rate",
-            what: format!("rate {text:?}: that makes {planned}, and a run has at most {MOST_PLANNED}"),
+            what: format!("rate {text:?}: {planned} in total exceeds the limit of {MOST_PLANNED}"),
         })
     }
 
@@ -101,7 +101,7 @@ impl Scenario {
         let pipeline = workload.pipeline()?;
         let same = |other: Pipeline<'_>| (other.from, other.to) == (pipeline.from, pipeline.to);
         let what = format!(
-            "two pipelines from {} to {}: nobody could tell what each has written",
+            "two pipelines from {} to {}: their outputs would be indistinguishable; use separate topics",
             pipeline.from, pipeline.to
         );
         before.any(|other| other.pipeline().is_some_and(same)).then_some(Misfit { needle: "to =", what })
@@ -148,7 +148,7 @@ impl Scenario {
     /// The effective value of a numeric broker config.
     fn limit(&self, key: &str) -> u64 {
         let default = ConfigDef::find(BROKER_CONFIGS, key).ok().and_then(|def| def.default.parse().ok());
-        number(&self.cluster.config, key).or(default).expect("it is a number with a default")
+        number(&self.cluster.config, key).or(default).expect("the config has a numeric default")
     }
 }
 
@@ -161,7 +161,7 @@ fn same_names<'a>(workload: &Workload, before: impl Iterator<Item = &'a Workload
         if before.clone().any(shared) {
             return misfit(
                 "group",
-                format!("group {own:?}: a pipeline shares its group with no other workload"),
+                format!("group {own:?}: a pipeline cannot share its group with another workload"),
             );
         }
     }
@@ -171,7 +171,7 @@ fn same_names<'a>(workload: &Workload, before: impl Iterator<Item = &'a Workload
     misfit(
         place,
         format!(
-            "transactional.id {other:?} is another workload's, too: they would fence each other; give one a config of its own"
+            "transactional.id {other:?} is used by two workloads, which would fence each other; change one"
         ),
     )
 }

@@ -51,7 +51,7 @@ impl AdminEntry {
     /// Returns the entry's first validation error.
     pub(crate) fn misfit(&self, scenario: &Scenario) -> Option<Wrong> {
         if self.at >= scenario.duration {
-            let what = format!("it comes at {}, when load is over (duration {})", self.at, scenario.duration);
+            let what = format!("scheduled at {}, but must start before the load ends (duration {})", self.at, scenario.duration);
             return Some(("at".to_owned(), what));
         }
         if self.reassign.is_empty()
@@ -60,7 +60,7 @@ impl AdminEntry {
             && self.topic_config.is_empty()
             && self.client_quota.is_empty()
         {
-            let what = "it asks for nothing: give reassign, cancel_reassignment, broker_config, topic_config or \
+            let what = "no operation given; set reassign, cancel_reassignment, broker_config, topic_config or \
                         client_quota";
             return Some(("at".to_owned(), what.to_owned()));
         }
@@ -136,10 +136,10 @@ pub(crate) fn wrong_replicas(brokers: &[String], names: &[String]) -> Option<Wro
             return Some((name.clone(), format!("there is no broker {name:?}{}", meant(near))));
         }
         if names[..i].contains(name) {
-            return Some((name.clone(), format!("broker {name:?} is there twice")));
+            return Some((name.clone(), format!("broker {name:?} is listed twice")));
         }
     }
-    names.is_empty().then(|| ("[]".to_owned(), "a partition has at least one replica".to_owned()))
+    names.is_empty().then(|| ("[]".to_owned(), "a partition needs at least one replica".to_owned()))
 }
 
 fn unknown_partition(scenario: &Scenario, name: &str) -> Option<Wrong> {
@@ -153,7 +153,7 @@ fn unknown_partition(scenario: &Scenario, name: &str) -> Option<Wrong> {
 fn wrong_quota(key: &str) -> Option<String> {
     match QuotaKey::named(key) {
         Ok(QuotaKey::RequestPercentage) => {
-            Some(format!("{key} is not supported: a broker does not see what its threads cost."))
+            Some(format!("{key} is not supported: Trial's brokers do not measure thread time"))
         }
         Ok(_) => None,
         Err(_) => {
@@ -215,7 +215,7 @@ pub fn assignments(scenario: &Scenario) -> BTreeMap<TopicPartition, Vec<Vec<Node
     }
     let mut entries: Vec<&AdminEntry> = scenario.admin.iter().map(|entry| entry.get_ref()).collect();
     entries.sort_by_key(|entry| entry.at);
-    let tp = |name: &str| parse_partition(name).expect("the scenario's check has read every partition");
+    let tp = |name: &str| parse_partition(name).expect("partition names were validated");
     for entry in entries {
         for (name, target) in &entry.reassign {
             let placed = placed.entry(tp(name)).or_default();
@@ -301,18 +301,18 @@ mod tests {
     #[test]
     fn what_cannot_be_asked_for_is_named() {
         let wrong = |entry: &str| scenario(&format!("[[admin]]\nat = \"10s\"\n{entry}")).unwrap_err();
-        assert!(wrong("").contains("it asks for nothing"));
+        assert!(wrong("").contains("no operation given"));
         assert_eq!(
             wrong(r#"reassign = { "orders-0" = ["broker-5"] }"#),
             "admin: there is no broker \"broker-5\"; did you mean \"broker-1\"?"
         );
         assert_eq!(
             wrong(r#"reassign = { "orders-2" = ["broker-1"] }"#),
-            "admin: there is no partition orders-2: orders has 2, counted from 0"
+            "admin: there is no partition orders-2: orders has 2, numbered from 0"
         );
         assert_eq!(
             wrong(r#"reassign = { "orders-1" = ["broker-1", "broker-1"] }"#),
-            "admin: broker \"broker-1\" is there twice"
+            "admin: broker \"broker-1\" is listed twice"
         );
         assert_eq!(
             wrong(r#"topic_config = { odrers = { "retention.ms" = 1 } }"#),
@@ -324,6 +324,6 @@ mod tests {
              controller_mutation_rate; did you mean \"producer_byte_rate\"?"
         );
         let late = scenario("[[admin]]\nat = \"60s\"\ncancel_reassignment = [\"orders-0\"]").unwrap_err();
-        assert!(late.contains("when load is over"), "{late}");
+        assert!(late.contains("before the load ends"), "{late}");
     }
 }

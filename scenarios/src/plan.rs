@@ -104,7 +104,7 @@ pub fn scheduled_records(scenario: &Scenario) -> u64 {
     let workloads = scenario.workloads.iter().map(|w| w.get_ref()).filter(|w| !w.transacts());
     let rates = workloads.filter_map(|workload| workload.rate());
     let records = rates.map(|rate| {
-        let rate: Rate = rate.parse().expect("the scenario's check has read every rate");
+        let rate: Rate = rate.parse().expect("rates were validated");
         // Record n is due n * per / records after the start, and is sent if that is before the end.
         (load * u128::from(rate.records)).div_ceil(u128::from(rate.per.0)) as u64
     });

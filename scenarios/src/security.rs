@@ -48,11 +48,11 @@ impl AclEntry {
         let (permission, user) = match (&self.allow, &self.deny) {
             (Some(user), None) => (AclPermission::Allow, user),
             (None, Some(user)) => (AclPermission::Deny, user),
-            _ => return Err(("acl", "give either allow or deny, a user each".to_owned())),
+            _ => return Err(("acl", "set exactly one of allow or deny to a user name".to_owned())),
         };
         if let Some(name) = user.strip_prefix("User:") {
             let needle = if permission == AclPermission::Allow { "allow" } else { "deny" };
-            return Err((needle, format!("{needle} = {user:?}: write the user's name alone, {name:?}")));
+            return Err((needle, format!("{needle} = {user:?}: drop the prefix and write {name:?}")));
         }
         let cluster = self.cluster.then(|| CLUSTER_NAME.to_owned());
         let given = [
@@ -63,10 +63,10 @@ impl AclEntry {
         ];
         let mut given = given.into_iter().filter_map(|(kind, name)| Some((kind, name.as_ref()?)));
         let (Some((resource_type, name)), None) = (given.next(), given.next()) else {
-            return Err(("acl", "give one of topic, group, transactional_id, cluster = true".to_owned()));
+            return Err(("acl", "set exactly one of topic, group, transactional_id or cluster = true".to_owned()));
         };
         if self.operations.is_empty() {
-            return Err(("operations", "operations is empty: give at least one".to_owned()));
+            return Err(("operations", "operations is empty; list at least one".to_owned()));
         }
         let text = |text: &str| StrBytes::from_string(text.to_owned());
         let acl = |operation: &String| {
@@ -75,7 +75,7 @@ impl AclEntry {
             let Some(operation) = found else {
                 let names: Vec<&str> = valid.map(AclOperation::name).collect();
                 let near = meant(nearest(operation, names.iter().copied()));
-                let what = format!("operation {operation:?}: here there are {}{near}", names.join(", "));
+                let what = format!("operation {operation:?}: this resource supports {}{near}", names.join(", "));
                 return Err(("operations", what));
             };
             Ok(Acl {
@@ -123,11 +123,11 @@ impl Scenario {
         let has_sasl = self.has_sasl();
         let Some(user) = workload.user() else {
             let logs_in = configs(workload).any(|config| config.contains_key("security.protocol"));
-            let what = "the cluster has sasl.enabled.mechanisms: say by user as whom these clients log in";
+            let what = "the cluster requires SASL (sasl.enabled.mechanisms); set `user` on this workload";
             return (has_sasl && !logs_in).then(|| ("kind", what.to_owned()));
         };
         if !has_sasl {
-            let what = "to log in, the cluster needs the config sasl.enabled.mechanisms";
+            let what = "SASL is off; set sasl.enabled.mechanisms in the cluster config";
             return Some(("user", format!("user = {user:?}: {what}")));
         }
         if !self.cluster.users.contains_key(user) {
@@ -141,7 +141,7 @@ impl Scenario {
     pub(crate) fn wrong_acl(&self) -> Option<(usize, &'static str, String)> {
         let secured = properties(&self.cluster.config).contains_key("authorizer.class.name");
         if !self.acls.is_empty() && !secured {
-            let what = "ACLs need the cluster's config authorizer.class.name = \
+            let what = "ACLs require the cluster config authorizer.class.name = \
                         \"org.apache.kafka.metadata.authorizer.StandardAuthorizer\"";
             return Some((0, "acl", what.to_owned()));
         }
@@ -155,7 +155,7 @@ impl Scenario {
     /// Returns the cluster's initial ACLs.
     pub fn all_acls(&self) -> Vec<Acl> {
         let acls = self.acls.iter().map(|entry| entry.get_ref().acls());
-        acls.flat_map(|acls| acls.expect("the scenario's check has read every ACL")).collect()
+        acls.flat_map(|acls| acls.expect("ACLs were validated")).collect()
     }
 
     /// Returns true if the cluster authenticates or authorizes clients.

@@ -45,8 +45,8 @@ pub struct Variant {
 /// The scenario does not offer the requested variant.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("scenario {scenario} has no variant {key}={value}; {}", match .offered.as_slice() {
-    [] => format!("it does not choose {key}: list the values under [variants] in its file"),
-    offered => format!("its file offers {}", offered.join(", ")),
+    [] => format!("list the {key} values under [variants] in the scenario file"),
+    offered => format!("choose from {}", offered.join(", ")),
 })]
 pub struct NoSuchVariant {
     /// The scenario's name.

@@ -63,7 +63,7 @@ fn is_marked(contents: &[u8]) -> bool {
 pub(super) fn to_utf8(text: Vec<u8>) -> Vec<u8> {
     let mut utf8 = Vec::with_capacity(text.len());
     let decoded = decoded(Box::new(Cursor::new(text))).and_then(|mut source| source.read_to_end(&mut utf8));
-    decoded.expect("memory can be read");
+    decoded.expect("in-memory reads cannot fail");
     utf8
 }
 
@@ -166,17 +166,17 @@ mod tests {
     fn packed_text_is_unpacked_whatever_its_parts() {
         let gzip = |text: &str| {
             let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
-            encoder.write_all(text.as_bytes()).expect("memory takes everything");
-            encoder.finish().expect("memory takes everything")
+            encoder.write_all(text.as_bytes()).expect("in-memory writes cannot fail");
+            encoder.finish().expect("in-memory writes cannot fail")
         };
-        let zstd = |text: &str| zstd::bulk::compress(text.as_bytes(), 1).expect("memory takes everything");
+        let zstd = |text: &str| zstd::bulk::compress(text.as_bytes(), 1).expect("in-memory writes cannot fail");
         let skipped = [0x50, 0x2a, 0x4d, 0x18, 4, 0, 0, 0, 1, 2, 3, 4].to_vec();
         for packed in [[gzip("one,"), gzip("two")], [zstd("one,"), zstd("two")], [skipped, zstd("one,two")]]
             .map(|p| p.concat())
         {
             let mut text = String::new();
-            let mut source = unpacked(Box::new(Cursor::new(packed))).expect("it is packed well");
-            source.read_to_string(&mut text).expect("it is packed well");
+            let mut source = unpacked(Box::new(Cursor::new(packed))).expect("valid compressed data");
+            source.read_to_string(&mut text).expect("valid compressed data");
             assert_eq!(text, "one,two");
         }
     }

@@ -43,11 +43,11 @@ pub fn read(path: &Path, value_bytes: Option<u32>) -> Result<Contents, CorpusErr
 /// [`CorpusError`] if the file is empty, unreadable or larger than [`RECORD_BYTES_MAX`].
 pub fn read_whole(path: &Path) -> Result<Contents, CorpusError> {
     if path.is_dir() {
-        return Err(wrong(path, "is a folder; name the file with the record"));
+        return Err(wrong(path, "is a folder; expected a file containing one record"));
     }
     let record = record(path, open(path)?)?;
     if record.is_empty() {
-        return Err(wrong(path, "is empty; name the file with the record"));
+        return Err(wrong(path, "is empty; expected a file containing one record"));
     }
     let about = format!("{}, {}, the same in every record", name(path), counted(record.len() as u64, "byte"));
     Ok(Contents { corpus: Corpus::new(vec![record.into()]), about, made_up: false })
@@ -60,20 +60,20 @@ pub fn read_whole(path: &Path) -> Result<Contents, CorpusError> {
 /// [`CorpusError`] if the file is unreadable, too large or not text.
 pub fn read_text(path: &Path) -> Result<String, CorpusError> {
     if path.is_dir() {
-        return Err(wrong(path, "is a folder; name a file"));
+        return Err(wrong(path, "is a folder; expected a file"));
     }
     let mut text = Vec::new();
     let read = open(path)?.take(RECORD_BYTES_MAX + 1).read_to_end(&mut text);
     if read.map_err(|error| unreadable(path, &error))? as u64 > RECORD_BYTES_MAX {
         return Err(wrong(
             path,
-            "is larger than 1 MB, too large for such a file; is it another that you mean?",
+            "is larger than 1 MB, the limit for config files; check the path",
         ));
     }
     String::from_utf8(to_utf8(text)).map_err(|error| {
         let before = &error.as_bytes()[..error.utf8_error().valid_up_to()];
         let line = 1 + before.iter().filter(|byte| **byte == b'\n').count();
-        wrong(path, format!("line {line} is not in UTF-8; save the file as UTF-8"))
+        wrong(path, format!("line {line} is not valid UTF-8; save the file as UTF-8"))
     })
 }
 
@@ -123,7 +123,7 @@ impl Values {
             return Err(wrong(path, what));
         };
         let sampled = if kept < seen { format!("{} of ", grouped(kept)) } else { String::new() };
-        let evenly = if kept < seen { ", evenly chosen" } else { "" };
+        let evenly = if kept < seen { ", sampled evenly" } else { "" };
         let about = match self.size {
             Some(size) => {
                 let (values, size) = (counted(seen, "value"), counted(size as u64, "byte"));
@@ -144,10 +144,10 @@ fn lines(path: &Path, values: &mut Values) -> Result<&'static str, CorpusError> 
     let text = unpacked(open(path)?).and_then(decoded).and_then(peek);
     let (head, mut text) = text.map_err(cannot)?;
     if head.is_empty() {
-        return Err(wrong(path, "is empty; name a file with a record in each line"));
+        return Err(wrong(path, "is empty; expected one record per line"));
     }
     if head.contains(&0) {
-        let what = "has NUL bytes, so it is not text with lines; name a text file, or a folder whose files are a record each";
+        let what = "contains NUL bytes; use a text file, or a folder with one file per record";
         return Err(wrong(path, what));
     }
     let line_end = line_end(&head);
@@ -186,7 +186,7 @@ fn lines(path: &Path, values: &mut Values) -> Result<&'static str, CorpusError> 
         }
     }
     if values.records == 0 {
-        return Err(wrong(path, "has only empty lines; name a file with a record in each line"));
+        return Err(wrong(path, "has only empty lines; expected one record per line"));
     }
     if values.size.is_none() && json.is_one_document() {
         return Err(one_document(path));
@@ -223,7 +223,7 @@ fn files(folder: &Path, values: &mut Values) -> Result<&'static str, CorpusError
         }
     }
     if values.records == 0 {
-        return Err(wrong(folder, "has no file with anything in it; each file of a folder is a record"));
+        return Err(wrong(folder, "has no non-empty files; expected one file per record"));
     }
     Ok("file")
 }
@@ -242,7 +242,7 @@ fn list(folder: &Path) -> Result<Vec<PathBuf>, CorpusError> {
         }
         if files.len() > FILES_MAX {
             let most = counted(FILES_MAX as u64, "file");
-            return Err(wrong(folder, format!("has more than {most}; name a folder with fewer")));
+            return Err(wrong(folder, format!("has more than {most}; use a smaller folder")));
         }
     }
     Ok(files)
@@ -278,7 +278,7 @@ fn open(path: &Path) -> Result<Source, CorpusError> {
     };
     // A pipe or device could block on open or never reach EOF.
     if !fs::metadata(path).map_err(cannot)?.is_file() {
-        return Err(wrong(path, "is a device or a pipe; write its data to a file, and name that"));
+        return Err(wrong(path, "is a device or a pipe; save its data to a regular file first"));
     }
     Ok(Box::new(BufReader::with_capacity(BUFFER, File::open(path).map_err(cannot)?)))
 }
@@ -290,7 +290,7 @@ fn missing(path: &Path) -> CorpusError {
     let near = nearest(&name(path), names.iter().map(String::as_str));
     let fix = match near {
         Some(near) => format!("did you mean {:?}?", path.with_file_name(near)),
-        None if folder.is_dir() => format!("see what is in {}", folder.display()),
+        None if folder.is_dir() => format!("check the contents of {}", folder.display()),
         None => format!("there is no folder {} either", folder.display()),
     };
     wrong(path, format!("there is no such file or folder; {fix}"))
@@ -298,11 +298,11 @@ fn missing(path: &Path) -> CorpusError {
 
 fn unreadable(path: &Path, error: &io::Error) -> CorpusError {
     let what = match error.kind() {
-        ErrorKind::UnexpectedEof => "is packed, and its end is missing; copy it again".to_owned(),
-        ErrorKind::PermissionDenied => "you may not read it; change its permissions".to_owned(),
+        ErrorKind::UnexpectedEof => "compressed data is truncated; copy it again".to_owned(),
+        ErrorKind::PermissionDenied => "permission denied; make the file readable".to_owned(),
         // Decompression errors have no dedicated `ErrorKind`.
         ErrorKind::InvalidData | ErrorKind::InvalidInput | ErrorKind::Other => {
-            format!("is packed, and damaged ({error}); copy it again")
+            format!("compressed data is corrupt ({error}); copy it again")
         }
         _ => format!("cannot be read: {error}"),
     };
@@ -311,13 +311,13 @@ fn unreadable(path: &Path, error: &io::Error) -> CorpusError {
 
 fn too_large(path: &Path, subject: &str) -> CorpusError {
     let most = counted(RECORD_BYTES_MAX, "byte");
-    let fix = "leave it out, or choose a size that records are cut to";
-    wrong(path, format!("{subject} larger than a record may be ({most}); {fix}"))
+    let fix = "remove it, or set a record size to split it";
+    wrong(path, format!("{subject} over the record size limit ({most}); {fix}"))
 }
 
 fn one_document(path: &Path) -> CorpusError {
     let what =
-        "is one JSON document, not one record a line; `jq -c '.[]'` writes each element of a list in a line";
+        "is a single JSON document; convert it to one record per line with `jq -c '.[]'`";
     wrong(path, what)
 }
 

@@ -43,7 +43,7 @@ pub struct Contents {
 impl Contents {
     /// Splits the built-in text into values of `value_bytes` bytes.
     pub fn built_in(value_bytes: u32) -> Contents {
-        let about = "made up: text about orders, as JSON".to_owned();
+        let about = "synthetic: JSON orders".to_owned();
         Contents { corpus: generate(value_bytes), about, made_up: true }
     }
 }

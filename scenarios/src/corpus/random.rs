@@ -32,7 +32,7 @@ pub fn random(value_bytes: u32, random_percent: u8, different: Option<u32>) -> C
     let values = (0..count).map(|i| bytes.slice(i * size..(i + 1) * size)).collect();
     let among =
         different.map_or(String::new(), |_| format!(", {}", counted(count as u64, "different value")));
-    let about = format!("made up: {percent} % random bytes{among}");
+    let about = format!("synthetic: {percent} % random bytes{among}");
     Contents { corpus: Corpus::new(values), about, made_up: true }
 }
 
@@ -43,7 +43,7 @@ mod tests {
     #[test]
     fn so_many_bytes_are_random() {
         let contents = random(1_000, 30, None);
-        assert_eq!((contents.about.as_str(), contents.made_up), ("made up: 30 % random bytes", true));
+        assert_eq!((contents.about.as_str(), contents.made_up), ("synthetic: 30 % random bytes", true));
         let value = contents.corpus.value(3);
         assert!(value[300..].iter().all(|byte| *byte == 0) && value.len() == 1_000);
         assert!(value[..300].iter().filter(|byte| **byte == 0).count() < 20);
@@ -56,7 +56,7 @@ mod tests {
         for percent in [0, 25, 50, 100] {
             let corpus = random(1_024, percent, None).corpus;
             let batch: Vec<u8> = (0..1_000).flat_map(|i| corpus.value(i).to_vec()).collect();
-            let size = zstd::bulk::compress(&batch, 3).expect("memory is enough").len();
+            let size = zstd::bulk::compress(&batch, 3).expect("in-memory I/O cannot fail").len();
             let share = 100 * size / batch.len();
             assert!(share.abs_diff(percent.into()) <= 2, "{percent} % became {share} %");
         }
@@ -70,6 +70,6 @@ mod tests {
             assert!(corpus.len() >= different.unwrap_or(8).max(1) as usize);
         }
         assert_eq!(random(100 << 20, 0, Some(u32::MAX)).corpus.len(), 2);
-        assert_eq!(random(100, 50, Some(1_000)).about, "made up: 50 % random bytes, 1,000 different values");
+        assert_eq!(random(100, 50, Some(1_000)).about, "synthetic: 50 % random bytes, 1,000 different values");
     }
 }

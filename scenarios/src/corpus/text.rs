@@ -20,7 +20,7 @@ pub fn cut(file: &str, text: &Bytes, value_bytes: u32) -> Result<Corpus, CorpusE
     let values: Vec<Bytes> =
         (0..text.len() / size).take(VALUES_MAX).map(|i| text.slice(i * size..(i + 1) * size)).collect();
     if values.is_empty() {
-        let what = format!("{} bytes are too few to cut one value of {size} bytes from", text.len());
+        let what = format!("{} bytes is too short for one value of {size} bytes", text.len());
         return Err(CorpusError { file: file.to_owned(), what });
     }
     Ok(Corpus::new(values))
@@ -140,7 +140,7 @@ mod tests {
     #[test]
     fn a_text_that_is_too_short_is_refused() {
         let error = cut("short.txt", &Bytes::from_static(b"abc"), 4).expect_err("too short");
-        assert_eq!(error.to_string(), "short.txt: 3 bytes are too few to cut one value of 4 bytes from");
+        assert_eq!(error.to_string(), "short.txt: 3 bytes is too short for one value of 4 bytes");
         assert_eq!(cut("ok.txt", &Bytes::from_static(b"abcdefghi"), 4).expect("long enough").len(), 2);
     }
 }

@@ -18,14 +18,14 @@ use trial_server::TimeScale;
 #[command(name = "trial", version = concat!(env!("CARGO_PKG_VERSION"), " (", env!("TRIAL_COMMIT"), ")"), after_help = "\
 Start here:
   trial run leader-crash              a leader loses power under load; writes a report
-  trial list                          the scenarios that are built in
-  trial bench                         the highest rate that a simulated cluster sustains
-  trial run my-scenario.toml --seed 7 a scenario of your own
+  trial list                          list the built-in scenarios
+  trial bench                         find a simulated cluster's highest sustainable rate
+  trial run my-scenario.toml --seed 7 run your own scenario
 
 Exit codes:
   0  every invariant and expectation held
-  1  one did not; the output says which, with evidence and the command that repeats it
-  2  bad input: the message names the place and the fix")]
+  1  a check failed; the output shows the evidence and the command to reproduce it
+  2  bad input; the message says where it is and how to fix it")]
 pub struct Arguments {
     /// The subcommand to run.
     #[command(subcommand)]
@@ -60,12 +60,12 @@ pub enum Command {
 Examples:
   trial run leader-crash                         seed 1, report in trial-report/leader-crash-1
   trial run leader-crash --seed 7 --json         one JSON object on standard output (schema trial.run/1)
-  trial run leader-crash --seeds 1-50            fifty seeds, a line each; stops at the first that fails
+  trial run leader-crash --seeds 1-50            run fifty seeds; stop at the first failure
   trial run leader-crash --seeds 1-50 --junit out.xml   the same, for a CI server
-  trial list leader-crash > mine.toml            a scenario to change and run: trial run mine.toml
-  trial run mine.toml --bootstrap broker:9092    its clients on a real cluster, in real time
+  trial list leader-crash > mine.toml            copy a scenario to edit, then: trial run mine.toml
+  trial run mine.toml --bootstrap broker:9092    run its clients against a real cluster
 
-Exit codes: 0 holds, 1 an invariant or expectation fails, 2 bad input.")]
+Exit codes: 0 passed, 1 an invariant or expectation failed, 2 bad input.")]
 pub struct Run {
     /// The name of a built-in scenario (see `trial list`) or the path to a .toml scenario file.
     pub scenario: String,
@@ -121,11 +121,11 @@ pub enum Log {
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  trial log dump data/broker-1/orders-0/00000000000000000000.log   a line per batch
-  trial log dump --print-data-log orders-0/*.log                   and one per record, with key and value
+  trial log dump data/broker-1/orders-0/00000000000000000000.log   one line per batch
+  trial log dump --print-data-log orders-0/*.log                   plus one per record, with key and value
   trial log dump --verify-index-only orders-0/*.index orders-0/*.timeindex
 
-Exit codes: 0 all is well, 1 something in the files is wrong, 2 a file could not be read, or is none of a log.")]
+Exit codes: 0 no problems, 1 a file is corrupt, 2 a file is unreadable or not a Kafka log file.")]
 pub struct Dump {
     /// Segments (.log), metadata snapshots (.checkpoint), indexes (.index, .timeindex, .txnindex), producer
     /// snapshots (.snapshot) or leader-epoch-checkpoint.
@@ -174,17 +174,17 @@ pub struct VariantArgs {
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  trial serve                                    three brokers at 127.0.0.1:9092, 9093 and 9094; topics come when used
-  kcat -b 127.0.0.1:9092 -L                      what a client sees of them
+  trial serve                                    three brokers at 127.0.0.1:9092, 9093 and 9094; topics are auto-created
+  kcat -b 127.0.0.1:9092 -L                      list their metadata
   trial serve leader-crash                       with the scenario's topics, load and faults, in real time
-  trial serve --time-scale 0.1                   ten real seconds a virtual one, to look closely
-  trial serve --record session.trial             write everything down that comes in; then: trial replay session.trial
-  trial serve --control 127.0.0.1:8088           take orders:
-  curl 127.0.0.1:8088/state                      the cluster as it is now
+  trial serve --time-scale 0.1                   run ten times slower than real time
+  trial serve --record session.trial             record all input, then: trial replay session.trial
+  trial serve --control 127.0.0.1:8088           enable the control API:
+  curl 127.0.0.1:8088/state                      show the cluster's state
   curl 127.0.0.1:8088/fault -d '{\"power_off\": {\"leader_of\": \"orders-0\"}, \"for\": \"10s\"}'
 
-Ctrl-C closes the connections, runs what is left of the scenario, judges, and writes the report. A second one ends it at once.
-Exit codes: 0 holds, 1 an invariant or expectation fails, 2 bad input.")]
+Ctrl-C disconnects clients, finishes the scenario, runs the checks and writes the report. Press it again to quit immediately.
+Exit codes: 0 passed, 1 an invariant or expectation failed, 2 bad input.")]
 pub struct Serve {
     /// The name of a built-in scenario or the path to a scenario file. Defaults to an empty three-broker
     /// cluster.
@@ -230,12 +230,12 @@ pub struct Serve {
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  trial replay session.trial                     the same run once more, and its report
+  trial replay session.trial                     replay the session and write a report
   trial replay session.trial --json              one JSON object on standard output (schema trial.run/1)
 
-Everything that came in from outside comes in again, at the same virtual instants: the run is the same, event for event, if this
-is the program that recorded it. A file that is cut short or damaged is replayed as far as it goes.
-Exit codes: 0 holds, 1 an invariant or expectation fails, or the run is another one, 2 bad input.")]
+All external input is replayed at its original virtual time. On the build that recorded it, the run is identical,
+event for event. A truncated or corrupt file is replayed up to the damage.
+Exit codes: 0 passed, 1 a check failed or the replay diverged, 2 bad input.")]
 pub struct Replay {
     /// A session file written by `trial serve --record`.
     pub session: PathBuf,
@@ -254,7 +254,7 @@ pub struct Replay {
 /// `trial verify`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
-Exit codes: 0 all runs are equal, 1 one is not; the output names the first event that differs, 2 bad input.")]
+Exit codes: 0 all runs match, 1 a run diverged (the output shows the first differing event), 2 bad input.")]
 pub struct Verify {
     /// The name of a built-in scenario or the path to a scenario file. Defaults to all built-in scenarios.
     pub scenario: Option<String>,
@@ -304,15 +304,15 @@ pub struct Seeds {
 }
 
 fn address(text: &str) -> Result<SocketAddr, String> {
-    text.parse().map_err(|_| "write an IP address and a port, as 127.0.0.1:9092".to_owned())
+    text.parse().map_err(|_| "expected an IP address and a port, as in 127.0.0.1:9092".to_owned())
 }
 
 fn seed(text: &str) -> Result<u64, String> {
-    text.parse().map_err(|_| format!("write a whole number from 0 to {}", u64::MAX))
+    text.parse().map_err(|_| format!("expected a whole number from 0 to {}", u64::MAX))
 }
 
 fn seeds(text: &str) -> Result<Seeds, String> {
-    let wrong = || "write the first and the last, as in 1-50".to_owned();
+    let wrong = || "expected an ascending range, as in 1-50".to_owned();
     let (first, last) = text.split_once('-').ok_or_else(wrong)?;
     let range =
         Seeds { first: first.parse().map_err(|_| wrong())?, last: last.parse().map_err(|_| wrong())? };

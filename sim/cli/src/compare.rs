@@ -21,7 +21,7 @@ struct Printed<'a> {
 pub fn compare(arguments: &Compare) -> Result<bool> {
     ensure!(
         arguments.reports.len() > 1 || !arguments.fail_if.is_empty(),
-        "one report alone can only be checked, as in --fail-if 'p99 > 20ms'; name a second one to compare with"
+        "nothing to compare; pass a second report, or a condition such as --fail-if 'p99 > 20ms'"
     );
     if let Some(file) = &arguments.html {
         input::writable("--html", file)?;
@@ -38,7 +38,7 @@ pub fn compare(arguments: &Compare) -> Result<bool> {
     }
     if arguments.json {
         let printed = Printed { comparison: &comparison, failed: &holds, undecided: &undecided };
-        say!("{}", serde_json::to_string(&printed).context("the comparison as JSON")?);
+        say!("{}", serde_json::to_string(&printed).context("cannot serialize the comparison")?);
     } else {
         say!("{}", compare_text(&comparison).trim_end());
     }

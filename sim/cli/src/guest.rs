@@ -70,16 +70,16 @@ pub fn carry_out(run: &Run, scenario: Scenario, corpus: Option<(String, bytes::B
         Some(list) => bootstrap(list).map_err(|what| anyhow!("--bootstrap: {what}"))?,
         None => file
             .bootstrap
-            .context("--command-config: it has no bootstrap.servers; add --bootstrap HOST:PORT")?,
+            .context("--command-config: the file has no bootstrap.servers; add --bootstrap HOST:PORT")?,
     };
-    let wall = SystemTime::now().duration_since(UNIX_EPOCH).context("the clock shows a time before 1970")?;
+    let wall = SystemTime::now().duration_since(UNIX_EPOCH).context("the system clock is set before 1970")?;
     let options = GuestOptions {
         bootstrap,
         security: file.security,
         existing: guest.topic.iter().cloned().collect(),
         // Zero means unmarked.
         mark: RunMark(RandomState::new().build_hasher().finish().max(1)),
-        wall_ms: i64::try_from(wall.as_millis()).context("the clock is wrong")?,
+        wall_ms: i64::try_from(wall.as_millis()).context("the system clock is out of range")?,
         seed: run.seed,
         corpus,
         history: run.history.is_some(),
@@ -112,7 +112,7 @@ impl Onlooker {
                 std::process::exit(130);
             }
         })
-        .context("signals")?;
+        .context("cannot install the signal handler")?;
         let bar = if quiet || !std::io::stderr().is_terminal() {
             ProgressBar::hidden()
         } else {

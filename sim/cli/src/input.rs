@@ -45,14 +45,14 @@ pub fn report_name<'a>(named: &'a str, scenario: &'a str) -> &'a str {
 fn unknown<T>(named: &str) -> Result<T> {
     let file = format!("{named}.toml");
     if !named.is_empty() && Path::new(&file).is_file() {
-        bail!("there is no scenario {named:?} built in; for the file write {file}");
+        bail!("there is no built-in scenario {named:?}; did you mean the file {file}?");
     }
     match catalog::nearest(named) {
         Some(near) => {
             bail!("there is no scenario {named:?}; did you mean {near:?}? `trial list` shows all of them")
         }
         None => bail!(
-            "there is no scenario {named:?}; `trial list` shows the built-in ones, and a file's name ends in .toml"
+            "there is no scenario {named:?}; pick one from `trial list` or pass a .toml file"
         ),
     }
 }
@@ -70,7 +70,7 @@ pub fn report_folder(folder: &Path) -> Result<Vec<PathBuf>> {
     let name = folder.display();
     let is_missing = |folder: &&Path| !folder.as_os_str().is_empty() && !folder.exists();
     let missing = folder.ancestors().take_while(is_missing).map(Path::to_owned).collect();
-    std::fs::create_dir_all(folder).with_context(|| format!("--report {name}: cannot be made"))?;
+    std::fs::create_dir_all(folder).with_context(|| format!("--report {name}: cannot be created"))?;
     let probe = folder.join(".trial-write-probe");
     std::fs::write(&probe, b"").with_context(|| format!("--report {name}: cannot be written to"))?;
     std::fs::remove_file(&probe).with_context(|| format!("--report {name}: cannot be written to"))?;

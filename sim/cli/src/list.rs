@@ -30,7 +30,7 @@ pub fn list(list: &List) -> Result<bool> {
     if let Some(name) = &list.scenario {
         let Some((_, text)) = catalog::FILES.iter().find(|(n, _)| n == name) else {
             crate::input::scenario(name)?;
-            bail!("{name} is a file of yours, not a built-in scenario");
+            bail!("{name} is a file, not a built-in scenario");
         };
         say!("{}", text.trim_end());
         return Ok(true);

@@ -4,7 +4,7 @@
     clippy::disallowed_types,
     clippy::print_stdout,
     clippy::print_stderr,
-    reason = "the binary talks to people and measures how long a run takes; nothing below it does"
+    reason = "only the binary prints output and measures wall time"
 )]
 
 mod args;

@@ -22,7 +22,7 @@ pub fn replay(replay: &Replay) -> Result<bool> {
     let file = File::open(&replay.session).with_context(|| format!("{name}: cannot be read"))?;
     let mut session = Session::open(BufReader::new(file)).with_context(|| name.to_string())?;
     let setting: Setting = serde_json::from_str(session.header())
-        .with_context(|| format!("{name}: its header is not one that this version of trial knows"))?;
+        .with_context(|| format!("{name}: this version of trial cannot read the session header"))?;
     let scenario = setting.scenario().with_context(|| name.to_string())?;
     let folder = match (&replay.report, replay.json) {
         (Some(folder), _) => Some(folder.clone()),
@@ -40,7 +40,7 @@ pub fn replay(replay: &Replay) -> Result<bool> {
     let replayed = match replay_session(&mut session, &mut cluster, &brokers) {
         Ok(replayed) => replayed,
         Err(parted @ ReplayError::Parted { .. }) => {
-            complain!("{name}: ANOTHER RUN: {parted}; {}", builds(&setting));
+            complain!("{name}: DIVERGED: {parted}; {}", builds(&setting));
             return Ok(false);
         }
         Err(ReplayError::Cluster(error)) => return Err(error.into()),
@@ -56,18 +56,18 @@ pub fn replay(replay: &Replay) -> Result<bool> {
     let history = replay.history.as_deref().zip(history);
     let (record, html) = run::written(finished, history, folder.as_deref())?;
     if replay.json {
-        say!("{}", serde_json::to_string(&record).context("the record as JSON")?);
+        say!("{}", serde_json::to_string(&record).context("cannot serialize the results")?);
     } else {
         run::print_summary(&record, html);
     }
     let same = compare(&replayed, &record);
     let verdict = match &same {
-        Same::Yes => format!("{} inputs; the same run as was recorded", replayed.inputs),
+        Same::Yes => format!("{} inputs; identical to the recording", replayed.inputs),
         Same::NotKnown(agreeing) => format!(
-            "{} inputs; the record has no hash of the end, its {agreeing} checkpoints agree",
+            "{} inputs; the recording has no final hash, but its {agreeing} checkpoints match",
             replayed.inputs
         ),
-        Same::No(difference) => format!("ANOTHER RUN: {difference}; {}", builds(&setting)),
+        Same::No(difference) => format!("DIVERGED: {difference}; {}", builds(&setting)),
     };
     if !replay.json {
         say!("  replayed      {verdict}");
@@ -82,11 +82,11 @@ fn warn(replay: &Replay, replayed: &Replayed) {
     let name = replay.session.display();
     let (what, inputs) = match &replayed.ending {
         Ending::Whole(_) => return,
-        Ending::Early => ("the record ends before its session did".to_owned(), replayed.inputs),
+        Ending::Early => ("the recording is truncated".to_owned(), replayed.inputs),
         Ending::Damaged(error) => (error.to_string(), replayed.inputs),
     };
     complain!(
-        "{name}: {what}; the {inputs} inputs before that are replayed, and no clients are there afterwards"
+        "{name}: {what}; replaying the first {inputs} inputs, then continuing without external clients"
     );
 }
 
@@ -108,7 +108,7 @@ fn compare(replayed: &Replayed, record: &RunRecord) -> Same {
     {
         let since = index.checked_sub(1).map_or(0, |index| replayed.checkpoints[index].event);
         return Same::No(format!(
-            "the first checkpoint that differs is after event {} at {}; up to event {since} they are equal",
+            "the first checkpoint that differs is after event {} at {}; the runs match up to event {since}",
             theirs.0,
             trial_node::Time(theirs.1)
         ));
@@ -121,7 +121,7 @@ fn compare(replayed: &Replayed, record: &RunRecord) -> Same {
             }
             let last = replayed.checkpoints.last().map_or(0, |c| c.event);
             Same::No(format!(
-                "it was to end with hash {hash} after {} events; all checkpoints up to event {last} are equal",
+                "expected final hash {hash} after {} events; all checkpoints up to event {last} match",
                 outcome.events
             ))
         }
@@ -133,7 +133,7 @@ fn compare(replayed: &Replayed, record: &RunRecord) -> Same {
 fn builds(setting: &Setting) -> String {
     let this = env!("TRIAL_COMMIT");
     if setting.commit == this {
-        return format!("recorded by this program ({this})");
+        return format!("recorded by this build ({this})");
     }
-    format!("recorded by trial {} ({}), and this is {this}", setting.version, setting.commit)
+    format!("recorded by trial {} ({}), but this build is {this}", setting.version, setting.commit)
 }

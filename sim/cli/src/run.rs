@@ -34,7 +34,7 @@ struct Suites {
 pub fn run(run: &Run) -> Result<bool> {
     let mut suites = Suites::default();
     // Overwrite the file first, so CI never publishes stale results if this process dies.
-    write_junit(run, &suites, Some("it did not come to its end"))?;
+    write_junit(run, &suites, Some("the run did not finish"))?;
     let outcome = carry(run, &mut suites);
     let broken = outcome.as_ref().err().map(|error| format!("{error:#}"));
     let written = write_junit(run, &suites, broken.as_deref());
@@ -50,11 +50,11 @@ pub fn run(run: &Run) -> Result<bool> {
 fn carry(run: &Run, suites: &mut Suites) -> Result<bool> {
     ensure!(
         run.engine == Engine::World || run.wire == Wire::Typed,
-        "--wire bytes is for the engine world; on sockets messages are bytes anyway"
+        "--wire bytes requires --engine world; socket engines always send bytes"
     );
     ensure!(
         run.guest.is_real() || run.guest.topic.is_empty(),
-        "--topic is for a real cluster; add --bootstrap HOST:PORT"
+        "--topic requires a real cluster; add --bootstrap HOST:PORT"
     );
     let mut scenario = input::scenario(&run.scenario)?;
     if run.guest.is_real() {
@@ -105,7 +105,7 @@ fn carry(run: &Run, suites: &mut Suites) -> Result<bool> {
     let (record, html) = written(finished, history, folder.as_deref())?;
     let passed = record.verdict == Verdict::Pass;
     if run.json {
-        say!("{}", serde_json::to_string(&record).context("the record as JSON")?);
+        say!("{}", serde_json::to_string(&record).context("cannot serialize the results")?);
     } else if run.events.is_none() {
         print_summary(&record, html);
         say!("  repeat        {}", command(run, scenario.variant(), record.seed));
@@ -168,8 +168,8 @@ fn long(scenario: &Scenario, engine: Engine) -> Option<String> {
         let (end, takes) = (hours_or_minutes(u128::from(end.0)), hours_or_minutes(ns));
         let gigabytes = bytes.div_ceil(1_000_000_000);
         format!(
-            "{load} records or transactions in {end} of simulated time: reckon with {takes} or more a run, and \
-             {gigabytes} GB of memory; Ctrl-C gives up"
+            "{load} records or transactions in {end} of simulated time: expect at least {takes} per run \
+             and {gigabytes} GB of memory; press Ctrl-C to cancel"
         )
     })
 }
@@ -228,7 +228,7 @@ fn many(
             suites.begin(run, &scenario, seed);
             let record = one(run.engine, &scenario, options.clone(), false)?.record;
             if run.json {
-                say!("{}", serde_json::to_string(&record).context("the record as JSON")?);
+                say!("{}", serde_json::to_string(&record).context("cannot serialize the results")?);
             } else {
                 say!(
                     "{:<20} seed {seed:<6} {} {} {} records acknowledged, {} violations{}{}",
@@ -279,7 +279,7 @@ fn one(engine: Engine, scenario: &Scenario, options: RunOptions, bar: bool) -> R
             carry_out(ScenarioRun::on(scenario, options, make)?, name)
         }
         Engine::Tcp => {
-            let sockets = Tcp::new().context("sockets")?;
+            let sockets = Tcp::new().context("cannot set up sockets")?;
             carry_out(ScenarioRun::on(scenario, options, |config| Driver::new(&config, sockets))?, name)
         }
     }?;
@@ -379,7 +379,7 @@ pub fn print_summary(record: &RunRecord, html: Option<PathBuf>) {
     for (error, count) in &record.failures {
         say!("  failed        {count} with {error}");
     }
-    for fault in record.timeline.faults.iter().filter(|f| f.what.contains("(nobody: ")) {
+    for fault in record.timeline.faults.iter().filter(|f| f.what.contains("(no target: ")) {
         say!("  no effect     {} at {}", fault.what, trial_node::Time(fault.from_ns));
     }
     let Latencies { produce, end_to_end } = &record.latency_ns;
@@ -389,7 +389,7 @@ pub fn print_summary(record: &RunRecord, html: Option<PathBuf>) {
         }
     }
     if record.compression.record_bytes > 0 {
-        say!("  compression   {:.2} bytes of records per byte of batches", record.compression.ratio());
+        say!("  compression   {:.2} record bytes per batch byte", record.compression.ratio());
     }
     if let Some(worst) =
         record.unavailability.iter().filter_map(|u| Some((u.to_ns? - u.from_ns, u))).max_by_key(|w| w.0)
@@ -422,7 +422,7 @@ fn print_guest(guest: &GuestRecord) {
     say!("  cluster       {}", guest.cluster());
     if !guest.not_judged.is_empty() {
         say!(
-            "  not judged    {} checkers need a look into brokers; the report names them",
+            "  not judged    {} checkers need broker internals; see the report",
             guest.not_judged.len()
         );
     }
@@ -434,7 +434,7 @@ fn print_guest(guest: &GuestRecord) {
 fn print_outside(outside: &OutsideTraffic) {
     let OutsideTraffic { connections, ended_connections, requests, responses, .. } = outside;
     say!(
-        "  outside       {connections} connections ({ended_connections} ended by the cluster), {requests} requests, {responses} responses"
+        "  outside       {connections} connections ({ended_connections} closed by the cluster), {requests} requests, {responses} responses"
     );
     if outside.sent_records > 0 {
         say!(

@@ -53,11 +53,11 @@ pub fn serve(serve: &Serve) -> Result<bool> {
     if let (Some(cert), Some(key)) = (&serve.tls_cert, &serve.tls_key) {
         server.speak_tls(Tls::open(cert, key, serve.tls_client_ca.as_deref()).context("TLS")?);
     }
-    server.stop_on_signals().context("signals")?;
+    server.stop_on_signals().context("cannot install the signal handler")?;
     let control = serve.control.map(|address| server.control(address).context("--control")).transpose()?;
     input::report_folder(&folder)?;
     let journal = serve.record.as_ref().map(|file| {
-        let header = serde_json::to_string(&setting).context("the header as JSON")?;
+        let header = serde_json::to_string(&setting).context("cannot serialize the session header")?;
         let journal = Journal::create(file, header);
         journal.with_context(|| format!("--record {}: cannot be written", file.display()))
     });
@@ -78,10 +78,10 @@ pub fn serve(serve: &Serve) -> Result<bool> {
         say!("control=http://{control}");
     }
     say!("{}: {}", scenario.name, scenario.about);
-    say!("Ctrl-C ends it and writes the report.");
+    say!("Ctrl-C stops the cluster and writes the report.");
     let (cluster, tally, journal) = run_server(&mut server, cluster, journal, serve)?;
 
-    say!("\nClosed to clients; the rest of the scenario runs, and everything is judged.");
+    say!("\nClients disconnected. Finishing the scenario and running the checks.");
     let mut record = cluster.0.finish(&mut |_| ())?.record;
     record.wall_ns = u64::try_from(began.elapsed().as_nanos()).unwrap_or(u64::MAX);
     record.commit = env!("TRIAL_COMMIT").to_owned();
@@ -107,7 +107,7 @@ pub fn serve(serve: &Serve) -> Result<bool> {
 
 /// Gives the journal thread time to write before a panic aborts the process. The input that caused the panic
 /// is already queued, and a replay needs it.
-#[allow(clippy::disallowed_methods, reason = "nothing goes on after this sleep")]
+#[allow(clippy::disallowed_methods, reason = "the process aborts after this sleep")]
 fn write_what_led_to_a_panic() {
     let tell = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |about| {
@@ -121,7 +121,7 @@ fn keep_in(folder: &Path, scenario: &Scenario, cluster: &mut Served) -> Result<D
     let data = DataDir::open(folder, scenario)?;
     // Brokers keep every file of every partition open.
     let limit = getrlimit(Resource::Nofile);
-    setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit }).context("more open files")?;
+    setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit }).context("cannot raise the open file limit")?;
     cluster.0.keep_in(&data)?;
     Ok(data)
 }
@@ -151,7 +151,7 @@ fn setting(serve: &Serve) -> Result<Setting> {
         Some(named) => input::text(named)?,
         None => ("serve.toml".to_owned(), trial_scenarios::BARE.to_owned()),
     };
-    let wall = SystemTime::now().duration_since(UNIX_EPOCH).context("the clock shows a time before 1970")?;
+    let wall = SystemTime::now().duration_since(UNIX_EPOCH).context("the system clock is set before 1970")?;
     let variant = run::wanted(serve.variant);
     Ok(Setting {
         version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -161,7 +161,7 @@ fn setting(serve: &Serve) -> Result<Setting> {
         group_protocol: variant.group_protocol.map(|protocol| protocol.name().to_owned()),
         transaction_version: variant.transaction_version,
         seed: serve.seed,
-        wall_start_ms: i64::try_from(wall.as_millis()).context("the clock is wrong")?,
+        wall_start_ms: i64::try_from(wall.as_millis()).context("the system clock is out of range")?,
     })
 }
 
@@ -201,20 +201,20 @@ pub fn call_off(cluster: &mut impl Cluster) -> Result<()> {
 
 fn unwritten(serve: &Serve) -> String {
     let file = serve.record.as_ref().map_or(String::new(), |file| file.display().to_string());
-    format!("--record {file}: cannot be written any more; what it has can be replayed")
+    format!("--record {file}: write failed; the part already recorded can be replayed")
 }
 
 /// Builds the recording's final entry. Checkpoints after the clients disconnect are omitted because the run
 /// is deterministic from there.
 fn outcome(record: &RunRecord) -> Result<Vec<Entry>> {
-    let hash = u128::from_str_radix(&record.trace_hash, 16).context("the trace hash")?;
+    let hash = u128::from_str_radix(&record.trace_hash, 16).context("invalid trace hash")?;
     let passed = record.verdict == Verdict::Pass;
     Ok(vec![Entry::Outcome(Outcome { events: record.events, hash, passed })])
 }
 
 /// Parses `--time-scale`: virtual seconds per real second, from 0.001 to 1000.
 pub fn time_scale(text: &str) -> Result<TimeScale, String> {
-    let wrong = || "virtual seconds per real second, from 0.001 to 1000".to_owned();
+    let wrong = || "expected virtual seconds per real second, from 0.001 to 1000".to_owned();
     let scale: f64 = text.parse().map_err(|_| wrong())?;
     let thousandths = (scale * 1000.0).round();
     if (1.0..=1_000_000.0).contains(&thousandths) { Ok(TimeScale(thousandths as u32)) } else { Err(wrong()) }

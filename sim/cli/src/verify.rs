@@ -82,13 +82,13 @@ fn print_difference(chosen: &Chosen<'_>, wire: &[&str], first: &RunRecord, other
     let two = finish(chosen, start(chosen, &[&["--events", range.as_str()], wire].concat())?)?;
     match one.lines().zip(two.lines()).find(|(a, b)| a != b) {
         Some((a, b)) => say!("the first event that differs:\n  {a}\n  {b}"),
-        None => say!("the events {range} are equal when run again: the difference does not repeat"),
+        None => say!("events {range} matched on a rerun, so the difference is not reproducible"),
     }
     Ok(())
 }
 
 fn start(chosen: &Chosen<'_>, more: &[&str]) -> Result<Child> {
-    let program = std::env::current_exe().context("finding this program")?;
+    let program = std::env::current_exe().context("cannot locate the trial binary")?;
     Command::new(program)
         .args(["run", chosen.scenario, "--seed", &chosen.seed.to_string()])
         .args(crate::run::variant_arguments(chosen.variant))

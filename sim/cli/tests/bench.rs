@@ -25,9 +25,9 @@ const SMALL: [&str; 12] = [
 fn folder(name: &str) -> PathBuf {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
     if folder.exists() {
-        std::fs::remove_dir_all(&folder).expect("it can be emptied");
+        std::fs::remove_dir_all(&folder).expect("the folder is removable");
     }
-    std::fs::create_dir_all(&folder).expect("it can be made");
+    std::fs::create_dir_all(&folder).expect("creation succeeds");
     folder
 }
 
@@ -63,7 +63,7 @@ fn a_simulated_cluster_gives_the_same_figures_each_time() {
     );
     assert_eq!(group.end_to_end.count(), group.read_records);
     assert_eq!(measured(&bench(&folder, &arguments)), record);
-    assert_eq!(std::fs::read_dir(&folder).expect("it is there").count(), 0, "--json alone writes no report");
+    assert_eq!(std::fs::read_dir(&folder).expect("should exist").count(), 0, "--json alone writes no report");
 }
 
 #[test]
@@ -87,7 +87,7 @@ fn files_of_the_openmessaging_benchmark_and_scenarios_are_loads() {
     let workload = "name: small\ntopics: 2\npartitionsPerTopic: 2\nmessageSize: 100\nuseRandomizedPayloads: true\nrandomBytesRatio: 0.5\n\
                     randomizedPayloadPoolSize: 10\nsubscriptionsPerTopic: 1\nconsumerPerSubscription: 1\nproducersPerTopic: 1\n\
                     producerRate: 500\nconsumerBacklogSizeGB: 0\ntestDurationMinutes: 1\n";
-    std::fs::write(folder.join("workload.yaml"), workload).expect("it can be written");
+    std::fs::write(folder.join("workload.yaml"), workload).expect("the write succeeds");
     let record = measured(&bench(&folder, &["workload.yaml", "--duration", "1s", "--json"]));
     assert_eq!((record.runs[0].loads[0].name.as_str(), record.runs[0].state), ("small", RunState::Sustained));
     let scenario = "name = \"two\"\nabout = \"Two topics.\"\nduration = \"20s\"\n[cluster]\nnodes = 3\n\
@@ -96,7 +96,7 @@ fn files_of_the_openmessaging_benchmark_and_scenarios_are_loads() {
                     [[workload]]\nkind = \"produce\"\ntopic = \"a\"\nrate = \"200/s\"\n\
                     [[workload]]\nkind = \"produce\"\ntopic = \"b\"\nrate = \"400/s\"\n\
                     [[workload]]\nkind = \"consume\"\ntopic = \"b\"\n";
-    std::fs::write(folder.join("two.toml"), scenario).expect("it can be written");
+    std::fs::write(folder.join("two.toml"), scenario).expect("the write succeeds");
     let record = measured(&bench(&folder, &["two.toml", "--duration", "1s", "--json"]));
     let loads: Vec<_> =
         record.runs[0].loads.iter().map(|load| (load.name.as_str(), load.groups.len())).collect();
@@ -106,8 +106,8 @@ fn files_of_the_openmessaging_benchmark_and_scenarios_are_loads() {
 #[test]
 fn what_makes_no_sense_is_refused_at_once() {
     let folder = folder("bench-refused");
-    std::fs::write(folder.join("empty.txt"), "\n\n").expect("it can be written");
-    std::fs::write(folder.join("bad.yaml"), "topics: 1\npartitionsPerTopik: 2\n").expect("it can be written");
+    std::fs::write(folder.join("empty.txt"), "\n\n").expect("the write succeeds");
+    std::fs::write(folder.join("bad.yaml"), "topics: 1\npartitionsPerTopik: 2\n").expect("the write succeeds");
     let cases: [(&[&str], &str); 9] = [
         (&["--rate", "fast"], "records per time"),
         (&["--size", "2MB"], "1 byte to 1 MB"),

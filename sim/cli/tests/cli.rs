@@ -50,21 +50,21 @@ fn text(bytes: &[u8]) -> String {
 fn folder(test: &str) -> PathBuf {
     let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(test);
     if folder.exists() {
-        std::fs::remove_dir_all(&folder).expect("it can be emptied");
+        std::fs::remove_dir_all(&folder).expect("the folder is removable");
     }
-    std::fs::create_dir_all(&folder).expect("it can be made");
+    std::fs::create_dir_all(&folder).expect("creation succeeds");
     folder
 }
 
 fn scenario(folder: &std::path::Path, text: &str) -> String {
     let file = folder.join("small.toml");
-    std::fs::write(&file, text).expect("it can be written");
-    file.to_str().expect("a path of letters").to_owned()
+    std::fs::write(&file, text).expect("the write succeeds");
+    file.to_str().expect("a UTF-8 path").to_owned()
 }
 
 /// Masks the output that varies between runs: wall time and the test folder.
 fn steady(printed: &str, folder: &std::path::Path) -> String {
-    let printed = printed.replace(folder.to_str().expect("a path of letters"), "DIR");
+    let printed = printed.replace(folder.to_str().expect("a UTF-8 path"), "DIR");
     let steady = |line: &str| match line.split_once(" of wall time") {
         Some((before, after)) => {
             let (before, _) = before.rsplit_once(" in ").expect("the line says in how much");
@@ -93,7 +93,7 @@ fn help_teaches() {
     let help = trial(&["bench", "--help"]);
     expect_file!["golden/bench-help.txt"].assert_eq(&text(&help.stdout));
     let help = text(&trial(&["verify", "--help"]).stdout);
-    assert!(help.contains("Exit codes: 0 all runs are equal"), "{help}");
+    assert!(help.contains("Exit codes: 0 all runs match"), "{help}");
     let help = trial(&["serve", "--help"]);
     expect_file!["golden/serve-help.txt"].assert_eq(&text(&help.stdout));
 }
@@ -105,13 +105,13 @@ fn a_served_cluster_is_there_for_clients_and_judged_at_the_end() {
     let arguments = ["serve", "--listen", "127.0.0.1:0", "--report", report.to_str().unwrap()];
     let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
     let mut server = command.args(arguments).stdout(Stdio::piped()).spawn().expect("the binary starts");
-    let mut printed = BufReader::new(server.stdout.take().expect("it is piped"));
+    let mut printed = BufReader::new(server.stdout.take().expect("piped output"));
     let mut first = String::new();
     printed.read_line(&mut first).expect("it prints where it listens");
     let servers = first.trim().strip_prefix("bootstrap.servers=").expect("that is what clients call it");
     assert_eq!(servers.split(',').count(), 3, "{servers}");
     let mut client = TcpStream::connect(servers.split(',').next().unwrap()).expect("it listens");
-    client.write_all(b"GET / HTTP/1.1\r\n\r\n").expect("the socket stands");
+    client.write_all(b"GET / HTTP/1.1\r\n\r\n").expect("the socket is open");
     let closed = client.read(&mut [0; 10]);
     assert!(matches!(closed, Ok(0) | Err(_)), "{closed:?}");
 
@@ -122,7 +122,7 @@ fn a_served_cluster_is_there_for_clients_and_judged_at_the_end() {
     assert!(complaint.starts_with(&format!("error: --listen: cannot listen on {taken}: ")), "{complaint}");
 
     let id = server.id().to_string();
-    assert!(Command::new("kill").args(["-INT", &id]).status().expect("there is kill").success());
+    assert!(Command::new("kill").args(["-INT", &id]).status().expect("`kill` is installed").success());
     let mut rest = String::new();
     printed.read_to_string(&mut rest).expect("it prints text");
     assert_eq!(server.wait().expect("it ends").code(), Some(0), "{rest}");
@@ -138,13 +138,13 @@ fn a_served_cluster_is_there_for_clients_and_judged_at_the_end() {
 
 /// Sends a request to the control API and returns the response body.
 fn order(control: &str, line: &str, body: &str) -> String {
-    let mut socket = TcpStream::connect(control).expect("the line is there");
+    let mut socket = TcpStream::connect(control).expect("the control API is listening");
     let length = body.len();
     let request =
         format!("{line} HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n{body}");
-    socket.write_all(request.as_bytes()).expect("the socket stands");
+    socket.write_all(request.as_bytes()).expect("the socket is open");
     let mut answer = String::new();
-    socket.read_to_string(&mut answer).expect("it is text");
+    socket.read_to_string(&mut answer).expect("text");
     answer.split_once("\r\n\r\n").expect("it has a body").1.to_owned()
 }
 
@@ -161,20 +161,20 @@ fn a_session_that_fails_is_replayed_and_fails_again() {
         .stdout(Stdio::piped())
         .spawn()
         .expect("the binary starts");
-    let mut printed = BufReader::new(server.stdout.take().expect("it is piped"));
+    let mut printed = BufReader::new(server.stdout.take().expect("piped output"));
     let mut control = String::new();
     while !control.starts_with("control=") {
         control.clear();
         assert!(printed.read_line(&mut control).expect("it prints text") > 0);
     }
-    let control = control.trim_end().strip_prefix("control=http://").expect("it is an address");
+    let control = control.trim_end().strip_prefix("control=http://").expect("an address");
     let acknowledged = |state: &serde_json::Value| {
         let partitions = state["partitions"].as_array().expect("there are some").clone();
         partitions.iter().all(|p| p["high_watermark"].as_u64() > Some(3))
     };
     let mut state = serde_json::Value::Null;
     while state.is_null() || !acknowledged(&state) {
-        state = serde_json::from_str(&order(control, "GET /state", "")).expect("it is JSON");
+        state = serde_json::from_str(&order(control, "GET /state", "")).expect("JSON");
     }
     let wrong = order(control, "POST /fault", r#"{"kill": "brokr-1"}"#);
     assert!(wrong.contains("there is no host \\\"brokr-1\\\"; did you mean"), "{wrong}");
@@ -185,7 +185,7 @@ fn a_session_that_fails_is_replayed_and_fails_again() {
     printed.read_to_string(&mut rest).expect("it prints text");
     assert_eq!(server.wait().expect("it ends").code(), Some(1), "{rest}");
     let line = |text: &str, name: &str| {
-        text.lines().find(|line| line.trim_start().starts_with(name)).map(str::to_owned).expect("it is said")
+        text.lines().find(|line| line.trim_start().starts_with(name)).map(str::to_owned).expect("the line is printed")
     };
     for _ in 0..2 {
         let again = trial(&["replay", session, "--report", report]);
@@ -194,13 +194,13 @@ fn a_session_that_fails_is_replayed_and_fails_again() {
         assert_eq!(line(&said, "trace hash"), line(&rest, "trace hash"));
         assert_eq!(line(&said, "VIOLATION"), line(&rest, "VIOLATION"));
         // The two inputs are the fault and the final cancellation of manual faults.
-        assert_eq!(line(&said, "replayed"), "  replayed      2 inputs; the same run as was recorded");
+        assert_eq!(line(&said, "replayed"), "  replayed      2 inputs; identical to the recording");
     }
-    let bytes = std::fs::read(session).expect("it is there");
-    std::fs::write(session, &bytes[..bytes.len() - 30]).expect("it can be written");
+    let bytes = std::fs::read(session).expect("should exist");
+    std::fs::write(session, &bytes[..bytes.len() - 30]).expect("the write succeeds");
     let cut = trial(&["replay", session, "--report", report]);
     assert!(text(&cut.stderr).contains(": damaged at byte "), "{}", text(&cut.stderr));
-    assert!(text(&cut.stdout).contains("the record has no hash of the end"), "{}", text(&cut.stdout));
+    assert!(text(&cut.stdout).contains("the recording has no final hash"), "{}", text(&cut.stdout));
 }
 
 #[test]
@@ -208,8 +208,8 @@ fn files_of_logs_are_all_dumped_and_what_is_wrong_exits_1() {
     let folder = folder("dump");
     let file = |name: &str, content: &[u8]| {
         let file = folder.join(name);
-        std::fs::write(&file, content).expect("it can be written");
-        file.to_str().expect("a path of letters").to_owned()
+        std::fs::write(&file, content).expect("the write succeeds");
+        file.to_str().expect("a UTF-8 path").to_owned()
     };
     let empty = file("00000000000000000007.log", b"");
     let torn = file("00000000000000000008.log", &[0; 20]);
@@ -246,7 +246,7 @@ fn reports_are_called_as_what_was_run() {
     report(&[]);
     report(&["--engine", "turmoil"]);
     let made = std::fs::read_dir(folder.join("trial-report")).expect("they are there");
-    let mut made: Vec<_> = made.map(|entry| entry.expect("it is").file_name()).collect();
+    let mut made: Vec<_> = made.map(|entry| entry.expect("a readable entry").file_name()).collect();
     made.sort();
     assert_eq!(made, ["small-1", "small-1-turmoil"]);
 }
@@ -257,11 +257,11 @@ fn a_run_that_takes_long_is_announced() {
     let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
     let mut child = command.args(["run", &file, "--json"]).stderr(Stdio::piped()).spawn().expect("it starts");
     let mut note = String::new();
-    let said = BufReader::new(child.stderr.take().expect("it is piped")).read_line(&mut note);
+    let said = BufReader::new(child.stderr.take().expect("piped output")).read_line(&mut note);
     child.kill().expect("it runs");
     child.wait().expect("it ends");
-    said.expect("it is text");
-    assert!(note.contains("reckon with "), "{note}");
+    said.expect("text");
+    assert!(note.contains("expect at least "), "{note}");
 }
 
 #[test]
@@ -293,7 +293,7 @@ fn a_run_that_holds_says_so_and_writes_its_report() {
     {
         assert!(report.join(name).is_file(), "{name}");
     }
-    let repeat = std::fs::read_to_string(report.join("fault-plan.toml")).expect("it is there");
+    let repeat = std::fs::read_to_string(report.join("fault-plan.toml")).expect("should exist");
     let again = SMALL.split("[[fault]]").next().unwrap().to_owned() + &repeat;
     let again = trial(&["run", &scenario(&folder, &again), "--json"]);
     assert_eq!(again.status.code(), Some(0), "{}", text(&again.stderr));
@@ -356,7 +356,7 @@ fn the_same_seed_is_the_same_run_on_turmoil() {
     let record = || {
         let output = trial(&["run", &file, "--engine", "turmoil", "--json"]);
         assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
-        let record: serde_json::Value = serde_json::from_slice(&output.stdout).expect("it is JSON");
+        let record: serde_json::Value = serde_json::from_slice(&output.stdout).expect("JSON");
         assert_eq!(record["engine"], "turmoil");
         assert_eq!(record["acked_records"], record["sent_records"]);
         record["trace_hash"].clone()
@@ -372,7 +372,7 @@ fn a_run_on_loopback_sockets_is_judged_as_any() {
         .replace("for = \"2s\"", "for = \"1s\"");
     let output = trial(&["run", &scenario(&folder("tcp"), &short), "--engine", "tcp", "--json"]);
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
-    let record: serde_json::Value = serde_json::from_slice(&output.stdout).expect("it is JSON");
+    let record: serde_json::Value = serde_json::from_slice(&output.stdout).expect("JSON");
     assert_eq!(record["engine"], "tcp");
     assert_eq!(record["lost_records"], 0);
 }
@@ -394,12 +394,12 @@ fn an_engine_that_cannot_do_what_a_scenario_needs_says_so() {
     let report = folder("refused").join("reports/slow-disk");
     refused(
         &["run", "slow-disk", "--engine", "turmoil", "--report", report.to_str().unwrap()],
-        expect!["error: engine turmoil: it does not model what machines cost: [machine] is not for it"],
+        expect!["error: engine turmoil: machine costs are not supported; remove [machine]"],
     );
     assert!(!report.parent().unwrap().exists(), "nothing was run, nothing is reported");
     refused(
         &["run", "leader-crash", "--engine", "tcp", "--wire", "bytes"],
-        expect!["error: --wire bytes is for the engine world; on sockets messages are bytes anyway"],
+        expect!["error: --wire bytes requires --engine world; socket engines always send bytes"],
     );
 }
 
@@ -408,12 +408,12 @@ fn junit_tells_of_bad_input_and_never_of_an_earlier_run() {
     let folder = folder("junit");
     let file = folder.join("out.xml");
     std::fs::write(&file, "<testsuites name=\"trial\" tests=\"1\" errors=\"0\"/>")
-        .expect("it can be written");
-    let junit = ["--junit", file.to_str().expect("a path of letters")];
+        .expect("the write succeeds");
+    let junit = ["--junit", file.to_str().expect("a UTF-8 path")];
     let scenario = scenario(&folder, &SMALL.replace("\"orders\"\nrate", "\"odrers\"\nrate"));
     let output = trial(&[&["run", &scenario], &junit[..]].concat());
     assert_eq!(output.status.code(), Some(2), "{}", text(&output.stderr));
-    let written = steady(&std::fs::read_to_string(&file).expect("it is there"), &folder);
+    let written = steady(&std::fs::read_to_string(&file).expect("should exist"), &folder);
     expect![[r#"
         <?xml version="1.0" encoding="UTF-8"?>
         <testsuites name="trial" tests="1" skipped="0" failures="0" errors="1">
@@ -426,9 +426,9 @@ fn junit_tells_of_bad_input_and_never_of_an_earlier_run() {
     "#]].assert_eq(&written);
     refused(
         &[&["run", "slow-disk", "--engine", "turmoil"], &junit[..]].concat(),
-        expect!["error: engine turmoil: it does not model what machines cost: [machine] is not for it"],
+        expect!["error: engine turmoil: machine costs are not supported; remove [machine]"],
     );
-    let written = std::fs::read_to_string(&file).expect("it is there");
+    let written = std::fs::read_to_string(&file).expect("should exist");
     assert!(written.contains("repeat: trial run slow-disk --seed 1 --engine turmoil"), "{written}");
 }
 
@@ -450,13 +450,13 @@ fn bad_input_exits_2_with_the_place() {
     refused(
         &["serve", "--listen", "localhost:9092"],
         expect![[
-            r#"error: invalid value 'localhost:9092' for '--listen <ADDRESS:PORT>': write an IP address and a port, as 127.0.0.1:9092"#
+            r#"error: invalid value 'localhost:9092' for '--listen <ADDRESS:PORT>': expected an IP address and a port, as in 127.0.0.1:9092"#
         ]],
     );
     refused(
         &["run", "leader-crash", "--seed", "-1"],
         expect![
-            "error: invalid value '-1' for '--seed <N>': write a whole number from 0 to 18446744073709551615"
+            "error: invalid value '-1' for '--seed <N>': expected a whole number from 0 to 18446744073709551615"
         ],
     );
     refused(
@@ -468,16 +468,16 @@ fn bad_input_exits_2_with_the_place() {
         expect!["error: --corpus nowhere.txt: cannot be read: No such file or directory (os error 2)"],
     );
     let corpus = folder.join("short.txt");
-    std::fs::write(&corpus, "too short").expect("it can be written");
+    std::fs::write(&corpus, "too short").expect("the write succeeds");
     let output = trial(&["run", "leader-crash", "--corpus", corpus.to_str().unwrap()]);
     assert_eq!(output.status.code(), Some(2));
     assert!(
-        text(&output.stderr).contains("short.txt: 9 bytes are too few to cut one value of 200 bytes from")
+        text(&output.stderr).contains("short.txt: 9 bytes is too short for one value of 200 bytes")
     );
     let under_a_file = corpus.join("report");
     let output = trial(&["run", "leader-crash", "--report", under_a_file.to_str().unwrap()]);
     assert_eq!(output.status.code(), Some(2));
-    assert!(text(&output.stderr).contains("short.txt/report: cannot be made"), "{}", text(&output.stderr));
+    assert!(text(&output.stderr).contains("short.txt/report: cannot be created"), "{}", text(&output.stderr));
 }
 
 #[test]

@@ -15,15 +15,15 @@ use trial_reports::{BenchRecord, write_bench};
 fn reports(test: &str) -> PathBuf {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(test);
     if folder.exists() {
-        std::fs::remove_dir_all(&folder).expect("it can be emptied");
+        std::fs::remove_dir_all(&folder).expect("the folder is removable");
     }
     let fast = Shape { records_per_s: 5_000, warmup: 2, measured: 10, ..Shape::default() };
     for (name, shape) in [("before", fast), ("after", Shape { p50_ns: 3 * fast.p50_ns, seed: 8, ..fast })] {
         let runs = vec![records::run("", &[("orders", shape, &[])])];
         let record = BenchRecord { runs, best: Some(0), ..records::interrupted() };
         let report = folder.join(name);
-        std::fs::create_dir_all(&report).expect("it can be made");
-        write_bench(&record, &report).expect("it can be written");
+        std::fs::create_dir_all(&report).expect("creation succeeds");
+        write_bench(&record, &report).expect("the write succeeds");
     }
     folder
 }
@@ -82,7 +82,7 @@ fn conditions_decide_the_exit_code() {
         &["before"],
         2,
         expect![[r#"
-        error: one report alone can only be checked, as in --fail-if 'p99 > 20ms'; name a second one to compare with
+        error: nothing to compare; pass a second report, or a condition such as --fail-if 'p99 > 20ms'
     "#]],
     );
     judged(

@@ -53,18 +53,18 @@ impl Cluster {
             .stdout(Stdio::piped())
             .spawn()
             .expect("the binary starts");
-        let out = BufReader::new(process.stdout.take().expect("it was asked for"));
+        let out = BufReader::new(process.stdout.take().expect("stdout is piped"));
         let mut lines = out.lines().map_while(Result::ok);
         let bootstrap = lines.find_map(|line| line.strip_prefix("bootstrap.servers=").map(str::to_owned));
         // Keep the pipe open. The remaining output is too short to fill it.
         std::mem::forget(lines);
-        Cluster { process, bootstrap: bootstrap.expect("it says where it is") }
+        Cluster { process, bootstrap: bootstrap.expect("the server prints its address") }
     }
 
     /// Lists the non-internal topics.
     fn topics(&self) -> Vec<String> {
-        let at = trial_net::remote::bootstrap(&self.bootstrap).expect("it is an address");
-        let look = trial_net::remote::look(&at, &Default::default()).expect("it serves");
+        let at = trial_net::remote::bootstrap(&self.bootstrap).expect("an address");
+        let look = trial_net::remote::look(&at, &Default::default()).expect("the cluster is reachable");
         look.topics.into_iter().filter(|topic| !topic.internal).map(|topic| topic.name).collect()
     }
 }
@@ -79,15 +79,15 @@ impl Drop for Cluster {
 fn folder(test: &str) -> PathBuf {
     let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("guest").join(test);
     if folder.exists() {
-        std::fs::remove_dir_all(&folder).expect("it can be emptied");
+        std::fs::remove_dir_all(&folder).expect("the folder is removable");
     }
-    std::fs::create_dir_all(&folder).expect("it can be made");
+    std::fs::create_dir_all(&folder).expect("creation succeeds");
     folder
 }
 
 fn command(folder: &Path, scenario: &str, arguments: &[&str]) -> Command {
     let file = folder.join("guest.toml");
-    std::fs::write(&file, scenario).expect("it can be written");
+    std::fs::write(&file, scenario).expect("the write succeeds");
     let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
     command
         .arg("run")
@@ -122,18 +122,18 @@ fn a_scenario_is_judged_on_a_cluster_that_runs_elsewhere() {
     assert_eq!(output.status.code(), Some(0));
     let pipeline = &record["pipelines"][0];
     let counts = ["inputs", "committed", "outputs", "lost", "duplicated"].map(|name| pipeline[name].as_u64());
-    let inputs = counts[0].expect("it is a number");
+    let inputs = counts[0].expect("a number");
     assert_eq!(counts, [inputs, inputs, inputs, 0, 0].map(Some));
     assert!((100..=200).contains(&inputs), "a slow machine does not get through all: {inputs}");
     let prefix = record["guest"]["prefix"].as_str().expect("it has one");
-    let events = record["timeline"]["events"].as_array().expect("it is a list");
+    let events = record["timeline"]["events"].as_array().expect("a list");
     let of_commands = events.iter().filter(|event| event["kind"] == "command");
     let of_commands: Vec<&str> =
-        of_commands.map(|event| event["what"].as_str().expect("it is text")).collect();
+        of_commands.map(|event| event["what"].as_str().expect("text")).collect();
     assert!(of_commands[0].ends_with(&format!("exit status: 0: struck {prefix}orders")), "{of_commands:?}");
     assert!(of_commands[1].ends_with("exit status: 0: healed"), "{of_commands:?}");
     let skipped = record["guest"]["skipped"].to_string();
-    assert!(skipped.contains("broker.session.timeout.ms: the brokers have their own"), "{skipped}");
+    assert!(skipped.contains("broker.session.timeout.ms: the real brokers' settings apply"), "{skipped}");
     assert!(record["guest"]["not_judged"].to_string().contains("log-matching"));
     assert!(record["checkers"].to_string().contains("exactly-once"));
     assert_eq!(cluster.topics(), [""; 0], "nothing stays");
@@ -143,8 +143,8 @@ fn a_scenario_is_judged_on_a_cluster_that_runs_elsewhere() {
 fn a_topic_that_exists_is_used_if_somebody_says_so_and_stays() {
     let folder = folder("existing");
     let cluster = Cluster::serve(&folder);
-    let at = trial_net::remote::bootstrap(&cluster.bootstrap).expect("it is an address");
-    let mut admin = trial_net::remote::ClusterAdmin::connect(&at, &Default::default()).expect("it serves");
+    let at = trial_net::remote::bootstrap(&cluster.bootstrap).expect("an address");
+    let mut admin = trial_net::remote::ClusterAdmin::connect(&at, &Default::default()).expect("the cluster is reachable");
     let new = trial_net::remote::NewTopic {
         name: "orders".to_owned(),
         partitions: 3,
@@ -191,12 +191,12 @@ fn a_run_that_is_broken_off_is_judged_and_leaves_nothing() {
     );
     let unmet: Vec<&serde_json::Value> = record["expectations"]
         .as_array()
-        .expect("it is a list")
+        .expect("a list")
         .iter()
         .filter(|e| e["met"] == false)
         .collect();
     assert_eq!(unmet.len(), 1, "{unmet:?}");
-    assert_eq!(unmet[0]["what"], "the run comes to its end");
+    assert_eq!(unmet[0]["what"], "the run completes");
     assert!(record["timeline"]["events"].to_string().contains("exit status: 0: healed"), "{record:#}");
     assert_eq!(cluster.topics(), [""; 0], "nothing stays");
 }
@@ -240,28 +240,28 @@ fn what_is_in_the_way_is_named_within_seconds() {
         .replace("replication_factor = 3", "replication_factor = 5");
     let error = refused("few-brokers", &wide, &at);
     assert!(
-        error.contains("topic orders: replication_factor = 5, and the cluster has 3 brokers; lower it"),
+        error.contains("topic orders: replication_factor = 5, but the cluster has 3 brokers; lower it"),
         "{error}"
     );
     let error = refused("no-topic", SCENARIO, &[&at[..], &["--topic", "invoices"]].concat());
-    assert!(error.contains("topic invoices: the cluster has none of that name"), "{error}");
+    assert!(error.contains("topic invoices: the cluster has no such topic"), "{error}");
     let error = refused("other-topic", SCENARIO, &[&at[..], &["--topic", "order"]].concat());
-    assert!(error.contains("the scenario has none of that name; did you mean orders?"), "{error}");
+    assert!(error.contains("the scenario has no such topic; did you mean orders?"), "{error}");
     let blind = format!("{SCENARIO}[expect]\ncheckers = [\"log-matching\"]");
     let error = refused("blind", &blind, &at);
-    assert!(error.contains("log-matching need a look into brokers"), "{error}");
-    let mut corpus = std::fs::File::create(folder.join("corpus")).expect("it can be made");
-    corpus.write_all(b"short").expect("it can be written");
+    assert!(error.contains("log-matching can only run on a simulated cluster"), "{error}");
+    let mut corpus = std::fs::File::create(folder.join("corpus")).expect("creation succeeds");
+    corpus.write_all(b"short").expect("the write succeeds");
     let corpus = folder.join("corpus").display().to_string();
     let error = refused("corpus", SCENARIO, &[&at[..], &["--corpus", &corpus]].concat());
-    assert!(error.contains("5 bytes are too few"), "{error}");
+    assert!(error.contains("5 bytes is too short"), "{error}");
     assert_eq!(cluster.topics(), [""; 0], "nothing was made");
 
     let mut admin = trial_net::remote::ClusterAdmin::connect(
-        &trial_net::remote::bootstrap(&cluster.bootstrap).expect("it is an address"),
+        &trial_net::remote::bootstrap(&cluster.bootstrap).expect("an address"),
         &Default::default(),
     )
-    .expect("it serves");
+    .expect("the cluster is reachable");
     let compacted = trial_net::remote::NewTopic {
         name: "orders".to_owned(),
         partitions: 3,

@@ -57,9 +57,9 @@ impl Drop for Served {
 fn folder(name: &str) -> PathBuf {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
     if folder.exists() {
-        std::fs::remove_dir_all(&folder).expect("it can be emptied");
+        std::fs::remove_dir_all(&folder).expect("the folder is removable");
     }
-    std::fs::create_dir_all(&folder).expect("it can be made");
+    std::fs::create_dir_all(&folder).expect("creation succeeds");
     folder
 }
 
@@ -74,7 +74,7 @@ fn serve(folder: &Path, arguments: &[&str]) -> Served {
     let mut process =
         command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("the binary starts");
     let mut first = String::new();
-    let mut out = BufReader::new(process.stdout.take().expect("it is piped"));
+    let mut out = BufReader::new(process.stdout.take().expect("piped output"));
     out.read_line(&mut first).expect("it says where it listens");
     let at =
         first.trim().strip_prefix("bootstrap.servers=").expect("that is what clients call it").to_owned();
@@ -89,8 +89,8 @@ fn bench(folder: &Path, arguments: &[&str]) -> Output {
 /// Lists the cluster's non-internal topics and its groups.
 fn left(at: &str, properties: &str) -> (Vec<String>, Vec<String>) {
     let properties =
-        ClientProperties::parse(Path::new("admin"), properties.as_bytes()).expect("they are good");
-    let addresses = bootstrap(at).expect("it is a list");
+        ClientProperties::parse(Path::new("admin"), properties.as_bytes()).expect("valid properties");
+    let addresses = bootstrap(at).expect("a list");
     let mut admin = ClusterAdmin::connect(&addresses, &properties.security).expect("it is served");
     let topics =
         admin.look().topics.iter().filter(|topic| !topic.internal).map(|topic| topic.name.clone()).collect();
@@ -113,7 +113,7 @@ fn a_guest_leaves_nothing_behind() {
 #[test]
 fn what_is_in_the_way_is_said_at_once_and_leaves_nothing_behind() {
     let folder = folder("bench-obstacles");
-    std::fs::write(folder.join("secure.toml"), SECURE).expect("it can be written");
+    std::fs::write(folder.join("secure.toml"), SECURE).expect("the write succeeds");
     let (open, secure) = (serve(&folder, &[]), serve(&folder, &["secure.toml"]));
     let login = |user: &str, password: &str| {
         format!(
@@ -127,7 +127,7 @@ fn what_is_in_the_way_is_said_at_once_and_leaves_nothing_behind() {
         ("bob", login("bob", "bob-secret")),
         ("typo", "security.protocl=SSL\n".to_owned()),
     ] {
-        std::fs::write(folder.join(name), text).expect("it can be written");
+        std::fs::write(folder.join(name), text).expect("the write succeeds");
     }
     let closed = TcpListener::bind("127.0.0.1:0").expect("a port is free").local_addr().expect("it has one");
     let closed = closed.to_string();

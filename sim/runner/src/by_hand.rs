@@ -52,8 +52,8 @@ impl Run {
         let Some(index) = self.active.iter().position(|active| Some(active.moment.entry) == entry) else {
             let known: Vec<String> = self.active.iter().map(|a| a.moment.entry.to_string()).collect();
             return Err(match known.as_slice() {
-                [] => format!("there is no fault {id}: none is in force"),
-                _ => format!("there is no fault {id}; in force: {}", known.join(", ")),
+                [] => format!("there is no fault {id}; no faults are active"),
+                _ => format!("there is no fault {id}; active faults: {}", known.join(", ")),
             });
         };
         self.moments.retain(|moment| Some(moment.entry) != entry);
@@ -130,7 +130,7 @@ impl Run {
             return Err(format!("fault: {NO_SLOW_DISK}"));
         }
         if matches!(fault, Fault::TransferLeadership(Leadership::Partition(_))) {
-            let what = "an admin client has to ask for it, as `kafka-leader-election.sh` does";
+            let what = "request this with an admin client such as `kafka-leader-election.sh`";
             return Err(format!("fault: {fault}: {what}"));
         }
         if let Some(why) = self.world.refuses(fault) {
@@ -273,10 +273,10 @@ impl Run {
 /// Parses a fault that has no `at` field.
 fn fault(text: &str) -> Result<FaultEntry, String> {
     let table: Map<String, Value> = serde_json::from_str(text).map_err(|error| {
-        format!("fault: {error}; write it as in {{\"kill\": \"broker-1\", \"for\": \"10s\"}}")
+        format!("fault: {error}; expected JSON such as {{\"kill\": \"broker-1\", \"for\": \"10s\"}}")
     })?;
     if table.contains_key("at") {
-        return Err("fault: at: it happens now; leave it out".to_owned());
+        return Err("fault: at: manual faults start immediately; remove this field".to_owned());
     }
     let read = |mut table: Map<String, Value>| {
         table.insert("at".to_owned(), json!("0s"));
@@ -302,9 +302,9 @@ mod tests {
     use trial_scenarios::{BARE, Scenario};
 
     fn served() -> Run {
-        let scenario = Scenario::to_serve("serve.toml", BARE).expect("it is good");
+        let scenario = Scenario::to_serve("serve.toml", BARE).expect("valid input");
         let options = RunOptions { outside: Some(0), ..RunOptions::default() };
-        let mut run = Run::new(scenario, options).expect("there is no corpus to fail");
+        let mut run = Run::new(scenario, options).expect("the built-in corpus is valid");
         run.run_until(run.warm()).expect("the cluster forms");
         run
     }
@@ -313,11 +313,11 @@ mod tests {
     fn the_end_does_not_wait_for_repetitions_that_were_called_off() {
         let mut run = served();
         let fault = r#"{"pause": "broker-1", "for": "1s", "every": "1h", "times": 1000}"#;
-        let id = run.inject_by_hand(fault).expect("it can")["id"].as_u64().expect("it has one");
+        let id = run.inject_by_hand(fault).expect("the operation succeeds")["id"].as_u64().expect("it has one");
         assert!(run.planned() > Time::ZERO + Span::from_secs(999 * 3600));
         let other = run.heal_by_hand(99).expect_err("there is none");
-        assert_eq!(other, format!("there is no fault 99; in force: {id}"));
-        run.heal_by_hand(id).expect("it is in force");
+        assert_eq!(other, format!("there is no fault 99; active faults: {id}"));
+        run.heal_by_hand(id).expect("the fault is active");
         assert!(run.planned() < Time::ZERO + Span::from_secs(3600));
     }
 
@@ -330,14 +330,14 @@ mod tests {
             r#"{"kill": "broker-2"}"#,
             r#"{"pause": "broker-3", "for": "1s", "every": "10s", "times": 1000}"#,
         ]
-        .map(|fault| run.inject_by_hand(fault).expect("it can")["id"].clone());
-        run.run_until(run.now() + Span::from_secs(15)).expect("it goes on");
-        let healed = run.call_off_by_hand().expect("it can");
+        .map(|fault| run.inject_by_hand(fault).expect("the operation succeeds")["id"].clone());
+        run.run_until(run.now() + Span::from_secs(15)).expect("the run continues");
+        let healed = run.call_off_by_hand().expect("the operation succeeds");
         let lasted = Span::from_secs(15).0;
         assert_eq!(
             healed["healed"]
                 .as_array()
-                .expect("it is a list")
+                .expect("a list")
                 .iter()
                 .map(|h| (&h["id"], &h["lasted_ns"]))
                 .collect::<Vec<_>>(),
@@ -345,7 +345,7 @@ mod tests {
         );
         assert_eq!((run.moments.len(), run.planned()), (0, planned.max(run.now())));
         assert_eq!(run.call_off_by_hand(), Ok(json!({ "healed": [] })));
-        let finished = run.finish(&mut |_| ()).expect("it comes to its end");
+        let finished = run.finish(&mut |_| ()).expect("the run completes");
         assert_eq!(finished.record.violations, []);
     }
 
@@ -353,20 +353,20 @@ mod tests {
     fn a_broker_that_its_disk_has_stopped_says_why_and_is_started_by_hand() {
         for start in [r#"{"restart": "broker-1"}"#, r#"{"kill": "broker-1", "for": "1s"}"#] {
             let mut run = served();
-            let fault = run.inject_by_hand(r#"{"disk_error": {"on": "broker-1"}}"#).expect("it can");
-            run.run_until(run.now() + Span::from_secs(15)).expect("it goes on");
+            let fault = run.inject_by_hand(r#"{"disk_error": {"on": "broker-1"}}"#).expect("the operation succeeds");
+            run.run_until(run.now() + Span::from_secs(15)).expect("the run continues");
             // The broker cannot start yet.
-            run.inject_by_hand(start).expect("it can");
-            run.run_until(run.now() + Span::from_secs(5)).expect("it goes on");
+            run.inject_by_hand(start).expect("the operation succeeds");
+            run.run_until(run.now() + Span::from_secs(5)).expect("the run continues");
             let down = &run.state()["hosts"][0];
             assert_eq!(down["state"], "down");
             let why = down["why"].as_str().expect("it says why");
             assert!(why.starts_with("cannot start: ") && why.contains("EIO"), "{why}");
-            run.heal_by_hand(fault["id"].as_u64().expect("it has one")).expect("it is in force");
-            run.run_until(run.now() + Span::from_secs(5)).expect("it goes on");
+            run.heal_by_hand(fault["id"].as_u64().expect("it has one")).expect("the fault is active");
+            run.run_until(run.now() + Span::from_secs(5)).expect("the run continues");
             assert_eq!(run.state()["hosts"][0]["state"], "down", "nobody has started it");
-            run.inject_by_hand(start).expect("it can");
-            run.run_until(run.now() + Span::from_secs(5)).expect("it goes on");
+            run.inject_by_hand(start).expect("the operation succeeds");
+            run.run_until(run.now() + Span::from_secs(5)).expect("the run continues");
             let running = json!({ "name": "broker-1", "state": "running", "broker_id": 1 });
             assert_eq!(run.state()["hosts"][0], running);
         }
@@ -374,7 +374,7 @@ mod tests {
 
     #[test]
     fn mistakes_by_hand_are_named() {
-        let refused = |text| served().inject_by_hand(text).expect_err("it is wrong");
+        let refused = |text| served().inject_by_hand(text).expect_err("invalid input");
         assert_eq!(
             refused(r#"{"pause": "broker-1", "for": 10}"#),
             "fault: for: expected a length of time, such as \"250ms\", \"1.5s\" or \"2m\" (units: ns, us, ms, s, m, h); found 10"
@@ -390,7 +390,7 @@ mod tests {
     #[test]
     fn a_fault_that_comes_too_often_is_refused() {
         let fault = r#"{"pause": "broker-1", "for": "1s", "every": "1s", "times": 4000000000}"#;
-        let refused = served().inject_by_hand(fault).expect_err("no schedule holds it");
-        assert_eq!(refused, "fault: times = 4000000000: 1 to 1000000");
+        let refused = served().inject_by_hand(fault).expect_err("too many repetitions");
+        assert_eq!(refused, "fault: times = 4000000000: must be from 1 to 1000000");
     }
 }

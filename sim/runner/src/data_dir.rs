@@ -48,10 +48,10 @@ pub enum DataDirError {
         error: io::Error,
     },
     /// Another process is using the folder.
-    #[error("{path}: another process uses it", path = .0.display())]
+    #[error("{path}: in use by another process", path = .0.display())]
     Locked(PathBuf),
     /// The folder contains unrelated files.
-    #[error("{path}: it is not empty, and there is no {ABOUT} in it: choose another folder", path = .0.display())]
+    #[error("{path}: the folder is not empty and has no {ABOUT}; choose another folder", path = .0.display())]
     Foreign(PathBuf),
     /// The folder belongs to a different cluster.
     #[error("{path}: {what}", path = path.display())]
@@ -63,7 +63,7 @@ pub enum DataDirError {
     },
     /// A broker has data in a directory that `log.dirs` does not list.
     #[error(
-        "{path}: it is a log directory of the data, and log.dirs = \"{log_dirs}\" leaves it out: the broker would begin without it",
+        "{path}: this log directory is missing from log.dirs = \"{log_dirs}\"; add it so the broker finds its data",
         path = path.display()
     )]
     LeftOut {
@@ -77,8 +77,8 @@ pub enum DataDirError {
     Disk(#[from] DiskError),
     /// The scenario has workloads.
     #[error(
-        "scenario {0} has load of its own: the next session would find its records, and take them for duplicates of its own. \
-         A data folder is for clusters without [[workload]]"
+        "scenario {0} has workloads, whose records the next session would mistake for duplicates; remove \
+         [[workload]] to use a data folder"
     )]
     Loaded(String),
 }
@@ -137,7 +137,7 @@ impl DataDir {
             brokers: scenario.cluster.nodes,
         };
         if is_new {
-            let text = serde_json::to_string(&about).expect("it is made of text and numbers");
+            let text = serde_json::to_string(&about).expect("the manifest serializes");
             // Write atomically, since the next session could not parse a partial manifest.
             let new = root.join(ABOUT_NEW);
             let written = File::create(&new).and_then(|mut file| {
@@ -151,15 +151,15 @@ impl DataDir {
             let text = fs::read_to_string(&about_path).map_err(at(&about_path))?;
             let other = |what| DataDirError::Other { path: root.to_owned(), what };
             let found: About = serde_json::from_str(&text)
-                .map_err(|error| other(format!("{ABOUT} makes no sense: {error}")))?;
+                .map_err(|error| other(format!("{ABOUT} is invalid: {error}")))?;
             if found.brokers != about.brokers {
                 return Err(other(format!(
-                    "it holds a cluster of {} brokers, and scenario {} has {}",
+                    "the folder holds a cluster of {} brokers, but scenario {} has {}",
                     found.brokers, scenario.name, about.brokers
                 )));
             }
             if found != about {
-                return Err(other(format!("it holds {found:?}, and this is {about:?}")));
+                return Err(other(format!("expected {about:?}, found {found:?}")));
             }
         }
         Ok(DataDir { root: root.to_owned(), _lock: lock })
@@ -229,7 +229,7 @@ mod tests {
     use trial_scenarios::BARE;
 
     fn scenario(text: &str) -> Scenario {
-        Scenario::to_serve("test.toml", text).expect("it is good")
+        Scenario::to_serve("test.toml", text).expect("valid input")
     }
 
     #[test]
@@ -240,12 +240,12 @@ mod tests {
         let session = |scenario: &Scenario| {
             let data = DataDir::open(folder.path(), scenario).expect("it is free");
             let options = RunOptions { outside: Some(0), ..RunOptions::default() };
-            let mut run = Run::new(scenario.clone(), options).expect("there is no corpus to fail");
-            run.keep_in(&data).expect("it can be read");
+            let mut run = Run::new(scenario.clone(), options).expect("the built-in corpus is valid");
+            run.keep_in(&data).expect("the read succeeds");
             run.run_until(run.warm()).expect("the cluster forms");
-            run.settle().expect("it goes on");
+            run.settle().expect("the run continues");
             let topics: Vec<String> = run.topics_at_the_end().iter().map(|topic| topic.to_string()).collect();
-            let finished = run.finish(&mut |_| ()).expect("it comes to its end");
+            let finished = run.finish(&mut |_| ()).expect("the run completes");
             assert_eq!(finished.record.violations, []);
             topics
         };
@@ -262,18 +262,18 @@ mod tests {
             let scenario = scenario(&BARE.replace("config = { ", &config));
             let data = DataDir::open(folder.path(), &scenario).expect("it is free");
             let options = RunOptions { outside: Some(0), ..RunOptions::default() };
-            let mut run = Run::new(scenario, options).expect("there is no corpus to fail");
+            let mut run = Run::new(scenario, options).expect("the built-in corpus is valid");
             if let Err(error) = run.keep_in(&data) {
                 return error.to_string().replace(&folder.path().display().to_string(), "DATA");
             }
             run.run_until(run.warm()).expect("the cluster forms");
-            run.finish(&mut |_| ()).expect("it comes to its end");
+            run.finish(&mut |_| ()).expect("the run completes");
             String::new()
         };
         let left_out = |dir: &str, log_dirs: &str| {
             format!(
-                "DATA/{dir}: it is a log directory of the data, and log.dirs = \"{log_dirs}\" leaves it out: the broker would \
-                 begin without it"
+                "DATA/{dir}: this log directory is missing from log.dirs = \"{log_dirs}\"; add it so the \
+                 broker finds its data"
             )
         };
         assert_eq!(told("/a,/b"), "");
@@ -290,18 +290,18 @@ mod tests {
     fn a_folder_that_is_being_made_is_locked_and_one_that_was_not_made_to_the_end_is_new() {
         let folder = tempfile::tempdir().expect("a folder for the test");
         let root = folder.path();
-        let lock = File::create(root.join(LOCK)).expect("it can be made");
-        lock.lock().expect("nobody else has it");
-        fs::write(root.join(ABOUT_NEW), "{\"form").expect("it can be written");
-        fs::create_dir(root.join("broker-1")).expect("it can be made");
+        let lock = File::create(root.join(LOCK)).expect("creation succeeds");
+        lock.lock().expect("not locked");
+        fs::write(root.join(ABOUT_NEW), "{\"form").expect("the write succeeds");
+        fs::create_dir(root.join("broker-1")).expect("creation succeeds");
         let refused = DataDir::open(root, &scenario(BARE)).expect_err("another uses it");
         assert!(matches!(refused, DataDirError::Locked(_)), "{refused}");
         drop(lock);
         fs::remove_dir(root.join("broker-1")).expect("it is empty");
         drop(DataDir::open(root, &scenario(BARE)).expect("it is new"));
         let mut names: Vec<_> = fs::read_dir(root)
-            .expect("it is there")
-            .map(|entry| entry.expect("it is read").file_name())
+            .expect("should exist")
+            .map(|entry| entry.expect("a readable entry").file_name())
             .collect();
         names.sort();
         assert_eq!(names, [LOCK, ABOUT]);
@@ -314,20 +314,20 @@ mod tests {
             DataDir::open(root, &scenario(text)).expect_err("it does not fit").to_string()
         };
         let held = DataDir::open(folder.path(), &scenario(BARE)).expect("it is new");
-        assert!(error(folder.path(), BARE).ends_with("another process uses it"));
+        assert!(error(folder.path(), BARE).ends_with("in use by another process"));
         drop(held);
         let four = BARE.replace("nodes = 3", "nodes = 4");
         assert!(
             error(folder.path(), &four)
-                .ends_with("it holds a cluster of 3 brokers, and scenario serve has 4")
+                .ends_with("the folder holds a cluster of 3 brokers, but scenario serve has 4")
         );
-        fs::create_dir(folder.path().join("other")).expect("it can be made");
-        fs::write(folder.path().join("other/letter"), "").expect("it can be written");
-        assert!(error(&folder.path().join("other"), BARE).contains("it is not empty"));
-        let names = fs::read_dir(folder.path().join("other")).expect("it is there");
-        assert_eq!(names.count(), 1, "what is somebody else's stays as it is");
+        fs::create_dir(folder.path().join("other")).expect("creation succeeds");
+        fs::write(folder.path().join("other/letter"), "").expect("the write succeeds");
+        assert!(error(&folder.path().join("other"), BARE).contains("the folder is not empty"));
+        let names = fs::read_dir(folder.path().join("other")).expect("should exist");
+        assert_eq!(names.count(), 1, "an unrelated folder is left untouched");
         let loaded = trial_scenarios::catalog::FILES.iter().find(|(name, _)| *name == "leader-crash");
         let (_, loaded) = loaded.expect("it is in the catalog");
-        assert!(error(folder.path(), loaded).contains("has load of its own"));
+        assert!(error(folder.path(), loaded).contains("has workloads"));
     }
 }

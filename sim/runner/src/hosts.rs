@@ -89,7 +89,7 @@ pub(crate) fn clients(scenario: &Scenario, corpus: &mut dyn FnMut(u32) -> Corpus
         };
         for client in 0..workload.clients() {
             let told = client_workload(scenario, index, client, numbers[index], &values)
-                .expect("the scenario's check has planned every workload");
+                .expect("workloads were validated");
             let name = names.next().expect("host_names names every client");
             hosts.push(process(name, bootstrap(scenario), vec![told]));
         }

@@ -192,7 +192,7 @@ impl Metrics {
         if !self.acks.contains_key(tp) {
             self.acks.insert(tp.clone(), Acks::default());
         }
-        self.acks.get_mut(tp).expect("it is there by now")
+        self.acks.get_mut(tp).expect("inserted above")
     }
 
     /// Closes the intervals that have ended by `at`.

@@ -118,7 +118,7 @@ impl Run {
     }
 
     fn outside(&mut self) -> (&mut World<Member>, HostId) {
-        (&mut self.world, self.outside.expect("the run was made for outside clients"))
+        (&mut self.world, self.outside.expect("external clients are enabled"))
     }
 }
 
@@ -247,7 +247,7 @@ mod tests {
 
     #[test]
     fn a_request_that_its_version_cannot_express_is_not_counted() {
-        let scenario = Scenario::to_serve("serve.toml", BARE).expect("it is good");
+        let scenario = Scenario::to_serve("serve.toml", BARE).expect("valid input");
         let options = RunOptions { outside: Some(0), ..RunOptions::default() };
         let mut run = Run::new(scenario, options).expect("there is no corpus to fail");
         run.run_until(run.warm()).expect("the cluster forms");
@@ -260,8 +260,8 @@ mod tests {
             client_id: Default::default(),
             body: Box::new(RequestKind::Metadata(body.clone())),
         };
-        run.request(conn, request(3)).expect_err("it cannot");
-        run.request(conn, request(4)).expect("it can");
+        run.request(conn, request(3)).expect_err("the operation fails");
+        run.request(conn, request(4)).expect("the operation succeeds");
         assert_eq!(run.traffic.record().requests, 1);
     }
 }

@@ -250,7 +250,7 @@ impl<E: Engine<Member>> Run<E> {
 fn named(lost: &[LostRecords]) -> String {
     let count: u64 = lost.iter().map(|lost| lost.count).sum();
     if count == 0 {
-        return "none is lost".to_owned();
+        return "none lost".to_owned();
     }
     let name = |lost: &LostRecords| {
         let LostRecords { producer, first, count, partition, offset } = lost;
@@ -263,7 +263,7 @@ fn named(lost: &[LostRecords]) -> String {
     let names: Vec<String> = lost.iter().take(LOST_NAMED).map(name).collect();
     let more = match lost.len().saturating_sub(LOST_NAMED) {
         0 => String::new(),
-        more => format!(", and {more} more stretches that the record (lost) names"),
+        more => format!(", and {more} more ranges (see `lost` in record.json)"),
     };
     format!("{count} lost: {}{more}", names.join(", "))
 }
@@ -315,9 +315,9 @@ replication_factor = 1
 "#;
 
     fn run(workload: &str) -> RunRecord {
-        let scenario = Scenario::from_toml("idle.toml", &format!("{CLUSTER}{workload}")).expect("it is good");
+        let scenario = Scenario::from_toml("idle.toml", &format!("{CLUSTER}{workload}")).expect("valid input");
         let run = Run::new(scenario, RunOptions::default()).expect("there is no corpus to fail");
-        run.finish(&mut |_| {}).expect("the run comes to its end").record
+        run.finish(&mut |_| {}).expect("the run completes").record
     }
 
     /// The producer and the leader are cut off from the other brokers, which elect a new leader.
@@ -343,9 +343,9 @@ lost_max = 0
 
     #[test]
     fn a_scenario_can_allow_no_loss_whatever_acks_promises() {
-        let scenario = Scenario::from_toml("losing.toml", LOSING).expect("it is good");
+        let scenario = Scenario::from_toml("losing.toml", LOSING).expect("valid input");
         let run = Run::new(scenario, RunOptions::default()).expect("there is no corpus to fail");
-        let record = run.finish(&mut |_| {}).expect("the run comes to its end").record;
+        let record = run.finish(&mut |_| {}).expect("the run completes").record;
         assert_eq!((record.verdict, &record.violations[..]), (Verdict::Fail, &[][..]));
         let unmet: Vec<_> = record.expectations.iter().filter(|e| !e.met).collect();
         assert_eq!(unmet.len(), 1, "{unmet:?}");

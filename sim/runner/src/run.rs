@@ -81,7 +81,7 @@ pub enum RunError {
     },
     /// The scenario only works with `trial serve`.
     #[error(
-        "a fault of scenario {scenario} strikes \"outside\", the host of clients from outside: that is for `trial serve`"
+        "scenario {scenario} has a fault on \"outside\", the external clients' host; run it with `trial serve`"
     )]
     NeedsOutside {
         /// The scenario's name.
@@ -206,7 +206,7 @@ impl<E: Engine<Member>> Run<E> {
             Which::All => None,
             Which::Named(names) => Some(names.as_slice()),
         };
-        let mut checkers = Checkers::new(named).expect("the scenario's check knows every checker");
+        let mut checkers = Checkers::new(named).expect("checker names were validated");
         let load = Load { wall_start_ms, ..hosts::load(&scenario) };
         checkers.describe(load);
         let mut watch = Watch::new(checkers, names, scenario.cluster.nodes, Time::ZERO + scenario.warmup);
@@ -297,7 +297,7 @@ impl<E: Engine<Member>> Run<E> {
             let ends = self.ends();
             for consumer in auditor.view().consumers {
                 if consumer.partitions.is_empty() {
-                    behind.push("the audit knows no partition of a topic".to_owned());
+                    behind.push("the audit found no partitions for a topic".to_owned());
                 }
                 for p in consumer.partitions {
                     // Records above a stuck high watermark are unreadable but not lost.
@@ -314,7 +314,7 @@ impl<E: Engine<Member>> Run<E> {
                 return Ok(behind);
             }
         }
-        Ok(vec!["the audit's client does not run".to_owned()])
+        Ok(vec!["the audit client is not running".to_owned()])
     }
 
     /// Returns the topics to audit. These are the scenario's, or those in the newest metadata if external
@@ -371,7 +371,7 @@ impl<E: Engine<Member>> Run<E> {
                 RunEnd::Reached => progress(next),
                 RunEnd::Stopped => {
                     let error =
-                        self.watch.disk_error.take().expect("the watch only stops a run for a disk error");
+                        self.watch.disk_error.take().expect("the observer only stops a run for a disk error");
                     return Err(RunError::Disk { seed: self.seed, error });
                 }
             }
@@ -386,7 +386,7 @@ impl<E: Engine<Member>> Run<E> {
             Ok(fault) => fault,
             // No host has this role right now, so just note that in the timeline.
             Err(ResolveError::Vacant { role }) => {
-                let what = format!("{} (nobody: at this instant there is no {role})", entry.fault);
+                let what = format!("{} (no target: there is no {role} at this time)", entry.fault);
                 self.spans.push(FaultSpan { from_ns: moment.at.0, to_ns: moment.at.0, hosts: vec![], what });
                 return Ok(());
             }
@@ -411,7 +411,7 @@ impl<E: Engine<Member>> Run<E> {
                 Ok(()) => {}
                 Err(FaultError::NothingToStrike(what)) => {
                     let what =
-                        format!("{what} (nothing: there is no such file, or nothing of it on the device)");
+                        format!("{what} (no effect: the file does not exist or has no data on the device)");
                     self.spans.push(FaultSpan {
                         from_ns: moment.at.0,
                         to_ns: moment.at.0,
@@ -608,10 +608,10 @@ pub(crate) fn with_values<T>(
 /// Returns the reason the engine cannot run the scenario, if any.
 fn refusal<E: Engine<Member>>(engine: &E, scenario: &Scenario, plan: &FaultPlan) -> Option<String> {
     if !E::MODELS_COSTS && !scenario.machine.is_free() {
-        return Some("it does not model what machines cost: [machine] is not for it".to_owned());
+        return Some("machine costs are not supported; remove [machine]".to_owned());
     }
     if !E::MODELS_COSTS && scenario.network.bandwidth.is_some() {
-        return Some("it does not model bandwidth: [network] bandwidth is not for it".to_owned());
+        return Some("bandwidth limits are not supported; remove bandwidth from [network]".to_owned());
     }
     plan.entries.iter().find_map(|entry| {
         let why = engine.refuses(&entry.fault)?;
@@ -631,16 +631,16 @@ pub(crate) fn unfinished_at(view: &ClientView) -> Vec<String> {
     let transactions = view.producers.iter().filter_map(|producer| {
         let transaction = producer.transaction?;
         let (number, since) = (transaction.id.number, transaction.since);
-        Some(format!("transaction {number} of producer {} is open since {since}", producer.number))
+        Some(format!("transaction {number} of producer {} has been open since {since}", producer.number))
     });
     let consumers = view.consumers.iter().filter_map(|consumer| {
         let group = consumer.group.as_ref()?.as_str();
         let what = if consumer.epoch.is_none() {
-            format!("is no member of group {group}")
+            format!("is not a member of group {group}")
         } else if consumer.revoking {
-            format!("has not given up what group {group} wants back")
+            format!("is still revoking partitions in group {group}")
         } else if consumer.uncommitted {
-            format!("has read what it has not committed for group {group}")
+            format!("has uncommitted offsets in group {group}")
         } else {
             return None;
         };

@@ -30,8 +30,8 @@ fn file(name: &str, contents: &[u8], value_bytes: Option<u32>) -> (String, Vec<S
 
 fn gzip(contents: &[u8]) -> Vec<u8> {
     let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
-    encoder.write_all(contents).expect("memory takes everything");
-    encoder.finish().expect("memory takes everything")
+    encoder.write_all(contents).expect("in-memory writes cannot fail");
+    encoder.finish().expect("in-memory writes cannot fail")
 }
 
 const ORDERS: &str = "{\"id\":1}\n{\"id\":22}\n{\"id\":333}\n";
@@ -39,7 +39,7 @@ const ORDERS: &str = "{\"id\":1}\n{\"id\":22}\n{\"id\":333}\n";
 #[test]
 fn each_line_is_a_record_however_it_was_saved() {
     let utf16: Vec<u8> = format!("\u{feff}{ORDERS}").encode_utf16().flat_map(u16::to_le_bytes).collect();
-    let zstd = zstd::bulk::compress(ORDERS.as_bytes(), 3).expect("memory is enough");
+    let zstd = zstd::bulk::compress(ORDERS.as_bytes(), 3).expect("in-memory I/O cannot fail");
     for (how, bytes) in [
         ("as it is", ORDERS.as_bytes().to_vec()),
         ("no last line break", ORDERS.trim_end().as_bytes().to_vec()),
@@ -119,7 +119,7 @@ fn a_large_file_is_sampled_over_all_of_its_length() {
     let text: String = (0..10_000).map(|i| format!("{i:08}\n")).collect();
     let folder = folder(&[("numbers", text.as_bytes())]);
     let contents = read_within(&folder.path().join("numbers"), None, 1_000 * 40).expect("it has records");
-    expect!["625 of 10,000 lines of numbers, evenly chosen, 8 bytes on average"].assert_eq(&contents.about);
+    expect!["625 of 10,000 lines of numbers, sampled evenly, 8 bytes on average"].assert_eq(&contents.about);
     let numbers: Vec<u32> = values(&contents).iter().map(|value| value.parse().expect("a number")).collect();
     assert!(numbers.is_sorted() && numbers[0] < 16 && numbers[624] >= 9_984);
 }
@@ -127,7 +127,7 @@ fn a_large_file_is_sampled_over_all_of_its_length() {
 #[test]
 fn a_whole_file_is_one_record_as_it_is() {
     let folder = folder(&[("payload.data", b"\xef\xbb\xbfa\r\n\0\n")]);
-    let contents = read_whole(&folder.path().join("payload.data")).expect("it is a record");
+    let contents = read_whole(&folder.path().join("payload.data")).expect("a record");
     assert_eq!(contents.about, "payload.data, 8 bytes, the same in every record");
     assert_eq!(contents.corpus.value(0).as_ref(), b"\xef\xbb\xbfa\r\n\0\n");
 }
@@ -141,9 +141,9 @@ fn settings_are_text_of_any_encoding() {
     let read = |name| read_text(&folder.path().join(name)).map_err(|error| error.what);
     assert_eq!(read("utf16").as_deref(), Ok("name: é\r\n"));
     assert_eq!(read("empty").as_deref(), Ok(""));
-    assert_eq!(read("latin1").unwrap_err(), "line 2 is not in UTF-8; save the file as UTF-8");
+    assert_eq!(read("latin1").unwrap_err(), "line 2 is not valid UTF-8; save the file as UTF-8");
     assert!(read("large").unwrap_err().starts_with("is larger than 1 MB"));
-    assert_eq!(read("").unwrap_err(), "is a folder; name a file");
+    assert_eq!(read("").unwrap_err(), "is a folder; expected a file");
 }
 
 #[test]
@@ -192,26 +192,26 @@ fn what_has_no_records_is_refused_with_the_way_out() {
     .map(message)
     .concat();
     expect![[r#"
-        HERE/empty: is empty; name a file with a record in each line
-        HERE/mark: is empty; name a file with a record in each line
-        HERE/blank: has only empty lines; name a file with a record in each line
-        HERE/blank: has only empty lines; name a file with a record in each line
-        HERE/binary: has NUL bytes, so it is not text with lines; name a text file, or a folder whose files are a record each
-        HERE/cut-off.gz: is packed, and its end is missing; copy it again
-        HERE/long: line 2 is larger than a record may be (1,000,000 bytes); leave it out, or choose a size that records are cut to
+        HERE/empty: is empty; expected one record per line
+        HERE/mark: is empty; expected one record per line
+        HERE/blank: has only empty lines; expected one record per line
+        HERE/blank: has only empty lines; expected one record per line
+        HERE/binary: contains NUL bytes; use a text file, or a folder with one file per record
+        HERE/cut-off.gz: compressed data is truncated; copy it again
+        HERE/long: line 2 is over the record size limit (1,000,000 bytes); remove it, or set a record size to split it
         HERE/long: has 1,000,008 bytes, too few for one value of 2,000,000 bytes; choose a smaller size
-        HERE/document.json: is one JSON document, not one record a line; `jq -c '.[]'` writes each element of a list in a line
-        HERE/line.json: is one JSON document, not one record a line; `jq -c '.[]'` writes each element of a list in a line
-        HERE/list.json: is one JSON document, not one record a line; `jq -c '.[]'` writes each element of a list in a line
-        HERE/large/file: is larger than a record may be (1,000,000 bytes); leave it out, or choose a size that records are cut to
-        HERE/hidden: has no file with anything in it; each file of a folder is a record
+        HERE/document.json: is a single JSON document; convert it to one record per line with `jq -c '.[]'`
+        HERE/line.json: is a single JSON document; convert it to one record per line with `jq -c '.[]'`
+        HERE/list.json: is a single JSON document; convert it to one record per line with `jq -c '.[]'`
+        HERE/large/file: is over the record size limit (1,000,000 bytes); remove it, or set a record size to split it
+        HERE/hidden: has no non-empty files; expected one file per record
         HERE/document.jsn: there is no such file or folder; did you mean "HERE/document.json"?
-        HERE/nowhere: there is no such file or folder; see what is in HERE
+        HERE/nowhere: there is no such file or folder; check the contents of HERE
         HERE/nowhere/at/all: there is no such file or folder; there is no folder HERE/nowhere/at either
-        /dev/zero: is a device or a pipe; write its data to a file, and name that
+        /dev/zero: is a device or a pipe; save its data to a regular file first
     "#]].assert_eq(&messages);
     let whole = read_whole(&folder.path().join("hidden")).expect_err("a folder").to_string();
-    assert!(whole.ends_with("is a folder; name the file with the record"), "{whole}");
+    assert!(whole.ends_with("is a folder; expected a file containing one record"), "{whole}");
 }
 
 proptest! {

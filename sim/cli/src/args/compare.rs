@@ -9,19 +9,20 @@ use trial_reports::Condition;
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  trial compare before after                     two reports of `trial bench`
+  trial compare before after                     compare two `trial bench` reports
   trial compare before after --html compared.html
   trial compare before after --fail-if 'p99 > +10%' --fail-if 'throughput < -5%'
   trial compare after --fail-if 'p99 > 20ms' --fail-if 'throughput < 100MB/s'
 
-A folder of reports counts as repetitions of one benchmark. They say more than a longer run:
-what changes from run to run shows only there. Of single runs, less than 10 % counts as noise,
-and less than 20 % from p95 on; with three repetitions, smaller differences can be told.
+A folder of reports is treated as repetitions of one benchmark. Prefer repetitions to a longer run, because only
+they reveal run-to-run variation. Between single runs, differences under 10% count as noise (20% for p95 and
+above). Three repetitions can detect smaller differences.
 
-A condition is a figure (throughput, p50, p99, p99.9, max, end to end p99, CPU, compression),
-> or <, and a bound. With a change such as +10%, only a difference that is not noise counts.
+A condition is a metric (throughput, p50, p99, p99.9, max, end to end p99, CPU, compression),
+> or <, and a bound.
+A relative bound such as +10% ignores differences that are within the noise.
 
-Exit codes: 0 no condition holds, 1 one holds, 2 bad input, or a condition cannot be judged.")]
+Exit codes: 0 no condition was met, 1 a condition was met, 2 bad input or an inconclusive condition.")]
 pub struct Compare {
     /// Report folders or bench.json files from `trial bench`; the first is the baseline. Also accepts `trial
     /// run --json` output and OpenMessaging Benchmark results.

@@ -10,15 +10,15 @@ use trial_node::Span;
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  trial bench                                          the highest rate that a simulated cluster sustains
-  trial bench --rate 50k/s --size 1KiB --acks all      how long records take at this rate
-  trial bench --bootstrap broker:9092 --max --p99 20ms the highest rate of a real cluster with a p99 of at most 20 ms
-  trial bench --serve --payload orders.jsonl --codecs  every codec and level on data of your own
-  trial bench --rate 20k/s --sweep linger.ms=0,5,50    what one setting changes
-  trial bench workload.yaml driver.yaml                files of the OpenMessaging Benchmark, as they are
+  trial bench                                          find a simulated cluster's highest sustainable rate
+  trial bench --rate 50k/s --size 1KiB --acks all      measure latency at this rate
+  trial bench --bootstrap broker:9092 --max --p99 20ms find a real cluster's highest rate with p99 at most 20 ms
+  trial bench --serve --payload orders.jsonl --codecs  compare all codecs and levels on your own data
+  trial bench --rate 20k/s --sweep linger.ms=0,5,50    compare values of one setting
+  trial bench workload.yaml driver.yaml                run unmodified OpenMessaging Benchmark files
 
 Rates: 50000/s, 200k/s, 3000/min. Sizes: 100B, 1KiB, 64kB. Times: 250ms, 30s, 1m30s.
-Exit codes: 0 measured, 1 not one run could be sustained, 2 bad input.")]
+Exit codes: 0 measured, 1 no run was sustained, 2 bad input.")]
 pub struct Bench {
     /// Take the load from a scenario file (.toml) or from OpenMessaging Benchmark workload and driver files
     /// (.yaml).
@@ -30,122 +30,122 @@ pub struct Bench {
         long,
         visible_alias = "bootstrap-server",
         value_name = "HOST:PORT,...",
-        help_heading = "What to measure"
+        help_heading = "Target"
     )]
     pub bootstrap: Option<String>,
     /// A properties file with connection settings (TLS, SASL) and other client configs.
-    #[arg(long, value_name = "FILE", conflicts_with = "serve", help_heading = "What to measure")]
+    #[arg(long, value_name = "FILE", conflicts_with = "serve", help_heading = "Target")]
     pub command_config: Option<PathBuf>,
     /// Use this existing topic instead of a temporary one. The records written to it are not deleted.
-    #[arg(long, value_name = "TOPIC", requires = "bootstrap", conflicts_with_all = ["topics", "partitions", "replication_factor", "topic_config"], help_heading = "What to measure")]
+    #[arg(long, value_name = "TOPIC", requires = "bootstrap", conflicts_with_all = ["topics", "partitions", "replication_factor", "topic_config"], help_heading = "Target")]
     pub topic: Option<String>,
     /// Measure Trial's own brokers over TCP, on this machine.
-    #[arg(long, conflicts_with = "bootstrap", help_heading = "What to measure")]
+    #[arg(long, conflicts_with = "bootstrap", help_heading = "Target")]
     pub serve: bool,
     /// Run the same load against RabbitMQ: amqp://user:password@host:5672/vhost. Client options go in the
     /// query: ?prefetch=300 (messages per consumer) and &unconfirmed=1000 (messages in flight per producer).
-    #[arg(long, value_name = "ADDRESS", conflicts_with_all = ["bootstrap", "command_config", "serve", "machine", "brokers", "broker_config", "share"], help_heading = "What to measure")]
+    #[arg(long, value_name = "ADDRESS", conflicts_with_all = ["bootstrap", "command_config", "serve", "machine", "brokers", "broker_config", "share"], help_heading = "Target")]
     pub rabbitmq: Option<String>,
     /// Machine profile for the simulated brokers.
-    #[arg(long, value_name = "NAME", conflicts_with = "bootstrap", help_heading = "What to measure")]
+    #[arg(long, value_name = "NAME", conflicts_with = "bootstrap", help_heading = "Target")]
     pub machine: Option<String>,
     /// Number of simulated brokers.
-    #[arg(long, default_value_t = 3, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=99), help_heading = "What to measure")]
+    #[arg(long, default_value_t = 3, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=99), help_heading = "Target")]
     pub brokers: u32,
     /// Set a config on the simulated brokers. Can be repeated.
-    #[arg(long, value_name = "NAME=VALUE", value_parser = setting, help_heading = "What to measure")]
+    #[arg(long, value_name = "NAME=VALUE", value_parser = setting, help_heading = "Target")]
     pub broker_config: Vec<(String, String)>,
 
     /// Total record rate across all producers. If omitted, Trial searches for the highest sustainable rate.
-    #[arg(long, value_name = "RATE", value_parser = amounts::rate, help_heading = "The load")]
+    #[arg(long, value_name = "RATE", value_parser = amounts::rate, help_heading = "Load")]
     pub rate: Option<u64>,
     /// Change the rate linearly during the measurement: `--ramp 10k/s..100k/s`.
-    #[arg(long, value_name = "RATE..RATE", value_parser = ramp, conflicts_with = "rate", help_heading = "The load")]
+    #[arg(long, value_name = "RATE..RATE", value_parser = ramp, conflicts_with = "rate", help_heading = "Load")]
     pub ramp: Option<(u64, u64)>,
     /// With --rate: every ten seconds, send at this rate for one second.
-    #[arg(long, value_name = "RATE", value_parser = amounts::rate, requires = "rate", help_heading = "The load")]
+    #[arg(long, value_name = "RATE", value_parser = amounts::rate, requires = "rate", help_heading = "Load")]
     pub burst: Option<u64>,
     /// Size of each record value. [default: 1KiB, or the size of each record in --payload]
-    #[arg(long, value_name = "SIZE", value_parser = amounts::size, help_heading = "The load")]
+    #[arg(long, value_name = "SIZE", value_parser = amounts::size, help_heading = "Load")]
     pub size: Option<u64>,
     /// Use your own data: a text or JSON lines file with one record per line, or a folder with one per file.
     /// Also reads .gz and .zst.
-    #[arg(long, visible_alias = "corpus", value_name = "PATH", help_heading = "The load")]
+    #[arg(long, visible_alias = "corpus", value_name = "PATH", help_heading = "Load")]
     pub payload: Option<PathBuf>,
     /// Generate records with this percentage of random bytes.
-    #[arg(long, value_name = "PERCENT", value_parser = clap::value_parser!(u8).range(0..=100), conflicts_with = "payload", help_heading = "The load")]
+    #[arg(long, value_name = "PERCENT", value_parser = clap::value_parser!(u8).range(0..=100), conflicts_with = "payload", help_heading = "Load")]
     pub random: Option<u8>,
     /// Number of distinct keys. [default: no keys]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..), help_heading = "The load")]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..), help_heading = "Load")]
     pub keys: Option<u64>,
     /// Number of topics. [default: 1]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=10_000), help_heading = "The load")]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=10_000), help_heading = "Load")]
     pub topics: Option<u32>,
     /// Partitions per topic. [default: 12]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=10_000), help_heading = "The load")]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=10_000), help_heading = "Load")]
     pub partitions: Option<u32>,
     /// Replicas per partition. [default: 3, or the number of brokers if lower]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=99), help_heading = "The load")]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=99), help_heading = "Load")]
     pub replication_factor: Option<u32>,
     /// Set a topic config. Can be repeated.
-    #[arg(long, value_name = "NAME=VALUE", value_parser = setting, help_heading = "The load")]
+    #[arg(long, value_name = "NAME=VALUE", value_parser = setting, help_heading = "Load")]
     pub topic_config: Vec<(String, String)>,
     /// Producers per topic. [default: 4]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1_000), help_heading = "The load")]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1_000), help_heading = "Load")]
     pub producers: Option<u32>,
     /// Consumers per group and topic; 0 for none. [default: 4]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(0..=1_000), help_heading = "The load")]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(0..=1_000), help_heading = "Load")]
     pub consumers: Option<u32>,
     /// Number of consumer groups, each reading every record. [default: 1]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1_000), help_heading = "The load")]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1_000), help_heading = "Load")]
     pub groups: Option<u32>,
     /// The producers' `acks`: all, 1 or 0.
-    #[arg(long, value_name = "ACKS", help_heading = "The load")]
+    #[arg(long, value_name = "ACKS", help_heading = "Load")]
     pub acks: Option<String>,
     /// Compression codec: none, gzip, snappy, lz4 or zstd, with an optional level such as zstd:6.
-    #[arg(long, value_name = "CODEC[:LEVEL]", help_heading = "The load")]
+    #[arg(long, value_name = "CODEC[:LEVEL]", help_heading = "Load")]
     pub codec: Option<String>,
     /// Use transactions and commit at this interval.
-    #[arg(long, value_name = "TIME", value_parser = amounts::span, help_heading = "The load")]
+    #[arg(long, value_name = "TIME", value_parser = amounts::span, help_heading = "Load")]
     pub transactions: Option<Span>,
     /// Set a producer config. Can be repeated.
-    #[arg(long, value_name = "NAME=VALUE", value_parser = setting, help_heading = "The load")]
+    #[arg(long, value_name = "NAME=VALUE", value_parser = setting, help_heading = "Load")]
     pub producer_config: Vec<(String, String)>,
     /// Set a consumer config. Can be repeated.
-    #[arg(long, value_name = "NAME=VALUE", value_parser = setting, help_heading = "The load")]
+    #[arg(long, value_name = "NAME=VALUE", value_parser = setting, help_heading = "Load")]
     pub consumer_config: Vec<(String, String)>,
     /// Encode and compress every record, like a real application, instead of reusing batches with new
     /// headers. Always on when comparing codecs.
-    #[arg(long, help_heading = "The load")]
+    #[arg(long, help_heading = "Load")]
     pub no_reuse: bool,
 
     /// Find the highest rate the cluster sustains without a growing backlog. This is the default without
     /// --rate.
-    #[arg(long, conflicts_with_all = ["rate", "ramp", "sweep", "codecs", "backlog"], help_heading = "The question")]
+    #[arg(long, conflicts_with_all = ["rate", "ramp", "sweep", "codecs", "backlog"], help_heading = "Measurement")]
     pub max: bool,
     /// Count a rate as sustained only if 99% of records are acknowledged within this time.
-    #[arg(long, value_name = "TIME", value_parser = amounts::span, conflicts_with_all = ["rate", "ramp", "sweep", "codecs", "backlog"], help_heading = "The question")]
+    #[arg(long, value_name = "TIME", value_parser = amounts::span, conflicts_with_all = ["rate", "ramp", "sweep", "codecs", "backlog"], help_heading = "Measurement")]
     pub p99: Option<Span>,
     /// Run once for each value of a producer or consumer config.
-    #[arg(long, value_name = "NAME=VALUE,VALUE,...", value_parser = sweep, conflicts_with_all = ["codecs", "backlog"], help_heading = "The question")]
+    #[arg(long, value_name = "NAME=VALUE,VALUE,...", value_parser = sweep, conflicts_with_all = ["codecs", "backlog"], help_heading = "Measurement")]
     pub sweep: Option<(String, Vec<String>)>,
     /// Compare all codecs and levels on these records.
-    #[arg(long, conflicts_with = "backlog", help_heading = "The question")]
+    #[arg(long, conflicts_with = "backlog", help_heading = "Measurement")]
     pub codecs: bool,
     /// Build a backlog for this long, then measure how fast consumers catch up and how that affects
     /// producers.
-    #[arg(long, value_name = "TIME", value_parser = amounts::span, requires = "rate", help_heading = "The question")]
+    #[arg(long, value_name = "TIME", value_parser = amounts::span, requires = "rate", help_heading = "Measurement")]
     pub backlog: Option<Span>,
     /// Measurement time per run. [default: 5s simulated, 20s real]
-    #[arg(long, value_name = "TIME", value_parser = amounts::span, help_heading = "The question")]
+    #[arg(long, value_name = "TIME", value_parser = amounts::span, help_heading = "Measurement")]
     pub duration: Option<Span>,
     /// Maximum warm-up time. Measurement starts earlier if the results stabilize. [default: 60s]
-    #[arg(long, value_name = "TIME", value_parser = amounts::span, help_heading = "The question")]
+    #[arg(long, value_name = "TIME", value_parser = amounts::span, help_heading = "Measurement")]
     pub warmup: Option<Span>,
 
     /// Run one part of the load on an existing topic while other machines run the rest. Combine the reports
     /// with: trial bench merge PART...
-    #[arg(long, value_name = "N/PARTS", value_parser = share, requires = "topic", help_heading = "Several client machines")]
+    #[arg(long, value_name = "N/PARTS", value_parser = share, requires = "topic", help_heading = "Multiple client machines")]
     pub share: Option<(u32, u32)>,
 
     /// Report folder, created if needed. [default: trial-report/bench, then bench-2 and so on]
@@ -167,9 +167,9 @@ impl Bench {
 }
 
 fn setting(text: &str) -> Result<(String, String), String> {
-    let (name, value) = text.split_once('=').ok_or("write a name and a value, as in linger.ms=10")?;
+    let (name, value) = text.split_once('=').ok_or("expected a name and a value, as in linger.ms=10")?;
     if name.trim().is_empty() {
-        return Err("write a name before =, as in linger.ms=10".to_owned());
+        return Err("expected a name before =, as in linger.ms=10".to_owned());
     }
     Ok((name.trim().to_owned(), plain(name.trim(), value.trim())))
 }
@@ -188,22 +188,22 @@ fn plain(name: &str, value: &str) -> String {
 }
 
 fn sweep(text: &str) -> Result<(String, Vec<String>), String> {
-    let (name, values) = text.split_once('=').ok_or("write a name and values, as in linger.ms=0,5,50")?;
+    let (name, values) = text.split_once('=').ok_or("expected a name and values, as in linger.ms=0,5,50")?;
     let name = name.trim().to_owned();
     let values: Vec<String> = values.split(',').map(|value| plain(&name, value.trim())).collect();
     if values.len() < 2 || values.iter().any(String::is_empty) {
-        return Err("write two values or more, with commas, as in linger.ms=0,5,50".to_owned());
+        return Err("expected two or more comma-separated values, as in linger.ms=0,5,50".to_owned());
     }
     Ok((name, values))
 }
 
 fn ramp(text: &str) -> Result<(u64, u64), String> {
-    let (from, to) = text.split_once("..").ok_or("write two rates, as in 10k/s..100k/s")?;
+    let (from, to) = text.split_once("..").ok_or("expected two rates, as in 10k/s..100k/s")?;
     Ok((amounts::rate(from)?, amounts::rate(to.trim_start_matches('='))?))
 }
 
 fn share(text: &str) -> Result<(u32, u32), String> {
-    let wrong = || "write which part of how many, as in 2/4".to_owned();
+    let wrong = || "expected a part number and a total, as in 2/4".to_owned();
     let (part, of) = text.split_once('/').ok_or_else(wrong)?;
     let (part, of): (u32, u32) =
         (part.trim().parse().map_err(|_| wrong())?, of.trim().parse().map_err(|_| wrong())?);

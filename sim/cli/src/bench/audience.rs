@@ -30,7 +30,7 @@ impl Onlooker {
                 std::process::exit(130);
             }
         })
-        .context("signals")?;
+        .context("cannot install the signal handler")?;
         let bar = if quiet || !std::io::stderr().is_terminal() {
             ProgressBar::hidden()
         } else {

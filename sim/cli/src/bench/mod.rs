@@ -87,7 +87,7 @@ fn load_real(bench: &Bench, plan: &mut Plan, at: Option<&str>, kind: TargetKind)
     }
     let started = humantime::format_rfc3339_seconds(SystemTime::now()).to_string();
     let mut onlooker = Onlooker::new(bench.json, true)?;
-    onlooker.say("topics are made");
+    onlooker.say("creating topics");
     guest.prepare(bench, &mut plan.loads, (timing.measured + WARM_UP).times(plan.question.runs()))?;
     let share = bench.share.map_or((0, 1), |(part, of)| (part - 1, of));
     let engine = guest.engine()?;
@@ -116,7 +116,7 @@ fn load_real(bench: &Bench, plan: &mut Plan, at: Option<&str>, kind: TargetKind)
         let groups = plan.loads.iter().flat_map(|load| &load.groups).filter_map(|group| group.id.clone());
         let groups: Vec<String> = groups.collect();
         notes.push(format!(
-            "Other parts may still use the consumer groups; delete them when all have ended: {}.",
+            "Other parts may still use the consumer groups; delete them when all parts have finished: {}.",
             groups.join(", ")
         ));
     }
@@ -131,7 +131,7 @@ fn load_real(bench: &Bench, plan: &mut Plan, at: Option<&str>, kind: TargetKind)
 fn client_notes(answer: &Answer) -> Vec<String> {
     let busy = |run: &BenchRun| run.client_cpu_ns.unwrap_or(0) * 10 >= run.measured_ns * 9;
     let concerned = answer.best.map_or_else(|| answer.runs.iter().any(busy), |best| busy(&answer.runs[best]));
-    let what = "The client was the bottleneck: it used up its processor. Run parts of the load on several machines (--share 1/2, \
+    let what = "The client was the bottleneck: its CPU was saturated. Split the load across machines (--share 1/2, \
                 --share 2/2), or raise batch.size.";
     if concerned { vec![what.to_owned()] } else { Vec::new() }
 }
@@ -140,12 +140,12 @@ fn client_notes(answer: &Answer) -> Vec<String> {
 fn simulate(bench: &Bench, plan: &Plan) -> Result<BenchRecord> {
     ensure!(
         plan.question != Question::Codecs,
-        "--codecs: simulated clients compress for nothing; measure a real cluster (--bootstrap), or Trial's own brokers (--serve)"
+        "--codecs: compression time is not simulated; use a real cluster (--bootstrap) or Trial's own brokers (--serve)"
     );
     let machine = MachineKind::named(bench.machine.as_deref().unwrap_or(machines::DEFAULT));
     let machine = machine.map_err(|what| anyhow::anyhow!("--machine: {what}"))?;
     let mut onlooker = Onlooker::new(bench.json, false)?;
-    onlooker.say("the cluster forms");
+    onlooker.say("starting the cluster");
     let simulated = simulated::form(&plan.cluster, &plan.loads, machine, bench.seed)?;
     let timing = timing(bench, plan, SIMULATED);
     let mut session = Session::new(simulated.world, simulated.bootstrap, plan.loads.clone(), timing, (0, 1));
@@ -157,17 +157,17 @@ fn simulate(bench: &Bench, plan: &Plan) -> Result<BenchRecord> {
         brokers: plan.cluster.nodes,
         profile: Some(machine.name.to_owned()),
     };
-    let what = "The machine profile is not calibrated against a real cluster yet: compare simulated figures with each other.";
+    let what = "The machine profile is not calibrated against a real cluster yet, so only compare with other simulated results.";
     Ok(record(bench, plan, target, answer, vec![what.to_owned()]))
 }
 
 fn record(bench: &Bench, plan: &Plan, target: Target, answer: Answer, mut notes: Vec<String>) -> BenchRecord {
     let state = |wanted: RunState| answer.runs.iter().any(|run| run.state == wanted);
     if state(RunState::Interrupted) {
-        notes.insert(0, "It was interrupted: the figures are those until then.".to_owned());
+        notes.insert(0, "The benchmark was interrupted, so the results are partial.".to_owned());
     }
     if answer.best.is_some_and(|best| answer.runs[best].state == RunState::Unsteady) {
-        notes.insert(0, "The figures never stood still: another run may give others.".to_owned());
+        notes.insert(0, "The results never stabilized and may differ on another run.".to_owned());
     }
     for contents in &plan.contents {
         let made_up =
@@ -193,7 +193,7 @@ fn record(bench: &Bench, plan: &Plan, target: Target, answer: Answer, mut notes:
 /// Writes the report and prints the summary.
 fn finish(bench: &Bench, record: &BenchRecord, driver: Option<&str>) -> Result<bool> {
     if record.runs.iter().all(|run| run.measured_ns == 0) {
-        bail!("it was interrupted before anything was measured");
+        bail!("interrupted before anything was measured");
     }
     let folder = match (&bench.report, bench.json) {
         (Some(folder), _) => Some(folder.clone()),
@@ -216,7 +216,7 @@ fn finish(bench: &Bench, record: &BenchRecord, driver: Option<&str>) -> Result<b
         }
     };
     if bench.json {
-        say!("{}", serde_json::to_string(record).context("the record as JSON")?);
+        say!("{}", serde_json::to_string(record).context("cannot serialize the results")?);
     } else {
         say!("{}", trial_reports::to_text(record).trim_end());
         page.iter().for_each(|page| say!("\n  report  {}", page.display()));
@@ -230,5 +230,5 @@ fn free_folder() -> PathBuf {
     let name = |n: u32| {
         Path::new("trial-report").join(if n == 1 { "bench".to_owned() } else { format!("bench-{n}") })
     };
-    (1..).map(name).find(|folder| !folder.exists()).expect("there are more numbers than folders")
+    (1..).map(name).find(|folder| !folder.exists()).expect("some folder name is unused")
 }

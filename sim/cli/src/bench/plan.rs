@@ -63,13 +63,13 @@ impl Plan {
                 )?;
                 Plan::of_openmessaging(bench, workload, driver.first().map(PathBuf::as_path))?
             }
-            _ => bail!("name one scenario file (.toml), or a workload file and a driver file (.yaml)"),
+            _ => bail!("expected one scenario file (.toml), or a workload file and a driver file (.yaml)"),
         };
         plan.loads.iter().try_for_each(check)?;
         if let Question::Sweep { of: Side::Consumer, setting, .. } = &plan.question {
             let config = Properties::from([(setting.clone(), String::new())]);
             if !is_known(&drain(config.clone())) {
-                stream(config, None).check().context("--sweep: neither producers nor consumers have it")?;
+                stream(config, None).check().context("--sweep: not a producer or consumer config")?;
             }
         }
         Ok(plan)
@@ -91,7 +91,7 @@ impl Plan {
 
     /// Takes the loads from a scenario and ignores its faults.
     fn of_scenario(bench: &Bench, file: &Path) -> Result<Plan> {
-        let named = file.to_str().context("the scenario's name is no text")?;
+        let named = file.to_str().context("the scenario path is not valid UTF-8")?;
         let scenario = input::scenario(named)?;
         let values = |bytes: u32| match &bench.payload {
             Some(path) => corpus::read(path, bench.size.and_then(|size| u32::try_from(size).ok())),
@@ -116,7 +116,7 @@ impl Plan {
         }
         let mut notes = Vec::new();
         if !scenario.faults.is_empty() {
-            notes.push(format!("The scenario's faults were left out; `trial run {named}` has them."));
+            notes.push(format!("The scenario's faults were ignored; use `trial run {named}` to inject them."));
         }
         let mut config = trial_scenarios::properties(&scenario.cluster.config);
         config.extend(bench.broker_config.iter().cloned());
@@ -227,7 +227,7 @@ impl Plan {
             }
         }
         if !unknown.is_empty() {
-            complain!("note: --command-config: Trial's clients do not know {}", unknown.join(", "));
+            complain!("note: --command-config: ignoring unsupported configs: {}", unknown.join(", "));
         }
         for load in &mut self.loads {
             load.producer.extend(login.clone());
@@ -253,7 +253,7 @@ fn described_elsewhere(bench: &Bench, more: &[(&str, bool)]) -> Result<()> {
     ];
     match flags.iter().chain(more).find(|(_, given)| *given) {
         Some((flag, _)) => {
-            bail!("{flag}: the file describes the load; change it there, or leave the file out")
+            bail!("{flag}: the file already defines the load; edit the file or use only flags")
         }
         None => Ok(()),
     }
@@ -269,7 +269,7 @@ fn contents(bench: &Bench) -> Result<Contents> {
         None => None,
         Some(size) => {
             let size = u32::try_from(size).ok().filter(|size| (1..=1_000_000).contains(size));
-            Some(size.context("--size: a record's value has 1 byte to 1 MB")?)
+            Some(size.context("--size: must be from 1 byte to 1 MB")?)
         }
     };
     Ok(match (&bench.payload, bench.random) {

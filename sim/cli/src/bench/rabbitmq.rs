@@ -17,7 +17,7 @@ pub fn measure(bench: &Bench, plan: &Plan, address: &str) -> Result<BenchRecord>
     let timing = timing(bench, plan, REAL);
     let started = humantime::format_rfc3339_seconds(SystemTime::now()).to_string();
     let mut onlooker = Onlooker::new(bench.json, true)?;
-    onlooker.say("queues are made");
+    onlooker.say("creating queues");
     let outcome = rabbitmq::measure(&address, &plan.loads, &plan.question, timing, &mut onlooker);
     onlooker.done();
     let outcome = outcome.context("--rabbitmq")?;

@@ -51,7 +51,7 @@ impl Guest {
             bench.command_config.as_deref().map(ClientProperties::read).transpose()?.unwrap_or_default();
         let bootstrap = match at {
             Some(list) => bootstrap(list).map_err(|what| anyhow::anyhow!("--bootstrap: {what}"))?,
-            None => file.bootstrap.clone().context("--bootstrap: where is the cluster?")?,
+            None => file.bootstrap.clone().context("no cluster address; pass --bootstrap or set bootstrap.servers")?,
         };
         let admin = ClusterAdmin::connect(&bootstrap, &file.security)?;
         Ok(Guest {
@@ -89,13 +89,13 @@ impl Guest {
             let Some(found) = known.iter().find(|known| known.name == *topic) else {
                 let near = trial_node::nearest(topic, known.iter().map(|known| known.name.as_str()));
                 let near = near.map_or(String::new(), |near| format!("; did you mean {near}?"));
-                bail!("--topic {topic}: the cluster has no such topic, or you may not see it{near}");
+                bail!("--topic {topic}: the cluster has no such topic, or you are not authorized to see it{near}");
             };
             let [load] = loads else {
-                bail!("--topic {topic}: the file describes several loads, and this is one topic")
+                bail!("--topic {topic}: cannot be used with a file that defines several loads")
             };
             let [described] = &mut load.topics[..] else {
-                bail!("--topic {topic}: the file describes several topics")
+                bail!("--topic {topic}: cannot be used with a file that defines several topics")
             };
             (described.partitions, described.replication_factor) = (found.partitions, found.replicas);
             described.config.clear();
@@ -160,8 +160,8 @@ impl Guest {
         let room = room(&dirs, replicas);
         ensure!(
             room.is_none_or(|room| needed < room),
-            "the load may write {} in all, and the brokers have room for {}; make it shorter (--duration), slower (--rate), or \
-             its records smaller (--size)",
+            "the load may write {} in total, but the brokers only have room for {}; reduce --duration, \
+             --rate or --size",
             bytes(needed),
             bytes(room.unwrap_or(0))
         );
@@ -170,11 +170,11 @@ impl Guest {
 
     /// Creates the engine that connects clients to the cluster.
     pub fn engine(&self) -> Result<Driver<Member, Remote>> {
-        let remote = Remote::new(self.security.tls()).context("sockets")?;
+        let remote = Remote::new(self.security.tls()).context("cannot set up sockets")?;
         // Use a random seed: SASL needs unpredictable nonces and group members need unique ids.
         let mut config = WorldConfig::new(RandomState::new().hash_one(prefix()));
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        config.wall_start_ms = i64::try_from(now.as_millis()).context("the clock")?;
+        config.wall_start_ms = i64::try_from(now.as_millis()).context("the system clock is out of range")?;
         Ok(Driver::new(&config, remote))
     }
 
@@ -249,7 +249,7 @@ impl Served {
     /// Starts the process and waits until it is listening.
     pub fn start() -> Result<Served> {
         let folder = std::env::temp_dir().join(prefix());
-        let program = std::env::current_exe().context("the path of this program")?;
+        let program = std::env::current_exe().context("cannot locate the trial binary")?;
         let mut process = Command::new(program)
             .args(["serve", "--listen", "127.0.0.1:0", "--report"])
             .arg(&folder)
@@ -258,13 +258,13 @@ impl Served {
             // Shield the brokers from Ctrl-C: the benchmark needs them to shut down cleanly.
             .process_group(0)
             .spawn()
-            .context("trial serve cannot be started")?;
-        let mut out = BufReader::new(process.stdout.take().expect("it was asked for"));
+            .context("cannot start `trial serve`")?;
+        let mut out = BufReader::new(process.stdout.take().expect("stdout is piped"));
         let mut first = String::new();
         out.read_line(&mut first).context("trial serve")?;
         let bootstrap = first.trim().strip_prefix("bootstrap.servers=").unwrap_or_default().to_owned();
         let served = Served { process, _out: out, folder, bootstrap };
-        ensure!(!served.bootstrap.is_empty(), "trial serve ended before it served");
+        ensure!(!served.bootstrap.is_empty(), "`trial serve` exited during startup");
         Ok(served)
     }
 }

@@ -67,7 +67,7 @@ impl<T: Send + 'static> Errand<T> {
             Ok(answer) => Some(answer),
             Err(TryRecvError::Empty) => None,
             Err(TryRecvError::Disconnected) => {
-                Some(Err(ClusterError::Io("the question was dropped".to_owned())))
+                Some(Err(ClusterError::Io("the admin thread exited without a result".to_owned())))
             }
         }
     }

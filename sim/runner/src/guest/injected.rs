@@ -92,7 +92,7 @@ impl InjectedCommands {
                 let has_waited = injected.strikes.is_none() || now.since(due) >= WAIT_MAX;
                 match (&mut injected.heal, &mut injected.strikes) {
                     (heal @ Some(_), _) if has_waited => {
-                        let heal = heal.take().expect("it is there");
+                        let heal = heal.take().expect("matched Some");
                         let (heals, failed) = either(shell::start(&heal, environment, now), span);
                         injected.heals = heals;
                         news.extend(failed);
@@ -196,7 +196,7 @@ mod tests {
         all.inject(moment(0), &commands("sleep 60; echo never", None), true, 0);
         assert_eq!(all.poll(Time::ZERO), []);
         all.heal(Time::ZERO, moment(0));
-        assert_eq!(told(&mut all, 2), ["`sleep 60; echo never` as its time was over", "over"]);
+        assert_eq!(told(&mut all, 2), ["`sleep 60; echo never` because the fault expired", "over"]);
     }
 
     #[test]
@@ -213,7 +213,7 @@ mod tests {
         all.sort_unstable();
         assert_eq!(
             all,
-            ["`echo healed` with exit status: 0: healed", "`sleep 60` as its time was over", "over"]
+            ["`echo healed` with exit status: 0: healed", "`sleep 60` because the fault expired", "over"]
         );
     }
 
@@ -230,7 +230,7 @@ mod tests {
             }
         };
         let (span, what) = &left[0];
-        assert!(*span == 7 && what.contains("still runs after 0.0 s, and is left alone"), "{what}");
+        assert!(*span == 7 && what.contains("is still running after 0.0 s and was left alone"), "{what}");
         let id = what.rsplit(' ').next().expect("it has said its id");
         std::process::Command::new("kill").arg(id).status().expect("there is such a command");
     }

@@ -12,7 +12,7 @@
 #![allow(
     clippy::disallowed_types,
     clippy::disallowed_methods,
-    reason = "a real cluster has a clock, and is asked on threads of their own; nothing here reaches a simulated run"
+    reason = "real clusters need the wall clock and threads; simulated runs never use this module"
 )]
 
 mod clients;
@@ -97,13 +97,13 @@ pub enum GuestError {
     #[error("{0}")]
     Unfit(String),
     /// Socket setup failed.
-    #[error("sockets: {0}")]
+    #[error("cannot set up sockets: {0}")]
     Io(#[from] io::Error),
     /// The clients could not continue.
     #[error(transparent)]
     Run(#[from] RunError),
     /// The user aborted the run.
-    #[error("it was interrupted: nothing was judged")]
+    #[error("interrupted before the run could be checked")]
     Interrupted,
     /// The run failed, and so did its cleanup.
     #[error("{error}\nleft behind on the cluster: {}", left.join("; "))]
@@ -190,7 +190,7 @@ pub fn visit(
         };
         stay.carry_out()
     })();
-    audience.say("removes its topics and groups");
+    audience.say("deleting topics and groups");
     let left = lodging.leave();
     match outcome {
         Ok(mut finished) => {
@@ -237,7 +237,7 @@ fn clients_run(
     }
     let scenario = plan.scenario.clone();
     let Which::Named(judged) = &scenario.expect.checkers else { unreachable!("the plan names them") };
-    let mut checkers = Checkers::new(Some(judged)).expect("the scenario's check knows every checker");
+    let mut checkers = Checkers::new(Some(judged)).expect("checker names were validated");
     checkers.describe(Load { wall_start_ms: options.wall_ms, ..hosts::load(&scenario) });
     let mut watch = Watch::new(checkers, names, 0, Time::ZERO + scenario.warmup);
     watch.history = options.history.then(Vec::new);

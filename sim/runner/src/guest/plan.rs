@@ -101,7 +101,7 @@ fn existing_topics(
         let meant = |near: Option<&str>| near.map_or(String::new(), |near| format!("; did you mean {near}?"));
         if !known().any(|known| known == name) {
             return Err(format!(
-                "topic {name}: the scenario has none of that name{}",
+                "topic {name}: the scenario has no such topic{}",
                 meant(nearest(name, known()))
             ));
         }
@@ -109,7 +109,7 @@ fn existing_topics(
         let Some(found) = look.topics.iter().find(|topic| &topic.name == name) else {
             let near = meant(nearest(name, there()));
             return Err(format!(
-                "topic {name}: the cluster has none of that name, or you may not see it{near}"
+                "topic {name}: the cluster has no such topic, or you are not authorized to see it{near}"
             ));
         };
         if found.leaderless > 0 {
@@ -133,7 +133,7 @@ pub(super) fn lets_go(topic: &str, configs: &BTreeMap<String, String>, run: Span
         return None;
     };
     Some(format!(
-        "topic {topic}: its {name} is {}, so that records may go before they are judged; change that, or use another topic",
+        "topic {topic}: its {name} is {}, so records may be deleted before they are checked; change it or use another topic",
         configs[name]
     ))
 }
@@ -147,7 +147,7 @@ fn check_protocol(scenario: &Scenario, look: &ClusterLook) -> Result<(), String>
     });
     match (wanted, release) {
         (Some(protocol), Some(release)) if release < KIP_848 && !look.software.or_newer => Err(format!(
-            "the cluster runs {}, and group.protocol={} needs Kafka 4.0; choose --group-protocol classic",
+            "the cluster runs {}, but group.protocol={} needs Kafka 4.0; choose --group-protocol classic",
             look.software,
             protocol.name()
         )),
@@ -163,20 +163,20 @@ fn skipped_settings(scenario: &Scenario) -> Vec<String> {
     let config = scenario.cluster.config.keys().filter(|name| !is_of_topics(name));
     let config: Vec<&str> = config.map(String::as_str).collect();
     if !config.is_empty() {
-        skipped.push(format!("cluster.config {}: the brokers have their own", config.join(", ")));
+        skipped.push(format!("cluster.config {}: the real brokers' settings apply", config.join(", ")));
     }
     let Network { latency, jitter, bandwidth } = Network::default();
     let network = &scenario.network;
     for (is_there, what) in [
-        (!scenario.cluster.users.is_empty(), "cluster.users: --command-config says who logs in"),
-        (!scenario.cluster.racks.is_empty(), "cluster.racks: the brokers have their own"),
-        (!scenario.cluster.features.is_empty(), "cluster.features: the cluster has its own"),
-        (!scenario.acls.is_empty(), "acl: nothing but the run's own topics and groups is touched"),
-        (!scenario.admin.is_empty(), "admin: nothing but the run's own topics and groups is touched"),
-        (!scenario.machine.is_free(), "machine: the brokers' machines are what they are"),
+        (!scenario.cluster.users.is_empty(), "cluster.users: credentials come from --command-config"),
+        (!scenario.cluster.racks.is_empty(), "cluster.racks: the real brokers' settings apply"),
+        (!scenario.cluster.features.is_empty(), "cluster.features: the real cluster's feature levels apply"),
+        (!scenario.acls.is_empty(), "acl: a run only modifies its own topics and groups"),
+        (!scenario.admin.is_empty(), "admin: a run only modifies its own topics and groups"),
+        (!scenario.machine.is_free(), "machine: only applies to a simulated cluster"),
         (
             (network.latency, network.jitter, network.bandwidth) != (latency, jitter, bandwidth),
-            "network: it is what it is",
+            "network: only applies to a simulated cluster",
         ),
     ] {
         if is_there {
@@ -207,7 +207,7 @@ fn left_out(entry: &FaultEntry, clients: &[String]) -> Option<&'static str> {
         {
             None
         }
-        _ => Some("only a simulated cluster can be struck so; give a command for it (exec)"),
+        _ => Some("requires a simulated cluster; use an exec fault instead"),
     }
 }
 
@@ -221,8 +221,8 @@ fn judge_by_clients(scenario: &mut Scenario, skipped: &mut Vec<String>) -> Resul
     let (judged, not_judged): (Vec<String>, Vec<String>) = wanted.into_iter().partition(is_judged);
     if judged.is_empty() && !not_judged.is_empty() {
         return Err(format!(
-            "expect.checkers: {} need a look into brokers, which only a simulated cluster allows; add one that judges by what \
-             clients see, as lost-write",
+            "expect.checkers: {} can only run on a simulated cluster; add a client-side checker such as \
+             lost-write",
             not_judged.join(", ")
         ));
     }
@@ -234,7 +234,7 @@ fn judge_by_clients(scenario: &mut Scenario, skipped: &mut Vec<String>) -> Resul
     ] {
         let gone: Vec<String> = names.extract_if(.., |name| !is_known(name)).collect();
         if !gone.is_empty() {
-            skipped.push(format!("expect.{about} {}: only a look into brokers could tell", gone.join(", ")));
+            skipped.push(format!("expect.{about} {}: requires a simulated cluster", gone.join(", ")));
         }
     }
     Ok(not_judged)
@@ -259,27 +259,27 @@ fn new_topic(
     let (name, brokers) = (namespace.topic(&topic.name), look.brokers.len());
     if name.len() > NAME_MAX {
         return Err(format!(
-            "topic {:?}: with {} before it the name is too long",
+            "topic {:?}: the name is too long with the prefix {}",
             topic.name, namespace.prefix
         ));
     }
     if topic.replication_factor as usize > brokers {
         return Err(format!(
-            "topic {}: replication_factor = {}, and the cluster has {brokers} broker{}; lower it, or use a larger cluster",
+            "topic {}: replication_factor = {}, but the cluster has {brokers} broker{}; lower it, or use a larger cluster",
             topic.name,
             topic.replication_factor,
             if brokers == 1 { "" } else { "s" }
         ));
     }
     if !topic.assignments.is_empty() {
-        skipped.push(format!("topic {}: assignments: the cluster chooses", topic.name));
+        skipped.push(format!("topic {}: assignments: the cluster places the replicas", topic.name));
     }
     let mut config = defaults.clone();
     config.append(&mut topic.config);
     for (key, value) in KEPT {
         let told = config.insert(key.to_owned(), Value::Text(value.to_owned()));
         if told.is_some_and(|told| told.text() != value) {
-            let why = "what clients are to find at the end has to stay";
+            let why = "records must be retained for the final audit";
             skipped.push(format!("topic {}: {key}: {why}", topic.name));
         }
     }
@@ -311,7 +311,7 @@ mod tests {
     }
 
     fn plan(scenario: &str, look: &ClusterLook) -> Result<Plan, String> {
-        let scenario = catalog::load(scenario).expect("it is in the catalog").expect("it is good");
+        let scenario = catalog::load(scenario).expect("it is in the catalog").expect("valid input");
         Plan::new(scenario, &Namespace { prefix: "trial-1-".to_owned(), existing: Default::default() }, look)
     }
 
@@ -319,8 +319,8 @@ mod tests {
     fn what_only_a_simulated_cluster_has_is_left_out_with_the_reason() {
         let plan = plan("leader-crash", &look(3, "4.1")).expect("it fits");
         let expected = [
-            "fault at 20s, cut the power of leader of orders-0: only a simulated cluster can be struck so; give a command for it (exec)",
-            "expect.reached controller-fenced-broker, leader-elected, isr-expanded: only a look into brokers could tell",
+            "fault at 20s, cut the power of leader of orders-0: requires a simulated cluster; use an exec fault instead",
+            "expect.reached controller-fenced-broker, leader-elected, isr-expanded: requires a simulated cluster",
         ];
         assert_eq!((&plan.skipped[..], plan.faults.entries.len()), (&expected.map(str::to_owned)[..], 0));
         let configs = [
@@ -347,7 +347,7 @@ mod tests {
     fn what_would_be_gone_before_it_is_judged_stays() {
         let plan = plan("retention-under-load", &look(3, "4.1")).expect("it fits");
         assert!(
-            plan.skipped.iter().any(|what| what.ends_with("what clients are to find at the end has to stay"))
+            plan.skipped.iter().any(|what| what.ends_with("records must be retained for the final audit"))
         );
         assert!(plan.topics.iter().all(|topic| topic.configs["retention.ms"] == "-1"));
         let configs = |name: &str, value: &str| [(name.to_owned(), value.to_owned())].into();
@@ -372,15 +372,15 @@ mod tests {
         let small = refused("leader-crash", &look(1, "4.1"));
         assert_eq!(
             small,
-            "topic orders: replication_factor = 3, and the cluster has 1 broker; lower it, or use a larger cluster"
+            "topic orders: replication_factor = 3, but the cluster has 1 broker; lower it, or use a larger cluster"
         );
-        let mut scenario = catalog::load("exactly-once-pipeline").expect("it is there").expect("it is good");
+        let mut scenario = catalog::load("exactly-once-pipeline").expect("should exist").expect("valid input");
         scenario.variants.group_protocol = vec![GroupProtocol::Consumer];
         let scenario = scenario.choose(Default::default()).expect("it is the first");
         let old = Plan::new(scenario, &Namespace::default(), &look(3, "3.9")).err().expect("it does not fit");
         assert_eq!(
             old,
-            "the cluster runs Kafka 3.9, and group.protocol=consumer needs Kafka 4.0; choose --group-protocol classic"
+            "the cluster runs Kafka 3.9, but group.protocol=consumer needs Kafka 4.0; choose --group-protocol classic"
         );
     }
 }

@@ -74,7 +74,7 @@ impl Task {
         let how = self.child.try_wait().transpose()?;
         let is_well = self.is_over || how.as_ref().is_ok_and(ExitStatus::success);
         let how = match how {
-            Ok(_) if self.is_over => "as its time was over".to_owned(),
+            Ok(_) if self.is_over => "because the fault expired".to_owned(),
             Ok(status) => format!("with {status}"),
             Err(error) => error.to_string(),
         };
@@ -99,7 +99,7 @@ impl Task {
     /// Describes a command that is still running.
     pub fn still_runs(&mut self, now: Time) -> String {
         let (took, said) = (self.took(now), self.said());
-        format!("`{}` still runs after {took}, and is left alone{said}", self.command)
+        format!("`{}` is still running after {took} and was left alone{said}", self.command)
     }
 
     fn took(&self, now: Time) -> String {

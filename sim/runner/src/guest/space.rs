@@ -57,8 +57,8 @@ pub(super) fn lacking(planned: u64, look: &ClusterLook, dirs: &[LogDir]) -> Opti
         // Skip brokers that reported no directories.
         dirs.iter().any(|dir| dir.broker == broker.id).then(|| {
             format!(
-                "the run may write {} to each broker, and broker {} has room for {}; make room there, or the run shorter, its \
-                 rate lower, or its records smaller",
+                "the run may write {} to each broker, but broker {} has room for {}; free up space, or \
+                 reduce the duration, rate or record size",
                 bytes(each),
                 broker.id,
                 bytes(usable)
@@ -94,7 +94,7 @@ group = "billing"
 
     #[test]
     fn what_pipelines_write_counts_as_well() {
-        let scenario = Scenario::from_toml("room.toml", SCENARIO).expect("it is good");
+        let scenario = Scenario::from_toml("room.toml", SCENARIO).expect("valid input");
         assert_eq!(planned(&scenario), 10 * 100 * (930 + RECORD_OVERHEAD) * (2 + 3));
     }
 
@@ -115,7 +115,7 @@ group = "billing"
         assert_eq!(lacking(10_000, &look, &[]), None, "who may not know is not told");
         let lacks = lacking(10_000, &look, &dirs(Some(4_899))).expect("there is too little");
         assert!(
-            lacks.starts_with("the run may write 5.00 kB to each broker, and broker 2 has room for"),
+            lacks.starts_with("the run may write 5.00 kB to each broker, but broker 2 has room for"),
             "{lacks}"
         );
     }

@@ -92,13 +92,13 @@ impl Stay<'_> {
         let mut pending = match recovered {
             Ok(pending) => pending,
             Err(Stop::BrokenOff) => {
-                self.audience.say("ends early: clients stop, and what they did is judged");
+                self.audience.say("interrupted: stopping clients and checking results");
                 self.break_off()?;
                 Vec::new()
             }
             Err(stop) => return Err(stop),
         };
-        self.audience.say("reads every topic once more");
+        self.audience.say("auditing topics");
         let audit = self.audit(patience);
         match audit {
             Ok(behind) => pending.extend(behind),
@@ -116,7 +116,7 @@ impl Stay<'_> {
         });
         match committed {
             Ok(Ok(offsets)) => self.run.watch.checkers.committed_offsets(offsets),
-            Ok(Err(error)) => pending.push(format!("nobody knows what groups have committed: {error}")),
+            Ok(Err(error)) => pending.push(format!("cannot fetch committed offsets: {error}")),
             Err(Stop::BrokenOff) => {}
             Err(stop) => return Err(stop),
         }
@@ -235,7 +235,7 @@ impl Stay<'_> {
 
     /// Waits for clients to recover and catch up. Returns anything still pending when `settle` expires.
     fn drain(&mut self) -> Result<Vec<String>, Stop> {
-        self.audience.say("waits until everything is read");
+        self.audience.say("waiting for consumers to catch up");
         let deadline = self.run.world.now() + self.run.scenario.settle;
         let mut quiet_since = None;
         loop {
@@ -257,7 +257,7 @@ impl Stay<'_> {
             let name = world.name(host);
             let Some(Member::Client(client)) = world.node(host) else {
                 if !self.run.is_struck(host) {
-                    pending.push(format!("client {name} does not run: {}", self.run.why_down(host)));
+                    pending.push(format!("client {name} is not running: {}", self.run.why_down(host)));
                 }
                 continue;
             };
@@ -294,7 +294,7 @@ impl Stay<'_> {
             self.run.scenario.topics.iter().map(|topic| topic.get_ref().name.clone()).collect::<Vec<_>>();
         let ends = match self.ask(patience, move |admin| admin.end_offsets(&topics))? {
             Ok(ends) => ends,
-            Err(error) => return Ok(vec![format!("the topics could not be read once more: {error}")]),
+            Err(error) => return Ok(vec![format!("the audit cannot fetch end offsets: {error}")]),
         };
         let (HostPlan { name, config }, first) = self.auditor.clone();
         self.run.watch.checkers.audit(first);
@@ -359,11 +359,11 @@ impl Stay<'_> {
                     format!("{}{more}", shortened(first))
                 }
             };
-            expect(&mut record, "every command of a fault ends with exit code 0", failed.is_empty(), found);
+            expect(&mut record, "every fault command exits with code 0", failed.is_empty(), found);
         }
         if broken_off {
-            let found = format!("it was broken off; {planned} were planned");
-            expect(&mut record, "the run comes to its end", false, found);
+            let found = format!("interrupted; the planned duration was {planned}");
+            expect(&mut record, "the run completes", false, found);
         }
         Ok(Finished { record, recorded: Vec::new(), history, read_uncommitted })
     }
