@@ -86,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_scenario_loads_and_is_called_like_its_file() {
+    fn every_scenario_loads_and_matches_its_file_name() {
         for (name, _) in FILES {
             let scenario = load(name).expect("it is in the list").expect("it is well formed");
             assert_eq!(&scenario.name, name);

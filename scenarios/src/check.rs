@@ -10,8 +10,8 @@ use trial_metadata::config::{BROKER_CONFIGS, ConfigDef, ConfigError, StaticConfi
 use trial_node::config::{Value, properties};
 use trial_node::{Span, TopicPartition, TraceEvent, nearest};
 
-use crate::model::{Scenario, Which};
-use crate::plan::{Numbers, client_workload};
+use crate::model::{CheckerSelection, Scenario};
+use crate::plan::{ClientNumbers, client_workload};
 use crate::text::{self, meant};
 
 /// An error in a scenario file.
@@ -27,7 +27,7 @@ pub struct ScenarioError {
 }
 
 /// A validation error, located by searching the source for `needle` from offset `from` ([`text::place`]).
-struct Complaint {
+struct CheckError {
     from: usize,
     needle: String,
     what: String,
@@ -41,7 +41,8 @@ impl Scenario {
     pub fn from_toml(file: &str, text: &str) -> Result<Scenario, ScenarioError> {
         let scenario = Scenario::to_serve(file, text)?;
         if scenario.topics.is_empty() {
-            let what = "no [[topic]] found; add a topic and a workload, or use `trial serve`, which needs neither";
+            let what =
+                "no [[topic]] found; add a topic and a workload, or use `trial serve`, which needs neither";
             let emptied = text.lines().position(|line| {
                 line.strip_prefix("topic").is_some_and(|rest| rest.trim_start().starts_with('='))
             });
@@ -77,8 +78,8 @@ impl Scenario {
         FaultPlan { entries: self.faults.iter().map(|f| f.get_ref().clone()).collect() }
     }
 
-    fn check(&self) -> Result<(), Complaint> {
-        let complain = |from, needle: &str, what| Err(Complaint { from, needle: needle.to_owned(), what });
+    fn check(&self) -> Result<(), CheckError> {
+        let complain = |from, needle: &str, what| Err(CheckError { from, needle: needle.to_owned(), what });
         if !is_name(&self.name) {
             let what = format!("name {:?}: use lowercase letters, digits and dashes", self.name);
             return complain(0, "name", what);
@@ -90,11 +91,7 @@ impl Scenario {
             return complain(0, "duration", what);
         }
         if !(1..=99).contains(&self.cluster.nodes) {
-            return complain(
-                0,
-                "nodes",
-                format!("nodes = {}: must be from 1 to 99", self.cluster.nodes),
-            );
+            return complain(0, "nodes", format!("nodes = {}: must be from 1 to 99", self.cluster.nodes));
         }
         for (key, value) in properties(&self.cluster.config) {
             if let Some(what) = wrong_config(BROKER_CONFIGS, &key, &value) {
@@ -108,7 +105,8 @@ impl Scenario {
         }
         let nodes = self.cluster.nodes as usize;
         if !self.cluster.racks.is_empty() && self.cluster.racks.len() != nodes {
-            let what = format!("racks: got {} for {nodes} nodes; list one per node", self.cluster.racks.len());
+            let what =
+                format!("racks: got {} for {nodes} nodes; list one per node", self.cluster.racks.len());
             return complain(0, "racks", what);
         }
         let features = self.cluster.features.iter().map(|(name, level)| (name.as_str(), *level));
@@ -118,8 +116,7 @@ impl Scenario {
         if self.cluster.features.contains_key("transaction.version")
             && !self.variants.transaction_version.is_empty()
         {
-            let what =
-                "cluster.features: transaction.version is also set in [variants]; remove one of them";
+            let what = "cluster.features: transaction.version is also set in [variants]; remove one of them";
             return complain(0, "features", what.to_owned());
         }
         if let Some(version) = self.variants.transaction_version.iter().find(|v| !(1..=2).contains(*v)) {
@@ -140,12 +137,12 @@ impl Scenario {
         self.check_expect()
     }
 
-    fn check_topics(&self) -> Result<(), Complaint> {
+    fn check_topics(&self) -> Result<(), CheckError> {
         let mut seen: Vec<&str> = Vec::new();
         for spanned in &self.topics {
             let topic = spanned.get_ref();
             let complain = |needle: &str, what| {
-                Err(Complaint { from: spanned.span().start, needle: needle.to_owned(), what })
+                Err(CheckError { from: spanned.span().start, needle: needle.to_owned(), what })
             };
             if seen.contains(&topic.name.as_str()) {
                 return complain("name", format!("topic {:?} is listed twice", topic.name));
@@ -156,7 +153,10 @@ impl Scenario {
                 return complain("name", format!("topic {:?}: use {what}", topic.name));
             }
             if !(1..=10_000).contains(&topic.partitions) {
-                return complain("partitions", format!("partitions = {}: must be from 1 to 10000", topic.partitions));
+                return complain(
+                    "partitions",
+                    format!("partitions = {}: must be from 1 to 10000", topic.partitions),
+                );
             }
             if !(1..=self.cluster.nodes).contains(&topic.replication_factor) {
                 let what = format!(
@@ -188,14 +188,17 @@ impl Scenario {
         Ok(())
     }
 
-    fn check_workloads(&self) -> Result<(), Complaint> {
+    fn check_workloads(&self) -> Result<(), CheckError> {
         for (index, spanned) in self.workloads.iter().enumerate() {
             let workload = spanned.get_ref();
             let complain = |needle: &str, what| {
-                Err(Complaint { from: spanned.span().start, needle: needle.to_owned(), what })
+                Err(CheckError { from: spanned.span().start, needle: needle.to_owned(), what })
             };
             if !(1..=1_000).contains(&workload.clients()) {
-                return complain("clients", format!("clients = {}: must be from 1 to 1000", workload.clients()));
+                return complain(
+                    "clients",
+                    format!("clients = {}: must be from 1 to 1000", workload.clients()),
+                );
             }
             for topic in workload.topics() {
                 if let Some(what) = self.unknown_topic(topic) {
@@ -205,7 +208,7 @@ impl Scenario {
             if let Some(Err(error)) = workload.rate().map(str::parse::<Rate>) {
                 return complain("rate", error.to_string());
             }
-            if let Some((key, what)) = self.chosen_elsewhere(workload) {
+            if let Some((key, what)) = self.conflicting_config(workload) {
                 return complain(key, what);
             }
             if let Err(Misfit { needle, what }) = workload.check() {
@@ -216,7 +219,7 @@ impl Scenario {
             }
             // Build one client's config so that the client's own validation runs too.
             let corpus = Corpus::new(vec![bytes::Bytes::from_static(b"x")]);
-            let told = client_workload(self, index, 0, Numbers::default(), &corpus);
+            let told = client_workload(self, index, 0, ClientNumbers::default(), &corpus);
             match told.map(|told| told.check()) {
                 Err(Misfit { needle, what }) => return complain(needle, what),
                 Ok(Err(error)) => {
@@ -237,7 +240,7 @@ impl Scenario {
 
     /// Finds a consumer config that conflicts with another setting in the file. Returns its key and the
     /// error.
-    fn chosen_elsewhere(&self, workload: &Workload) -> Option<(&'static str, String)> {
+    fn conflicting_config(&self, workload: &Workload) -> Option<(&'static str, String)> {
         let config = workload.consumer().filter(|consumer| consumer.group.is_some())?.config;
         if config.contains_key("group.id") {
             let what = "group.id: use the workload's `group` field instead".to_owned();
@@ -250,16 +253,16 @@ impl Scenario {
         None
     }
 
-    fn check_faults(&self) -> Result<(), Complaint> {
+    fn check_faults(&self) -> Result<(), CheckError> {
         let names = self.names();
         for spanned in &self.faults {
             let entry = spanned.get_ref();
             if let Some(what) = entry.repeats.and_then(too_often) {
                 let what = format!("fault: {what}");
-                return Err(Complaint { from: spanned.span().start, needle: "times".to_owned(), what });
+                return Err(CheckError { from: spanned.span().start, needle: "times".to_owned(), what });
             }
             let complain = |needle: &str, what: String| {
-                Err(Complaint {
+                Err(CheckError {
                     from: spanned.span().start,
                     needle: needle.to_owned(),
                     what: format!("fault: {what}"),
@@ -268,34 +271,45 @@ impl Scenario {
             if entry.at >= self.duration {
                 return complain(
                     "at",
-                    format!("scheduled at {}, but must start before the load ends (duration {})", entry.at, self.duration),
+                    format!(
+                        "scheduled at {}, but must start before the load ends (duration {})",
+                        entry.at, self.duration
+                    ),
                 );
             }
             if matches!(entry.fault, Fault::SlowDisk { .. }) && !self.machine.has_disk() {
                 return complain("slow_disk", NO_SLOW_DISK.to_owned());
             }
-            let wrong = names.misnomer(&entry.fault).or_else(|| names.without_disk(&entry.fault));
+            let wrong = names.unknown_name(&entry.fault).or_else(|| names.without_disk(&entry.fault));
             if let Some((needle, what)) = wrong {
-                return Err(Complaint { from: spanned.span().start, needle, what: format!("fault: {what}") });
+                return Err(CheckError {
+                    from: spanned.span().start,
+                    needle,
+                    what: format!("fault: {what}"),
+                });
             }
         }
         Ok(())
     }
 
-    fn check_admin(&self) -> Result<(), Complaint> {
+    fn check_admin(&self) -> Result<(), CheckError> {
         for spanned in &self.admin {
             if let Some((needle, what)) = spanned.get_ref().misfit(self) {
-                return Err(Complaint { from: spanned.span().start, needle, what: format!("admin: {what}") });
+                return Err(CheckError {
+                    from: spanned.span().start,
+                    needle,
+                    what: format!("admin: {what}"),
+                });
             }
         }
         Ok(())
     }
 
     /// Returns the names that this scenario's faults may refer to.
-    pub fn names(&self) -> Names {
+    pub fn names(&self) -> KnownNames {
         let mut hosts = crate::plan::host_names(self);
         hosts.push(crate::plan::OUTSIDE.to_owned());
-        Names {
+        KnownNames {
             hosts,
             brokers: self.cluster.nodes,
             topics: self.topics.iter().map(|t| (t.get_ref().name.clone(), t.get_ref().partitions)).collect(),
@@ -309,33 +323,32 @@ impl Scenario {
         unknown_topic(name, || self.topics.iter().map(|t| t.get_ref().name.as_str()))
     }
 
-    fn check_expect(&self) -> Result<(), Complaint> {
+    fn check_expect(&self) -> Result<(), CheckError> {
         let expect = &self.expect;
         let properties = || PROPERTIES.iter().map(|p| p.name);
         let named = match &expect.checkers {
-            Which::All => &[][..],
-            Which::Named(names) => names,
+            CheckerSelection::All => &[][..],
+            CheckerSelection::Named(names) => names,
         };
         for name in named.iter().chain(&expect.violations) {
             if !properties().any(|p| p == name) {
                 let what = format!("there is no checker {name:?}{}", meant(nearest(name, properties())));
-                return Err(Complaint { from: 0, needle: format!("\"{name}\""), what });
+                return Err(CheckError { from: 0, needle: format!("\"{name}\""), what });
             }
         }
         for pipeline in &expect.pipelines {
             let groups = || self.workloads.iter().filter_map(|w| Some(w.get_ref().pipeline()?.group));
             let group = &pipeline.group;
             if !groups().any(|g| g == group) {
-                let what =
-                    format!("no pipeline uses group {group:?}{}", meant(nearest(group, groups())));
-                return Err(Complaint { from: 0, needle: "pipelines".to_owned(), what });
+                let what = format!("no pipeline uses group {group:?}{}", meant(nearest(group, groups())));
+                return Err(CheckError { from: 0, needle: "pipelines".to_owned(), what });
             }
         }
         for error in expect.failed_min.keys() {
             if !errors::names().any(|name| name == error) {
                 let what =
                     format!("unknown client error {error:?}{}", meant(nearest(error, errors::names())));
-                return Err(Complaint { from: 0, needle: error.clone(), what });
+                return Err(CheckError { from: 0, needle: error.clone(), what });
             }
         }
         for kind in &expect.reached {
@@ -345,7 +358,7 @@ impl Scenario {
                     near => meant(near),
                 };
                 let what = format!("there is no event {kind:?}{meant}");
-                return Err(Complaint { from: 0, needle: format!("\"{kind}\""), what });
+                return Err(CheckError { from: 0, needle: format!("\"{kind}\""), what });
             }
         }
         Ok(())
@@ -357,7 +370,7 @@ pub const NO_SLOW_DISK: &str = "slow_disk needs disk costs; set fsync, disk or p
                                        for example fsync = \"1ms\"";
 
 /// The names that a fault may refer to.
-pub struct Names {
+pub struct KnownNames {
     /// Host names, brokers first.
     pub hosts: Vec<String>,
     /// The number of brokers.
@@ -372,9 +385,9 @@ pub struct Names {
     pub log_dirs: Vec<String>,
 }
 
-impl Names {
+impl KnownNames {
     /// Returns the first unknown name in a fault, with an error message.
-    pub fn misnomer(&self, fault: &Fault) -> Option<(String, String)> {
+    pub fn unknown_name(&self, fault: &Fault) -> Option<(String, String)> {
         let mut wrong = None;
         fault.for_each_target(&mut |target| {
             if wrong.is_none() {
@@ -456,7 +469,9 @@ impl Names {
         let near = nearest(dir, self.log_dirs.iter().map(String::as_str));
         let what = match self.log_dirs.is_empty() {
             true => {
-                format!("there is no log directory {dir:?}: log.dirs is not set; set it to something like \"/{dir}\"")
+                format!(
+                    "there is no log directory {dir:?}: log.dirs is not set; set it to something like \"/{dir}\""
+                )
             }
             false if near.is_some() => format!("there is no log directory {dir:?}{}", meant(near)),
             false => {
@@ -550,14 +565,14 @@ reached = ["leader-elected"]
     }
 
     #[test]
-    fn a_good_scenario_is_taken() {
+    fn accepts_a_valid_scenario() {
         let scenario = Scenario::from_toml("s.toml", GOOD).expect("valid input");
         assert_eq!((scenario.warmup, scenario.settle), (Span::from_secs(5), Span::from_secs(180)));
         assert_eq!(scenario.plan().entries.len(), 1);
     }
 
     #[test]
-    fn what_is_wrong_within_a_fault_is_found_in_that_fault() {
+    fn fault_errors_point_at_the_right_fault() {
         let kill = "kill = { leader_of = \"orders-0\" }";
         let earlier = "[[fault]]\nat = \"9s\"\npause = \"broker-1\"\nfor = \"1s\"\n[[fault]]";
         let wrong = |fault: &str, expected: Expect| {
@@ -589,7 +604,7 @@ reached = ["leader-elected"]
     }
 
     #[test]
-    fn only_a_cluster_to_serve_has_no_topics() {
+    fn topics_are_optional_only_when_serving() {
         let topic = GOOD.find("[[topic]]").expect("it has one");
         let bare = GOOD[..topic].replace("duration", "topic = []\nduration");
         assert!(Scenario::to_serve("s.toml", &bare).is_ok());
@@ -599,12 +614,13 @@ reached = ["leader-elected"]
     }
 
     #[test]
-    fn a_disk_fault_is_about_a_log_directory_that_there_is() {
+    fn disk_faults_need_a_known_log_directory() {
         let text = GOOD.replace(
             r#"kill = { leader_of = "orders-0" }"#,
             r#"disk_error = { on = "broker-1", dir = "data" }"#,
         );
-        let refused = |text: &str| Scenario::from_toml("s.toml", text).expect_err("invalid input").to_string();
+        let refused =
+            |text: &str| Scenario::from_toml("s.toml", text).expect_err("invalid input").to_string();
         expect![[
             r#"s.toml:19: fault: there is no log directory "data": log.dirs is not set; set it to something like "/data""#
         ]]
@@ -613,10 +629,8 @@ reached = ["leader-elected"]
         assert!(Scenario::from_toml("s.toml", &text).is_ok());
         expect![[r#"s.toml:19: fault: there is no log directory "dta"; did you mean "data"?"#]]
             .assert_eq(&refused(&text.replace(r#"dir = "data""#, r#"dir = "dta""#)));
-        expect![[
-            r#"s.toml:19: fault: there is no log directory "d9": log.dirs lists meta, data"#
-        ]]
-        .assert_eq(&refused(&text.replace(r#"dir = "data""#, r#"dir = "d9""#)));
+        expect![[r#"s.toml:19: fault: there is no log directory "d9": log.dirs lists meta, data"#]]
+            .assert_eq(&refused(&text.replace(r#"dir = "data""#, r#"dir = "d9""#)));
         expect![[r#"s.toml:19: disk_error: dir = "/data": write it without the slash, "data""#]]
             .assert_eq(&refused(&text.replace(r#"dir = "data""#, r#"dir = "/data""#)));
     }
@@ -665,11 +679,7 @@ users = { alice = "secret" }"#;
             "cluster = true\ntopic =",
             expect!["set exactly one of topic, group, transactional_id or cluster = true"],
         );
-        wrong(
-            "alice",
-            "User:alice",
-            expect![[r#"allow = "User:alice": drop the prefix and write "alice""#]],
-        );
+        wrong("alice", "User:alice", expect![[r#"allow = "User:alice": drop the prefix and write "alice""#]]);
         wrong(
             "Read",
             "Reed",
@@ -714,7 +724,11 @@ users = { alice = "secret" }"#;
                 "s.toml:7: cluster.config: num.io.threads is not a supported config (see `trial list --configs`)"
             ]],
         );
-        refused("partitions = 6", "partitions = 0", expect![["s.toml:10: partitions = 0: must be from 1 to 10000"]]);
+        refused(
+            "partitions = 6",
+            "partitions = 0",
+            expect![["s.toml:10: partitions = 0: must be from 1 to 10000"]],
+        );
         refused(
             "replication_factor = 3",
             "replication_factor = 4",
@@ -847,7 +861,7 @@ users = { alice = "secret" }"#;
     }
 
     #[test]
-    fn a_mistake_in_a_workload_is_found_in_that_workload() {
+    fn workload_errors_point_at_the_right_workload() {
         let second = "checkers = [\"lost-write\"]\n[[workload]]\nkind = \"consume\"\ntopic = \"orders\"\ngrup = \"billing\"";
         refused(
             "checkers = [\"lost-write\"]",
@@ -859,7 +873,7 @@ users = { alice = "secret" }"#;
     }
 
     #[test]
-    fn values_of_the_wrong_type_are_named_with_what_they_should_be() {
+    fn type_errors_name_the_expected_type() {
         refused(
             "partitions = 6",
             "partitions = \"six\"",
@@ -908,7 +922,7 @@ users = { alice = "secret" }"#;
     }
 
     #[test]
-    fn what_would_silently_have_no_effect_is_refused() {
+    fn rejects_settings_that_have_no_effect() {
         refused(
             "nodes = 3",
             "nodes = 3\nusers = { alice = \"secret\" }",

@@ -55,9 +55,9 @@ impl Scenario {
     pub(crate) fn misfit(&self, index: usize) -> Option<Misfit> {
         let workload = self.workloads[index].get_ref();
         let before = || self.workloads[..index].iter().map(|workload| workload.get_ref());
-        self.too_much(workload)
+        self.excessive_load(workload)
             .or_else(|| self.wrong_topics(workload, before()))
-            .or_else(|| same_names(workload, before()))
+            .or_else(|| conflicting_ids(workload, before()))
             .or_else(|| self.beyond_limits(workload))
     }
 
@@ -80,7 +80,7 @@ impl Scenario {
         Some((load * u128::from(rate.records) / u128::from(rate.per.0), text))
     }
 
-    fn too_much(&self, workload: &Workload) -> Option<Misfit> {
+    fn excessive_load(&self, workload: &Workload) -> Option<Misfit> {
         let (planned, text) = self.planned(workload)?;
         (planned > MOST_PLANNED).then(|| Misfit {
             needle: "rate",
@@ -153,7 +153,10 @@ impl Scenario {
 }
 
 /// Rejects a pipeline group or transactional id that another workload also uses.
-fn same_names<'a>(workload: &Workload, before: impl Iterator<Item = &'a Workload> + Clone) -> Option<Misfit> {
+fn conflicting_ids<'a>(
+    workload: &Workload,
+    before: impl Iterator<Item = &'a Workload> + Clone,
+) -> Option<Misfit> {
     let is_pipeline = |workload: &Workload| workload.pipeline().is_some();
     if let Some(own) = group(workload) {
         let shared =

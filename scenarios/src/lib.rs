@@ -17,9 +17,9 @@ pub mod corpus;
 pub mod operate;
 pub mod plan;
 
-pub use check::{NO_SLOW_DISK, Names, ScenarioError, log_dirs, too_often};
+pub use check::{KnownNames, NO_SLOW_DISK, ScenarioError, log_dirs, too_often};
 pub use corpus::CorpusError;
-pub use model::{Cluster, Expect, ExpectedPipeline, Machine, Network, Scenario, Topic, Which};
+pub use model::{CheckerSelection, Cluster, Expect, ExpectedPipeline, Machine, Network, Scenario, Topic};
 pub use operate::AdminEntry;
 pub use plan::OUTSIDE;
 pub use text::{culprit, explain, of_key};

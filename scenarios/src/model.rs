@@ -177,7 +177,7 @@ pub struct Topic {
 pub struct Expect {
     /// `"all"`, or the names of the properties to check.
     #[serde(default)]
-    pub checkers: Which,
+    pub checkers: CheckerSelection,
     /// Properties this scenario is meant to violate. All of them must be violated, and no others.
     #[serde(default)]
     pub violations: Vec<String>,
@@ -214,7 +214,7 @@ pub struct ExpectedPipeline {
 
 /// The checkers to run.
 #[derive(Clone, Debug, Default)]
-pub enum Which {
+pub enum CheckerSelection {
     /// Every checker.
     #[default]
     All,
@@ -222,7 +222,7 @@ pub enum Which {
     Named(Vec<String>),
 }
 
-impl<'de> Deserialize<'de> for Which {
+impl<'de> Deserialize<'de> for CheckerSelection {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         #[derive(Deserialize)]
         #[serde(untagged, expecting = "checkers: either \"all\" or a list of names")]
@@ -231,11 +231,11 @@ impl<'de> Deserialize<'de> for Which {
             Names(Vec<String>),
         }
         match Form::deserialize(deserializer)? {
-            Form::Word(word) if word == "all" => Ok(Which::All),
+            Form::Word(word) if word == "all" => Ok(CheckerSelection::All),
             Form::Word(word) => Err(serde::de::Error::custom(format!(
                 "checkers: {word:?} is neither \"all\" nor a list of names, as in [\"lost-write\"]"
             ))),
-            Form::Names(names) => Ok(Which::Named(names)),
+            Form::Names(names) => Ok(CheckerSelection::Named(names)),
         }
     }
 }

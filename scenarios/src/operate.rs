@@ -45,13 +45,16 @@ pub struct AdminEntry {
 }
 
 /// A validation error: the source text to point at, and the message.
-pub(crate) type Wrong = (String, String);
+pub(crate) type EntryError = (String, String);
 
 impl AdminEntry {
     /// Returns the entry's first validation error.
-    pub(crate) fn misfit(&self, scenario: &Scenario) -> Option<Wrong> {
+    pub(crate) fn misfit(&self, scenario: &Scenario) -> Option<EntryError> {
         if self.at >= scenario.duration {
-            let what = format!("scheduled at {}, but must start before the load ends (duration {})", self.at, scenario.duration);
+            let what = format!(
+                "scheduled at {}, but must start before the load ends (duration {})",
+                self.at, scenario.duration
+            );
             return Some(("at".to_owned(), what));
         }
         if self.reassign.is_empty()
@@ -129,7 +132,7 @@ pub fn node_ids(brokers: &[String], names: &[String]) -> Vec<NodeId> {
 }
 
 /// Validates a replica list.
-pub(crate) fn wrong_replicas(brokers: &[String], names: &[String]) -> Option<Wrong> {
+pub(crate) fn wrong_replicas(brokers: &[String], names: &[String]) -> Option<EntryError> {
     for (i, name) in names.iter().enumerate() {
         if !brokers.contains(name) {
             let near = nearest(name, brokers.iter().map(String::as_str));
@@ -142,7 +145,7 @@ pub(crate) fn wrong_replicas(brokers: &[String], names: &[String]) -> Option<Wro
     names.is_empty().then(|| ("[]".to_owned(), "a partition needs at least one replica".to_owned()))
 }
 
-fn unknown_partition(scenario: &Scenario, name: &str) -> Option<Wrong> {
+fn unknown_partition(scenario: &Scenario, name: &str) -> Option<EntryError> {
     match parse_partition(name) {
         Ok(tp) => scenario.names().unknown_partition(&tp),
         Err(what) => Some((name.to_owned(), what)),
@@ -165,7 +168,7 @@ fn wrong_quota(key: &str) -> Option<String> {
     }
 }
 
-fn first_wrong_config(table: &'static [ConfigDef], config: &BTreeMap<String, Value>) -> Option<Wrong> {
+fn first_wrong_config(table: &'static [ConfigDef], config: &BTreeMap<String, Value>) -> Option<EntryError> {
     let wrong = |(key, value): (String, String)| Some((key.clone(), wrong_config(table, &key, &value)?));
     properties(config).into_iter().find_map(wrong)
 }
@@ -203,13 +206,13 @@ pub fn calls(scenario: &Scenario) -> Vec<(Time, AdminCall)> {
 /// several, because the cancellation may arrive too late.
 pub fn assignments(scenario: &Scenario) -> BTreeMap<TopicPartition, Vec<Vec<NodeId>>> {
     let brokers = broker_names(scenario);
-    let mut placed: BTreeMap<TopicPartition, Placed> = BTreeMap::new();
+    let mut placed: BTreeMap<TopicPartition, Placement> = BTreeMap::new();
     for topic in scenario.topics.iter().map(|topic| topic.get_ref()) {
         for (replicas, partition) in topic.assignments.iter().zip(0..) {
             let now = vec![node_ids(&brokers, replicas)];
             placed.insert(
                 TopicPartition::new(topic.name.clone(), partition),
-                Placed { now, ..Placed::default() },
+                Placement { now, ..Placement::default() },
             );
         }
     }
@@ -238,7 +241,7 @@ pub fn assignments(scenario: &Scenario) -> BTreeMap<TopicPartition, Vec<Vec<Node
 
 /// The possible replica lists of a partition.
 #[derive(Default)]
-struct Placed {
+struct Placement {
     now: Vec<Vec<NodeId>>,
     /// The lists to revert to if the reassignment is cancelled.
     before: Vec<Vec<NodeId>>,
@@ -299,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_asked_for_is_named() {
+    fn rejects_invalid_admin_entries() {
         let wrong = |entry: &str| scenario(&format!("[[admin]]\nat = \"10s\"\n{entry}")).unwrap_err();
         assert!(wrong("").contains("no operation given"));
         assert_eq!(

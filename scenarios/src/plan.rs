@@ -47,26 +47,26 @@ pub fn endpoints(scenario: &Scenario, port: u16) -> Vec<Endpoint> {
 
 /// The run-wide numbers of a workload's first producer and first consumer.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Numbers {
+pub struct ClientNumbers {
     /// The first producer's number.
     pub producer: u32,
     /// The first consumer's number.
     pub consumer: u32,
 }
 
-impl Numbers {
+impl ClientNumbers {
     /// Returns the numbers for the workload that follows `workload`.
-    fn after(self, workload: &Workload) -> Numbers {
+    fn after(self, workload: &Workload) -> ClientNumbers {
         let count = |has: bool| if has { workload.clients() } else { 0 };
-        Numbers {
+        ClientNumbers {
             producer: self.producer + count(workload.producer().is_some()),
             consumer: self.consumer + count(workload.consumer().is_some()),
         }
     }
 
     /// Returns each workload's numbers, and the first unused ones.
-    pub fn of(scenario: &Scenario) -> (Vec<Numbers>, Numbers) {
-        let mut free = Numbers::default();
+    pub fn of(scenario: &Scenario) -> (Vec<ClientNumbers>, ClientNumbers) {
+        let mut free = ClientNumbers::default();
         let numbers = scenario.workloads.iter().map(|workload| {
             let next = free.after(workload.get_ref());
             std::mem::replace(&mut free, next)
@@ -83,7 +83,7 @@ pub fn client_workload(
     scenario: &Scenario,
     index: usize,
     client: u32,
-    numbers: Numbers,
+    numbers: ClientNumbers,
     corpus: &Corpus,
 ) -> Result<Arc<dyn WorkloadConfig>, Misfit> {
     let workload = scenario.workloads[index].get_ref();

@@ -63,7 +63,10 @@ impl AclEntry {
         ];
         let mut given = given.into_iter().filter_map(|(kind, name)| Some((kind, name.as_ref()?)));
         let (Some((resource_type, name)), None) = (given.next(), given.next()) else {
-            return Err(("acl", "set exactly one of topic, group, transactional_id or cluster = true".to_owned()));
+            return Err((
+                "acl",
+                "set exactly one of topic, group, transactional_id or cluster = true".to_owned(),
+            ));
         };
         if self.operations.is_empty() {
             return Err(("operations", "operations is empty; list at least one".to_owned()));
@@ -75,7 +78,8 @@ impl AclEntry {
             let Some(operation) = found else {
                 let names: Vec<&str> = valid.map(AclOperation::name).collect();
                 let near = meant(nearest(operation, names.iter().copied()));
-                let what = format!("operation {operation:?}: this resource supports {}{near}", names.join(", "));
+                let what =
+                    format!("operation {operation:?}: this resource supports {}{near}", names.join(", "));
                 return Err(("operations", what));
             };
             Ok(Acl {

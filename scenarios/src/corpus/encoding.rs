@@ -17,7 +17,7 @@ pub(super) fn peek(mut source: Source) -> Result<(Vec<u8>, Source)> {
 }
 
 /// Decompresses gzip and zstd, detected by magic number. Other data passes through unchanged.
-pub(super) fn unpacked(source: Source) -> Result<Source> {
+pub(super) fn decompressed(source: Source) -> Result<Source> {
     let (head, source) = peek(source)?;
     Ok(match head.as_slice() {
         [0x1f, 0x8b, ..] => buffered(flate2::bufread::MultiGzDecoder::new(source)),
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn half_characters_are_replaced() {
+    fn incomplete_characters_are_replaced() {
         let mut cut = utf16("\u{feff}ab🚲", false);
         cut.truncate(cut.len() - 2);
         assert_eq!(to_utf8(cut.clone()), "ab\u{fffd}".as_bytes());
@@ -163,19 +163,20 @@ mod tests {
     }
 
     #[test]
-    fn packed_text_is_unpacked_whatever_its_parts() {
+    fn decompresses_multi_frame_files() {
         let gzip = |text: &str| {
             let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
             encoder.write_all(text.as_bytes()).expect("in-memory writes cannot fail");
             encoder.finish().expect("in-memory writes cannot fail")
         };
-        let zstd = |text: &str| zstd::bulk::compress(text.as_bytes(), 1).expect("in-memory writes cannot fail");
+        let zstd =
+            |text: &str| zstd::bulk::compress(text.as_bytes(), 1).expect("in-memory writes cannot fail");
         let skipped = [0x50, 0x2a, 0x4d, 0x18, 4, 0, 0, 0, 1, 2, 3, 4].to_vec();
         for packed in [[gzip("one,"), gzip("two")], [zstd("one,"), zstd("two")], [skipped, zstd("one,two")]]
             .map(|p| p.concat())
         {
             let mut text = String::new();
-            let mut source = unpacked(Box::new(Cursor::new(packed))).expect("valid compressed data");
+            let mut source = decompressed(Box::new(Cursor::new(packed))).expect("valid compressed data");
             source.read_to_string(&mut text).expect("valid compressed data");
             assert_eq!(text, "one,two");
         }

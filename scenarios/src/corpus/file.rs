@@ -8,8 +8,10 @@ use trial_client::Corpus;
 use trial_node::nearest;
 use walkdir::{DirEntry, WalkDir};
 
-use super::encoding::{BUFFER, Source, decoded, decoded_if_marked, peek, text_in_utf8, to_utf8, unpacked};
-use super::json::Json;
+use super::encoding::{
+    BUFFER, Source, decoded, decoded_if_marked, decompressed, peek, text_in_utf8, to_utf8,
+};
+use super::json::JsonDetector;
 use super::sample::Sample;
 use super::{Contents, CorpusError, counted, grouped};
 
@@ -20,7 +22,7 @@ const MEMORY_MAX: usize = 256 << 20;
 /// A folder with more files than this was probably passed by mistake.
 const FILES_MAX: usize = 1_000_000;
 /// A file below this size may turn out empty once it is decompressed and its byte order mark is stripped.
-const NOTHING_BYTES: u64 = 256;
+const MAYBE_EMPTY_BYTES: u64 = 256;
 
 /// Reads records from `path`: one per line of a text file, or one per file in a folder (recursively, in name
 /// order). Decompresses gzip and zstd, converts UTF-16 to UTF-8 and strips byte order marks. Skips empty
@@ -65,10 +67,7 @@ pub fn read_text(path: &Path) -> Result<String, CorpusError> {
     let mut text = Vec::new();
     let read = open(path)?.take(RECORD_BYTES_MAX + 1).read_to_end(&mut text);
     if read.map_err(|error| unreadable(path, &error))? as u64 > RECORD_BYTES_MAX {
-        return Err(wrong(
-            path,
-            "is larger than 1 MB, the limit for config files; check the path",
-        ));
+        return Err(wrong(path, "is larger than 1 MB, the limit for config files; check the path"));
     }
     String::from_utf8(to_utf8(text)).map_err(|error| {
         let before = &error.as_bytes()[..error.utf8_error().valid_up_to()];
@@ -141,7 +140,7 @@ impl Values {
 /// Reads every non-empty line. Returns the noun that describes the records.
 fn lines(path: &Path, values: &mut Values) -> Result<&'static str, CorpusError> {
     let cannot = |error| unreadable(path, &error);
-    let text = unpacked(open(path)?).and_then(decoded).and_then(peek);
+    let text = decompressed(open(path)?).and_then(decoded).and_then(peek);
     let (head, mut text) = text.map_err(cannot)?;
     if head.is_empty() {
         return Err(wrong(path, "is empty; expected one record per line"));
@@ -151,7 +150,7 @@ fn lines(path: &Path, values: &mut Values) -> Result<&'static str, CorpusError> 
         return Err(wrong(path, what));
     }
     let line_end = line_end(&head);
-    let (mut line, mut number, mut json) = (Vec::new(), 0, Json::default());
+    let (mut line, mut number, mut json) = (Vec::new(), 0, JsonDetector::default());
     loop {
         line.clear();
         // Room for a record and its line break. Longer lines arrive in pieces.
@@ -168,7 +167,7 @@ fn lines(path: &Path, values: &mut Values) -> Result<&'static str, CorpusError> 
         if line.trim_ascii().is_empty() {
             continue;
         }
-        json.look_at(&line);
+        json.inspect(&line);
         values.records += u64::from(has_end || (read as u64) < limit);
         if let Some(size) = values.size {
             line.extend(has_end.then_some(b'\n'));
@@ -204,18 +203,18 @@ fn line_end(head: &[u8]) -> u8 {
 /// Reads every non-empty file in a folder. Returns the noun that describes the records.
 fn files(folder: &Path, values: &mut Values) -> Result<&'static str, CorpusError> {
     let read = |path: &Path| {
-        let source = unpacked(open(path)?).map_err(|error| unreadable(path, &error))?;
+        let source = decompressed(open(path)?).map_err(|error| unreadable(path, &error))?;
         record(path, source).map(text_in_utf8)
     };
     for path in list(folder)? {
         let bytes = fs::metadata(&path).map_err(|error| unreadable(&path, &error))?.len();
-        if bytes == 0 || (bytes < NOTHING_BYTES && read(&path)?.is_empty()) {
+        if bytes == 0 || (bytes < MAYBE_EMPTY_BYTES && read(&path)?.is_empty()) {
             continue;
         }
         values.records += 1;
         if let Some(size) = values.size {
             // Stream the file, which may exceed the record size limit.
-            let source = unpacked(open(&path)?).and_then(decoded_if_marked);
+            let source = decompressed(open(&path)?).and_then(decoded_if_marked);
             let cut = source.and_then(|source| pieces(source, |piece| values.cut(piece, size)));
             cut.map_err(|error| unreadable(&path, &error))?;
         } else if values.sample.wants_next() {
@@ -316,8 +315,7 @@ fn too_large(path: &Path, subject: &str) -> CorpusError {
 }
 
 fn one_document(path: &Path) -> CorpusError {
-    let what =
-        "is a single JSON document; convert it to one record per line with `jq -c '.[]'`";
+    let what = "is a single JSON document; convert it to one record per line with `jq -c '.[]'`";
     wrong(path, what)
 }
 

@@ -7,7 +7,7 @@ const LINES: u32 = 100;
 
 /// Classifies a file by its first lines.
 #[derive(Default)]
-pub(super) struct Json {
+pub(super) struct JsonDetector {
     lines: u32,
     objects: u32,
     /// The first line opens a multi-line document.
@@ -15,8 +15,8 @@ pub(super) struct Json {
     is_list: bool,
 }
 
-impl Json {
-    pub fn look_at(&mut self, line: &[u8]) {
+impl JsonDetector {
+    pub fn inspect(&mut self, line: &[u8]) {
         if self.lines == 0 {
             self.opens = matches!(line.trim_ascii(), b"[" | b"{" | b"[{");
             self.is_list = serde_json::from_slice::<Vec<IgnoredAny>>(line).is_ok_and(|list| list.len() > 1);

@@ -41,7 +41,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn so_many_bytes_are_random() {
+    fn the_requested_share_is_random() {
         let contents = random(1_000, 30, None);
         assert_eq!((contents.about.as_str(), contents.made_up), ("synthetic: 30 % random bytes", true));
         let value = contents.corpus.value(3);
@@ -52,7 +52,7 @@ mod tests {
     }
 
     #[test]
-    fn compressed_they_take_about_that_share() {
+    fn values_compress_to_their_random_share() {
         for percent in [0, 25, 50, 100] {
             let corpus = random(1_024, percent, None).corpus;
             let batch: Vec<u8> = (0..1_000).flat_map(|i| corpus.value(i).to_vec()).collect();
@@ -70,6 +70,9 @@ mod tests {
             assert!(corpus.len() >= different.unwrap_or(8).max(1) as usize);
         }
         assert_eq!(random(100 << 20, 0, Some(u32::MAX)).corpus.len(), 2);
-        assert_eq!(random(100, 50, Some(1_000)).about, "synthetic: 50 % random bytes, 1,000 different values");
+        assert_eq!(
+            random(100, 50, Some(1_000)).about,
+            "synthetic: 50 % random bytes, 1,000 different values"
+        );
     }
 }

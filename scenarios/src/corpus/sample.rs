@@ -17,7 +17,7 @@ pub(super) struct Sample {
     bytes: Vec<u8>,
     ends: Vec<usize>,
     /// One value in this many is kept. Always a power of two.
-    stretch: u64,
+    stride: u64,
     /// The number of values seen in the current stride.
     passed: u64,
     /// Index of the value to keep in the current stride. If it is below `passed`, the rest of the stride is
@@ -33,7 +33,7 @@ impl Sample {
             memory_max,
             bytes: Vec::new(),
             ends: Vec::new(),
-            stretch: 1,
+            stride: 1,
             passed: 0,
             chosen: 0,
             seen: 0,
@@ -46,8 +46,8 @@ impl Sample {
         let wanted = self.passed == self.chosen;
         self.seen += 1;
         self.passed += 1;
-        if self.passed == self.stretch {
-            self.begin_stretch();
+        if self.passed == self.stride {
+            self.begin_stride();
         }
         wanted
     }
@@ -89,15 +89,15 @@ impl Sample {
         self.bytes.len() + self.ends.len() * size_of::<Bytes>()
     }
 
-    fn begin_stretch(&mut self) {
+    fn begin_stride(&mut self) {
         self.passed = 0;
-        self.chosen = self.rng.below(self.stretch);
+        self.chosen = self.rng.below(self.stride);
     }
 
     /// Merges adjacent strides in pairs, keeping one value from each pair.
     fn halve(&mut self) {
         // The last value may have completed its stride.
-        let passed = if self.passed == 0 { self.stretch } else { self.passed };
+        let passed = if self.passed == 0 { self.stride } else { self.passed };
         let (count, mut kept, mut end) = (self.ends.len(), 0, 0);
         for first in (0..count).step_by(2) {
             let stays = first + self.rng.below(2) as usize;
@@ -116,11 +116,11 @@ impl Sample {
         let makes_way = !has_neighbour && kept < count.div_ceil(2);
         self.ends.truncate(kept);
         self.bytes.truncate(end);
-        self.passed = if has_neighbour { self.stretch + passed } else { passed };
-        self.chosen = if makes_way { self.stretch + self.rng.below(self.stretch) } else { 0 };
-        self.stretch *= 2;
-        if self.passed == self.stretch {
-            self.begin_stretch();
+        self.passed = if has_neighbour { self.stride + passed } else { passed };
+        self.chosen = if makes_way { self.stride + self.rng.below(self.stride) } else { 0 };
+        self.stride *= 2;
+        if self.passed == self.stride {
+            self.begin_stride();
         }
     }
 }
@@ -150,15 +150,15 @@ mod tests {
     }
 
     #[test]
-    fn one_value_of_each_stretch_is_kept() {
+    fn keeps_one_value_per_stride() {
         for n in [101, 102, 150, 1_000, 12_345, 100_000] {
             let kept = sample(n, 100 * 40);
             assert!((50..=100).contains(&kept.len()), "{n}: {}", kept.len());
-            let stretch = (1..).map(|i| 1 << i).find(|stretch| n.div_ceil(*stretch) <= 100).expect("some");
-            let stretches: Vec<u64> = kept.iter().map(|number| number / stretch).collect();
+            let stride = (1..).map(|i| 1 << i).find(|stride| n.div_ceil(*stride) <= 100).expect("some");
+            let stretches: Vec<u64> = kept.iter().map(|number| number / stride).collect();
             let all: Vec<u64> = (0..stretches.len() as u64).collect();
-            assert_eq!(stretches, all, "{n} numbers, one of {stretch}");
-            assert!(n / stretch <= kept.len() as u64, "only the last stretch can be without one");
+            assert_eq!(stretches, all, "{n} numbers, one of {stride}");
+            assert!(n / stride <= kept.len() as u64, "only the last stride can be without one");
         }
     }
 

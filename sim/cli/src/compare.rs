@@ -10,7 +10,7 @@ use crate::out::{complain, say};
 
 /// The `--json` output.
 #[derive(Serialize)]
-struct Printed<'a> {
+struct JsonOutput<'a> {
     #[serde(flatten)]
     comparison: &'a Comparison,
     failed: &'a [String],
@@ -37,7 +37,7 @@ pub fn compare(arguments: &Compare) -> Result<bool> {
         input::write("--html", file, &compare_html(&comparison))?;
     }
     if arguments.json {
-        let printed = Printed { comparison: &comparison, failed: &holds, undecided: &undecided };
+        let printed = JsonOutput { comparison: &comparison, failed: &holds, undecided: &undecided };
         say!("{}", serde_json::to_string(&printed).context("cannot serialize the comparison")?);
     } else {
         say!("{}", compare_text(&comparison).trim_end());

@@ -13,7 +13,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use trial_net::remote::{ClientProperties, bootstrap};
 use trial_node::{RunMark, Time};
 use trial_runner::Finished;
-use trial_runner::guest::{Audience, GuestOptions, prefix, visit};
+use trial_runner::guest::{GuestOptions, GuestProgress, prefix, run_on_cluster};
 use trial_scenarios::Scenario;
 
 use crate::args::Run;
@@ -63,7 +63,7 @@ impl GuestArgs {
 }
 
 /// Runs a scenario against the cluster given on the command line.
-pub fn carry_out(run: &Run, scenario: Scenario, corpus: Option<(String, bytes::Bytes)>) -> Result<Finished> {
+pub fn execute(run: &Run, scenario: Scenario, corpus: Option<(String, bytes::Bytes)>) -> Result<Finished> {
     let guest = &run.guest;
     let file = guest.command_config.as_deref().map(ClientProperties::read).transpose()?.unwrap_or_default();
     let bootstrap = match &guest.bootstrap {
@@ -84,10 +84,10 @@ pub fn carry_out(run: &Run, scenario: Scenario, corpus: Option<(String, bytes::B
         corpus,
         history: run.history.is_some(),
     };
-    let mut onlooker = Onlooker::new(run.json, &prefix(options.mark))?;
+    let mut progress = TerminalProgress::new(run.json, &prefix(options.mark))?;
     let began = Instant::now();
-    let finished = visit(scenario, options, &mut onlooker);
-    onlooker.bar.finish_and_clear();
+    let finished = run_on_cluster(scenario, options, &mut progress);
+    progress.bar.finish_and_clear();
     let mut finished = finished?;
     finished.record.wall_ns = u64::try_from(began.elapsed().as_nanos()).unwrap_or(u64::MAX);
     finished.record.commit = env!("TRIAL_COMMIT").to_owned();
@@ -95,15 +95,15 @@ pub fn carry_out(run: &Run, scenario: Scenario, corpus: Option<(String, bytes::B
 }
 
 /// The progress bar and Ctrl-C count of a run.
-struct Onlooker {
+struct TerminalProgress {
     bar: ProgressBar,
     interrupts: Arc<AtomicU32>,
 }
 
-impl Onlooker {
+impl TerminalProgress {
     /// Shows progress if stderr is a terminal. The first Ctrl-C ends the run early and the second aborts it.
     /// The third exits without deleting the topics and groups that start with `prefix`.
-    fn new(quiet: bool, prefix: &str) -> Result<Onlooker> {
+    fn new(quiet: bool, prefix: &str) -> Result<TerminalProgress> {
         let interrupts = Arc::new(AtomicU32::new(0));
         let (count, prefix) = (interrupts.clone(), prefix.to_owned());
         ctrlc::set_handler(move || {
@@ -119,11 +119,11 @@ impl Onlooker {
             let style = ProgressStyle::with_template("{wide_bar} {pos}/{len} s  {msg}")?;
             ProgressBar::new(0).with_style(style)
         };
-        Ok(Onlooker { bar, interrupts })
+        Ok(TerminalProgress { bar, interrupts })
     }
 }
 
-impl Audience for Onlooker {
+impl GuestProgress for TerminalProgress {
     fn say(&mut self, what: &str) {
         self.bar.set_message(what.to_owned());
     }

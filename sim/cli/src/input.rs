@@ -51,9 +51,7 @@ fn unknown<T>(named: &str) -> Result<T> {
         Some(near) => {
             bail!("there is no scenario {named:?}; did you mean {near:?}? `trial list` shows all of them")
         }
-        None => bail!(
-            "there is no scenario {named:?}; pick one from `trial list` or pass a .toml file"
-        ),
+        None => bail!("there is no scenario {named:?}; pick one from `trial list` or pass a .toml file"),
     }
 }
 
@@ -78,11 +76,11 @@ pub fn report_folder(folder: &Path) -> Result<Vec<PathBuf>> {
 }
 
 /// Serializes a run's client history.
-pub type HistoryForm = fn(&Finished) -> String;
+pub type HistoryFormat = fn(&Finished) -> String;
 
 /// Picks the history format from the file extension and checks that the file is writable.
-pub fn history_form(file: &Path) -> Result<HistoryForm> {
-    let form: HistoryForm = match file.extension().and_then(|e| e.to_str()) {
+pub fn history_format(file: &Path) -> Result<HistoryFormat> {
+    let form: HistoryFormat = match file.extension().and_then(|e| e.to_str()) {
         Some("ndjson") => |run| trial_reports::history_ndjson(&run.history),
         Some("edn") => |run| trial_reports::history_edn(&run.history, &run.read_uncommitted),
         _ => bail!(

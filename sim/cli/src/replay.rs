@@ -12,7 +12,7 @@ use trial_server::session::{Checkpoint, Ending, ReplayError, Replayed, Session, 
 use crate::args::Replay;
 use crate::out::{complain, say};
 use crate::serve::call_off;
-use crate::session::Setting;
+use crate::session::SessionHeader;
 use crate::{input, run};
 
 /// Replays a session. Returns true if the run passed and did not diverge.
@@ -21,7 +21,7 @@ pub fn replay(replay: &Replay) -> Result<bool> {
     let name = replay.session.display();
     let file = File::open(&replay.session).with_context(|| format!("{name}: cannot be read"))?;
     let mut session = Session::open(BufReader::new(file)).with_context(|| name.to_string())?;
-    let setting: Setting = serde_json::from_str(session.header())
+    let setting: SessionHeader = serde_json::from_str(session.header())
         .with_context(|| format!("{name}: this version of trial cannot read the session header"))?;
     let scenario = setting.scenario().with_context(|| name.to_string())?;
     let folder = match (&replay.report, replay.json) {
@@ -34,7 +34,7 @@ pub fn replay(replay: &Replay) -> Result<bool> {
     if let Some(folder) = &folder {
         input::report_folder(folder)?;
     }
-    let history = replay.history.as_deref().map(input::history_form).transpose()?;
+    let history = replay.history.as_deref().map(input::history_format).transpose()?;
     let mut cluster = setting.open(history.is_some())?;
     let brokers = cluster.0.bootstrap();
     let replayed = match replay_session(&mut session, &mut cluster, &brokers) {
@@ -62,19 +62,19 @@ pub fn replay(replay: &Replay) -> Result<bool> {
     }
     let same = compare(&replayed, &record);
     let verdict = match &same {
-        Same::Yes => format!("{} inputs; identical to the recording", replayed.inputs),
-        Same::NotKnown(agreeing) => format!(
+        ReplayMatch::Yes => format!("{} inputs; identical to the recording", replayed.inputs),
+        ReplayMatch::NotKnown(agreeing) => format!(
             "{} inputs; the recording has no final hash, but its {agreeing} checkpoints match",
             replayed.inputs
         ),
-        Same::No(difference) => format!("DIVERGED: {difference}; {}", builds(&setting)),
+        ReplayMatch::No(difference) => format!("DIVERGED: {difference}; {}", builds(&setting)),
     };
     if !replay.json {
         say!("  replayed      {verdict}");
-    } else if matches!(same, Same::No(_)) {
+    } else if matches!(same, ReplayMatch::No(_)) {
         complain!("{verdict}");
     }
-    Ok(record.verdict == Verdict::Pass && !matches!(same, Same::No(_)))
+    Ok(record.verdict == Verdict::Pass && !matches!(same, ReplayMatch::No(_)))
 }
 
 /// Warns if the recording is truncated or corrupt.
@@ -91,7 +91,7 @@ fn warn(replay: &Replay, replayed: &Replayed) {
 }
 
 /// The result of comparing a replay with its recording.
-enum Same {
+enum ReplayMatch {
     /// The final hashes match.
     Yes,
     /// The recording has no final hash, but this many checkpoints match.
@@ -100,14 +100,14 @@ enum Same {
     No(String),
 }
 
-fn compare(replayed: &Replayed, record: &RunRecord) -> Same {
+fn compare(replayed: &Replayed, record: &RunRecord) -> ReplayMatch {
     let of_run = |c: &Checkpoint| (c.event, c.at.0, format!("{:032x}", c.hash));
     let recorded = replayed.checkpoints.iter().map(of_run);
     if let Some((index, theirs)) =
         recorded.enumerate().find(|(index, theirs)| record.checkpoints.get(*index) != Some(theirs))
     {
         let since = index.checked_sub(1).map_or(0, |index| replayed.checkpoints[index].event);
-        return Same::No(format!(
+        return ReplayMatch::No(format!(
             "the first checkpoint that differs is after event {} at {}; the runs match up to event {since}",
             theirs.0,
             trial_node::Time(theirs.1)
@@ -117,20 +117,20 @@ fn compare(replayed: &Replayed, record: &RunRecord) -> Same {
         Ending::Whole(outcome) => {
             let hash = format!("{:032x}", outcome.hash);
             if (outcome.events, &hash) == (record.events, &record.trace_hash) {
-                return Same::Yes;
+                return ReplayMatch::Yes;
             }
             let last = replayed.checkpoints.last().map_or(0, |c| c.event);
-            Same::No(format!(
+            ReplayMatch::No(format!(
                 "expected final hash {hash} after {} events; all checkpoints up to event {last} match",
                 outcome.events
             ))
         }
-        Ending::Early | Ending::Damaged(_) => Same::NotKnown(replayed.checkpoints.len()),
+        Ending::Early | Ending::Damaged(_) => ReplayMatch::NotKnown(replayed.checkpoints.len()),
     }
 }
 
 /// Names the build that recorded the session and the one replaying it.
-fn builds(setting: &Setting) -> String {
+fn builds(setting: &SessionHeader) -> String {
     let this = env!("TRIAL_COMMIT");
     if setting.commit == this {
         return format!("recorded by this build ({this})");

@@ -14,11 +14,11 @@ use trial_reports::{
 };
 use trial_runner::{Finished, Member, Run as ScenarioRun, RunOptions};
 use trial_scenarios::{Scenario, Variant};
-use trial_world::Engine as Carries;
+use trial_world::Engine as RunEngine;
 
 use crate::args::{Engine, GroupProtocol, Run, Seeds, VariantArgs, Wire};
 use crate::guest;
-use crate::input::{self, HistoryForm};
+use crate::input::{self, HistoryFormat};
 use crate::out::{complain, say};
 
 /// Results collected for the JUnit file.
@@ -35,7 +35,7 @@ pub fn run(run: &Run) -> Result<bool> {
     let mut suites = Suites::default();
     // Overwrite the file first, so CI never publishes stale results if this process dies.
     write_junit(run, &suites, Some("the run did not finish"))?;
-    let outcome = carry(run, &mut suites);
+    let outcome = run_scenario(run, &mut suites);
     let broken = outcome.as_ref().err().map(|error| format!("{error:#}"));
     let written = write_junit(run, &suites, broken.as_deref());
     match (outcome, suites.under_way) {
@@ -47,7 +47,7 @@ pub fn run(run: &Run) -> Result<bool> {
     }
 }
 
-fn carry(run: &Run, suites: &mut Suites) -> Result<bool> {
+fn run_scenario(run: &Run, suites: &mut Suites) -> Result<bool> {
     ensure!(
         run.engine == Engine::World || run.wire == Wire::Typed,
         "--wire bytes requires --engine world; socket engines always send bytes"
@@ -73,7 +73,7 @@ fn carry(run: &Run, suites: &mut Suites) -> Result<bool> {
         history: run.history.is_some(),
         outside: None,
     };
-    let history = run.history.as_deref().map(input::history_form).transpose()?;
+    let history = run.history.as_deref().map(input::history_format).transpose()?;
     if let Some(note) = long(&scenario, run.engine).filter(|_| !run.guest.is_real()) {
         complain!("note: {}: {note}", run.scenario);
     }
@@ -88,7 +88,7 @@ fn carry(run: &Run, suites: &mut Suites) -> Result<bool> {
     let made = folder.as_deref().map(input::report_folder).transpose()?.unwrap_or_default();
     suites.begin(run, &scenario, run.seed);
     let finished = if run.guest.is_real() {
-        guest::carry_out(run, scenario.clone(), options.corpus)
+        guest::execute(run, scenario.clone(), options.corpus)
     } else {
         one(run.engine, &scenario, options, !run.json)
     };
@@ -135,7 +135,7 @@ impl Suites {
 /// Writes the history and report, if requested. Returns the run record and the path of the HTML report.
 pub fn written(
     finished: Finished,
-    history: Option<(&Path, HistoryForm)>,
+    history: Option<(&Path, HistoryFormat)>,
     folder: Option<&Path>,
 ) -> Result<(RunRecord, Option<PathBuf>)> {
     if let Some((file, form)) = history {
@@ -273,14 +273,14 @@ fn one(engine: Engine, scenario: &Scenario, options: RunOptions, bar: bool) -> R
     let began = Instant::now();
     let (name, scenario) = (bar.then_some(scenario.name.as_str()), scenario.clone());
     let mut finished = match engine {
-        Engine::World => carry_out(ScenarioRun::new(scenario, options)?, name),
+        Engine::World => execute(ScenarioRun::new(scenario, options)?, name),
         Engine::Turmoil => {
             let make = |config| Driver::<Member, _>::new(&config, Turmoil::new(&config));
-            carry_out(ScenarioRun::on(scenario, options, make)?, name)
+            execute(ScenarioRun::on(scenario, options, make)?, name)
         }
         Engine::Tcp => {
             let sockets = Tcp::new().context("cannot set up sockets")?;
-            carry_out(ScenarioRun::on(scenario, options, |config| Driver::new(&config, sockets))?, name)
+            execute(ScenarioRun::on(scenario, options, |config| Driver::new(&config, sockets))?, name)
         }
     }?;
     finished.record.wall_ns = u64::try_from(began.elapsed().as_nanos()).unwrap_or(u64::MAX);
@@ -289,7 +289,7 @@ fn one(engine: Engine, scenario: &Scenario, options: RunOptions, bar: bool) -> R
 }
 
 /// Runs to completion. Shows a progress bar labelled `bar` if stderr is a terminal.
-fn carry_out<E: Carries<Member>>(run: ScenarioRun<E>, bar: Option<&str>) -> Result<Finished> {
+fn execute<E: RunEngine<Member>>(run: ScenarioRun<E>, bar: Option<&str>) -> Result<Finished> {
     let planned = run.planned().0 / 1_000_000_000;
     let bar = if let Some(name) = bar.filter(|_| std::io::stderr().is_terminal()) {
         let style = ProgressStyle::with_template("{msg} {wide_bar} {pos}/{len} seconds")?;
@@ -421,10 +421,7 @@ pub fn print_summary(record: &RunRecord, html: Option<PathBuf>) {
 fn print_guest(guest: &GuestRecord) {
     say!("  cluster       {}", guest.cluster());
     if !guest.not_judged.is_empty() {
-        say!(
-            "  not judged    {} checkers need broker internals; see the report",
-            guest.not_judged.len()
-        );
+        say!("  not judged    {} checkers need broker internals; see the report", guest.not_judged.len());
     }
     guest.skipped.iter().for_each(|what| say!("  skipped       {what}"));
     guest.left_behind.iter().for_each(|what| say!("  LEFT BEHIND   {what}"));

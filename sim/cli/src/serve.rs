@@ -14,7 +14,7 @@ use trial_server::{Certified, Cluster, Doors, Limits, Order, Server, Tally, Time
 
 use crate::args::Serve;
 use crate::out::say;
-use crate::session::{Served, Setting};
+use crate::session::{Served, SessionHeader};
 use crate::{input, run};
 
 /// Disables transparent huge pages. A served cluster keeps everything clients send, so it constantly touches
@@ -29,7 +29,7 @@ fn without_huge_pages() {
 fn without_huge_pages() {}
 
 /// Time a panicking process waits for its recording to be written.
-const LAST_WORDS: Duration = Duration::from_millis(200);
+const PANIC_FLUSH_DELAY: Duration = Duration::from_millis(200);
 
 /// Serves the cluster until interrupted. Returns true if the run passed.
 pub fn serve(serve: &Serve) -> Result<bool> {
@@ -63,7 +63,7 @@ pub fn serve(serve: &Serve) -> Result<bool> {
     });
     let journal = journal.transpose()?;
     if journal.is_some() {
-        write_what_led_to_a_panic();
+        flush_journal_on_panic();
     }
     // Form the cluster and create its topics at full speed.
     let warm = cluster.0.warm();
@@ -108,11 +108,11 @@ pub fn serve(serve: &Serve) -> Result<bool> {
 /// Gives the journal thread time to write before a panic aborts the process. The input that caused the panic
 /// is already queued, and a replay needs it.
 #[allow(clippy::disallowed_methods, reason = "the process aborts after this sleep")]
-fn write_what_led_to_a_panic() {
+fn flush_journal_on_panic() {
     let tell = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |about| {
         tell(about);
-        std::thread::sleep(LAST_WORDS);
+        std::thread::sleep(PANIC_FLUSH_DELAY);
     }));
 }
 
@@ -121,7 +121,8 @@ fn keep_in(folder: &Path, scenario: &Scenario, cluster: &mut Served) -> Result<D
     let data = DataDir::open(folder, scenario)?;
     // Brokers keep every file of every partition open.
     let limit = getrlimit(Resource::Nofile);
-    setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit }).context("cannot raise the open file limit")?;
+    setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit })
+        .context("cannot raise the open file limit")?;
     cluster.0.keep_in(&data)?;
     Ok(data)
 }
@@ -146,14 +147,14 @@ fn doors(cluster: &Served) -> Doors {
 }
 
 /// Builds the session header from the flags and the wall clock.
-fn setting(serve: &Serve) -> Result<Setting> {
+fn setting(serve: &Serve) -> Result<SessionHeader> {
     let (file, scenario) = match &serve.scenario {
         Some(named) => input::text(named)?,
         None => ("serve.toml".to_owned(), trial_scenarios::BARE.to_owned()),
     };
     let wall = SystemTime::now().duration_since(UNIX_EPOCH).context("the system clock is set before 1970")?;
     let variant = run::wanted(serve.variant);
-    Ok(Setting {
+    Ok(SessionHeader {
         version: env!("CARGO_PKG_VERSION").to_owned(),
         commit: env!("TRIAL_COMMIT").to_owned(),
         file,

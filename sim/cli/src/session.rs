@@ -13,7 +13,7 @@ use trial_wire::message::MessageError;
 /// The header of a recording. Together with the external input, it fully determines the session.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Setting {
+pub struct SessionHeader {
     /// The Trial version that recorded the session.
     pub version: String,
     /// The commit that version was built from.
@@ -32,7 +32,7 @@ pub struct Setting {
     pub wall_start_ms: i64,
 }
 
-impl Setting {
+impl SessionHeader {
     /// Parses the scenario and selects its variant.
     pub fn scenario(&self) -> Result<Scenario> {
         let scenario = Scenario::to_serve(&self.file, &self.scenario)?;

@@ -22,20 +22,20 @@ pub fn verify(verify: &Verify) -> Result<bool> {
     let mut equal = true;
     for name in names {
         for variant in crate::input::scenario(name)?.all_variants() {
-            equal &= compare(&Chosen { scenario: name, variant, seed: verify.seed })?;
+            equal &= compare(&RunSpec { scenario: name, variant, seed: verify.seed })?;
         }
     }
     Ok(equal)
 }
 
 /// The run to verify.
-struct Chosen<'a> {
+struct RunSpec<'a> {
     scenario: &'a str,
     variant: Variant,
     seed: u64,
 }
 
-impl Chosen<'_> {
+impl RunSpec<'_> {
     fn name(&self) -> String {
         match self.variant.to_string().as_str() {
             "" => format!("{:<20} seed {:<6}", self.scenario, self.seed),
@@ -44,7 +44,7 @@ impl Chosen<'_> {
     }
 }
 
-fn compare(chosen: &Chosen<'_>) -> Result<bool> {
+fn compare(chosen: &RunSpec<'_>) -> Result<bool> {
     // Run in parallel to use all cores.
     let children = WAYS.map(|(_, wire)| start(chosen, &[&["--json"], wire].concat()));
     let records = children.map(|child| {
@@ -73,7 +73,7 @@ fn compare(chosen: &Chosen<'_>) -> Result<bool> {
 
 /// Finds the checkpoint interval where the runs diverge, reruns both to get its events, and prints the first
 /// difference.
-fn print_difference(chosen: &Chosen<'_>, wire: &[&str], first: &RunRecord, other: &RunRecord) -> Result<()> {
+fn print_difference(chosen: &RunSpec<'_>, wire: &[&str], first: &RunRecord, other: &RunRecord) -> Result<()> {
     let equal = first.checkpoints.iter().zip(&other.checkpoints).take_while(|(a, b)| a == b).count();
     let from = equal.checked_sub(1).map_or(0, |i| first.checkpoints[i].0) + 1;
     let to = first.checkpoints.get(equal).map_or(first.events.max(other.events), |c| c.0);
@@ -87,7 +87,7 @@ fn print_difference(chosen: &Chosen<'_>, wire: &[&str], first: &RunRecord, other
     Ok(())
 }
 
-fn start(chosen: &Chosen<'_>, more: &[&str]) -> Result<Child> {
+fn start(chosen: &RunSpec<'_>, more: &[&str]) -> Result<Child> {
     let program = std::env::current_exe().context("cannot locate the trial binary")?;
     Command::new(program)
         .args(["run", chosen.scenario, "--seed", &chosen.seed.to_string()])
@@ -99,7 +99,7 @@ fn start(chosen: &Chosen<'_>, more: &[&str]) -> Result<Child> {
 }
 
 /// Waits for a child process and returns its stdout.
-fn finish(chosen: &Chosen<'_>, child: Child) -> Result<String> {
+fn finish(chosen: &RunSpec<'_>, child: Child) -> Result<String> {
     let output = child.wait_with_output().context("waiting for a child process")?;
     // Exit code 1 is a failing verdict, which still has a hash to compare.
     if !matches!(output.status.code(), Some(0 | 1)) {

@@ -82,7 +82,7 @@ fn a_report_opens_with_the_answer() {
 }
 
 #[test]
-fn files_of_the_openmessaging_benchmark_and_scenarios_are_loads() {
+fn reads_loads_from_openmessaging_and_scenario_files() {
     let folder = folder("bench-files");
     let workload = "name: small\ntopics: 2\npartitionsPerTopic: 2\nmessageSize: 100\nuseRandomizedPayloads: true\nrandomBytesRatio: 0.5\n\
                     randomizedPayloadPoolSize: 10\nsubscriptionsPerTopic: 1\nconsumerPerSubscription: 1\nproducersPerTopic: 1\n\
@@ -104,10 +104,11 @@ fn files_of_the_openmessaging_benchmark_and_scenarios_are_loads() {
 }
 
 #[test]
-fn what_makes_no_sense_is_refused_at_once() {
+fn invalid_arguments_fail_fast() {
     let folder = folder("bench-refused");
     std::fs::write(folder.join("empty.txt"), "\n\n").expect("the write succeeds");
-    std::fs::write(folder.join("bad.yaml"), "topics: 1\npartitionsPerTopik: 2\n").expect("the write succeeds");
+    std::fs::write(folder.join("bad.yaml"), "topics: 1\npartitionsPerTopik: 2\n")
+        .expect("the write succeeds");
     let cases: [(&[&str], &str); 9] = [
         (&["--rate", "fast"], "records per time"),
         (&["--size", "2MB"], "1 byte to 1 MB"),

@@ -83,7 +83,7 @@ fn refused(arguments: &[&str], expected: Expect) {
 }
 
 #[test]
-fn help_teaches() {
+fn help_matches_the_golden_files() {
     assert!(text(&trial(&["--version"]).stdout).starts_with("trial "));
     let help = trial(&["--help"]);
     assert_eq!(help.status.code(), Some(0));
@@ -99,7 +99,7 @@ fn help_teaches() {
 }
 
 #[test]
-fn a_served_cluster_is_there_for_clients_and_judged_at_the_end() {
+fn serve_accepts_clients_and_ends_with_a_verdict() {
     let folder = folder("serves");
     let report = folder.join("report");
     let arguments = ["serve", "--listen", "127.0.0.1:0", "--report", report.to_str().unwrap()];
@@ -185,7 +185,10 @@ fn a_session_that_fails_is_replayed_and_fails_again() {
     printed.read_to_string(&mut rest).expect("it prints text");
     assert_eq!(server.wait().expect("it ends").code(), Some(1), "{rest}");
     let line = |text: &str, name: &str| {
-        text.lines().find(|line| line.trim_start().starts_with(name)).map(str::to_owned).expect("the line is printed")
+        text.lines()
+            .find(|line| line.trim_start().starts_with(name))
+            .map(str::to_owned)
+            .expect("the line is printed")
     };
     for _ in 0..2 {
         let again = trial(&["replay", session, "--report", report]);
@@ -204,7 +207,7 @@ fn a_session_that_fails_is_replayed_and_fails_again() {
 }
 
 #[test]
-fn files_of_logs_are_all_dumped_and_what_is_wrong_exits_1() {
+fn log_dump_prints_all_files_and_exits_1_on_corruption() {
     let folder = folder("dump");
     let file = |name: &str, content: &[u8]| {
         let file = folder.join(name);
@@ -234,7 +237,7 @@ fn files_of_logs_are_all_dumped_and_what_is_wrong_exits_1() {
 }
 
 #[test]
-fn reports_are_called_as_what_was_run() {
+fn report_folders_are_named_after_the_run() {
     let folder = folder("named");
     let file = scenario(&folder, &SMALL.replace("\"small\"", "\"leader-crash\""));
     let report = |engine: &[&str]| {
@@ -252,7 +255,7 @@ fn reports_are_called_as_what_was_run() {
 }
 
 #[test]
-fn a_run_that_takes_long_is_announced() {
+fn long_runs_print_an_estimate() {
     let file = scenario(&folder("long"), &SMALL.replace("\"12s\"", "\"1000h\""));
     let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
     let mut child = command.args(["run", &file, "--json"]).stderr(Stdio::piped()).spawn().expect("it starts");
@@ -282,7 +285,7 @@ fn lists_are_complete() {
 }
 
 #[test]
-fn a_run_that_holds_says_so_and_writes_its_report() {
+fn a_passing_run_prints_a_summary_and_writes_a_report() {
     let folder = folder("holds");
     let file = scenario(&folder, SMALL);
     let report = folder.join("report");
@@ -300,7 +303,7 @@ fn a_run_that_holds_says_so_and_writes_its_report() {
 }
 
 #[test]
-fn one_json_object_has_what_the_schema_says() {
+fn json_output_matches_the_schema() {
     let folder = folder("json");
     let output = trial(&["run", &scenario(&folder, SMALL), "--json", "--seed", "3", "--wire", "bytes"]);
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
@@ -365,7 +368,7 @@ fn the_same_seed_is_the_same_run_on_turmoil() {
 }
 
 #[test]
-fn a_run_on_loopback_sockets_is_judged_as_any() {
+fn tcp_runs_get_a_verdict() {
     let short = SMALL
         .replace("duration = \"12s\"\nwarmup = \"4s\"", "duration = \"5s\"\nwarmup = \"2s\"")
         .replace("at = \"6s\"\nkill", "at = \"3s\"\nkill")
@@ -378,7 +381,7 @@ fn a_run_on_loopback_sockets_is_judged_as_any() {
 }
 
 #[test]
-fn an_engine_that_cannot_do_what_a_scenario_needs_says_so() {
+fn engines_reject_unsupported_scenarios() {
     refused(
         &["run", "pipeline-held-end-txn", "--engine", "turmoil"],
         expect![
@@ -404,7 +407,7 @@ fn an_engine_that_cannot_do_what_a_scenario_needs_says_so() {
 }
 
 #[test]
-fn junit_tells_of_bad_input_and_never_of_an_earlier_run() {
+fn junit_reports_bad_input_and_replaces_stale_results() {
     let folder = folder("junit");
     let file = folder.join("out.xml");
     std::fs::write(&file, "<testsuites name=\"trial\" tests=\"1\" errors=\"0\"/>")
@@ -433,7 +436,7 @@ fn junit_tells_of_bad_input_and_never_of_an_earlier_run() {
 }
 
 #[test]
-fn bad_input_exits_2_with_the_place() {
+fn bad_input_exits_2_with_its_location() {
     let folder = folder("bad");
     refused(
         &["run", "leader-crsh"],
@@ -471,9 +474,7 @@ fn bad_input_exits_2_with_the_place() {
     std::fs::write(&corpus, "too short").expect("the write succeeds");
     let output = trial(&["run", "leader-crash", "--corpus", corpus.to_str().unwrap()]);
     assert_eq!(output.status.code(), Some(2));
-    assert!(
-        text(&output.stderr).contains("short.txt: 9 bytes is too short for one value of 200 bytes")
-    );
+    assert!(text(&output.stderr).contains("short.txt: 9 bytes is too short for one value of 200 bytes"));
     let under_a_file = corpus.join("report");
     let output = trial(&["run", "leader-crash", "--report", under_a_file.to_str().unwrap()]);
     assert_eq!(output.status.code(), Some(2));
@@ -481,7 +482,7 @@ fn bad_input_exits_2_with_the_place() {
 }
 
 #[test]
-fn a_reader_that_goes_away_ends_the_program_quietly() {
+fn a_broken_pipe_exits_quietly() {
     let (reader, writer) = std::io::pipe().expect("a pipe can be made");
     drop(reader);
     let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
@@ -497,7 +498,7 @@ fn a_reader_that_goes_away_ends_the_program_quietly() {
 
 #[test]
 #[cfg(target_os = "linux")]
-fn complaints_that_find_no_room_do_not_change_how_the_program_ends() {
+fn stderr_failures_do_not_change_the_exit_code() {
     let full = std::fs::File::options().write(true).open("/dev/full").expect("Linux has it");
     let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
     let output = command.args(["run", "nowhere.toml"]).stderr(full).output().expect("it ends");

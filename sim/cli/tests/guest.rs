@@ -112,7 +112,7 @@ fn record(output: &Output) -> serde_json::Value {
 }
 
 #[test]
-fn a_scenario_is_judged_on_a_cluster_that_runs_elsewhere() {
+fn checks_a_scenario_on_a_remote_cluster() {
     let folder = folder("judged");
     let cluster = Cluster::serve(&folder);
     let scenario = format!("{SCENARIO}{COMMAND}");
@@ -128,8 +128,7 @@ fn a_scenario_is_judged_on_a_cluster_that_runs_elsewhere() {
     let prefix = record["guest"]["prefix"].as_str().expect("it has one");
     let events = record["timeline"]["events"].as_array().expect("a list");
     let of_commands = events.iter().filter(|event| event["kind"] == "command");
-    let of_commands: Vec<&str> =
-        of_commands.map(|event| event["what"].as_str().expect("text")).collect();
+    let of_commands: Vec<&str> = of_commands.map(|event| event["what"].as_str().expect("text")).collect();
     assert!(of_commands[0].ends_with(&format!("exit status: 0: struck {prefix}orders")), "{of_commands:?}");
     assert!(of_commands[1].ends_with("exit status: 0: healed"), "{of_commands:?}");
     let skipped = record["guest"]["skipped"].to_string();
@@ -140,11 +139,12 @@ fn a_scenario_is_judged_on_a_cluster_that_runs_elsewhere() {
 }
 
 #[test]
-fn a_topic_that_exists_is_used_if_somebody_says_so_and_stays() {
+fn an_existing_topic_is_used_on_request_and_kept() {
     let folder = folder("existing");
     let cluster = Cluster::serve(&folder);
     let at = trial_net::remote::bootstrap(&cluster.bootstrap).expect("an address");
-    let mut admin = trial_net::remote::ClusterAdmin::connect(&at, &Default::default()).expect("the cluster is reachable");
+    let mut admin =
+        trial_net::remote::ClusterAdmin::connect(&at, &Default::default()).expect("the cluster is reachable");
     let new = trial_net::remote::NewTopic {
         name: "orders".to_owned(),
         partitions: 3,
@@ -167,7 +167,7 @@ fn a_topic_that_exists_is_used_if_somebody_says_so_and_stays() {
 }
 
 #[test]
-fn a_run_that_is_broken_off_is_judged_and_leaves_nothing() {
+fn an_interrupted_run_is_checked_and_cleaned_up() {
     let folder = folder("broken-off");
     let cluster = Cluster::serve(&folder);
     let long = SCENARIO.replace("duration = \"7s\"", "duration = \"10m\"");
@@ -189,12 +189,8 @@ fn a_run_that_is_broken_off_is_judged_and_leaves_nothing() {
         (Some(1), &serde_json::json!([])),
         "{record:#}"
     );
-    let unmet: Vec<&serde_json::Value> = record["expectations"]
-        .as_array()
-        .expect("a list")
-        .iter()
-        .filter(|e| e["met"] == false)
-        .collect();
+    let unmet: Vec<&serde_json::Value> =
+        record["expectations"].as_array().expect("a list").iter().filter(|e| e["met"] == false).collect();
     assert_eq!(unmet.len(), 1, "{unmet:?}");
     assert_eq!(unmet[0]["what"], "the run completes");
     assert!(record["timeline"]["events"].to_string().contains("exit status: 0: healed"), "{record:#}");
@@ -225,7 +221,7 @@ fn a_command_is_never_run_for_a_simulated_cluster() {
 }
 
 #[test]
-fn what_is_in_the_way_is_named_within_seconds() {
+fn setup_errors_are_reported_quickly() {
     let closed = TcpListener::bind("127.0.0.1:0").expect("a port is free").local_addr().expect("it has one");
     let error = refused("closed", SCENARIO, &["--bootstrap", &closed.to_string()]);
     assert!(error.contains("connection refused: nothing listens on this port"), "{error}");

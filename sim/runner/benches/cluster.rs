@@ -17,8 +17,7 @@ fn cluster(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("cluster");
     group.sample_size(10);
 
-    let leader_crash =
-        catalog::load("leader-crash").expect("built-in scenario").expect("valid scenario");
+    let leader_crash = catalog::load("leader-crash").expect("built-in scenario").expect("valid scenario");
     group.throughput(Throughput::Elements(run(&leader_crash).record.rpcs));
     group.bench_function("leader_crash", |bencher| bencher.iter(|| run(&leader_crash)));
 

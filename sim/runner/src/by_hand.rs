@@ -3,10 +3,12 @@
 use serde_json::{Map, Value, json};
 use trial_faults::{Fault, FaultEntry, FaultPlan, Leadership, What};
 use trial_node::{Span, Time};
-use trial_scenarios::{NO_SLOW_DISK, Names, OUTSIDE, culprit, explain, log_dirs, of_key, plan, too_often};
+use trial_scenarios::{
+    KnownNames, NO_SLOW_DISK, OUTSIDE, culprit, explain, log_dirs, of_key, plan, too_often,
+};
 use trial_world::{Engine, HostId, HostState};
 
-use crate::roles::Cast;
+use crate::roles::RoleResolver;
 use crate::run::Run;
 
 /// The number of recent violations shown with their evidence.
@@ -123,7 +125,7 @@ impl Run {
     /// Validates a fault against the current state of the cluster.
     fn check_by_hand(&self, fault: &Fault) -> Result<(), String> {
         let names = self.names();
-        if let Some((_, what)) = names.misnomer(fault).or_else(|| names.without_disk(fault)) {
+        if let Some((_, what)) = names.unknown_name(fault).or_else(|| names.without_disk(fault)) {
             return Err(format!("fault: {what}"));
         }
         if matches!(fault, Fault::SlowDisk { .. }) && !self.scenario.machine.has_disk() {
@@ -136,15 +138,15 @@ impl Run {
         if let Some(why) = self.world.refuses(fault) {
             return Err(format!("fault: {fault}: {why}"));
         }
-        let cast = Cast { world: &self.world, brokers: self.scenario.cluster.nodes };
-        fault.resolve(&cast).map(drop).map_err(|error| format!("fault: {error}"))
+        let roles = RoleResolver { world: &self.world, brokers: self.scenario.cluster.nodes };
+        fault.resolve(&roles).map(drop).map_err(|error| format!("fault: {error}"))
     }
 
     /// Returns the names a fault may currently refer to.
-    fn names(&self) -> Names {
+    fn names(&self) -> KnownNames {
         let mut hosts = plan::host_names(&self.scenario);
         hosts.push(OUTSIDE.to_owned());
-        let mut names = Names {
+        let mut names = KnownNames {
             hosts,
             brokers: self.scenario.cluster.nodes,
             topics: Default::default(),
@@ -310,10 +312,11 @@ mod tests {
     }
 
     #[test]
-    fn the_end_does_not_wait_for_repetitions_that_were_called_off() {
+    fn cancelled_repetitions_do_not_extend_the_run() {
         let mut run = served();
         let fault = r#"{"pause": "broker-1", "for": "1s", "every": "1h", "times": 1000}"#;
-        let id = run.inject_by_hand(fault).expect("the operation succeeds")["id"].as_u64().expect("it has one");
+        let id =
+            run.inject_by_hand(fault).expect("the operation succeeds")["id"].as_u64().expect("it has one");
         assert!(run.planned() > Time::ZERO + Span::from_secs(999 * 3600));
         let other = run.heal_by_hand(99).expect_err("there is none");
         assert_eq!(other, format!("there is no fault 99; active faults: {id}"));
@@ -322,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_by_hand_outlasts_its_session() {
+    fn manual_faults_end_with_the_session() {
         let mut run = served();
         let planned = run.planned();
         let ids = [
@@ -350,10 +353,11 @@ mod tests {
     }
 
     #[test]
-    fn a_broker_that_its_disk_has_stopped_says_why_and_is_started_by_hand() {
+    fn a_broker_halted_by_its_disk_reports_why_and_can_be_restarted() {
         for start in [r#"{"restart": "broker-1"}"#, r#"{"kill": "broker-1", "for": "1s"}"#] {
             let mut run = served();
-            let fault = run.inject_by_hand(r#"{"disk_error": {"on": "broker-1"}}"#).expect("the operation succeeds");
+            let fault =
+                run.inject_by_hand(r#"{"disk_error": {"on": "broker-1"}}"#).expect("the operation succeeds");
             run.run_until(run.now() + Span::from_secs(15)).expect("the run continues");
             // The broker cannot start yet.
             run.inject_by_hand(start).expect("the operation succeeds");
@@ -373,7 +377,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_by_hand_are_named() {
+    fn rejects_invalid_manual_faults() {
         let refused = |text| served().inject_by_hand(text).expect_err("invalid input");
         assert_eq!(
             refused(r#"{"pause": "broker-1", "for": 10}"#),
@@ -388,7 +392,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_that_comes_too_often_is_refused() {
+    fn rejects_too_many_repetitions() {
         let fault = r#"{"pause": "broker-1", "for": "1s", "every": "1s", "times": 4000000000}"#;
         let refused = served().inject_by_hand(fault).expect_err("too many repetitions");
         assert_eq!(refused, "fault: times = 4000000000: must be from 1 to 1000000");

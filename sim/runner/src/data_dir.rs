@@ -25,7 +25,7 @@ const LOCK: &str = ".lock";
 const FORMAT: u32 = 1;
 
 /// Maximum wait for a restored cluster to recover. After that it is served anyway.
-const SETTLES: Span = Span::from_secs(60);
+const SETTLE_MAX: Span = Span::from_secs(60);
 /// Poll interval during that wait.
 const STEP: Span = Span::from_millis(100);
 
@@ -85,7 +85,7 @@ pub enum DataDirError {
 
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct About {
+struct Manifest {
     format: u32,
     cluster_id: String,
     brokers: u32,
@@ -131,7 +131,7 @@ impl DataDir {
             }
             return Err(DataDirError::Foreign(root.to_owned()));
         }
-        let about = About {
+        let about = Manifest {
             format: FORMAT,
             cluster_id: plan::CLUSTER_ID.to_owned(),
             brokers: scenario.cluster.nodes,
@@ -150,8 +150,8 @@ impl DataDir {
         } else {
             let text = fs::read_to_string(&about_path).map_err(at(&about_path))?;
             let other = |what| DataDirError::Other { path: root.to_owned(), what };
-            let found: About = serde_json::from_str(&text)
-                .map_err(|error| other(format!("{ABOUT} is invalid: {error}")))?;
+            let found: Manifest =
+                serde_json::from_str(&text).map_err(|error| other(format!("{ABOUT} is invalid: {error}")))?;
             if found.brokers != about.brokers {
                 return Err(other(format!(
                     "the folder holds a cluster of {} brokers, but scenario {} has {}",
@@ -167,7 +167,7 @@ impl DataDir {
 }
 
 /// Checks that `log_dirs` lists every log directory in a broker's folder.
-fn all_named(broker: &Path, log_dirs: &[String]) -> Result<(), DataDirError> {
+fn check_log_dirs(broker: &Path, log_dirs: &[String]) -> Result<(), DataDirError> {
     let at = |error| DataDirError::Io { path: broker.to_owned(), error };
     let mut found = vec![("/".to_owned(), broker.to_owned())];
     match fs::read_dir(broker) {
@@ -199,7 +199,7 @@ impl Run {
         let log_dirs = self.broker_config().log_dirs;
         for host in (0..self.scenario.cluster.nodes).map(HostId) {
             let path = data.root.join(self.world.name(host));
-            all_named(&path, &log_dirs)?;
+            check_log_dirs(&path, &log_dirs)?;
             let folder = FileDisk::new(&path).map_err(|error| DataDirError::Io { path, error })?;
             self.world.set_disk(host, SimDisk::mirrored(folder)?);
         }
@@ -213,7 +213,7 @@ impl Run {
     /// # Errors
     /// [`RunError`] if the run cannot continue.
     pub fn settle(&mut self) -> Result<(), RunError> {
-        let deadline = self.now() + SETTLES;
+        let deadline = self.now() + SETTLE_MAX;
         let mut applied = VecDeque::from([self.metadata_applied()]);
         while self.now() < deadline && !self.pending(&mut applied).is_empty() {
             self.run_until(self.now() + STEP)?;
@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn the_next_session_finds_what_the_last_one_left() {
+    fn data_survives_between_sessions() {
         let folder = tempfile::tempdir().expect("a folder for the test");
         let topic = "topic = [{ name = \"orders\", partitions = 2, replication_factor = 3 }]";
         let made = scenario(&BARE.replace("topic = []", topic));
@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_that_is_being_made_is_locked_and_one_that_was_not_made_to_the_end_is_new() {
+    fn a_half_initialized_folder_counts_as_new_once_unlocked() {
         let folder = tempfile::tempdir().expect("a folder for the test");
         let root = folder.path();
         let lock = File::create(root.join(LOCK)).expect("creation succeeds");

@@ -12,7 +12,7 @@ use trial_client::{
 use trial_node::{Endpoint, NodeId, RunMark, Span, Time};
 use trial_scenarios::operate::{calls, node_ids};
 use trial_scenarios::plan::{
-    CLUSTER_ID, Numbers, bootstrap, broker_names, client_workload, endpoints, host_names, topic_name,
+    CLUSTER_ID, ClientNumbers, bootstrap, broker_names, client_workload, endpoints, host_names, topic_name,
 };
 use trial_scenarios::{Scenario, Topic, Value, properties};
 use trial_wire::{StrBytes, TopicName};
@@ -81,7 +81,7 @@ pub(crate) fn clients(scenario: &Scenario, corpus: &mut dyn FnMut(u32) -> Corpus
     }
     let mut hosts = vec![process("operator".to_owned(), trusted_bootstrap(scenario), operator)];
     let mut names = host_names(scenario).split_off(scenario.cluster.nodes as usize).into_iter();
-    let (numbers, _) = Numbers::of(scenario);
+    let (numbers, _) = ClientNumbers::of(scenario);
     for (index, workload) in scenario.workloads.iter().map(|w| w.get_ref()).enumerate() {
         let values = match workload.value_bytes() {
             Some(bytes) => corpus(bytes),
@@ -99,7 +99,7 @@ pub(crate) fn clients(scenario: &Scenario, corpus: &mut dyn FnMut(u32) -> Corpus
 
 /// Builds the client that rereads `topics` at the end. Also returns its first consumer number.
 pub(crate) fn auditor(scenario: &Scenario, topics: &[TopicName]) -> (HostPlan, u32) {
-    let first = Numbers::of(scenario).1.consumer;
+    let first = ClientNumbers::of(scenario).1.consumer;
     let workloads = topics.iter().zip(first..).map(|(topic, number)| -> Arc<dyn WorkloadConfig> {
         Arc::new(ConsumeWorkload {
             topic: topic.clone(),
@@ -158,7 +158,7 @@ fn cleanup(scenario: &Scenario, config: &BTreeMap<String, Value>) -> Cleanup {
 
 /// Describes the load to the checkers.
 pub(crate) fn load(scenario: &Scenario) -> Load {
-    let (numbers, _) = Numbers::of(scenario);
+    let (numbers, _) = ClientNumbers::of(scenario);
     let mut load = Load::default();
     for topic in scenario.topics.iter().map(|topic| topic.get_ref()) {
         load.cleanup.insert(topic_name(&topic.name), cleanup(scenario, &topic.config));

@@ -386,7 +386,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_is_acknowledged_first_a_gap_is_as_long_as_somebody_waited() {
+    fn gap_length_does_not_depend_on_acknowledgement_order() {
         let acks = acks(&[(1_000, 999), (5_000, 4_900), (9_000, 8_900), (9_001, 500), (9_002, 8_000)]);
         let gaps: Vec<_> =
             acks.gaps().map(|(from, to)| (from.0 / 1_000_000, to.unwrap().0 / 1_000_000)).collect();
@@ -394,7 +394,7 @@ mod tests {
     }
 
     #[test]
-    fn records_that_are_given_up_have_waited_too() {
+    fn failed_records_count_as_waiting() {
         let fail = |metrics: &mut Metrics, sequence, at| {
             let (sequences, tp) = (vec![sequence], Some(TopicPartition::new("t", 0)));
             let error = "REQUEST_TIMED_OUT";
@@ -429,7 +429,7 @@ mod tests {
     }
 
     #[test]
-    fn quantiles_are_of_the_values_that_are_there() {
+    fn quantiles_are_observed_values() {
         let mut values: Vec<u64> = (1..=200).rev().collect();
         assert_eq!(quantiles(&mut values), [100, 198, 200]);
         assert_eq!(quantiles(&mut []), [0, 0, 0]);

@@ -16,7 +16,7 @@ use crate::timeline::TimelineBuilder;
 const TRACE_LINES: usize = 12;
 
 /// Holds a run's checkers, metrics and timeline.
-pub(crate) struct Watch {
+pub(crate) struct RunObserver {
     pub(crate) checkers: Checkers,
     pub(crate) metrics: Metrics,
     pub(crate) timeline: TimelineBuilder,
@@ -39,9 +39,14 @@ pub(crate) struct Watch {
     recent: VecDeque<(Time, HostId, TraceEvent)>,
 }
 
-impl Watch {
-    pub(crate) fn new(checkers: Checkers, hosts: Vec<String>, brokers: u32, load_begins: Time) -> Watch {
-        Watch {
+impl RunObserver {
+    pub(crate) fn new(
+        checkers: Checkers,
+        hosts: Vec<String>,
+        brokers: u32,
+        load_begins: Time,
+    ) -> RunObserver {
+        RunObserver {
             checkers,
             metrics: Metrics::new(),
             timeline: TimelineBuilder::new(&hosts, brokers as usize),
@@ -100,7 +105,7 @@ impl Watch {
     }
 }
 
-impl Observer<Member> for Watch {
+impl Observer<Member> for RunObserver {
     fn step(&mut self, step: Step<'_, Member>) -> ControlFlow<()> {
         let mut roles_changed = false;
         for effect in step.effects {

@@ -15,7 +15,7 @@ use trial_world::{HostId, World};
 
 use crate::member::Member;
 use crate::run::{Run, RunError};
-use crate::traffic::Requested;
+use crate::traffic::RequestStats;
 
 /// The interface for external clients. Requires [`RunOptions::outside`](crate::RunOptions::outside).
 impl Run {
@@ -83,8 +83,8 @@ impl Run {
     /// # Errors
     /// [`MessageError`] if the request cannot be encoded in its API version.
     pub fn request(&mut self, conn: ConnId, request: Request) -> Result<(), MessageError> {
-        let requested = Requested::new(self.world.now(), &request);
-        let asked = Asked::of(&request.body);
+        let requested = RequestStats::new(self.world.now(), &request);
+        let asked = AdminChanges::of(&request.body);
         let (world, host) = self.outside();
         world.outside_request(host, conn, request)?;
         // Count the request only after the world has accepted it.
@@ -124,7 +124,7 @@ impl Run {
 
 /// Changes requested by an external client that the checkers would otherwise report as violations.
 #[derive(Default)]
-struct Asked {
+struct AdminChanges {
     /// Transaction markers written by an administrator.
     markers: Vec<((ProducerId, ProducerEpoch), bool, TopicPartition)>,
     /// Partitions and the offset to delete up to. `None` deletes all records.
@@ -133,9 +133,9 @@ struct Asked {
     retention: Vec<Option<TopicName>>,
 }
 
-impl Asked {
-    fn of(request: &RequestKind) -> Asked {
-        let mut asked = Asked::default();
+impl AdminChanges {
+    fn of(request: &RequestKind) -> AdminChanges {
+        let mut asked = AdminChanges::default();
         let tp = |topic: &TopicName, partition| TopicPartition { topic: topic.clone(), partition };
         match request {
             RequestKind::WriteTxnMarkers(request) => {
@@ -214,10 +214,10 @@ mod tests {
     use trial_scenarios::{BARE, Scenario};
 
     #[test]
-    fn records_of_a_topic_that_is_deleted_may_stay_for_another_time() {
+    fn deleting_a_topic_may_change_its_retention() {
         let orders = || topic_name("orders");
         let by_name = DeleteTopicState::default().with_name(Some(orders()));
-        let asked = |request| Asked::of(&RequestKind::DeleteTopics(request)).retention;
+        let asked = |request| AdminChanges::of(&RequestKind::DeleteTopics(request)).retention;
         let named = DeleteTopicsRequest::default().with_topics(vec![by_name, DeleteTopicState::default()]);
         assert_eq!(asked(named), [Some(orders()), None]);
         assert_eq!(asked(DeleteTopicsRequest::default().with_topic_names(vec![orders()])), [Some(orders())]);
@@ -231,7 +231,7 @@ mod tests {
         let named = DeleteRecordsTopic::default().with_name(topic_name("orders"));
         let named = named.with_partitions(vec![before(0, 7), before(1, -1)]);
         let request = DeleteRecordsRequest::default().with_topics(vec![named]);
-        let asked = Asked::of(&RequestKind::DeleteRecords(request));
+        let asked = AdminChanges::of(&RequestKind::DeleteRecords(request));
         let tp = |partition| TopicPartition::new("orders", partition);
         assert_eq!(asked.deletions, [(tp(0), Some(Offset(7))), (tp(1), None)]);
         let resource = |kind, name: &'static str| {
@@ -241,7 +241,7 @@ mod tests {
         };
         let request =
             AlterConfigsRequest::default().with_resources(vec![resource(2, "orders"), resource(4, "1")]);
-        let asked = Asked::of(&RequestKind::AlterConfigs(request));
+        let asked = AdminChanges::of(&RequestKind::AlterConfigs(request));
         assert_eq!(asked.retention, [Some(topic_name("orders")), None]);
     }
 

@@ -7,7 +7,7 @@ use trial_reports::{
     Compression, Expectation, FaultSpan, LostRecords, PipelineRecord, RunRecord, SCHEMA, Unavailability,
     Verdict, ViolationRecord,
 };
-use trial_scenarios::{ExpectedPipeline, Which};
+use trial_scenarios::{CheckerSelection, ExpectedPipeline};
 use trial_world::{Engine, HostId};
 
 use crate::member::Member;
@@ -40,8 +40,8 @@ impl<E: Engine<Member>> Run<E> {
         }
         let plan: FaultPlan = self.injected.clone().into();
         let checkers = match &self.scenario.expect.checkers {
-            Which::All => trial_checkers::PROPERTIES.iter().map(|p| p.name.to_owned()).collect(),
-            Which::Named(names) => names.clone(),
+            CheckerSelection::All => trial_checkers::PROPERTIES.iter().map(|p| p.name.to_owned()).collect(),
+            CheckerSelection::Named(names) => names.clone(),
         };
         let counters = self.world.counters();
         let compression = match &self.guest {
@@ -315,7 +315,8 @@ replication_factor = 1
 "#;
 
     fn run(workload: &str) -> RunRecord {
-        let scenario = Scenario::from_toml("idle.toml", &format!("{CLUSTER}{workload}")).expect("valid input");
+        let scenario =
+            Scenario::from_toml("idle.toml", &format!("{CLUSTER}{workload}")).expect("valid input");
         let run = Run::new(scenario, RunOptions::default()).expect("there is no corpus to fail");
         run.finish(&mut |_| {}).expect("the run completes").record
     }
@@ -342,7 +343,7 @@ lost_max = 0
 "#;
 
     #[test]
-    fn a_scenario_can_allow_no_loss_whatever_acks_promises() {
+    fn lost_max_applies_regardless_of_acks() {
         let scenario = Scenario::from_toml("losing.toml", LOSING).expect("valid input");
         let run = Run::new(scenario, RunOptions::default()).expect("there is no corpus to fail");
         let record = run.finish(&mut |_| {}).expect("the run completes").record;

@@ -9,12 +9,12 @@ use trial_world::{Engine, HostId};
 use crate::member::Member;
 
 /// Resolves roles at the current time. The first `brokers` hosts are the brokers.
-pub(crate) struct Cast<'a, E> {
+pub(crate) struct RoleResolver<'a, E> {
     pub(crate) world: &'a E,
     pub(crate) brokers: u32,
 }
 
-impl<E: Engine<Member>> Cast<'_, E> {
+impl<E: Engine<Member>> RoleResolver<'_, E> {
     fn running(&self) -> impl Iterator<Item = &Broker> {
         (0..self.brokers).filter_map(|i| match self.world.node(HostId(i)) {
             Some(Member::Broker(broker)) => Some(&**broker),
@@ -54,7 +54,7 @@ impl<E: Engine<Member>> Cast<'_, E> {
     }
 }
 
-impl<E: Engine<Member>> Roles for Cast<'_, E> {
+impl<E: Engine<Member>> Roles for RoleResolver<'_, E> {
     fn is_host(&self, name: &str) -> bool {
         self.world.find(name).is_some()
     }

@@ -13,7 +13,7 @@ use trial_node::view::{BrokerView, CoordinatorEntry};
 use trial_node::{ClientEvent, NodeId, Offset, Span, Time, TopicPartition};
 use trial_reports::{FaultSpan, GuestRecord, RunRecord};
 use trial_scenarios::corpus::{self, CorpusError};
-use trial_scenarios::{OUTSIDE, Scenario, Which, plan};
+use trial_scenarios::{CheckerSelection, OUTSIDE, Scenario, plan};
 use trial_wire::TopicName;
 use trial_world::{
     Engine, FaultError, HostId, HostSpec, Latency, LinkProfile, MachineProfile, RunEnd, Wire, World,
@@ -22,8 +22,8 @@ use trial_world::{
 
 use crate::hosts::{self, HostPlan};
 use crate::member::{Member, MemberConfig};
-use crate::observe::Watch;
-use crate::roles::Cast;
+use crate::observe::RunObserver;
+use crate::roles::RoleResolver;
 use crate::traffic::Traffic;
 
 /// Run settings that are not part of the scenario.
@@ -109,7 +109,7 @@ pub enum RunError {
 const DRAIN_STEP: Span = Span::from_millis(250);
 /// Time allowed for every broker to apply a committed metadata record: two quorum fetches of up to 500 ms
 /// each.
-const METADATA_SPREADS: Span = Span::from_secs(1);
+const METADATA_PROPAGATION: Span = Span::from_secs(1);
 /// Simulated time between progress updates.
 const PROGRESS_STEP: Span = Span::from_secs(1);
 
@@ -118,7 +118,7 @@ pub struct Run<E = World<Member>> {
     pub(crate) scenario: Scenario,
     pub(crate) seed: u64,
     pub(crate) world: E,
-    pub(crate) watch: Watch,
+    pub(crate) watch: RunObserver,
     pub(crate) plan: FaultPlan,
     /// The number of plan entries from the scenario. Later entries were injected by hand.
     pub(crate) planned: usize,
@@ -203,19 +203,20 @@ impl<E: Engine<Member>> Run<E> {
             world.add_host(HostSpec { name, ports, profile, config });
         }
         let named = match &scenario.expect.checkers {
-            Which::All => None,
-            Which::Named(names) => Some(names.as_slice()),
+            CheckerSelection::All => None,
+            CheckerSelection::Named(names) => Some(names.as_slice()),
         };
         let mut checkers = Checkers::new(named).expect("checker names were validated");
         let load = Load { wall_start_ms, ..hosts::load(&scenario) };
         checkers.describe(load);
-        let mut watch = Watch::new(checkers, names, scenario.cluster.nodes, Time::ZERO + scenario.warmup);
+        let mut watch =
+            RunObserver::new(checkers, names, scenario.cluster.nodes, Time::ZERO + scenario.warmup);
         watch.history = options.history.then(Vec::new);
         Ok(Run::of(scenario, options.seed, plan, world, watch))
     }
 
     /// Creates a run from an engine that already has its hosts.
-    pub(crate) fn of(scenario: Scenario, seed: u64, plan: FaultPlan, world: E, watch: Watch) -> Run<E> {
+    pub(crate) fn of(scenario: Scenario, seed: u64, plan: FaultPlan, world: E, watch: RunObserver) -> Run<E> {
         Run {
             scenario,
             seed,
@@ -250,7 +251,7 @@ impl<E: Engine<Member>> Run<E> {
             self.pass(moment, progress)?;
         }
         let end = self.planned();
-        self.advance(Time(end.0.saturating_sub(METADATA_SPREADS.0)), progress)?;
+        self.advance(Time(end.0.saturating_sub(METADATA_PROPAGATION.0)), progress)?;
         let mut applied = VecDeque::from([self.metadata_applied()]);
         self.advance(end, progress)?;
         self.watch.checkers.healed(self.plan.last_heal());
@@ -381,8 +382,8 @@ impl<E: Engine<Member>> Run<E> {
 
     pub(crate) fn inject(&mut self, moment: Moment) -> Result<(), RunError> {
         let entry = &self.plan.entries[moment.entry];
-        let cast = Cast { world: &self.world, brokers: self.scenario.cluster.nodes };
-        let fault = match entry.fault.resolve(&cast) {
+        let roles = RoleResolver { world: &self.world, brokers: self.scenario.cluster.nodes };
+        let fault = match entry.fault.resolve(&roles) {
             Ok(fault) => fault,
             // No host has this role right now, so just note that in the timeline.
             Err(ResolveError::Vacant { role }) => {
@@ -477,7 +478,7 @@ impl<E: Engine<Member>> Run<E> {
     pub(crate) fn pending(&self, applied: &mut VecDeque<(Time, Offset)>) -> Vec<String> {
         let brokers = self.scenario.cluster.nodes;
         applied.push_back(self.metadata_applied());
-        while applied.get(1).is_some_and(|(at, _)| *at + METADATA_SPREADS <= self.world.now()) {
+        while applied.get(1).is_some_and(|(at, _)| *at + METADATA_PROPAGATION <= self.world.now()) {
             applied.pop_front();
         }
         // External clients may reassign partitions too.

@@ -20,15 +20,15 @@ pub(crate) struct Traffic {
 }
 
 /// The parts of a request needed for statistics.
-pub(crate) struct Requested {
+pub(crate) struct RequestStats {
     produced: Option<Produced>,
     is_answered: bool,
 }
 
-impl Requested {
-    pub(crate) fn new(at: Time, request: &Request) -> Requested {
+impl RequestStats {
+    pub(crate) fn new(at: Time, request: &Request) -> RequestStats {
         let RequestKind::Produce(produce) = &*request.body else {
-            return Requested { produced: None, is_answered: true };
+            return RequestStats { produced: None, is_answered: true };
         };
         let mut partitions = Vec::new();
         for topic in &produce.topic_data {
@@ -39,7 +39,7 @@ impl Requested {
             }
         }
         let produced = Produced { correlation_id: request.correlation_id, at, partitions };
-        Requested { produced: Some(produced), is_answered: produce.acks != 0 }
+        RequestStats { produced: Some(produced), is_answered: produce.acks != 0 }
     }
 }
 
@@ -79,7 +79,7 @@ impl Traffic {
     }
 
     /// Counts a sent request.
-    pub(crate) fn request(&mut self, conn: ConnId, requested: Requested) {
+    pub(crate) fn request(&mut self, conn: ConnId, requested: RequestStats) {
         self.counts.requests += 1;
         let Some(Produced { at, partitions, .. }) = &requested.produced else { return };
         for sent in partitions {

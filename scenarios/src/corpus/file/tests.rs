@@ -80,7 +80,7 @@ fn with_a_size_lines_are_joined_and_cut() {
 }
 
 #[test]
-fn a_text_is_cut_as_ever() {
+fn read_splits_text_like_cut() {
     let text = bytes::Bytes::from("some words of a text\n".repeat(50));
     let before = super::super::cut("text", &text, 64).expect("it is long enough");
     let (_, values) = file("text", &text, Some(64));
@@ -125,7 +125,7 @@ fn a_large_file_is_sampled_over_all_of_its_length() {
 }
 
 #[test]
-fn a_whole_file_is_one_record_as_it_is() {
+fn read_whole_returns_the_file_verbatim() {
     let folder = folder(&[("payload.data", b"\xef\xbb\xbfa\r\n\0\n")]);
     let contents = read_whole(&folder.path().join("payload.data")).expect("a record");
     assert_eq!(contents.about, "payload.data, 8 bytes, the same in every record");
@@ -133,7 +133,7 @@ fn a_whole_file_is_one_record_as_it_is() {
 }
 
 #[test]
-fn settings_are_text_of_any_encoding() {
+fn read_text_accepts_utf8_and_utf16() {
     let utf16: Vec<u8> = "\u{feff}name: é\r\n".encode_utf16().flat_map(u16::to_be_bytes).collect();
     let files: [(&str, &[u8]); 4] =
         [("utf16", &utf16), ("latin1", b"a\n\xe9"), ("empty", b""), ("large", &vec![b' '; 1_000_001])];
@@ -147,7 +147,7 @@ fn settings_are_text_of_any_encoding() {
 }
 
 #[test]
-fn what_has_no_records_is_refused_with_the_way_out() {
+fn unusable_files_are_rejected_with_a_fix() {
     let cut_off = gzip(ORDERS.repeat(100).as_bytes());
     let long = format!("short\n{}\n", "x".repeat(1_000_001));
     let large = vec![b'x'; 1_000_001];
@@ -218,7 +218,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn any_bytes_are_records_or_refused(
+    fn arbitrary_bytes_are_read_or_rejected(
         start in prop::sample::select(vec![&b""[..], &[0x1f, 0x8b], &[0x28, 0xb5, 0x2f, 0xfd], &[0xff, 0xfe], b"[", b"{"]),
         rest in prop::collection::vec(any::<u8>(), 0..200),
         value_bytes in prop::option::of(0u32..100),

@@ -26,12 +26,7 @@ pub struct Bench {
     pub files: Vec<PathBuf>,
 
     /// Measure the Kafka cluster at these addresses instead of a simulated one.
-    #[arg(
-        long,
-        visible_alias = "bootstrap-server",
-        value_name = "HOST:PORT,...",
-        help_heading = "Target"
-    )]
+    #[arg(long, visible_alias = "bootstrap-server", value_name = "HOST:PORT,...", help_heading = "Target")]
     pub bootstrap: Option<String>,
     /// A properties file with connection settings (TLS, SASL) and other client configs.
     #[arg(long, value_name = "FILE", conflicts_with = "serve", help_heading = "Target")]

@@ -1,8 +1,8 @@
 //! `trial bench`: benchmarks a simulated or real cluster and writes the report.
 
 mod args;
-mod audience;
 mod plan;
+mod progress;
 mod rabbitmq;
 mod real;
 
@@ -19,9 +19,9 @@ use trial_reports::{BENCH_SCHEMA, BenchRecord, BenchRun, RunState, Target, Targe
 
 use crate::input;
 use crate::out::say;
-use audience::Onlooker;
 use plan::Plan;
-use real::{Guest, Served};
+use progress::TerminalProgress;
+use real::{RemoteCluster, Served};
 
 pub use args::Bench;
 
@@ -75,40 +75,40 @@ fn timing(bench: &Bench, plan: &Plan, (interval, measured): (Span, Span)) -> Tim
 /// Measures a cluster over real sockets.
 fn load_real(bench: &Bench, plan: &mut Plan, at: Option<&str>, kind: TargetKind) -> Result<BenchRecord> {
     let timing = timing(bench, plan, REAL);
-    let mut guest = Guest::connect(bench, at)?;
+    let mut cluster = RemoteCluster::connect(bench, at)?;
     // All parts of a split load use the same consumer groups.
     let own = real::prefix();
     let prefix = if bench.share.is_some() { "trial-bench" } else { &own };
     plan.rename(prefix, bench.topic.as_deref(), &own);
-    plan.connect(&guest.properties, &guest.login())?;
+    plan.connect(&cluster.properties, &cluster.login())?;
     if bench.replication_factor.is_none() {
         let topics = plan.loads.iter_mut().flat_map(|load| &mut load.topics);
-        topics.for_each(|topic| topic.replication_factor = topic.replication_factor.min(guest.brokers()));
+        topics.for_each(|topic| topic.replication_factor = topic.replication_factor.min(cluster.brokers()));
     }
     let started = humantime::format_rfc3339_seconds(SystemTime::now()).to_string();
-    let mut onlooker = Onlooker::new(bench.json, true)?;
-    onlooker.say("creating topics");
-    guest.prepare(bench, &mut plan.loads, (timing.measured + WARM_UP).times(plan.question.runs()))?;
+    let mut progress = TerminalProgress::new(bench.json, true)?;
+    progress.say("creating topics");
+    cluster.prepare(bench, &mut plan.loads, (timing.measured + WARM_UP).times(plan.question.runs()))?;
     let share = bench.share.map_or((0, 1), |(part, of)| (part - 1, of));
-    let engine = guest.engine()?;
-    let mut session = Session::new(engine, guest.bootstrap.clone(), plan.loads.clone(), timing, share);
-    let answer = question::ask(&mut session, &plan.question, !bench.no_reuse, &mut onlooker);
+    let engine = cluster.engine()?;
+    let mut session = Session::new(engine, cluster.bootstrap.clone(), plan.loads.clone(), timing, share);
+    let answer = question::ask(&mut session, &plan.question, !bench.no_reuse, &mut progress);
     let obstacle = session.engine.fabric().take_errors().pop();
     let answer = match (answer, obstacle) {
         (Err(error), Some(obstacle)) => return Err(anyhow::Error::from(error).context(obstacle.to_string())),
         (answer, _) => answer?,
     };
     session.end()?;
-    onlooker.done();
+    progress.done();
     let target = Target {
         kind,
         name: match kind {
             TargetKind::Served => {
-                format!("Trial's own brokers over TCP, {} on this machine", guest.brokers())
+                format!("Trial's own brokers over TCP, {} on this machine", cluster.brokers())
             }
-            _ => guest.name(),
+            _ => cluster.name(),
         },
-        brokers: guest.brokers(),
+        brokers: cluster.brokers(),
         profile: None,
     };
     let mut notes = client_notes(&answer);
@@ -123,7 +123,7 @@ fn load_real(bench: &Bench, plan: &mut Plan, at: Option<&str>, kind: TargetKind)
     let mut record = record(bench, plan, target, answer, notes);
     record.started = Some(started);
     drop(session);
-    guest.clean();
+    cluster.clean();
     Ok(record)
 }
 
@@ -144,13 +144,13 @@ fn simulate(bench: &Bench, plan: &Plan) -> Result<BenchRecord> {
     );
     let machine = MachineKind::named(bench.machine.as_deref().unwrap_or(machines::DEFAULT));
     let machine = machine.map_err(|what| anyhow::anyhow!("--machine: {what}"))?;
-    let mut onlooker = Onlooker::new(bench.json, false)?;
-    onlooker.say("starting the cluster");
+    let mut progress = TerminalProgress::new(bench.json, false)?;
+    progress.say("starting the cluster");
     let simulated = simulated::form(&plan.cluster, &plan.loads, machine, bench.seed)?;
     let timing = timing(bench, plan, SIMULATED);
     let mut session = Session::new(simulated.world, simulated.bootstrap, plan.loads.clone(), timing, (0, 1));
-    let answer = question::ask(&mut session, &plan.question, !bench.no_reuse, &mut onlooker)?;
-    onlooker.done();
+    let answer = question::ask(&mut session, &plan.question, !bench.no_reuse, &mut progress)?;
+    progress.done();
     let target = Target {
         kind: TargetKind::Simulated,
         name: format!("a simulated cluster of {} x {}", plan.cluster.nodes, machine.name),

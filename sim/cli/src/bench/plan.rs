@@ -51,13 +51,13 @@ impl Plan {
         let plan = match &bench.files[..] {
             [] => Plan::of_flags(bench)?,
             [file] if !is(file, ["yaml", "yml"]) => {
-                described_elsewhere(bench, &[("--size", bench.payload.is_none() && bench.size.is_some())])?;
+                reject_load_flags(bench, &[("--size", bench.payload.is_none() && bench.size.is_some())])?;
                 Plan::of_scenario(bench, file)?
             }
             [workload, driver @ ..]
                 if driver.len() <= 1 && bench.files.iter().all(|file| is(file, ["yaml", "yml"])) =>
             {
-                described_elsewhere(
+                reject_load_flags(
                     bench,
                     &[("--size", bench.size.is_some()), ("--payload", bench.payload.is_some())],
                 )?;
@@ -102,7 +102,7 @@ impl Plan {
         for load in &mut loads {
             if !bench.is_real() {
                 for topic in &mut load.topics {
-                    let given = std::mem::replace(&mut topic.config, little_kept());
+                    let given = std::mem::replace(&mut topic.config, short_retention());
                     topic.config.extend(given);
                 }
             }
@@ -116,7 +116,8 @@ impl Plan {
         }
         let mut notes = Vec::new();
         if !scenario.faults.is_empty() {
-            notes.push(format!("The scenario's faults were ignored; use `trial run {named}` to inject them."));
+            notes
+                .push(format!("The scenario's faults were ignored; use `trial run {named}` to inject them."));
         }
         let mut config = trial_scenarios::properties(&scenario.cluster.config);
         config.extend(bench.broker_config.iter().cloned());
@@ -135,7 +136,7 @@ impl Plan {
         let described = Openmessaging::read(workload, driver)?;
         let real = bench.is_real();
         let topic = |(name, partitions): &(String, u32)| {
-            let mut config = if real { Properties::new() } else { little_kept() };
+            let mut config = if real { Properties::new() } else { short_retention() };
             config.extend(described.topic_config.clone());
             config.extend(described.real_topic_config.clone().into_iter().filter(|_| real));
             let replicas = described.replication_factor.map_or(3.min(bench.brokers), u32::from);
@@ -238,7 +239,7 @@ impl Plan {
 }
 
 /// Rejects flags that conflict with the load file. `more` lists conflicts specific to the file type.
-fn described_elsewhere(bench: &Bench, more: &[(&str, bool)]) -> Result<()> {
+fn reject_load_flags(bench: &Bench, more: &[(&str, bool)]) -> Result<()> {
     let flags = [
         ("--ramp", bench.ramp.is_some()),
         ("--burst", bench.burst.is_some()),
@@ -285,7 +286,7 @@ fn load(bench: &Bench, contents: &Contents) -> Result<Load> {
     let numbered = |count: u32, n: u32| if count == 1 { NAME.to_owned() } else { format!("{NAME}-{n}") };
     // Retention must not delete a backlog before it is read.
     let keeps = bench.is_real() || bench.backlog.is_some();
-    let mut topic_config = if keeps { Properties::new() } else { little_kept() };
+    let mut topic_config = if keeps { Properties::new() } else { short_retention() };
     let (topics, groups) = (bench.topics.unwrap_or(1), bench.groups.unwrap_or(1));
     let consumers = bench.consumers.unwrap_or(4);
     topic_config.extend(bench.topic_config.iter().cloned());
@@ -347,7 +348,7 @@ fn pace(bench: &Bench) -> Pace {
 }
 
 /// Short retention for simulated topics, whose records live in memory and are read only once.
-fn little_kept() -> Properties {
+fn short_retention() -> Properties {
     [("retention.bytes", 16u64 << 20), ("segment.bytes", 4 << 20)]
         .map(|(name, bytes)| (name.to_owned(), bytes.to_string()))
         .into()

@@ -7,8 +7,8 @@ use trial_bench::rabbitmq::{self, Address};
 use trial_reports::{BenchRecord, Target, TargetKind};
 
 use super::args::Bench;
-use super::audience::Onlooker;
 use super::plan::Plan;
+use super::progress::TerminalProgress;
 use super::{REAL, record, timing};
 
 /// Measures the RabbitMQ server at `address`.
@@ -16,10 +16,10 @@ pub fn measure(bench: &Bench, plan: &Plan, address: &str) -> Result<BenchRecord>
     let address = Address::parse(address).context("--rabbitmq")?;
     let timing = timing(bench, plan, REAL);
     let started = humantime::format_rfc3339_seconds(SystemTime::now()).to_string();
-    let mut onlooker = Onlooker::new(bench.json, true)?;
-    onlooker.say("creating queues");
-    let outcome = rabbitmq::measure(&address, &plan.loads, &plan.question, timing, &mut onlooker);
-    onlooker.done();
+    let mut progress = TerminalProgress::new(bench.json, true)?;
+    progress.say("creating queues");
+    let outcome = rabbitmq::measure(&address, &plan.loads, &plan.question, timing, &mut progress);
+    progress.done();
     let outcome = outcome.context("--rabbitmq")?;
     let target = Target {
         kind: TargetKind::Rabbitmq,

@@ -24,10 +24,10 @@ use crate::out::complain;
 
 /// Throughput assumed when estimating disk space for a load without a fixed rate. The cluster's limit is not
 /// known in advance, and most runs are slower.
-const RECKONED_BYTES_PER_S: u64 = 60_000_000;
+const ASSUMED_BYTES_PER_S: u64 = 60_000_000;
 
 /// A connection to the cluster under test. Deletes the benchmark's topics and groups on drop.
-pub struct Guest {
+pub struct RemoteCluster {
     admin: ClusterAdmin,
     /// The bootstrap servers.
     pub bootstrap: Vec<Endpoint>,
@@ -44,17 +44,20 @@ pub fn prefix() -> String {
     format!("trial-bench-{:x}-{:x}", since.as_millis(), std::process::id())
 }
 
-impl Guest {
+impl RemoteCluster {
     /// Connects to the cluster and fetches its metadata.
-    pub fn connect(bench: &Bench, at: Option<&str>) -> Result<Guest> {
+    pub fn connect(bench: &Bench, at: Option<&str>) -> Result<RemoteCluster> {
         let file =
             bench.command_config.as_deref().map(ClientProperties::read).transpose()?.unwrap_or_default();
         let bootstrap = match at {
             Some(list) => bootstrap(list).map_err(|what| anyhow::anyhow!("--bootstrap: {what}"))?,
-            None => file.bootstrap.clone().context("no cluster address; pass --bootstrap or set bootstrap.servers")?,
+            None => file
+                .bootstrap
+                .clone()
+                .context("no cluster address; pass --bootstrap or set bootstrap.servers")?,
         };
         let admin = ClusterAdmin::connect(&bootstrap, &file.security)?;
-        Ok(Guest {
+        Ok(RemoteCluster {
             admin,
             bootstrap,
             security: file.security,
@@ -89,7 +92,9 @@ impl Guest {
             let Some(found) = known.iter().find(|known| known.name == *topic) else {
                 let near = trial_node::nearest(topic, known.iter().map(|known| known.name.as_str()));
                 let near = near.map_or(String::new(), |near| format!("; did you mean {near}?"));
-                bail!("--topic {topic}: the cluster has no such topic, or you are not authorized to see it{near}");
+                bail!(
+                    "--topic {topic}: the cluster has no such topic, or you are not authorized to see it{near}"
+                );
             };
             let [load] = loads else {
                 bail!("--topic {topic}: cannot be used with a file that defines several loads")
@@ -104,7 +109,7 @@ impl Guest {
                 group.config.entry("auto.offset.reset".to_owned()).or_insert_with(|| "latest".to_owned());
             }
         } else {
-            self.look_for_room(loads, longest)?;
+            self.check_disk_space(loads, longest)?;
             let topics: Vec<NewTopic> = loads
                 .iter()
                 .flat_map(|load| &load.topics)
@@ -136,7 +141,7 @@ impl Guest {
     }
 
     /// Rejects a load that would fill the brokers' disks.
-    fn look_for_room(&mut self, loads: &[Load], longest: Span) -> Result<()> {
+    fn check_disk_space(&mut self, loads: &[Load], longest: Span) -> Result<()> {
         let seconds = longest.0 / 1_000_000_000;
         let bytes_of = |load: &Load| {
             let values = load.values.len() as u64;
@@ -146,7 +151,7 @@ impl Guest {
                     let records = u128::from(rate.records) * 1_000_000_000 / u128::from(rate.per.0.max(1));
                     u64::try_from(records).unwrap_or(u64::MAX).saturating_mul(mean)
                 }
-                _ => RECKONED_BYTES_PER_S,
+                _ => ASSUMED_BYTES_PER_S,
             };
             let replicas = load.topics.first().map_or(1, |topic| u64::from(topic.replication_factor));
             per_s.saturating_mul(seconds).saturating_mul(replicas)
@@ -221,7 +226,7 @@ fn room(dirs: &[LogDir], replicas: u64) -> Option<u64> {
     Some(free(&all).min(least.saturating_mul(replicas.min(brokers.len() as u64))))
 }
 
-impl Drop for Guest {
+impl Drop for RemoteCluster {
     fn drop(&mut self) {
         self.clean();
     }

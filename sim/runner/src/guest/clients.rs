@@ -8,7 +8,7 @@ use trial_client::{
 };
 use trial_node::{Endpoint, RunMark, Time};
 use trial_scenarios::Scenario;
-use trial_scenarios::plan::{Numbers, host_names};
+use trial_scenarios::plan::{ClientNumbers, host_names};
 use trial_wire::StrBytes;
 
 use crate::hosts::HostPlan;
@@ -16,7 +16,7 @@ use crate::member::MemberConfig;
 
 /// Settings shared by all clients in the run.
 #[derive(Clone)]
-pub(super) struct Common {
+pub(super) struct ClientSettings {
     pub bootstrap: Vec<Endpoint>,
     /// Authentication configs.
     pub login: BTreeMap<String, String>,
@@ -25,7 +25,7 @@ pub(super) struct Common {
     pub prefix: String,
 }
 
-impl Common {
+impl ClientSettings {
     fn process(&self, name: String, workload: Arc<dyn WorkloadConfig>, stop_at: Option<Time>) -> HostPlan {
         let config = ClientConfig {
             client_id: StrBytes::from_string(format!("{}{name}", self.prefix)),
@@ -48,7 +48,7 @@ impl Common {
     ) -> Result<Vec<HostPlan>, Misfit> {
         let mut names = host_names(scenario).into_iter();
         let mut hosts = Vec::new();
-        for (workload, numbers) in scenario.workloads.iter().zip(Numbers::of(scenario).0) {
+        for (workload, numbers) in scenario.workloads.iter().zip(ClientNumbers::of(scenario).0) {
             let workload = workload.get_ref();
             let values = match workload.value_bytes() {
                 Some(bytes) => corpus(bytes),
@@ -75,7 +75,7 @@ impl Common {
     /// first consumer number. If `group` names a group for a topic, the auditor starts at that group's
     /// offsets to skip pre-existing records.
     pub fn auditor(&self, scenario: &Scenario, group: impl Fn(&str) -> Option<String>) -> (HostPlan, u32) {
-        let first = Numbers::of(scenario).1.consumer;
+        let first = ClientNumbers::of(scenario).1.consumer;
         let mut config = self.login.clone();
         config.extend(
             [

@@ -15,11 +15,11 @@ struct Injected {
     /// The fault's index in the timeline.
     span: usize,
     /// The fault command, while it runs.
-    strikes: Option<Task>,
+    fault_task: Option<Task>,
     /// The heal command, until it starts.
     heal: Option<String>,
     /// The heal command, while it runs.
-    heals: Option<Task>,
+    heal_task: Option<Task>,
     /// True if the fault lasts until healed, even after its command exits.
     lasts: bool,
     /// The time at which healing became due.
@@ -28,14 +28,14 @@ struct Injected {
 
 /// A change in the state of an `exec` fault.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct News {
+pub(super) struct CommandEvent {
     /// The fault's index in the timeline.
     pub span: usize,
-    pub what: NewsKind,
+    pub what: CommandEventKind,
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum NewsKind {
+pub(super) enum CommandEventKind {
     /// A command exited or failed to start.
     Ended(Ended),
     /// The fault is over.
@@ -55,11 +55,17 @@ impl InjectedCommands {
     }
 
     /// Starts a fault's command. `span` is the fault's index in the timeline.
-    pub fn inject(&mut self, moment: Moment, commands: &Commands, lasts: bool, span: usize) -> Option<News> {
+    pub fn inject(
+        &mut self,
+        moment: Moment,
+        commands: &Commands,
+        lasts: bool,
+        span: usize,
+    ) -> Option<CommandEvent> {
         let started = shell::start(&commands.run, &self.environment, moment.at);
         let heal = commands.heal.clone();
-        let (strikes, failed) = either(started, span);
-        self.list.push(Injected { moment, span, strikes, heal, heals: None, lasts, due: None });
+        let (fault_task, failed) = either(started, span);
+        self.list.push(Injected { moment, span, fault_task, heal, heal_task: None, lasts, due: None });
         failed
     }
 
@@ -77,39 +83,39 @@ impl InjectedCommands {
     }
 
     /// Reaps finished commands and starts those that are due.
-    pub fn poll(&mut self, now: Time) -> Vec<News> {
-        let mut news = Vec::new();
+    pub fn poll(&mut self, now: Time) -> Vec<CommandEvent> {
+        let mut events = Vec::new();
         let environment = &self.environment;
         self.list.retain_mut(|injected| {
             let span = injected.span;
-            for task in [&mut injected.strikes, &mut injected.heals] {
+            for task in [&mut injected.fault_task, &mut injected.heal_task] {
                 if let Some(ended) = task.as_mut().and_then(|task| task.ended(now)) {
                     *task = None;
-                    news.push(News { span, what: NewsKind::Ended(ended) });
+                    events.push(CommandEvent { span, what: CommandEventKind::Ended(ended) });
                 }
             }
             if let Some(due) = injected.due {
-                let has_waited = injected.strikes.is_none() || now.since(due) >= WAIT_MAX;
-                match (&mut injected.heal, &mut injected.strikes) {
+                let has_waited = injected.fault_task.is_none() || now.since(due) >= WAIT_MAX;
+                match (&mut injected.heal, &mut injected.fault_task) {
                     (heal @ Some(_), _) if has_waited => {
                         let heal = heal.take().expect("matched Some");
-                        let (heals, failed) = either(shell::start(&heal, environment, now), span);
-                        injected.heals = heals;
-                        news.extend(failed);
+                        let (heal_task, failed) = either(shell::start(&heal, environment, now), span);
+                        injected.heal_task = heal_task;
+                        events.extend(failed);
                     }
-                    (None, Some(strikes)) if injected.heals.is_none() => strikes.terminate(),
+                    (None, Some(fault_task)) if injected.heal_task.is_none() => fault_task.terminate(),
                     _ => {}
                 }
             }
-            let goes_on = injected.strikes.is_some()
-                || injected.heals.is_some()
+            let goes_on = injected.fault_task.is_some()
+                || injected.heal_task.is_some()
                 || (injected.lasts && injected.due.is_none());
             if !goes_on {
-                news.push(News { span, what: NewsKind::Over });
+                events.push(CommandEvent { span, what: CommandEventKind::Over });
             }
             goes_on
         });
-        news
+        events
     }
 
     /// Terminates fault commands and starts any remaining heal commands. Running heal commands are reported
@@ -117,26 +123,28 @@ impl InjectedCommands {
     pub fn leave(&mut self, now: Time) -> Vec<(usize, String)> {
         let mut left = Vec::new();
         for injected in &mut self.list {
-            if let Some(strikes) = &mut injected.strikes {
-                strikes.terminate();
+            if let Some(fault_task) = &mut injected.fault_task {
+                fault_task.terminate();
             }
             if let Some(heal) = injected.heal.take() {
                 match shell::start(&heal, &self.environment, now) {
-                    Ok(heals) => injected.heals = Some(heals),
+                    Ok(heal_task) => injected.heal_task = Some(heal_task),
                     Err(ended) => left.push((injected.span, ended.what)),
                 }
             }
-            left.extend(injected.heals.as_mut().map(|heals| (injected.span, heals.still_runs(now))));
+            left.extend(
+                injected.heal_task.as_mut().map(|heal_task| (injected.span, heal_task.still_runs(now))),
+            );
         }
         left
     }
 }
 
 /// Splits a start result into a task or a failure event.
-fn either(started: Result<Task, Ended>, span: usize) -> (Option<Task>, Option<News>) {
+fn either(started: Result<Task, Ended>, span: usize) -> (Option<Task>, Option<CommandEvent>) {
     match started {
         Ok(task) => (Some(task), None),
-        Err(ended) => (None, Some(News { span, what: NewsKind::Ended(ended) })),
+        Err(ended) => (None, Some(CommandEvent { span, what: CommandEventKind::Ended(ended) })),
     }
 }
 
@@ -154,9 +162,9 @@ mod tests {
     fn told(all: &mut InjectedCommands, count: usize) -> Vec<String> {
         let mut told = Vec::new();
         while told.len() < count {
-            told.extend(all.poll(Time::ZERO).into_iter().map(|news| match news.what {
-                NewsKind::Ended(ended) => ended.what.replace(" ended after 0.0 s", ""),
-                NewsKind::Over => "over".to_owned(),
+            told.extend(all.poll(Time::ZERO).into_iter().map(|event| match event.what {
+                CommandEventKind::Ended(ended) => ended.what.replace(" ended after 0.0 s", ""),
+                CommandEventKind::Over => "over".to_owned(),
             }));
             std::thread::yield_now();
         }
@@ -184,14 +192,14 @@ mod tests {
     }
 
     #[test]
-    fn a_command_without_an_end_lasts_as_long_as_it_runs() {
+    fn a_fault_without_a_duration_ends_with_its_command() {
         let mut all = InjectedCommands::new(vec![]);
         all.inject(moment(0), &commands("exit 3", None), false, 0);
         assert_eq!(told(&mut all, 2), ["`exit 3` with exit status: 3", "over"]);
     }
 
     #[test]
-    fn a_command_ends_with_its_time() {
+    fn a_command_is_terminated_when_its_fault_expires() {
         let mut all = InjectedCommands::new(vec![]);
         all.inject(moment(0), &commands("sleep 60; echo never", None), true, 0);
         assert_eq!(all.poll(Time::ZERO), []);
@@ -200,14 +208,14 @@ mod tests {
     }
 
     #[test]
-    fn what_heals_waits_for_what_strikes_but_not_for_ever() {
+    fn healing_waits_a_bounded_time_for_the_fault_command() {
         let mut all = InjectedCommands::new(vec![]);
         all.inject(moment(0), &commands("sleep 60", Some("echo healed")), true, 0);
         all.heal(Time::ZERO, moment(0));
         assert_eq!(all.poll(Time::ZERO), []);
-        assert!(all.list[0].heals.is_none());
+        assert!(all.list[0].heal_task.is_none());
         assert_eq!(all.poll(Time::ZERO + WAIT_MAX), []);
-        assert!(all.list[0].heals.is_some());
+        assert!(all.list[0].heal_task.is_some());
         all.leave(Time::ZERO);
         let mut all = told(&mut all, 3);
         all.sort_unstable();
@@ -218,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn what_heals_is_left_alone() {
+    fn running_heal_commands_are_not_killed() {
         let mut all = InjectedCommands::new(vec![]);
         all.inject(moment(0), &commands("true", Some("echo $$; exec sleep 60")), true, 7);
         all.heal_all(Time::ZERO);

@@ -15,15 +15,15 @@
     reason = "real clusters need the wall clock and threads; simulated runs never use this module"
 )]
 
+mod admin_task;
 mod clients;
-mod errand;
+mod guest_run;
 mod injected;
-mod lodging;
 mod plan;
 mod readers;
+mod resources;
 mod shell;
 mod space;
-mod stay;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -36,20 +36,20 @@ use trial_net::remote::{ClusterAdmin, ClusterError, Remote, Security};
 use trial_node::{Endpoint, RunMark, Time};
 use trial_reports::GuestRecord;
 use trial_scenarios::corpus::CorpusError;
-use trial_scenarios::{Scenario, Which};
+use trial_scenarios::{CheckerSelection, Scenario};
 use trial_world::{Engine, HostSpec, MachineProfile, WorldConfig};
 
 use crate::hosts;
 use crate::member::Member;
-use crate::observe::Watch;
+use crate::observe::RunObserver;
 use crate::run::{Finished, Run, RunError, with_values};
 
-use clients::Common;
-use errand::Address;
+use admin_task::Address;
+use clients::ClientSettings;
+use guest_run::GuestRun;
 use injected::InjectedCommands;
-use lodging::Lodging;
 use plan::Plan;
-use stay::Stay;
+use resources::ClusterResources;
 
 /// Options for a run against a real cluster.
 #[derive(Clone, Debug)]
@@ -73,7 +73,7 @@ pub struct GuestOptions {
 }
 
 /// Receives progress updates and reports user interrupts.
-pub trait Audience {
+pub trait GuestProgress {
     /// Sets the status message.
     fn say(&mut self, what: &str);
 
@@ -120,22 +120,22 @@ pub enum GuestError {
 ///
 /// # Errors
 /// See [`GuestError`]. An invariant violation is not an error.
-pub fn visit(
+pub fn run_on_cluster(
     scenario: Scenario,
     options: GuestOptions,
-    audience: &mut dyn Audience,
+    listener: &mut dyn GuestProgress,
 ) -> Result<Finished, GuestError> {
     let mut admin = ClusterAdmin::connect(&options.bootstrap, &options.security)?;
     let look = admin.look().clone();
     let bootstrap = options.bootstrap.iter().map(written).collect::<Vec<_>>().join(",");
-    audience.say(&format!("{} at {bootstrap}", look.software));
+    listener.say(&format!("{} at {bootstrap}", look.software));
     let namespace = Namespace { prefix: prefix(options.mark), existing: options.existing.clone() };
     let plan = Plan::new(scenario, &namespace, &look).map_err(GuestError::Unfit)?;
     for topic in &namespace.existing {
         let run = plan.scenario.duration + plan.scenario.settle.times(2);
         // Without permission to read the configs, trust the user's choice of topic.
         let configs = admin.topic_configs(topic).unwrap_or_default();
-        if let Some(gone) = plan::lets_go(topic, &configs, run) {
+        if let Some(gone) = plan::retention_risk(topic, &configs, run) {
             return Err(GuestError::Unfit(gone));
         }
     }
@@ -144,7 +144,7 @@ pub fn visit(
     if let Some(lacks) = space::lacking(space::planned(&plan.scenario), &look, &dirs) {
         return Err(GuestError::Unfit(lacks));
     }
-    let common = Common {
+    let common = ClientSettings {
         bootstrap: options.bootstrap.clone(),
         login: options.security.client_configs(),
         mark: options.mark,
@@ -160,7 +160,7 @@ pub fn visit(
     let audit_group = namespace.id("audit");
     let mut groups: Vec<String> = plan.groups.iter().map(|(group, _)| group.clone()).collect();
     groups.extend((!namespace.existing.is_empty()).then(|| audit_group.clone()));
-    let mut lodging = Lodging::new(address.clone(), &mut admin, &plan.topics, groups)?;
+    let mut resources = ClusterResources::new(address.clone(), &mut admin, &plan.topics, groups)?;
 
     let outcome = (|| {
         begin_at_the_end(&mut admin, &plan, &namespace, &audit_group)?;
@@ -177,21 +177,21 @@ pub fn visit(
         let is_existing = |topic: &str| namespace.existing.contains(topic).then(|| audit_group.clone());
         let environment =
             vec![("TRIAL_BOOTSTRAP", bootstrap.clone()), ("TRIAL_PREFIX", namespace.prefix.clone())];
-        let stay = Stay {
+        let guest_run = GuestRun {
             auditor: common.auditor(&plan.scenario, is_existing),
             groups: plan.groups.iter().map(|(group, _)| group.clone()).collect(),
             run: clients_run(&plan, &options, load, guest)?,
             commands: InjectedCommands::new(environment),
             address,
-            audience: &mut *audience,
+            listener: &mut *listener,
             broken_off: false,
             failed_commands: Vec::new(),
-            obstacles: BTreeMap::new(),
+            connection_errors: BTreeMap::new(),
         };
-        stay.carry_out()
+        guest_run.execute()
     })();
-    audience.say("deleting topics and groups");
-    let left = lodging.leave();
+    listener.say("deleting topics and groups");
+    let left = resources.leave();
     match outcome {
         Ok(mut finished) => {
             if let Some(guest) = &mut finished.record.guest {
@@ -227,7 +227,7 @@ fn clients_run(
     options: &GuestOptions,
     load: Vec<hosts::HostPlan>,
     guest: GuestRecord,
-) -> Result<stay::ClientRun, GuestError> {
+) -> Result<guest_run::ClientRun, GuestError> {
     let mut config = WorldConfig::new(options.seed);
     config.wall_start_ms = options.wall_ms;
     let mut world: Driver<Member, Remote> = Driver::new(&config, Remote::new(options.security.tls())?);
@@ -236,10 +236,12 @@ fn clients_run(
         world.add_host(HostSpec { name, ports: vec![], profile: MachineProfile::default(), config });
     }
     let scenario = plan.scenario.clone();
-    let Which::Named(judged) = &scenario.expect.checkers else { unreachable!("the plan names them") };
+    let CheckerSelection::Named(judged) = &scenario.expect.checkers else {
+        unreachable!("the plan names them")
+    };
     let mut checkers = Checkers::new(Some(judged)).expect("checker names were validated");
     checkers.describe(Load { wall_start_ms: options.wall_ms, ..hosts::load(&scenario) });
-    let mut watch = Watch::new(checkers, names, 0, Time::ZERO + scenario.warmup);
+    let mut watch = RunObserver::new(checkers, names, 0, Time::ZERO + scenario.warmup);
     watch.history = options.history.then(Vec::new);
     let mut run = Run::of(scenario, options.seed, plan.faults.clone(), world, watch);
     run.guest = Some(guest);

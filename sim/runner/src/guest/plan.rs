@@ -9,10 +9,10 @@ use trial_net::remote::{ClusterLook, NewTopic, TopicLook};
 use trial_node::config::{Value, properties};
 use trial_node::quantity::format_span;
 use trial_node::{Span, nearest};
-use trial_scenarios::{GroupProtocol, Network, PROPERTIES, Scenario, Topic, Which, plan};
+use trial_scenarios::{CheckerSelection, GroupProtocol, Network, PROPERTIES, Scenario, Topic, plan};
 
 /// Topic configs that disable retention and compaction, since deleted records would count as lost.
-const KEPT: [(&str, &str); 3] =
+const RETAIN_ALL: [(&str, &str); 3] =
     [("cleanup.policy", "delete"), ("retention.bytes", "-1"), ("retention.ms", "-1")];
 /// The maximum length of a topic name.
 const NAME_MAX: usize = 249;
@@ -50,7 +50,7 @@ impl Plan {
         let mut faults = FaultPlan::default();
         for entry in scenario.faults.drain(..) {
             let entry = entry.into_inner();
-            match left_out(&entry, &clients) {
+            match skip_reason(&entry, &clients) {
                 None => faults.entries.push(entry),
                 Some(why) => {
                     skipped.push(format!("fault at {}, {}: {why}", format_span(entry.at), entry.fault));
@@ -121,7 +121,7 @@ fn existing_topics(
 }
 
 /// Returns an error message if retention or compaction could delete records before they are checked.
-pub(super) fn lets_go(topic: &str, configs: &BTreeMap<String, String>, run: Span) -> Option<String> {
+pub(super) fn retention_risk(topic: &str, configs: &BTreeMap<String, String>, run: Span) -> Option<String> {
     let number = |name: &str| configs.get(name)?.parse::<u64>().ok();
     let name = if configs.get("cleanup.policy").is_some_and(|policy| policy.contains("compact")) {
         "cleanup.policy"
@@ -187,7 +187,7 @@ fn skipped_settings(scenario: &Scenario) -> Vec<String> {
 }
 
 /// Returns the reason a fault cannot be injected on a real cluster, if any.
-fn left_out(entry: &FaultEntry, clients: &[String]) -> Option<&'static str> {
+fn skip_reason(entry: &FaultEntry, clients: &[String]) -> Option<&'static str> {
     let mut of_clients = true;
     entry.fault.for_each_target(&mut |target| {
         of_clients &= match target {
@@ -214,8 +214,8 @@ fn left_out(entry: &FaultEntry, clients: &[String]) -> Option<&'static str> {
 /// Drops checkers and expectations that need broker internals. Returns the dropped checkers.
 fn judge_by_clients(scenario: &mut Scenario, skipped: &mut Vec<String>) -> Result<Vec<String>, String> {
     let wanted = match &scenario.expect.checkers {
-        Which::All => PROPERTIES.iter().map(|property| property.name.to_owned()).collect(),
-        Which::Named(names) => names.clone(),
+        CheckerSelection::All => PROPERTIES.iter().map(|property| property.name.to_owned()).collect(),
+        CheckerSelection::Named(names) => names.clone(),
     };
     let is_judged = |name: &String| trial_checkers::is_judged_by_clients(name);
     let (judged, not_judged): (Vec<String>, Vec<String>) = wanted.into_iter().partition(is_judged);
@@ -226,7 +226,7 @@ fn judge_by_clients(scenario: &mut Scenario, skipped: &mut Vec<String>) -> Resul
             not_judged.join(", ")
         ));
     }
-    scenario.expect.checkers = Which::Named(judged);
+    scenario.expect.checkers = CheckerSelection::Named(judged);
     let expect = &mut scenario.expect;
     for (about, names, is_known) in [
         ("violations", &mut expect.violations, &is_judged as &dyn Fn(&String) -> bool),
@@ -276,7 +276,7 @@ fn new_topic(
     }
     let mut config = defaults.clone();
     config.append(&mut topic.config);
-    for (key, value) in KEPT {
+    for (key, value) in RETAIN_ALL {
         let told = config.insert(key.to_owned(), Value::Text(value.to_owned()));
         if told.is_some_and(|told| told.text() != value) {
             let why = "records must be retained for the final audit";
@@ -316,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn what_only_a_simulated_cluster_has_is_left_out_with_the_reason() {
+    fn simulator_only_features_are_skipped_with_a_reason() {
         let plan = plan("leader-crash", &look(3, "4.1")).expect("it fits");
         let expected = [
             "fault at 20s, cut the power of leader of orders-0: requires a simulated cluster; use an exec fault instead",
@@ -336,7 +336,7 @@ mod tests {
     }
 
     #[test]
-    fn clients_can_be_struck_and_groups_are_known() {
+    fn keeps_client_faults_and_lists_groups() {
         let plan = plan("pipeline-client-kill", &look(3, "4.1")).expect("it fits");
         assert!(plan.faults.entries.len() > 1);
         assert!(plan.faults.entries.iter().all(|entry| matches!(entry.fault, Fault::Kill(_))));
@@ -344,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn what_would_be_gone_before_it_is_judged_stays() {
+    fn records_are_retained_until_the_audit() {
         let plan = plan("retention-under-load", &look(3, "4.1")).expect("it fits");
         assert!(
             plan.skipped.iter().any(|what| what.ends_with("records must be retained for the final audit"))
@@ -361,12 +361,16 @@ mod tests {
             ("retention.bytes", "-1", true),
             ("retention.bytes", "1000000", false),
         ] {
-            assert_eq!(lets_go("theirs", &configs(name, value), minute).is_none(), is_kept, "{name}={value}");
+            assert_eq!(
+                retention_risk("theirs", &configs(name, value), minute).is_none(),
+                is_kept,
+                "{name}={value}"
+            );
         }
     }
 
     #[test]
-    fn a_cluster_that_is_too_small_or_too_old_is_named() {
+    fn rejects_a_cluster_that_is_too_small_or_too_old() {
         let refused =
             |scenario: &str, look: &ClusterLook| plan(scenario, look).err().expect("it does not fit");
         let small = refused("leader-crash", &look(1, "4.1"));
@@ -374,7 +378,8 @@ mod tests {
             small,
             "topic orders: replication_factor = 3, but the cluster has 1 broker; lower it, or use a larger cluster"
         );
-        let mut scenario = catalog::load("exactly-once-pipeline").expect("should exist").expect("valid input");
+        let mut scenario =
+            catalog::load("exactly-once-pipeline").expect("should exist").expect("valid input");
         scenario.variants.group_protocol = vec![GroupProtocol::Consumer];
         let scenario = scenario.choose(Default::default()).expect("it is the first");
         let old = Plan::new(scenario, &Namespace::default(), &look(3, "3.9")).err().expect("it does not fit");

@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use trial_client::ConsumerView;
-use trial_scenarios::plan::Numbers;
+use trial_scenarios::plan::ClientNumbers;
 use trial_world::{Engine, HostId};
 
 use crate::member::Member;
 
-use super::stay::ClientRun;
+use super::guest_run::ClientRun;
 
 /// Lists the partitions that each group, or each workload without a group, has not read to the end.
 pub(super) fn behind(run: &ClientRun) -> Vec<String> {
@@ -23,7 +23,7 @@ pub(super) fn behind(run: &ClientRun) -> Vec<String> {
     // Hosts are numbered in workload order.
     let mut next_host = 0;
     let workloads = run.scenario.workloads.iter().map(|workload| workload.get_ref());
-    for (workload, numbers) in workloads.zip(Numbers::of(&run.scenario).0) {
+    for (workload, numbers) in workloads.zip(ClientNumbers::of(&run.scenario).0) {
         let hosts = next_host..next_host + workload.clients();
         next_host = hosts.end;
         let Some(consumer) = workload.consumer() else { continue };

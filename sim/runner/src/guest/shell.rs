@@ -25,7 +25,7 @@ pub(super) struct Task {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Ended {
     /// True if the command exited with 0 or we terminated it.
-    pub is_well: bool,
+    pub succeeded: bool,
     /// The command, its exit status and its output.
     pub what: String,
 }
@@ -47,7 +47,7 @@ pub(super) fn start(command: &str, environment: &[(&str, String)], now: Time) ->
         Ok((child, output)) => Ok(Task { command, child, output, began: now, is_over: false }),
         Err(error) => {
             let error: io::Error = error;
-            Err(Ended { is_well: false, what: format!("`{command}` cannot be started: {error}") })
+            Err(Ended { succeeded: false, what: format!("`{command}` cannot be started: {error}") })
         }
     }
 }
@@ -72,14 +72,14 @@ impl Task {
     /// Returns the result if the command has exited.
     pub fn ended(&mut self, now: Time) -> Option<Ended> {
         let how = self.child.try_wait().transpose()?;
-        let is_well = self.is_over || how.as_ref().is_ok_and(ExitStatus::success);
+        let succeeded = self.is_over || how.as_ref().is_ok_and(ExitStatus::success);
         let how = match how {
             Ok(_) if self.is_over => "because the fault expired".to_owned(),
             Ok(status) => format!("with {status}"),
             Err(error) => error.to_string(),
         };
         let (took, said) = (self.took(now), self.said());
-        Some(Ended { is_well, what: format!("`{}` ended after {took} {how}{said}", self.command) })
+        Some(Ended { succeeded, what: format!("`{}` ended after {took} {how}{said}", self.command) })
     }
 
     /// Asks the command and its children to terminate.
@@ -135,21 +135,21 @@ mod tests {
     }
 
     #[test]
-    fn a_command_is_run_as_it_stands() {
+    fn commands_run_verbatim() {
         let ended = run("echo \"$TRIAL_PREFIX\" '$HOME'; echo oh >&2");
         let what = "`echo \"$TRIAL_PREFIX\" '$HOME'; echo oh >&2` ended after 1.5 s with exit status: 0: trial-1- $HOME / oh";
-        assert_eq!(ended, Ended { is_well: true, what: what.to_owned() });
+        assert_eq!(ended, Ended { succeeded: true, what: what.to_owned() });
         let ended = run("false\n");
         assert_eq!(
-            (ended.is_well, ended.what.as_str()),
+            (ended.succeeded, ended.what.as_str()),
             (false, "`false` ended after 1.5 s with exit status: 1")
         );
     }
 
     #[test]
-    fn nobody_waits_for_what_a_command_leaves_running() {
+    fn does_not_wait_for_background_children() {
         let ended = run("sleep 5 & echo $!");
-        assert!(ended.is_well, "{ended:?}");
+        assert!(ended.succeeded, "{ended:?}");
         let left = ended.what.rsplit(' ').next().expect("it has said which");
         Command::new("kill").arg(left).status().expect("there is such a command");
     }

@@ -93,7 +93,7 @@ group = "billing"
 "#;
 
     #[test]
-    fn what_pipelines_write_counts_as_well() {
+    fn the_estimate_includes_pipeline_output() {
         let scenario = Scenario::from_toml("room.toml", SCENARIO).expect("valid input");
         assert_eq!(planned(&scenario), 10 * 100 * (930 + RECORD_OVERHEAD) * (2 + 3));
     }

@@ -14,24 +14,24 @@ use crate::hosts::{self, HostPlan};
 use crate::member::Member;
 use crate::run::{Finished, Run, RunError, unfinished_at};
 
-use super::errand::{Address, Errand};
-use super::injected::{InjectedCommands, News, NewsKind};
-use super::{Audience, GuestError, readers};
+use super::admin_task::{Address, AdminTask};
+use super::injected::{CommandEvent, CommandEventKind, InjectedCommands};
+use super::{GuestError, GuestProgress, readers};
 
 /// Clients run for this long between polls of commands, connection errors and interrupts.
 const STEP: Span = Span::from_millis(100);
 /// Consumers must stay caught up this long to end the drain. Twice `fetch.max.wait.ms`.
 const QUIET: Span = Span::from_secs(1);
 /// Time allowed for clients to shut down cleanly.
-const FAREWELL_MAX: Span = Span::from_secs(20);
+const SHUTDOWN_TIMEOUT: Span = Span::from_secs(20);
 /// Time allowed for each remaining step after an interrupt.
-const HURRY_MAX: Span = Span::from_secs(30);
+const INTERRUPTED_TIMEOUT: Span = Span::from_secs(30);
 /// Identical connection errors are logged at most once per interval.
-const OBSTACLE_EVERY: Span = Span::from_secs(5);
+const ERROR_LOG_INTERVAL: Span = Span::from_secs(5);
 /// The number of characters of command output shown in an expectation.
-const SHORT: usize = 300;
+const OUTPUT_CHARS_MAX: usize = 300;
 /// The timeline's host name for events that belong to no broker or client.
-const NOBODY: &str = "";
+const NO_HOST: &str = "";
 
 /// A run with clients only.
 pub(super) type ClientRun = Run<Driver<Member, Remote>>;
@@ -51,7 +51,7 @@ impl From<RunError> for Stop {
 }
 
 /// A run in progress against a real cluster.
-pub(super) struct Stay<'a> {
+pub(super) struct GuestRun<'a> {
     pub run: ClientRun,
     pub commands: InjectedCommands,
     pub address: Address,
@@ -59,23 +59,23 @@ pub(super) struct Stay<'a> {
     pub auditor: (HostPlan, u32),
     /// The groups whose committed offsets are checked.
     pub groups: Vec<String>,
-    pub audience: &'a mut dyn Audience,
+    pub listener: &'a mut dyn GuestProgress,
     /// True if the user asked to end the run early.
     pub broken_off: bool,
     pub failed_commands: Vec<String>,
     /// Connection errors and when each was last logged.
-    pub obstacles: BTreeMap<String, Time>,
+    pub connection_errors: BTreeMap<String, Time>,
 }
 
-impl Stay<'_> {
+impl GuestRun<'_> {
     /// Runs to completion and checks the results.
-    pub fn carry_out(mut self) -> Result<Finished, GuestError> {
-        let outcome = self.go_through();
+    pub fn execute(mut self) -> Result<Finished, GuestError> {
+        let outcome = self.run_phases();
         // Always heal faults, even if the run failed.
         self.commands.heal_all(self.run.world.now());
-        self.look_after_commands();
-        let ended = self.farewell(false);
-        self.look_after_commands();
+        self.poll_commands();
+        let ended = self.shut_down_clients(false);
+        self.poll_commands();
         for (span, what) in self.commands.leave(self.run.world.now()) {
             self.note(span, what);
         }
@@ -85,28 +85,28 @@ impl Stay<'_> {
         }
     }
 
-    fn go_through(&mut self) -> Result<(), Stop> {
+    fn run_phases(&mut self) -> Result<(), Stop> {
         let settle = self.run.scenario.settle;
         let recovered = self.load().and_then(|()| self.drain());
-        let patience = if self.broken_off { HURRY_MAX } else { settle };
+        let timeout = if self.broken_off { INTERRUPTED_TIMEOUT } else { settle };
         let mut pending = match recovered {
             Ok(pending) => pending,
             Err(Stop::BrokenOff) => {
-                self.audience.say("interrupted: stopping clients and checking results");
+                self.listener.say("interrupted: stopping clients and checking results");
                 self.break_off()?;
                 Vec::new()
             }
             Err(stop) => return Err(stop),
         };
-        self.audience.say("auditing topics");
-        let audit = self.audit(patience);
+        self.listener.say("auditing topics");
+        let audit = self.audit(timeout);
         match audit {
             Ok(behind) => pending.extend(behind),
             Err(Stop::BrokenOff) => {}
             Err(stop) => return Err(stop),
         }
         let groups = self.groups.clone();
-        let committed = self.ask(patience, move |admin| {
+        let committed = self.ask(timeout, move |admin| {
             let mut all = BTreeMap::new();
             for group in &groups {
                 let offsets = admin.committed_offsets(group)?;
@@ -130,13 +130,13 @@ impl Stay<'_> {
     }
 
     /// Runs the clients until `until`, polling commands, connection errors and interrupts.
-    fn go_on(&mut self, until: Time) -> Result<(), Stop> {
+    fn run_until(&mut self, until: Time) -> Result<(), Stop> {
         loop {
             let now = self.run.world.now();
-            self.audience.progress(now, self.run.planned());
-            self.look_after_commands();
-            self.look_for_obstacles();
-            match self.audience.interrupts() {
+            self.listener.progress(now, self.run.planned());
+            self.poll_commands();
+            self.log_connection_errors();
+            match self.listener.interrupts() {
                 0 => {}
                 1 if self.broken_off => {}
                 1 => {
@@ -156,11 +156,11 @@ impl Stay<'_> {
     fn load(&mut self) -> Result<(), Stop> {
         self.run.begin();
         while let Some(moment) = self.run.moments.front().copied() {
-            self.go_on(moment.at)?;
+            self.run_until(moment.at)?;
             self.run.moments.pop_front();
             self.pass(moment)?;
         }
-        self.go_on(self.run.planned())
+        self.run_until(self.run.planned())
     }
 
     /// Injects or heals one scheduled fault.
@@ -169,7 +169,7 @@ impl Stay<'_> {
         match (&entry.fault, moment.what) {
             (Fault::Exec(commands), What::Inject) => {
                 let (now, span) = (self.run.world.now(), self.run.spans.len());
-                self.audience.say(&entry.fault.to_string());
+                self.listener.say(&entry.fault.to_string());
                 self.run.spans.push(FaultSpan {
                     from_ns: now.0,
                     to_ns: Time::MAX.0,
@@ -181,7 +181,7 @@ impl Stay<'_> {
                 self.run.injected.entries.push(injected);
                 let started = Moment { at: now, ..moment };
                 let failed = self.commands.inject(started, commands, entry.lasts.is_some(), span);
-                failed.into_iter().for_each(|news| self.take(news));
+                failed.into_iter().for_each(|event| self.take(event));
             }
             (Fault::Exec(_), What::Heal) => self.commands.heal(self.run.world.now(), moment),
             (fault, What::Inject) => {
@@ -196,20 +196,20 @@ impl Stay<'_> {
         Ok(())
     }
 
-    fn look_after_commands(&mut self) {
-        for news in self.commands.poll(self.run.world.now()) {
-            self.take(news);
+    fn poll_commands(&mut self) {
+        for event in self.commands.poll(self.run.world.now()) {
+            self.take(event);
         }
     }
 
-    fn take(&mut self, news: News) {
-        match news.what {
-            NewsKind::Over => self.run.spans[news.span].to_ns = self.run.world.now().0,
-            NewsKind::Ended(ended) => {
-                if !ended.is_well {
+    fn take(&mut self, event: CommandEvent) {
+        match event.what {
+            CommandEventKind::Over => self.run.spans[event.span].to_ns = self.run.world.now().0,
+            CommandEventKind::Ended(ended) => {
+                if !ended.succeeded {
                     self.failed_commands.push(ended.what.clone());
                 }
-                self.note(news.span, ended.what);
+                self.note(event.span, ended.what);
             }
         }
     }
@@ -217,25 +217,25 @@ impl Stay<'_> {
     /// Adds a fault command's result to the timeline.
     fn note(&mut self, span: usize, what: String) {
         let what = format!("F{}: {what}", span + 1);
-        self.run.watch.timeline.note(self.run.world.now(), NOBODY, "command", what);
+        self.run.watch.timeline.note(self.run.world.now(), NO_HOST, "command", what);
     }
 
     /// Adds connection errors to the timeline.
-    fn look_for_obstacles(&mut self) {
+    fn log_connection_errors(&mut self) {
         let now = self.run.world.now();
         for error in self.run.world.fabric().take_errors() {
             let what = error.to_string();
-            let last = self.obstacles.get(&what).copied();
-            if last.is_none_or(|last| now.since(last) >= OBSTACLE_EVERY) {
-                self.obstacles.insert(what.clone(), now);
-                self.run.watch.timeline.note(now, NOBODY, "connection", what);
+            let last = self.connection_errors.get(&what).copied();
+            if last.is_none_or(|last| now.since(last) >= ERROR_LOG_INTERVAL) {
+                self.connection_errors.insert(what.clone(), now);
+                self.run.watch.timeline.note(now, NO_HOST, "connection", what);
             }
         }
     }
 
     /// Waits for clients to recover and catch up. Returns anything still pending when `settle` expires.
     fn drain(&mut self) -> Result<Vec<String>, Stop> {
-        self.audience.say("waiting for consumers to catch up");
+        self.listener.say("waiting for consumers to catch up");
         let deadline = self.run.world.now() + self.run.scenario.settle;
         let mut quiet_since = None;
         loop {
@@ -245,7 +245,7 @@ impl Stay<'_> {
             if quiet_since.is_some_and(|since| now.since(since) >= QUIET) || now >= deadline {
                 return Ok(pending);
             }
-            self.go_on((now + STEP).min(deadline))?;
+            self.run_until((now + STEP).min(deadline))?;
         }
     }
 
@@ -275,24 +275,24 @@ impl Stay<'_> {
     /// Sends an admin request while the clients keep running.
     fn ask<T: Send + 'static>(
         &mut self,
-        patience: Span,
+        timeout: Span,
         ask: impl Fn(&mut ClusterAdmin) -> Result<T, ClusterError> + Send + 'static,
     ) -> Result<Result<T, ClusterError>, Stop> {
-        let errand = Errand::send(&self.address, Duration::from_nanos(patience.0), ask);
+        let admin_task = AdminTask::send(&self.address, Duration::from_nanos(timeout.0), ask);
         loop {
-            if let Some(answer) = errand.answer() {
+            if let Some(answer) = admin_task.answer() {
                 return Ok(answer);
             }
-            self.go_on(self.run.world.now() + STEP)?;
+            self.run_until(self.run.world.now() + STEP)?;
         }
     }
 
     /// Rereads every topic with a fresh consumer, to catch records that were lost after being read. Returns a
     /// message for each read that did not finish.
-    fn audit(&mut self, patience: Span) -> Result<Vec<String>, Stop> {
+    fn audit(&mut self, timeout: Span) -> Result<Vec<String>, Stop> {
         let topics =
             self.run.scenario.topics.iter().map(|topic| topic.get_ref().name.clone()).collect::<Vec<_>>();
-        let ends = match self.ask(patience, move |admin| admin.end_offsets(&topics))? {
+        let ends = match self.ask(timeout, move |admin| admin.end_offsets(&topics))? {
             Ok(ends) => ends,
             Err(error) => return Ok(vec![format!("the audit cannot fetch end offsets: {error}")]),
         };
@@ -302,7 +302,7 @@ impl Stay<'_> {
         let spec = HostSpec { name, ports: vec![], profile: MachineProfile::default(), config };
         let host = self.run.world.add_host(spec);
         self.run.world.start(host, &mut self.run.watch);
-        let deadline = self.run.world.now() + patience;
+        let deadline = self.run.world.now() + timeout;
         loop {
             let read = self.audited(host, &ends);
             let is_behind = |tp: &&TopicPartition| !read.contains(tp);
@@ -313,7 +313,7 @@ impl Stay<'_> {
                 read.into_iter().for_each(|tp| self.run.watch.checkers.audited(tp));
                 return Ok(behind);
             }
-            self.go_on(self.run.world.now() + STEP)?;
+            self.run_until(self.run.world.now() + STEP)?;
         }
     }
 
@@ -332,12 +332,12 @@ impl Stay<'_> {
         while !self.run.active.is_empty() {
             self.run.heal_active(0)?;
         }
-        self.farewell(true).map_err(Stop::Failed)
+        self.shut_down_clients(true).map_err(Stop::Failed)
     }
 
     /// Shuts all clients down cleanly: they flush, commit and leave their groups. The checkers see this only
     /// if `is_judged` is set.
-    fn farewell(&mut self, is_judged: bool) -> Result<(), GuestError> {
+    fn shut_down_clients(&mut self, is_judged: bool) -> Result<(), GuestError> {
         let Run { world, watch, .. } = &mut self.run;
         if is_judged { end_clients(world, watch) } else { end_clients(world, &mut Ignore) }
     }
@@ -385,7 +385,7 @@ fn end_clients(
         hosts().filter(|host| world.node(*host).is_some()).map(|host| world.name(host).to_owned()).collect();
     let end = Fault::Restart(Hosts::new(running));
     world.apply(&end, observer).map_err(|error| GuestError::Unfit(error.to_string()))?;
-    let deadline = world.now() + FAREWELL_MAX;
+    let deadline = world.now() + SHUTDOWN_TIMEOUT;
     let runs = |world: &Driver<Member, Remote>| {
         (0..world.host_count() as u32).any(|host| world.node(HostId(host)).is_some())
     };
@@ -398,7 +398,7 @@ fn end_clients(
 
 /// Truncates command output. The timeline has the full text.
 fn shortened(text: &str) -> String {
-    let end = text.char_indices().nth(SHORT).map_or(text.len(), |(at, _)| at);
+    let end = text.char_indices().nth(OUTPUT_CHARS_MAX).map_or(text.len(), |(at, _)| at);
     if end < text.len() { format!("{}... (see the timeline)", &text[..end]) } else { text.to_owned() }
 }
 

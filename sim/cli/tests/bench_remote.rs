@@ -98,7 +98,7 @@ fn left(at: &str, properties: &str) -> (Vec<String>, Vec<String>) {
 }
 
 #[test]
-fn a_guest_leaves_nothing_behind() {
+fn bench_deletes_its_topics_and_groups() {
     let folder = folder("bench-guest");
     let served = serve(&folder, &[]);
     let output = bench(&folder, &[&SMALL[..], &["--bootstrap", &served.at]].concat());
@@ -111,7 +111,7 @@ fn a_guest_leaves_nothing_behind() {
 }
 
 #[test]
-fn what_is_in_the_way_is_said_at_once_and_leaves_nothing_behind() {
+fn setup_errors_fail_fast_and_leave_nothing_behind() {
     let folder = folder("bench-obstacles");
     std::fs::write(folder.join("secure.toml"), SECURE).expect("the write succeeds");
     let (open, secure) = (serve(&folder, &[]), serve(&folder, &["secure.toml"]));

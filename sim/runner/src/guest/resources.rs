@@ -4,33 +4,33 @@ use std::time::Duration;
 
 use trial_net::remote::{ClusterAdmin, ClusterError, NewTopic};
 
-use super::errand::Address;
+use super::admin_task::Address;
 
 /// Retry limit for cleanup. The cluster may still be recovering from a fault.
-const PATIENCE: Duration = Duration::from_secs(60);
+const CLEANUP_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The topics and groups a run owns. Any that remain are deleted on drop.
-pub(super) struct Lodging {
+pub(super) struct ClusterResources {
     address: Address,
     topics: Vec<String>,
     groups: Vec<String>,
 }
 
-impl Lodging {
+impl ClusterResources {
     /// Creates the topics. They are cleaned up even if creation fails partway.
     pub fn new(
         address: Address,
         admin: &mut ClusterAdmin,
         topics: &[NewTopic],
         groups: Vec<String>,
-    ) -> Result<Lodging, ClusterError> {
+    ) -> Result<ClusterResources, ClusterError> {
         let names = topics.iter().map(|topic| topic.name.clone()).collect();
-        let mut lodging = Lodging { address, topics: names, groups: Vec::new() };
+        let mut resources = ClusterResources { address, topics: names, groups: Vec::new() };
         if !topics.is_empty() {
             admin.create_topics(topics)?;
         }
-        lodging.groups = groups;
-        Ok(lodging)
+        resources.groups = groups;
+        Ok(resources)
     }
 
     /// Deletes the groups and topics. Returns a message for each failure.
@@ -41,7 +41,7 @@ impl Lodging {
             if names.is_empty() {
                 continue;
             }
-            let removed = self.address.ask(PATIENCE, |admin| match kind {
+            let removed = self.address.ask(CLEANUP_TIMEOUT, |admin| match kind {
                 "groups" => admin.delete_groups(&names),
                 _ => admin.delete_topics(&names),
             });
@@ -53,7 +53,7 @@ impl Lodging {
     }
 }
 
-impl Drop for Lodging {
+impl Drop for ClusterResources {
     fn drop(&mut self) {
         self.leave();
     }

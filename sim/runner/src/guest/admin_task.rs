@@ -8,7 +8,7 @@ use trial_net::remote::{ClusterAdmin, ClusterError, Security};
 use trial_node::Endpoint;
 
 /// The delay between retries.
-const AGAIN: Duration = Duration::from_millis(500);
+const RETRY_BACKOFF: Duration = Duration::from_millis(500);
 
 /// A cluster's bootstrap servers and security settings.
 #[derive(Clone)]
@@ -21,22 +21,24 @@ impl Address {
     /// Runs `ask` on a new connection, retrying transient errors until `timeout` expires.
     pub fn ask<T>(
         &self,
-        patience: Duration,
+        timeout: Duration,
         ask: impl Fn(&mut ClusterAdmin) -> Result<T, ClusterError>,
     ) -> Result<T, ClusterError> {
-        let deadline = Instant::now() + patience;
+        let deadline = Instant::now() + timeout;
         loop {
             let answer =
                 ClusterAdmin::connect(&self.bootstrap, &self.security).and_then(|mut admin| ask(&mut admin));
             match &answer {
-                Err(error) if may_pass(error) && Instant::now() < deadline => thread::sleep(AGAIN),
+                Err(error) if is_retriable(error) && Instant::now() < deadline => {
+                    thread::sleep(RETRY_BACKOFF)
+                }
                 _ => return answer,
             }
         }
     }
 }
 
-fn may_pass(error: &ClusterError) -> bool {
+fn is_retriable(error: &ClusterError) -> bool {
     match error {
         ClusterError::Refused { code, .. } => code.is_some_and(|code| code.is_retriable()),
         // A failed broker will either come back or drop out of the metadata.
@@ -45,20 +47,20 @@ fn may_pass(error: &ClusterError) -> bool {
 }
 
 /// An admin request running on a background thread.
-pub(super) struct Errand<T>(Receiver<Result<T, ClusterError>>);
+pub(super) struct AdminTask<T>(Receiver<Result<T, ClusterError>>);
 
-impl<T: Send + 'static> Errand<T> {
+impl<T: Send + 'static> AdminTask<T> {
     /// Runs [`Address::ask`] on a new thread.
     pub fn send(
         address: &Address,
-        patience: Duration,
+        timeout: Duration,
         ask: impl Fn(&mut ClusterAdmin) -> Result<T, ClusterError> + Send + 'static,
-    ) -> Errand<T> {
+    ) -> AdminTask<T> {
         let (tell, told) = channel();
         let address = address.clone();
         // The receiver may have been dropped.
-        thread::spawn(move || drop(tell.send(address.ask(patience, ask))));
-        Errand(told)
+        thread::spawn(move || drop(tell.send(address.ask(timeout, ask))));
+        AdminTask(told)
     }
 
     /// Returns the result if it is ready.

@@ -12,17 +12,17 @@ use trial_reports::BenchInterval;
 use trial_reports::words::{rate, span};
 
 /// The progress line and Ctrl-C state of a benchmark.
-pub struct Onlooker {
+pub struct TerminalProgress {
     bar: ProgressBar,
     interrupted: Arc<AtomicBool>,
     /// True if clients run in real time, so this process's CPU time is meaningful.
     real: bool,
 }
 
-impl Onlooker {
+impl TerminalProgress {
     /// Shows progress if stderr is a terminal. The first Ctrl-C stops the measurement cleanly; the second
     /// exits immediately.
-    pub fn new(quiet: bool, real: bool) -> Result<Onlooker> {
+    pub fn new(quiet: bool, real: bool) -> Result<TerminalProgress> {
         let interrupted = Arc::new(AtomicBool::new(false));
         let flag = interrupted.clone();
         ctrlc::set_handler(move || {
@@ -36,7 +36,7 @@ impl Onlooker {
         } else {
             ProgressBar::new_spinner().with_style(ProgressStyle::with_template("{spinner} {msg}")?)
         };
-        Ok(Onlooker { bar, interrupted, real })
+        Ok(TerminalProgress { bar, interrupted, real })
     }
 
     /// Sets the status message.
@@ -51,7 +51,7 @@ impl Onlooker {
     }
 }
 
-impl Audience for Onlooker {
+impl Audience for TerminalProgress {
     fn interval(&mut self, stage: &Stage, phase: Phase, latest: &[BenchInterval]) {
         let per_s = |of: fn(&BenchInterval) -> u64| {
             latest
