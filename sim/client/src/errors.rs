@@ -1,8 +1,8 @@
-//! What error codes mean to a client.
+//! Names and classifies Kafka error codes.
 
 use trial_wire::ErrorCode;
 
-/// Kafka's name of an error, as in its protocol guide.
+/// Returns the error's name in the Kafka protocol guide.
 pub fn name(error: ErrorCode) -> &'static str {
     match error {
         ErrorCode::OffsetOutOfRange => "OFFSET_OUT_OF_RANGE",
@@ -88,13 +88,13 @@ pub fn name(error: ErrorCode) -> &'static str {
     }
 }
 
-/// Every name that [`name`] gives, some of them more than once.
+/// Iterates over every name that [`name`] can return, with duplicates.
 pub fn names() -> impl Iterator<Item = &'static str> {
     let errors = (1..).filter_map(ErrorCode::try_from_code);
     errors.take_while(|error| !matches!(error, ErrorCode::Unknown(_))).map(name)
 }
 
-/// Whether a client's metadata is out of date (`InvalidMetadataException` in Kafka).
+/// Returns true if `error` indicates stale metadata (Kafka's `InvalidMetadataException`).
 pub fn is_invalid_metadata(error: ErrorCode) -> bool {
     matches!(
         error,
@@ -114,9 +114,10 @@ pub fn is_invalid_metadata(error: ErrorCode) -> bool {
     )
 }
 
-/// Whether a broker that answers a Produce request with this error has certainly not appended the batch. All others may
-/// come after the append: a leader that has lost its role, or its followers, while it waited for them says so with
-/// NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS_AFTER_APPEND or REQUEST_TIMED_OUT.
+/// Returns true if this Produce error guarantees that the batch was not appended.
+///
+/// Other errors can follow the append. A leader that loses its leadership or its followers while awaiting
+/// replication returns NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS_AFTER_APPEND or REQUEST_TIMED_OUT.
 pub fn is_rejection_before_append(error: ErrorCode) -> bool {
     matches!(
         error,

@@ -1,9 +1,9 @@
-//! Kafka's producer, consumer and admin clients without I/O, and the workloads built on them.
+//! Sans-IO Kafka clients and the workloads built on them.
 //!
-//! - [`network`]: connections, requests, metadata: what all clients share;
-//! - [`producer`], [`consumer`], [`admin`]: the clients, each a state machine that its owner drives;
-//! - [`workload`]: [`ClientNode`], the process that a run places on a host: it drives the clients and writes the history
-//!   that checkers judge by.
+//! - [`network`] manages connections, requests and metadata for all clients.
+//! - [`producer`], [`consumer`] and [`admin`] are the clients. Each is a state machine driven by its caller.
+//! - [`workload`] provides [`ClientNode`], the process that runs on a client host. It drives the clients and
+//!   records the history for the checkers.
 
 pub mod admin;
 pub mod consumer;

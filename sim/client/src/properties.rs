@@ -1,12 +1,12 @@
-//! Reading configs by the names that Kafka gives them.
+//! Parses Kafka-style client properties and rejects unknown keys.
 
 use std::collections::BTreeMap;
 use std::str::FromStr;
 
 use trial_node::{OpenError, Span};
 
-/// A map of configs that is being read. Every name that is asked for counts as valid; [`Properties::finish`] refuses the
-/// others.
+/// A reader for a map of properties. Every key that is looked up counts as known; [`Properties::finish`]
+/// rejects the rest.
 #[derive(Debug)]
 pub struct Properties<'a> {
     given: &'a BTreeMap<String, String>,
@@ -14,21 +14,21 @@ pub struct Properties<'a> {
 }
 
 impl<'a> Properties<'a> {
-    /// Begins to read `given`.
+    /// Creates a reader for `given`.
     pub fn new(given: &'a BTreeMap<String, String>) -> Properties<'a> {
         Properties { given, known: Vec::new() }
     }
 
-    /// The value of `name`, if one is given.
+    /// Returns the value of `name`, if set.
     pub fn text(&mut self, name: &'static str) -> Option<&'a str> {
         self.known.push(name);
         self.given.get(name).map(String::as_str)
     }
 
-    /// Replaces `value` by the number that is given for `name`, if any; it must lie in `low..=high`.
+    /// Parses `name` into `value`, if set.
     ///
     /// # Errors
-    /// [`OpenError::Config`] if it is no number or out of range.
+    /// [`OpenError::Config`] unless it is a number in `low..=high`.
     pub fn number<T>(&mut self, name: &'static str, low: T, high: T, value: &mut T) -> Result<(), OpenError>
     where
         T: FromStr + PartialOrd + std::fmt::Display,
@@ -41,10 +41,10 @@ impl<'a> Properties<'a> {
         Ok(())
     }
 
-    /// Replaces `span` by the milliseconds that are given for `name`, if any; −1 and less are refused.
+    /// Parses `name` into `span` as non-negative milliseconds, if set.
     ///
     /// # Errors
-    /// As [`Properties::number`].
+    /// See [`Properties::number`].
     pub fn millis(&mut self, name: &'static str, span: &mut Span) -> Result<(), OpenError> {
         let mut millis = span.as_millis();
         self.number(name, 0, i32::MAX as u64, &mut millis)?;
@@ -52,7 +52,7 @@ impl<'a> Properties<'a> {
         Ok(())
     }
 
-    /// Replaces `flag` by what is given for `name`, if anything.
+    /// Parses `name` into `flag`, if set.
     ///
     /// # Errors
     /// [`OpenError::Config`] unless it is `true` or `false`.
@@ -66,10 +66,10 @@ impl<'a> Properties<'a> {
         Ok(())
     }
 
-    /// Replaces `choice` by the one of `choices` that is given for `name`, if any.
+    /// Parses `name` as one of `choices`, if set.
     ///
     /// # Errors
-    /// [`OpenError::Config`] that names the choices.
+    /// [`OpenError::Config`] listing the valid choices.
     pub fn choice<T: Copy>(
         &mut self,
         name: &'static str,
@@ -87,10 +87,10 @@ impl<'a> Properties<'a> {
         Ok(())
     }
 
-    /// Refuses names that nobody asked for.
+    /// Rejects keys that were never looked up.
     ///
     /// # Errors
-    /// [`OpenError::Config`], with the valid name that was probably meant, or all of them.
+    /// [`OpenError::Config`] suggesting the closest valid key, or listing them all.
     pub fn finish(self) -> Result<(), OpenError> {
         match self.given.keys().find(|name| !self.known.contains(&name.as_str())) {
             None => Ok(()),
@@ -105,7 +105,7 @@ impl<'a> Properties<'a> {
     }
 }
 
-/// The error for a config that makes no sense.
+/// Builds the error for an invalid config.
 pub fn invalid(key: &str, what: String) -> OpenError {
     OpenError::Config { key: key.to_owned(), what }
 }

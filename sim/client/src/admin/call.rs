@@ -1,4 +1,4 @@
-//! What can be asked of a cluster.
+//! Admin calls and the Kafka requests they map to.
 
 use std::collections::BTreeMap;
 
@@ -23,29 +23,29 @@ use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes, TopicNa
 /// A topic to create.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NewTopic {
-    /// Its name.
+    /// The topic name.
     pub name: TopicName,
-    /// How many partitions, 1 and up; −1 leaves it to the broker's `num.partitions`.
+    /// The partition count, at least 1; −1 uses the broker's `num.partitions`.
     pub partitions: i32,
-    /// How many replicas each, 1 and up; −1 leaves it to the broker's `default.replication.factor`.
+    /// The replication factor, at least 1; −1 uses the broker's `default.replication.factor`.
     pub replication_factor: i16,
-    /// The replicas of each partition, the preferred leader first; empty leaves it to the controller.
+    /// The replicas of each partition, preferred leader first. If empty, the controller assigns them.
     pub assignments: Vec<Vec<NodeId>>,
     /// Topic configs, as Kafka names them.
     pub configs: BTreeMap<String, String>,
 }
 
-/// What has configs.
+/// A resource whose configs can be described or altered.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ConfigResource {
     /// A topic.
     Topic(TopicName),
-    /// A broker, by its id; the empty name is the default of all brokers.
+    /// A broker, by id. The empty name selects the cluster-wide default.
     Broker(StrBytes),
 }
 
 impl ConfigResource {
-    /// Type and name on the wire.
+    /// Returns the resource type and name as sent on the wire.
     fn parts(&self) -> (i8, StrBytes) {
         match self {
             ConfigResource::Topic(name) => (2, name.0.clone()),
@@ -54,45 +54,45 @@ impl ConfigResource {
     }
 }
 
-/// A change of one config (KIP-339).
+/// A change to a single config (KIP-339).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AlterConfig {
     /// The config's name.
     pub name: StrBytes,
-    /// The value to set; `None` goes back to the default.
+    /// The new value; `None` restores the default.
     pub value: Option<StrBytes>,
 }
 
-/// A quota of clients (KIP-546).
+/// A change to a client quota (KIP-546).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AlterQuota {
-    /// The client id that it is for; `None` for those that have none of their own.
+    /// The client id; `None` selects the default quota.
     pub client_id: Option<StrBytes>,
-    /// What it limits, for example `producer_byte_rate`.
+    /// The quota key, such as `producer_byte_rate`.
     pub key: StrBytes,
-    /// How much that may be a second; `None` takes the quota away.
+    /// The limit per second; `None` removes the quota.
     pub value: Option<u32>,
 }
 
-/// Which leader an election is to give (KIP-460).
+/// The type of a leader election (KIP-460).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ElectionType {
-    /// The first replica, if it is in sync.
+    /// Elects the first replica if it is in sync.
     Preferred,
-    /// Any replica that is alive, if there is no leader.
+    /// Elects any live replica if the partition has no leader.
     Unclean,
 }
 
-/// A call of the admin client.
+/// An admin operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AdminCall {
     /// CreateTopics.
     CreateTopics(Vec<NewTopic>),
     /// DeleteTopics.
     DeleteTopics(Vec<TopicName>),
-    /// CreatePartitions: the topics and how many partitions each shall have in all.
+    /// CreatePartitions: each topic with its new total partition count.
     CreatePartitions(Vec<(TopicName, i32)>),
-    /// DescribeConfigs, of all configs of a resource.
+    /// DescribeConfigs: lists all configs of each resource.
     DescribeConfigs(Vec<ConfigResource>),
     /// IncrementalAlterConfigs.
     AlterConfigs(Vec<(ConfigResource, Vec<AlterConfig>)>),
@@ -100,15 +100,15 @@ pub enum AdminCall {
     AlterQuotas(Vec<AlterQuota>),
     /// ElectLeaders; `None` means all partitions.
     ElectLeaders(ElectionType, Option<Vec<TopicPartition>>),
-    /// AlterPartitionReassignments (KIP-455): the replicas of each partition, the preferred leader first; `None` takes back
-    /// what is under way.
+    /// AlterPartitionReassignments (KIP-455): the target replicas of each partition, preferred leader first.
+    /// `None` cancels a reassignment in progress.
     Reassign(Vec<(TopicPartition, Option<Vec<NodeId>>)>),
     /// DescribeCluster.
     DescribeCluster,
 }
 
 impl AdminCall {
-    /// The API.
+    /// Returns the API this call uses.
     pub fn api(&self) -> ApiKey {
         match self {
             AdminCall::CreateTopics(_) => ApiKey::CreateTopics,
@@ -123,7 +123,7 @@ impl AdminCall {
         }
     }
 
-    /// Whether Kafka's client sends it to the controller rather than to any broker.
+    /// Returns true if Kafka's client sends this call to the controller rather than to any broker.
     pub(super) fn needs_controller(&self) -> bool {
         match self {
             AdminCall::CreateTopics(_)
@@ -138,8 +138,8 @@ impl AdminCall {
         }
     }
 
-    /// The request; the broker may take `timeout` to carry it out. Fit for the newest versions, which every broker of
-    /// Kafka 4 speaks.
+    /// Builds the request, giving the broker `timeout` to complete it. Targets the latest API versions, which
+    /// all Kafka 4 brokers support.
     pub(super) fn request(&self, timeout: Span) -> RequestKind {
         let timeout_ms = timeout.as_millis() as i32;
         match self {
@@ -250,7 +250,7 @@ fn creatable(topic: &NewTopic) -> CreatableTopic {
             .with_partition_index(index)
             .with_broker_ids(broker_ids(replicas))
     });
-    // Who says where the replicas are must not say how many there are.
+    // An explicit assignment requires both counts to be -1.
     let counted = |count| if topic.assignments.is_empty() { count } else { -1 };
     CreatableTopic::default()
         .with_name(topic.name.clone())
@@ -260,7 +260,7 @@ fn creatable(topic: &NewTopic) -> CreatableTopic {
         .with_configs(configs.collect())
 }
 
-/// One entry for each client id, whatever it has quotas for.
+/// Groups quota changes into one entry per client id.
 fn quota_entries(quotas: &[AlterQuota]) -> Vec<EntryData> {
     let mut by_client: BTreeMap<Option<&StrBytes>, Vec<OpData>> = BTreeMap::new();
     for quota in quotas {
@@ -293,7 +293,7 @@ fn alterable(change: &AlterConfig) -> AlterableConfig {
         .with_value(change.value.clone())
 }
 
-/// Whether a response says that the cluster could not take the request now: no controller, or another one.
+/// Returns true if the response reports a transient error, such as a controller that is down or has moved.
 pub(super) fn must_retry(response: &ResponseKind) -> bool {
     let away = |code: i16| {
         ErrorCode::try_from_code(code).is_some_and(|error| {

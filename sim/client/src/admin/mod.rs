@@ -1,4 +1,5 @@
-//! Kafka's admin client: asks a broker to change or describe the cluster, and asks again while the controller is away.
+//! The admin client. Sends requests that change or describe the cluster, and retries while the controller is
+//! unavailable.
 
 mod call;
 
@@ -12,20 +13,20 @@ use crate::properties::Properties;
 
 pub use call::{AdminCall, AlterConfig, AlterQuota, ConfigResource, ElectionType, NewTopic};
 
-/// What an admin client can be told, with the defaults of Kafka 4.
+/// Admin client configuration, with Kafka 4 defaults.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AdminConfig {
-    /// What all clients have in common.
+    /// Settings shared by all clients.
     pub network: NetworkConfig,
-    /// `default.api.timeout.ms`: how long a call is tried.
+    /// `default.api.timeout.ms`: the time limit for a call, including retries.
     pub api_timeout: Span,
 }
 
 impl AdminConfig {
-    /// Reads configs by their Kafka names.
+    /// Parses Kafka client properties.
     ///
     /// # Errors
-    /// [`OpenError::Config`] for a name that is not one or a value that is not allowed.
+    /// [`OpenError::Config`] for an unknown key or an invalid value.
     pub fn from_properties(given: &BTreeMap<String, String>) -> Result<AdminConfig, OpenError> {
         let mut properties = Properties::new(given);
         let network = NetworkConfig::read(&mut properties)?;
@@ -36,26 +37,26 @@ impl AdminConfig {
     }
 }
 
-/// A call, numbered in the order in which calls are made.
+/// Identifies a call. Ids increase in call order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct CallId(pub u64);
 
-/// A call came to nothing.
+/// The reason an admin call failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CallError {
-    /// No useful answer came within `default.api.timeout.ms`. The request may have been carried out.
+    /// No usable response arrived within `default.api.timeout.ms`. The request may still have taken effect.
     #[error("no answer within default.api.timeout.ms")]
     TimedOut,
-    /// The broker does not know the API.
+    /// The broker does not support the API.
     #[error("the broker does not support the API")]
     UnsupportedVersion,
 }
 
 /// An admin client.
 ///
-/// How to drive it: [`Admin::call`], then [`Admin::poll`]; [`Admin::handle`] for inputs of its connections, [`Admin::poll`]
-/// whenever [`Admin::poll_timeout`] has come; answers are in [`Admin::answers`]. Errors of single topics or configs are in
-/// the responses.
+/// Start a call with [`Admin::call`], then call [`Admin::poll`]. Pass connection inputs to [`Admin::handle`],
+/// and poll again when [`Admin::poll_timeout`] expires. Collect the results from [`Admin::answers`]. Errors
+/// for individual topics or configs are left in the responses.
 #[derive(Clone, Debug)]
 pub struct Admin {
     config: AdminConfig,
@@ -78,10 +79,10 @@ struct Pending {
 }
 
 impl Admin {
-    /// An admin client without connections.
+    /// Creates an admin client without connecting.
     ///
     /// # Errors
-    /// [`OpenError::Config`] for an empty bootstrap list.
+    /// [`OpenError::Config`] if the bootstrap list is empty.
     pub fn new(
         config: AdminConfig,
         client_id: StrBytes,
@@ -102,22 +103,22 @@ impl Admin {
         })
     }
 
-    /// Whether a connection is this client's.
+    /// Returns true if `conn` belongs to this client.
     pub fn owns(&self, conn: ConnId) -> bool {
         self.network.owns(conn)
     }
 
-    /// What the client knows of the cluster.
+    /// Returns the cached cluster metadata.
     pub fn metadata(&self) -> &Metadata {
         self.network.metadata()
     }
 
-    /// What the client knows of the cluster, to ask for more of it.
+    /// Returns the metadata cache, to add topics or request an update.
     pub fn metadata_mut(&mut self) -> &mut Metadata {
         self.network.metadata_mut()
     }
 
-    /// Begins a call. Nothing is sent before the next [`Admin::poll`].
+    /// Queues a call. Nothing is sent until the next [`Admin::poll`].
     pub fn call(&mut self, now: Now, call: AdminCall) -> CallId {
         self.last_call += 1;
         let id = CallId(self.last_call);
@@ -127,18 +128,18 @@ impl Admin {
         id
     }
 
-    /// The answers that came since this was last asked.
+    /// Drains the results of completed calls.
     pub fn answers(&mut self) -> std::vec::Drain<'_, (CallId, Result<ResponseKind, CallError>)> {
         self.answers.drain(..)
     }
 
-    /// Takes in what happened to one of the client's connections, and acts on it.
+    /// Handles an input on one of the client's connections, then polls.
     pub fn handle(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
         self.network.handle(now, input, io, &mut self.completions);
         self.poll(now, io);
     }
 
-    /// Does everything that is due.
+    /// Processes responses and timeouts, and sends the calls that are due.
     pub fn poll(&mut self, now: Now, io: &mut Io<'_>) {
         self.network.poll(now, io, &mut self.completions);
         let mut completions = std::mem::take(&mut self.completions);
@@ -160,12 +161,12 @@ impl Admin {
         self.wake_at = self.network.deadline().into_iter().chain(retries).min();
     }
 
-    /// The next instant at which the client wants [`Admin::poll`].
+    /// Returns the time at which [`Admin::poll`] must next be called.
     pub fn poll_timeout(&self) -> Option<Time> {
         self.wake_at
     }
 
-    /// Closes all connections; calls that are not answered never will be.
+    /// Closes all connections. Pending calls never complete.
     pub fn close(&mut self, io: &mut Io<'_>) {
         self.network.close(io);
     }
@@ -199,7 +200,7 @@ impl Admin {
         self.network.send(now, io, node, request);
     }
 
-    /// The broker to ask: the one that metadata names as the controller, for what changes the cluster, else any.
+    /// Picks the controller named in the metadata if the call needs it, otherwise the least loaded broker.
     fn target(&mut self, now: Now, io: &mut Io<'_>, id: CallId) -> Option<NodeId> {
         if !self.calls[&id].call.needs_controller() {
             return self.network.least_loaded(now, io);

@@ -1,4 +1,4 @@
-//! The admin client against a controller that comes and goes.
+//! Tests the admin client, including retries while the controller is unavailable.
 
 use trial_node::{NodeId, Span, TopicPartition};
 use trial_wire::messages::create_topics_response::{CreatableTopicResult, CreateTopicsResponse};

@@ -1,4 +1,4 @@
-//! A consumer's configs.
+//! Consumer configuration.
 
 use std::collections::BTreeMap;
 
@@ -10,43 +10,44 @@ use crate::properties::Properties;
 
 use super::group::GroupConfig;
 
-/// `auto.offset.reset`: where to read when there is no position, or none that the log still has.
+/// `auto.offset.reset`: the fallback when a position is missing or out of range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ResetPolicy {
-    /// From the log's start.
+    /// Start at the beginning of the log.
     Earliest,
-    /// From the log's end.
+    /// Start at the end of the log.
     Latest,
-    /// Nowhere: it is an error.
+    /// Report an error.
     None,
 }
 
-/// What a consumer can be told, with the defaults of Kafka 4.
+/// Consumer configuration, with Kafka 4 defaults.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConsumerConfig {
-    /// What all clients have in common.
+    /// Settings shared by all clients.
     pub network: NetworkConfig,
     /// `auto.offset.reset`.
     pub reset_policy: ResetPolicy,
-    /// `fetch.min.bytes`: a broker waits until it has as much.
+    /// `fetch.min.bytes`: the amount of data the broker waits for before responding.
     pub fetch_min_bytes: i32,
-    /// `fetch.max.wait.ms`: a broker waits no longer.
+    /// `fetch.max.wait.ms`: the longest the broker waits for that data.
     pub fetch_max_wait: Span,
-    /// `fetch.max.bytes`, of a response; a first batch may be larger.
+    /// `fetch.max.bytes`: the size limit per response. The first batch may exceed it.
     pub fetch_max_bytes: i32,
-    /// `max.partition.fetch.bytes`, likewise.
+    /// `max.partition.fetch.bytes`: the size limit per partition. The first batch may exceed it.
     pub max_partition_fetch_bytes: i32,
-    /// `max.poll.records`: how many records one [`super::Consumer::take`] hands out at most.
+    /// `max.poll.records`: the most records returned by one call to [`super::Consumer::take`].
     pub max_poll_records: usize,
     /// `isolation.level` is `read_committed`.
     pub read_committed: bool,
     /// `check.crcs`.
     pub check_crcs: bool,
-    /// `client.rack`: brokers may send the consumer to a replica there (KIP-392). Empty if it is in none.
+    /// `client.rack`: lets brokers redirect the consumer to a replica in the same rack (KIP-392). Empty if
+    /// unset.
     pub rack: StrBytes,
-    /// `default.api.timeout.ms`: how long [`super::Consumer::commit`] is tried.
+    /// `default.api.timeout.ms`: the time limit for [`super::Consumer::commit`], including retries.
     pub default_api_timeout: Span,
-    /// What concerns a consumer group; there is one if `group.id` is given.
+    /// Consumer group settings; present if `group.id` is set.
     pub group: Option<GroupConfig>,
 }
 
@@ -70,10 +71,10 @@ impl Default for ConsumerConfig {
 }
 
 impl ConsumerConfig {
-    /// Reads configs by their Kafka names.
+    /// Parses Kafka consumer properties.
     ///
     /// # Errors
-    /// [`OpenError::Config`] for a name that is not one or a value that is not allowed.
+    /// [`OpenError::Config`] for an unknown key or an invalid value.
     pub fn from_properties(given: &BTreeMap<String, String>) -> Result<ConsumerConfig, OpenError> {
         let mut properties = Properties::new(given);
         let mut config =
@@ -101,7 +102,7 @@ impl ConsumerConfig {
         Ok(config)
     }
 
-    /// The isolation level's number on the wire.
+    /// Returns the isolation level as encoded on the wire.
     pub(super) fn isolation_level(&self) -> i8 {
         i8::from(self.read_committed)
     }

@@ -1,4 +1,4 @@
-//! Long polls: one Fetch request in flight to each broker that leads an assigned partition.
+//! Fetches records by long polling, with at most one Fetch request in flight per broker.
 
 use trial_node::{Endpoint, Io, LeaderEpoch, NodeId, Now, Offset, TopicIdPartition};
 use trial_wire::messages::fetch_response::{NodeEndpoint, PartitionData};
@@ -14,8 +14,8 @@ use super::session::Wanted;
 use super::{Consumer, ConsumerEvent, Context};
 
 impl Consumer {
-    /// Sends a Fetch request to every broker that has partitions to fetch, no request in flight, and no records here that
-    /// the application has not taken yet.
+    /// Sends a Fetch to each broker with fetchable partitions, unless one is already in flight or records
+    /// from that broker are still buffered.
     pub(super) fn send_fetches(&mut self, now: Now, io: &mut Io<'_>) {
         self.update_sessions(now);
         let mut from = NodeId(0);
@@ -51,7 +51,7 @@ impl Consumer {
         }
     }
 
-    /// Brings what sessions want up to date with the partitions that changed.
+    /// Applies pending partition changes to the fetch sessions.
     fn update_sessions(&mut self, now: Now) {
         self.dirty.sort_unstable();
         self.dirty.dedup();
@@ -114,7 +114,7 @@ impl Consumer {
             return;
         };
         let assigned = &mut self.partitions[index];
-        // Answers to a question that has been overtaken (by a seek, a reset, another leader) count for nothing.
+        // Ignore responses made stale by a seek, a reset or a leader change.
         let current =
             assigned.state == FetchState::Fetching && !assigned.paused && assigned.source == Some(node);
         let Some(position) = assigned.position.filter(|position| current && position.offset == asked) else {
@@ -140,7 +140,8 @@ impl Consumer {
         }
     }
 
-    /// The leader knows of a replica that is nearer (KIP-392). It is asked again after `metadata.max.age.ms`.
+    /// Switches to the preferred read replica (KIP-392). The consumer returns to the leader after
+    /// `metadata.max.age.ms`.
     fn read_from(&mut self, now: Now, index: usize, replica: NodeId) {
         if !self.network.metadata().nodes().contains_key(&replica) {
             self.network.metadata_mut().request_update();
@@ -152,7 +153,7 @@ impl Consumer {
         self.dirty.push(index);
     }
 
-    /// What a broker could not be asked is asked of leaders from now on.
+    /// Falls back to the leader for every partition whose read replica is the unreachable `node`.
     pub(super) fn leave_read_replica(&mut self, node: NodeId) {
         for (index, assigned) in self.partitions.iter_mut().enumerate() {
             if assigned.read_replica.take_if(|(replica, _)| *replica == node).is_some() {
@@ -174,7 +175,7 @@ impl Consumer {
             self.dirty.push(index);
         }
         match error {
-            // It may be behind; only the leader knows where the log ends.
+            // The follower may be lagging; only the leader knows where the log ends.
             ErrorCode::OffsetOutOfRange if !from_leader => return,
             ErrorCode::OffsetOutOfRange => return self.reset(index),
             ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch
@@ -185,7 +186,8 @@ impl Consumer {
             error if !error.is_retriable() => self.events.push(ConsumerEvent::Refused { index, error }),
             _ => {}
         }
-        // Kafka's consumer asks the same broker again at once, until metadata comes; that only makes noise.
+        // Kafka's consumer keeps retrying the same broker until new metadata arrives. That only adds noise,
+        // so wait instead.
         if is_invalid_metadata(error) {
             self.partitions[index].awaits_metadata = true;
             self.dirty.push(index);
@@ -195,7 +197,7 @@ impl Consumer {
         }
     }
 
-    /// KIP-951: the broker tells the leader that it knows beside its error. Returns whether that is news.
+    /// Applies the leader hint that came with an error (KIP-951). Returns true if it updated the metadata.
     fn follow_hint(&mut self, index: usize, data: &PartitionData, endpoints: &[NodeEndpoint]) -> bool {
         let leader = &data.current_leader;
         if leader.leader_id.0 < 0 || leader.leader_epoch < 0 {

@@ -1,4 +1,5 @@
-//! Kafka's consumer: positions, long polls, what to do when leaders change, and consumer groups.
+//! The Kafka consumer. Tracks positions, fetches records, follows leader changes and takes part in consumer
+//! groups.
 
 mod config;
 mod fetch;
@@ -27,17 +28,23 @@ pub use group::{Assignor, CommitId, GroupConfig, GroupMetadata, GroupProtocol};
 pub use partition::Position;
 pub use records::FetchedBatch;
 
-/// A consumer: its partitions are assigned by hand ([`Consumer::assign`]) or by its group ([`Consumer::subscribe`]).
+/// A consumer whose partitions are assigned manually ([`Consumer::assign`]) or by a group
+/// ([`Consumer::subscribe`]).
 ///
-/// How to drive it: give it the inputs of its connections with [`Consumer::handle`], or [`Consumer::wake`] when
-/// [`Consumer::poll_timeout`] has come; take the records with [`Consumer::take`] until it hands out none, and what else
-/// happened from [`Consumer::events`]; then [`Consumer::poll`], which asks for more. Partitions go by their index in the
-/// order in which they were first assigned; a partition that is taken away and given back has the same index.
+/// To drive it:
 ///
-/// [`Consumer::take`] is what `KafkaConsumer.poll` is to a Java application: with it the application says that it has
-/// processed what it got before, and that it is there. In a group, rebalances go on only within it, offsets are auto-committed
-/// only by it, and who does not call it for `max.poll.interval.ms` leaves the group. Everything else (heartbeats, commits
-/// under way, fetching) goes on without it, as Java's background thread does.
+/// 1. Pass connection inputs to [`Consumer::handle`], or call [`Consumer::wake`] when
+///    [`Consumer::poll_timeout`] expires.
+/// 2. Call [`Consumer::take`] until it returns no records, and drain [`Consumer::events`].
+/// 3. Call [`Consumer::poll`] to send the next requests.
+///
+/// Partitions are identified by index, in order of first assignment. A partition keeps its index if it is
+/// revoked and later reassigned.
+///
+/// [`Consumer::take`] corresponds to `KafkaConsumer.poll`: it signals that the application is alive and has
+/// processed the previous records. Rebalances and auto-commits happen only inside it, and a consumer that
+/// does not call it for `max.poll.interval.ms` leaves the group. Heartbeats, pending commits and fetches
+/// continue regardless, as they do on Java's background thread.
 #[derive(Clone, Debug)]
 pub struct Consumer {
     config: ConsumerConfig,
@@ -45,11 +52,11 @@ pub struct Consumer {
     partitions: Vec<Assigned>,
     indexes: BTreeMap<(TopicSlot, i32), usize>,
     sessions: FetchSessions,
-    /// Partitions whose part in their broker's session may have changed. Maybe named more than once.
+    /// Partitions whose fetch session entry may be out of date. May contain duplicates.
     dirty: Vec<usize>,
     /// Partitions that must be reset or validated.
     to_ask: BTreeSet<usize>,
-    /// Partitions whose back-off ends some time.
+    /// Partitions in backoff, ordered by expiry.
     backing_off: BTreeSet<(Time, usize)>,
     fetched: VecDeque<Fetched>,
     events: Vec<ConsumerEvent>,
@@ -60,7 +67,7 @@ pub struct Consumer {
     closed: bool,
 }
 
-/// What a request in flight is about.
+/// A request in flight, with the state needed to handle its response.
 #[derive(Clone, Debug)]
 enum Context {
     Fetch,
@@ -68,95 +75,98 @@ enum Context {
     Group(Question),
 }
 
-/// Something happened that the application should know.
+/// An event for the application.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ConsumerEvent {
-    /// A position jumped: to the committed offset of a partition that is newly assigned, by the reset policy, or because the log
+    /// A position moved: to the committed offset after assignment, by the reset policy, or because the log
     /// was truncated (KIP-320).
     PositionReset {
         /// The partition's index.
         index: usize,
-        /// The position before; [`Offset::UNKNOWN`] if there was none.
+        /// The old position; [`Offset::UNKNOWN`] if there was none.
         from: Offset,
-        /// The position now.
+        /// The new position.
         to: Offset,
     },
-    /// A partition cannot be read on: no position and no reset policy, or a truncation without reset policy.
+    /// A partition's position is missing or truncated, and there is no reset policy.
     NoPosition {
         /// The partition's index.
         index: usize,
     },
-    /// A fetched batch is damaged. It will be fetched again.
+    /// A fetched batch is corrupt and will be fetched again.
     Damaged {
         /// The partition's index.
         index: usize,
-        /// Where it was fetched.
+        /// The offset at which decoding failed.
         offset: Offset,
     },
-    /// A broker refused in a way that asking again will not change.
+    /// A broker returned a non-retriable error.
     Refused {
         /// The partition's index.
         index: usize,
-        /// How.
+        /// The broker's error.
         error: ErrorCode,
     },
-    /// `onPartitionsAssigned`: the consumer is a member of its group, and these partitions are its own from now on, in addition
-    /// to those that it has. They have no position yet: [`ConsumerEvent::PositionReset`] tells of it.
+    /// `onPartitionsAssigned`: the group added these partitions to the consumer's assignment. Their positions
+    /// follow in [`ConsumerEvent::PositionReset`].
     Assigned {
         /// The generation (classic protocol) or member epoch (KIP-848).
         epoch: i32,
-        /// The partitions' indexes, ascending. Maybe none.
+        /// The partition indexes, ascending. May be empty.
         partitions: Vec<usize>,
     },
-    /// `onPartitionsRevoked` is called: the owner finishes what it does with these partitions (commits, ends a transaction) and
-    /// says so with [`Consumer::revoked`]. Until then nothing is handed out, of no partition; the consumer still is a member,
-    /// and commits are possible. To wait longer than `max.poll.interval.ms` costs the membership: commits fail then, others
-    /// may have the partitions already, and what else the consumer has comes as [`ConsumerEvent::Lost`] afterwards.
+    /// `onPartitionsRevoked`: the application must finish its work on these partitions (commit, end a
+    /// transaction), then call [`Consumer::revoked`].
+    ///
+    /// Until then no partition returns records, but the consumer remains a member and can commit. Taking
+    /// longer than `max.poll.interval.ms` ends the membership: commits fail, other members may take over, and
+    /// the remaining partitions are reported as [`ConsumerEvent::Lost`].
     Revoking {
-        /// The partitions' indexes, ascending. Not empty.
+        /// The partition indexes, ascending. Never empty.
         partitions: Vec<usize>,
     },
-    /// `onPartitionsLost`: the consumer has learned that it is no member any more. These partitions are no longer its own, and
-    /// others may have them already.
+    /// `onPartitionsLost`: the consumer was removed from the group. Other members may already own these
+    /// partitions.
     Lost {
-        /// The partitions' indexes, ascending. Not empty.
+        /// The partition indexes, ascending. Never empty.
         partitions: Vec<usize>,
     },
-    /// A commit is sent for the first time, or again with another epoch.
+    /// A commit is being sent for the first time, or resent with a new epoch.
     Committing {
-        /// Which.
+        /// The commit's id.
         commit: CommitId,
-        /// The generation or member epoch that it carries; −1 if there is none, then it fails.
+        /// The generation or member epoch; −1 if the consumer is not a member, in which case the commit
+        /// fails.
         epoch: i32,
-        /// Each partition's index with the offset that is to be read next.
+        /// Each partition's index and the next offset to read.
         offsets: Vec<(usize, Offset)>,
     },
     /// The coordinator has accepted a commit.
     Committed {
-        /// Which.
+        /// The commit's id.
         commit: CommitId,
     },
     /// A commit has failed.
     CommitFailed {
-        /// Which.
+        /// The commit's id.
         commit: CommitId,
-        /// Kafka's name of the error.
+        /// The Kafka error name.
         error: &'static str,
-        /// Whether it may have taken effect all the same.
+        /// True if the commit may have taken effect anyway.
         ambiguous: bool,
     },
-    /// The group has refused the consumer for good (a static member was fenced, for instance). It reads nothing more.
+    /// A fatal group error stopped the consumer, for example a fenced static member.
     GroupFailed {
-        /// Why.
+        /// The coordinator's error.
         error: ErrorCode,
     },
 }
 
 impl Consumer {
-    /// A consumer without connections and partitions.
+    /// Creates a consumer with no connections or partitions.
     ///
     /// # Errors
-    /// [`OpenError::Config`] for an empty bootstrap list.
+    /// [`OpenError::Config`] if the bootstrap list is empty.
     pub fn new(
         config: ConsumerConfig,
         client_id: StrBytes,
@@ -184,23 +194,23 @@ impl Consumer {
         })
     }
 
-    /// Whether a connection is this consumer's.
+    /// Returns true if `conn` belongs to this consumer.
     pub fn owns(&self, conn: ConnId) -> bool {
         self.network.owns(conn)
     }
 
-    /// What the consumer knows of the cluster.
+    /// Returns the cached cluster metadata.
     pub fn metadata(&self) -> &Metadata {
         self.network.metadata()
     }
 
-    /// Makes a topic known, to be assigned partitions of.
+    /// Registers a topic so that its partitions can be assigned.
     pub fn topic(&mut self, name: &TopicName) -> TopicSlot {
         self.network.metadata_mut().add_topic(name)
     }
 
-    /// Reads a partition from now on, from where the reset policy says. Returns its index; nothing changes if it is
-    /// assigned already.
+    /// Assigns a partition and returns its index. The reset policy sets the initial position. Assigning a
+    /// partition twice has no effect.
     pub fn assign(&mut self, topic: TopicSlot, partition: i32) -> usize {
         let next = self.partitions.len();
         let index = *self.indexes.entry((topic, partition)).or_insert(next);
@@ -215,28 +225,29 @@ impl Consumer {
         index
     }
 
-    /// How many partitions have an index. In a group, not all of them are the consumer's at present; see
+    /// Returns the number of partitions ever assigned. A group member may no longer own them all; see
     /// [`Consumer::is_owned`].
     pub fn assigned(&self) -> usize {
         self.partitions.len()
     }
 
-    /// An assigned partition's topic and number.
+    /// Returns the topic and partition number for `index`.
     pub fn partition(&self, index: usize) -> (TopicSlot, i32) {
         (self.partitions[index].topic, self.partitions[index].partition)
     }
 
-    /// The offset of the record that the application gets next; `None` while it is not known.
+    /// Returns the offset of the next record to consume, if known.
     pub fn position(&self, index: usize) -> Option<Offset> {
         self.partitions[index].position.map(|position| position.offset)
     }
 
-    /// The end of a partition (high watermark, or last stable offset) as its leader last told.
+    /// Returns the partition's last reported high watermark, or its last stable offset under
+    /// `read_committed`.
     pub fn end_offset(&self, index: usize) -> Option<Offset> {
         self.partitions[index].end_offset
     }
 
-    /// Reads a partition from `offset` on. Changes nothing if the partition is not the consumer's.
+    /// Moves the position to `offset`. Does nothing if the partition is not owned.
     pub fn seek(&mut self, index: usize, offset: Offset) {
         let assigned = &mut self.partitions[index];
         if !assigned.owned {
@@ -250,38 +261,37 @@ impl Consumer {
         self.dirty.push(index);
     }
 
-    /// Fetches a partition no more, until [`Consumer::resume`].
+    /// Stops fetching a partition until [`Consumer::resume`].
     pub fn pause(&mut self, index: usize) {
         self.partitions[index].paused = true;
         self.fetched.retain(|fetched| fetched.index != index);
         self.dirty.push(index);
     }
 
-    /// Fetches a partition again.
+    /// Resumes fetching a paused partition.
     pub fn resume(&mut self, index: usize) {
         self.partitions[index].paused = false;
         self.dirty.push(index);
     }
 
-    /// Whether [`Consumer::events`] has anything to tell.
+    /// Returns true if [`Consumer::events`] is not empty.
     pub fn has_events(&self) -> bool {
         !self.events.is_empty()
     }
 
-    /// What happened since this was last asked.
+    /// Drains the pending events.
     pub fn events(&mut self) -> std::vec::Drain<'_, ConsumerEvent> {
         self.events.drain(..)
     }
 
-    /// Hands out fetched records, at most `max.poll.records`: calls `each` with the partition's index and the record.
-    /// Returns how many it were.
+    /// Passes up to `max.poll.records` fetched records to `each`, with their partition index. Returns the
+    /// record count.
     pub fn take(&mut self, now: Now, each: &mut dyn FnMut(usize, &RecordRef<'_>)) -> usize {
         self.hand_out(now, &mut |fetched, left| fetched.take(left, each))
     }
 
-    /// As [`Consumer::take`], batch by batch, for an owner that wants no records; the last batch may hold more than is left of
-    /// `max.poll.records`. `decode` says whether records are decompressed and decoded nevertheless. Returns how many records it
-    /// were.
+    /// Like [`Consumer::take`], but reports whole batches, so the last one may exceed `max.poll.records`.
+    /// With `decode`, the records are still decompressed and decoded. Returns the record count.
     pub fn take_batches(
         &mut self,
         now: Now,
@@ -291,8 +301,9 @@ impl Consumer {
         self.hand_out(now, &mut |fetched, left| fetched.take_batches(left, decode, each))
     }
 
-    /// Lets `take` take records out of what was fetched, at most `max.poll.records` or a little more: it is told how many are left,
-    /// and returns how many it took; fewer than are left means that nothing more is there.
+    /// Drains buffered fetches through `take` until `max.poll.records` is reached. `take` receives the
+    /// remaining budget and returns the number of records taken; less than the budget means that fetch is
+    /// exhausted.
     fn hand_out(
         &mut self,
         now: Now,
@@ -334,13 +345,13 @@ impl Consumer {
         taken
     }
 
-    /// Takes in what happened to one of the consumer's connections.
+    /// Handles an input on one of the consumer's connections.
     pub fn handle(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
         self.network.handle(now, input, io, &mut self.completions);
         self.wake(now, io);
     }
 
-    /// Ends what has waited too long, and takes in what came.
+    /// Processes timeouts and completed requests.
     pub fn wake(&mut self, now: Now, io: &mut Io<'_>) {
         if self.closed {
             return;
@@ -370,7 +381,7 @@ impl Consumer {
         self.completions = completions;
     }
 
-    /// Asks for all that is missing: positions, validations, records.
+    /// Sends any group, offset and fetch requests that are due.
     pub fn poll(&mut self, now: Now, io: &mut Io<'_>) {
         self.drive_group(now, io);
         if self.closed {
@@ -394,12 +405,12 @@ impl Consumer {
         self.wake_at = timeout::first([self.network.deadline(), back_off, group]);
     }
 
-    /// The next instant at which the consumer wants [`Consumer::wake`] and [`Consumer::poll`].
+    /// Returns the time at which [`Consumer::wake`] and [`Consumer::poll`] must next be called.
     pub fn poll_timeout(&self) -> Option<Time> {
         self.wake_at
     }
 
-    /// Leaves a partition alone for `retry.backoff.ms`.
+    /// Suspends requests for a partition for `retry.backoff.ms`.
     fn back_off(&mut self, now: Now, index: usize) {
         let at = now.mono + self.config.network.retry.initial;
         self.partitions[index].retry_at = at;
@@ -407,7 +418,7 @@ impl Consumer {
         self.dirty.push(index);
     }
 
-    /// Takes over the leaders that metadata tells of.
+    /// Applies leader changes from the latest metadata.
     fn follow_leaders(&mut self) {
         let metadata = self.network.metadata();
         if metadata.version() == self.metadata_version {
@@ -415,7 +426,7 @@ impl Consumer {
         }
         self.metadata_version = metadata.version();
         for (index, assigned) in self.partitions.iter_mut().enumerate() {
-            // A topic that was deleted and created again has another id, perhaps with the same leader and epoch.
+            // A recreated topic has a new id, but may have the same leader and epoch.
             let topic_id = metadata.topic(assigned.topic).id;
             if std::mem::take(&mut assigned.awaits_metadata) || assigned.topic_id != topic_id {
                 assigned.topic_id = topic_id;
@@ -439,7 +450,8 @@ impl Consumer {
         }
     }
 
-    /// Where the log that a position was read from has gone: finds another position, or gives up.
+    /// Applies the reset policy to a partition with no valid position, or fails the partition if there is no
+    /// policy.
     fn reset(&mut self, index: usize) {
         let assigned = &mut self.partitions[index];
         if self.config.reset_policy == ResetPolicy::None {
@@ -452,7 +464,7 @@ impl Consumer {
         self.dirty.push(index);
     }
 
-    /// Moves a position other than by reading.
+    /// Moves a position and reports the reset to the application.
     fn jump(&mut self, index: usize, to: Position) {
         let assigned = &mut self.partitions[index];
         let from = assigned.position.map_or(Offset::UNKNOWN, |position| position.offset);

@@ -1,4 +1,5 @@
-//! Asking where a log begins or ends (reset policies), and whether it still agrees with a position (KIP-320).
+//! Resets consumer positions with ListOffsets, and checks them for log truncation with OffsetForLeaderEpoch
+//! (KIP-320).
 
 use std::collections::BTreeMap;
 
@@ -18,22 +19,23 @@ use super::config::ResetPolicy;
 use super::partition::{FetchState, Position};
 use super::{Consumer, ConsumerEvent, Context};
 
-/// The timestamps that ask for a log's ends.
+/// Special ListOffsets timestamps.
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 
-/// A partition in a request in flight.
+/// A partition in a pending ListOffsets or OffsetForLeaderEpoch request.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Asked {
     index: usize,
-    /// What the question was about: an answer counts only while this still holds.
+    /// The partition's state at send time. The response is ignored if this or the following fields have
+    /// changed.
     state: FetchState,
     position: Option<Position>,
     leader: Option<(NodeId, LeaderEpoch)>,
 }
 
 impl Consumer {
-    /// Asks leaders about partitions without a valid position.
+    /// Sends offset requests for partitions that need a reset or validation.
     pub(super) fn ask_for_offsets(&mut self, now: Now, io: &mut Io<'_>) {
         if self.to_ask.is_empty() {
             return;
@@ -129,7 +131,7 @@ impl Consumer {
         )
     }
 
-    /// Finds the partition that a part of a response is about among those asked.
+    /// Removes and returns the pending lookup for a partition in the response.
     fn answered(&self, asked: &mut Vec<Asked>, topic: &TopicName, partition: i32) -> Option<Asked> {
         let slot = self.network.metadata().slot_by_name(topic)?;
         let index = *self.indexes.get(&(slot, partition))?;
@@ -137,7 +139,7 @@ impl Consumer {
         Some(asked.remove(at))
     }
 
-    /// Whether the question that an answer belongs to is still open.
+    /// Marks a lookup as finished. Returns true if its result still applies.
     fn still_open(&mut self, asked: Asked) -> bool {
         let assigned = &mut self.partitions[asked.index];
         assigned.asking = false;
@@ -187,11 +189,11 @@ impl Consumer {
         self.ask_again(now, asked);
     }
 
-    /// The leader told where its log's part of the position's epoch ends.
+    /// Checks the position against the leader's end offset for the position's epoch.
     fn validated(&mut self, index: usize, epoch: LeaderEpoch, end_offset: Offset) {
         let position = self.partitions[index].position.expect("only positions are validated");
         if epoch == LeaderEpoch::NONE || end_offset == Offset::UNKNOWN {
-            // The leader knows nothing that far back.
+            // The leader has no record of an epoch that old.
             self.reset(index);
         } else if end_offset >= position.offset {
             self.partitions[index].state = FetchState::Fetching;
@@ -203,7 +205,7 @@ impl Consumer {
         }
     }
 
-    /// The state changed while a question was in flight: there may be another one to ask.
+    /// Queues another lookup if the partition still needs one.
     fn reconsider(&mut self, index: usize) {
         if self.partitions[index].must_ask() {
             self.to_ask.insert(index);
@@ -218,7 +220,7 @@ impl Consumer {
         self.ask_again(now, vec![asked]);
     }
 
-    /// Questions that got no answer are asked again after back-off, with newer metadata.
+    /// Retries failed lookups after a backoff, and requests fresh metadata.
     pub(super) fn ask_again(&mut self, now: Now, asked: Vec<Asked>) {
         if asked.is_empty() {
             return;

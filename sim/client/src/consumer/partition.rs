@@ -1,4 +1,4 @@
-//! One assigned partition: where the consumer reads next, and what it must find out first.
+//! Per-partition consumer state: position, leader and fetch state.
 
 use trial_node::{LeaderEpoch, NodeId, Offset, Time};
 use trial_wire::Uuid;
@@ -7,58 +7,58 @@ use crate::network::TopicSlot;
 
 use super::config::ResetPolicy;
 
-/// Where a consumer reads next.
+/// A consumer's read position in a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Position {
     /// The next record's offset.
     pub offset: Offset,
-    /// The leader epoch of the record before; [`LeaderEpoch::NONE`] if none was read, then nothing can be validated.
+    /// The leader epoch of the last record read. [`LeaderEpoch::NONE`] if there is none, which disables
+    /// validation.
     pub offset_epoch: LeaderEpoch,
 }
 
-/// Whether a partition can be fetched.
+/// A partition's readiness for fetching.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum FetchState {
-    /// It is not the consumer's.
+    /// The consumer does not own the partition.
     Unassigned,
-    /// There is no position; the group may have committed one (OffsetFetch).
+    /// Waiting for the group's committed offset (OffsetFetch).
     AwaitCommitted,
-    /// There is no position; find one by this policy (ListOffsets).
+    /// Waiting for a position chosen by this policy (ListOffsets).
     AwaitReset(ResetPolicy),
-    /// The leader changed since the position was read: ask whether its log still agrees (KIP-320).
+    /// The leader changed, so the position must be checked for truncation (KIP-320).
     AwaitValidation,
-    /// It can.
+    /// The position is valid.
     Fetching,
-    /// It cannot, and the application must [`super::Consumer::seek`].
+    /// There is no valid position; the application must call [`super::Consumer::seek`].
     Failed,
 }
 
 #[derive(Clone, Debug)]
 pub(super) struct Assigned {
     pub topic: TopicSlot,
-    /// The topic's id as the partition's session knows it.
+    /// The topic id used in the fetch session.
     pub topic_id: Uuid,
     pub partition: i32,
-    /// The group has not taken it away.
+    /// False once the partition is revoked or lost.
     pub owned: bool,
-    /// It is being given up: nothing of it is fetched or handed out.
+    /// Revocation is in progress, so no records are fetched or returned.
     pub revoking: bool,
-    /// How often it has been given back.
+    /// The number of times the partition has been assigned back to this consumer.
     pub stint: u32,
-    /// The offset that was last committed, as far as is known.
+    /// The last known committed offset.
     pub committed: Option<Offset>,
     pub state: FetchState,
     pub position: Option<Position>,
-    /// The leader, and its epoch.
     pub leader: Option<(NodeId, LeaderEpoch)>,
-    /// The replica that the leader has sent the consumer to, and until when it reads there (KIP-392).
+    /// The preferred read replica and its expiry time (KIP-392).
     pub read_replica: Option<(NodeId, Time)>,
-    /// The broker whose session has the partition.
+    /// The broker whose fetch session includes the partition.
     pub source: Option<NodeId>,
     pub paused: bool,
-    /// Neither fetched nor asked about before this instant.
+    /// The end of the current backoff.
     pub retry_at: Time,
-    /// The leader that we know says that it is not: nothing happens before there is other metadata.
+    /// The cached leader is stale; requests are suspended until the metadata changes.
     pub awaits_metadata: bool,
     /// ListOffsets or OffsetForLeaderEpoch is in flight.
     pub asking: bool,
@@ -89,13 +89,13 @@ impl Assigned {
         }
     }
 
-    /// Whom to fetch from.
+    /// Returns the preferred read replica if it has not expired, otherwise the leader.
     pub fn wanted_source(&self, now: Time) -> Option<NodeId> {
         let near = self.read_replica.filter(|(_, until)| now < *until).map(|(node, _)| node);
         near.or(self.leader.map(|(leader, _)| leader))
     }
 
-    /// Where to fetch from, in which leader's epoch; `None` if the partition cannot be fetched now.
+    /// Returns the leader epoch and position to fetch with, or `None` if the partition cannot be fetched now.
     pub fn fetchable(&self, now: Time) -> Option<(LeaderEpoch, Position)> {
         if self.state != FetchState::Fetching || self.paused || self.revoking || !self.may_try(now) {
             return None;
@@ -104,17 +104,17 @@ impl Assigned {
         Some((epoch, self.position?))
     }
 
-    /// Whether there is nothing to wait for before the leader is asked for anything.
+    /// Returns true unless the partition is backing off or waiting for metadata.
     pub fn may_try(&self, now: Time) -> bool {
         self.retry_at <= now && !self.awaits_metadata
     }
 
-    /// Whether something must be asked before the partition can be fetched.
+    /// Returns true if a reset or validation request needs to be sent.
     pub fn must_ask(&self) -> bool {
         !self.asking && matches!(self.state, FetchState::AwaitReset(_) | FetchState::AwaitValidation)
     }
 
-    /// A newer leader is known. Returns whether anything changed.
+    /// Updates the leader. Returns true if it changed.
     pub fn lead_by(&mut self, leader: NodeId, epoch: LeaderEpoch) -> bool {
         if self.leader == Some((leader, epoch)) {
             return false;

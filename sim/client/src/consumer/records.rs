@@ -1,4 +1,5 @@
-//! Fetched records on their way to the application.
+//! Decodes fetched batches for the application, skipping control batches and, under `read_committed`, aborted
+//! transactions.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -9,23 +10,23 @@ use trial_wire::{Batch, BatchError, Batches, ControlType, RecordRef, Records};
 
 use super::partition::Position;
 
-/// A batch that was handed out as a whole.
+/// A summary of a consumed batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FetchedBatch {
     /// The first record's offset.
     pub base_offset: Offset,
-    /// How many records were handed out of it, 1 and up.
+    /// The number of records consumed, at least 1.
     pub records: u32,
-    /// Its size in bytes as it was fetched.
+    /// The batch size on the wire, in bytes.
     pub size: u32,
 }
 
-/// What one Fetch response brought of one partition.
+/// One partition's records from a Fetch response.
 #[derive(Clone, Debug)]
 pub(super) struct Fetched {
     /// The partition's index in the assignment.
     pub index: usize,
-    /// The next offset to hand out.
+    /// The position of the next record to return.
     pub next: Position,
     batches: Batches,
     current: Option<(Records, Position)>,
@@ -33,12 +34,12 @@ pub(super) struct Fetched {
     aborted: Option<AbortedTransactions>,
 }
 
-/// Under `read_committed`: the aborted transactions among the fetched records.
+/// Tracks the aborted transactions in a fetch, for `read_committed`.
 #[derive(Clone, Debug)]
 struct AbortedTransactions {
-    /// By first offset: the producers.
+    /// Sorted `(first offset, producer id)` pairs.
     upcoming: VecDeque<(i64, i64)>,
-    /// Producers whose records are to be left out until their marker.
+    /// Producers whose records are skipped until their abort marker.
     open: BTreeSet<i64>,
 }
 
@@ -48,7 +49,7 @@ impl Fetched {
         Fetched { index, next: from, batches, current: None, check_crcs, aborted: None }
     }
 
-    /// Leaves out what aborted transactions wrote.
+    /// Filters out the records of aborted transactions.
     pub fn without_aborted(mut self, aborted: Vec<AbortedTransaction>) -> Fetched {
         let by_offset: BTreeMap<(i64, i64), ()> =
             aborted.into_iter().map(|a| ((a.first_offset, a.producer_id.0), ())).collect();
@@ -57,10 +58,10 @@ impl Fetched {
         self
     }
 
-    /// Hands out at most `max` records. Returns how many it were; fewer than `max` means that nothing is left.
+    /// Passes up to `max` records to `each` and returns the count. A count below `max` means none are left.
     ///
     /// # Errors
-    /// [`BatchError`] at the first batch that is damaged.
+    /// [`BatchError`] at the first corrupt batch.
     pub fn take(
         &mut self,
         max: usize,
@@ -95,10 +96,10 @@ impl Fetched {
         Ok(taken)
     }
 
-    /// As [`Fetched::take`], by whole batches: as many as it takes for `max` records.
+    /// Like [`Fetched::take`], but takes whole batches until it reaches `max` records.
     ///
     /// # Errors
-    /// As [`Fetched::take`]. What is wrong within a batch shows only if it is decoded.
+    /// See [`Fetched::take`]. Malformed records are detected only with `decode`.
     pub fn take_batches(
         &mut self,
         max: usize,
@@ -139,14 +140,14 @@ impl Fetched {
     fn next_batch(&mut self) -> Result<Option<Batch>, BatchError> {
         let next = if self.check_crcs { self.batches.next() } else { self.batches.next_trusted() };
         match next {
-            // A broker cuts off a response's last batch where its limit is.
+            // The broker may truncate the last batch at the fetch size limit.
             None | Some(Err(BatchError::Truncated { .. })) => Ok(None),
             Some(Err(error)) => Err(error),
             Some(Ok(batch)) => Ok(Some(batch)),
         }
     }
 
-    /// Looks at a batch: its records come next, unless they are not for the application.
+    /// Makes `batch` the current batch, unless it must be skipped.
     fn open(&mut self, batch: &Batch) -> Result<(), BatchError> {
         let after = after(batch.header());
         if after.offset <= self.next.offset {
@@ -161,7 +162,7 @@ impl Fetched {
         Ok(())
     }
 
-    /// Whether the next batch's records are not for the application.
+    /// Returns true for control batches and aborted batches.
     fn skips(&mut self, batch: &Batch) -> Result<bool, BatchError> {
         let header = batch.header();
         let mut skip = header.is_control();
@@ -184,7 +185,7 @@ impl Fetched {
     }
 }
 
-/// Where to read after a batch.
+/// Returns the position just past a batch.
 fn after(header: &Header) -> Position {
     Position {
         offset: Offset(header.next_offset()),

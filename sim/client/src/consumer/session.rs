@@ -1,4 +1,5 @@
-//! The client's end of fetch sessions (KIP-227): a broker remembers what is fetched, and each request tells changes only.
+//! The client side of incremental fetch sessions (KIP-227). The broker remembers the fetched partitions, so
+//! each request carries only the changes.
 
 use std::collections::BTreeMap;
 
@@ -8,39 +9,37 @@ use trial_wire::messages::fetch_request::{FetchPartition, FetchTopic, ForgottenT
 
 use crate::network::TopicSlot;
 
-/// A request with this epoch begins a session, and ends the one whose id it carries.
+/// A request with this epoch opens a new session and closes the one it names.
 const INITIAL_EPOCH: i32 = 0;
 
-/// What is asked of one partition.
+/// The fetch parameters of one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Wanted {
     pub tp: TopicIdPartition,
-    /// Its topic, which versions that know no ids go by the name of.
+    /// Used to look up the topic name for versions without topic ids.
     pub topic: TopicSlot,
     pub fetch_offset: Offset,
     pub leader_epoch: LeaderEpoch,
     pub max_bytes: i32,
 }
 
-/// What is fetched from one broker. Partitions go by their index in the consumer's assignment.
+/// The fetch session with one broker. Partitions are keyed by their index in the consumer.
 #[derive(Clone, Debug, Default)]
 pub(super) struct FetchSession {
     id: i32,
     epoch: i32,
     partitions: BTreeMap<usize, Part>,
-    /// Of how many partitions something is wanted.
+    /// The number of partitions to fetch.
     wanted: usize,
-    /// Where what is wanted may differ from what was told. Maybe named more than once.
+    /// Partitions that may have changed since the last request. May contain duplicates.
     changed: Vec<usize>,
-    /// A request is in flight.
     pub in_flight: bool,
 }
 
-/// One partition of a session.
 #[derive(Clone, Copy, Debug, Default)]
 struct Part {
     wanted: Option<Wanted>,
-    /// What the broker was told last.
+    /// The parameters last sent to the broker.
     told: Option<Wanted>,
 }
 
@@ -53,12 +52,12 @@ pub(super) struct SessionRequest {
     pub forgotten: Vec<ForgottenTopic>,
 }
 
-/// The sessions with all brokers, by broker. They are few, and all are looked at after every response.
+/// All fetch sessions, sorted by broker. There are few, and every response scans them all.
 #[derive(Clone, Debug, Default)]
 pub(super) struct FetchSessions(Vec<(NodeId, FetchSession)>);
 
 impl FetchSessions {
-    /// The session with a broker, which may have been none up to now.
+    /// Returns the session with `node`, creating it if needed.
     pub fn with(&mut self, node: NodeId) -> &mut FetchSession {
         let at = self.0.binary_search_by_key(&node, |(id, _)| *id).unwrap_or_else(|at| {
             self.0.insert(at, (node, FetchSession::default()));
@@ -67,7 +66,7 @@ impl FetchSessions {
         &mut self.0[at].1
     }
 
-    /// The first broker from `from` on that has something to be asked and is not being asked.
+    /// Returns the first broker, starting at `from`, with partitions to fetch and no request in flight.
     pub fn next_idle(&self, from: NodeId) -> Option<NodeId> {
         let idle = |session: &FetchSession| !session.in_flight && !session.is_empty();
         self.0.iter().find(|(node, session)| *node >= from && idle(session)).map(|(node, _)| *node)
@@ -75,17 +74,18 @@ impl FetchSessions {
 }
 
 impl FetchSession {
-    /// Whether there is anything to fetch from the broker.
+    /// Returns true if there is nothing to fetch from the broker.
     pub fn is_empty(&self) -> bool {
         self.wanted == 0
     }
 
-    /// What the last request asked of a partition, by naming it or by leaving it as the broker remembers it.
+    /// Returns the parameters in effect for a partition in the last request, whether sent or cached by the
+    /// broker.
     pub fn asked(&self, index: usize) -> Option<Wanted> {
         self.partitions.get(&index)?.told
     }
 
-    /// Fetches a partition from now on, or otherwise than before, or no more.
+    /// Adds or updates a partition, or removes it if `wanted` is `None`.
     pub fn update(&mut self, index: usize, wanted: Option<Wanted>) {
         self.changed.push(index);
         let part = self.partitions.entry(index).or_default();
@@ -94,14 +94,14 @@ impl FetchSession {
         part.wanted = wanted;
     }
 
-    /// The next request's parts, for a version with topic ids (13 and up) or without.
+    /// Builds the session fields of the next request. Set `topic_ids` for version 13 and later.
     pub fn request(
         &mut self,
         topic_ids: bool,
         name_of: impl Fn(TopicSlot) -> TopicName + Copy,
     ) -> SessionRequest {
         self.in_flight = true;
-        // Of few topics, mostly one or none.
+        // Most requests name at most one topic.
         let mut topics = Vec::with_capacity(self.changed.len().min(1));
         let mut forgotten = Vec::new();
         if self.epoch == INITIAL_EPOCH {
@@ -113,7 +113,7 @@ impl FetchSession {
         }
         self.changed.sort_unstable();
         for index in self.changed.drain(..) {
-            // Named more than once, it may be gone already.
+            // A duplicate entry may already have removed the partition.
             let Some(part) = self.partitions.get_mut(&index) else { continue };
             let wanted = part.wanted;
             let told = std::mem::replace(&mut part.told, wanted);
@@ -138,7 +138,8 @@ impl FetchSession {
         SessionRequest { session_id: self.id, session_epoch: self.epoch, topics, forgotten }
     }
 
-    /// A request succeeded; the broker names the session, or 0 if it keeps none.
+    /// Advances the session after a successful request. A `session_id` of 0 means the broker keeps no
+    /// session.
     pub fn succeeded(&mut self, session_id: i32) {
         self.in_flight = false;
         self.id = session_id;
@@ -149,7 +150,8 @@ impl FetchSession {
         };
     }
 
-    /// A request failed: the next one names everything, and replaces the session unless the broker does not know it.
+    /// Falls back to a full fetch after a failure. That request also closes the old session if the broker
+    /// still has it.
     pub fn failed(&mut self, known_to_broker: bool) {
         self.in_flight = false;
         self.epoch = INITIAL_EPOCH;
@@ -159,7 +161,7 @@ impl FetchSession {
     }
 }
 
-/// Adds a partition to those that a request names.
+/// Appends a partition to a request's topic list.
 fn name(
     topics: &mut Vec<FetchTopic>,
     wanted: &Wanted,

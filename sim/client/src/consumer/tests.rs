@@ -1,4 +1,4 @@
-//! The consumer against brokers whose every answer the test decides.
+//! Tests the consumer against scripted brokers.
 
 use bytes::Bytes;
 use trial_node::{NodeId, Offset, Span, Time};
@@ -18,7 +18,7 @@ use super::*;
 
 mod read_replica;
 
-/// A consumer of all partitions, which has asked for what it must and has no answers.
+/// Creates a consumer assigned to all partitions, with its initial requests pending.
 fn bench(partitions: i32, config: &[(&str, &str)]) -> Bench<Consumer> {
     let cluster = Cluster::new(2, "orders", partitions);
     let bootstrap = cluster.bootstrap();
@@ -35,7 +35,7 @@ fn bench(partitions: i32, config: &[(&str, &str)]) -> Bench<Consumer> {
     bench
 }
 
-/// A consumer of one partition that reads from offset 10; its first Fetch request waits.
+/// Creates a consumer of one partition, with a Fetch pending at offset 10.
 fn reading(config: &[(&str, &str)]) -> (Bench<Consumer>, Waiting) {
     let mut bench = bench(1, &[&[("auto.offset.reset", "earliest")], config].concat());
     let request = bench.request();
@@ -54,7 +54,7 @@ impl Bench<Consumer> {
         self.machine.events().collect()
     }
 
-    /// Takes everything, and lets the consumer ask for more.
+    /// Takes all buffered records, then polls.
     fn take(&mut self) -> Vec<(usize, i64)> {
         let mut taken = Vec::new();
         let now = self.world.now;
@@ -94,7 +94,7 @@ impl Bench<Consumer> {
     }
 }
 
-/// A batch of `count` records from `base` on.
+/// Builds a batch of `count` records starting at `base`.
 fn batch(base: i64, count: i64, leader_epoch: i32) -> Bytes {
     let mut builder = BatchBuilder::new(Compression::None);
     builder.base_offset(base).leader_epoch(leader_epoch);
@@ -117,7 +117,7 @@ fn fetch(request: &Waiting) -> &FetchRequest {
     fetch
 }
 
-/// What a request names: partition, offset, current leader epoch.
+/// Returns `(partition, offset, current leader epoch)` for each partition in a Fetch.
 fn named(request: &Waiting) -> Vec<(i32, i64, i32)> {
     let partitions = fetch(request).topics.iter().flat_map(|topic| &topic.partitions);
     partitions.map(|p| (p.partition, p.fetch_offset, p.current_leader_epoch)).collect()
@@ -127,7 +127,7 @@ fn session(request: &Waiting) -> (i32, i32) {
     (fetch(request).session_id, fetch(request).session_epoch)
 }
 
-/// The epoch that a request asks the end of, and the one that it believes to be the leader's.
+/// Returns the queried epoch and the current leader epoch of an OffsetForLeaderEpoch request.
 fn epoch_asked(request: &Waiting) -> (i32, i32) {
     let RequestKind::OffsetForLeaderEpoch(asked) = &*request.request.body else { panic!("{request:?}") };
     let partition = &asked.topics[0].partitions[0];
@@ -174,7 +174,7 @@ fn refused_question_is_asked_again_after_back_off() {
 fn reading_moves_the_position_and_tells_the_session_only_that() {
     let (mut bench, request) = reading(&[]);
     bench.tell_records(&request, 7, vec![data(batch(10, 3, 0))]);
-    // Nothing more is fetched before the application has taken what is here.
+    // Fetching waits until the application takes the buffered records.
     assert_eq!((bench.waiting(), bench.machine.position(0)), (0, Some(Offset(10))));
     assert_eq!(bench.take(), [(0, 10), (0, 11), (0, 12)]);
     assert_eq!(bench.machine.position(0), Some(Offset(13)));
@@ -259,7 +259,7 @@ fn new_leader_is_asked_whether_the_log_was_truncated() {
     bench.run_for(Span::from_millis(200));
     let request = bench.request();
     assert_eq!((request.node, epoch_asked(&request)), (NodeId(1), (0, 1)));
-    // The new leader's log of epoch 0 ends before the position.
+    // On the new leader, epoch 0 ends before the position.
     bench.tell_epoch_end(&request, 0, 0, 11);
     assert_eq!(bench.events(), [reset(13, 11)]);
     let request = bench.request();
@@ -360,7 +360,7 @@ fn topic_that_was_created_again_is_fetched_by_its_new_id() {
     let old = bench.world.cluster.topic_id();
     let new = trial_wire::Uuid::from_u128(999);
     bench.world.cluster.topics.values_mut().next().unwrap().0 = new;
-    // Metadata is behind the long poll on its connection.
+    // The Metadata request is queued behind the long poll.
     bench.machine.network.metadata_mut().request_update();
     bench.settle();
     bench.run_for(Span::from_millis(200));
@@ -466,6 +466,6 @@ fn idle_consumer_costs_its_long_polls_only() {
     bench.run_until(Time::ZERO + Span::from_secs(1));
     bench.world.sent.clear();
     bench.run_for(Span::from_secs(100));
-    // One each 500 ms to each of two brokers.
+    // One request every 500 ms to each of two brokers.
     assert_eq!(bench.world.sent.len(), 400);
 }

@@ -1,18 +1,18 @@
-//! Waiting longer after each failure, never quite as long as everybody else (KIP-144, KIP-580).
+//! Exponential backoff with jitter (KIP-144, KIP-580).
 
 use trial_node::{Rng, Span};
 
-/// Waits that double with each attempt up to a maximum, each off by up to a fifth so that clients spread out.
+/// A delay that doubles with each attempt up to a maximum, with ±20% jitter to spread clients out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ExponentialBackoff {
-    /// The wait after the first failure, before jitter.
+    /// The delay after the first failure, before jitter.
     pub initial: Span,
-    /// No wait is longer.
+    /// The maximum delay.
     pub max: Span,
 }
 
 impl ExponentialBackoff {
-    /// The wait after `attempts` earlier failures: `initial × 2^attempts × (0.8 to 1.2)`, at most `max`.
+    /// Returns `initial × 2^attempts × (0.8 to 1.2)`, capped at `max`. `attempts` counts earlier failures.
     pub fn wait(self, attempts: u32, rng: &mut Rng) -> Span {
         let doubled = self.initial.times(1u64 << attempts.min(32));
         let jittered = u128::from(doubled.0) * u128::from(rng.between(800, 1_200)) / 1_000;

@@ -1,4 +1,4 @@
-//! Connections to all brokers, requests on them, and the refresh of metadata.
+//! Manages broker connections, matches responses to requests, and keeps metadata up to date.
 
 use std::collections::BTreeMap;
 
@@ -16,27 +16,27 @@ use super::connection::{Connection, Connections, InFlight, Purpose, State};
 use super::metadata::Metadata;
 use super::sasl::{Dialogue, Next};
 
-/// A client's connections: at most one per broker, made when somebody wants to send.
+/// A client's broker connections: one per broker, opened on demand.
 ///
-/// How to drive it: give it every input of its connections with [`NetworkClient::handle`]; call [`NetworkClient::poll`]
-/// afterwards and whenever [`NetworkClient::deadline`] has come; both append what became of requests to a list of
-/// [`Completion`]s. Before sending, ask [`NetworkClient::ready`] (which connects if need be), then
-/// [`NetworkClient::version`], and [`NetworkClient::send`].
+/// Pass every connection input to [`NetworkClient::handle`]. Call [`NetworkClient::poll`] afterwards and
+/// whenever [`NetworkClient::deadline`] expires. Both append finished requests to a list of [`Completion`]s.
+/// To send, check [`NetworkClient::ready`], which connects if needed, then call [`NetworkClient::version`]
+/// and [`NetworkClient::send`].
 ///
-/// `C` is what the owner wants back with the response.
+/// `C` is caller state that is returned with each response.
 #[derive(Clone, Debug)]
 pub struct NetworkClient<C> {
     config: NetworkConfig,
     client_id: StrBytes,
     metadata: Metadata,
     connections: Connections<C>,
-    /// Brokers that a second connection is kept to, under another id.
+    /// The endpoints of dedicated connections, keyed by synthetic node id.
     apart: BTreeMap<NodeId, Endpoint>,
     last_correlation_id: i32,
     metadata_in_flight: bool,
-    /// Asking for metadata found no broker to ask; the next attempt.
+    /// The time to retry a metadata refresh that found no usable broker.
     metadata_retry_at: Option<Time>,
-    /// The newest finalized features that a broker has told (KIP-584): their epoch, and what we care for.
+    /// The epoch of the latest finalized features (KIP-584). Only `transaction.version` is kept.
     features_epoch: i64,
     transaction_version: i16,
 }
@@ -44,42 +44,42 @@ pub struct NetworkClient<C> {
 /// A request to send.
 #[derive(Clone, Debug)]
 pub struct Outgoing<C> {
-    /// Its API; the response must be of the same.
+    /// The request's API, which the response must match.
     pub api: ApiKey,
-    /// The version that [`NetworkClient::version`] told.
+    /// The version returned by [`NetworkClient::version`].
     pub api_version: i16,
     /// The message.
     pub body: Box<RequestKind>,
-    /// What comes back with the response.
+    /// Caller state, returned in the [`Completion`].
     pub context: C,
-    /// How long to wait for the response; the connection is closed when it has not come by then.
+    /// The response timeout. The connection is closed if it expires.
     pub timeout: Span,
 }
 
-/// What became of a request.
+/// The outcome of a request.
 #[derive(Clone, Debug)]
 pub struct Completion<C> {
-    /// The broker that it was sent to.
+    /// The destination broker.
     pub node: NodeId,
-    /// The version that it was sent in.
+    /// The request's API version.
     pub api_version: i16,
-    /// What came with it.
+    /// The caller state from [`Outgoing`].
     pub context: C,
     /// The response, or why there is none.
     pub outcome: Result<Box<ResponseKind>, Failure>,
 }
 
-/// Why there is no response. The request may have been carried out all the same.
+/// The reason a request got no response. The request may still have taken effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Failure {
     /// The connection was lost.
     Disconnected,
-    /// The response did not come in time; the connection was closed for it.
+    /// The request timed out and its connection was closed.
     TimedOut,
 }
 
 impl<C> NetworkClient<C> {
-    /// A client without connections.
+    /// Creates a client without connecting.
     pub fn new(config: NetworkConfig, client_id: StrBytes, bootstrap: Vec<Endpoint>) -> NetworkClient<C> {
         let metadata = Metadata::new(bootstrap, config.metadata_max_age, config.retry);
         NetworkClient {
@@ -96,25 +96,25 @@ impl<C> NetworkClient<C> {
         }
     }
 
-    /// What is known of the cluster.
+    /// Returns the cached cluster metadata.
     pub fn metadata(&self) -> &Metadata {
         &self.metadata
     }
 
-    /// Whether there is nothing to do before the [`NetworkClient::deadline`] unless something happens: no connection is being
-    /// made, and metadata is not wanted, or asked for.
+    /// Returns true if the client is idle until the next input or [`NetworkClient::deadline`]: no connection
+    /// is being set up, and no metadata request is waiting to be sent.
     pub fn is_settled(&mut self, now: Time) -> bool {
         self.metadata_retry_at.is_none()
             && !self.connections.wants(&self.config).preparing
             && (self.metadata_in_flight || self.metadata.next_update() > now)
     }
 
-    /// What is known of the cluster, to ask for more of it.
+    /// Returns the metadata cache, to add topics or request an update.
     pub fn metadata_mut(&mut self) -> &mut Metadata {
         &mut self.metadata
     }
 
-    /// Whether a connection is one of ours.
+    /// Returns true if `conn` belongs to this client.
     pub fn owns(&self, conn: ConnId) -> bool {
         self.node_of(conn).is_some()
     }
@@ -123,38 +123,38 @@ impl<C> NetworkClient<C> {
         self.connections.iter().find(|(_, c)| c.conn() == Some(conn)).map(|(id, _)| id)
     }
 
-    /// The version of an API that a broker and we speak; `None` if the connection is not ready or there is none.
+    /// Returns the version of `api` negotiated with `node`, or `None` if not connected or unsupported.
     pub fn version(&self, node: NodeId, api: ApiKey) -> Option<i16> {
         self.connections.get(node)?.version(api)
     }
 
-    /// The finalized level of `transaction.version` that brokers have last told; 0 while none has.
+    /// Returns the latest finalized `transaction.version`, or 0 until a broker reports it.
     pub fn transaction_version(&self) -> i16 {
         self.transaction_version
     }
 
-    /// Whether a connection to a broker is being made.
+    /// Returns true while the connection to `node` is being set up.
     pub fn is_preparing(&self, node: NodeId) -> bool {
         self.connections.get(node).is_some_and(Connection::is_preparing)
     }
 
-    /// Whether a connection to a broker stands, even if too much is in flight on it.
+    /// Returns true if `node` is connected, even at the in-flight limit.
     pub fn is_connected(&self, node: NodeId) -> bool {
         self.connections
             .get(node)
             .is_some_and(|c| matches!(c.state, State::Ready { .. } | State::LoggingIn { again: true, .. }))
     }
 
-    /// Keeps a second connection to a broker, so that nothing on it has to wait behind the long polls on the first, as Kafka's
-    /// clients do with the coordinator of their group. Returns the id that it goes by here.
+    /// Registers a dedicated connection to a broker and returns its synthetic node id. Kafka's clients do the
+    /// same for the group coordinator, so that its requests never queue behind long polls.
     pub fn connect_apart(&mut self, node: NodeId, endpoint: Endpoint) -> NodeId {
         let id = NodeId(i32::MAX - node.0);
         self.apart.insert(id, endpoint);
         id
     }
 
-    /// Whether a request may be sent to a broker now. If there is no connection, begins to make one, or remembers to when
-    /// back-off ends: the next [`NetworkClient::deadline`] then is no later than that.
+    /// Returns true if a request can be sent to `node` now. If disconnected, starts connecting or makes
+    /// [`NetworkClient::deadline`] expire by the end of the reconnect backoff.
     pub fn ready(&mut self, now: Now, io: &mut Io<'_>, node: NodeId) -> bool {
         let endpoint = self.metadata.nodes().get(&node).or_else(|| self.apart.get(&node));
         let Some(endpoint) = endpoint else { return false };
@@ -180,13 +180,13 @@ impl<C> NetworkClient<C> {
         false
     }
 
-    /// Sends a request; [`NetworkClient::ready`] must just have said that it may.
+    /// Sends a request. [`NetworkClient::ready`] must have just returned true.
     pub fn send(&mut self, now: Now, io: &mut Io<'_>, node: NodeId, request: Outgoing<C>) {
         let Outgoing { api, api_version, body, context, timeout } = request;
         self.dispatch(now, io, node, (api, api_version, body), Purpose::Owner(context), timeout);
     }
 
-    /// As [`NetworkClient::send`] for a request that gets no response (Produce with `acks=0`).
+    /// Like [`NetworkClient::send`], for a request that gets no response (Produce with `acks=0`).
     pub fn send_unanswered(
         &mut self,
         now: Now,
@@ -227,8 +227,7 @@ impl<C> NetworkClient<C> {
         io.request(conn, Request { correlation_id, api_version, client_id, body });
     }
 
-    /// Takes in what happened to a connection of ours. Inputs of other connections are ignored: they may be of one that
-    /// was closed just before.
+    /// Handles a connection input. Ignores unknown connections, which may have just been closed.
     pub fn handle(&mut self, now: Now, input: Input, io: &mut Io<'_>, done: &mut Vec<Completion<C>>) {
         match input {
             Input::Connected { conn } => self.connected(now, conn, io),
@@ -336,13 +335,13 @@ impl<C> NetworkClient<C> {
                     self.transaction_version = level.map_or(0, |feature| feature.max_version_level);
                 }
             }
-            // KIP-511: the broker does not know our version of this API; every broker knows version 0.
+            // KIP-511: fall back to version 0, which every broker supports.
             Some(ErrorCode::UnsupportedVersion) if asked_in > 0 => self.ask_versions(now, node, 0, io),
             Some(_) => self.disconnect(now, node, Lost::Nonsense("an error to ApiVersions"), io, done),
         }
     }
 
-    /// Begins to log in.
+    /// Starts SASL authentication.
     fn log_in(&mut self, now: Now, node: NodeId, again: bool, io: &mut Io<'_>) {
         let login = self.config.login.as_ref().expect("only called for a client that logs in");
         let (dialogue, first) = Dialogue::begin(login, io.rng);
@@ -354,13 +353,13 @@ impl<C> NetworkClient<C> {
     }
 
     fn send_login(&mut self, now: Now, node: NodeId, api: ApiKey, body: RequestKind, io: &mut Io<'_>) {
-        // A broker that does not speak it will say so in its own way.
+        // If the broker does not support the API, send it anyway and let the broker reject it.
         let version = self.version(node, api).unwrap_or_else(|| api::latest(api));
         let message = (api, version, Box::new(body));
         self.dispatch(now, io, node, message, Purpose::Login, self.config.request_timeout);
     }
 
-    /// The broker has answered a request of the login.
+    /// Handles a SASL response.
     fn logged_in(
         &mut self,
         now: Now,
@@ -386,7 +385,7 @@ impl<C> NetworkClient<C> {
         }
     }
 
-    /// Ends a connection. Everything in flight on it fails.
+    /// Closes a connection and fails its in-flight requests.
     fn disconnect(
         &mut self,
         now: Now,
@@ -424,14 +423,14 @@ impl<C> NetworkClient<C> {
         if matches!(why, Lost::Idle) {
             return;
         }
-        // The broker may be gone for good: ask, but not faster than back-off allows.
+        // The broker may be gone for good. Refresh the metadata, subject to backoff.
         if !self.metadata_in_flight && self.metadata.next_update() <= now.mono {
             self.metadata.update_failed(now.mono, io.rng);
         }
         self.metadata.request_update();
     }
 
-    /// Ends what has waited too long and refreshes metadata when it is time.
+    /// Processes timeouts and refreshes the metadata when due.
     pub fn poll(&mut self, now: Now, io: &mut Io<'_>, done: &mut Vec<Completion<C>>) {
         if self.connections.wants(&self.config).deadline.is_some_and(|deadline| deadline <= now.mono) {
             self.end_late(now, io, done);
@@ -439,7 +438,7 @@ impl<C> NetworkClient<C> {
         self.refresh_metadata(now, io);
     }
 
-    /// Ends the connections that have waited too long.
+    /// Closes connections that are idle or have timed out.
     fn end_late(&mut self, now: Now, io: &mut Io<'_>, done: &mut Vec<Completion<C>>) {
         let mut late: Option<(NodeId, Lost)> = None;
         loop {
@@ -494,7 +493,7 @@ impl<C> NetworkClient<C> {
             self.metadata_in_flight = true;
             self.dispatch(now, io, node, message, Purpose::Metadata, self.config.request_timeout);
         } else if !self.connections.iter().any(|(_, connection)| connection.is_preparing()) {
-            // While one connection is being made, another for the same purpose would be a waste.
+            // Connect only if no other connection is being set up; one is enough for metadata.
             self.ready(now, io, node);
         }
     }
@@ -513,8 +512,10 @@ impl<C> NetworkClient<C> {
             .min()
     }
 
-    /// The best broker for a request that any broker can answer: a ready one with little in flight, else one that is being
-    /// connected to, else the one whose last attempt is longest ago; `None` if all must wait for their back-off.
+    /// Picks a broker for a request that any broker can serve.
+    ///
+    /// Prefers the ready broker with the fewest requests in flight, then one that is connecting, then the one
+    /// tried least recently. Returns `None` if all are backing off.
     pub fn least_loaded(&self, now: Now, io: &mut Io<'_>) -> Option<NodeId> {
         let nodes = self.metadata.nodes();
         let first = io.rng.below(nodes.len() as u64) as usize;
@@ -547,7 +548,7 @@ impl<C> NetworkClient<C> {
         ready.map(|(_, node)| node).or(preparing).or(can_connect.map(|(_, node)| node))
     }
 
-    /// Closes all connections without a word about what is in flight.
+    /// Closes all connections, dropping in-flight requests without completing them.
     pub fn close(&mut self, io: &mut Io<'_>) {
         for conn in self.connections.iter().filter_map(|(_, connection)| connection.conn()) {
             io.close(conn);
@@ -556,7 +557,7 @@ impl<C> NetworkClient<C> {
         self.metadata_in_flight = false;
     }
 
-    /// The next instant at which [`NetworkClient::poll`] has something to do.
+    /// Returns the time at which [`NetworkClient::poll`] must next be called.
     pub fn deadline(&mut self) -> Option<Time> {
         let wants = self.connections.wants(&self.config);
         let metadata = if self.metadata_in_flight {
@@ -564,7 +565,7 @@ impl<C> NetworkClient<C> {
         } else if self.metadata_retry_at.is_some() {
             self.metadata_retry_at
         } else if wants.preparing {
-            // The connection's end or readiness will be an input.
+            // An input will arrive when the connection succeeds or fails.
             None
         } else {
             Some(self.metadata.next_update())
@@ -573,7 +574,6 @@ impl<C> NetworkClient<C> {
     }
 }
 
-/// Why a connection ends.
 #[derive(Clone, Debug)]
 enum Lost {
     Closed(CloseReason),
@@ -581,7 +581,6 @@ enum Lost {
     TimedOut,
     Idle,
     Nonsense(&'static str),
-    /// The client could not log in.
     NotLetIn(String),
 }
 

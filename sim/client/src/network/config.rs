@@ -1,4 +1,4 @@
-//! The configs that every client has.
+//! Network configuration shared by all clients.
 
 use trial_node::{OpenError, Span};
 
@@ -7,10 +7,10 @@ use crate::properties::Properties;
 use super::backoff::ExponentialBackoff;
 use super::sasl::Login;
 
-/// What Kafka's clients have in common, with Kafka's defaults.
+/// Settings shared by all clients, with Kafka's defaults.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NetworkConfig {
-    /// `request.timeout.ms`: a request that is not answered in this time costs its connection.
+    /// `request.timeout.ms`: the connection is closed if a response takes longer.
     pub request_timeout: Span,
     /// `socket.connection.setup.timeout.ms` and `.max.ms` (KIP-601).
     pub connection_setup: ExponentialBackoff,
@@ -18,16 +18,16 @@ pub struct NetworkConfig {
     pub reconnect: ExponentialBackoff,
     /// `retry.backoff.ms` and `.max.ms` (KIP-580).
     pub retry: ExponentialBackoff,
-    /// `metadata.max.age.ms`: metadata is asked for again when it is this old.
+    /// `metadata.max.age.ms`: the interval between routine metadata refreshes.
     pub metadata_max_age: Span,
-    /// `metadata.recovery.rebootstrap.trigger.ms` (KIP-1102): after so long without metadata the client goes back to its
-    /// bootstrap list.
+    /// `metadata.recovery.rebootstrap.trigger.ms` (KIP-1102): the client returns to its bootstrap list after
+    /// failing to get metadata for this long.
     pub rebootstrap_trigger: Span,
-    /// `connections.max.idle.ms`: a connection that has carried nothing for this long is closed.
+    /// `connections.max.idle.ms`: connections are closed after being idle this long.
     pub connections_max_idle: Span,
-    /// `max.in.flight.requests.per.connection`; 1 and up. Only producers can set it.
+    /// `max.in.flight.requests.per.connection`, at least 1. Only producers can set it.
     pub max_in_flight: usize,
-    /// `security.protocol` and what goes with it: who the client logs in as, if it does.
+    /// SASL credentials, if `security.protocol` requires them.
     pub login: Option<Login>,
 }
 
@@ -52,10 +52,10 @@ impl Default for NetworkConfig {
 }
 
 impl NetworkConfig {
-    /// Takes the common configs out of `properties`.
+    /// Reads the shared settings from `properties`.
     ///
     /// # Errors
-    /// [`OpenError::Config`] for a value that is no number or out of range.
+    /// [`OpenError::Config`] for a malformed or out-of-range value.
     pub fn read(properties: &mut Properties<'_>) -> Result<NetworkConfig, OpenError> {
         let mut config = NetworkConfig::default();
         properties.millis("request.timeout.ms", &mut config.request_timeout)?;

@@ -1,4 +1,4 @@
-//! The one connection that a client keeps to a broker, and what it waits for on it.
+//! The state of a client's connection to a broker, including its in-flight requests.
 
 use std::collections::VecDeque;
 
@@ -11,8 +11,8 @@ use crate::timeout;
 use super::config::NetworkConfig;
 use super::sasl::Dialogue;
 
-/// The newest version of an API that clients ask in. OffsetCommit and OffsetFetch name topics by id from version 10 on; a
-/// consumer knows the names of all its topics, but for those that it was just assigned not always the ids.
+/// Returns the highest API version the clients use. OffsetCommit and OffsetFetch stop at 9: version 10
+/// requires topic ids, which a consumer may not know yet for a new assignment.
 fn newest(ours: &api::Api) -> i16 {
     match ours.key {
         ApiKey::OffsetCommit | ApiKey::OffsetFetch => 9,
@@ -20,32 +20,31 @@ fn newest(ours: &api::Api) -> i16 {
     }
 }
 
-/// How far a connection has come.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum State {
-    /// There is none; the next may be made at `retry_at`.
+    /// Not connected; the next attempt is allowed at `retry_at`.
     Disconnected { retry_at: Time },
-    /// It is being made; given up at `deadline`.
+    /// Connecting; the attempt times out at `deadline`.
     Connecting { conn: ConnId, deadline: Time },
-    /// It stands; the broker has been asked for its API versions.
+    /// Connected and waiting for the ApiVersions response.
     CheckingVersions { conn: ConnId },
-    /// The client logs in; `again` if it had before.
+    /// Authenticating; `again` marks a reauthentication.
     LoggingIn { conn: ConnId, again: bool },
     /// Requests may be sent.
     Ready { conn: ConnId },
 }
 
-/// Who waits for a response.
+/// Selects the handler for a response.
 #[derive(Clone, Debug)]
 pub(super) enum Purpose<C> {
     ApiVersions,
     Metadata,
     Login,
-    /// The owner of the network client, who gets this back.
+    /// A caller's request, with the state to return.
     Owner(C),
 }
 
-/// A request that was sent and not answered.
+/// A request awaiting its response.
 #[derive(Clone, Debug)]
 pub(super) struct InFlight<C> {
     pub correlation_id: i32,
@@ -55,7 +54,7 @@ pub(super) struct InFlight<C> {
     pub purpose: Purpose<C>,
 }
 
-/// A broker as a client sees it.
+/// The connection to one broker.
 #[derive(Clone, Debug)]
 pub(super) struct Connection<C> {
     pub endpoint: Endpoint,
@@ -65,37 +64,37 @@ pub(super) struct Connection<C> {
     versions: Vec<(i16, i16)>,
     pub last_attempt: Time,
     pub last_used: Time,
-    /// How far the client has come with logging in, while it does.
+    /// The SASL exchange in progress.
     pub dialogue: Option<Box<Dialogue>>,
-    /// When it has to log in again.
+    /// The time at which reauthentication is due.
     pub log_in_at: Time,
     /// Disconnects since the connection was last ready.
     pub failures: u32,
-    /// Connection attempts in a row that did not even connect.
+    /// Consecutive failed attempts to connect.
     setup_failures: u32,
-    /// The owner wants to send and waits for the back-off to end.
+    /// The caller is waiting for the reconnect backoff to end.
     pub wanted: bool,
-    /// Nothing is sent before this instant, as the broker has asked (KIP-219).
+    /// The end of a throttle requested by the broker (KIP-219).
     pub throttled_until: Option<Time>,
 }
 
-/// What connections want.
+/// The deadline and setup status of one or more connections.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Wants {
-    /// The next instant at which something must be done about one of them.
+    /// The earliest deadline.
     pub deadline: Option<Time>,
-    /// One of them is being made.
+    /// At least one connection is being set up.
     pub preparing: bool,
 }
 
-/// A client's connections, by broker. They are few, and all are gone through after every request and response: a sorted list takes
-/// less time than a map.
+/// A client's connections, sorted by broker. There are few, and every request and response scans them all, so
+/// a list is faster than a map.
 #[derive(Clone, Debug)]
 pub(super) struct Connections<C> {
     list: Vec<(NodeId, Connection<C>)>,
-    /// What each of them wants, unless somebody has had it to change it since that was found out.
+    /// The cached status of each connection, cleared when it is borrowed mutably.
     wants: Vec<Option<Wants>>,
-    /// What all of them want, on the same condition.
+    /// The cached combined status, cleared on any mutable borrow.
     all_want: Option<Wants>,
 }
 
@@ -122,7 +121,7 @@ impl<C> Connections<C> {
         self.find(node).ok().map(|at| self.at(at))
     }
 
-    /// The connection to a broker, which is a new one to `endpoint` if there was none.
+    /// Returns the connection to `node`, creating an entry for `endpoint` if needed.
     pub fn get_or_new(&mut self, node: NodeId, endpoint: &Endpoint) -> &mut Connection<C> {
         let at = self.find(node).unwrap_or_else(|at| {
             self.list.insert(at, (node, Connection::new(endpoint.clone())));
@@ -132,19 +131,17 @@ impl<C> Connections<C> {
         self.at(at)
     }
 
-    /// By broker.
     pub fn iter(&self) -> impl Iterator<Item = (NodeId, &Connection<C>)> {
         self.list.iter().map(|(node, connection)| (*node, connection))
     }
 
-    /// By broker.
     pub fn iter_mut(&mut self) -> impl Iterator<Item = (NodeId, &mut Connection<C>)> {
         self.all_want = None;
         self.wants.fill(None);
         self.list.iter_mut().map(|(node, connection)| (*node, connection))
     }
 
-    /// What all of them want.
+    /// Returns the combined status of all connections.
     pub fn wants(&mut self, config: &NetworkConfig) -> Wants {
         if let Some(wants) = self.all_want {
             return wants;
@@ -202,7 +199,7 @@ impl<C> Connection<C> {
         )
     }
 
-    /// Ready, not throttled, and not too many requests are waiting for their responses.
+    /// Returns true if the connection is ready, not throttled and below the in-flight limit.
     pub fn can_send(&self, config: &NetworkConfig) -> bool {
         matches!(self.state, State::Ready { .. })
             && self.throttled_until.is_none()
@@ -217,7 +214,7 @@ impl<C> Connection<C> {
         self.wanted = false;
     }
 
-    /// The connection is gone. What was in flight is left in place for the caller to take.
+    /// Marks the connection closed. The caller must drain `in_flight`.
     pub fn disconnected(&mut self, now: Time, config: &NetworkConfig, rng: &mut Rng) {
         if matches!(self.state, State::Connecting { .. }) {
             self.setup_failures += 1;
@@ -233,7 +230,7 @@ impl<C> Connection<C> {
         self.log_in_at = Time::MAX;
     }
 
-    /// The broker told its versions: ours and its newest common ones hold from now on.
+    /// Selects the highest version of each API that both sides support.
     pub fn negotiated(&mut self, theirs: &[ApiVersion]) {
         self.versions.clear();
         for ours in api::APIS {
@@ -248,7 +245,7 @@ impl<C> Connection<C> {
         self.versions.sort_unstable();
     }
 
-    /// The client has logged in, or need not.
+    /// Marks the connection ready once any authentication is complete.
     pub fn make_ready(&mut self, conn: ConnId) {
         self.state = State::Ready { conn };
         self.dialogue = None;
@@ -256,13 +253,13 @@ impl<C> Connection<C> {
         self.setup_failures = 0;
     }
 
-    /// The version of an API that both ends speak; `None` if there is none or the connection is not ready.
+    /// Returns the negotiated version of `api`, if any.
     pub fn version(&self, api: ApiKey) -> Option<i16> {
         let at = self.versions.binary_search_by_key(&(api as i16), |(key, _)| *key).ok()?;
         Some(self.versions[at].1)
     }
 
-    /// The next instant at which something must be done about the connection.
+    /// Returns the connection's next timeout.
     pub fn deadline(&self, config: &NetworkConfig) -> Option<Time> {
         match self.state {
             State::Disconnected { retry_at } => self.wanted.then_some(retry_at),

@@ -1,4 +1,4 @@
-//! What a client knows of the cluster, and when it must ask again.
+//! Caches cluster metadata and decides when to refresh it.
 
 use std::collections::BTreeMap;
 
@@ -14,22 +14,23 @@ use crate::errors::is_invalid_metadata;
 
 use super::backoff::ExponentialBackoff;
 
-/// A topic that a client uses, by the order in which it began to use it.
+/// A topic's index in the client's metadata cache, in order of first use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct TopicSlot(pub usize);
 
-/// A topic as the last responses described it.
+/// Cached metadata for a topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Topic {
-    /// Its name.
+    /// The topic name.
     pub name: TopicName,
-    /// Its id; nil while unknown.
+    /// The topic id; nil until known.
     pub id: Uuid,
-    /// Why the last response said nothing about its partitions, if it said why.
+    /// The topic's error in the last response, if any.
     pub error: Option<ErrorCode>,
-    /// Its partitions, by index; empty while unknown.
+    /// The partitions, by index; empty until known.
     pub partitions: Vec<Partition>,
-    /// Whether the last response listed the partitions. What was known before is kept for its epochs.
+    /// True if the last response listed the partitions. Otherwise, old entries are kept only for their leader
+    /// epochs.
     pub known: bool,
 }
 
@@ -42,21 +43,21 @@ pub struct Partition {
     pub leader_epoch: LeaderEpoch,
 }
 
-/// A partition's leader as a Produce or Fetch response tells it beside the error (KIP-951).
+/// The current leader, as reported with an error in a Produce or Fetch response (KIP-951).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LeaderHint {
     /// The leader.
     pub leader: NodeId,
-    /// Its epoch.
+    /// The leader epoch.
     pub leader_epoch: LeaderEpoch,
-    /// Where the leader listens, if the response says.
+    /// The leader's address, if the response includes it.
     pub endpoint: Option<Endpoint>,
 }
 
-/// The cluster as a client knows it.
+/// A client's cache of cluster metadata.
 ///
-/// Brokers of the bootstrap list have the ids −2, −3, ...; a response replaces them by real ones, and
-/// [`Metadata::rebootstrap`] (KIP-899) goes back to them.
+/// Bootstrap brokers have the ids −2, −3, and so on. The first response replaces them with the real brokers,
+/// and [`Metadata::rebootstrap`] restores them (KIP-899).
 #[derive(Clone, Debug)]
 pub struct Metadata {
     bootstrap: Vec<Endpoint>,
@@ -68,27 +69,27 @@ pub struct Metadata {
     refresh: Refresh,
 }
 
-/// When to ask again.
+/// The metadata refresh schedule.
 #[derive(Clone, Debug)]
 struct Refresh {
     backoff: ExponentialBackoff,
     max_age: Span,
-    /// Somebody needs newer metadata.
+    /// An update has been requested.
     requested: bool,
     /// Topics were added since the request in flight was made.
     topics_added: bool,
-    /// No attempt before this instant.
+    /// The earliest time for the next attempt.
     allowed_at: Time,
     last_success: Option<Time>,
-    /// When the first attempt was made of those that have not succeeded.
+    /// The time of the first attempt since the last success.
     trying_since: Option<Time>,
     failures: u32,
-    /// Responses in a row that brought nothing new.
+    /// Consecutive responses that changed nothing.
     equivalent: u32,
 }
 
 impl Metadata {
-    /// Knows the bootstrap list only.
+    /// Creates a cache that holds only the bootstrap brokers.
     pub fn new(bootstrap: Vec<Endpoint>, max_age: Span, backoff: ExponentialBackoff) -> Metadata {
         let mut metadata = Metadata {
             bootstrap,
@@ -113,27 +114,27 @@ impl Metadata {
         metadata
     }
 
-    /// Grows whenever anything here may have changed.
+    /// Returns a counter that increases whenever the metadata may have changed.
     pub fn version(&self) -> u64 {
         self.version
     }
 
-    /// The brokers to talk to, by id.
+    /// Returns the known brokers, by id.
     pub fn nodes(&self) -> &BTreeMap<NodeId, Endpoint> {
         &self.nodes
     }
 
-    /// How many brokers the cluster told of; 0 while only the bootstrap list is known.
+    /// Returns the number of discovered brokers; 0 while bootstrapping.
     pub fn broker_count(&self) -> usize {
         self.nodes.keys().filter(|id| id.0 >= 0).count()
     }
 
-    /// The broker that takes the controller's requests; [`NodeId::NONE`] while unknown.
+    /// Returns the broker that accepts controller requests; [`NodeId::NONE`] until known.
     pub fn controller(&self) -> NodeId {
         self.controller
     }
 
-    /// Begins to ask for a topic.
+    /// Starts tracking a topic and returns its slot.
     pub fn add_topic(&mut self, name: &TopicName) -> TopicSlot {
         if let Some(slot) = self.topics.iter().position(|topic| topic.name == *name) {
             return TopicSlot(slot);
@@ -152,7 +153,7 @@ impl Metadata {
         TopicSlot(self.topics.len() - 1)
     }
 
-    /// A topic that was added.
+    /// Returns the cached metadata of a tracked topic.
     pub fn topic(&self, slot: TopicSlot) -> &Topic {
         &self.topics[slot.0]
     }
@@ -167,18 +168,18 @@ impl Metadata {
         self.topics.iter().position(|topic| topic.name == *name).map(TopicSlot)
     }
 
-    /// How many partitions a topic has; `None` while the cluster has not told.
+    /// Returns a topic's partition count, if known.
     pub fn partition_count(&self, slot: TopicSlot) -> Option<usize> {
         let topic = self.topic(slot);
         (topic.known && !topic.partitions.is_empty()).then_some(topic.partitions.len())
     }
 
-    /// The newest leader epoch seen of a partition; [`LeaderEpoch::NONE`] while unknown.
+    /// Returns the latest leader epoch seen for a partition; [`LeaderEpoch::NONE`] until known.
     pub fn leader_epoch(&self, slot: TopicSlot, partition: i32) -> LeaderEpoch {
         self.partition(slot, partition).map_or(LeaderEpoch::NONE, |p| p.leader_epoch)
     }
 
-    /// A partition's leader and its epoch; `None` while there is none or it cannot be reached.
+    /// Returns a partition's leader and leader epoch, or `None` if the leader or its address is unknown.
     pub fn leader(&self, slot: TopicSlot, partition: i32) -> Option<(NodeId, LeaderEpoch)> {
         let topic = self.topic(slot);
         let partition = self.partition(slot, partition)?;
@@ -190,17 +191,17 @@ impl Metadata {
         self.topic(slot).partitions.get(usize::try_from(partition).ok()?)
     }
 
-    /// Asks for newer metadata as soon as back-off allows.
+    /// Requests a refresh as soon as the backoff allows.
     pub fn request_update(&mut self) {
         self.refresh.requested = true;
     }
 
-    /// Whether newer metadata has been asked for and has not come.
+    /// Returns true while a requested refresh is outstanding.
     pub fn update_requested(&self) -> bool {
         self.refresh.requested
     }
 
-    /// The next instant at which metadata should be asked for.
+    /// Returns the time of the next refresh.
     pub fn next_update(&self) -> Time {
         let wanted = match self.refresh.last_success {
             Some(at) if !self.refresh.requested => at + self.refresh.max_age,
@@ -209,15 +210,14 @@ impl Metadata {
         wanted.max(self.refresh.allowed_at)
     }
 
-    /// Notes an attempt to bring everything up to date. Returns whether attempts have been in vain for so long that only the
-    /// bootstrap list can help (KIP-1102).
+    /// Records a refresh attempt. Returns true if attempts have failed for longer than `trigger` (KIP-1102).
     pub fn attempt_is_desperate(&mut self, now: Time, trigger: Span) -> bool {
         let since = *self.refresh.trying_since.get_or_insert(now);
         now > since + trigger
     }
 
-    /// The request that brings everything up to date. Topics are never created by asking for them: workloads create
-    /// theirs first.
+    /// Builds a Metadata request for all tracked topics. Auto-creation is off, because workloads create their
+    /// topics first.
     pub fn request(&mut self) -> MetadataRequest {
         self.refresh.topics_added = false;
         let topics =
@@ -225,14 +225,14 @@ impl Metadata {
         MetadataRequest::default().with_topics(Some(topics.collect())).with_allow_auto_topic_creation(false)
     }
 
-    /// The request failed, or the response was of no use: wait longer.
+    /// Backs off after a failed request or an unusable response.
     pub fn update_failed(&mut self, now: Time, rng: &mut Rng) {
         self.refresh.allowed_at = now + self.refresh.backoff.wait(self.refresh.failures, rng);
         self.refresh.failures += 1;
         self.refresh.equivalent = 0;
     }
 
-    /// Forgets the brokers that the cluster told of and goes back to the bootstrap list (KIP-899).
+    /// Forgets the discovered brokers and returns to the bootstrap list (KIP-899).
     pub fn rebootstrap(&mut self) {
         let endpoints = self.bootstrap.iter().enumerate();
         self.nodes = endpoints.map(|(i, endpoint)| (NodeId(-2 - i as i32), endpoint.clone())).collect();
@@ -245,7 +245,7 @@ impl Metadata {
         self.version += 1;
     }
 
-    /// Takes in a response. Topics that were not asked for are ignored.
+    /// Applies a Metadata response, ignoring untracked topics.
     pub fn update(&mut self, now: Time, response: MetadataResponse, rng: &mut Rng) {
         let brokers = response.brokers.into_iter().filter_map(|broker| {
             let port = u16::try_from(broker.port).ok()?;
@@ -253,7 +253,7 @@ impl Metadata {
         });
         let nodes: BTreeMap<_, _> = brokers.collect();
         if nodes.is_empty() {
-            // A broker that is just starting answers so.
+            // A broker that is still starting returns an empty list.
             self.update_failed(now, rng);
             return;
         }
@@ -277,7 +277,7 @@ impl Metadata {
         };
     }
 
-    /// Returns whether the response brought anything new of the topic.
+    /// Returns true if the topic id or a leader epoch changed.
     fn update_topic(&mut self, response: MetadataResponseTopic) -> bool {
         let slot = response.name.as_ref().and_then(|name| self.slot_by_name(name));
         let Some(slot) = slot else { return false };
@@ -304,7 +304,7 @@ impl Metadata {
         progress
     }
 
-    /// Takes in a leader that a response told beside its error (KIP-951). Returns whether it is news.
+    /// Applies a leader hint (KIP-951). Returns true if it replaced the cached leader.
     pub fn update_leader(&mut self, slot: TopicSlot, partition: i32, hint: LeaderHint) -> bool {
         let known = self.partition(slot, partition).map(|p| p.leader_epoch);
         if known.is_none_or(|known| hint.leader_epoch <= known) || hint.leader.0 < 0 {

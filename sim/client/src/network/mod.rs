@@ -1,5 +1,4 @@
-//! Connections to brokers and the cluster metadata that says where they are: what Kafka's producer, consumer and admin
-//! client have in common.
+//! Broker connections and cluster metadata, shared by the producer, consumer and admin client.
 
 mod backoff;
 mod client;

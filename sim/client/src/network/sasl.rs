@@ -1,4 +1,4 @@
-//! How a client logs in (KIP-43, KIP-152), and does so again before its session ends (KIP-368).
+//! Client-side SASL authentication (KIP-43, KIP-152) and reauthentication (KIP-368).
 
 use bytes::Bytes;
 use trial_node::{OpenError, Rng, Span};
@@ -10,7 +10,7 @@ use trial_wire::{ApiKey, RequestKind, StrBytes};
 
 use crate::properties::{Properties, invalid};
 
-/// Who a client logs in as.
+/// A client's SASL mechanism and credentials.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Login {
     mechanism: SaslMechanism,
@@ -18,10 +18,10 @@ pub struct Login {
 }
 
 impl Login {
-    /// Reads `security.protocol`, `sasl.mechanism` and `sasl.jaas.config`; `None` for a client that does not log in.
+    /// Reads `security.protocol`, `sasl.mechanism` and `sasl.jaas.config`. Returns `None` if SASL is off.
     ///
     /// # Errors
-    /// [`OpenError::Config`] that says what is wrong or missing.
+    /// [`OpenError::Config`] for a missing or invalid setting.
     pub fn read(properties: &mut Properties<'_>) -> Result<Option<Login>, OpenError> {
         let mut authenticates = false;
         let protocols = [("PLAINTEXT", false), ("SASL_PLAINTEXT", true)];
@@ -51,26 +51,26 @@ impl Login {
     }
 }
 
-/// A client's end of logging in on one connection.
+/// The client side of a SASL exchange on one connection.
 #[derive(Clone, Debug)]
 pub(super) struct Dialogue {
     mechanism: SaslMechanism,
     client: SaslClient,
 }
 
-/// What comes next.
+/// The next step in a SASL exchange.
 #[derive(Debug)]
 pub(super) enum Next {
-    /// This request.
+    /// Send this request.
     Send(Box<RequestKind>),
-    /// Nothing: the client is logged in, and should be again after this time, if any.
+    /// Authentication succeeded. Reauthenticate after the delay, if there is one.
     Done(Option<Span>),
-    /// Nothing: it is not let in, for this reason.
+    /// Authentication failed for this reason.
     Failed(String),
 }
 
 impl Dialogue {
-    /// The beginning, and the first request.
+    /// Starts an exchange and returns the SaslHandshake request.
     pub fn begin(login: &Login, rng: &mut Rng) -> (Dialogue, RequestKind) {
         let Login { mechanism, jaas } = login;
         let nonce = || {
@@ -88,7 +88,7 @@ impl Dialogue {
     /// The API of every request after the first.
     pub const NEXT_API: ApiKey = ApiKey::SaslAuthenticate;
 
-    /// The broker has answered the first request.
+    /// Handles the SaslHandshake response.
     pub fn shaken(&self, response: &SaslHandshakeResponse) -> Next {
         if response.error_code != 0 {
             let offered: Vec<&str> = response.mechanisms.iter().map(|name| name.as_str()).collect();
@@ -98,7 +98,7 @@ impl Dialogue {
         Next::Send(Box::new(authenticate(self.client.first())))
     }
 
-    /// The broker has answered another.
+    /// Handles a SaslAuthenticate response.
     pub fn answered(&mut self, response: &SaslAuthenticateResponse, rng: &mut Rng) -> Next {
         if response.error_code != 0 {
             return Next::Failed(response.error_message.as_ref().map_or_else(String::new, |m| m.to_string()));
@@ -115,7 +115,7 @@ fn authenticate(token: Bytes) -> RequestKind {
     SaslAuthenticateRequest::default().with_auth_bytes(token).into()
 }
 
-/// After how much of a session a client logs in again: 85 to 95 percent, by chance, so that not all do at once.
+/// Picks a reauthentication delay of 85 to 95% of the session lifetime. The jitter spreads clients out.
 fn reauthentication(session_lifetime_ms: i64, rng: &mut Rng) -> Option<Span> {
     let lifetime = u64::try_from(session_lifetime_ms).ok().filter(|lifetime| *lifetime > 0)?;
     let permille = 850 + rng.below(101);

@@ -1,4 +1,4 @@
-//! Connections and metadata, seen through the simplest client that there is.
+//! Tests connection handling and metadata refresh, using the admin client as the simplest caller.
 
 use trial_node::{Endpoint, LeaderEpoch, NodeId, Rng, Span, Time, TraceEvent};
 use trial_wire::messages::metadata_response::MetadataResponseBroker;
@@ -23,7 +23,7 @@ fn millis(n: u64) -> Time {
     Time::ZERO + Span::from_millis(n)
 }
 
-/// When requests that `is` were sent.
+/// Returns the send times of the requests that match `is`.
 fn times(bench: &Bench<Admin>, is: impl Fn(&RequestKind) -> bool) -> Vec<Time> {
     bench.world.sent.iter().filter(|(_, _, request)| is(&request.body)).map(|(at, _, _)| *at).collect()
 }
@@ -61,7 +61,7 @@ fn connection_set_up_that_takes_too_long_is_given_up_and_another_broker_tried() 
     let mut bench = bench(cluster, &[]);
     let before = bench.world.last_conn;
     assert_eq!(before, 1);
-    // 10 s, give or take a fifth.
+    // 10 s ± 20%.
     bench.run_until(millis(7_999));
     assert_eq!(bench.world.last_conn, before);
     bench.run_until(millis(13_100));
@@ -77,7 +77,7 @@ fn broker_that_refuses_is_tried_again_with_growing_back_off() {
     cluster.down.insert(NodeId(0));
     let mut bench = bench(cluster, &[]);
     bench.run_until(millis(10_000));
-    // 50, 100, 200, 400, 800, 1000, 1000, ... ms, give or take a fifth: about 13 attempts.
+    // 50, 100, 200, 400, 800, 1000, 1000, ... ms ± 20%: about 13 attempts.
     assert!((12..=15).contains(&bench.world.last_conn), "{}", bench.world.last_conn);
     assert_eq!(bench.world.traces.len(), 1, "one line per outage");
     bench.world.cluster.down.clear();
@@ -142,7 +142,7 @@ fn call_ends_with_its_time() {
     assert_eq!(bench.machine.answers().collect::<Vec<_>>(), [(call, Err(CallError::TimedOut))]);
 }
 
-/// KIP-219: the broker has answered, and reads nothing more for so long.
+/// KIP-219: the broker responds, then mutes the connection for the throttle time.
 #[test]
 fn throttled_client_sends_nothing_until_it_may() {
     let mut bench = bench(Cluster::new(1, "orders", 1), &[]);

@@ -1,4 +1,4 @@
-//! Where records wait to be sent: a queue of batches for each partition, bounded by `buffer.memory`.
+//! Buffers outgoing records in one queue of batches per partition, limited by `buffer.memory`.
 
 mod fill;
 
@@ -25,13 +25,13 @@ pub(super) struct Slot {
 /// The batches of one partition.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Queue {
-    /// Those to send, in order.
+    /// Batches waiting to be sent, in order.
     pub waiting: VecDeque<BatchId>,
-    /// A request is in flight, and the order of batches must not depend on whether it succeeds.
+    /// Sending is paused while a request is in flight, so that a retry cannot reorder batches.
     pub muted: bool,
-    /// The idempotent producer's order.
+    /// Sequence numbers for idempotence.
     pub sequences: PartitionSequences,
-    /// What the index of due queues says of this one.
+    /// This queue's current key in `Accumulator::due`.
     due: Option<Time>,
 }
 
@@ -46,13 +46,13 @@ struct TopicQueues {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct BufferFull;
 
-/// Batches in the order in which they were begun. They are few, and most are done in that order.
+/// Batches in creation order. There are few, and most complete in that order.
 #[derive(Clone, Debug)]
 struct Batches(VecDeque<(BatchId, ProducerBatch)>);
 
 impl Batches {
     fn find(&self, id: BatchId) -> Option<usize> {
-        // Unless some between were done before their turn, the number tells the place.
+        // The id gives the index directly, unless batches completed out of order.
         let place = id.0.checked_sub(self.0.front()?.0.0)? as usize;
         match self.0.get(place) {
             Some((there, _)) if *there == id => Some(place),
@@ -68,13 +68,12 @@ impl Batches {
         self.find(id).map(|at| &mut self.0[at].1)
     }
 
-    /// Adds the batch that was begun last.
+    /// Appends a newly created batch.
     fn push(&mut self, id: BatchId, batch: ProducerBatch) {
         debug_assert!(self.0.back().is_none_or(|(last, _)| *last < id), "ids go up");
         self.0.push_back((id, batch));
     }
 
-    /// The batch that was just added.
     fn last_mut(&mut self) -> &mut ProducerBatch {
         &mut self.0.back_mut().expect("one was just added").1
     }
@@ -84,7 +83,7 @@ impl Batches {
     }
 }
 
-/// Puts a record into a batch whose estimated size is `before`.
+/// Appends a record to a batch whose estimated size is `before`.
 fn put(
     batch: &mut ProducerBatch,
     record: &ProducerRecord<'_>,
@@ -106,15 +105,15 @@ pub(super) struct Accumulator {
     batches: Batches,
     topics: Vec<TopicQueues>,
     templates: Templates,
-    /// Memory that batches have given back.
+    /// Buffers recycled from completed batches.
     spares: Vec<Vec<u8>>,
-    /// Every queue that is not empty, by the instant from which its first batch should be sent.
+    /// Non-empty queues, ordered by when their first batch is due.
     due: Deadlines<Slot>,
-    /// Every batch, by the instant at which it is given up.
+    /// All batches, ordered by delivery deadline.
     expiry: Deadlines<BatchId>,
     free: usize,
     last_id: u64,
-    /// Nothing lingers: the application waits for all that is here, or for memory.
+    /// Ignore `linger.ms`, because the application is waiting for a flush or for memory.
     hurried: bool,
 }
 
@@ -154,12 +153,12 @@ impl Accumulator {
         self.batches.0.is_empty()
     }
 
-    /// All batches, waiting or in flight, in the order in which they were begun.
+    /// Returns all queued and in-flight batches in creation order.
     pub fn batch_ids(&self) -> Vec<BatchId> {
         self.batches.0.iter().map(|(id, _)| *id).collect()
     }
 
-    /// The partition for the next record, given how many the topic has.
+    /// Picks the partition for `record`.
     pub fn choose_partition(
         &mut self,
         metadata: &Metadata,
@@ -177,7 +176,7 @@ impl Accumulator {
         Slot { topic, partition }
     }
 
-    /// The partition for the next record without a key.
+    /// Picks the partition for the next unkeyed record.
     pub fn choose_sticky_partition(
         &mut self,
         metadata: &Metadata,
@@ -203,8 +202,8 @@ impl Accumulator {
         queues
     }
 
-    /// Puts a record, which takes at most `bound` bytes, into the last batch of its partition, or begins one. Returns from when on
-    /// the partition's first batch should be sent, if that has changed.
+    /// Appends a record of at most `bound` bytes to the partition's last batch, or starts a new one. Returns
+    /// the queue's due time if it changed.
     pub fn append(
         &mut self,
         now: Time,
@@ -233,8 +232,8 @@ impl Accumulator {
         Ok(self.reschedule(slot))
     }
 
-    /// Begins a batch behind the others of its partition, for a first record that takes at most `bound` bytes. Its records are those of
-    /// the template, if there is one.
+    /// Starts a batch at the back of the partition's queue, with room for a first record of `bound` bytes. If
+    /// `template` is set, the batch takes its records from there.
     fn begin(
         &mut self,
         slot: Slot,
@@ -263,8 +262,8 @@ impl Accumulator {
         Ok(())
     }
 
-    /// Enters a queue into the index of due queues anew, after it or its first batch has changed. Returns its place there if it
-    /// is another.
+    /// Recomputes a queue's due time after the queue or its first batch has changed. Returns the new time if
+    /// it differs.
     pub fn reschedule(&mut self, slot: Slot) -> Option<Time> {
         let TopicQueues { queues, ratio, .. } = &mut self.topics[slot.topic.0];
         let queue = &mut queues[slot.partition];
@@ -292,7 +291,7 @@ impl Accumulator {
         due
     }
 
-    /// Says whether batches are to be sent at once, without lingering.
+    /// Turns lingering off (`true`) or back on.
     pub fn hurry(&mut self, hurried: bool) {
         if self.hurried != hurried {
             self.hurried = hurried;
@@ -302,7 +301,7 @@ impl Accumulator {
         }
     }
 
-    /// Every partition with something to send, the one that has been due the longest first.
+    /// Iterates over partitions with queued batches, earliest due time first.
     pub fn waiting_slots(&self) -> impl Iterator<Item = Slot> + '_ {
         self.due.iter().map(|(_, slot)| slot)
     }
@@ -312,27 +311,27 @@ impl Accumulator {
         self.due.iter().take_while(move |(at, _)| *at <= now).map(|(_, slot)| slot)
     }
 
-    /// When the first of all batches is or was due.
+    /// Returns the earliest due time, which may be in the past.
     pub fn first_due(&self) -> Option<Time> {
         self.due.next()
     }
 
-    /// The next instant at which a batch becomes due that is not due yet.
+    /// Returns the earliest due time after `now`.
     pub fn next_due(&self, now: Time) -> Option<Time> {
         self.due.next_after(now)
     }
 
-    /// The next instant at which a batch is given up.
+    /// Returns the earliest delivery deadline.
     pub fn next_expiry(&self) -> Option<Time> {
         self.expiry.next()
     }
 
-    /// A batch that has reached its delivery time-out, the oldest first.
+    /// Returns the oldest batch that has reached its delivery timeout.
     pub fn next_expired(&self, now: Time) -> Option<BatchId> {
         self.expiry.iter().next().filter(|(at, _)| *at <= now).map(|(_, id)| id)
     }
 
-    /// Takes a queue's first batch, to send it.
+    /// Dequeues a partition's first batch for sending.
     pub fn take_first(&mut self, slot: Slot) -> Option<BatchId> {
         let id = self.queue_mut(slot).waiting.pop_front()?;
         self.batches.get_mut(id).expect("queued batches exist").queued = false;
@@ -340,20 +339,20 @@ impl Accumulator {
         Some(id)
     }
 
-    /// The size that the queue's first batch will have.
+    /// Estimates a batch's encoded size.
     pub fn estimated_size(&self, id: BatchId) -> usize {
         let batch = self.batches.get(id).expect("only batches that exist are asked about");
         batch.estimated_size(&self.topics[batch.slot.topic.0].ratio)
     }
 
-    /// The bytes of a batch.
+    /// Encodes a batch.
     pub fn build(&mut self, id: BatchId) -> bytes::Bytes {
         let batch = self.batches.get_mut(id).expect("only batches that exist are sent");
         batch.build(&mut self.topics[batch.slot.topic.0].ratio, &mut self.templates)
     }
 
-    /// Puts a batch back into its queue after a failed attempt: in front of all, or, if its producer is idempotent, where
-    /// its sequence belongs.
+    /// Requeues a batch after a failed attempt: in sequence order if the producer is idempotent, otherwise at
+    /// the front.
     pub fn reenqueue(&mut self, id: BatchId) {
         let batch = self.batches.get_mut(id).expect("only batches that exist are sent");
         batch.queued = true;
@@ -370,7 +369,7 @@ impl Accumulator {
         self.reschedule(slot);
     }
 
-    /// Puts the parts of a batch that was split in its place, as if they had never been tried.
+    /// Queues the parts of a split batch in its place, with fresh attempt counts.
     pub fn enqueue_parts(&mut self, parts: Vec<ProducerBatch>) -> Vec<BatchId> {
         let ids: Vec<BatchId> = (1..=parts.len() as u64).map(|i| BatchId(self.last_id + i)).collect();
         self.last_id += parts.len() as u64;
@@ -383,14 +382,14 @@ impl Accumulator {
         ids
     }
 
-    /// Takes a batch out for good, to be split.
+    /// Removes a batch for splitting, keeping its records intact.
     pub fn remove_whole(&mut self, id: BatchId) -> Option<ProducerBatch> {
         let mut batch = self.take_out(id)?;
         batch.detach(&self.templates);
         Some(batch)
     }
 
-    /// Takes a batch out for good and frees its memory.
+    /// Removes a batch and recycles its buffer.
     pub fn remove(&mut self, id: BatchId) -> Option<ProducerBatch> {
         let mut batch = self.take_out(id)?;
         batch.recycle(&mut self.templates, &mut self.spares);

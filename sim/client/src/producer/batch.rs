@@ -1,4 +1,4 @@
-//! Records of one partition on their way into one record batch.
+//! Builds, renumbers and splits the producer's record batches.
 
 mod fill;
 
@@ -13,19 +13,19 @@ use super::tokens::Tokens;
 
 pub(super) use fill::{Limits, Stop, bound};
 
-/// How many buffers are kept for the next batches.
+/// The most buffers kept for reuse.
 const SPARES_MAX: usize = 8;
 
-/// A batch of a producer, numbered in the order in which batches are begun.
+/// Identifies a batch within a producer. Ids increase in creation order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct BatchId(pub u64);
 
-/// Which idempotent producer wrote a batch, and where in its order (KIP-98).
+/// A batch's producer id, epoch and base sequence (KIP-98).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Sequence {
     pub id: ProducerId,
     pub epoch: ProducerEpoch,
-    /// The first record's number.
+    /// The sequence number of the first record.
     pub base: i32,
 }
 
@@ -34,20 +34,20 @@ pub(super) struct Sequence {
 pub struct ProducerRecord<'a> {
     /// CreateTime, ms since the epoch.
     pub timestamp: i64,
-    /// Its key.
+    /// The record key.
     pub key: Option<&'a [u8]>,
-    /// Its value; `None` is a tombstone.
+    /// The record value; `None` is a tombstone.
     pub value: Option<&'a [u8]>,
-    /// Its partition; if none is given, the key decides, or the sticky partitioner.
+    /// An explicit partition. If unset, the key's hash or the sticky partitioner picks one.
     pub partition: Option<i32>,
-    /// Its headers.
+    /// The record headers.
     pub headers: &'a [(&'a [u8], &'a [u8])],
-    /// What the caller knows the record by; comes back with its [`super::Delivery`].
+    /// A caller-chosen id, returned in the record's [`super::Delivery`].
     pub token: u64,
 }
 
 impl ProducerRecord<'_> {
-    /// An upper bound of what the record adds to a batch, in bytes.
+    /// Returns an upper bound on the record's encoded size, in bytes.
     pub(super) fn size_bound(&self) -> usize {
         BatchBuilder::record_size_bound(self.key, self.value, self.headers)
     }
@@ -59,35 +59,35 @@ pub(super) struct ProducerBatch {
     pub tokens: Tokens,
     pub created: Time,
     builder: BatchBuilder,
-    /// Where the builder's records are, if they are a template's.
+    /// The template that holds the batch's records, if any.
     template: Option<TemplateId>,
-    /// As it was last sent. The builder no longer has the records then.
+    /// The batch as last sent. Once this is set, the builder no longer holds the records.
     built: Option<Batch>,
-    /// Its place in the producer's order has changed since.
+    /// The sequence has changed since `built` was encoded.
     renumbered: bool,
     transactional: bool,
     /// Takes no more records.
     closed: bool,
     /// Failed attempts.
     pub attempts: u32,
-    /// No attempt before this instant, unless the leader changes.
+    /// The end of the retry backoff. A leader change cuts it short.
     pub retry_at: Time,
     /// The leader epoch that was known at the last attempt.
     pub leader_epoch: LeaderEpoch,
-    /// An attempt ended without telling whether the batch was appended.
+    /// The outcome of at least one attempt is unknown.
     pub maybe_written: bool,
     pub sequence: Option<Sequence>,
-    /// The sequence was assigned anew after the batch had been sent with another, and not sent again since.
+    /// The batch was given a new sequence after being sent, and has not been resent yet.
     pub sequence_reset: bool,
-    /// What the batch takes of `buffer.memory`, in bytes.
+    /// The bytes charged to `buffer.memory`.
     pub charged: usize,
-    /// In its partition's queue, as opposed to in a request in flight.
+    /// True while queued, false while in flight.
     pub queued: bool,
-    /// Keys and values, in bytes.
+    /// The total size of keys and values, in bytes.
     pub payload: u64,
-    /// When it was first sent.
+    /// The time of the first attempt.
     pub sent: Option<Time>,
-    /// What was last sent, in bytes.
+    /// The encoded size at the last attempt, in bytes.
     pub size: u32,
 }
 
@@ -117,7 +117,7 @@ impl ProducerBatch {
         }
     }
 
-    /// Makes it part of a transaction.
+    /// Marks the batch as transactional.
     pub fn transactional(&mut self) {
         self.builder.transactional();
         self.transactional = true;
@@ -130,17 +130,16 @@ impl ProducerBatch {
         self.payload += len(record.key) + len(record.value);
     }
 
-    /// Has the batch's records be those of a template, as long as a series goes on. There is none yet.
+    /// Takes records from `template` for as long as the series continues. The batch must be empty.
     pub fn use_template(&mut self, template: TemplateId) {
         self.template = Some(template);
     }
 
-    /// Has the batch's records be written to this memory. There is none yet.
+    /// Reuses `buffer` for the records. The batch must be empty.
     pub fn use_buffer(&mut self, buffer: Vec<u8>) {
         self.builder.buffer(buffer);
     }
 
-    /// Whether it takes more records, as long as they fit.
     pub fn is_open(&self) -> bool {
         !self.closed
     }
@@ -153,7 +152,7 @@ impl ProducerBatch {
         self.closed = true;
     }
 
-    /// The size that the batch will have, in bytes, given how well its codec has done lately.
+    /// Estimates the encoded size in bytes from the recent compression ratio.
     pub fn estimated_size(&self, ratio: &CompressionRatio) -> usize {
         match &self.built {
             Some(built) if !self.renumbered => built.header().size,
@@ -165,12 +164,12 @@ impl ProducerBatch {
         self.closed || (!self.tokens.is_empty() && self.estimated_size(ratio) >= batch_size)
     }
 
-    /// Whether a record that takes at most `bound` bytes may be added, given the batch's estimated size.
+    /// Returns true if a record of at most `bound` bytes fits.
     pub fn has_room(&self, estimated_size: usize, bound: usize, batch_size: usize) -> bool {
         !self.closed && estimated_size + bound <= batch_size
     }
 
-    /// Gives the batch another place in its producer's order.
+    /// Sets or replaces the batch's producer id, epoch and base sequence.
     pub fn set_sequence(&mut self, sequence: Sequence) {
         self.builder.producer(sequence.id.0, sequence.epoch.0, sequence.base);
         self.sequence = Some(sequence);
@@ -182,7 +181,7 @@ impl ProducerBatch {
         self.sequence.map(|sequence| add_to_sequence(sequence.base, self.record_count() - 1))
     }
 
-    /// The bytes to send, and what compression made of the records if that was only found out now.
+    /// Closes the batch and returns its bytes. Updates `ratio` unless the previous encoding is reused.
     pub fn build(&mut self, ratio: &mut CompressionRatio, templates: &mut Templates) -> Bytes {
         self.closed = true;
         self.sequence_reset = false;
@@ -205,7 +204,7 @@ impl ProducerBatch {
         self.built.insert(built).bytes().clone()
     }
 
-    /// Gives back the memory that it took, if nobody else has it: what was sent to its template, other memory to `spares`.
+    /// Returns the batch's buffer to its template or to `spares`, unless the buffer is still shared.
     pub fn recycle(&mut self, templates: &mut Templates, spares: &mut Vec<Vec<u8>>) {
         let Some(built) = self.built.take() else { return };
         if let Some(template) = self.template {
@@ -216,18 +215,18 @@ impl ProducerBatch {
         }
     }
 
-    /// Takes the records out of the template that they are from, if any.
+    /// Copies the records out of the template, if the batch uses one.
     pub fn detach(&mut self, templates: &Templates) {
         if let Some(template) = self.template.take() {
             self.builder.detach(templates.get(template));
         }
     }
 
-    /// Splits a batch that the broker found too large: into batches of at most `batch_size` bytes uncompressed, or of one
-    /// record each.
+    /// Splits a batch that the broker rejected as too large. Each part holds at most `batch_size`
+    /// uncompressed bytes, or a single record.
     ///
     /// # Errors
-    /// None unless the batch builder writes what the batch reader cannot read.
+    /// Fails only if our own batch cannot be decoded, which would be a bug.
     pub fn split(
         mut self,
         batch_size: usize,
@@ -277,13 +276,13 @@ impl ProducerBatch {
     }
 }
 
-/// Adds to a sequence number; they go from 0 to 2³¹ − 1 and round again.
+/// Adds `n` to a sequence number, wrapping to 0 after 2³¹ − 1.
 pub(super) fn add_to_sequence(sequence: i32, n: i32) -> i32 {
     (i64::from(sequence) + i64::from(n)).rem_euclid(1 << 31) as i32
 }
 
-/// How well a topic's batches compress, to guess when a batch is full before it is compressed. As Kafka's estimator: bad
-/// news counts at once, good news little by little.
+/// Estimates a topic's compression ratio, to predict when a batch is full before compressing it. Like Kafka's
+/// estimator, it worsens immediately and improves gradually.
 #[derive(Clone, Debug)]
 pub(super) struct CompressionRatio {
     permille: usize,
@@ -306,7 +305,7 @@ impl CompressionRatio {
             return uncompressed;
         }
         let records = uncompressed.saturating_sub(batch::HEADER_LEN);
-        // 5 % on top, so that a batch rather comes out a little smaller than too large.
+        // Add a 5% margin, since a slightly small batch is better than an oversized one.
         batch::HEADER_LEN + records * self.permille / 1_000 * 105 / 100
     }
 
@@ -323,7 +322,7 @@ impl CompressionRatio {
         };
     }
 
-    /// After a batch came out too large: expect the worst.
+    /// Assumes no compression gain after a batch was rejected as too large.
     pub fn reset(&mut self) {
         self.permille = self.permille.max(1_000);
     }

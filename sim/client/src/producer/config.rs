@@ -1,4 +1,4 @@
-//! A producer's configs.
+//! Producer configuration.
 
 use std::collections::BTreeMap;
 
@@ -8,10 +8,10 @@ use trial_wire::{CodecLevel, Compression, StrBytes};
 use crate::network::NetworkConfig;
 use crate::properties::{Properties, invalid};
 
-/// What a producer can be told, with the defaults of Kafka 4.
+/// Producer configuration, with Kafka 4 defaults.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProducerConfig {
-    /// What all clients have in common.
+    /// Settings shared by all clients.
     pub network: NetworkConfig,
     /// `acks`: 0, 1 or −1 (`all`).
     pub acks: i16,
@@ -19,21 +19,21 @@ pub struct ProducerConfig {
     pub idempotence: bool,
     /// `retries`: attempts after the first.
     pub retries: u32,
-    /// `batch.size`: bytes of a partition's batch; a larger record gets a batch of its own.
+    /// `batch.size`: the batch size limit in bytes. A larger record gets its own batch.
     pub batch_size: usize,
     /// `linger.ms`: how long a batch waits for more records.
     pub linger: Span,
-    /// `buffer.memory`: bytes for all batches that are not yet acknowledged.
+    /// `buffer.memory`: the total size limit for unacknowledged batches, in bytes.
     pub buffer_memory: usize,
     /// `max.block.ms`: how long a send waits for metadata or memory before it fails.
     pub max_block: Span,
-    /// `max.request.size`: bytes of a request's batches, and of a record.
+    /// `max.request.size`: the size limit for a request's batches, and so for a record, in bytes.
     pub max_request_size: usize,
-    /// `delivery.timeout.ms`: from when a batch is begun until it is acknowledged or given up.
+    /// `delivery.timeout.ms`: the time limit from batch creation to acknowledgement.
     pub delivery_timeout: Span,
     /// `compression.type`.
     pub compression: CodecLevel,
-    /// `transactional.id`: the producer is transactional (KIP-98).
+    /// `transactional.id`: enables transactions (KIP-98).
     pub transactional_id: Option<StrBytes>,
     /// `transaction.timeout.ms`: the coordinator aborts a transaction that is open for longer.
     pub transaction_timeout: Span,
@@ -59,7 +59,7 @@ impl Default for ProducerConfig {
     }
 }
 
-/// What sets each codec's level (KIP-390), and from where to where it goes.
+/// The config key and valid range of each codec's compression level (KIP-390).
 const LEVELS: [(&str, Compression, (i32, i32)); 3] = [
     ("compression.gzip.level", Compression::Gzip, (-1, 9)),
     ("compression.lz4.level", Compression::Lz4, (1, 17)),
@@ -67,10 +67,10 @@ const LEVELS: [(&str, Compression, (i32, i32)); 3] = [
 ];
 
 impl ProducerConfig {
-    /// Reads configs by their Kafka names.
+    /// Parses Kafka producer properties.
     ///
     /// # Errors
-    /// [`OpenError::Config`] for a name that is not one, a value that is not allowed, or values that exclude each other.
+    /// [`OpenError::Config`] for an unknown key, an invalid value or conflicting settings.
     pub fn from_properties(given: &BTreeMap<String, String>) -> Result<ProducerConfig, OpenError> {
         let mut properties = Properties::new(given);
         let mut config =
@@ -92,7 +92,7 @@ impl ProducerConfig {
         let mut codec = Compression::None;
         properties.choice("compression.type", &codecs, &mut codec)?;
         config.compression = codec.into();
-        // All three may be there; the codec's own counts.
+        // All three levels may be set; only the selected codec's applies.
         for (name, of, (low, high)) in LEVELS {
             let mut level = of.default_level();
             properties.number(name, low, high, &mut level)?;
@@ -112,8 +112,9 @@ impl ProducerConfig {
         Ok(config)
     }
 
-    /// Idempotence needs acknowledgements by all, retries, and no more batches in flight than brokers remember. It gives
-    /// way to other configs unless it was asked for (KAFKA-13598).
+    /// Checks the requirements of idempotence: `acks=all`, retries, and no more batches in flight than
+    /// brokers track. A conflict disables idempotence, or is an error if it was enabled explicitly
+    /// (KAFKA-13598).
     fn settle_idempotence(&mut self, explicit: bool) -> Result<(), OpenError> {
         let obstacle = if self.acks != -1 {
             "acks=all"

@@ -1,4 +1,4 @@
-//! A transactional producer's requests to coordinators, and what their answers say.
+//! Sends a transactional producer's coordinator requests and handles the responses.
 
 use std::collections::BTreeMap;
 
@@ -21,11 +21,11 @@ use super::sender::Context;
 use super::transaction::{Ask, CoordinatorType, PendingOffsets, TransactionState, is_retriable};
 use super::{Producer, idempotence};
 
-/// How soon the first request of a transaction that found the one before unfinished is made again.
+/// The retry delay for a transaction's first request while the previous transaction is still completing.
 const LAST_END_BACKOFF: Span = Span::from_millis(20);
 
 impl Producer {
-    /// Asks coordinators for what the transaction needs next, one thing at a time.
+    /// Sends the transaction's next coordinator request. Only one is in flight at a time.
     pub(super) fn drive_transaction(&mut self, now: Now, io: &mut Io<'_>) {
         let idle = self.accumulator.is_empty();
         let Some(transactions) = &mut self.transactions else { return };
@@ -48,7 +48,7 @@ impl Producer {
         self.network.send(now, io, node, request);
     }
 
-    /// The next instant at which [`Producer::drive_transaction`] has something to do.
+    /// Returns the time at which [`Producer::drive_transaction`] must next run.
     pub(super) fn next_transaction_wake(&mut self, now: Time) -> Option<Time> {
         let idle = self.accumulator.is_empty();
         let transactions = self.transactions.as_mut()?;
@@ -58,7 +58,7 @@ impl Producer {
         transactions.next(idle).map(|_| transactions.retry_at)
     }
 
-    /// The broker to ask, if it can be asked now.
+    /// Returns the broker for a request, if its connection is ready.
     fn ready_node(&mut self, now: Now, io: &mut Io<'_>, ask: &Ask) -> Option<NodeId> {
         let transactions = self.transactions.as_ref()?;
         let node = match ask.coordinator() {
@@ -73,7 +73,7 @@ impl Producer {
                 return None;
             }
         }
-        // It is down, or metadata does not name it: it may not be the coordinator any more.
+        // The broker is down or missing from the metadata, so the coordinator may have moved.
         self.network.metadata_mut().request_update();
         let retry_at = now.mono + self.config.network.retry.initial;
         if let Some(transactions) = &mut self.transactions {
@@ -85,8 +85,8 @@ impl Producer {
         None
     }
 
-    /// The API of a request, and the newest version that means what is meant: newer ones of some are for brokers, or say that
-    /// transaction version 2 is in force.
+    /// Returns a request's API and its highest usable version. Some later versions are broker-only or imply
+    /// transaction version 2.
     fn api(&self, ask: &Ask) -> (ApiKey, i16) {
         let implicit = self.transactions.as_ref().is_some_and(|transactions| transactions.implicit);
         match ask {
@@ -118,7 +118,7 @@ impl Producer {
                     body.with_key(key)
                 })
             }
-            // The id and epoch are those of before, if any: then they are to be the next (KIP-360).
+            // Sending the current id and epoch, if any, requests an epoch bump (KIP-360).
             Ask::InitProducerId => RequestKind::InitProducerId(
                 InitProducerIdRequest::default()
                     .with_transactional_id(Some(id))
@@ -192,7 +192,7 @@ impl Producer {
         topics
     }
 
-    /// Takes in what became of a request to a coordinator.
+    /// Handles the outcome of a coordinator request.
     pub(super) fn coordinator_answered(
         &mut self,
         now: Now,
@@ -261,7 +261,7 @@ impl Producer {
         self.fail_if_fenced();
     }
 
-    /// A producer that cannot go on gives up on everything.
+    /// Fails all batches after a fatal transaction error.
     pub(super) fn fail_if_fenced(&mut self) {
         if let Some(transactions) = &self.transactions
             && let TransactionState::FatalError(error) = transactions.state
@@ -271,7 +271,7 @@ impl Producer {
         }
     }
 
-    /// Gives up on records that were never sent, in a transaction that is to be aborted.
+    /// Fails the unsent batches of a transaction that must abort.
     pub(super) fn drop_unsent(&mut self) {
         let Some(transactions) = &self.transactions else { return };
         if !transactions.drops_unsent() || self.accumulator.is_empty() {
@@ -290,7 +290,7 @@ impl Producer {
 }
 
 fn coordinator_told(response: FindCoordinatorResponse) -> Result<NodeId, ErrorCode> {
-    // Before version 4, one coordinator is told in the response itself.
+    // Before version 4, the coordinator is in the top-level fields.
     let (code, node) = match response.coordinators.first() {
         Some(told) => (told.error_code, told.node_id),
         None => (response.error_code, response.node_id),
@@ -298,7 +298,8 @@ fn coordinator_told(response: FindCoordinatorResponse) -> Result<NodeId, ErrorCo
     ErrorCode::try_from_code(code).map_or(Ok(NodeId(node.0)), Err)
 }
 
-/// What the coordinator says of partitions that were to be added, all or none: the error that explains the others'.
+/// Returns the root cause of a failed AddPartitionsToTxn. The request is atomic, so the other partitions only
+/// report OPERATION_NOT_ATTEMPTED.
 fn add_error(response: AddPartitionsToTxnResponse) -> Option<ErrorCode> {
     let topics = response.results_by_topic_v3_and_below.iter();
     let codes = topics.flat_map(|topic| &topic.results_by_partition).map(|p| p.partition_error_code);
@@ -311,8 +312,8 @@ fn add_error(response: AddPartitionsToTxnResponse) -> Option<ErrorCode> {
     worst
 }
 
-/// The partitions whose offsets are not committed yet, and the error that decides what to do: one that asking again does not
-/// help with, or that the coordinator has moved, before all others.
+/// Returns the partitions whose offsets failed to commit, and the most severe error. Non-retriable errors
+/// rank first, then coordinator moves.
 fn offsets_error(response: TxnOffsetCommitResponse) -> (Vec<TopicPartition>, Option<ErrorCode>) {
     let rank = |error: ErrorCode| match error {
         error if !is_retriable(error) => 2,

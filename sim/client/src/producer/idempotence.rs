@@ -1,14 +1,15 @@
-//! The idempotent producer's order (KIP-98, KIP-360): producer id and epoch, sequence numbers, and what to do when the
-//! broker's idea of them differs.
+//! Tracks the idempotent producer's id, epoch and sequence numbers, and recovers from sequence errors
+//! (KIP-98, KIP-360).
 //!
-//! In two points this differs from the Java client, on purpose:
+//! This deliberately differs from the Java client in two ways:
 //!
-//! - Until the first batch of a partition under a producer id and epoch is acknowledged, no other is sent behind it. A broker
-//!   that knows nothing of a producer takes whatever sequence comes first (KAFKA-7190). Were batches pipelined before it does,
-//!   a later one could reach a new leader, or a leader that has enough replicas again, before the first one did; the first
-//!   one would then be out of order for good, and come after it under the next epoch. The Java client has that hole.
-//! - Every batch that is given up under a number leaves its partition in doubt, not only one that had been tried before, so
-//!   that those after it are not refused as out of order until they are given up, too.
+//! - Batches are not pipelined until a partition's first batch under the current id and epoch is
+//!   acknowledged. A broker with no state for a producer accepts any first sequence (KAFKA-7190). A pipelined
+//!   batch could therefore overtake the first one at a new leader, or at a leader whose ISR has just
+//!   recovered. The first batch would then be rejected as out of order, and written after it under the next
+//!   epoch. The Java client has this bug.
+//! - Any abandoned batch with a sequence number marks its partition unresolved, even on its first attempt.
+//!   Otherwise later batches would be rejected as out of order until they expired too.
 
 use std::collections::BTreeSet;
 
@@ -22,19 +23,19 @@ use super::transaction::is_retriable;
 /// A producer id with its epoch.
 pub(super) type Producer = (ProducerId, ProducerEpoch);
 
-/// The order of one partition's batches.
+/// The sequence state of one partition.
 #[derive(Clone, Debug)]
 pub(super) struct PartitionSequences {
-    /// The producer that the numbers below belong to.
+    /// The producer id and epoch these sequence numbers belong to.
     producer: Producer,
-    /// The next record's number.
+    /// The next sequence number to assign.
     next: i32,
-    /// The last acknowledged record's number.
+    /// The sequence number of the last acknowledged record.
     last_acked: Option<i32>,
-    /// The batches that have a sequence and are not done: in flight, or waiting to be sent again. In order.
+    /// Sequenced batches that are in flight or awaiting retry, in order.
     tracked: Vec<(Sequence, BatchId)>,
-    /// A batch was given up, and may have been appended: the number after its last record. No new batch gets a number before it is
-    /// known whether there is a gap.
+    /// The sequence number following a failed batch that may have been appended. New batches wait until we
+    /// know whether it left a gap.
     unresolved: Option<i32>,
 }
 
@@ -51,7 +52,7 @@ impl Default for PartitionSequences {
 }
 
 impl PartitionSequences {
-    /// Whether `sequence` is the one after the last acknowledged one.
+    /// Returns true if `sequence` directly follows the last acknowledged one.
     fn is_next(&self, sequence: i32) -> bool {
         sequence == self.last_acked.map_or(0, |last| add_to_sequence(last, 1))
     }
@@ -65,7 +66,7 @@ impl PartitionSequences {
         self.tracked.retain(|(_, other)| *other != id);
     }
 
-    /// Records that the broker acknowledged records up to the number `last`.
+    /// Marks sequence numbers up to `last` as acknowledged.
     pub fn acked(&mut self, sequence: Sequence, last: i32) {
         if (sequence.id, sequence.epoch) == self.producer {
             self.last_acked = self.last_acked.max(Some(last));
@@ -73,29 +74,29 @@ impl PartitionSequences {
     }
 }
 
-/// Where the producer stands with its id.
+/// The progress of obtaining a producer id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum InitProducerId {
-    /// There is nothing to ask.
+    /// No request is needed.
     Settled,
-    /// A producer id is needed; ask at this instant or later.
+    /// A request is needed, no earlier than `from`.
     Needed { from: Time },
-    /// The question is in flight.
     InFlight,
 }
 
-/// What the whole producer keeps for its partitions' order.
+/// Producer-wide idempotence state.
 #[derive(Clone, Debug)]
 pub(super) struct Idempotence {
     pub init: InitProducerId,
     producer: Option<Producer>,
-    /// Partitions whose batches in flight are to be numbered from 0 under the next epoch.
+    /// Partitions whose tracked batches must be renumbered from 0 under the next epoch.
     to_rewrite: BTreeSet<Slot>,
     unresolved: BTreeSet<Slot>,
 }
 
 impl Idempotence {
-    /// `asks` says that the producer asks for an id by itself; else one is assigned to it, and no epoch is raised here.
+    /// With `asks`, the producer requests its own id. Otherwise the transaction code supplies the id, and the
+    /// epoch is never bumped here.
     pub fn new(asks: bool) -> Idempotence {
         Idempotence {
             init: if asks { InitProducerId::Needed { from: Time::ZERO } } else { InitProducerId::Settled },
@@ -115,24 +116,24 @@ impl Idempotence {
         self.producer
     }
 
-    /// Whether a queue's first batch may not be sent now.
+    /// Returns true if a queue's first batch must wait to preserve ordering.
     pub fn holds_back(&self, accumulator: &Accumulator, slot: Slot, first: &ProducerBatch) -> bool {
         let Some(producer) = self.producer else { return true };
         let sequences = &accumulator.queue(slot).sequences;
         match first.sequence {
-            // Its predecessors are under another epoch: were it written before them, they would be out of order.
+            // A new batch must not overtake batches from an earlier epoch.
             None => {
                 let another = sequences.producer != producer;
                 // Before the first acknowledgement the broker has nothing to check a sequence against.
                 let unchecked = sequences.last_acked.is_none();
                 (!sequences.tracked.is_empty() && (another || unchecked)) || sequences.unresolved.is_some()
             }
-            // It is sent again: one at a time, in order.
+            // Retries go out one at a time, in order.
             Some(sequence) => sequences.tracked.first().is_some_and(|(head, _)| head.base != sequence.base),
         }
     }
 
-    /// Gives a batch that is about to be sent its place in the order, unless it has one.
+    /// Assigns a sequence to a batch that is about to be sent, unless it already has one.
     pub fn assign(&mut self, accumulator: &mut Accumulator, id: BatchId) {
         let batch = accumulator.batch(id).expect("only batches that exist are sent");
         if batch.sequence.is_some() {
@@ -150,7 +151,7 @@ impl Idempotence {
         accumulator.batch_mut(id).expect("it was there a moment ago").set_sequence(sequence);
     }
 
-    /// Follows the parts of a batch that was split instead of the whole.
+    /// Tracks the parts of a split batch in place of the original.
     pub fn split(&mut self, accumulator: &mut Accumulator, whole: BatchId, slot: Slot, parts: &[BatchId]) {
         accumulator.queue_mut(slot).sequences.forget(whole);
         for part in parts {
@@ -160,7 +161,7 @@ impl Idempotence {
         }
     }
 
-    /// A batch was acknowledged.
+    /// Handles an acknowledged batch.
     pub fn completed(&mut self, accumulator: &mut Accumulator, id: BatchId, batch: &ProducerBatch) {
         let sequences = &mut accumulator.queue_mut(batch.slot).sequences;
         sequences.forget(id);
@@ -169,8 +170,8 @@ impl Idempotence {
         }
     }
 
-    /// A batch failed for good. `adjust` says that its sequence numbers are certainly unused, which leaves a gap to close at
-    /// once; else that is found out when nothing is in flight any more.
+    /// Handles a permanently failed batch. `adjust` means its sequence numbers are known to be unused, so the
+    /// gap is closed immediately. Otherwise that is decided once nothing is in flight.
     pub fn failed(
         &mut self,
         accumulator: &mut Accumulator,
@@ -193,7 +194,7 @@ impl Idempotence {
         }
     }
 
-    /// Whether a batch that was refused with `error` should be sent again, perhaps under a new epoch.
+    /// Returns true if a batch rejected with `error` should be retried. May schedule an epoch bump.
     pub fn can_retry(
         &mut self,
         accumulator: &Accumulator,
@@ -203,8 +204,8 @@ impl Idempotence {
     ) -> bool {
         let sequences = &accumulator.queue(batch.slot).sequences;
         match error {
-            // The broker has forgotten the producer. Unless it does not say where its log begins now, or a reset has been
-            // made already, start over.
+            // The broker lost the producer's state. Restart the sequence, unless the log start offset is
+            // unknown or the batch was already renumbered.
             ErrorCode::UnknownProducerId => {
                 if log_start_offset != Offset::UNKNOWN && !batch.sequence_reset {
                     self.to_rewrite.insert(batch.slot);
@@ -215,7 +216,7 @@ impl Idempotence {
                 let base = batch.sequence.map(|sequence| sequence.base);
                 let successor = base.is_some_and(|base| !sequences.is_next(base));
                 let certain_gap = match sequences.unresolved {
-                    // A batch before it is being sent again; its own turn comes.
+                    // This is not a gap if an earlier batch is still being retried.
                     None => !batch.sequence_reset && !successor,
                     Some(unresolved) => base == Some(unresolved),
                 };
@@ -228,8 +229,8 @@ impl Idempotence {
         }
     }
 
-    /// Whether a batch of a transaction that was refused with `error` should be sent again. `doomed` says that the transaction
-    /// is to be aborted.
+    /// Returns true if a transactional batch rejected with `error` should be retried. `doomed` means the
+    /// transaction must abort.
     pub fn can_retry_in_transaction(
         &self,
         accumulator: &Accumulator,
@@ -238,8 +239,8 @@ impl Idempotence {
         doomed: bool,
     ) -> bool {
         match error {
-            // The one before it is being sent again; its own turn comes. In a transaction that is to be aborted, the one
-            // before it may have been given up, and its turn would never come.
+            // Retry if an earlier batch is still pending. In a doomed transaction that batch may have been
+            // dropped, so this one could never succeed.
             ErrorCode::OutOfOrderSequenceNumber => {
                 let sequences = &accumulator.queue(batch.slot).sequences;
                 !doomed && batch.sequence.is_some_and(|sequence| !sequences.is_next(sequence.base))
@@ -248,8 +249,8 @@ impl Idempotence {
         }
     }
 
-    /// Finds out what became of gaps, and bumps the epoch if that is needed: locally, for brokers accept sequence 0 under
-    /// any newer epoch (KIP-360).
+    /// Resolves possible sequence gaps and bumps the epoch if needed. The bump is local, since brokers accept
+    /// sequence 0 under any newer epoch (KIP-360).
     pub fn settle(&mut self, accumulator: &mut Accumulator, now: Time) {
         if self.unresolved.is_empty() && self.to_rewrite.is_empty() {
             return;
@@ -275,7 +276,7 @@ impl Idempotence {
     fn bump_epoch(&mut self, accumulator: &mut Accumulator, now: Time) {
         let Some((id, epoch)) = self.producer else { return };
         if epoch.0 == i16::MAX {
-            // Epochs are used up. The numbering starts over when there is another id.
+            // The epoch is exhausted. Sequences restart once we have a new producer id.
             self.producer = None;
             self.init = InitProducerId::Needed { from: now };
             return;

@@ -1,5 +1,4 @@
-//! Kafka's producer: collects records into batches per partition and sees each batch through to an acknowledgement or a
-//! failure.
+//! The Kafka producer. Batches records by partition and retries each batch until it is acknowledged or fails.
 
 mod accumulator;
 mod batch;
@@ -34,11 +33,10 @@ pub use series::Series;
 pub use tokens::{TokenRun, Tokens};
 pub use transaction::TransactionState;
 
-/// A producer.
+/// A Kafka producer.
 ///
-/// How to drive it: give it the inputs of its connections with [`Producer::handle`], or nothing but the time with
-/// [`Producer::poll`] whenever [`Producer::poll_timeout`] has come and after records were sent with [`Producer::send`];
-/// then take what became of records from [`Producer::deliveries`].
+/// Pass connection inputs to [`Producer::handle`]. Call [`Producer::poll`] after [`Producer::send`] and
+/// whenever [`Producer::poll_timeout`] expires. Then collect the results from [`Producer::deliveries`].
 #[derive(Clone, Debug)]
 pub struct Producer {
     config: ProducerConfig,
@@ -46,7 +44,7 @@ pub struct Producer {
     accumulator: Accumulator,
     idempotence: Option<Idempotence>,
     transactions: Option<Transactions>,
-    /// Nothing can be sent any more.
+    /// The error that stopped the producer for good.
     fatal: Option<ErrorCode>,
     flushing: bool,
     out_of_memory: bool,
@@ -54,57 +52,57 @@ pub struct Producer {
     deliveries: Vec<Delivery>,
     completions: Vec<Completion<Context>>,
     wake_at: Option<Time>,
-    /// Nothing but records has come in since all that was due was done.
+    /// Only records have been added since the last poll, so polling can wait until `wake_at`.
     settled: bool,
-    /// The brokers that a request may go to, and the partitions with something to send; kept for their memory.
+    /// Scratch buffers for `send_batches`, kept to avoid allocations.
     candidates: Vec<NodeId>,
     waiting: Vec<Slot>,
 }
 
-/// What became of the records of one batch.
+/// The delivery report for one batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Delivery {
     /// The topic.
     pub topic: TopicSlot,
     /// The partition.
     pub partition: i32,
-    /// The records' tokens, in their order.
+    /// The records' tokens, in order.
     pub tokens: Tokens,
-    /// Their keys and values, in bytes.
+    /// The total size of keys and values, in bytes.
     pub payload: u64,
-    /// When the batch was first sent; `None` if it never was.
+    /// The time of the first attempt; `None` if the batch was never sent.
     pub sent: Option<Time>,
-    /// The batch as it was last sent, in bytes; 0 if it never was.
+    /// The encoded size at the last attempt, in bytes; 0 if never sent.
     pub size: u32,
-    /// The first record's offset ([`Offset::UNKNOWN`] if the broker did not tell it), or the error.
+    /// The base offset ([`Offset::UNKNOWN`] if the broker did not report it), or the error.
     pub outcome: Result<Offset, DeliveryError>,
 }
 
-/// The producer gave up on a batch.
+/// A permanent failure to deliver a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DeliveryError {
-    /// Why.
+    /// The cause.
     pub error: ErrorCode,
-    /// Whether the batch may have been appended all the same.
+    /// True if the batch may have been appended anyway.
     pub ambiguous: bool,
 }
 
-/// A record was not taken.
+/// The reason the producer did not accept a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Refusal {
     /// The topic's partitions are not known yet. Try again; Kafka's `send` would block.
     NoMetadata,
     /// `buffer.memory` is used up. Try again; Kafka's `send` would block.
     BufferFull,
-    /// It can never be sent.
+    /// The record can never be sent.
     Failed(ErrorCode),
 }
 
 impl Producer {
-    /// A producer without connections.
+    /// Creates a producer without connecting.
     ///
     /// # Errors
-    /// [`OpenError::Config`] for an empty bootstrap list.
+    /// [`OpenError::Config`] if the bootstrap list is empty.
     pub fn new(
         config: ProducerConfig,
         client_id: StrBytes,
@@ -132,32 +130,32 @@ impl Producer {
         })
     }
 
-    /// The configs.
+    /// Returns the producer's configuration.
     pub fn config(&self) -> &ProducerConfig {
         &self.config
     }
 
-    /// Whether a connection is this producer's.
+    /// Returns true if `conn` belongs to this producer.
     pub fn owns(&self, conn: ConnId) -> bool {
         self.network.owns(conn)
     }
 
-    /// What the producer knows of the cluster.
+    /// Returns the cached cluster metadata.
     pub fn metadata(&self) -> &Metadata {
         self.network.metadata()
     }
 
-    /// Makes a topic known, to send records to.
+    /// Registers a topic so that records can be sent to it.
     pub fn topic(&mut self, name: &TopicName) -> TopicSlot {
         self.settled = false;
         self.network.metadata_mut().add_topic(name)
     }
 
-    /// Takes a record for a topic. Nothing is sent before the next [`Producer::poll`]. A transactional producer takes records
-    /// within transactions only.
+    /// Buffers a record. Nothing is sent until the next [`Producer::poll`]. A transactional producer must be
+    /// in a transaction.
     ///
     /// # Errors
-    /// [`Refusal`], which says whether to try again.
+    /// A [`Refusal`], whose variant says whether to retry.
     pub fn send(
         &mut self,
         now: Now,
@@ -165,7 +163,7 @@ impl Producer {
         topic: TopicSlot,
         record: &ProducerRecord<'_>,
     ) -> Result<(), Refusal> {
-        // Who is refused something may have to ask for metadata.
+        // Leave `settled` false on an early return, which may need a metadata request.
         let settled = std::mem::take(&mut self.settled);
         let partitions = self.partitions_to_send_to(topic)?;
         let bound = record.size_bound();
@@ -179,7 +177,8 @@ impl Producer {
         let slot = self.accumulator.choose_partition(metadata, topic, partitions, record, io.rng);
         let taken = self.accumulator.append(now.mono, slot, record, bound);
         if let Ok(Some(_)) = taken {
-            // If something is due already, even if it is held back, its broker gets whatever else it leads: perhaps this.
+            // If any batch is already due, even a held-back one, a request to its broker could carry this
+            // batch too.
             self.wake_at = timeout::first([self.wake_at, self.accumulator.first_due()]);
         }
         self.settled = settled && taken.is_ok() && !self.out_of_memory;
@@ -199,9 +198,11 @@ impl Producer {
         }
     }
 
-    /// Takes some of the records of a series from `first` up to, not including, `end`: what [`Producer::send`] does with one after the
-    /// other, for less. Returns the number of the first that was not taken, and why if it was refused. Poll the producer before the
-    /// next call: a batch may be due.
+    /// Buffers a prefix of the records `first..end` of a series. Equivalent to calling [`Producer::send`] for
+    /// each, but cheaper.
+    ///
+    /// Returns the first record not accepted, and the error if it was rejected. Poll before calling again,
+    /// since a batch may be due.
     pub fn send_series(
         &mut self,
         now: Now,
@@ -217,14 +218,14 @@ impl Producer {
             Err(refusal) => return (first, Some(refusal)),
         };
         let too_large = Some(Refusal::Failed(ErrorCode::MessageTooLarge));
-        // Before a partition is chosen, which is random.
+        // Check before choosing a partition, which draws a random number.
         if self.is_too_large(bound(series.value(series.place(first), 0).len())) {
             return (first, too_large);
         }
         let metadata = self.network.metadata();
         let partition = self.accumulator.choose_sticky_partition(metadata, topic, partitions, io.rng);
         let slot = Slot { topic, partition };
-        // Unless it is settled, each record may matter.
+        // An unsettled producer must be polled after every record.
         let end = if settled { end } else { first + 1 };
         let (next, stop) = self.accumulator.append_series(now, slot, series, first, end);
         if self.accumulator.reschedule(slot).is_some() {
@@ -243,8 +244,8 @@ impl Producer {
         (next, refusal)
     }
 
-    /// The first record of a series, from `first` on, after which the producer must be polled at once: before, it is enough to give it
-    /// records in time for the next input or [`Producer::poll_timeout`]. `end` if it is none before that.
+    /// Returns the first record in `first..end` that requires an immediate poll, or `end` if none does.
+    /// Earlier records can be submitted as late as the next input or [`Producer::poll_timeout`].
     pub fn first_to_matter(
         &self,
         now: Now,
@@ -259,13 +260,13 @@ impl Producer {
         self.accumulator.first_to_matter(now, topic, series, first, end)
     }
 
-    /// Whether a record that takes at most `bound` bytes can never be sent.
+    /// Returns true if a record of `bound` bytes could never be sent.
     fn is_too_large(&self, bound: usize) -> bool {
         let size = HEADER_LEN + bound;
         size > self.config.max_request_size || size > self.config.buffer_memory
     }
 
-    /// How many partitions a topic has, if records can be sent to it now.
+    /// Returns a topic's partition count, or the reason it cannot accept records now.
     fn partitions_to_send_to(&mut self, topic: TopicSlot) -> Result<usize, Refusal> {
         if let Some(error) = self.fatal {
             return Err(Refusal::Failed(error));
@@ -279,24 +280,24 @@ impl Producer {
         }
         let error = metadata.topic(topic).error.filter(|error| !error.is_retriable());
         if error.is_some() {
-            // It may be otherwise by the next record: somebody may have been given rights.
+            // The error may clear before the next record, for example after an ACL change.
             self.network.metadata_mut().request_update();
         }
         Err(error.map_or(Refusal::NoMetadata, Refusal::Failed))
     }
 
-    /// Sends everything without lingering from now on; records can still be added.
+    /// Disables lingering from now on. Records can still be added.
     pub fn flush(&mut self) {
         self.flushing = true;
         self.settled = false;
     }
 
-    /// Whether every record that was taken has been acknowledged or given up.
+    /// Returns true if every accepted record has been acknowledged or has failed.
     pub fn is_idle(&self) -> bool {
         self.accumulator.is_empty()
     }
 
-    /// Where the producer stands with its transactions; `None` if it is not transactional.
+    /// Returns the transaction state, or `None` if the producer is not transactional.
     pub fn transaction_state(&self) -> Option<TransactionState> {
         self.transactions.as_ref().map(|transactions| transactions.state)
     }
@@ -306,8 +307,8 @@ impl Producer {
         self.transactions.as_mut().expect("transactions are for producers with a transactional.id")
     }
 
-    /// `initTransactions`: asks for a producer id and epoch, which fences every other producer of the same
-    /// `transactional.id` and ends its transaction. Once, before the first transaction.
+    /// `initTransactions`: requests a producer id and epoch. This fences any other producer with the same
+    /// `transactional.id` and ends its transaction. Call once, before the first transaction.
     pub fn init_transactions(&mut self) {
         let transactions = self.transactions_mut();
         assert_eq!(transactions.state, TransactionState::Uninitialized, "a producer is initialized once");
@@ -320,34 +321,34 @@ impl Producer {
         self.transactions_mut().begin(implicit);
     }
 
-    /// `sendOffsetsToTransaction`: commits the offsets that are to be read next, for a consumer group, with the transaction.
-    /// Once in a transaction; the state must be [`TransactionState::InTransaction`].
+    /// `sendOffsetsToTransaction`: commits a group's next offsets to read as part of the transaction. Call at
+    /// most once per transaction, in [`TransactionState::InTransaction`].
     pub fn send_offsets(&mut self, offsets: Vec<(TopicPartition, Offset)>, group: GroupMetadata) {
         self.transactions_mut().send_offsets(offsets, group);
     }
 
-    /// `commitTransaction`: sends what there is without lingering, and commits when all of it is acknowledged. The state must
-    /// be [`TransactionState::InTransaction`], and is [`TransactionState::Ready`] again when it is done.
+    /// `commitTransaction`: flushes all records and commits once they are acknowledged. The state must be
+    /// [`TransactionState::InTransaction`], and returns to [`TransactionState::Ready`] on success.
     pub fn commit_transaction(&mut self) {
         self.transactions_mut().commit();
     }
 
-    /// `abortTransaction`: records that were not sent yet are given up. The state must be [`TransactionState::InTransaction`]
-    /// or [`TransactionState::AbortableError`], and is [`TransactionState::Ready`] again when it is done.
+    /// `abortTransaction`: drops unsent records and aborts. The state must be
+    /// [`TransactionState::InTransaction`] or [`TransactionState::AbortableError`], and returns to
+    /// [`TransactionState::Ready`] on success.
     pub fn abort_transaction(&mut self) {
         self.transactions_mut().abort();
     }
 
-    /// Whether the current or last transaction was asked to be committed in a request that may have been carried out without
-    /// an answer.
+    /// Returns true if a commit request for the current or last transaction had an unknown outcome.
     pub fn commit_in_doubt(&self) -> bool {
         self.transactions.as_ref().is_some_and(|transactions| transactions.commit_in_doubt)
     }
 
-    /// Gives up on everything, with `error`, and closes all connections. The producer is of no use any more but for its
-    /// deliveries.
+    /// Fails all pending records with `error` and closes all connections. Afterwards, only the deliveries can
+    /// be read.
     pub fn close(&mut self, error: ErrorCode, io: &mut Io<'_>) {
-        // What is in flight to a coordinator is left to its own.
+        // An abandoned commit request may still take effect.
         if let Some(transactions) = &mut self.transactions {
             transactions.commit_in_doubt |= transactions.is_committing() && transactions.in_flight;
         }
@@ -357,32 +358,33 @@ impl Producer {
         self.wake_at = None;
     }
 
-    /// Whether [`Producer::deliveries`] has anything to tell.
+    /// Returns true if [`Producer::deliveries`] is not empty.
     pub fn has_deliveries(&self) -> bool {
         !self.deliveries.is_empty()
     }
 
-    /// What became of records since this was last asked.
+    /// Drains the delivery reports.
     pub fn deliveries(&mut self) -> std::vec::Drain<'_, Delivery> {
         self.deliveries.drain(..)
     }
 
-    /// Takes in what happened to one of the producer's connections, and acts on it.
+    /// Handles an input on one of the producer's connections, then polls.
     pub fn handle(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
         self.settled = false;
         self.network.handle(now, input, io, &mut self.completions);
         self.poll(now, io);
     }
 
-    /// Does everything that is due.
+    /// Processes responses and timeouts, and sends the requests that are due.
     pub fn poll(&mut self, now: Now, io: &mut Io<'_>) {
-        // Whatever was due the last time was tried then; a record for a batch that is not full only has to be sent in time.
+        // Fast path: the last poll tried everything that was due, and lingering batches can wait for their
+        // deadline.
         if self.settled && self.wake_at.is_none_or(|at| at > now.mono) {
             return;
         }
         self.network.poll(now, io, &mut self.completions);
-        // Before what network.poll says of requests that took too long: a batch whose time is over is given up as one that
-        // may have been appended.
+        // Expire batches before handling request timeouts, so that an expired in-flight batch fails as
+        // ambiguous.
         self.expire(now);
         if !self.completions.is_empty() {
             let mut completions = std::mem::take(&mut self.completions);
@@ -403,19 +405,20 @@ impl Producer {
         self.drive_transaction(now, io);
         while self.send_batches(now, io) {}
         self.wake_at = self.next_wake(now);
-        // Who wants a producer id or a coordinator looks for a broker each time, and so does the network client.
+        // The fast path is off while we need a producer id, a coordinator or metadata, since each poll then
+        // picks a broker.
         let initialized = self.idempotence.as_ref().is_none_or(|idempotence| {
             !matches!(idempotence.init, idempotence::InitProducerId::Needed { .. })
         });
         self.settled = initialized && self.asks_no_coordinator() && self.network.is_settled(now.mono);
     }
 
-    /// The next instant at which the producer wants [`Producer::poll`].
+    /// Returns the time at which [`Producer::poll`] must next be called.
     pub fn poll_timeout(&self) -> Option<Time> {
         self.wake_at
     }
 
-    /// Whether there is nothing to ask a coordinator before something happens.
+    /// Returns true if no coordinator request is waiting to be sent.
     fn asks_no_coordinator(&mut self) -> bool {
         let idle = self.accumulator.is_empty();
         self.transactions.as_mut().is_none_or(|transactions| transactions.next(idle).is_none())
@@ -438,7 +441,7 @@ impl Producer {
 }
 
 impl DeliveryError {
-    /// Kafka's name of the error.
+    /// Returns the Kafka error name.
     pub fn name(&self) -> &'static str {
         errors::name(self.error)
     }

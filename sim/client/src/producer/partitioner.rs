@@ -1,4 +1,4 @@
-//! Which partition a record goes to, as Kafka's producer decides.
+//! Kafka's default partitioning: murmur2 for keyed records, and sticky partitioning for the rest.
 
 use trial_node::Rng;
 
@@ -31,8 +31,8 @@ pub fn partition_for_key(key: &[u8], partitions: usize) -> usize {
     (murmur2(key) & 0x7fff_ffff) as usize % partitions
 }
 
-/// Where records without a key go (KIP-480, KIP-794): to one partition until about a batch's worth of bytes is there, then
-/// to another one that has a leader, all alike likely.
+/// Partitions unkeyed records (KIP-480, KIP-794). Sends about one batch to a partition, then picks the next
+/// uniformly from those with a leader.
 #[derive(Clone, Debug, Default)]
 pub(super) struct StickyPartitioner {
     current: Option<usize>,
@@ -40,7 +40,7 @@ pub(super) struct StickyPartitioner {
 }
 
 impl StickyPartitioner {
-    /// The partition for the next record. `partitions` is how many the topic has, 1 and up.
+    /// Returns the partition for the next record. `partitions` must be at least 1.
     pub fn partition(
         &mut self,
         metadata: &Metadata,
@@ -54,13 +54,13 @@ impl StickyPartitioner {
         }
     }
 
-    /// Where the next record goes, if that is decided.
+    /// Returns the current partition, or `None` if a switch is due.
     pub fn current(&self) -> Option<usize> {
         self.current
     }
 
-    /// Counts `bytes` that were appended to the current partition. `batch_full` says that the partition's last batch takes
-    /// no more: switching in the middle of a batch would leave it half empty.
+    /// Counts `bytes` appended to the current partition. Prefers to switch when `batch_full` is set, to avoid
+    /// leaving a half-empty batch.
     pub fn appended(&mut self, bytes: usize, batch_size: usize, batch_full: bool) {
         self.produced += bytes;
         if (self.produced >= batch_size && batch_full) || self.produced >= 2 * batch_size {

@@ -1,4 +1,4 @@
-//! Batches become requests, and responses become deliveries or another attempt.
+//! Sends batches in Produce requests, then completes or retries them based on the response.
 
 use trial_node::{Endpoint, Io, LeaderEpoch, NodeId, Now, Offset, ProducerEpoch, ProducerId};
 use trial_wire::messages::produce_request::{PartitionProduceData, TopicProduceData};
@@ -15,13 +15,13 @@ use super::idempotence::InitProducerId;
 use super::transaction::Ask;
 use super::{Delivery, DeliveryError, Producer};
 
-/// What a request in flight is about.
+/// A request in flight, with the state needed to handle its response.
 #[derive(Clone, Debug)]
 pub(super) enum Context {
     Produce(Vec<Sent>),
-    /// An idempotent producer without transactions asks for its id.
+    /// A non-transactional idempotent producer's request for an id.
     InitProducerId,
-    /// A transactional producer asks a coordinator.
+    /// A transactional producer's coordinator request.
     Coordinator(Ask),
 }
 
@@ -30,13 +30,14 @@ pub(super) enum Context {
 pub(super) struct Sent {
     id: BatchId,
     slot: Slot,
-    /// The topic's id when the request was made; it may be another when the response comes.
+    /// The topic id at send time. The topic may be recreated before the response arrives.
     topic_id: Uuid,
-    /// The batch's order when it was sent, for an answer that comes after the batch was given up.
+    /// The batch's base and last sequence at send time, in case the response arrives after the batch has
+    /// failed.
     sequence: Option<(Sequence, i32)>,
 }
 
-/// What a response, or the lack of one, says of a batch.
+/// The result of one attempt to send a batch.
 #[derive(Clone, Copy, Debug)]
 struct Answer {
     error: Option<ErrorCode>,
@@ -103,7 +104,7 @@ impl Producer {
         }
     }
 
-    /// Nothing can be sent any more: gives up on everything.
+    /// Stops the producer and fails all batches.
     pub(super) fn fail_for_good(&mut self, error: ErrorCode) {
         self.fatal = Some(error);
         for id in self.accumulator.batch_ids() {
@@ -111,7 +112,7 @@ impl Producer {
         }
     }
 
-    /// A new leader is worth an attempt at once (KIP-951); back-off is for the old one.
+    /// Skips the retry backoff for partitions that have a new leader (KIP-951).
     pub(super) fn follow_leaders(&mut self) {
         let metadata = self.network.metadata();
         if metadata.version() == self.metadata_version {
@@ -129,22 +130,22 @@ impl Producer {
         }
     }
 
-    /// Gives up on batches that have reached `delivery.timeout.ms`.
+    /// Fails batches that have reached `delivery.timeout.ms`.
     pub(super) fn expire(&mut self, now: Now) {
         while let Some(id) = self.accumulator.next_expired(now.mono) {
             self.give_up(id, ErrorCode::RequestTimedOut);
         }
     }
 
-    /// Gives up on a batch that waits or is in flight.
+    /// Fails a queued or in-flight batch.
     fn give_up(&mut self, id: BatchId, error: ErrorCode) {
         let batch = self.accumulator.batch_mut(id).expect("the accumulator named it");
         batch.maybe_written |= !batch.queued;
         self.fail(id, error, false);
     }
 
-    /// Sends at most one request to each broker that leads a partition whose batch is due, with everything else that it
-    /// leads. Returns whether any was sent.
+    /// Sends at most one request to each leader with a batch due, including batches for its other partitions.
+    /// Returns true if anything was sent.
     pub(super) fn send_batches(&mut self, now: Now, io: &mut Io<'_>) -> bool {
         if self.accumulator.first_due().is_none_or(|at| at > now.mono) {
             return false;
@@ -181,10 +182,10 @@ impl Producer {
 
     fn send_to(&mut self, now: Now, io: &mut Io<'_>, node: NodeId, waiting: &[Slot]) -> bool {
         let Some(api_version) = self.network.version(node, ApiKey::Produce) else { return false };
-        // Newer versions say that writing adds a partition to the transaction (KIP-890).
+        // Later versions implicitly add the partition to the transaction (KIP-890).
         let explicit = self.transactions.as_ref().is_some_and(|transactions| !transactions.implicit);
         let api_version = if explicit { api_version.min(11) } else { api_version };
-        // Of few topics: looking through them takes less time than a map.
+        // With few topics, a linear search is faster than a map.
         let mut topics: Vec<(TopicSlot, Vec<PartitionProduceData>)> = Vec::with_capacity(1);
         let mut batches: Vec<Sent> = Vec::with_capacity(1);
         let mut size = 0;
@@ -338,7 +339,7 @@ impl Producer {
         }
     }
 
-    /// KIP-951: the broker tells the leader that it knows beside its error.
+    /// Applies the leader hint that came with an error (KIP-951).
     fn follow_hint(&mut self, sent: &Sent, response: &PartitionProduceResponse, endpoints: &[NodeEndpoint]) {
         let leader = &response.current_leader;
         let current = self.network.metadata().topic(sent.slot.topic).id == sent.topic_id;
@@ -357,11 +358,11 @@ impl Producer {
         self.network.metadata_mut().update_leader(sent.slot.topic, sent.slot.partition as i32, hint);
     }
 
-    /// An attempt to send a batch has ended.
+    /// Completes, splits, retries or fails a batch after an attempt.
     fn answered(&mut self, now: Now, io: &mut Io<'_>, sent: Sent, answer: Answer) {
         self.accumulator.queue_mut(sent.slot).muted = false;
         let Some(batch) = self.accumulator.batch_mut(sent.id) else {
-            // Given up in the meantime; the application has been told. The order goes on.
+            // The batch was already reported as failed, but a late ack still advances the sequence.
             if let (None, Some((sequence, last))) = (answer.error, sent.sequence) {
                 self.accumulator.queue_mut(sent.slot).sequences.acked(sequence, last);
             }
@@ -380,10 +381,10 @@ impl Producer {
             batch.attempts += 1;
             self.accumulator.reenqueue(sent.id);
         } else if error == ErrorCode::DuplicateSequenceNumber {
-            // It was appended so long ago that the broker does not know the offset any more.
+            // The batch was appended so long ago that the broker no longer has its offset.
             self.acknowledge(sent.id, Offset::UNKNOWN);
         } else {
-            // Were those behind it numbered anew although it may have been appended, they might be appended twice, too.
+            // If this batch may have been appended, renumbering the later ones could duplicate them.
             let unused = self
                 .accumulator
                 .batch(sent.id)
@@ -435,7 +436,7 @@ impl Producer {
     pub(super) fn fail(&mut self, id: BatchId, error: ErrorCode, adjust_sequences: bool) {
         let batch = self.accumulator.remove(id).expect("only batches that exist fail");
         if let Some(transactions) = &mut self.transactions {
-            // The next transaction has another epoch, in which all numbers begin at 0.
+            // The next transaction uses a new epoch, which restarts all sequences at 0.
             self.accumulator.queue_mut(batch.slot).sequences.forget(id);
             transactions.batch_failed(error, batch.sequence.is_some());
         } else if let Some(idempotence) = &mut self.idempotence {

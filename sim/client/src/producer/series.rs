@@ -1,4 +1,4 @@
-//! Records that a producer is given many of at once.
+//! Generated record series that a producer accepts in bulk, and a cache of their pre-encoded batches.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -11,33 +11,33 @@ use crate::network::TopicSlot;
 
 use super::tokens::TokenRun;
 
-/// Records without keys and headers whose values and times follow from their numbers.
+/// A sequence of records without keys or headers. A record's number determines its value and send time.
 pub trait Series {
-    /// When the producer is given record `n`. Never earlier than the record before.
+    /// Returns the time at which record `n` is submitted. Never decreases as `n` grows.
     fn at(&self, n: u64) -> Time;
 
-    /// The first record that it is given at or after `at`.
+    /// Returns the first record submitted at or after `at`.
     fn first_from(&self, at: Time) -> u64;
 
-    /// The tokens of `count` records from record `first` on.
+    /// Returns the tokens of `count` records starting at `first`.
     fn tokens(&self, first: u64, count: u32) -> TokenRun;
 
-    /// Where the value of record `n` stands among all that there are.
+    /// Returns the index of record `n`'s value in the pool of values.
     fn place(&self, n: u64) -> u64;
 
-    /// The value of the record `after` records behind one whose value stands at `place`.
+    /// Returns the value that comes `after` records later than the one at index `place`.
     fn value(&self, place: u64, after: usize) -> &[u8];
 
-    /// How many bytes may be kept to send the same records again; `None` if each is to be encoded for itself.
+    /// Returns the byte budget for reusing encoded records, or `None` to encode each one afresh.
     fn reuse(&self) -> Option<usize>;
 }
 
-/// What the wall clock showed `now.mono − at` ago, in ms, unless it was set in between.
+/// Converts `at` to wall-clock ms, assuming the clock has not jumped since.
 pub(super) fn wall_ms(now: Now, at: Time) -> i64 {
     now.wall_ms - (whole_ms(now.mono) - whole_ms(at))
 }
 
-/// When the wall clock will show `wall_ms`.
+/// Converts `wall_ms` to monotonic time.
 pub(super) fn when(now: Now, wall_ms: i64) -> Time {
     let ms = whole_ms(now.mono) + (wall_ms - now.wall_ms);
     Time(u64::try_from(ms).unwrap_or(0) * 1_000_000)
@@ -47,27 +47,27 @@ fn whole_ms(at: Time) -> i64 {
     (at.0 / 1_000_000).cast_signed()
 }
 
-/// The templates of batches that a producer sends again and again.
+/// A cache of pre-encoded batches that a producer sends repeatedly.
 #[derive(Clone, Debug)]
 pub(super) struct Templates {
     compression: CodecLevel,
-    /// With the place of the first record's value.
+    /// Each template with the index of its first value.
     templates: Vec<(u64, Template)>,
     by_place: BTreeMap<(TopicSlot, u64), TemplateId>,
-    /// How many bytes they take.
+    /// The total size of the templates, in bytes.
     size: usize,
-    /// How many bytes the batches take that are kept to be sent again, and may take.
+    /// The total size of built batches kept for reuse, in bytes; at most `kept_max`.
     kept: usize,
     kept_max: usize,
     last: (TopicSlot, u64),
 }
 
-/// One of the templates.
+/// An index into [`Templates`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct TemplateId(usize);
 
 impl Templates {
-    /// No templates, for batches that take `memory` bytes at most all together.
+    /// Creates an empty cache that keeps at most `memory` bytes of built batches.
     pub fn new(compression: CodecLevel, memory: usize) -> Templates {
         Templates {
             compression,
@@ -80,7 +80,8 @@ impl Templates {
         }
     }
 
-    /// The template for a batch whose first value stands at `place`. Once they take `limit` bytes, those that are there take turns.
+    /// Returns the template for a batch that starts at value `place`. Once the templates reach `limit` bytes,
+    /// cycles through the existing ones instead of adding more.
     pub fn choose(&mut self, topic: TopicSlot, place: u64, limit: usize) -> TemplateId {
         let wanted = (topic, place);
         if let Some(id) = self.by_place.get(&wanted) {
@@ -103,7 +104,7 @@ impl Templates {
         id
     }
 
-    /// Where the template's first value stands.
+    /// Returns the index of the template's first value.
     pub fn place(&self, TemplateId(at): TemplateId) -> u64 {
         self.templates[at].0
     }
@@ -120,14 +121,14 @@ impl Templates {
         self.size += template.size(template.len()) - before;
     }
 
-    /// Builds a batch of a template's records.
+    /// Builds a batch from a template.
     pub fn build(&mut self, TemplateId(at): TemplateId, builder: &BatchBuilder) -> Batch {
         let (batch, kept) = builder.build_from(&mut self.templates[at].1);
         self.kept -= kept;
         batch
     }
 
-    /// Takes back a batch of a template's records, for the next one like it.
+    /// Keeps a built batch for reuse, if the budget allows.
     pub fn recycle(&mut self, TemplateId(at): TemplateId, batch: Batch) {
         let records = batch.header().record_count as usize;
         if self.kept + batch.header().size <= self.kept_max {

@@ -1,4 +1,4 @@
-//! The producer against brokers whose every answer the test decides.
+//! Tests the producer against scripted brokers.
 
 use bytes::Bytes;
 use trial_node::{NodeId, Offset, Span, Time};
@@ -32,13 +32,13 @@ fn bench(partitions: i32, config: &[(&str, &str)]) -> Bench<Producer> {
 }
 
 impl Bench<Producer> {
-    /// Sends a record with a key that belongs to `partition`, and lets the producer act.
+    /// Sends a record whose key maps to `partition`, then polls.
     fn send(&mut self, partition: usize, token: u64) {
         self.try_send(partition, token, b"value").unwrap();
         self.settle();
     }
 
-    /// Has a record of a partition acknowledged: from then on its batches are pipelined.
+    /// Gets a first record acknowledged, which enables pipelining on the partition.
     fn prime(&mut self, partition: usize) {
         self.send(partition, u64::MAX);
         let request = self.request();
@@ -105,7 +105,7 @@ fn header(bytes: &Option<Bytes>) -> Header {
     *Batch::parse(bytes.clone().unwrap()).unwrap().header()
 }
 
-/// Each batch of a request: partition, producer epoch, base sequence, records.
+/// Returns `(partition, producer epoch, base sequence, record count)` for each batch in a request.
 fn batches(request: &Waiting) -> Vec<(i32, i16, i32, i32)> {
     let batch = |data: &&PartitionProduceData| {
         let header = header(&data.records);
@@ -133,7 +133,8 @@ fn batch_lingers_then_goes_with_all_that_the_broker_leads() {
     bench.run_until(Time(4_999_999));
     assert_eq!(bench.waiting(), 0);
     bench.run_until(millis(5));
-    // Partition 2 has not lingered long enough, but its broker gets a request anyway. Partition 1 is another's.
+    // Partition 2 is still lingering, but shares the request to its leader. Partition 1 has a different
+    // leader.
     assert_eq!(bench.waiting(), 1);
     let request = bench.request();
     assert_eq!(request.node, NodeId(0));
@@ -206,7 +207,7 @@ fn no_more_requests_are_in_flight_than_allowed() {
     let first = bench.request();
     bench.answer(&first, Ok(0));
     let rest = [bench.request(), bench.request()];
-    // What waited has become one batch.
+    // The waiting records were merged into one batch.
     assert_eq!(rest.map(|request| batches(&request)), [vec![(0, 0, 2, 1)], vec![(0, 0, 3, 2)]]);
     assert_eq!(bench.waiting(), 0);
 }
@@ -246,7 +247,7 @@ fn failed_batches_go_again_in_their_order_one_at_a_time() {
         bench.send(0, token);
     }
     let sent = [bench.request(), bench.request(), bench.request()];
-    // The first is lost for a reason of the broker's; the others then do not fit.
+    // The broker rejects the first batch, so the others are out of order.
     bench.answer(&sent[0], Err(ErrorCode::NotEnoughReplicas));
     bench.answer(&sent[1], Err(ErrorCode::OutOfOrderSequenceNumber));
     bench.answer(&sent[2], Err(ErrorCode::OutOfOrderSequenceNumber));
@@ -271,7 +272,7 @@ fn answers_out_of_order_do_not_reorder_batches() {
     for token in 0..3 {
         bench.send(0, token);
     }
-    // All three come back with the connection, and go again in order.
+    // The connection reset fails all three, and they are retried in order.
     bench.reset(NodeId(0));
     bench.run_for(Span::from_millis(150));
     let mut bases = Vec::new();
@@ -293,7 +294,7 @@ fn gap_bumps_the_epoch_and_starts_numbers_at_zero() {
     bench.send(0, 2);
     bench.send(0, 3);
     let (second, third) = (bench.request(), bench.request());
-    // The next batch in line is out of order: the broker has lost what it knew.
+    // The next expected batch is rejected as out of order, so the broker must have lost state.
     bench.answer(&second, Err(ErrorCode::OutOfOrderSequenceNumber));
     bench.answer(&third, Err(ErrorCode::OutOfOrderSequenceNumber));
     bench.run_for(Span::from_millis(130));
@@ -341,8 +342,8 @@ fn new_epoch_waits_for_what_is_in_flight_under_the_old_one() {
     bench.send(1, 2);
     let (other, failing) = (bench.request(), bench.request());
     bench.answer(&failing, Err(ErrorCode::InvalidRecord));
-    // The epoch is bumped for partition 1. Were partition 0 to go on under it at once, its number 0 could be written
-    // before what is in flight.
+    // Partition 1 causes an epoch bump. Partition 0 must wait, or its new sequence 0 could overtake the batch
+    // in flight.
     bench.send(0, 3);
     assert_eq!(bench.waiting(), 0);
     bench.send(1, 4);
@@ -374,7 +375,7 @@ fn too_large_batch_is_split() {
     assert_eq!(batches(&request), [(0, 0, 0, 3)]);
     bench.machine.config.batch_size = 200;
     bench.answer(&request, Err(ErrorCode::MessageTooLarge));
-    // The parts have numbers already, so they go one at a time, as what is sent again does.
+    // The parts already have sequence numbers, so they go out one at a time, like retries.
     let part = bench.request();
     assert_eq!((batches(&part), bench.waiting()), (vec![(0, 0, 0, 1)], 0));
     bench.answer(&part, Ok(5));
@@ -520,7 +521,7 @@ fn request_timeout_closes_the_connection_and_tries_again() {
     assert_eq!(bench.deliveries(), [(0, vec![1], Ok(Offset(3)))]);
 }
 
-/// Each record goes by itself at once, and has a second.
+/// Sends each record immediately in its own batch, with a 1 s delivery timeout.
 const ONE_EACH_FOR_A_SECOND: [(&str, &str); 4] = [
     ("linger.ms", "0"),
     ("batch.size", "0"),
@@ -538,36 +539,37 @@ fn expired_batch_in_retry_holds_back_new_ones_until_the_gap_is_closed() {
     let (first, second) = (bench.request(), bench.request());
     bench.answer(&first, Err(ErrorCode::NotEnoughReplicasAfterAppend));
     bench.run_until(millis(700));
-    // In flight again when its time is over.
+    // The retry is in flight when the batch expires.
     assert_eq!(batches(&bench.request()), [(0, 0, 1, 1)]);
     bench.run_until(millis(1_000));
     assert_eq!(bench.deliveries(), [(0, vec![1], failed(ErrorCode::RequestTimedOut, true))]);
     bench.send(0, 3);
-    // Whether number 1 is there is not known while number 2 is in flight.
+    // Sequence 1 stays unresolved while sequence 2 is in flight.
     assert_eq!(bench.waiting(), 0);
     bench.answer(&second, Ok(2));
-    // Number 2 was appended, so there is no gap.
+    // Sequence 2 was appended, so there is no gap.
     assert_eq!(batches(&bench.request()), [(0, 0, 3, 1)]);
 }
 
 #[test]
 fn second_batch_waits_until_the_broker_knows_the_producer() {
     let mut bench = bench(2, &[("linger.ms", "0"), ("batch.size", "0")]);
-    // A connection to the other broker, to hear of the new leader; and what one partition's leader knows is no use here.
+    // Connect to the other broker so that we can learn of the new leader. An ack on partition 1 must not
+    // unblock partition 0.
     bench.prime(1);
     for token in 0..4 {
         bench.send(0, token);
     }
-    // Number 1 is behind, and there is no answer yet.
+    // Sequence 1 waits while sequence 0 is unanswered.
     let first = bench.request();
     assert_eq!((batches(&first), bench.waiting()), (vec![(0, 0, 0, 1)], 0));
-    // Neither when the leader refuses it: it may take number 1 a moment later.
+    // It still waits after a rejection, since the leader might accept it a moment later.
     bench.answer(&first, Err(ErrorCode::NotEnoughReplicas));
     assert_eq!(bench.waiting(), 0);
     bench.run_for(Span::from_millis(130));
     let again = bench.request();
     assert_eq!((batches(&again), bench.waiting()), (vec![(0, 0, 0, 1)], 0));
-    // Nor by way of a new leader while the old one keeps silent.
+    // Nor is it sent to a new leader while the old one is silent.
     bench.world.cluster.elect(0, 1);
     bench.machine.network.metadata_mut().request_update();
     bench.machine.settled = false;
@@ -582,7 +584,7 @@ fn second_batch_waits_until_the_broker_knows_the_producer() {
     assert_eq!((moved.node, batches(&moved), bench.waiting()), (NodeId(1), vec![(0, 0, 0, 1)], 0));
     bench.answer(&moved, Ok(7));
     assert_eq!(bench.deliveries(), [(0, vec![0], Ok(Offset(7)))]);
-    // Now it does.
+    // The broker now knows the producer, so pipelining starts.
     let bases: Vec<_> = (0..bench.waiting()).map(|_| batches(&bench.request())[0].2).collect();
     assert_eq!(bases, [1, 2, 3, 4]);
 }
@@ -611,7 +613,7 @@ fn silence_until_the_delivery_timeout_does_not_number_anew_what_is_in_flight() {
     bench.send(0, 2);
     let (_, second) = (bench.request(), bench.request());
     assert_eq!(batches(&second), [(0, 0, 2, 1)]);
-    // Both time-outs of the first batch end here; its request takes the second one's with it.
+    // Both timeouts of the first batch expire here. Closing the connection also fails the second request.
     bench.run_until(millis(1_000));
     assert_eq!(bench.deliveries(), [(0, vec![1], failed(ErrorCode::RequestTimedOut, true))]);
     bench.run_until(millis(1_400));
@@ -674,7 +676,7 @@ fn sticky_partition_changes_with_each_batch() {
     let runs: Vec<&[i32]> = partition_of.chunk_by(|a, b| a == b).collect();
     assert!(runs.len() > 3, "{runs:?}");
     let (_, whole) = runs.split_last().unwrap();
-    // A record takes some 110 bytes: a batch's worth are 4, and at twice the size the partition changes in any case.
+    // At about 110 bytes per record, a batch holds 4. The partition always switches by twice the batch size.
     assert!(whole.iter().all(|run| run.len() >= 4), "{runs:?}");
 }
 
@@ -686,7 +688,7 @@ fn idle_producer_costs_nothing_but_metadata() {
     assert_eq!(bench.world.sent, []);
     bench.run_until(Time::ZERO + Span::from_secs(301));
     let apis: Vec<_> = bench.world.sent.iter().map(|(_, _, request)| (*request.body).clone()).collect();
-    // Its bootstrap connection counts as another broker's.
+    // The bootstrap connection counts as a separate broker.
     let expected = matches!(apis[..], [RequestKind::ApiVersions(_), RequestKind::Metadata(_)]);
     assert!(expected, "{apis:?}");
 }

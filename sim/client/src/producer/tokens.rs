@@ -1,57 +1,57 @@
-//! What a producer's owner knows records by.
+//! Compact storage for record tokens, the caller-chosen ids returned in delivery reports.
 
-/// The tokens of a batch's records, in their order. Numbers at even distances take the place of two.
+/// The tokens of a batch's records, in order, stored as evenly spaced runs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Tokens {
     runs: Vec<TokenRun>,
     len: usize,
 }
 
-/// Tokens at even distances.
+/// A run of evenly spaced tokens.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TokenRun {
-    /// The first.
+    /// The first token.
     pub first: u64,
-    /// What each is above the one before it.
+    /// The difference between consecutive tokens.
     pub step: u64,
-    /// How many there are, 1 and up.
+    /// The number of tokens, at least 1.
     pub count: u32,
 }
 
 impl Tokens {
-    /// How many there are.
+    /// Returns the number of tokens.
     pub fn len(&self) -> usize {
         self.len
     }
 
-    /// Whether there is none.
+    /// Returns true if there are no tokens.
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
 
-    /// The tokens as runs at even distances.
+    /// Returns the underlying runs.
     pub fn runs(&self) -> &[TokenRun] {
         &self.runs
     }
 
-    /// The tokens, one by one.
+    /// Iterates over the tokens.
     pub fn iter(&self) -> impl Iterator<Item = u64> + '_ {
         self.runs.iter().flat_map(|run| (0..u64::from(run.count)).map(|n| run.first + n * run.step))
     }
 
-    /// The same as a list.
+    /// Collects the tokens into a `Vec`.
     pub fn to_vec(&self) -> Vec<u64> {
         let mut all = Vec::with_capacity(self.len);
         all.extend(self.iter());
         all
     }
 
-    /// Adds one token behind the others.
+    /// Appends a token.
     pub fn push(&mut self, token: u64) {
         self.extend(TokenRun { first: token, step: 0, count: 1 });
     }
 
-    /// Adds tokens behind the others.
+    /// Appends a run, merging it into the last one if possible.
     pub(super) fn extend(&mut self, run: TokenRun) {
         self.len += run.count as usize;
         if let Some(last) = self.runs.last_mut() {

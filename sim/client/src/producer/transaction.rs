@@ -1,8 +1,9 @@
-//! A producer's transactions (KIP-98): what the application may do now, and what must be asked of which coordinator next.
+//! The producer's transaction state machine (KIP-98). Decides which calls are allowed and which coordinator
+//! request comes next.
 //!
-//! Under transaction version 1 every partition is added to the transaction (AddPartitionsToTxn, AddOffsetsToTxn) before it is
-//! written to, and the epoch stays unless something went wrong (KIP-360). Under version 2 (KIP-890) writing adds it, and
-//! every EndTxn brings a new epoch.
+//! Under transaction version 1, the producer adds each partition before writing to it (AddPartitionsToTxn,
+//! AddOffsetsToTxn), and the epoch changes only after an error (KIP-360). Under version 2 (KIP-890), a write
+//! adds its partition implicitly, and every EndTxn bumps the epoch.
 
 use std::collections::BTreeSet;
 
@@ -13,25 +14,26 @@ use crate::consumer::GroupMetadata;
 
 use super::accumulator::Slot;
 
-/// What a transactional producer's application may do.
+/// The state of a transactional producer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TransactionState {
-    /// [`super::Producer::init_transactions`].
+    /// [`super::Producer::init_transactions`] has not been called.
     Uninitialized,
-    /// Wait for a producer id, or for a new epoch after an abort.
+    /// Waiting for a producer id, or for a new epoch after an abort.
     Initializing,
-    /// [`super::Producer::begin_transaction`].
+    /// Ready for [`super::Producer::begin_transaction`].
     Ready,
-    /// Send records and offsets, commit or abort.
+    /// The application may send records and offsets, commit or abort.
     InTransaction,
-    /// Wait for the end: [`TransactionState::Ready`] says that the transaction is committed.
+    /// A commit is in progress. The state becomes [`TransactionState::Ready`] if it succeeds.
     Committing,
-    /// Wait for the end.
+    /// An abort is in progress.
     Aborting,
-    /// Nothing more can be done in this transaction but [`super::Producer::abort_transaction`]. It is not committed.
+    /// The transaction failed without committing. The application must call
+    /// [`super::Producer::abort_transaction`].
     AbortableError(ErrorCode),
-    /// Nothing more can be done with this producer: another has taken its transactional id, or it may not use it. Whether
-    /// the last transaction is committed tells [`super::Producer::commit_in_doubt`].
+    /// The producer is unusable, for example fenced or unauthorized. [`super::Producer::commit_in_doubt`]
+    /// says whether its last transaction may have committed.
     FatalError(ErrorCode),
 }
 
@@ -53,7 +55,7 @@ pub(super) enum CoordinatorType {
 }
 
 impl Ask {
-    /// Which coordinator answers it; `None` if any broker does.
+    /// Returns the coordinator that serves this request, or `None` if any broker can.
     pub fn coordinator(&self) -> Option<CoordinatorType> {
         match self {
             Ask::FindCoordinator(_) => None,
@@ -65,29 +67,29 @@ impl Ask {
     }
 }
 
-/// Offsets that are to be committed with the transaction.
+/// Offsets to commit with the transaction.
 #[derive(Clone, Debug)]
 pub(super) struct PendingOffsets {
     pub group: GroupMetadata,
     pub offsets: Vec<(TopicPartition, Offset)>,
-    /// The transaction has the group's partition, so they can be sent.
+    /// The group's offsets partition is in the transaction, so TxnOffsetCommit may be sent.
     added: bool,
-    /// AddOffsetsToTxn was sent and not answered: the coordinator may have the partition.
+    /// AddOffsetsToTxn was sent, so the partition may have been added.
     asked: bool,
 }
 
-/// What an error says of the request that it answers.
+/// The action to take after a coordinator error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Verdict {
-    /// Ask again, after a while.
+    /// Retry after a backoff.
     Retry,
-    /// Ask again, but ask for the coordinator before.
+    /// Look up the coordinator again, then retry.
     Moved,
-    /// The transaction must be aborted.
+    /// Abort the transaction.
     Abortable,
-    /// So it must, and the producer then needs a new epoch (KIP-360).
+    /// Abort the transaction, then bump the epoch (KIP-360).
     AbortableBump,
-    /// The end of this producer.
+    /// Stop the producer.
     Fatal,
 }
 
@@ -95,28 +97,28 @@ enum Verdict {
 pub(super) struct Transactions {
     pub id: StrBytes,
     pub state: TransactionState,
-    /// Transaction version 2 or newer is in force for the current transaction.
+    /// The current transaction uses transaction version 2 or later.
     pub implicit: bool,
-    /// The coordinator may know of the transaction, so that it must be told of the end.
+    /// The coordinator may know of the transaction, so EndTxn is required.
     started: bool,
     /// The partitions of the transaction.
     partitions: BTreeSet<Slot>,
-    /// Those that are still to be added to it.
+    /// Partitions that still have to be added.
     new: BTreeSet<Slot>,
-    /// AddPartitionsToTxn was sent for `new` and not answered: the coordinator may have them.
+    /// AddPartitionsToTxn was sent for `new`, so those partitions may have been added.
     new_asked: bool,
     pub offsets: Option<PendingOffsets>,
-    /// The epoch must be raised before the next transaction.
+    /// The epoch must be bumped before the next transaction.
     bump: bool,
-    /// The coordinator does not know the producer id any more, and takes no EndTxn from it.
+    /// The coordinator no longer knows the producer id and would reject EndTxn.
     forgotten: bool,
-    /// EndTxn was sent to commit, and may have been carried out without an answer.
+    /// A commit request had an unknown outcome.
     pub commit_in_doubt: bool,
     transaction_coordinator: Option<NodeId>,
     group_coordinator: Option<NodeId>,
-    /// One request at a time.
+    /// A request is in flight; only one is allowed at a time.
     pub in_flight: bool,
-    /// No request before this instant.
+    /// The end of the retry backoff.
     pub retry_at: Time,
 }
 
@@ -148,7 +150,7 @@ impl Transactions {
         self.commit_in_doubt = false;
     }
 
-    /// A record was taken for a partition. Returns whether the coordinator is to be told of it.
+    /// Notes a write to a partition. Returns true if this queues the partition for AddPartitionsToTxn.
     pub fn add(&mut self, slot: Slot) -> bool {
         if self.implicit {
             self.partitions.insert(slot);
@@ -159,7 +161,7 @@ impl Transactions {
         }
     }
 
-    /// Whether records of a partition may be sent.
+    /// Returns true if the partition is in the transaction, so its records may be sent.
     pub fn has(&self, slot: Slot) -> bool {
         self.partitions.contains(&slot)
     }
@@ -186,25 +188,25 @@ impl Transactions {
             matches!(self.state, TransactionState::InTransaction | TransactionState::AbortableError(_));
         assert!(abortable, "there is a transaction to abort");
         self.state = TransactionState::Aborting;
-        // What was never asked for need not be; what was must be known to be in the transaction, or it would stay open.
+        // Drop additions that were never sent. Those already sent must be confirmed, or the transaction could
+        // stay open.
         if !self.new_asked {
             self.new.clear();
         }
         self.offsets = self.offsets.take().filter(|offsets| offsets.asked && !offsets.added);
     }
 
-    /// Whether the transaction waits for its records to be acknowledged, so that none should linger.
     pub fn is_committing(&self) -> bool {
         self.state == TransactionState::Committing
     }
 
-    /// Whether records that have not been sent must not be sent any more.
+    /// Returns true if unsent records must be dropped.
     pub fn drops_unsent(&self) -> bool {
         matches!(self.state, TransactionState::Aborting | TransactionState::AbortableError(_))
     }
 
-    /// What is to be asked next; `idle` says that every record is acknowledged or given up. A transaction that no
-    /// coordinator knows of ends here and now.
+    /// Returns the next request to send. `idle` means no records are outstanding. A transaction that never
+    /// reached a coordinator completes immediately.
     pub fn next(&mut self, idle: bool) -> Option<Ask> {
         if self.in_flight {
             return None;
@@ -261,7 +263,7 @@ impl Transactions {
         }
     }
 
-    /// The request was sent.
+    /// Marks a request as in flight.
     pub fn asked(&mut self, ask: &Ask) {
         self.in_flight = true;
         match ask {
@@ -275,7 +277,7 @@ impl Transactions {
         }
     }
 
-    /// There was no answer: ask again, perhaps another broker.
+    /// Schedules a coordinator lookup and a retry after a request got no response.
     pub fn unanswered(&mut self, ask: &Ask, retry_at: Time) {
         self.retry_at = retry_at;
         if let Some(kind) = ask.coordinator() {
@@ -284,7 +286,7 @@ impl Transactions {
         self.commit_in_doubt |= *ask == Ask::EndTxn { commit: true };
     }
 
-    /// The coordinator has done what it was asked for.
+    /// Applies a successful response.
     pub fn done(&mut self, ask: &Ask) {
         match ask {
             Ask::FindCoordinator(_) => {}
@@ -313,7 +315,7 @@ impl Transactions {
         }
     }
 
-    /// Of offsets that were sent, `left` are not committed yet.
+    /// Keeps only the offsets in `left`, which have not been committed yet.
     pub fn offsets_left(&mut self, left: &[TopicPartition]) {
         if let Some(offsets) = &mut self.offsets {
             offsets.offsets.retain(|(tp, _)| left.contains(tp));
@@ -329,7 +331,7 @@ impl Transactions {
         self.offsets = None;
     }
 
-    /// The request was refused with `error`. `retry_at` is when it may be made again, if it may.
+    /// Applies an error response. A retriable request is resent at `retry_at`.
     pub fn refused(&mut self, ask: &Ask, error: ErrorCode, retry_at: Time) {
         if *ask == (Ask::EndTxn { commit: true }) && !refuses_commit(error) {
             self.commit_in_doubt = true;
@@ -362,7 +364,7 @@ impl Transactions {
         }
     }
 
-    /// What was asked for has certainly not been done and will not be.
+    /// Discards the pending state of a request that definitely failed.
     fn undone(&mut self, ask: &Ask) {
         match ask {
             Ask::AddPartitions(_) => {
@@ -374,7 +376,7 @@ impl Transactions {
         }
     }
 
-    /// A batch was given up; `numbered` says that it may have been sent.
+    /// Handles a failed batch. `numbered` means it had a sequence and may have been sent.
     pub fn batch_failed(&mut self, error: ErrorCode, numbered: bool) {
         match error {
             ErrorCode::ProducerFenced
@@ -382,20 +384,20 @@ impl Transactions {
             | ErrorCode::ClusterAuthorizationFailed
             | ErrorCode::UnsupportedVersion => self.state = TransactionState::FatalError(error),
             _ => {
-                // The partition's order has a gap, which only a new epoch closes (KIP-360).
+                // Only a new epoch can close the sequence gap (KIP-360).
                 self.bump |= numbered && !self.implicit;
                 self.fail(error);
             }
         }
     }
 
-    /// The transaction cannot be committed any more.
+    /// Moves to an error state that rules out a commit.
     fn fail(&mut self, error: ErrorCode) {
         match self.state {
             TransactionState::InTransaction | TransactionState::Committing => {
                 self.state = TransactionState::AbortableError(error);
             }
-            // An abort goes on; the first error stays.
+            // Let an abort continue, and keep the first error.
             TransactionState::Aborting
             | TransactionState::AbortableError(_)
             | TransactionState::FatalError(_) => {}
@@ -405,7 +407,8 @@ impl Transactions {
         }
     }
 
-    /// Whether the first request of a transaction waits for the end of the one before, which will not take long.
+    /// Returns true if a transaction's first request is briefly blocked while the previous transaction
+    /// completes.
     pub fn waits_for_last_end(&self, ask: &Ask, error: ErrorCode) -> bool {
         error == ErrorCode::ConcurrentTransactions
             && matches!(ask, Ask::AddPartitions(_))
@@ -413,12 +416,13 @@ impl Transactions {
     }
 }
 
-/// Whether a client may ask again; unlike the table of errors, Kafka's clients count CONCURRENT_TRANSACTIONS as well.
+/// Returns true if `error` is retriable. Kafka's clients also retry CONCURRENT_TRANSACTIONS, although the
+/// error table does not mark it so.
 pub(super) fn is_retriable(error: ErrorCode) -> bool {
     error.is_retriable() || error == ErrorCode::ConcurrentTransactions
 }
 
-/// Whether an error certainly means that EndTxn has not committed the transaction.
+/// Returns true if `error` guarantees that EndTxn did not commit.
 fn refuses_commit(error: ErrorCode) -> bool {
     matches!(
         error,
@@ -456,7 +460,7 @@ fn verdict(ask: &Ask, error: ErrorCode) -> Verdict {
             | ErrorCode::GroupAuthorizationFailed,
             Ask::CommitOffsets | Ask::AddOffsets | Ask::FindCoordinator(CoordinatorType::Group),
         ) => Verdict::Abortable,
-        // The coordinator names each partition's error; it adds all or none.
+        // These errors are per partition, but the coordinator adds all partitions or none.
         (
             ErrorCode::TopicAuthorizationFailed
             | ErrorCode::OperationNotAttempted

@@ -1,4 +1,4 @@
-//! What the scripted cluster knows and answers.
+//! The mock cluster's state and automatic responses.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +21,7 @@ use trial_wire::messages::produce_response::{
 use trial_wire::messages::{AddPartitionsToTxnResponse, BrokerId, EndTxnResponse, InitProducerIdResponse};
 use trial_wire::{Batches, ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName, Uuid, api};
 
-/// What becomes of a request.
+/// The mock cluster's reaction to a request.
 #[derive(Clone, Debug)]
 #[allow(clippy::large_enum_variant, reason = "tests only")]
 pub enum Answer {
@@ -46,22 +46,21 @@ pub struct Cluster {
     pub topics: BTreeMap<TopicName, (Uuid, Vec<Partition>)>,
     /// Brokers that refuse connections.
     pub down: BTreeSet<NodeId>,
-    /// Brokers that say nothing at all.
+    /// Brokers that never respond.
     pub silent: BTreeSet<NodeId>,
     /// Metadata requests get no answer.
     pub metadata_silent: bool,
     /// Produce, Fetch, ListOffsets and CreateTopics are answered too.
     pub serve: bool,
-    /// How long a Produce request takes.
     pub produce_latency: Span,
-    /// What becomes of the next batches, the last one first: appended, or refused with this error.
+    /// Outcomes for upcoming batches, popped from the back. `None` appends the batch.
     pub produce_errors: Vec<Option<ErrorCode>>,
     pub producer_ids: i64,
     /// The finalized level of `transaction.version`.
     pub transaction_version: i16,
     /// The producer id and epoch of each transactional id. There are no transactions, only fencing.
     pub transactional_ids: BTreeMap<StrBytes, (i64, i16)>,
-    /// What the next EndTxn requests that are to commit are refused with, the last one first.
+    /// Errors for upcoming commit requests, popped from the back.
     pub commits_refused: Vec<ErrorCode>,
     pub group: Group,
 }
@@ -98,7 +97,7 @@ impl Cluster {
         self.brokers.iter().find(|id| Cluster::endpoint(**id) == *endpoint).map(|id| NodeId(*id))
     }
 
-    /// Moves a partition's leadership, under the next epoch.
+    /// Moves a partition's leadership and bumps its leader epoch.
     pub fn elect(&mut self, partition: usize, leader: i32) {
         let (_, partitions) = self.topics.values_mut().next().unwrap();
         partitions[partition].leader = leader;
@@ -181,7 +180,7 @@ impl Cluster {
             .with_topics(topics.collect())
     }
 
-    /// What coordinators answer.
+    /// Answers coordinator requests.
     fn serve_transactions(&mut self, request: &Request) -> Option<ResponseKind> {
         Some(match &*request.body {
             RequestKind::FindCoordinator(find) => {
@@ -237,7 +236,7 @@ impl Cluster {
         match &*request.body {
             RequestKind::Produce(produce) => {
                 let topics = produce.topic_data.iter().map(|topic| {
-                    // Up to version 12 topics go by their names.
+                    // Up to version 12, topics are identified by name.
                     let id = self.topics.get(&topic.name).map_or(topic.topic_id, |(id, _)| *id);
                     let partitions = topic.partition_data.iter().map(|data| {
                         let response = PartitionProduceResponse::default().with_index(data.index);
@@ -262,7 +261,7 @@ impl Cluster {
                 )
             }
             RequestKind::Fetch(fetch) => {
-                // No sessions: the client names everything each time.
+                // Without sessions, every fetch is a full fetch.
                 let mut any = false;
                 let topics = fetch.topics.iter().map(|topic| {
                     let partitions = topic.partitions.iter().map(|asked| {
@@ -281,7 +280,7 @@ impl Cluster {
                         .with_partitions(partitions)
                 });
                 let body = ResponseKind::Fetch(FetchResponse::default().with_responses(topics.collect()));
-                // A long poll of sorts: it does not see what is appended while it waits.
+                // A simplified long poll that misses records appended while it waits.
                 let wait =
                     if any { Span::from_micros(200) } else { Span::from_millis(fetch.max_wait_ms as u64) };
                 Answer::After(wait, body)

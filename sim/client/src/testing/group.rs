@@ -1,4 +1,4 @@
-//! A consumer group with one member at most, under KIP-848: what its coordinator answers.
+//! A mock KIP-848 coordinator for a group with at most one member.
 
 use std::collections::BTreeMap;
 
@@ -21,15 +21,14 @@ use trial_wire::{ErrorCode, RequestKind, ResponseKind, TopicName, Uuid};
 
 #[derive(Clone, Debug, Default)]
 pub struct Group {
-    /// The group's epoch; the member learns of what it is assigned whenever its own is another.
+    /// The group epoch. The assignment is sent whenever the member's epoch differs.
     pub epoch: i32,
-    /// What the member is assigned.
     pub assignment: Vec<(Uuid, Vec<i32>)>,
     /// Forgets the member at its next heartbeat.
     pub throw_out: bool,
-    /// What is committed.
+    /// Committed offsets.
     pub offsets: BTreeMap<(TopicName, i32), i64>,
-    /// What will be with the transaction.
+    /// Offsets pending in the open transaction.
     pending: Vec<((TopicName, i32), i64)>,
     pub left: u32,
 }

@@ -1,7 +1,8 @@
-//! A cluster that answers by script, for the clients' tests.
+//! A scripted mock cluster for client tests.
 //!
-//! It answers ApiVersions, Metadata and InitProducerId by itself; everything else waits for the test, unless the cluster
-//! serves ([`Cluster::serve`]). Messages take no time; time passes only in [`Bench::run_until`].
+//! It answers ApiVersions, Metadata and InitProducerId automatically. The test answers everything else,
+//! unless [`Cluster::serve`] is set. Messages are delivered instantly, and time advances only in
+//! [`Bench::run_until`].
 
 mod cluster;
 mod group;
@@ -25,10 +26,9 @@ use crate::workload::ClientNode;
 
 pub use cluster::{Answer, Cluster, Partition};
 
-/// What the wall clock shows at the beginning.
 const WALL_START_MS: i64 = 1_700_000_000_000;
 
-/// What the bench can drive.
+/// A state machine under test.
 pub trait Machine {
     fn input(&mut self, now: Now, input: Input, io: &mut Io<'_>);
     fn act(&mut self, now: Now, io: &mut Io<'_>);
@@ -93,7 +93,7 @@ pub struct Waiting {
     pub request: Request,
 }
 
-/// What surrounds a machine.
+/// The mock environment of the machine under test.
 #[derive(Debug)]
 pub struct World {
     pub now: Now,
@@ -102,15 +102,14 @@ pub struct World {
     pub disk: Files,
     pub cluster: Cluster,
     pub history: Vec<ClientEvent>,
-    /// What was measured.
     pub measures: Vec<Measure>,
     pub traces: Vec<TraceEvent>,
     pub halted: Option<HaltReason>,
-    /// Every request that was sent, by API, for tests that count.
+    /// Every request sent so far.
     pub sent: Vec<(Time, NodeId, Request)>,
     conns: BTreeMap<ConnId, NodeId>,
     waiting: VecDeque<Waiting>,
-    /// On each connection the requests that were not answered, with the answers that must wait for earlier ones.
+    /// Outstanding requests per connection, with any responses held back to preserve order.
     order: BTreeMap<ConnId, VecDeque<(i32, Option<Response>)>>,
     inputs: VecDeque<Input>,
     delayed: BTreeMap<(Time, u64), (ConnId, Response)>,
@@ -139,7 +138,7 @@ impl World {
         }
     }
 
-    /// Lets `act` do something with an `Io`, and carries out the effects.
+    /// Runs `act` with an `Io` and applies its effects.
     pub fn with<R>(&mut self, act: impl FnOnce(Now, &mut Io<'_>) -> R) -> R {
         let mut effects = Vec::new();
         let mut io = Io {
@@ -205,12 +204,12 @@ impl World {
         self.deliver(to.conn, response_to(&to.request, body));
     }
 
-    /// Lets a request wait on, behind the others.
+    /// Moves a request to the back of the pending queue.
     pub fn put_back(&mut self, waiting: Waiting) {
         self.waiting.push_back(waiting);
     }
 
-    /// A broker answers the requests of a connection in their order.
+    /// Delivers responses in request order, as a broker does.
     fn deliver(&mut self, conn: ConnId, response: Response) {
         let Some(order) = self.order.get_mut(&conn) else { return };
         let slot = order.iter_mut().find(|(id, _)| *id == response.correlation_id).expect("it was asked");
@@ -222,7 +221,7 @@ impl World {
     }
 }
 
-/// What is sent must be expressible in the version that was negotiated.
+/// Asserts that a request round-trips in its negotiated version.
 fn assert_survives_the_wire(request: &Request) {
     let api = message::request_api(&request.body);
     let mut bytes = bytes::BytesMut::new();
@@ -239,7 +238,7 @@ fn response_to(request: &Request, body: ResponseKind) -> Response {
     }
 }
 
-/// A machine and its world.
+/// A machine under test and its environment.
 #[derive(Debug)]
 pub struct Bench<M> {
     pub machine: M,
@@ -253,7 +252,7 @@ impl<M: Machine> Bench<M> {
         Bench { machine, world }
     }
 
-    /// Lets the machine act now, and delivers messages until all is quiet.
+    /// Polls the machine and delivers messages until none are left.
     pub fn settle(&mut self) {
         let machine = &mut self.machine;
         self.world.with(|now, io| machine.act(now, io));
@@ -270,7 +269,7 @@ impl<M: Machine> Bench<M> {
         }
     }
 
-    /// Lets time pass.
+    /// Advances time to `end`.
     pub fn run_until(&mut self, end: Time) {
         self.deliver();
         let mut at_this_instant = 0;
@@ -299,12 +298,12 @@ impl<M: Machine> Bench<M> {
         self.run_until(self.world.now.mono + span);
     }
 
-    /// The oldest request that waits for the test.
+    /// Takes the oldest pending request.
     pub fn request(&mut self) -> Waiting {
         self.world.waiting.pop_front().expect("a request waits")
     }
 
-    /// How many requests wait for the test.
+    /// Returns the number of pending requests.
     pub fn waiting(&self) -> usize {
         self.world.waiting.len()
     }
@@ -325,7 +324,7 @@ impl<M: Machine> Bench<M> {
         self.deliver();
     }
 
-    /// The history since this was last asked.
+    /// Drains the recorded history.
     pub fn history(&mut self) -> Vec<ClientEvent> {
         std::mem::take(&mut self.world.history)
     }
@@ -341,7 +340,7 @@ pub fn topic_name(name: &'static str) -> TopicName {
     TopicName(StrBytes::from_static_str(name))
 }
 
-/// What ListOffsets says if every partition that was asked for has this offset.
+/// Builds a ListOffsets response with `offset` for every requested partition.
 pub fn all_at(asked: &ListOffsetsRequest, offset: i64) -> ResponseKind {
     let topics = asked.topics.iter().map(|topic| {
         let told = topic.partitions.iter().map(|partition| {
@@ -358,7 +357,7 @@ pub fn properties(entries: &[(&str, &str)]) -> BTreeMap<String, String> {
     entries.iter().map(|(k, v)| (k.to_string(), v.to_string())).collect()
 }
 
-/// A disk on which nothing is ever lost: files by name, and the names of the open ones.
+/// An in-memory disk that never loses data.
 #[derive(Clone, Debug, Default)]
 pub struct Files {
     files: BTreeMap<String, Vec<u8>>,

@@ -1,32 +1,32 @@
-//! What every client of a workload is to its process.
+//! The interface between a client process and the workload clients it runs.
 
 use dyn_clone::DynClone;
 use trial_node::{ConnId, Input, Io, Now, Time};
 
 use super::view::ClientView;
 
-/// A client at work. Its process tells it what happens to its connections, and when time has passed.
+/// A running workload client. Its process passes it connection inputs and timeouts.
 pub trait App: DynClone + std::fmt::Debug + Send + Sync {
-    /// Whether a connection is its own.
+    /// Returns true if `conn` belongs to this client.
     fn owns(&self, conn: ConnId) -> bool;
 
-    /// When it wants to be called at the latest.
+    /// Returns the time by which [`App::step`] must next be called.
     fn poll_timeout(&self) -> Option<Time>;
 
-    /// Takes in what happened to one of its connections, if anything did, and does all that is due.
+    /// Handles `input`, if any, and runs all work that is due.
     fn step(&mut self, now: Now, input: Option<Input>, io: &mut Io<'_>);
 
-    /// Whether it has ended, if it is one that ends; whether it has nothing left to do, if it is one that goes on for as long
-    /// as others give it work, which it does not know before the process's `stop_at` has passed (`after_stop`).
+    /// Returns true if the client has finished. A client that processes other clients' records is finished
+    /// when it is idle and the process's `stop_at` has passed (`after_stop`).
     fn is_done(&self, after_stop: bool) -> bool;
 
-    /// SIGTERM: begins to come to an end.
+    /// Starts a graceful shutdown (SIGTERM).
     fn stop(&mut self, now: Now);
 
-    /// Whether it has come to its end after [`App::stop`].
+    /// Returns true once the shutdown begun by [`App::stop`] is complete.
     fn is_stopped(&self) -> bool;
 
-    /// Adds its producer and its consumer.
+    /// Adds the state of the client's producer and consumer to `view`.
     fn show(&self, view: &mut ClientView);
 }
 

@@ -1,4 +1,4 @@
-//! Transfers between accounts, a transaction each.
+//! The bank workload: transfers money between accounts, one transaction per transfer.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,29 +20,30 @@ use super::transactor::Transactor;
 use super::view::ClientView;
 use super::writer::{Output, Writer};
 
-/// What the `transactional.id`s begin with, unless the configs say otherwise.
+/// The default `transactional.id` prefix.
 const TRANSACTIONAL_ID: &str = "bank";
 
-/// Clients that move money between accounts, two records in one transaction: hosts `bank-0` and so on.
+/// Clients that transfer money between accounts, writing two records per transaction. Their hosts are
+/// `bank-0`, `bank-1`, and so on.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct BankEntry {
-    /// The topic.
+    /// The topic to write to.
     pub topic: String,
-    /// How many, 1 unless said otherwise.
+    /// The number of clients. Defaults to 1.
     #[serde(default = "one")]
     pub clients: u32,
-    /// How many accounts there are, 2 and up. 10 unless said otherwise.
+    /// The number of accounts, at least 2. Defaults to 10.
     #[serde(default = "ten")]
     pub accounts: u32,
-    /// Transactions per time over all of them, as `"20/s"`.
+    /// The total transaction rate across all clients, such as `"20/s"`.
     pub rate: String,
-    /// How many of a hundred transactions are aborted on purpose. None unless said otherwise.
+    /// The percentage of transactions to abort on purpose. Defaults to 0.
     #[serde(default)]
     pub abort_percent: u8,
-    /// The user that they log in as, one of `[cluster.users]`.
+    /// The user to authenticate as, from `[cluster.users]`.
     pub user: Option<String>,
-    /// Producer configs, as Kafka names them.
+    /// Kafka producer configs.
     #[serde(default)]
     pub config: BTreeMap<String, Value>,
 }
@@ -102,28 +103,27 @@ impl Kind for BankEntry {
     }
 }
 
-/// Moves money between accounts: each transaction writes two records, +x for one account and −x for another whose records
-/// are in another partition. An account is a key: its number, 8 bytes, big-endian. The topic should have two partitions or
-/// more.
+/// Transfers money between accounts. Each transaction writes +x to one account and −x to an account in
+/// another partition, so the topic should have at least two partitions. The key is the account number as 8
+/// big-endian bytes.
 ///
-/// Transaction `n` of the workload is intended for `start_at + n × per ÷ records`, as with [`ProduceWorkload`]; a client has
-/// one at a time, so a slow one delays the next.
+/// Transaction `n` is scheduled for `start_at + n × per ÷ records`, as in [`ProduceWorkload`]. A client runs
+/// one transaction at a time, so a slow one delays the next.
 #[derive(Clone, Debug)]
 pub struct BankWorkload {
     /// The topic.
     pub topic: TopicName,
-    /// Which of the workload's producers this process hosts.
+    /// The producers that this process hosts.
     pub share: Share,
-    /// How many accounts there are, 2 and up.
+    /// The number of accounts, at least 2.
     pub accounts: u32,
-    /// How many transactions per time, over all the workload's producers.
+    /// The total transaction rate across all producers.
     pub rate: Rate,
-    /// When the first transaction is intended.
+    /// The scheduled time of the first transaction.
     pub start_at: Time,
-    /// How many of a hundred transactions are aborted on purpose, 0 to 100.
+    /// The percentage of transactions to abort on purpose, 0 to 100.
     pub abort_percent: u8,
-    /// Producer configs, as Kafka names them. The producer of client `i` has the `transactional.id` given here (or `bank`)
-    /// with `-<i>` behind it.
+    /// Kafka producer configs. Client `i` appends `-<i>` to the `transactional.id`, which defaults to `bank`.
     pub config: BTreeMap<String, String>,
 }
 
@@ -168,12 +168,12 @@ pub(super) struct Bank {
     plan: BankWorkload,
     turns: Turns,
     transactor: Transactor,
-    /// The open transaction is to be aborted once its records are written.
+    /// Abort the open transaction once its records are written.
     abort: bool,
 }
 
 impl Bank {
-    /// The workload's client `index`, which is the run's producer `number`.
+    /// Creates client `index` of the workload, with run-wide producer number `number`.
     pub fn new(
         process: &ClientConfig,
         plan: &BankWorkload,
@@ -197,7 +197,7 @@ impl App for Bank {
     }
 
     fn poll_timeout(&self) -> Option<Time> {
-        // While it cannot begin, the end of what it waits for is what wakes it.
+        // A busy transactor wakes the client itself, so the next turn needs no timer.
         let turn = if self.transactor.is_ready() { self.turns.next() } else { self.turns.end() };
         self.transactor.poll_timeout().into_iter().chain(turn).min()
     }
@@ -221,7 +221,7 @@ impl App for Bank {
     }
 
     fn stop(&mut self, _now: Now) {
-        // It begins no more transactions.
+        // Start no more transactions.
         self.turns.stopped = true;
     }
 
@@ -264,7 +264,7 @@ impl Bank {
         }
     }
 
-    /// Two accounts, in different partitions unless that seems impossible.
+    /// Picks two accounts, in different partitions if possible.
     fn accounts(&self, io: &mut Io<'_>) -> (u32, u32) {
         const TRIES: u32 = 64;
         let partitions = self.transactor.writer.partitions().expect("the producer is ready");

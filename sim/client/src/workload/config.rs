@@ -1,4 +1,4 @@
-//! What a client process is told to do.
+//! Configuration of a client process, and settings shared by its workloads.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -23,32 +23,32 @@ pub struct ClientConfig {
     pub client_id: StrBytes,
     /// `bootstrap.servers`. At least one.
     pub bootstrap: Vec<Endpoint>,
-    /// What the process does, all at the same time.
+    /// The workloads, which run concurrently.
     pub workloads: Vec<Arc<dyn WorkloadConfig>>,
-    /// From this instant on producers make no more records; they flush what they have. Consumers go on.
+    /// The time at which producers stop generating records and flush. Consumers continue.
     pub stop_at: Option<Time>,
-    /// What its records carry, and what it takes for the run's records.
+    /// The mark that identifies this run's records, both when writing and when reading.
     pub mark: RunMark,
 }
 
-/// One thing that a client process does.
+/// The configuration of one workload in a client process.
 pub trait WorkloadConfig: fmt::Debug + Send + Sync {
-    /// Checks what [`trial_node::Node::open`] would check: names and values of the configs.
+    /// Validates config keys and values, as [`trial_node::Node::open`] would.
     ///
     /// # Errors
-    /// [`OpenError::Config`] with the nearest valid name, or with what is wrong with a value.
+    /// [`OpenError::Config`] for an unknown key or an invalid value.
     fn check(&self) -> Result<(), OpenError>;
 
-    /// The clients that this process hosts; a single one that has no number unless the workload says otherwise.
+    /// Returns the clients that this process hosts. Defaults to a single unnumbered client.
     fn clients(&self) -> HostedClients {
         HostedClients { share: Share::whole(0, 1), first_producer: None, first_consumer: None }
     }
 
-    /// Starts one of [`WorkloadConfig::clients`]: `client` is its index in the workload, and its number over the whole run as
-    /// [`Share::first_number`] counts. Nothing that was intended before `from` is done.
+    /// Starts one of [`WorkloadConfig::clients`]. `client` holds its index in the workload and its run-wide
+    /// number (see [`Share::first_number`]). Work scheduled before `from` is skipped.
     ///
     /// # Errors
-    /// Those of [`WorkloadConfig::check`], and of the process's disk.
+    /// Any error from [`WorkloadConfig::check`], or a disk error.
     fn open(
         &self,
         process: &ClientConfig,
@@ -58,37 +58,37 @@ pub trait WorkloadConfig: fmt::Debug + Send + Sync {
     ) -> Result<Box<dyn App>, OpenError>;
 }
 
-/// The clients of a workload in one process, and what their numbers count.
+/// A workload's clients in one process, with their producer and consumer numbering.
 #[derive(Clone, Copy, Debug)]
 pub struct HostedClients {
-    /// Which they are.
+    /// The hosted range of clients.
     pub share: Share,
-    /// If each has a producer, the number of the first that the workload has.
+    /// The number of the workload's first producer, if its clients produce.
     pub first_producer: Option<u32>,
-    /// If each has a consumer, the number of the first that the workload has.
+    /// The number of the workload's first consumer, if its clients consume.
     pub first_consumer: Option<u32>,
 }
 
-/// Which of a workload's clients one process hosts.
+/// The range of a workload's clients that one process hosts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Share {
-    /// The number, over the whole run, of the workload's client 0. Producers and consumers are numbered apart.
+    /// The run-wide number of the workload's client 0. Producers and consumers are numbered separately.
     pub first_number: u32,
-    /// The first of the workload's clients that this process hosts, 0 to `of − 1`.
+    /// The index of the first hosted client, 0 to `of − 1`.
     pub index: u32,
-    /// How many from there on it hosts, 1 and up; `index + count` is at most `of`.
+    /// The number of hosted clients, at least 1. `index + count` must not exceed `of`.
     pub count: u32,
-    /// How many clients the workload has in all.
+    /// The total number of clients in the workload.
     pub of: u32,
 }
 
 impl Share {
-    /// All `clients` clients of a workload in one process, numbered from `first_number` on.
+    /// Hosts all of a workload's clients, numbered from `first_number`.
     pub fn whole(first_number: u32, clients: u32) -> Share {
         Share { first_number, index: 0, count: clients, of: clients }
     }
 
-    /// Client `index` of a workload that has `of`, which are numbered from `first_number` on.
+    /// Hosts only client `index` out of `of` clients numbered from `first_number`.
     pub fn one(first_number: u32, index: u32, of: u32) -> Share {
         Share { first_number, index, count: 1, of }
     }
@@ -97,9 +97,9 @@ impl Share {
 /// A steady rate as an exact fraction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rate {
-    /// How many records, 1 and up...
+    /// The records per period, at least 1.
     pub records: u64,
-    /// ...in this time, 1 ns and up.
+    /// The period, at least 1 ns.
     pub per: Span,
 }
 
@@ -110,7 +110,7 @@ impl Rate {
     }
 }
 
-/// Text that is no rate.
+/// A string that could not be parsed as a rate.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("rate {0:?}: write records per time, as in \"1000/s\" or \"3/10ms\"")]
 pub struct RateError(pub String);
@@ -118,7 +118,7 @@ pub struct RateError(pub String);
 impl FromStr for Rate {
     type Err = RateError;
 
-    /// Reads `1000/s`, `5/ms`, `2/10s`.
+    /// Parses rates such as `1000/s`, `5/ms` and `2/10s`.
     fn from_str(text: &str) -> Result<Rate, RateError> {
         let wrong = || RateError(text.to_owned());
         let (records, per) = text.split_once('/').ok_or_else(wrong)?;
@@ -134,59 +134,59 @@ impl FromStr for Rate {
     }
 }
 
-/// The keys of a workload's records.
+/// The key distribution of a workload's records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Keys {
     /// No key: the producer's sticky partitioner decides.
     None,
-    /// Every record has a key of its own.
+    /// Every record has a unique key.
     Unique,
-    /// This many keys, 1 and up, all alike likely.
+    /// Keys are drawn uniformly from a set of this size, at least 1.
     Uniform(u64),
-    /// Some keys are likelier than others.
+    /// Some keys are hotter than others.
     Skewed {
-        /// How many there are, 1 and up.
+        /// The number of keys, at least 1.
         keys: u64,
-        /// So many of a hundred records, 51 to 99, have one of the first `100 − percent` of a hundred keys, and so on among
-        /// these: 80 for the 80-20 rule.
+        /// The skew, 51 to 99: `percent`% of records use the first `100 − percent`% of keys, recursively. 80
+        /// gives the 80-20 rule.
         percent: u8,
     },
 }
 
-/// Pre-cut record values, shared by all who use them.
+/// A shared pool of pre-generated record values.
 #[derive(Clone, Debug)]
 pub struct Corpus(Arc<[Bytes]>);
 
 impl Corpus {
-    /// The corpus of these values, at least one.
+    /// Creates a corpus from `values`, which must not be empty.
     pub fn new(values: Vec<Bytes>) -> Corpus {
         assert!(!values.is_empty(), "a corpus has at least one value");
         Corpus(values.into())
     }
 
-    /// Value `n`, counted round and round.
+    /// Returns value `n`, wrapping around at the end.
     pub fn value(&self, n: u64) -> &Bytes {
         &self.0[(n % self.0.len() as u64) as usize]
     }
 
-    /// How many values there are.
+    /// Returns the number of values.
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// Never true.
+    /// Always returns false.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 }
 
-/// A workload's consumers read everything unless they are told otherwise.
+/// Parses a workload's consumer config, defaulting `auto.offset.reset` to `earliest`.
 pub(super) fn consumer_config(mut config: BTreeMap<String, String>) -> Result<ConsumerConfig, OpenError> {
     config.entry("auto.offset.reset".to_owned()).or_insert("earliest".to_owned());
     ConsumerConfig::from_properties(&config)
 }
 
-/// Tells the workload's clients apart by their index behind a name that is given for all of them.
+/// Appends `-<index>` to the value of `key`, making it unique per client.
 pub(super) fn number(config: &mut BTreeMap<String, String>, key: &str, index: u32) {
     if let Some(name) = config.get_mut(key) {
         *name = format!("{name}-{index}");
@@ -230,7 +230,7 @@ impl Share {
         Ok(())
     }
 
-    /// The hosted clients: each one's index in the workload and its number over the whole run.
+    /// Iterates over the hosted clients as `(index in workload, run-wide number)`.
     pub(super) fn clients(self) -> impl Iterator<Item = (u32, u32)> {
         (self.index..self.index + self.count).map(move |index| (index, self.first_number + index))
     }

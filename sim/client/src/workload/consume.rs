@@ -1,4 +1,4 @@
-//! A consumer that reads its share of a topic.
+//! The consume workload: each client reads its share of a topic's partitions.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,20 +18,20 @@ use super::namespace::Namespace;
 use super::source::{Signal, Source};
 use super::view::ClientView;
 
-/// Consumers, which share the topic's partitions: hosts `consume-0` and so on.
+/// Consumers that share a topic's partitions. Their hosts are `consume-0`, `consume-1`, and so on.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ConsumeEntry {
-    /// The topic.
+    /// The topic to read.
     pub topic: String,
-    /// `group.id`: they subscribe as members of this group. Without it each is assigned its share once and for all.
+    /// The `group.id` to subscribe with. Without it, each client gets a fixed share of the partitions.
     pub group: Option<String>,
-    /// How many, 1 unless said otherwise.
+    /// The number of clients. Defaults to 1.
     #[serde(default = "one")]
     pub clients: u32,
-    /// The user that they log in as, one of `[cluster.users]`.
+    /// The user to authenticate as, from `[cluster.users]`.
     pub user: Option<String>,
-    /// Consumer configs, as Kafka names them.
+    /// Kafka consumer configs.
     #[serde(default)]
     pub config: BTreeMap<String, Value>,
 }
@@ -74,19 +74,19 @@ impl Kind for ConsumeEntry {
     }
 }
 
-/// Reads a topic: as a consumer group, or by manual assignment, where of the topic's partitions client `i` of `n` reads
-/// those with `partition mod n = i`.
+/// Reads a topic as a consumer group or by manual assignment. With manual assignment, client `i` of `n` reads
+/// the partitions where `partition mod n = i`.
 #[derive(Clone, Debug)]
 pub struct ConsumeWorkload {
-    /// The topic. It must exist, or come into being some time.
+    /// The topic to read. It may be created later.
     pub topic: TopicName,
-    /// Which of the workload's consumers this process hosts.
+    /// The consumers that this process hosts.
     pub share: Share,
-    /// `group.id`: the consumers subscribe as its members. Without it they assign themselves partitions.
+    /// The `group.id` to subscribe with. Without it, partitions are assigned manually.
     pub group: Option<StrBytes>,
-    /// Consumer configs, as Kafka names them. `auto.offset.reset` is `earliest` unless given here. A `group.instance.id` gets
-    /// `-<client>` behind it. With `enable.auto.commit` off, a member of a group commits what it has read itself, every
-    /// `auto.commit.interval.ms`, and when partitions are taken from it.
+    /// Kafka consumer configs. `auto.offset.reset` defaults to `earliest`, and `-<client>` is appended to any
+    /// `group.instance.id`. With `enable.auto.commit` off, group members commit manually every
+    /// `auto.commit.interval.ms` and on revocation.
     pub config: BTreeMap<String, String>,
 }
 
@@ -115,7 +115,7 @@ impl WorkloadConfig for ConsumeWorkload {
 }
 
 impl ConsumeWorkload {
-    /// What client `index` is told.
+    /// Builds the config for client `index`.
     pub(super) fn consumer_config(&self, index: u32) -> Result<ConsumerConfig, OpenError> {
         self.share.check()?;
         let mut config = self.config.clone();
@@ -131,28 +131,28 @@ impl ConsumeWorkload {
 pub(super) struct Reader {
     source: Source,
     role: Role,
-    /// SIGTERM came.
+    /// SIGTERM was received.
     closing: bool,
 }
 
-/// Where its partitions come from.
+/// The source of a reader's partition assignment.
 #[derive(Clone, Debug)]
 enum Role {
-    /// It is the workload's consumer `index` of `of`, and has seen so many partitions.
+    /// Manual assignment as consumer `index` out of `of`. `seen` counts the partitions discovered so far.
     Alone { index: u32, of: u32, seen: usize },
-    /// Its group; commits are the consumer's business (`enable.auto.commit`), or its own.
+    /// Group assignment. `manual` is set if `enable.auto.commit` is off.
     Member { manual: Option<Box<Committer>> },
 }
 
-/// Commits what was read, as an application does that processes each record at once.
+/// Commits offsets manually, like an application that processes each record immediately.
 #[derive(Clone, Debug)]
 struct Committer {
     config: GroupConfig,
-    /// When it commits next.
+    /// The time of the next commit.
     at: Option<Time>,
-    /// The commit that it waits for.
+    /// The commit in progress.
     under_way: Option<CommitId>,
-    /// Partitions are to be given up once the commit is through.
+    /// A revocation is waiting for the commit.
     revoking: bool,
 }
 
@@ -175,7 +175,7 @@ impl Reader {
         Ok(Reader { source: Source::new(process, config, number, &plan.topic)?, role, closing: false })
     }
 
-    /// Tells of batches and no records; see [`Source::measure`].
+    /// Reports batches instead of records; see [`Source::measure`].
     pub fn measure(&mut self, decode: bool) {
         self.source.measure(decode);
     }

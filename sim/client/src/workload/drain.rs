@@ -1,4 +1,4 @@
-//! A consumer that drains a topic, and tells of the batches that it reads what a benchmark measures.
+//! The benchmark consumer: drains a topic and reports a measurement for each batch.
 
 use std::collections::BTreeMap;
 
@@ -12,24 +12,24 @@ use super::config::{ClientConfig, HostedClients, Share, WorkloadConfig};
 use super::consume::{ConsumeWorkload, Reader};
 use super::view::ClientView;
 
-/// Reads a topic as [`ConsumeWorkload`] does, with or without a group. For loads that are measured and not judged: it tells of
-/// batches ([`trial_node::Measure::Read`]), not of records.
+/// Reads a topic like [`ConsumeWorkload`], with or without a group. Meant for benchmarks rather than
+/// checkers, so it reports batches ([`trial_node::Measure::Read`]) instead of records.
 #[derive(Clone, Debug)]
 pub struct DrainWorkload {
-    /// The topic. It must exist, or come into being some time.
+    /// The topic to read. It may be created later.
     pub topic: TopicName,
-    /// Which of the workload's consumers this process hosts.
+    /// The consumers that this process hosts.
     pub share: Share,
-    /// `group.id`: the consumers subscribe as its members. Without it they assign themselves partitions.
+    /// The `group.id` to subscribe with. Without it, partitions are assigned manually.
     pub group: Option<StrBytes>,
-    /// When the consumers start.
+    /// The time at which the consumers start.
     pub start_at: Time,
-    /// When they stop, if they do before the process.
+    /// The time at which they stop, if earlier than the process.
     pub stop_at: Option<Time>,
-    /// Whether records are decompressed and decoded, as an application would. Else only the headers of batches are read.
+    /// Decompress and decode records, as an application would. Otherwise only batch headers are read.
     pub decode: bool,
-    /// Consumer configs, as Kafka names them; see [`ConsumeWorkload::config`]. `auto.offset.reset` says whether they read what is
-    /// there already (`earliest`, unless given here) or only what comes (`latest`).
+    /// Kafka consumer configs; see [`ConsumeWorkload::config`]. `auto.offset.reset` selects existing records
+    /// (`earliest`, the default) or only new ones (`latest`).
     pub config: BTreeMap<String, String>,
 }
 
@@ -58,7 +58,7 @@ impl WorkloadConfig for DrainWorkload {
 }
 
 impl DrainWorkload {
-    /// The same consumers where each record counts.
+    /// Returns the equivalent consume workload.
     pub(super) fn consume(&self) -> ConsumeWorkload {
         ConsumeWorkload {
             topic: self.topic.clone(),

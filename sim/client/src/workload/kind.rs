@@ -1,4 +1,4 @@
-//! Workloads as scenario files describe them, and what others ask of one whatever its kind.
+//! The workload kinds a scenario file can use, and the trait they all implement.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -18,10 +18,11 @@ use super::namespace::Namespace;
 use super::pipeline::{PipelineEntry, Semantics};
 use super::produce::ProduceEntry;
 
-/// Makes an enum of the kinds that scenarios can name, each with its fields.
+/// Defines the [`Workload`] enum from a list of kind names and entry types.
 macro_rules! kinds {
     ($($name:literal => $kind:ident($entry:ident),)*) => {
-        /// A `[[workload]]` of a scenario: clients that do the same. What it is to others, its [`Kind`] says.
+        /// A scenario's `[[workload]]` entry: a set of clients doing the same job. Dereferences to its
+        /// [`Kind`].
         #[derive(Clone, Debug, Deserialize)]
         #[serde(tag = "kind", deny_unknown_fields)]
         pub enum Workload {
@@ -33,7 +34,7 @@ macro_rules! kinds {
         }
 
         impl Workload {
-            /// The name of its kind. Its hosts are called so, with a dash and a number behind it.
+            /// Returns the kind's name. The workload's hosts are named `<name>-<n>`.
             pub fn name(&self) -> &'static str {
                 match self {
                     $(Workload::$kind(_) => $name,)*
@@ -69,81 +70,81 @@ kinds! {
     "lists" => Lists(ListsEntry),
 }
 
-/// A kind of workload: the fields that it has in a scenario file, and what they mean to the rest of the run.
+/// A workload kind. Exposes the fields of its scenario entry to the rest of the run.
 pub trait Kind: fmt::Debug {
-    /// How many clients it has.
+    /// Returns the number of clients.
     fn clients(&self) -> u32;
 
-    /// The user that its clients log in as, one of `[cluster.users]`.
+    /// Returns the user the clients authenticate as, from `[cluster.users]`.
     fn user(&self) -> Option<&str>;
 
-    /// The topics that it reads or writes.
+    /// Returns the topics the workload reads or writes.
     fn topics(&self) -> Vec<&str>;
 
-    /// The producer that each of its clients has.
+    /// Describes each client's producer, if it has one.
     fn producer(&self) -> Option<ProducerRole<'_>> {
         None
     }
 
-    /// The consumer that each of its clients has.
+    /// Describes each client's consumer, if it has one.
     fn consumer(&self) -> Option<ConsumerRole<'_>> {
         None
     }
 
-    /// How often it begins something by itself, as a [`super::Rate`] is written: a transaction if it [`Kind::transacts`], else a
-    /// record. Without a rate it does what others give it to do.
+    /// Returns the unparsed [`super::Rate`]: transactions if [`Kind::transacts`], otherwise records. `None`
+    /// for workloads that only react to other clients.
     fn rate(&self) -> Option<&str> {
         None
     }
 
-    /// Whether it has a plan of transactions. A run in which none is committed proves nothing.
+    /// Returns true if the workload schedules transactions. A run that commits none of them proves nothing.
     fn transacts(&self) -> bool {
         false
     }
 
-    /// How long the values are that it takes from the run's corpus, in bytes.
+    /// Returns the size in bytes of the values taken from the run's corpus.
     fn value_bytes(&self) -> Option<u32> {
         None
     }
 
-    /// If it writes a record for each that it reads: from where to where, and what is promised.
+    /// Returns the topics and delivery guarantee, if the workload is a pipeline.
     fn pipeline(&self) -> Option<Pipeline<'_>> {
         None
     }
 
-    /// Checks the fields that no other kind has.
+    /// Validates the fields specific to this kind.
     ///
     /// # Errors
-    /// The first that makes no sense.
+    /// The first invalid field.
     fn check(&self) -> Result<(), Misfit> {
         Ok(())
     }
 
-    /// Checks whether it can do with its topics; `partitions` tells how many a topic has.
+    /// Checks that the topics suit the workload. `partitions` looks up a topic's partition count.
     ///
     /// # Errors
-    /// What does not fit.
+    /// The field that names an unsuitable topic.
     fn check_topics(&self, _partitions: &dyn Fn(&str) -> Option<u32>) -> Result<(), Misfit> {
         Ok(())
     }
 
-    /// Changes the names of its topics, its group and its transactional ids to those that they have on a cluster which others use
-    /// as well.
+    /// Moves the workload's topics, group and transactional ids into `namespace`, for use on a shared
+    /// cluster.
     fn move_to(&mut self, namespace: &Namespace);
 
-    /// What one of its clients is told.
+    /// Builds the configuration for one client.
     ///
     /// # Errors
-    /// A rate that is none.
+    /// If the rate cannot be parsed.
     fn config(&self, context: &ClientContext<'_>) -> Result<Arc<dyn WorkloadConfig>, Misfit>;
 }
 
-/// A field that does not fit.
+/// An invalid field in a workload entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Misfit {
-    /// A word by which its place in the workload's text is found; empty if it is not there.
+    /// Text to search for in the entry to locate the error; empty if the field is absent.
     pub needle: &'static str,
-    /// What is wrong, and what would be right.
+    /// A message that describes the problem and the fix.
     pub what: String,
 }
 
@@ -153,83 +154,84 @@ impl From<RateError> for Misfit {
     }
 }
 
-/// The producer that each client of a workload has.
+/// The producer settings shared by a workload's clients.
 #[derive(Clone, Copy, Debug)]
 pub struct ProducerRole<'a> {
-    /// Its configs.
+    /// Kafka producer configs.
     pub config: &'a BTreeMap<String, Value>,
-    /// If it is transactional, its `transactional.id` unless the configs have one; `-<client>` comes behind it.
+    /// The default `transactional.id` prefix, if the producer is transactional. Each client appends
+    /// `-<client>`.
     pub transactional_id: Option<&'a str>,
 }
 
 impl ProducerRole<'_> {
-    /// What the `transactional.id` of every client begins with, before the dash and the client's number.
+    /// Returns the effective `transactional.id`, without the `-<client>` suffix.
     pub fn transactional_id_prefix(&self) -> Option<String> {
         let default = self.transactional_id?;
         Some(self.config.get("transactional.id").map_or(default.to_owned(), Value::text))
     }
 }
 
-/// The consumer that each client of a workload has.
+/// The consumer settings shared by a workload's clients.
 #[derive(Clone, Copy, Debug)]
 pub struct ConsumerRole<'a> {
-    /// Its configs.
+    /// Kafka consumer configs.
     pub config: &'a BTreeMap<String, Value>,
-    /// The group that it is a member of.
+    /// The consumer group, if any.
     pub group: Option<&'a str>,
-    /// Whether it reads what is committed alone, unless its `isolation.level` says otherwise.
+    /// True if `isolation.level` defaults to `read_committed`.
     pub read_committed: bool,
 }
 
 impl ConsumerRole<'_> {
-    /// Whether it reads what is committed alone.
+    /// Returns true if the effective isolation level is `read_committed`.
     pub fn reads_committed(&self) -> bool {
         let level = self.config.get("isolation.level");
         level.map_or(self.read_committed, |level| level.text() == "read_committed")
     }
 }
 
-/// A workload that writes a record for each that it reads.
+/// A workload that writes one output record per input record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Pipeline<'a> {
     /// `group.id`.
     pub group: &'a str,
-    /// The topic that it reads.
+    /// The input topic.
     pub from: &'a str,
-    /// The topic that it writes.
+    /// The output topic.
     pub to: &'a str,
-    /// What is promised of each record.
+    /// The delivery guarantee.
     pub semantics: Semantics,
 }
 
-/// One client of a workload, and what the rest of the scenario decides for it.
+/// The scenario-level settings needed to configure one client.
 #[derive(Clone, Debug)]
 pub struct ClientContext<'a> {
-    /// Which of the workload's clients it is, from 0.
+    /// The client's index in the workload, from 0.
     pub client: u32,
-    /// The number, over the whole run, of the workload's first producer.
+    /// The run-wide number of the workload's first producer.
     pub first_producer: u32,
-    /// The number, over the whole run, of the workload's first consumer.
+    /// The run-wide number of the workload's first consumer.
     pub first_consumer: u32,
-    /// When load begins.
+    /// The time at which load starts.
     pub start_at: Time,
-    /// Values of [`Kind::value_bytes`] bytes.
+    /// Record values, each [`Kind::value_bytes`] long.
     pub corpus: &'a Corpus,
-    /// The configs by which it logs in.
+    /// The client's authentication configs.
     pub login: BTreeMap<String, String>,
-    /// `group.protocol` of members whose configs do not choose it.
+    /// The default `group.protocol`.
     pub group_protocol: Option<&'static str>,
 }
 
 impl ClientContext<'_> {
-    /// The configs of its producer, or of a consumer without a group.
+    /// Returns the properties for a producer or a standalone consumer.
     pub fn properties(&self, config: &BTreeMap<String, Value>) -> BTreeMap<String, String> {
         let mut properties_of_client = self.login.clone();
         properties_of_client.extend(properties(config));
         properties_of_client
     }
 
-    /// The configs of its consumer that is a member of a group.
+    /// Returns the properties for a consumer group member.
     pub fn member_properties(&self, config: &BTreeMap<String, Value>) -> BTreeMap<String, String> {
         let mut properties = self.properties(config);
         if let Some(protocol) = self.group_protocol {
@@ -239,12 +241,12 @@ impl ClientContext<'_> {
     }
 }
 
-/// For fields that say how many clients there are.
+/// The serde default for `clients` fields.
 pub(super) fn one() -> u32 {
     1
 }
 
-/// A topic's name as messages carry it.
+/// Converts a string to a wire topic name.
 pub fn topic_name(name: &str) -> TopicName {
     TopicName(StrBytes::from_string(name.to_owned()))
 }

@@ -1,4 +1,5 @@
-//! Transactions that read all lists and append to some.
+//! The list-append workload: each partition is a list, and each transaction reads all lists and appends to
+//! some.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,29 +25,29 @@ use super::transactor::Transactor;
 use super::view::ClientView;
 use super::writer::{Output, Writer};
 
-/// What the `transactional.id`s begin with, unless the configs say otherwise.
+/// The default `transactional.id` prefix.
 const TRANSACTIONAL_ID: &str = "lists";
 
-/// Clients that read and append to lists (the partitions of a topic) in transactions: hosts `lists-0` and so on.
+/// Clients that read and append to lists in transactions. Their hosts are `lists-0`, `lists-1`, and so on.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ListsEntry {
-    /// The topic.
+    /// The topic; each partition is one list.
     pub topic: String,
-    /// How many, 1 unless said otherwise.
+    /// The number of clients. Defaults to 1.
     #[serde(default = "one")]
     pub clients: u32,
-    /// Transactions per time over all of them, as `"20/s"`.
+    /// The total transaction rate across all clients, such as `"20/s"`.
     pub rate: String,
-    /// How many of a hundred transactions are aborted on purpose. None unless said otherwise.
+    /// The percentage of transactions to abort on purpose. Defaults to 0.
     #[serde(default)]
     pub abort_percent: u8,
-    /// The user that they log in as, one of `[cluster.users]`.
+    /// The user to authenticate as, from `[cluster.users]`.
     pub user: Option<String>,
-    /// Consumer configs, as Kafka names them.
+    /// Kafka consumer configs.
     #[serde(default)]
     pub consumer: BTreeMap<String, Value>,
-    /// Producer configs, as Kafka names them.
+    /// Kafka producer configs.
     #[serde(default)]
     pub producer: BTreeMap<String, Value>,
 }
@@ -100,30 +101,32 @@ impl Kind for ListsEntry {
     }
 }
 
-/// Appends to lists and reads them: each transaction polls all partitions of a topic, appends 1 to 4 records to partitions at
-/// random, and in half of the cases polls again when they are written, before it commits. Its clients are a consumer, which
-/// assigns itself all partitions, and a producer each; when the last transaction has ended, the consumer reads on without any.
+/// Reads and appends to lists in transactions.
 ///
-/// Transactions are scheduled as those of [`super::BankWorkload`].
+/// Each transaction polls all partitions and appends 1 to 4 records to random ones. Half of those that commit
+/// first wait for their writes and poll again. Each client has a producer and a consumer assigned to all
+/// partitions. The consumer keeps reading after the last transaction.
+///
+/// Transactions are scheduled as in [`super::BankWorkload`].
 #[derive(Clone, Debug)]
 pub struct ListsWorkload {
     /// The topic; its partitions are the lists.
     pub topic: TopicName,
-    /// Which of the workload's clients this process hosts; its first number is the first producer's.
+    /// The clients that this process hosts, numbered as producers.
     pub share: Share,
-    /// The number, over the whole run, of client 0's consumer.
+    /// The run-wide number of client 0's consumer.
     pub first_consumer: u32,
-    /// How many transactions per time, over all the workload's clients.
+    /// The total transaction rate across all clients.
     pub rate: Rate,
-    /// When the first transaction is intended.
+    /// The scheduled time of the first transaction.
     pub start_at: Time,
-    /// How many of a hundred transactions are aborted on purpose, 0 to 100.
+    /// The percentage of transactions to abort on purpose, 0 to 100.
     pub abort_percent: u8,
-    /// Consumer configs, as Kafka names them. `auto.offset.reset` is `earliest` and `isolation.level` is `read_committed`
-    /// unless given here.
+    /// Kafka consumer configs. `auto.offset.reset` defaults to `earliest`, and `isolation.level` to
+    /// `read_committed`.
     pub consumer: BTreeMap<String, String>,
-    /// Producer configs, as Kafka names them. The producer of client `i` has the `transactional.id` given here (or `lists`)
-    /// with `-<i>` behind it.
+    /// Kafka producer configs. Client `i` appends `-<i>` to the `transactional.id`, which defaults to
+    /// `lists`.
     pub producer: BTreeMap<String, String>,
 }
 
@@ -175,23 +178,23 @@ pub(super) struct Lists {
     plan: ListsWorkload,
     turns: Turns,
     source: Source,
-    /// Partitions of the topic that have been looked at.
+    /// The number of partitions discovered so far.
     seen: usize,
     transactor: Transactor,
-    /// What becomes of the open transaction once its records are written.
+    /// Set while the open transaction waits for its writes.
     then: Option<Then>,
 }
 
-/// How a transaction ends whose records are written.
+/// The way a transaction ends once its records are written.
 #[derive(Clone, Copy, Debug)]
 enum Then {
-    /// It polls once more, when what it has written itself is in the log, and must not be seen; then it is committed.
+    /// Poll again, then commit. The transaction's own writes are in the log by now, but must not be visible.
     ReadAndCommit,
     Abort,
 }
 
 impl Lists {
-    /// The workload's client `index`, which is the run's producer `number`.
+    /// Creates client `index` of the workload, with run-wide producer number `number`.
     pub fn new(
         process: &ClientConfig,
         plan: &ListsWorkload,
@@ -239,7 +242,7 @@ impl App for Lists {
             self.advance(now, io);
         }
         if self.is_stopped() {
-            // What was written last is read outside of any transaction.
+            // Read the final writes outside any transaction.
             self.source.read(now, io, &mut |_, _, _, _| {});
         }
         self.source.poll(now, io);
@@ -251,7 +254,7 @@ impl App for Lists {
     }
 
     fn stop(&mut self, _now: Now) {
-        // It begins no more transactions.
+        // Start no more transactions.
         self.turns.stopped = true;
     }
 

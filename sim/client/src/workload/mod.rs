@@ -1,4 +1,4 @@
-//! The client process: producers, consumers and an administrator under one roof, following a load plan.
+//! Workloads, and the client process that runs their producers, consumers and admin clients.
 
 mod app;
 mod bank;

@@ -1,15 +1,15 @@
-//! Names of a run's own, on a cluster that others use as well.
+//! Prefixes a run's resource names so that it can share a cluster with other users.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use trial_node::config::Value;
 
-/// Tells a run's topics, groups and transactional ids from those of others.
+/// Keeps a run's topics, groups and transactional ids separate from everyone else's.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Namespace {
-    /// The beginning of all names that the run uses.
+    /// The prefix for all names the run uses.
     pub prefix: String,
-    /// Topics that keep their names, as they are the cluster's. The run goes on from where each of them ends.
+    /// Existing topics, which keep their names. The run starts at their end offsets.
     pub existing: BTreeSet<String>,
 }
 
@@ -24,18 +24,19 @@ impl Namespace {
         format!("{}{name}", self.prefix)
     }
 
-    /// Moves a topic's name.
+    /// Rewrites a topic name in place.
     pub(super) fn move_topic(&self, name: &mut String) {
         *name = self.topic(name);
     }
 
-    /// Moves the `transactional.id` in a producer's configs, which is `default` unless they have one.
+    /// Prefixes the `transactional.id` in `config`, using `default` if it is unset.
     pub(super) fn move_transactional_id(&self, config: &mut BTreeMap<String, Value>, default: &str) {
         let id = config.get("transactional.id").map_or(default.to_owned(), Value::text);
         config.insert("transactional.id".to_owned(), Value::Text(self.id(&id)));
     }
 
-    /// Lets a consumer without a group begin behind what others have written. Where a group begins, its offsets say.
+    /// Makes a standalone consumer skip the records already in an existing topic. Groups start from their
+    /// committed offsets instead.
     pub(super) fn begin_at_the_end(&self, topic: &str, config: &mut BTreeMap<String, Value>) {
         if self.existing.contains(topic) {
             let reset = "auto.offset.reset".to_owned();
@@ -52,7 +53,7 @@ mod tests {
 
     use super::*;
 
-    /// The names that a workload uses after it has moved: topics, group, transactional ids; and where its consumer begins.
+    /// Returns a namespaced workload's topics, group, transactional id and reset policy.
     fn moved(workload: &str) -> String {
         let table = toml::from_str::<toml::Table>(workload).expect("it is TOML");
         let mut workload = Workload::deserialize(table).expect("it is a workload");

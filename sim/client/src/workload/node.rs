@@ -1,4 +1,4 @@
-//! The client process as a node.
+//! The node that hosts workload clients and routes inputs and timeouts to them.
 
 use std::collections::BTreeMap;
 
@@ -8,22 +8,22 @@ use super::app::App;
 use super::config::{ClientConfig, HostedClients, WorkloadConfig};
 use super::view::ClientView;
 
-/// Its presence on disk says that this is not the process's first start.
+/// A marker file that distinguishes a restart from the first start.
 const STARTED: &str = "started";
 
-/// A client process. Its clients know nothing of each other; each has its own connections, as in Kafka.
+/// A client process. Its clients are independent and have their own connections, as in Kafka.
 #[derive(Clone, Debug)]
 pub struct ClientNode {
     apps: Vec<Box<dyn App>>,
-    /// Whose connection it is.
+    /// The app that owns each connection.
     owners: BTreeMap<ConnId, usize>,
-    /// When each app wants to be called.
+    /// Each app's next timeout.
     wake_of: Vec<Option<Time>>,
-    /// The first of these instants, and whose it is.
+    /// The earliest timeout and its app.
     wake: Option<(Time, usize)>,
     stop_at: Option<Time>,
     stop_passed: bool,
-    /// SIGTERM came: stop when everything is flushed.
+    /// SIGTERM was received; halt once everything is flushed.
     terminating: bool,
 }
 
@@ -32,7 +32,7 @@ impl Node for ClientNode {
 
     fn open(config: ClientConfig, io: &mut Io<'_>, now: Now) -> Result<ClientNode, OpenError> {
         let restarted = note_start(io)?;
-        // What was intended for this very instant may have been sent before the crash.
+        // Skip work scheduled for exactly now, which may have been sent before the crash.
         let from = if restarted { now.mono + Span::from_nanos(1) } else { now.mono };
         let mut apps = Vec::new();
         for workload in &config.workloads {
@@ -61,7 +61,7 @@ impl Node for ClientNode {
                 {
                     self.step(now, app, None, io);
                     if self.wake_of[app].is_some_and(|again| again <= at) {
-                        // It wants no later instant; others must have their turn.
+                        // The app's timeout did not advance. Yield so that other events can run.
                         break;
                     }
                 }
@@ -99,32 +99,34 @@ impl Node for ClientNode {
 }
 
 impl ClientNode {
-    /// Whether all that ends by itself has ended: topics are created, producers have stopped and every record of theirs is
-    /// acknowledged or given up, no transaction is open. A pipeline is done while it has written and committed all that there
-    /// is to read, as far as it knows. Consumers do not count.
+    /// Returns true once all finite work is finished: topics are created, producers have stopped with no
+    /// records outstanding, and no transaction is open.
+    ///
+    /// A pipeline counts as done while it has written and committed all the input it knows of. Consumers are
+    /// ignored.
     pub fn is_done(&self) -> bool {
         self.apps.iter().all(|app| app.is_done(self.stop_passed))
     }
 
-    /// Records handed to this process's producers that are neither acknowledged nor given up. O(producers).
+    /// Counts the records that have been sent but neither acknowledged nor failed. O(producers).
     pub fn outstanding_sends(&self) -> u64 {
         self.view().producers.iter().map(|producer| producer.outstanding).sum()
     }
 
-    /// The process seen from outside. Allocates; not for every event.
+    /// Returns a snapshot of the process. This allocates, so avoid calling it on every event.
     pub fn view(&self) -> ClientView {
         let mut view = ClientView::default();
         self.apps.iter().for_each(|app| app.show(&mut view));
         view
     }
 
-    /// Lets an app act, and takes note of its connections and of when it wants to act again.
+    /// Steps an app, then records its new connections and next timeout.
     fn step(&mut self, now: Now, app: usize, input: Option<Input>, io: &mut Io<'_>) {
         let before = *io.last_conn;
         self.apps[app].step(now, input, io);
         if *io.last_conn > before {
             let apps = &self.apps;
-            // Connections that the app has closed itself are forgotten on this occasion.
+            // Also forget any connections the app has closed.
             self.owners.retain(|conn, owner| *owner != app || apps[app].owns(*conn));
             self.owners.extend((before + 1..=*io.last_conn).map(|conn| (ConnId(conn), app)));
         }
@@ -137,7 +139,7 @@ impl ClientNode {
     }
 }
 
-/// Starts the clients of a workload, and tells the history which. Nothing that was intended before `from` is done.
+/// Starts a workload's clients and records them in the history. Work scheduled before `from` is skipped.
 fn open_workload(
     config: &ClientConfig,
     workload: &dyn WorkloadConfig,
@@ -158,7 +160,7 @@ fn open_workload(
     Ok(())
 }
 
-/// The connection that an input is about.
+/// Returns the outgoing connection an input belongs to, if any.
 pub(super) fn conn_of(input: &Input) -> Option<ConnId> {
     match input {
         Input::Connected { conn } | Input::Closed { conn, .. } | Input::Response { conn, .. } => Some(*conn),
@@ -166,7 +168,7 @@ pub(super) fn conn_of(input: &Input) -> Option<ConnId> {
     }
 }
 
-/// Leaves a durable mark of this start. Returns whether there was one.
+/// Durably creates the start marker. Returns true if it already existed.
 fn note_start(io: &mut Io<'_>) -> Result<bool, OpenError> {
     let restarted = io.disk.list("")?.iter().any(|name| name == STARTED);
     if !restarted {

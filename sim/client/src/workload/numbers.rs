@@ -1,13 +1,13 @@
-//! Numbers that are not used twice, whatever crashes.
+//! A counter that never repeats a value, even across crashes.
 
 use bytes::Bytes;
 use trial_node::{DiskError, HaltReason, Io};
 
-/// Numbers in ascending order. They are reserved on disk, durably, a block at a time: a process that starts again leaves out
-/// the rest of the block that it was in.
+/// An increasing counter that reserves its values on disk in blocks. A restart skips the rest of the current
+/// block.
 #[derive(Clone, Debug)]
 pub(super) struct Numbers {
-    /// One byte for each block that was reserved.
+    /// The reservation file, which holds one byte per reserved block.
     path: String,
     next: u64,
     /// The end of the block.
@@ -17,7 +17,7 @@ pub(super) struct Numbers {
 const BLOCK: u64 = 1_024;
 
 impl Numbers {
-    /// Goes on where the file at `path` says that a process before has stopped.
+    /// Resumes after the last block reserved in `path`.
     pub fn open(path: String, io: &mut Io<'_>) -> Result<Numbers, DiskError> {
         let file = io.disk.open(&path, true)?;
         let next = io.disk.len(file) * BLOCK;
@@ -25,7 +25,7 @@ impl Numbers {
         Ok(Numbers { path, next, reserved: next })
     }
 
-    /// The next number. The process halts if it cannot be reserved.
+    /// Returns the next value. Halts the process if the reservation fails.
     pub fn next(&mut self, io: &mut Io<'_>) -> u64 {
         if self.next == self.reserved {
             if let Err(error) = self.reserve(io) {

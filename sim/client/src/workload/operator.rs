@@ -1,4 +1,4 @@
-//! An operator who asks the cluster for something at given times.
+//! The operator workload: makes admin calls at scheduled times.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -12,12 +12,12 @@ use super::app::App;
 use super::config::{ClientConfig, WorkloadConfig};
 use super::view::ClientView;
 
-/// Asks for elections, reassignments and other configs, as an operator with Kafka's command-line tools does.
+/// Requests elections, reassignments and config changes, like an operator using Kafka's command-line tools.
 #[derive(Clone, Debug)]
 pub struct OperateWorkload {
-    /// What, and when. One call after the other: one that comes before the last is answered waits.
+    /// The calls and their times. Calls run one at a time, so a slow call delays the next.
     pub calls: Vec<(Time, AdminCall)>,
-    /// The admin client's configs, as Kafka names them.
+    /// Kafka admin client configs.
     pub config: BTreeMap<String, String>,
 }
 
@@ -43,13 +43,13 @@ impl OperateWorkload {
     }
 }
 
-/// Connects only for as long as a call takes, as the command-line tools do.
+/// Connects separately for each call, as the command-line tools do.
 #[derive(Clone, Debug)]
 pub(super) struct Operator {
     config: AdminConfig,
     client_id: StrBytes,
     bootstrap: Vec<Endpoint>,
-    /// What is still to be asked for, in order of time.
+    /// The remaining calls, in time order.
     calls: VecDeque<(Time, AdminCall)>,
     asking: Option<Admin>,
 }
@@ -123,7 +123,8 @@ impl App for Operator {
     fn show(&self, _view: &mut ClientView) {}
 }
 
-/// What the cluster would not do of what it was asked for. An election that is not needed is no failure.
+/// Describes the first error in an admin response. Election results are ignored, since an unnecessary
+/// election is not a failure.
 fn refusal(response: &ResponseKind) -> Option<String> {
     let (code, message) = match response {
         ResponseKind::AlterPartitionReassignments(response) => {

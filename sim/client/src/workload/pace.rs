@@ -1,4 +1,5 @@
-//! The pace of a load: when each of its records is intended, exactly, whatever becomes of the ones before.
+//! Open-loop pacing: computes each record's exact scheduled send time, regardless of what happened to earlier
+//! records.
 
 use std::sync::Arc;
 
@@ -9,50 +10,50 @@ use crate::properties::invalid;
 
 use super::config::Rate;
 
-/// A ramp is a staircase of this many steps, each with a steady rate.
+/// The number of constant-rate steps that approximate a ramp.
 const RAMP_STEPS: u64 = 256;
-/// The longest stage: a year, so that no product of times and rates is too large.
+/// The maximum stage length, one year. Keeps products of times and rates from overflowing.
 const STAGE_MAX: Span = Span::from_secs(366 * 24 * 60 * 60);
-/// The most records of a rate's fraction, for the same reason.
+/// The maximum numerator of a rate, for the same reason.
 const RECORDS_MAX: u64 = 1 << 40;
 
-/// How many records per time the producers of a workload are to send together.
+/// The combined send rate of a workload's producers over time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Pace {
-    /// As fast as the producers take records. `buffer.memory` is the limit, as with `kafka-producer-perf-test`. A record is
-    /// intended for the instant at which its producer could take it, or began to block.
+    /// As fast as `buffer.memory` allows, like `kafka-producer-perf-test`. A record's intended time is when
+    /// the producer accepted it or started to block.
     Unlimited,
-    /// The same rate all the time.
+    /// A constant rate.
     Steady(Rate),
-    /// One stage after the other. The rate at the end of the last one stays.
+    /// A sequence of stages. The final rate continues indefinitely.
     Stages(Vec<Stage>),
-    /// One stage after the other, again and again: bursts, for instance.
+    /// A repeating sequence of stages, for example to model bursts.
     Cycle(Vec<Stage>),
 }
 
-/// A steady rate, or one that rises or falls evenly. A rate of no records is a pause.
+/// A period with a constant or linearly changing rate. A rate of zero is a pause.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stage {
-    /// The rate at its beginning.
+    /// The initial rate.
     pub from: Rate,
-    /// The rate at its end.
+    /// The final rate.
     pub to: Rate,
-    /// How long it takes; at most a year.
+    /// The duration, at most one year.
     pub length: Span,
 }
 
 impl Stage {
-    /// A stage with one rate.
+    /// Creates a constant-rate stage.
     pub fn steady(rate: Rate, length: Span) -> Stage {
         Stage { from: rate, to: rate, length }
     }
 }
 
 impl Pace {
-    /// Checks that there is a record to send some time.
+    /// Validates the pace.
     ///
     /// # Errors
-    /// [`OpenError::Config`].
+    /// [`OpenError::Config`] if a stage or rate is out of range, or no record would ever be sent.
     pub(super) fn check(&self) -> Result<(), OpenError> {
         let refuse = |what: &str| Err(invalid("pace", what.to_owned()));
         let stages = match self {
@@ -79,14 +80,14 @@ impl Pace {
     }
 }
 
-/// When one producer's records are intended, by their number.
+/// Maps one producer's record numbers to their scheduled times.
 #[derive(Clone, Debug)]
 pub struct Timetable {
     start_at: Time,
     runs: Arc<Runs>,
-    /// What follows the runs: the same again, or a steady rate, maybe of no records.
+    /// After the last run, either repeat or continue at a steady rate, which may be zero.
     then: Then,
-    /// Which of the workload's producers it is, and of how many. They take turns.
+    /// The producer's index among `of` producers, which take turns.
     index: u64,
     of: u64,
 }
@@ -97,19 +98,19 @@ enum Then {
     Steady(Rate),
 }
 
-/// Stretches of time with records at even distances.
+/// Consecutive periods of evenly spaced records.
 #[derive(Clone, Debug, Default)]
 struct Runs {
     runs: Vec<Run>,
-    /// All records, and how long it takes from the first run's beginning to the last one's end.
+    /// The total record count, spread over `length`.
     records: u64,
     length: Span,
 }
 
-/// Records at even distances.
+/// A period of evenly spaced records.
 #[derive(Clone, Copy, Debug)]
 struct Run {
-    /// When it begins, with its first record.
+    /// The time of the first record, relative to the start.
     at: Span,
     /// The number of its first record.
     first: u64,
@@ -122,7 +123,7 @@ impl Run {
     }
 }
 
-/// The same rate with the smallest numbers.
+/// Reduces a rate to lowest terms.
 fn lowest_terms(rate: Rate) -> Rate {
     let (mut a, mut b) = (rate.records, rate.per.0);
     while b > 0 {
@@ -131,9 +132,9 @@ fn lowest_terms(rate: Rate) -> Rate {
     Rate { records: rate.records / a.max(1), per: Span(rate.per.0 / a.max(1)) }
 }
 
-/// How long after the first record of a steady rate record `n` comes.
+/// Returns the time from record 0 to record `n` at a steady rate.
 fn after(rate: Rate, n: u64) -> Span {
-    // Nearly always it fits, which takes less time.
+    // Fast path: the product nearly always fits in 64 bits.
     if let Some(product) = n.checked_mul(rate.per.0) {
         return Span(product / rate.records);
     }
@@ -141,7 +142,7 @@ fn after(rate: Rate, n: u64) -> Span {
     Span(u64::try_from(after).unwrap_or(u64::MAX))
 }
 
-/// How many records of a steady rate come before `end`.
+/// Counts the records scheduled before `end` at a steady rate.
 fn records_before(rate: Rate, end: Span) -> u64 {
     if let Some(product) = end.0.checked_mul(rate.records) {
         return product.div_ceil(rate.per.0);
@@ -173,7 +174,7 @@ impl Runs {
 
     fn ramp(&mut self, stage: &Stage) {
         let end = |step: u64| (u128::from(stage.length.0) * u128::from(step) / u128::from(RAMP_STEPS)) as u64;
-        // The area under the rate up to the end of a step: a triangle of each end's rate, cut off.
+        // Integrate the rate up to `step`, as two truncated triangles: one for `from` and one for `to`.
         let records = |step: u64| {
             let part = |rate: Rate, weight: u64| {
                 let area = u128::from(stage.length.0) * u128::from(rate.records) * u128::from(weight);
@@ -189,13 +190,14 @@ impl Runs {
         }
     }
 
-    /// The run with record `n`, and the number of the first record after it. `n` is below their number.
+    /// Returns the run containing record `n`, and the first record after that run. Requires `n <
+    /// self.records`.
     fn find(&self, n: u64) -> (&Run, u64) {
         let next = self.runs.partition_point(|run| run.first <= n);
         (&self.runs[next - 1], self.runs.get(next).map_or(self.records, |run| run.first))
     }
 
-    /// How many records are intended before `end`.
+    /// Counts the records scheduled before `end`.
     fn before(&self, end: Span) -> u64 {
         let next = self.runs.partition_point(|run| run.at < end);
         let Some(run) = next.checked_sub(1).map(|last| &self.runs[last]) else { return 0 };
@@ -205,7 +207,7 @@ impl Runs {
 }
 
 impl Timetable {
-    /// The timetable of producer `index` of `of`; `None` if the pace is unlimited.
+    /// Creates the timetable for producer `index` out of `of`. Returns `None` for an unlimited pace.
     pub fn new(pace: &Pace, start_at: Time, index: u32, of: u32) -> Option<Timetable> {
         let (runs, then) = match pace {
             Pace::Unlimited => return None,
@@ -219,18 +221,18 @@ impl Timetable {
         Some(Timetable { start_at, runs: Arc::new(runs), then, index: index.into(), of: of.into() })
     }
 
-    /// The number, over all the workload's producers, of this producer's record `n`.
+    /// Converts this producer's record number to a workload-wide one.
     fn global(&self, n: u64) -> u64 {
         n.saturating_mul(self.of).saturating_add(self.index)
     }
 
-    /// When the producer's record `n` is intended; [`Time::MAX`] if it never is.
+    /// Returns the scheduled time of record `n`, or [`Time::MAX`] if it is never sent.
     pub fn intended(&self, n: u64) -> Time {
         self.stretch(self.global(n)).0
     }
 
-    /// When a record is intended, and the number of the first record that is not at an even distance from it and those between.
-    /// Both are counted over all producers.
+    /// Returns a record's scheduled time and the end of its evenly spaced run. Record numbers are
+    /// workload-wide.
     fn stretch(&self, global: u64) -> (Time, u64) {
         let Runs { records, length, .. } = *self.runs;
         let (after, end) = match self.then {
@@ -249,7 +251,7 @@ impl Timetable {
         (self.start_at + after, end)
     }
 
-    /// The producer's first record that is intended at or after `from`.
+    /// Returns the producer's first record scheduled at or after `from`.
     pub fn first_from(&self, from: Time) -> u64 {
         let wait = from.since(self.start_at);
         let Runs { records, length, .. } = *self.runs;
@@ -264,12 +266,12 @@ impl Timetable {
         global.saturating_sub(self.index).div_ceil(self.of)
     }
 
-    /// Adds when the producer's records of these numbers are intended.
+    /// Appends the scheduled times for a run of record numbers.
     pub fn tell(&self, TokenRun { mut first, step, count }: TokenRun, told: &mut Vec<Intended>) {
         let mut left = count;
         while left > 0 {
             let (at, end) = self.stretch(self.global(first));
-            // Of them, so many are intended at even distances.
+            // Count the remaining records that are evenly spaced in time.
             let end = end.saturating_sub(self.index).div_ceil(self.of);
             let even = end.saturating_sub(first).div_ceil(step.max(1)).clamp(1, left.into()) as u32;
             let last = first + step * u64::from(even - 1);
@@ -318,7 +320,7 @@ mod tests {
         let ramp = Stage { from: Rate::per_second(0), to: Rate::per_second(1_000), length: second.times(10) };
         let timetable = Timetable::new(&Pace::Stages(vec![ramp]), Time::ZERO, 0, 1).unwrap();
         let after = |seconds| timetable.first_from(Time::ZERO + second.times(seconds));
-        // 1000 / 10 × t² / 2, but for what is rounded within a step of 39 ms.
+        // 1000 / 10 × t² / 2, allowing for rounding within a 39 ms step.
         assert!(after(1).abs_diff(50) <= 4, "{}", after(1));
         assert!(after(5).abs_diff(1_250) <= 20, "{}", after(5));
         assert_eq!((after(10), after(11)), (5_000, 6_000));
@@ -348,7 +350,7 @@ mod tests {
     }
 
     proptest! {
-        /// Records come in order, and whoever looks for the first one from an instant on finds it.
+        /// Scheduled times never decrease, and `first_from` is consistent with them.
         #[test]
         fn order_and_search_agree(
             stages in stages(), cycle: bool, from in 0u64..5_000, of in 1u32..4, index in 0u32..4,
@@ -363,7 +365,7 @@ mod tests {
             prop_assert!(first == 0 || timetable.intended(first - 1) < Time(from));
         }
 
-        /// What is told of a batch is what each record would say, to a nanosecond.
+        /// The times reported for a batch match its records' times to within a nanosecond.
         #[test]
         fn a_batch_tells_each_records_time(
             stages in stages(), cycle: bool, of in 1u32..4, index in 0u32..4,

@@ -1,4 +1,4 @@
-//! A producer that follows a schedule.
+//! The produce workload: sends records at a steady rate and logs each outcome in the history.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,25 +24,25 @@ use super::namespace::Namespace;
 use super::schedule::Schedule;
 use super::view::{ClientView, ProducerView};
 
-/// Producers: hosts `produce-0` and so on.
+/// Producers that send records at a steady rate. Their hosts are `produce-0`, `produce-1`, and so on.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ProduceEntry {
-    /// The topic.
+    /// The topic to write to.
     pub topic: String,
-    /// How many, 1 unless said otherwise.
+    /// The number of clients. Defaults to 1.
     #[serde(default = "one")]
     pub clients: u32,
-    /// Records per time over all of them, as `"1000/s"`.
+    /// The total record rate across all clients, such as `"1000/s"`.
     pub rate: String,
-    /// How many keys records have, all alike likely; none unless said otherwise.
+    /// The number of distinct keys, drawn uniformly. By default, records have no key.
     pub keys: Option<u64>,
-    /// How many bytes a record's value has, 1 to 1,000,000. 200 unless said otherwise.
+    /// The size of each value in bytes, 1 to 1,000,000. Defaults to 200.
     #[serde(default = "two_hundred")]
     pub value_bytes: u32,
-    /// The user that they log in as, one of `[cluster.users]`.
+    /// The user to authenticate as, from `[cluster.users]`.
     pub user: Option<String>,
-    /// Producer configs, as Kafka names them.
+    /// Kafka producer configs.
     #[serde(default)]
     pub config: BTreeMap<String, Value>,
 }
@@ -105,26 +105,26 @@ impl Kind for ProduceEntry {
     }
 }
 
-/// Produces records at a steady rate, open loop: a producer that stalls does not move the schedule.
+/// Produces records at a steady rate. The load is open-loop: a stalled producer does not shift the schedule.
 ///
-/// Record `n` of the workload (all its clients together) is intended for `start_at + n × per ÷ records` and belongs to
-/// client `n mod of`, as that client's record `n div of`: this quotient is the record's [`trial_node::RecordId::sequence`].
-/// A process that starts later, or again after a crash, leaves out the records that were intended for the time before.
+/// Record `n` of the whole workload is scheduled for `start_at + n × per ÷ records`. Client `n mod of` sends
+/// it, with `n div of` as its [`trial_node::RecordId::sequence`]. A process that starts late or restarts
+/// skips the records it missed.
 #[derive(Clone, Debug)]
 pub struct ProduceWorkload {
-    /// The topic. It must exist, or come into being within `max.block.ms`.
+    /// The topic. It must exist or be created within `max.block.ms`.
     pub topic: TopicName,
-    /// Which of the workload's producers this process hosts.
+    /// The producers that this process hosts.
     pub share: Share,
-    /// How many records per time, over all the workload's producers.
+    /// The total record rate across all producers.
     pub rate: Rate,
-    /// When the first record is intended.
+    /// The scheduled time of the first record.
     pub start_at: Time,
     /// The records' keys.
     pub keys: Keys,
     /// The records' values.
     pub corpus: Corpus,
-    /// Producer configs, as Kafka names them.
+    /// Kafka producer configs.
     pub config: BTreeMap<String, String>,
 }
 
@@ -174,10 +174,10 @@ pub(super) struct Load {
     producer: Producer,
     topic: TopicSlot,
     mark: RunMark,
-    /// The next record to make.
+    /// The number of the next record to generate.
     next: u64,
     next_intended: Time,
-    /// A record that the producer could not take yet. The application waits for it, as in Kafka's blocking `send`.
+    /// A record the producer could not accept yet. The application waits, as with Kafka's blocking `send`.
     blocked: Option<Blocked>,
     outstanding: u64,
     stopped: bool,
@@ -186,11 +186,10 @@ pub(super) struct Load {
 #[derive(Clone, Copy, Debug)]
 struct Blocked {
     made: Made,
-    /// When `max.block.ms` is over.
+    /// The `max.block.ms` deadline.
     until: Time,
 }
 
-/// A record that the application has made.
 #[derive(Clone, Copy, Debug)]
 struct Made {
     sequence: u64,
@@ -199,8 +198,8 @@ struct Made {
 }
 
 impl Load {
-    /// The workload's producer `index`, which is the run's producer `number`. Its first record is the first that is
-    /// intended at or after `from`.
+    /// Creates producer `index` of the workload, with run-wide number `number`. Skips records scheduled
+    /// before `from`.
     pub fn new(
         process: &ClientConfig,
         plan: &ProduceWorkload,
@@ -277,7 +276,7 @@ impl App for Load {
 }
 
 impl Load {
-    /// Makes no more records, and sends what there is without lingering.
+    /// Stops generating records and flushes.
     fn finish(&mut self) {
         self.stopped = true;
         self.producer.flush();
@@ -340,7 +339,7 @@ impl Load {
         self.producer.send(now, io, self.topic, &record)
     }
 
-    /// A record that the producer never took.
+    /// Reports a record that the producer never accepted.
     fn refused(&mut self, io: &mut Io<'_>, made: Made, error: ErrorCode) {
         self.outstanding -= 1;
         io.history(ClientEvent::SendFailed {
@@ -352,7 +351,7 @@ impl Load {
         });
     }
 
-    /// Tells the history what became of records.
+    /// Logs delivery results in the history.
     fn report(&mut self, io: &mut Io<'_>) {
         if !self.producer.has_deliveries() {
             return;

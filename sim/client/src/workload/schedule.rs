@@ -1,4 +1,4 @@
-//! When records are intended, exactly.
+//! Computes exact, drift-free times for records and transactions at a steady rate.
 
 use trial_node::{Span, Time};
 
@@ -9,25 +9,25 @@ use super::config::Rate;
 pub(super) struct Schedule {
     pub start_at: Time,
     pub rate: Rate,
-    /// Which of the workload's producers it is, and of how many.
+    /// The producer's index among `of` producers.
     pub index: u32,
     pub of: u32,
 }
 
 impl Schedule {
-    /// The number, over all the workload's producers, of this producer's record `sequence`.
+    /// Converts this producer's record number to a workload-wide one.
     pub fn global(&self, sequence: u64) -> u64 {
         sequence * u64::from(self.of) + u64::from(self.index)
     }
 
-    /// When the producer's record `sequence` is intended.
+    /// Returns the scheduled time of record `sequence`.
     pub fn intended(&self, sequence: u64) -> Time {
         let after =
             u128::from(self.global(sequence)) * u128::from(self.rate.per.0) / u128::from(self.rate.records);
         self.start_at + Span(u64::try_from(after).unwrap_or(u64::MAX))
     }
 
-    /// The producer's first record that is intended at or after `from`.
+    /// Returns the producer's first record scheduled at or after `from`.
     pub fn first_from(&self, from: Time) -> u64 {
         let wait = u128::from(from.since(self.start_at).0);
         let global = (wait * u128::from(self.rate.records)).div_ceil(u128::from(self.rate.per.0));
@@ -36,7 +36,7 @@ impl Schedule {
     }
 }
 
-/// When a client's transactions are intended, and whether it makes any more.
+/// Steps through a client's scheduled transactions until it is stopped.
 #[derive(Clone, Debug)]
 pub(super) struct Turns {
     schedule: Schedule,
@@ -46,17 +46,17 @@ pub(super) struct Turns {
 }
 
 impl Turns {
-    /// The first is the first that is intended at or after `from`.
+    /// Starts at the first transaction scheduled at or after `from`.
     pub fn new(schedule: Schedule, stop_at: Option<Time>, from: Time) -> Turns {
         Turns { schedule, next: schedule.first_from(from), stop_at, stopped: false }
     }
 
-    /// Stops when it is time to.
+    /// Stops once `stop_at` is reached.
     pub fn look(&mut self, now: Time) {
         self.stopped |= self.stop_at.is_some_and(|stop_at| stop_at <= now);
     }
 
-    /// The number of the transaction whose turn it is, and when it was intended.
+    /// Takes the next transaction if it is due, returning its number and scheduled time.
     pub fn take(&mut self, now: Time) -> Option<(u64, Time)> {
         let intended = self.schedule.intended(self.next);
         if self.stopped || intended > now {
@@ -66,13 +66,13 @@ impl Turns {
         Some((self.next - 1, intended))
     }
 
-    /// When [`Turns::take`] has something to tell, or the end has come.
+    /// Returns the next transaction's time or the stop time, whichever is earlier.
     pub fn next(&self) -> Option<Time> {
         let next = self.schedule.intended(self.next);
         (!self.stopped).then(|| self.stop_at.map_or(next, |stop_at| stop_at.min(next)))
     }
 
-    /// When the end comes.
+    /// Returns the stop time, unless already stopped.
     pub fn end(&self) -> Option<Time> {
         self.stop_at.filter(|_| !self.stopped)
     }

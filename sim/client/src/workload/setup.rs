@@ -1,4 +1,4 @@
-//! Making the topics that the other workloads use.
+//! The setup workload: creates the topics that the other workloads use.
 
 use std::collections::BTreeMap;
 
@@ -13,15 +13,15 @@ use super::app::App;
 use super::config::{ClientConfig, WorkloadConfig};
 use super::view::ClientView;
 
-/// Waits until the cluster serves, creates topics and waits until every partition of theirs has a leader; a topic that
-/// exists already is left as it is. See [`crate::ClientNode::is_done`].
+/// Waits for the brokers, creates topics, then waits until every partition has a leader. Existing topics are
+/// left unchanged. See [`crate::ClientNode::is_done`].
 #[derive(Clone, Debug)]
 pub struct SetupWorkload {
-    /// How many brokers must be there before topics are created. 1 and up.
+    /// The number of brokers to wait for, at least 1.
     pub brokers: u32,
     /// The topics to create.
     pub topics: Vec<NewTopic>,
-    /// The admin client's configs, as Kafka names them.
+    /// Kafka admin client configs.
     pub config: BTreeMap<String, String>,
 }
 
@@ -47,7 +47,6 @@ impl SetupWorkload {
     }
 }
 
-/// How far it has come.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stage {
     AwaitBrokers,
@@ -144,7 +143,7 @@ impl Setup {
                             None => self.await_leaders(),
                         }
                     }
-                    // The cluster may be starting still.
+                    // The cluster may still be starting.
                     Some((_, _)) => self.create(now),
                 }
             }
@@ -154,7 +153,7 @@ impl Setup {
         }
     }
 
-    /// Asks for newer metadata, unless it is being asked for.
+    /// Requests a metadata refresh unless one is pending.
     fn look_again(&mut self, now: Now, io: &mut Io<'_>) {
         if !self.admin.metadata().update_requested() {
             self.admin.metadata_mut().request_update();

@@ -1,4 +1,4 @@
-//! A consumer that reads one topic for other parts of an application, with its history.
+//! Wraps a workload's consumer and records its activity in the history.
 
 use trial_node::{
     ClientEvent, ConnId, Effect, GroupEvent, Input, Io, Measure, Now, Offset, OpenError, PolledRecord,
@@ -13,7 +13,7 @@ use crate::network::TopicSlot;
 use super::config::ClientConfig;
 use super::view::{AssignedPartition, ConsumerView};
 
-/// One of the run's consumers, reading one topic: as a member of a group if its config names one.
+/// A consumer of one topic. Joins a group if `group.id` is set.
 #[derive(Clone, Debug)]
 pub(super) struct Source {
     number: u32,
@@ -22,33 +22,33 @@ pub(super) struct Source {
     topic: TopicSlot,
     group: Option<StrBytes>,
     consumer: Consumer,
-    /// Of the consumer's partitions, by index.
+    /// Partition numbers, by the consumer's partition index.
     partitions: Vec<i32>,
-    /// The generation or member epoch in which it was last assigned partitions; `None` while it is no member.
+    /// The generation or member epoch of the last assignment; `None` if not a member.
     epoch: Option<i32>,
-    /// Nothing was taken from it since it was last assigned partitions.
+    /// Nothing has been revoked or lost since the last assignment.
     settled: bool,
-    /// What must be given up before the group goes on.
+    /// The partitions being revoked.
     revoking: Vec<usize>,
-    /// Batches are measured, and no records told of; whether records are decoded all the same.
+    /// `Some(decode)` if batches are measured instead of records being logged.
     measured: Option<bool>,
 }
 
-/// What the application has to deal with.
+/// An event that the workload must handle.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Signal {
-    /// Partitions are to be given up: [`Source::revoked`] says that the application is ready for it.
+    /// Partitions are being revoked. Call [`Source::revoked`] when ready.
     Revoking,
-    /// These partitions are another's already.
+    /// These partitions were lost and may already have a new owner.
     Lost(Vec<usize>),
-    /// A commit has succeeded, or not.
+    /// A commit finished; `true` means success.
     Committed(CommitId, bool),
-    /// The consumer is of no use any more.
+    /// The consumer hit a fatal error.
     Failed(ErrorCode),
 }
 
 impl Source {
-    /// The run's consumer `number`, which reads `topic`.
+    /// Creates a consumer of `topic` with the run-wide number `number`.
     pub fn new(
         process: &ClientConfig,
         config: ConsumerConfig,
@@ -89,7 +89,7 @@ impl Source {
         self.consumer.poll_timeout()
     }
 
-    /// Reads those partitions of the topic that `chosen` says, as far as they are known. Without a group only.
+    /// Manually assigns newly discovered partitions that match `chosen`. Not for group members.
     pub fn assign(&mut self, chosen: impl Fn(usize) -> bool, seen: &mut usize) {
         let count = self.consumer.metadata().partition_count(self.topic).unwrap_or(0);
         for partition in (*seen..count).filter(|partition| chosen(*partition)) {
@@ -102,13 +102,14 @@ impl Source {
         self.consumer.group_metadata()
     }
 
-    /// The positions of all partitions that it reads at present and has a position for.
+    /// Returns the known positions of all owned partitions.
     pub fn positions(&self) -> Vec<(usize, Offset)> {
         let position = |index| Some((index, self.consumer.position(index)?));
         self.consumer.owned().filter_map(position).collect()
     }
 
-    /// Whether everything that it may read, as far as it knows, has been handed out, and its group has nothing open.
+    /// Returns true if the assignment is stable and every owned partition is consumed up to its last known
+    /// end.
     pub fn has_caught_up(&self) -> bool {
         let settled = self.group.is_none() || self.settled;
         let mut owned = self.consumer.owned();
@@ -119,7 +120,7 @@ impl Source {
             })
     }
 
-    /// `uncommitted` says that the application has not committed all that it has read.
+    /// Returns a snapshot. `uncommitted` means the application still has offsets to commit.
     pub fn view(&self, uncommitted: bool) -> ConsumerView {
         let partitions = self.consumer.owned().map(|index| AssignedPartition {
             tp: self.tp(index),
@@ -144,7 +145,7 @@ impl Source {
         indexes.iter().map(|index| self.tp(*index)).collect()
     }
 
-    /// Takes in what happened to a connection of the consumer's, or that time has passed.
+    /// Handles a connection input, or a timeout if `input` is `None`.
     pub fn step(&mut self, now: Now, input: Option<Input>, io: &mut Io<'_>) {
         match input {
             Some(input) => self.consumer.handle(now, input, io),
@@ -152,12 +153,12 @@ impl Source {
         }
     }
 
-    /// Lets the consumer ask for all that is missing.
+    /// Sends any requests that are due.
     pub fn poll(&mut self, now: Now, io: &mut Io<'_>) {
         self.consumer.poll(now, io);
     }
 
-    /// Polls once, as an application does: calls `each` with a partition's index and a record. Returns how many it were.
+    /// Polls once, passing each record and its partition to `each`. Returns the record count.
     pub fn read(
         &mut self,
         now: Now,
@@ -166,7 +167,8 @@ impl Source {
     ) -> usize {
         self.learn_partitions();
         let (number, mark, topic, partitions) = (self.number, self.mark, &self.topic_name, &self.partitions);
-        // Records come partition by partition: those of one make one event, which comes before what is done with them.
+        // Records arrive grouped by partition. Log one event per group, ahead of any events that `each`
+        // causes.
         let mut current: Option<(usize, usize, TopicPartition)> = None;
         let mut hand = |index: usize, record: &RecordRef<'_>| {
             if current.as_ref().is_none_or(|(other, ..)| *other != index) {
@@ -186,13 +188,13 @@ impl Source {
         self.consumer.take(now, &mut hand)
     }
 
-    /// Tells of batches ([`Measure::Read`]) from now on, and not of records. `decode` says whether these are decompressed and
-    /// decoded nevertheless.
+    /// Switches from logging records to measuring batches ([`Measure::Read`]). With `decode`, records are
+    /// still decompressed and decoded.
     pub fn measure(&mut self, decode: bool) {
         self.measured = Some(decode);
     }
 
-    /// Polls once, for an application that does nothing with the records. Returns how many it were.
+    /// Polls once and discards the records. Returns the record count.
     pub fn read_all(&mut self, now: Now, io: &mut Io<'_>) -> usize {
         let Some(decode) = self.measured else { return self.read(now, io, &mut |_, _, _, _| {}) };
         self.learn_partitions();
@@ -210,7 +212,7 @@ impl Source {
         }
     }
 
-    /// Reads a partition from `offset` on, unless another reads it by now.
+    /// Seeks to `offset` if the partition is still owned.
     pub fn seek(&mut self, io: &mut Io<'_>, index: usize, offset: Offset) {
         if !self.consumer.is_owned(index) || self.consumer.position(index) == Some(offset) {
             return;
@@ -221,12 +223,12 @@ impl Source {
         io.history(ClientEvent::PositionReset { consumer, tp, from, to: offset });
     }
 
-    /// Commits that these offsets are to be read next; [`Signal::Committed`] tells what became of it.
+    /// Commits `offsets` as the next offsets to read. The result arrives as [`Signal::Committed`].
     pub fn commit(&mut self, now: Now, offsets: &[(usize, Offset)]) -> CommitId {
         self.consumer.commit(now, offsets)
     }
 
-    /// Gives up what the group wants back.
+    /// Completes the pending revocation.
     pub fn revoked(&mut self, now: Now, io: &mut Io<'_>) {
         let revoking = std::mem::take(&mut self.revoking);
         let partitions = self.tps(&revoking);
@@ -234,7 +236,7 @@ impl Source {
         self.consumer.revoked(now);
     }
 
-    /// Begins to leave.
+    /// Starts closing the consumer.
     pub fn close(&mut self, now: Now) {
         self.consumer.close(now);
     }
@@ -243,7 +245,7 @@ impl Source {
         self.consumer.is_closed()
     }
 
-    /// Tells the history what happened to the consumer, and the application what it has to deal with.
+    /// Logs the consumer's events in the history, and returns those the workload must handle.
     pub fn report(&mut self, io: &mut Io<'_>) -> Vec<Signal> {
         if !self.consumer.has_events() {
             return Vec::new();

@@ -1,4 +1,4 @@
-//! A producer that loads a cluster at a pace, and tells of its batches what a benchmark measures.
+//! The benchmark producer: sends records at a given pace and reports a measurement for each batch.
 
 use std::collections::BTreeMap;
 
@@ -21,40 +21,39 @@ use super::config::{ClientConfig, Corpus, HostedClients, Keys, Share, WorkloadCo
 use super::pace::{Pace, Timetable};
 use super::view::{ClientView, ProducerView, TransactionView};
 
-/// How many records a producer is given before it may send some of them.
+/// The most records submitted between two polls of the producer.
 const AT_ONCE_MAX: u64 = 10_000;
-/// What all producers of a workload keep to send again, in bytes, before it is compressed.
+/// The budget for reusable batch templates across a workload's producers, in uncompressed bytes.
 const TEMPLATES_MAX: usize = 64 << 20;
 
-/// Produces records at a pace, open loop: a producer that stalls does not move the schedule. For loads that are measured and not
-/// judged: it tells of batches ([`Measure`]), and records carry nothing but what the plan gives them.
+/// Produces records at a given pace. The load is open-loop: a stalled producer does not shift the schedule.
+/// Meant for benchmarks rather than checkers, so it reports batches ([`Measure`]) and adds no id headers.
 ///
-/// Record `n` of the workload (all its clients together) belongs to client `n mod of`. A process that starts later, or again
-/// after a crash, leaves out the records that were intended for the time before.
+/// Client `n mod of` sends record `n` of the whole workload. A process that starts late or restarts skips the
+/// records it missed.
 #[derive(Clone, Debug)]
 pub struct StreamWorkload {
-    /// The topic. It must exist, or come into being within `max.block.ms`.
+    /// The topic. It must exist or be created within `max.block.ms`.
     pub topic: TopicName,
-    /// Which of the workload's producers this process hosts.
+    /// The producers that this process hosts.
     pub share: Share,
-    /// How many records per time, over all the workload's producers.
+    /// The total record rate across all producers.
     pub pace: Pace,
-    /// When the pace begins.
+    /// The time at which load starts.
     pub start_at: Time,
-    /// From this instant on no more records are intended; the producers flush what they have. The process's
-    /// [`ClientConfig::stop_at`] holds as well.
+    /// The time at which producers stop generating records and flush. [`ClientConfig::stop_at`] also applies.
     pub stop_at: Option<Time>,
     /// The records' keys.
     pub keys: Keys,
     /// The records' values.
     pub corpus: Corpus,
-    /// Producer configs, as Kafka names them.
+    /// Kafka producer configs.
     pub config: BTreeMap<String, String>,
-    /// Commits a transaction each time this has passed since it began. The producer of client `i` then has the
-    /// `transactional.id` given in its configs (or `stream`) with `-<i>` behind it.
+    /// Enables transactions, each committed this long after it begins. Client `i` appends `-<i>` to the
+    /// `transactional.id`, which defaults to `stream`.
     pub transaction: Option<Span>,
-    /// Records without keys are encoded and compressed once, and sent again and again in new batches. Not for benchmarks of codecs
-    /// or of the clients' CPU.
+    /// Encode and compress unkeyed records once, then resend them in new batches. Turn this off to benchmark
+    /// codecs or client CPU.
     pub reuse: bool,
 }
 
@@ -83,7 +82,7 @@ impl WorkloadConfig for StreamWorkload {
 }
 
 impl StreamWorkload {
-    /// What the producer of client `index` is told.
+    /// Builds the producer config for client `index`.
     pub(super) fn producer_config(&self, index: u32) -> Result<ProducerConfig, OpenError> {
         self.share.check()?;
         self.pace.check()?;
@@ -125,8 +124,7 @@ impl Keys {
     }
 }
 
-/// One of `keys` keys. `percent` of a hundred draws go to the first `100 − percent` of a hundred keys, among which the same rule
-/// holds again.
+/// Draws one of `keys` keys. `percent`% of draws fall in the first `100 − percent`% of keys, recursively.
 fn skewed(mut keys: u64, percent: u8, rng: &mut Rng) -> u64 {
     while keys > 1 {
         let favoured = (u128::from(keys) * u128::from(100 - percent) / 100).max(1) as u64;
@@ -138,23 +136,24 @@ fn skewed(mut keys: u64, percent: u8, rng: &mut Rng) -> u64 {
     0
 }
 
-/// What one producer of the workload is to send.
+/// One producer's share of the workload.
 #[derive(Clone, Debug)]
 struct Plan {
     workload: StreamWorkload,
-    /// `None` if the pace is unlimited; then a record's token is the instant for which it was intended, else its number.
+    /// `None` for an unlimited pace, in which case a record's token is its intended time instead of its
+    /// number.
     timetable: Option<Timetable>,
-    /// Which of the workload's producers it is.
+    /// The producer's index in the workload.
     index: u64,
 }
 
 impl Plan {
-    /// The number of this producer's record `n` over all the workload's producers.
+    /// Converts this producer's record number to a workload-wide one.
     fn global(&self, n: u64) -> u64 {
         n * u64::from(self.workload.share.of) + self.index
     }
 
-    /// When the records with these tokens were intended.
+    /// Returns the intended send times for `tokens`.
     fn intended(&self, tokens: &Tokens) -> Vec<Intended> {
         let mut told = Vec::with_capacity(tokens.runs().len());
         for run in tokens.runs() {
@@ -170,14 +169,14 @@ impl Plan {
     }
 }
 
-/// The records that the producer is given now.
+/// The series of records currently offered to the producer.
 struct Supply<'a> {
     plan: &'a Plan,
-    /// The first of them.
+    /// The number of the first record.
     next: u64,
-    /// From when on the producer could have taken them.
+    /// The earliest time the producer could have accepted these records.
     free_since: Time,
-    /// For when records were intended whose pace is unlimited.
+    /// The intended time of the records under an unlimited pace.
     now: Time,
 }
 
@@ -228,19 +227,20 @@ pub(super) struct Stream {
     bootstrap: Vec<Endpoint>,
     producer: Producer,
     topic: TopicSlot,
-    /// The number of the next record that the producer is to take.
+    /// The number of the next record to submit.
     next: u64,
-    /// The producer could not take that record yet. The application waits for it, as in Kafka's blocking `send`.
+    /// Set if the producer could not accept that record yet. The application waits, as with Kafka's blocking
+    /// `send`.
     blocked: Option<Blocked>,
-    /// When the producer had taken all that was intended by then; `None` if it has not.
+    /// The last time the producer was on schedule; `None` while it is behind.
     caught_up: Option<Time>,
-    /// Records that the producer has taken, and that are neither acknowledged nor given up.
+    /// Accepted records that are neither acknowledged nor failed.
     outstanding: u64,
     transaction: Option<Transaction>,
-    /// After a record that can never be sent, an unlimited pace would not end before the next one.
+    /// Pauses an unlimited pace after a rejected record, which would otherwise loop forever.
     pause_until: Time,
     stopped: bool,
-    /// When it last acted.
+    /// The time of the last step.
     seen: Time,
     wake_at: Option<Time>,
 }
@@ -251,22 +251,22 @@ struct Blocked {
     since: Time,
 }
 
-/// Where the producer stands with its transactions.
+/// The progress of a stream's transactions.
 #[derive(Clone, Copy, Debug, Default)]
 struct Transaction {
-    /// The number of the next or open one.
+    /// The number of the open or next transaction.
     number: u64,
-    /// When the open one began.
+    /// The start time of the open transaction.
     since: Option<Time>,
-    /// Whether it is to be committed, and when the application gives up waiting (`max.block.ms`).
+    /// Set while ending: `true` for a commit, plus the `max.block.ms` deadline.
     ending: Option<(bool, Time)>,
-    /// A producer that could not go on was replaced, and the new one waits a little.
+    /// The earliest time to initialize the producer. A replacement backs off first.
     initialize_at: Time,
 }
 
 impl Stream {
-    /// The workload's producer `index`, which is the run's producer `number`. Its first record is the first that is intended at or
-    /// after `from`.
+    /// Creates producer `index` of the workload, with run-wide number `number`. Skips records scheduled
+    /// before `from`.
     pub fn new(
         process: &ClientConfig,
         workload: &StreamWorkload,
@@ -350,7 +350,8 @@ impl App for Stream {
         self.seen = now.mono;
         let stops = !self.stopped && self.stop_at.is_some_and(|stop_at| stop_at <= now.mono);
         if self.caught_up.is_some() && self.plan.timetable.is_some() {
-            // The application did not sleep until now: the producer already had what was intended before, with nothing to do for it.
+            // Catch up first, as if each earlier record had been submitted on time. None of them needed a
+            // poll.
             let until = self.stop_at.map_or(now.mono, |stop_at| stop_at.min(now.mono));
             self.make_records(now, until, false, io);
         }
@@ -367,7 +368,7 @@ impl App for Stream {
         self.make_records(now, now.mono + Span(1), true, io);
         self.producer.poll(now, io);
         let has_memory = self.report(io);
-        // An error or the end of a transaction may have come to light.
+        // The poll may have ended the transaction or revealed an error.
         self.drive_transaction(now, io);
         self.wake_at = self.next_wake(now);
         if has_memory && self.blocked.is_some() {
@@ -388,7 +389,7 @@ impl Stream {
             _ if self.blocked.is_some() => self.blocked.map(|blocked| blocked.since + self.config.max_block),
             None => Some(self.plan.workload.start_at.max(self.pause_until)),
             Some(timetable) => {
-                // Records that come before anything else happens are made then, all at once.
+                // Records that need no poll are generated in bulk at the next wake-up.
                 let end = others.map_or(u64::MAX, |at| timetable.first_from(at));
                 let first = if self.makes_one_by_one() {
                     self.next
@@ -403,13 +404,13 @@ impl Stream {
         timeout::first([others, records])
     }
 
-    /// Whether the producer must be given each record when it is intended: for who knows where its key leads, or because it begins a
-    /// transaction.
+    /// Returns true if each record must be submitted on time, because it is keyed and could go to any
+    /// partition, or because it starts a transaction.
     fn makes_one_by_one(&self) -> bool {
         self.plan.workload.keys != Keys::None || self.transaction.is_some_and(|open| open.since.is_none())
     }
 
-    /// Whether the producer may be given records now.
+    /// Returns true if the transaction state allows sending.
     fn takes_records(&self) -> bool {
         match self.transaction {
             None => true,
@@ -420,7 +421,7 @@ impl Stream {
         }
     }
 
-    /// Gives the producer the records that are intended before `until`. `send` says that it may send some of them in between.
+    /// Submits the records scheduled before `until`. With `send`, polls the producer along the way.
     fn make_records(&mut self, now: Now, until: Time, send: bool, io: &mut Io<'_>) {
         if self.stopped {
             return;
@@ -477,8 +478,8 @@ impl Stream {
         }
     }
 
-    /// Gives the producer the next records, up to, not including, `end`, but not too many at once. Returns how many it took, and why it
-    /// did not take the one after them, if it was offered.
+    /// Submits a limited number of records before `end`. Returns the number accepted, and the error if the
+    /// next one was rejected.
     fn send(&mut self, now: Now, free_since: Time, end: u64, io: &mut Io<'_>) -> (u64, Option<Refusal>) {
         let Stream { plan, next, .. } = self;
         let blocked = self.blocked.take();
@@ -512,7 +513,7 @@ impl Stream {
         }
     }
 
-    /// Tells of records that the producer never took.
+    /// Reports records that the producer never accepted.
     fn refused(&self, io: &mut Io<'_>, error: ErrorCode, tokens: &Tokens) {
         let (producer, count, topic) = (self.number, tokens.len(), &self.plan.workload.topic);
         let error = errors::name(error);
@@ -521,7 +522,7 @@ impl Stream {
         io.measure(Measure::Failed { producer, tp: None, intended: self.plan.intended(tokens), error });
     }
 
-    /// Tells what became of batches. Returns whether there was any.
+    /// Reports completed batches. Returns true if there were any.
     fn report(&mut self, io: &mut Io<'_>) -> bool {
         let producer = self.number;
         let any = self.producer.has_deliveries();
@@ -557,7 +558,7 @@ impl Stream {
         }
     }
 
-    /// Begins a transaction if there is none, for a record that is about to be sent.
+    /// Begins a transaction for the next record, unless one is open.
     fn begin_transaction(&mut self, now: Now) {
         if let Some(transaction) = &mut self.transaction
             && self.producer.transaction_state() == Some(TransactionState::Ready)
@@ -567,7 +568,7 @@ impl Stream {
         }
     }
 
-    /// Initializes the producer, ends the transaction when it is time to, and sees to its errors.
+    /// Initializes the producer, ends the transaction when due, and recovers from errors.
     fn drive_transaction(&mut self, now: Now, io: &mut Io<'_>) {
         let Some(mut open) = self.transaction else { return };
         let until = now.mono + self.config.max_block;
@@ -609,7 +610,7 @@ impl Stream {
         self.report(io);
     }
 
-    /// Closes a producer that cannot go on, and makes a new one, which fences it.
+    /// Replaces a failed producer with a new one, which fences it.
     fn replace_producer(&mut self, now: Now, io: &mut Io<'_>, error: ErrorCode) {
         let what = format!("producer {}: starts again: {}", self.number, errors::name(error));
         io.trace(TraceEvent::ClientError { what });

@@ -1,4 +1,4 @@
-//! A whole client process against a cluster that answers.
+//! Tests a whole client process against a mock cluster.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -94,7 +94,7 @@ fn everything_sent_is_acknowledged_and_read_once() {
             ClientEvent::ClientStarted { .. } => {}
         }
     }
-    // 1 000 records per second from second 1 to second 3, in turns.
+    // The producers take turns sending 1,000 records/s from second 1 to second 3.
     assert_eq!(invoked.len(), 2_000);
     for producer in 0..4u32 {
         for sequence in 0..500 {
@@ -129,7 +129,7 @@ fn restarted_process_goes_on_above_the_numbers_that_were_used() {
         };
         history.iter().filter_map(sequence).collect()
     };
-    // The last one was made at this very instant.
+    // The last record was generated at exactly this time.
     let before = sequences(bench.history());
     assert_eq!(before, (0..=500).collect::<Vec<_>>());
 
@@ -156,7 +156,8 @@ fn stalled_producer_does_not_move_the_schedule() {
     let invoked = |event: &&ClientEvent| matches!(event, ClientEvent::SendInvoked { .. });
     let last = history.iter().rev().find(invoked).unwrap();
     let ClientEvent::SendInvoked { intended, id, .. } = last else { unreachable!() };
-    // It was made when the one before had blocked for 300 ms, yet it was intended for a millisecond after it.
+    // The record was generated after its predecessor blocked for 300 ms, but is still scheduled only 1 ms
+    // after it.
     assert_eq!(*intended, seconds(1) + Span::from_millis(id.sequence));
     assert!(*intended < seconds(2));
     let failed: Vec<_> =

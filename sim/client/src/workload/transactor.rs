@@ -1,5 +1,7 @@
-//! A transactional producer with the history of its transactions. It recovers as an application should: what can be aborted
-//! is aborted; a producer that cannot go on is closed, and a new one made.
+//! Runs a workload's transactions and records them in the history.
+//!
+//! Recovers as an application should: aborts after an abortable error, and replaces the producer after a
+//! fatal one.
 
 use trial_node::{
     ClientEvent, Io, Now, Offset, Time, TopicPartition, TraceEvent, TransactionEvent, TransactionId,
@@ -18,25 +20,24 @@ use super::writer::Writer;
 pub(super) struct Transactor {
     pub writer: Writer,
     open: Option<Open>,
-    /// When a producer that could not go on was last replaced: the next one waits a little.
+    /// The time at which to initialize the producer. A replacement backs off first.
     initialize_at: Option<Time>,
     restarted: bool,
 }
 
-/// The transaction that has begun and not ended.
 #[derive(Clone, Copy, Debug)]
 struct Open {
     id: TransactionId,
     since: Time,
     ending: Option<Ending>,
-    /// It was asked to be committed, and that failed in a way that leaves doubt.
+    /// The error of a commit attempt whose outcome is unknown.
     in_doubt: Option<ErrorCode>,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct Ending {
     commit: bool,
-    /// When the application gives up waiting (`max.block.ms`).
+    /// The `max.block.ms` deadline.
     until: Time,
 }
 
@@ -45,7 +46,6 @@ impl Transactor {
         Transactor { writer, open: None, initialize_at: Some(Time::ZERO), restarted: false }
     }
 
-    /// The producer seen from outside.
     pub fn producer_view(&self, stopped: bool) -> ProducerView {
         let transaction = self.open.map(|open| TransactionView {
             id: open.id,
@@ -56,40 +56,40 @@ impl Transactor {
         ProducerView { number, outstanding, stopped, transaction, ..ProducerView::default() }
     }
 
-    /// The transaction that has begun and not ended.
+    /// Returns the open transaction, if any.
     pub fn open(&self) -> Option<TransactionId> {
         self.open.map(|open| open.id)
     }
 
-    /// Whether the open transaction can only be aborted.
+    /// Returns true if a failed record rules out a commit.
     pub fn must_abort(&self) -> bool {
         self.writer.has_failed()
     }
 
-    /// Whether the producer was given up for a new one since this was last asked.
+    /// Returns true if the producer was replaced since the last call.
     pub fn take_restarted(&mut self) -> bool {
         std::mem::take(&mut self.restarted)
     }
 
-    /// Has offsets committed with the open transaction, which must be active.
+    /// Adds offsets to the open transaction, which must be active.
     pub fn send_offsets(&mut self, offsets: Vec<(TopicPartition, Offset)>, group: GroupMetadata) {
-        // An error of the transaction is dealt with when it is looked at.
+        // Error states are handled in `settle`.
         if self.writer.producer().transaction_state() == Some(TransactionState::InTransaction) {
             self.writer.producer_mut().send_offsets(offsets, group);
         }
     }
 
-    /// Whether no transaction is open, and no record on its way.
+    /// Returns true if no transaction is open and no record is outstanding.
     pub fn is_at_rest(&self) -> bool {
         self.open.is_none() && self.writer.outstanding() == 0
     }
 
-    /// Whether the open transaction takes records, and can be ended.
+    /// Returns true if a transaction is open and not yet ending.
     pub fn is_active(&self) -> bool {
         self.open.is_some_and(|open| open.ending.is_none())
     }
 
-    /// Whether a transaction can begin.
+    /// Returns true if a transaction can begin.
     pub fn is_ready(&self) -> bool {
         self.open.is_none()
             && self.writer.partitions().is_some()
@@ -101,7 +101,7 @@ impl Transactor {
         [self.writer.producer().poll_timeout(), until, self.initialize_at].into_iter().flatten().min()
     }
 
-    /// Begins a transaction; [`Transactor::is_ready`] must have said that one can.
+    /// Begins a transaction. Requires [`Transactor::is_ready`].
     pub fn begin(&mut self, now: Now, io: &mut Io<'_>, number: u64, consumer: Option<u32>) -> TransactionId {
         self.writer.producer_mut().begin_transaction();
         self.writer.take_failed();
@@ -111,7 +111,7 @@ impl Transactor {
         id
     }
 
-    /// Asks for the end of the open transaction. It is aborted if anything has gone wrong with it already.
+    /// Commits or aborts the open transaction. Always aborts if a record has failed.
     pub fn end(&mut self, now: Now, io: &mut Io<'_>, commit: bool) {
         let until = now.mono + self.writer.producer().config().max_block;
         let commit = commit && !self.writer.take_failed();
@@ -122,7 +122,7 @@ impl Transactor {
         };
         open.ending = Some(Ending { commit, until });
         io.history(ClientEvent::Transaction(TransactionEvent::Ending { id: open.id, commit }));
-        // An error of the transaction is dealt with when it is looked at.
+        // Error states are handled in `settle`.
         let producer = self.writer.producer_mut();
         match producer.transaction_state() {
             Some(TransactionState::InTransaction) if commit => producer.commit_transaction(),
@@ -133,13 +133,13 @@ impl Transactor {
         }
     }
 
-    /// Lets the producer act, and sees to its errors. Tells how the open transaction has ended, if it has.
+    /// Polls the producer and recovers from errors. Returns the outcome if the open transaction has ended.
     pub fn poll(&mut self, now: Now, io: &mut Io<'_>) -> Option<TransactionOutcome> {
         self.writer.poll(now, io);
         self.settle(now, io)
     }
 
-    /// As [`Transactor::poll`], after the producer has acted.
+    /// Like [`Transactor::poll`], for a producer that has just been polled.
     pub fn settle(&mut self, now: Now, io: &mut Io<'_>) -> Option<TransactionOutcome> {
         let state = self.writer.producer().transaction_state().expect("the producer is transactional");
         match state {
@@ -185,7 +185,7 @@ impl Transactor {
         io.history(ClientEvent::Transaction(TransactionEvent::Ended { id: open.id, outcome }));
     }
 
-    /// Closes the producer and makes a new one, which has to be initialized and thereby fences the old one's requests.
+    /// Replaces the producer. Initializing the new one fences the old one's requests.
     fn give_up(&mut self, now: Now, io: &mut Io<'_>, error: ErrorCode) -> Option<TransactionOutcome> {
         let name = errors::name(error);
         let what = format!("producer {}: starts again: {name}", self.writer.number());

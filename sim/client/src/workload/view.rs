@@ -1,68 +1,68 @@
-//! What an observer may read of a client process between two events.
+//! Read-only snapshots of a client process, taken by observers between events.
 
 use trial_node::{Offset, Time, TopicPartition, TransactionId};
 use trial_wire::StrBytes;
 
-/// A client process seen from outside.
+/// A snapshot of a client process.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ClientView {
-    /// Its producers, by number.
+    /// The producers, by number.
     pub producers: Vec<ProducerView>,
-    /// Its consumers, by number.
+    /// The consumers, by number.
     pub consumers: Vec<ConsumerView>,
 }
 
-/// A producer seen from outside.
+/// A snapshot of a producer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ProducerView {
-    /// Its number over the whole run.
+    /// The run-wide producer number.
     pub number: u32,
-    /// Records that were handed to it (`SendInvoked`) and are neither acknowledged nor given up.
+    /// Records submitted (`SendInvoked`) but neither acknowledged nor failed.
     pub outstanding: u64,
-    /// How far a stream is behind its pace: records that were intended when it last acted, and that the producer has not taken.
-    /// Other workloads count them as outstanding.
+    /// A stream's backlog: records that were due at its last step but not yet accepted by the producer. Other
+    /// workloads count these as outstanding.
     pub behind: u64,
-    /// For when the first of them was intended.
+    /// The scheduled time of the oldest record in the backlog.
     pub behind_since: Option<Time>,
-    /// Whether it has made its last record (`stop_at`, or SIGTERM). One that writes what it reads goes on for as long as there
-    /// is something to read.
+    /// True once the producer has generated its last record (`stop_at` or SIGTERM). A pipeline continues as
+    /// long as it has input.
     pub stopped: bool,
-    /// The transaction that has begun and not ended.
+    /// The open transaction, if any.
     pub transaction: Option<TransactionView>,
 }
 
 /// A transaction as its client sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TransactionView {
-    /// Its name in the history.
+    /// The transaction's id in the history.
     pub id: TransactionId,
-    /// When it began, on the client's clock.
+    /// The start time, on the client's clock.
     pub since: Time,
-    /// Whether the client waits for its end, and is that a commit.
+    /// `Some(true)` while committing, `Some(false)` while aborting.
     pub ending: Option<bool>,
 }
 
-/// A consumer seen from outside.
+/// A snapshot of a consumer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConsumerView {
-    /// Its number over the whole run.
+    /// The run-wide consumer number.
     pub number: u32,
-    /// What it reads; empty while it does not know the topic's partitions, or its group has given it none.
+    /// The owned partitions. Empty until the topic's partitions are known or the group assigns some.
     pub partitions: Vec<AssignedPartition>,
     /// `group.id`.
     pub group: Option<StrBytes>,
-    /// The generation or member epoch in which its group last assigned it partitions (maybe none); `None` if it has no group,
-    /// or is not (or no longer) a member as far as it knows.
+    /// The generation or member epoch of the last assignment, even an empty one. `None` if the consumer has
+    /// no group or does not consider itself a member.
     pub epoch: Option<i32>,
-    /// Whether it has been asked to give up partitions and has not done so.
+    /// True while a revocation is pending.
     pub revoking: bool,
-    /// Whether its application has read records whose offsets it is still to commit. False where the consumer commits by
-    /// itself.
+    /// True if the application has consumed records but not committed their offsets. Always false with
+    /// auto-commit.
     pub uncommitted: bool,
 }
 
 impl ConsumerView {
-    /// How many offsets are still to be read, as far as the consumer knows; `None` while there is a partition of which it does not.
+    /// Returns the total lag in offsets, or `None` if any position or end offset is unknown.
     pub fn backlog(&self) -> Option<u64> {
         let left = |partition: &AssignedPartition| {
             Some((partition.end_offset?.0 - partition.position?.0).max(0).cast_unsigned())
@@ -76,9 +76,9 @@ impl ConsumerView {
 pub struct AssignedPartition {
     /// The partition.
     pub tp: TopicPartition,
-    /// The offset that its application gets next; `None` while no position is known.
+    /// The next offset to consume, if known.
     pub position: Option<Offset>,
-    /// The partition's end (high watermark, or last stable offset under `read_committed`) as the last Fetch response told;
+    /// The high watermark, or the last stable offset under `read_committed`, from the latest Fetch response.
     /// `None` before the first.
     pub end_offset: Option<Offset>,
 }

@@ -1,4 +1,4 @@
-//! A producer that writes what other parts of an application give it, with its history.
+//! Wraps a workload's producer and records every send in the history.
 
 use trial_node::{
     ClientEvent, ConnId, Content, Endpoint, Input, Io, Now, OpenError, RecordId, RunMark, Time,
@@ -12,7 +12,7 @@ use crate::producer::{Delivery, Producer, ProducerConfig, ProducerRecord, Refusa
 
 use super::config::ClientConfig;
 
-/// One of the run's producers, writing to one topic.
+/// A producer that writes to one topic.
 #[derive(Clone, Debug)]
 pub(super) struct Writer {
     number: u32,
@@ -24,14 +24,14 @@ pub(super) struct Writer {
     topic: TopicSlot,
     producer: Producer,
     outstanding: u64,
-    /// A record was not acknowledged since this was last asked.
+    /// A record has failed since the last `take_failed`.
     failed: bool,
 }
 
-/// A record that an application has made.
+/// A record to write.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Output<'a> {
-    /// Its number among the producer's.
+    /// The record's number within its producer.
     pub sequence: u64,
     pub intended: Time,
     pub partition: Option<i32>,
@@ -40,7 +40,7 @@ pub(super) struct Output<'a> {
 }
 
 impl Writer {
-    /// The run's producer `number`, which writes to `topic`.
+    /// Creates a producer for `topic` with the run-wide number `number`.
     pub fn new(
         process: &ClientConfig,
         config: ProducerConfig,
@@ -81,39 +81,39 @@ impl Writer {
         self.producer.owns(conn)
     }
 
-    /// Records that were handed over and are neither acknowledged nor given up.
+    /// Counts the accepted records that are neither acknowledged nor failed.
     pub fn outstanding(&self) -> u64 {
         self.outstanding
     }
 
-    /// How many partitions the topic has, if that is known: before, no record can be sent.
+    /// Returns the topic's partition count. Records cannot be sent until it is known.
     pub fn partitions(&self) -> Option<usize> {
         self.producer.metadata().partition_count(self.topic)
     }
 
-    /// Whether a record was not acknowledged since [`Writer::take_failed`] was last asked.
+    /// Returns true if a record has failed since the last [`Writer::take_failed`].
     pub fn has_failed(&self) -> bool {
         self.failed
     }
 
-    /// Whether a record was not acknowledged since this was last asked.
+    /// Returns and clears the failure flag.
     pub fn take_failed(&mut self) -> bool {
         std::mem::take(&mut self.failed)
     }
 
-    /// Takes in what happened to a connection of the producer's.
+    /// Handles an input on one of the producer's connections.
     pub fn handle(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
         self.producer.handle(now, input, io);
         self.report(io);
     }
 
-    /// Lets the producer do what is due.
+    /// Polls the producer and logs its deliveries.
     pub fn poll(&mut self, now: Now, io: &mut Io<'_>) {
         self.producer.poll(now, io);
         self.report(io);
     }
 
-    /// Hands a record to the producer. One that it does not take has failed.
+    /// Submits a record. If the producer does not accept it, the record fails immediately.
     pub fn send(&mut self, now: Now, io: &mut Io<'_>, output: Output<'_>, content: Content) {
         let id = RecordId { producer: self.number, sequence: output.sequence };
         let len = |part: Option<&[u8]>| part.map_or(0, <[u8]>::len) as u32;
@@ -153,8 +153,8 @@ impl Writer {
         });
     }
 
-    /// Gives the producer up and begins with a new one, as an application does that starts again. Returns whether the old one
-    /// may have committed its transaction.
+    /// Replaces the producer, as a restarting application would. Returns true if the old one may have
+    /// committed its transaction.
     pub fn restart(&mut self, error: ErrorCode, io: &mut Io<'_>) -> bool {
         self.producer.close(error, io);
         let commit_in_doubt = self.producer.commit_in_doubt();
@@ -165,7 +165,7 @@ impl Writer {
         commit_in_doubt
     }
 
-    /// Tells the history what became of records.
+    /// Logs delivery results in the history.
     fn report(&mut self, io: &mut Io<'_>) {
         let producer = self.number;
         for Delivery { partition, tokens, outcome, .. } in self.producer.deliveries() {

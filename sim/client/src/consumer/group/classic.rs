@@ -1,5 +1,7 @@
-//! The classic protocol: all members join, one of them assigns the partitions, and all are told (JoinGroup, SyncGroup,
-//! Heartbeat, LeaveGroup; KIP-62, KIP-345, KIP-394, KIP-429).
+//! The member side of the classic group protocol: JoinGroup, SyncGroup, Heartbeat and LeaveGroup.
+//!
+//! All members join, the leader assigns partitions, and the coordinator distributes the assignment. Covers
+//! KIP-62, KIP-345, KIP-394 and KIP-429.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,39 +26,39 @@ use super::embedded::{self, Subscription};
 use super::handover::Then;
 use super::{Group, GroupConfig, Joined, Membership, Question};
 
-/// The protocol type of consumers among the groups of the classic protocol.
+/// The protocol type that marks a classic group as a consumer group.
 const PROTOCOL_TYPE: &str = "consumer";
-/// What a JoinGroup request may take longer than the rebalance timeout.
+/// Extra time allowed for a JoinGroup request beyond the rebalance timeout.
 const JOIN_LAPSE: Span = Span::from_secs(5);
 
-/// A member's part in the classic protocol.
+/// Membership state under the classic protocol.
 #[derive(Clone, Debug)]
 pub(super) struct Classic {
     state: State,
-    /// Empty until the coordinator has given one.
+    /// Empty until the coordinator assigns an id.
     member_id: StrBytes,
-    /// −1 if the member is in none.
+    /// −1 if the member is not part of a generation.
     generation: i32,
     /// The assignor that the members agreed on.
     assignor: Option<Assignor>,
-    /// The group must come together again.
+    /// The member needs to rejoin the group.
     rejoin: bool,
-    /// What must be given up before is given up: JoinGroup may be sent.
+    /// Revocation is complete, so JoinGroup may be sent.
     prepared: bool,
     retry_at: Time,
     failures: u32,
     heartbeat: Heartbeat,
-    /// The topics that JoinGroup told.
+    /// The topics sent in the last JoinGroup.
     told: Vec<TopicName>,
-    /// As the leader: the members and their subscriptions, until SyncGroup is sent.
+    /// Leader only: the members and their subscriptions, kept until SyncGroup is sent.
     elected: Option<Election>,
-    /// As the leader: how many partitions the topics had in the assignment. If that changes, there is another rebalance.
+    /// Leader only: the partition counts used for the assignment. A change triggers a rebalance.
     counts: Option<BTreeMap<TopicName, usize>>,
-    /// SyncGroup's answer, until the application calls.
+    /// The assignment from SyncGroup, kept until the application polls.
     synced: Option<Bytes>,
-    /// What the sticky assignor is told of the last assignment, and its generation.
+    /// The previous assignment and its generation, for the sticky assignor.
     last: Option<(Vec<TopicPartition>, i32)>,
-    /// The member id under which the group is to be left.
+    /// The member id for a LeaveGroup that has yet to be sent.
     farewell: Option<StrBytes>,
 }
 
@@ -65,7 +67,7 @@ enum State {
     Unjoined,
     /// JoinGroup is in flight.
     Joining,
-    /// All have joined; SyncGroup has yet to be sent.
+    /// JoinGroup succeeded; SyncGroup has yet to be sent.
     Joined,
     /// SyncGroup is in flight.
     Syncing,
@@ -76,15 +78,15 @@ enum State {
 struct Heartbeat {
     next_at: Time,
     in_flight: bool,
-    /// The coordinator has said nothing for so long that it must have given the member up.
+    /// The time at which the session expires unless the coordinator responds.
     session_ends: Time,
 }
 
-/// What JoinGroup tells the leader.
+/// The leader-only part of a JoinGroup response.
 #[derive(Clone, Debug)]
 struct Election {
     members: Vec<JoinGroupResponseMember>,
-    /// The coordinator keeps the assignment that there is (KIP-814).
+    /// The coordinator keeps the existing assignment (KIP-814).
     skip: bool,
 }
 
@@ -109,7 +111,7 @@ impl Classic {
         }
     }
 
-    /// As whom requests are sent; `None` if it is in no generation.
+    /// Returns the identity to use in requests, or `None` outside a generation.
     pub fn joined(&self) -> Option<Joined> {
         (self.generation >= 0).then(|| self.identity())
     }
@@ -118,22 +120,22 @@ impl Classic {
         Joined { epoch: self.generation, member_id: self.member_id.clone() }
     }
 
-    /// Whether the member has got its assignment and has not joined anew.
+    /// Returns true if the member has its assignment and is not rejoining.
     pub fn is_stable(&self) -> bool {
         self.state == State::Stable
     }
 
-    /// The group must come together again, as soon as the application calls.
+    /// Schedules a rejoin for the next time the application polls.
     pub fn request_rejoin(&mut self) {
         self.rejoin = true;
     }
 
-    /// The member has given up what it must: it joins.
+    /// Marks revocation as complete, which allows the member to join.
     pub fn prepared(&mut self) {
         self.prepared = true;
     }
 
-    /// The member is none any more. It begins anew, under its old id unless the coordinator does not know that either.
+    /// Starts over after removal from the group. Keeps the member id unless `member_id_too` is set.
     pub fn reset(&mut self, member_id_too: bool) {
         if member_id_too {
             self.member_id = StrBytes::default();
@@ -147,7 +149,8 @@ impl Classic {
         self.heartbeat.in_flight = false;
     }
 
-    /// The application does not call: others shall have the partitions. A static member is silent about it (KIP-345).
+    /// Leaves the group because the application stopped polling. A static member sends no LeaveGroup
+    /// (KIP-345).
     pub fn leave_late(&mut self, is_static: bool) {
         if self.beats() {
             self.farewell = (!is_static).then(|| self.member_id.clone());
@@ -155,17 +158,15 @@ impl Classic {
         }
     }
 
-    /// Whether heartbeats are sent.
     fn beats(&self) -> bool {
         matches!(self.state, State::Joined | State::Syncing | State::Stable)
     }
 
-    /// Whether JoinGroup is to be sent.
     fn joins(&self) -> bool {
         self.rejoin && self.prepared && matches!(self.state, State::Unjoined | State::Stable)
     }
 
-    /// The next instant at which something is to be sent.
+    /// Returns the time at which the next request is due.
     pub fn deadline(&self) -> Option<Time> {
         let Heartbeat { next_at, in_flight, session_ends } = self.heartbeat;
         let beat = self.beats().then_some(if in_flight { session_ends } else { next_at });
@@ -174,7 +175,7 @@ impl Classic {
 }
 
 impl GroupConfig {
-    /// Whether members keep what does not move during a rebalance (KIP-429): the protocol that all their assignors know.
+    /// Returns true if every configured assignor supports cooperative rebalancing (KIP-429).
     fn is_cooperative(&self) -> bool {
         self.assignors.iter().all(|assignor| *assignor == Assignor::CooperativeSticky)
     }
@@ -196,7 +197,7 @@ impl Consumer {
         }
     }
 
-    /// What a rebalance needs of the application. Returns whether anything happened.
+    /// Runs the rebalance steps that involve the application. Returns true if it made progress.
     pub(super) fn rebalance_classic(&mut self, now: Now) -> bool {
         if let Some(assignment) = self.classic().synced.take() {
             match embedded::decode_assignment(&assignment) {
@@ -233,11 +234,11 @@ impl Consumer {
         self.give_up(now, revoked, false, Then::Adopt(added));
     }
 
-    /// What the rebalance brings is the consumer's. If it has given something up for it, others can have that only after
-    /// another rebalance.
+    /// Takes ownership of newly assigned partitions. If any were revoked, rejoins so that a second rebalance
+    /// can reassign them.
     pub(super) fn adopt_classic(&mut self, now: Now, given_up: bool, added: &BTreeSet<(TopicSlot, i32)>) {
         let classic = self.classic();
-        // It may have been thrown out while it gave up.
+        // The member may have been removed from the group during revocation.
         if !classic.is_stable() {
             return;
         }
@@ -246,7 +247,7 @@ impl Consumer {
         self.adopt(now, epoch, added);
     }
 
-    /// As the leader: notices that there are more partitions to assign.
+    /// Leader only: triggers a rebalance when a topic's partition count changes.
     fn watch_topics(&mut self) {
         let metadata = self.network.metadata();
         let group = self.group.as_ref().expect("only members have a rebalance");
@@ -264,7 +265,7 @@ impl Consumer {
         }
     }
 
-    /// Sends what is due.
+    /// Sends any group requests that are due.
     pub(super) fn drive_classic(&mut self, now: Now, io: &mut Io<'_>) {
         if let Some(member_id) = self.classic().farewell.clone()
             && self.send_leave(now, io, member_id)
@@ -338,7 +339,7 @@ impl Consumer {
         match ErrorCode::try_from_code(response.error_code) {
             None => self.join_succeeded(now, response),
             Some(ErrorCode::MemberIdRequired) => {
-                // KIP-394: the id is known before anybody has to wait for it.
+                // KIP-394: the member learns its id before a rebalance can wait on it.
                 let classic = self.classic();
                 classic.member_id = response.member_id;
                 classic.generation = -1;
@@ -380,7 +381,7 @@ impl Consumer {
             leads.then_some(Election { members: response.members, skip: response.skip_assignment });
     }
 
-    /// There is no assignment yet: the member tries to join again.
+    /// Schedules another join attempt after JoinGroup or SyncGroup fails.
     pub(super) fn join_failed(&mut self, now: Now, io: &mut Io<'_>, error: Option<ErrorCode>) {
         if error.is_some_and(is_coordinator_gone) {
             self.group_mut().coordinator.forget();
@@ -423,14 +424,14 @@ impl Consumer {
         self.ask_coordinator(now, io, coordinator, message, Question::Sync(joined));
     }
 
-    /// As the leader: assigns the partitions of all topics that somebody is subscribed to. `None` while it is not known how
-    /// many there are.
+    /// Leader only: assigns the partitions of all subscribed topics. Returns `None` until their metadata is
+    /// available.
     fn assign_all(&mut self, members: &[JoinGroupResponseMember]) -> Option<Vec<SyncGroupRequestAssignment>> {
         let assignor = self.classic().assignor.expect("all have joined");
         let subscribers: Vec<assignor::Member> = members
             .iter()
             .map(|member| {
-                // Who writes nonsense is subscribed to nothing.
+                // Treat a malformed subscription as empty.
                 let subscription = Subscription::decode(&member.metadata).unwrap_or_default();
                 assignor::Member::new(
                     assignor,
@@ -522,7 +523,7 @@ impl Consumer {
         self.ask_coordinator(now, io, coordinator, message, Question::Heartbeat(joined));
     }
 
-    /// What became of a Heartbeat request.
+    /// Handles the outcome of a Heartbeat request.
     pub(super) fn heartbeat_answered(
         &mut self,
         now: Now,
@@ -533,7 +534,7 @@ impl Consumer {
         let session_ends = now.mono + self.group_mut().config.session_timeout;
         let retry_at = now.mono + self.config.network.retry.wait(0, io.rng);
         let classic = self.classic();
-        // The answer to what a former self asked says nothing about this one.
+        // Ignore responses meant for an earlier generation or member id.
         if classic.identity() != joined {
             return;
         }
@@ -559,7 +560,8 @@ impl Consumer {
         }
     }
 
-    /// Leaves on purpose. Returns whether there is an answer to wait for; `None` if it could not be sent yet.
+    /// Leaves the group on close. Returns whether a response is expected, or `None` if the request cannot be
+    /// sent yet.
     pub(super) fn leave_classic(&mut self, now: Now, io: &mut Io<'_>) -> Option<bool> {
         let (group, classic) = self.classic_and_group();
         if group.config.instance_id.is_some() || classic.member_id.is_empty() {
@@ -577,7 +579,7 @@ impl Consumer {
         let Some(coordinator) = self.coordinator(now, io, ApiKey::LeaveGroup) else { return false };
         let body =
             LeaveGroupRequest::default().with_group_id(GroupId(self.group_mut().config.group_id.clone()));
-        // From version 3 on several leave at once (KIP-345).
+        // Since version 3, the request takes a list of members (KIP-345).
         let body = if coordinator.1 < 3 {
             body.with_member_id(member_id)
         } else {

@@ -1,4 +1,4 @@
-//! Committing offsets, when the application says so and by itself (`enable.auto.commit`).
+//! Commits offsets, either on request or automatically (`enable.auto.commit`).
 
 use std::collections::BTreeMap;
 
@@ -13,48 +13,46 @@ use crate::errors;
 
 use super::{GroupProtocol, Joined, Membership, Question, Stint};
 
-/// Names a commit of a consumer. Counted up from 0.
+/// Identifies an offset commit within a consumer. Ids start at 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CommitId(pub u64);
 
-/// The commits that have not ended. They are sent one after the other: a retry never overtakes what is newer.
+/// Pending commits. They are sent one at a time, so a retry never overwrites a newer commit.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Commits {
     pending: BTreeMap<CommitId, Commit>,
     next: u64,
-    /// When offsets are committed automatically next.
+    /// The time of the next auto-commit.
     pub auto_at: Option<Time>,
 }
 
 #[derive(Clone, Debug)]
 struct Commit {
     offsets: Vec<(Stint, Position)>,
-    /// Errors that may pass are waited for.
+    /// Retry on transient errors.
     retry: bool,
-    /// The offsets are those of an auto-commit.
+    /// This is an auto-commit.
     auto: bool,
     deadline: Time,
     retry_at: Time,
     failures: u32,
     in_flight: bool,
-    /// An attempt has had no clear answer.
+    /// The outcome of at least one attempt is unknown.
     doubtful: bool,
-    /// The epoch that the owner has been told of.
+    /// The epoch last reported to the application.
     told: Option<i32>,
 }
 
 impl Commits {
-    /// Whether none is under way.
     pub fn is_empty(&self) -> bool {
         self.pending.is_empty()
     }
 
-    /// Whether a commit is under way.
     pub fn is_pending(&self, id: CommitId) -> bool {
         self.pending.contains_key(&id)
     }
 
-    /// When the oldest is to be sent again, and when it fails.
+    /// Returns the retry time and the deadline of the oldest commit.
     pub fn deadlines(&self) -> [Option<Time>; 2] {
         match self.pending.first_key_value() {
             Some((_, Commit { in_flight: false, retry_at, deadline, .. })) => {
@@ -66,14 +64,14 @@ impl Commits {
 }
 
 impl Consumer {
-    /// `commitSync`, except that it does not block: commits that these offsets are to be read next, and tries until
-    /// `default.api.timeout.ms` have passed or there is an error that trying will not change.
+    /// A non-blocking `commitSync`. Commits `offsets` as the next offsets to read, retrying until
+    /// `default.api.timeout.ms` expires or a non-retriable error occurs.
     pub fn commit(&mut self, now: Now, offsets: &[(usize, Offset)]) -> CommitId {
         let offsets = self.positions_of(offsets);
         self.begin_commit(now, offsets, true, false, self.config.default_api_timeout)
     }
 
-    /// `commitAsync`: as [`Consumer::commit`], but an attempt that fails is the last.
+    /// `commitAsync`: like [`Consumer::commit`], but never retries.
     pub fn commit_async(&mut self, now: Now, offsets: &[(usize, Offset)]) -> CommitId {
         let offsets = self.positions_of(offsets);
         self.begin_commit(now, offsets, false, false, self.config.default_api_timeout)
@@ -119,13 +117,13 @@ impl Consumer {
         id
     }
 
-    /// What the application has been handed out of all partitions that it has.
+    /// Returns the consumed position of every owned partition.
     fn consumed(&self) -> Vec<(Stint, Position)> {
         let position = |index| Some((self.stint(index), self.partitions[index].position?));
         self.owned().filter_map(position).collect()
     }
 
-    /// Commits everything before partitions are given up, if that is asked for and the group would listen.
+    /// Commits all positions before a revocation, if auto-commit is on and the consumer is still a member.
     pub(super) fn auto_commit(&mut self, now: Now) -> Option<CommitId> {
         let group = self.group_mut();
         if !group.config.auto_commit || group.joined().is_none() {
@@ -136,7 +134,7 @@ impl Consumer {
         (!consumed.is_empty()).then(|| self.begin_commit(now, consumed, true, true, timeout))
     }
 
-    /// The time until the next auto-commit begins.
+    /// Restarts the auto-commit timer.
     pub(super) fn begin_auto_commit(&mut self, now: Now) {
         let group = self.group_mut();
         if group.config.auto_commit {
@@ -157,7 +155,7 @@ impl Consumer {
         }
     }
 
-    /// Sends the oldest commit, unless it is under way.
+    /// Sends the oldest commit unless it is already in flight.
     pub(super) fn send_commit(&mut self, now: Now, io: &mut Io<'_>) {
         while let Some((id, commit)) = self.group_mut().commits.pending.first_key_value() {
             let id = *id;
@@ -193,7 +191,7 @@ impl Consumer {
         }
     }
 
-    /// As whom the consumer may commit.
+    /// Returns the identity to commit with, or the error that prevents the commit.
     fn may_commit(&mut self, offsets: &[(Stint, Position)]) -> Result<Joined, ErrorCode> {
         let group = self.group_mut();
         let Some(joined) = group.joined() else { return Err(ErrorCode::UnknownMemberId) };
@@ -226,7 +224,7 @@ impl Consumer {
             .with_topics(topics.collect())
     }
 
-    /// Tells the owner of a commit, before anything becomes of it.
+    /// Reports a commit to the application before it can take effect or fail.
     fn tell_commit(&mut self, id: CommitId, epoch: i32) {
         let commit = self.group_mut().commits.pending.get_mut(&id).expect("only asked of pending ones");
         if commit.told != Some(epoch) {
@@ -244,7 +242,7 @@ impl Consumer {
         }
         let group = self.group_mut();
         let commit = group.commits.pending.remove(&id).expect("it was just looked at");
-        // Partitions may be waiting to be given up.
+        // A revocation may be waiting for this commit.
         group.nudge = true;
         match result {
             Ok(()) => {
@@ -263,7 +261,7 @@ impl Consumer {
         }
     }
 
-    /// All commits fail, for the consumer is no member any more and never will be.
+    /// Fails all pending commits once the consumer is out of the group for good.
     pub(super) fn fail_commits(&mut self, error: ErrorCode) {
         let ids: Vec<CommitId> = self.group_mut().commits.pending.keys().copied().collect();
         for id in ids {
@@ -289,7 +287,7 @@ impl Consumer {
             return;
         };
         let partly = codes().any(|code| code == 0);
-        // The coordinator says these also when its append has begun but not ended in time.
+        // The coordinator also returns these errors when its append started but timed out.
         let unclear = matches!(
             error,
             ErrorCode::NotCoordinator
@@ -326,7 +324,7 @@ impl Consumer {
         self.commit_refused(now, io, id, error, unclear || partly, passes);
     }
 
-    /// An attempt to commit has failed, maybe with some effect; `passes` if it makes sense to try again.
+    /// Handles a failed commit attempt. `unclear` means it may still have taken effect.
     pub(super) fn commit_refused(
         &mut self,
         now: Now,

@@ -1,4 +1,4 @@
-//! The configs of a member of a consumer group.
+//! Configuration of a consumer group member.
 
 use trial_node::{OpenError, Span};
 use trial_wire::StrBytes;
@@ -7,35 +7,35 @@ use crate::properties::{Properties, invalid};
 
 use super::assignor::Assignor;
 
-/// `group.protocol`: who decides which member reads what.
+/// `group.protocol`: the rebalance protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum GroupProtocol {
-    /// One of the members, the group's leader, while all of them wait (JoinGroup, SyncGroup).
+    /// The group leader assigns partitions while all members wait (JoinGroup, SyncGroup).
     Classic,
-    /// The coordinator (KIP-848).
+    /// The coordinator assigns partitions (KIP-848).
     Consumer,
 }
 
-/// What a member of a consumer group can be told, with the defaults of Kafka 4.
+/// Consumer group settings, with Kafka 4 defaults.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupConfig {
     /// `group.id`. Not empty.
     pub group_id: StrBytes,
-    /// `group.instance.id`: the member is static (KIP-345).
+    /// `group.instance.id`: makes the member static (KIP-345).
     pub instance_id: Option<StrBytes>,
     /// `group.protocol`.
     pub protocol: GroupProtocol,
-    /// `group.remote.assignor`, for [`GroupProtocol::Consumer`]: the coordinator chooses if there is none.
+    /// `group.remote.assignor`, for [`GroupProtocol::Consumer`]. If unset, the coordinator chooses.
     pub remote_assignor: Option<StrBytes>,
-    /// `partition.assignment.strategy`, for [`GroupProtocol::Classic`]: the ones that the member can live with, best first. Not
-    /// empty.
+    /// `partition.assignment.strategy`, for [`GroupProtocol::Classic`]: supported assignors in order of
+    /// preference. Never empty.
     pub assignors: Vec<Assignor>,
     /// `session.timeout.ms`, for [`GroupProtocol::Classic`].
     pub session_timeout: Span,
     /// `heartbeat.interval.ms`, for [`GroupProtocol::Classic`]; less than the session timeout.
     pub heartbeat_interval: Span,
-    /// `max.poll.interval.ms`: an application that does not call [`crate::consumer::Consumer::take`] for so long leaves the
-    /// group. It is the rebalance timeout, too.
+    /// `max.poll.interval.ms`: the consumer leaves the group if [`crate::consumer::Consumer::take`] is not
+    /// called for this long. Also used as the rebalance timeout.
     pub max_poll_interval: Span,
     /// `enable.auto.commit`.
     pub auto_commit: bool,
@@ -44,7 +44,7 @@ pub struct GroupConfig {
 }
 
 impl GroupConfig {
-    /// The defaults for a group.
+    /// Returns the default settings for `group_id`.
     pub fn new(group_id: StrBytes) -> GroupConfig {
         GroupConfig {
             group_id,
@@ -60,10 +60,10 @@ impl GroupConfig {
         }
     }
 
-    /// Takes the configs of groups out of `properties`; `None` without `group.id`.
+    /// Reads the group settings from `properties`. Returns `None` if `group.id` is unset.
     ///
     /// # Errors
-    /// [`OpenError::Config`] for values that are not allowed, and for automatic commits that are asked for without a group.
+    /// [`OpenError::Config`] for an invalid value, or if auto-commit is enabled without a group.
     pub(in crate::consumer) fn read(
         properties: &mut Properties<'_>,
     ) -> Result<Option<GroupConfig>, OpenError> {
@@ -74,7 +74,8 @@ impl GroupConfig {
         }
         let protocols = [("classic", GroupProtocol::Classic), ("consumer", GroupProtocol::Consumer)];
         properties.choice("group.protocol", &protocols, &mut config.protocol)?;
-        // Those of the other protocol are taken and not used, where Java's consumer refuses them: so a scenario can try both.
+        // The Java consumer rejects settings of the other protocol. We ignore them, so that one scenario can
+        // run under both.
         config.read_classic(properties)?;
         if let Some(name) = properties.text("group.remote.assignor") {
             config.remote_assignor = Some(not_empty("group.remote.assignor", name)?);

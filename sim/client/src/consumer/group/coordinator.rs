@@ -1,4 +1,4 @@
-//! Finding the group's coordinator, and noticing when it is another (KIP-98's FindCoordinator, of groups).
+//! Finds the group coordinator with FindCoordinator (KIP-98), and looks it up again when it moves.
 
 use trial_node::{Endpoint, Io, NodeId, Now, Time};
 use trial_wire::messages::{FindCoordinatorRequest, FindCoordinatorResponse};
@@ -9,41 +9,41 @@ use crate::network::Outgoing;
 
 use super::Question;
 
-/// The key type of groups.
+/// The FindCoordinator key type for groups.
 const GROUP: i8 = 0;
 
-/// Where the group's coordinator is.
+/// The state of group coordinator discovery.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Coordinator {
-    /// The id of our own connection to it; `None` while it must be found.
+    /// The id of the dedicated coordinator connection; `None` until the coordinator is found.
     node: Option<NodeId>,
-    /// A request is in flight.
+    /// FindCoordinator is in flight.
     finding: bool,
-    /// No request before this instant.
+    /// The earliest time for the next lookup.
     retry_at: Time,
     failures: u32,
 }
 
 impl Coordinator {
-    /// It is no longer the coordinator, or cannot be reached.
+    /// Marks the coordinator unknown after it has moved or become unreachable.
     pub fn forget(&mut self) {
         self.node = None;
     }
 
-    /// The next instant at which something can be done about it.
+    /// Returns the time of the next lookup, if one is needed.
     pub fn deadline(&self) -> Option<Time> {
         (self.node.is_none() && !self.finding).then_some(self.retry_at)
     }
 }
 
-/// Whether an error says that the coordinator is another one, or not there.
+/// Returns true if `error` means the coordinator has moved or is unavailable.
 pub(super) fn is_coordinator_gone(error: ErrorCode) -> bool {
     matches!(error, ErrorCode::NotCoordinator | ErrorCode::CoordinatorNotAvailable)
 }
 
 impl Consumer {
-    /// The coordinator's connection and the version of an API on it, if a request can be sent now. If not, what is missing
-    /// is under way.
+    /// Returns the coordinator connection and its version of `api` if a request can be sent now. Otherwise
+    /// starts the lookup or connects.
     pub(super) fn coordinator(&mut self, now: Now, io: &mut Io<'_>, api: ApiKey) -> Option<(NodeId, i16)> {
         let Some(node) = self.group_mut().coordinator.node else {
             self.find_coordinator(now, io);
@@ -53,20 +53,20 @@ impl Consumer {
             return Some((node, self.network.version(node, api)?));
         }
         if !self.network.is_preparing(node) && !self.network.is_connected(node) {
-            // It cannot be reached. There may be another one by now.
+            // The coordinator is unreachable and may have moved.
             self.lose_coordinator(now, io);
         }
         None
     }
 
-    /// Looks for the coordinator before anybody needs it.
+    /// Looks up the coordinator ahead of time if it is unknown.
     pub(super) fn keep_coordinator(&mut self, now: Now, io: &mut Io<'_>) {
         if self.group_mut().coordinator.node.is_none() {
             self.find_coordinator(now, io);
         }
     }
 
-    /// The coordinator cannot be reached: it is looked for again after a while.
+    /// Forgets an unreachable coordinator and schedules a lookup after a backoff.
     pub(super) fn lose_coordinator(&mut self, now: Now, io: &mut Io<'_>) {
         let wait = self.config.network.retry.wait(0, io.rng);
         let coordinator = &mut self.group_mut().coordinator;
@@ -91,7 +91,7 @@ impl Consumer {
         group.coordinator.finding = true;
         let key = group.config.group_id.clone();
         let body = FindCoordinatorRequest::default();
-        // KIP-699: from version 4 on several are asked for at once.
+        // KIP-699: since version 4, the request takes a list of keys.
         let body = match api_version {
             0 => body.with_key(key),
             1..4 => body.with_key(key).with_key_type(GROUP),
@@ -115,7 +115,7 @@ impl Consumer {
         coordinator.failures += 1;
     }
 
-    /// The answer to a FindCoordinator request; `None` if there was none.
+    /// Handles a FindCoordinator response, or `None` if the request failed.
     pub(super) fn coordinator_told(
         &mut self,
         now: Now,

@@ -1,29 +1,27 @@
-//! What members tell each other through the coordinator, which does not read it: ConsumerProtocol, the protocol embedded in
-//! JoinGroup and SyncGroup, versions 0 to 3.
+//! Encodes and decodes ConsumerProtocol (versions 0 to 3): the subscriptions and assignments embedded in
+//! JoinGroup and SyncGroup. The coordinator forwards them as opaque bytes.
 
 use bytes::Bytes;
 use trial_node::TopicPartition;
 use trial_wire::primitive::{ReadError, Reader};
 use trial_wire::{StrBytes, TopicName};
 
-/// The version that we write. Newer ones only append, so they are read as this one.
+/// The version we write. Later versions only append fields, so we decode them as this one.
 const VERSION: i16 = 3;
 
-/// What a member is subscribed to, and what it has.
+/// A member's subscribed topics and owned partitions.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Subscription {
-    /// The topics.
     pub topics: Vec<TopicName>,
-    /// What its assignor has to say.
+    /// Assignor-specific data.
     pub user_data: Option<Bytes>,
-    /// What it has not given up for the rebalance (KIP-429). In ascending order.
+    /// The partitions kept through the rebalance (KIP-429), in ascending order.
     pub owned: Vec<TopicPartition>,
-    /// The generation in which it got that; −1 if none or unknown (KIP-792).
+    /// The generation in which `owned` was assigned; −1 if none or unknown (KIP-792).
     pub generation: i32,
 }
 
 impl Subscription {
-    /// Its bytes.
     pub fn encode(&self) -> Bytes {
         let mut out = VERSION.to_be_bytes().to_vec();
         put_len(&mut out, self.topics.len());
@@ -42,10 +40,10 @@ impl Subscription {
         out.into()
     }
 
-    /// Reads what [`Subscription::encode`] or another client wrote.
+    /// Decodes a subscription written by [`Subscription::encode`] or another client.
     ///
     /// # Errors
-    /// [`ReadError`].
+    /// [`ReadError`] if the bytes are malformed.
     pub fn decode(bytes: &Bytes) -> Result<Subscription, ReadError> {
         let mut reader = Reader::new(bytes);
         let version = reader.i16()?;
@@ -64,7 +62,6 @@ impl Subscription {
     }
 }
 
-/// The bytes of an assignment.
 pub(super) fn encode_assignment(partitions: &[TopicPartition]) -> Bytes {
     let mut out = VERSION.to_be_bytes().to_vec();
     put_partitions(&mut out, partitions);
@@ -73,12 +70,12 @@ pub(super) fn encode_assignment(partitions: &[TopicPartition]) -> Bytes {
     out.into()
 }
 
-/// Reads an assignment.
+/// Decodes an assignment.
 ///
 /// # Errors
-/// [`ReadError`].
+/// [`ReadError`] if the bytes are malformed.
 pub(super) fn decode_assignment(bytes: &Bytes) -> Result<Vec<TopicPartition>, ReadError> {
-    // A leader that leaves a member out gives it nothing.
+    // A member that the leader omitted gets an empty assignment.
     if bytes.is_empty() {
         return Ok(Vec::new());
     }
@@ -87,7 +84,7 @@ pub(super) fn decode_assignment(bytes: &Bytes) -> Result<Vec<TopicPartition>, Re
     partitions(&mut reader)
 }
 
-/// What the assignor `sticky` puts into its user data: the last assignment and its generation.
+/// Encodes the sticky assignor's user data: the previous assignment and its generation.
 pub(super) fn encode_memory(partitions: &[TopicPartition], generation: i32) -> Bytes {
     let mut out = Vec::new();
     put_partitions(&mut out, partitions);
@@ -95,10 +92,10 @@ pub(super) fn encode_memory(partitions: &[TopicPartition], generation: i32) -> B
     out.into()
 }
 
-/// Reads what [`encode_memory`] wrote.
+/// Decodes the sticky assignor's user data.
 ///
 /// # Errors
-/// [`ReadError`].
+/// [`ReadError`] if the bytes are malformed.
 pub(super) fn decode_memory(bytes: &Bytes) -> Result<(Vec<TopicPartition>, i32), ReadError> {
     let mut reader = Reader::new(bytes);
     let partitions = partitions(&mut reader)?;
@@ -117,7 +114,7 @@ fn put_string(out: &mut Vec<u8>, text: &str) {
     out.extend_from_slice(text.as_bytes());
 }
 
-/// Partitions by topic, in the order given.
+/// Writes partitions grouped by topic, in the order given.
 fn put_partitions(out: &mut Vec<u8>, partitions: &[TopicPartition]) {
     let topics: Vec<&[TopicPartition]> = partitions.chunk_by(|a, b| a.topic == b.topic).collect();
     put_len(out, topics.len());
@@ -128,7 +125,7 @@ fn put_partitions(out: &mut Vec<u8>, partitions: &[TopicPartition]) {
     }
 }
 
-/// The count before the elements of an array, each of which takes a byte or more.
+/// Reads an array length and checks it against the remaining input, assuming at least one byte per element.
 fn len(reader: &mut Reader<'_>) -> Result<usize, ReadError> {
     let position = reader.position();
     let length = reader.i32()?;

@@ -1,5 +1,5 @@
-//! Giving partitions up: offsets are committed first (with `enable.auto.commit`), then the owner of the consumer does what it
-//! must (`onPartitionsRevoked`), and only then does the group learn of it.
+//! Partition revocation. The consumer commits offsets (with `enable.auto.commit`), waits for the application
+//! (`onPartitionsRevoked`), and only then notifies the group.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use crate::network::TopicSlot;
 use super::commit::CommitId;
 use super::{GroupProtocol, Membership};
 
-/// Partitions on their way from the consumer.
+/// A revocation in progress.
 #[derive(Clone, Debug)]
 pub(super) struct GivingUp {
     partitions: Vec<usize>,
@@ -27,40 +27,40 @@ enum Stage {
     WithOwner,
 }
 
-/// What comes when the partitions are given up.
+/// The step that follows a revocation.
 #[derive(Clone, Debug)]
 pub(super) enum Then {
-    /// JoinGroup.
+    /// Send JoinGroup.
     Join,
-    /// What the rebalance brings.
+    /// Take ownership of the newly assigned partitions.
     Adopt(BTreeSet<(TopicSlot, i32)>),
-    /// The end.
+    /// Leave the group.
     Leave,
 }
 
 impl GivingUp {
-    /// Whether the owner is at it.
     pub fn is_with_owner(&self) -> bool {
         self.stage == Stage::WithOwner
     }
 }
 
 impl Consumer {
-    /// `onPartitionsRevoked` returns: the owner has done what [`ConsumerEvent::Revoking`] asked of it, and gives the partitions
-    /// up. To be called once for each such event, at once or any time later; until then the consumer keeps them, and nothing is
-    /// handed out.
+    /// Completes a revocation, like returning from `onPartitionsRevoked`.
+    ///
+    /// Call this once per [`ConsumerEvent::Revoking`], immediately or later. Until then the consumer keeps
+    /// the partitions and returns no records.
     pub fn revoked(&mut self, now: Now) {
         let group = self.group_mut();
-        // The group may have failed for good in the meantime.
+        // A fatal group error may have cancelled the revocation.
         let Some(giving_up) = group.giving_up.take_if(|giving_up| giving_up.is_with_owner()) else { return };
         group.nudge = true;
         self.given_up(now, giving_up);
         self.wake_at = Some(now.mono);
     }
 
-    /// Begins to give partitions up, maybe none. They are not fetched any more.
+    /// Starts revoking `partitions`, which may be empty, and stops fetching them.
     pub(super) fn give_up(&mut self, now: Now, partitions: Vec<usize>, commit: bool, then: Then) {
-        // Java's consumer marks them before it commits, so that none is handed out in between.
+        // Like the Java consumer, mark them before committing so that no records are returned in between.
         for index in &partitions {
             self.partitions[*index].revoking = true;
             self.dirty.push(*index);
@@ -75,7 +75,7 @@ impl Consumer {
         }
     }
 
-    /// Goes on when the commit has ended one way or the other.
+    /// Continues the revocation once its commit has succeeded or failed.
     pub(super) fn advance_giving_up(&mut self, now: Now) {
         let group = self.group_mut();
         let Some(GivingUp { stage: Stage::Committing(commit), .. }) = group.giving_up else { return };
@@ -89,7 +89,7 @@ impl Consumer {
     fn ask_owner(&mut self, now: Now, partitions: Vec<usize>, then: Then) {
         let is_member = self.group_mut().joined().is_some();
         if !is_member {
-            // What a former member had is lost, all of it.
+            // A member that was removed from the group loses all its partitions.
             self.lose_all();
         }
         let giving_up = GivingUp { partitions, stage: Stage::WithOwner, then };
@@ -116,7 +116,7 @@ impl Consumer {
         }
         let given_up = !partitions.is_empty();
         match then {
-            // It may have been thrown out while it gave up: then it learns of that first.
+            // The member was removed during revocation. Report its partitions as lost before rejoining.
             Then::Join if self.group_mut().joined().is_none() && self.owned().next().is_some() => {}
             Then::Join => {
                 if let Membership::Classic(classic) = &mut self.group_mut().membership {

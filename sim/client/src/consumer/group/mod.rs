@@ -1,10 +1,10 @@
-//! A consumer as a member of a consumer group: where its partitions and positions come from, and how it commits.
+//! Consumer group membership: partition assignment, starting positions and offset commits.
 //!
-//! - [`coordinator`]: finding the coordinator;
-//! - [`classic`] and [`assignor`]: the protocol of JoinGroup and SyncGroup, in which a member assigns the partitions;
-//! - [`reconcile`]: the protocol of KIP-848, in which the coordinator does;
-//! - [`handover`]: giving partitions up, with all that the application has to do before;
-//! - [`offsets`] and [`commit`]: positions from the coordinator and to it.
+//! - [`coordinator`] finds the group coordinator.
+//! - [`classic`] and [`assignor`] implement the classic protocol, where the group leader assigns partitions.
+//! - [`reconcile`] implements KIP-848, where the coordinator assigns them.
+//! - [`revocation`] releases partitions once the application is done with them.
+//! - [`offsets`] fetches committed offsets and [`commit`] commits new ones.
 
 mod assignor;
 mod classic;
@@ -37,41 +37,40 @@ pub use assignor::Assignor;
 pub use commit::CommitId;
 pub use config::{GroupConfig, GroupProtocol};
 
-/// How long [`Consumer::close`] takes at most: the default of `KafkaConsumer.close`.
+/// The time limit for [`Consumer::close`], matching the default of `KafkaConsumer.close`.
 const CLOSE_TIMEOUT: Span = Span::from_secs(30);
 
-/// Who a consumer is in its group: what a transactional producer sends with the offsets of the records that it has read
-/// (TxnOffsetCommit, KIP-447).
+/// A consumer's identity in its group. A transactional producer sends it with the consumed offsets in
+/// TxnOffsetCommit (KIP-447).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupMetadata {
     /// `group.id`.
     pub group_id: StrBytes,
-    /// The generation (classic protocol) in which it was last assigned something, or its last member epoch (KIP-848). It stays
-    /// when the membership is lost, so that the coordinator can refuse it; −1 before the first, which is no member's.
+    /// The generation of the last assignment (classic) or the last member epoch (KIP-848); −1 before the
+    /// first join. Kept after membership is lost, so that the coordinator can fence the consumer.
     pub generation: i32,
-    /// Its member id then; empty before.
+    /// The member id in that generation; empty before the first join.
     pub member_id: StrBytes,
     /// `group.instance.id`.
     pub instance_id: Option<StrBytes>,
 }
 
-/// What the consumer is in its group, and what it is waiting for.
+/// The consumer's group membership and pending group operations.
 #[derive(Clone, Debug)]
 pub(super) struct Group {
     config: GroupConfig,
-    /// The topics subscribed to, in order; empty before [`Consumer::subscribe`].
+    /// The subscribed topics, sorted; empty before [`Consumer::subscribe`].
     topics: Vec<TopicName>,
     coordinator: Coordinator,
     membership: Membership,
-    /// As whom it was last assigned something.
+    /// The member's identity at its last assignment.
     last_joined: Option<Joined>,
-    /// Partitions are being given up.
     giving_up: Option<GivingUp>,
     committed: CommittedOffsets,
     commits: Commits,
-    /// When the application must have called [`Consumer::take`] again; `None` until it has for the first time.
+    /// The deadline for the next [`Consumer::take`]; `None` before the first call.
     poll_by: Option<Time>,
-    /// The application must be called again, for something happened that only it can go on with.
+    /// Wake the application, because the next step can only run when it polls.
     nudge: bool,
     failed: bool,
     closing: Option<Closing>,
@@ -83,7 +82,7 @@ enum Membership {
     Consumer(Reconciler),
 }
 
-/// How far [`Consumer::close`] has come.
+/// The progress of [`Consumer::close`].
 #[derive(Clone, Copy, Debug)]
 struct Closing {
     deadline: Time,
@@ -92,14 +91,14 @@ struct Closing {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum CloseStage {
-    /// Partitions are given up and commits are waited for.
+    /// Revoking partitions and waiting for commits.
     GivingUp,
-    /// The group has been told.
+    /// The leave request is in flight.
     Leaving,
     Closed,
 }
 
-/// What a request to a coordinator is about.
+/// A group request in flight, with the state needed to handle its response.
 #[derive(Clone, Debug)]
 pub(super) enum Question {
     Coordinator,
@@ -107,13 +106,13 @@ pub(super) enum Question {
     Sync(Joined),
     Heartbeat(Joined),
     Leave,
-    /// ConsumerGroupHeartbeat, with the membership's number.
+    /// ConsumerGroupHeartbeat, tagged with the membership counter.
     Reconcile(u64),
     Committed(Vec<Stint>),
     Commit(CommitId, Joined),
 }
 
-/// As whom a request is sent.
+/// The member id and epoch sent in group requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Joined {
     /// The generation, or the member epoch of KIP-848.
@@ -121,7 +120,8 @@ pub(super) struct Joined {
     member_id: StrBytes,
 }
 
-/// A partition while it is the consumer's: when it is taken away and given back, it is another one.
+/// One period of owning a partition. `number` increases each time the partition is assigned back to the
+/// consumer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Stint {
     index: usize,
@@ -154,12 +154,12 @@ impl Group {
         !self.topics.is_empty()
     }
 
-    /// Whether the application has not called for too long.
+    /// Returns true if the application has exceeded `max.poll.interval.ms`.
     fn poll_is_late(&self, now: Now) -> bool {
         self.closing.is_none() && self.poll_by.is_some_and(|by| by <= now.mono)
     }
 
-    /// The generation or member epoch, and the member id, with which the group is asked for things. `None` if it is no member.
+    /// Returns the current member id and epoch, or `None` if the consumer is not a member.
     fn joined(&self) -> Option<Joined> {
         match &self.membership {
             Membership::Classic(classic) => classic.joined(),
@@ -169,11 +169,11 @@ impl Group {
 }
 
 impl Consumer {
-    /// Becomes a member of the group that the config names, to read these topics; instead of [`Consumer::assign`]. A second
-    /// call replaces the topics.
+    /// Joins the configured group and subscribes to `topics`, replacing any earlier subscription. Use this
+    /// instead of [`Consumer::assign`].
     ///
     /// # Panics
-    /// If the config names no group, or there are no topics.
+    /// If `group.id` is unset or `topics` is empty.
     pub fn subscribe(&mut self, topics: &[TopicName]) {
         assert!(!topics.is_empty(), "who subscribes, subscribes to something");
         for topic in topics {
@@ -189,23 +189,25 @@ impl Consumer {
         }
     }
 
-    /// The partitions that are the consumer's at present, in ascending order of their indexes.
+    /// Iterates over the indexes of the currently owned partitions, in ascending order.
     pub fn owned(&self) -> impl Iterator<Item = usize> + '_ {
         self.partitions.iter().enumerate().filter(|(_, assigned)| assigned.owned).map(|(index, _)| index)
     }
 
-    /// Whether a partition is the consumer's at present. With [`Consumer::assign`], all are.
+    /// Returns true if the consumer currently owns the partition. Always true with [`Consumer::assign`].
     pub fn is_owned(&self, index: usize) -> bool {
         self.partitions[index].owned
     }
 
-    /// The offset that was last committed for a partition of the consumer's, as far as it knows; `None` if none was.
+    /// Returns the last known committed offset of an owned partition, if any.
     pub fn committed(&self, index: usize) -> Option<Offset> {
         self.partitions[index].committed
     }
 
-    /// Who the consumer is in its group, or was when it last was a member; `None` without a group. During a rebalance it is who
-    /// it was before, as in Java: an answer to JoinGroup brings a generation, but nothing that was assigned in it.
+    /// Returns the consumer's latest identity in its group, or `None` if it has no group.
+    ///
+    /// As in Java, this keeps the old generation during a rebalance: JoinGroup returns a new generation, but
+    /// no assignment yet.
     pub fn group_metadata(&self) -> Option<GroupMetadata> {
         let group = self.group.as_ref()?;
         let Joined { epoch, member_id } =
@@ -218,9 +220,11 @@ impl Consumer {
         })
     }
 
-    /// Begins to close: commits (with `enable.auto.commit`), has the owner give up what it has
-    /// ([`ConsumerEvent::Revoking`](super::ConsumerEvent::Revoking)), leaves the group unless it is a static member, and closes
-    /// its connections, all within 30 s. Nothing is handed out any more. [`Consumer::poll`] goes on with it.
+    /// Starts closing the consumer; [`Consumer::poll`] does the rest. No more records are returned.
+    ///
+    /// Within 30 s, the consumer commits (with `enable.auto.commit`), revokes its partitions
+    /// ([`ConsumerEvent::Revoking`](super::ConsumerEvent::Revoking)), leaves the group unless it is a static
+    /// member, and closes its connections.
     pub fn close(&mut self, now: Now) {
         let Some(group) = self.group.as_mut().filter(|group| group.is_subscribed()) else {
             self.closed = true;
@@ -238,12 +242,12 @@ impl Consumer {
         self.wake_at = Some(now.mono);
     }
 
-    /// Whether [`Consumer::close`] has come to its end. The consumer is of no use then.
+    /// Returns true once [`Consumer::close`] has finished. A closed consumer cannot be reused.
     pub fn is_closed(&self) -> bool {
         self.closed
     }
 
-    /// The consumer is somebody else in its group than before.
+    /// Records the current identity for [`Consumer::group_metadata`].
     fn note_joined(&mut self) {
         let group = self.group_mut();
         if let Some(joined) = group.joined() {
@@ -255,8 +259,8 @@ impl Consumer {
         self.group.as_mut().expect("only asked with a group")
     }
 
-    /// The application calls [`Consumer::take`]: does what Java's consumer does only within `poll`. Returns whether records may
-    /// be handed out.
+    /// Runs the group work that the Java consumer does only inside `poll`. Returns true if [`Consumer::take`]
+    /// may return records.
     pub(super) fn group_polled(&mut self, now: Now) -> bool {
         let Some(group) = &mut self.group else { return true };
         if !group.is_subscribed() {
@@ -266,7 +270,7 @@ impl Consumer {
         if group.failed || group.closing.is_some() || asking {
             return false;
         }
-        // A member that is late has been thrown out by then, unless it was frozen: then it learns of it here.
+        // A late member has normally left already. If its process was frozen, it finds out here.
         if group.poll_is_late(now) {
             self.leave_late(now);
         }
@@ -278,7 +282,7 @@ impl Consumer {
         !self.group_mut().giving_up.as_ref().is_some_and(GivingUp::is_with_owner)
     }
 
-    /// Goes as far in a rebalance as can be gone without an answer from somebody.
+    /// Advances the rebalance until it has to wait for the coordinator or the application.
     fn rebalance(&mut self, now: Now) {
         loop {
             self.advance_giving_up(now);
@@ -296,7 +300,7 @@ impl Consumer {
         }
     }
 
-    /// The application has not called for `max.poll.interval.ms`: whatever it does, it does it without the group.
+    /// Leaves the group because the application exceeded `max.poll.interval.ms`.
     fn leave_late(&mut self, now: Now) {
         let group = self.group_mut();
         match &mut group.membership {
@@ -305,7 +309,7 @@ impl Consumer {
         }
     }
 
-    /// Sends what is due to the coordinator.
+    /// Sends any coordinator requests that are due.
     pub(super) fn drive_group(&mut self, now: Now, io: &mut Io<'_>) {
         let Some(group) = &self.group else { return };
         if !group.is_subscribed() || group.failed {
@@ -343,8 +347,7 @@ impl Consumer {
         }
     }
 
-    /// Tells the group that the member goes. Returns whether there is an answer to wait for; `None` if it could not be told
-    /// yet.
+    /// Leaves the group. Returns whether a response is expected, or `None` if the request cannot be sent yet.
     fn leave(&mut self, now: Now, io: &mut Io<'_>) -> Option<bool> {
         if self.group_mut().failed || !self.group_mut().is_subscribed() {
             return Some(false);
@@ -363,13 +366,13 @@ impl Consumer {
         self.network.close(io);
     }
 
-    /// Whether records are fetched at all.
+    /// Returns true once closing has begun, which stops all fetching.
     pub(super) fn is_closing(&self) -> bool {
         self.closed || self.group.as_ref().is_some_and(|group| group.closing.is_some())
     }
 
-    /// The next instant at which the group wants something done. What is due already was tried just now: what it waits for
-    /// instead has its own instant, or will be an input.
+    /// Returns the next group deadline. Expired deadlines are skipped: that work was just attempted, and is
+    /// now waiting on another timer or an input.
     pub(super) fn group_deadline(&mut self, now: Now) -> Option<Time> {
         let group = self.group.as_mut()?;
         if std::mem::take(&mut group.nudge) {
@@ -393,7 +396,7 @@ impl Consumer {
             .min()
     }
 
-    /// Takes in what became of a request.
+    /// Handles the outcome of a group request.
     pub(super) fn group_answered(
         &mut self,
         now: Now,
@@ -446,7 +449,7 @@ impl Consumer {
         }
     }
 
-    /// The group wants nothing to do with the consumer.
+    /// Gives up on the group after a fatal error.
     fn fail_group(&mut self, error: ErrorCode) {
         self.group_mut().giving_up = None;
         self.lose_all();
@@ -455,7 +458,7 @@ impl Consumer {
         self.events.push(ConsumerEvent::GroupFailed { error });
     }
 
-    /// Makes a partition the consumer's own. Its position comes from the coordinator.
+    /// Takes ownership of a partition and requests its committed offset.
     fn own(&mut self, topic: TopicSlot, partition: i32) -> usize {
         let next = self.partitions.len();
         let index = *self.indexes.entry((topic, partition)).or_insert(next);
@@ -482,7 +485,7 @@ impl Consumer {
         index
     }
 
-    /// Takes a partition away from the consumer.
+    /// Releases a partition and drops its buffered records.
     fn disown(&mut self, index: usize) {
         let assigned = &mut self.partitions[index];
         assigned.owned = false;
@@ -496,7 +499,7 @@ impl Consumer {
         self.group_mut().committed.forget(index);
     }
 
-    /// The consumer has learned that it is no member any more.
+    /// Reports all owned partitions as lost after removal from the group.
     fn lose_all(&mut self) {
         let partitions: Vec<usize> = self.owned().collect();
         if partitions.is_empty() {
@@ -506,7 +509,7 @@ impl Consumer {
         self.events.push(ConsumerEvent::Lost { partitions });
     }
 
-    /// Takes the partitions that are newly the consumer's, and tells of it.
+    /// Takes ownership of newly assigned partitions and notifies the application.
     fn adopt(&mut self, now: Now, epoch: i32, partitions: &BTreeSet<(TopicSlot, i32)>) {
         let mut indexes: Vec<usize> =
             partitions.iter().map(|(topic, partition)| self.own(*topic, *partition)).collect();
@@ -519,7 +522,7 @@ impl Consumer {
         self.owned().map(|index| self.partition(index)).collect()
     }
 
-    /// Sends a request on the coordinator's connection; [`Consumer::coordinator`] must just have told it.
+    /// Sends a request on the connection that [`Consumer::coordinator`] just returned.
     fn ask_coordinator(
         &mut self,
         now: Now,
@@ -532,7 +535,7 @@ impl Consumer {
         self.ask_coordinator_for(now, io, (node, api_version), (api, body), question, timeout);
     }
 
-    /// As [`Consumer::ask_coordinator`], for an answer that may take its time.
+    /// Like [`Consumer::ask_coordinator`], with an explicit timeout.
     fn ask_coordinator_for(
         &mut self,
         now: Now,

@@ -1,4 +1,4 @@
-//! Positions of newly assigned partitions: the offsets that the group has committed (OffsetFetch).
+//! Fetches the group's committed offsets (OffsetFetch) to set the positions of newly assigned partitions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,7 +14,7 @@ use crate::consumer::partition::{FetchState, Position};
 use super::coordinator::is_coordinator_gone;
 use super::{GroupProtocol, Question, Stint};
 
-/// Which partitions wait for their committed offset.
+/// Tracks the partitions that are waiting for their committed offset.
 #[derive(Clone, Debug, Default)]
 pub(super) struct CommittedOffsets {
     waiting: BTreeSet<usize>,
@@ -24,17 +24,16 @@ pub(super) struct CommittedOffsets {
 }
 
 impl CommittedOffsets {
-    /// A partition needs its offset.
+    /// Queues a partition for the next OffsetFetch.
     pub fn ask(&mut self, index: usize) {
         self.waiting.insert(index);
     }
 
-    /// It needs it no more.
     pub fn forget(&mut self, index: usize) {
         self.waiting.remove(&index);
     }
 
-    /// The next instant at which something must be asked.
+    /// Returns the time of the next OffsetFetch, if one is needed.
     pub fn deadline(&self) -> Option<Time> {
         (!self.waiting.is_empty() && !self.asking).then_some(self.retry_at)
     }
@@ -48,7 +47,7 @@ impl Consumer {
             return;
         }
         let waiting = std::mem::take(&mut self.group_mut().committed.waiting);
-        // The application may have sought in the meantime.
+        // The application may have called `seek` in the meantime.
         let waiting: BTreeSet<usize> = waiting
             .into_iter()
             .filter(|index| self.partitions[*index].state == FetchState::AwaitCommitted)
@@ -77,13 +76,13 @@ impl Consumer {
         if let (GroupProtocol::Consumer, Some(joined)) = (group.config.protocol, group.joined()) {
             body = body.with_member_id(Some(joined.member_id)).with_member_epoch(joined.epoch);
         }
-        // KIP-447: an offset that a transaction is about to replace is waited for.
+        // KIP-447: wait for pending transactional offset commits.
         let body = OffsetFetchRequest::default().with_groups(vec![body]).with_require_stable(true);
         let message = (ApiKey::OffsetFetch, RequestKind::OffsetFetch(body));
         self.ask_coordinator(now, io, coordinator, message, Question::Committed(asked));
     }
 
-    /// The answer to an OffsetFetch request; `None` if there was none.
+    /// Handles an OffsetFetch response, or `None` if the request failed.
     pub(super) fn committed_told(
         &mut self,
         now: Now,
@@ -121,7 +120,7 @@ impl Consumer {
         }
     }
 
-    /// Whether a partition still is what it was.
+    /// Returns true if the consumer still owns the partition and never lost it in between.
     pub(super) fn is_current(&self, stint: Stint) -> bool {
         let assigned = &self.partitions[stint.index];
         assigned.owned && assigned.stint == stint.number
@@ -139,8 +138,8 @@ impl Consumer {
         let Some(Stint { index, .. }) = stint.copied().filter(|stint| self.is_current(*stint)) else {
             return;
         };
-        // Errors of a partition pass: a transaction has yet to end (UNSTABLE_OFFSET_COMMIT), the coordinator has yet to learn
-        // of the topic.
+        // Partition errors are transient: a transaction is still open (UNSTABLE_OFFSET_COMMIT), or the
+        // coordinator does not know the topic yet.
         if told.error_code != 0 || self.partitions[index].state != FetchState::AwaitCommitted {
             return;
         }
@@ -153,7 +152,7 @@ impl Consumer {
         let offset_epoch = LeaderEpoch(told.committed_leader_epoch);
         self.jump(index, Position { offset, offset_epoch });
         if offset_epoch != LeaderEpoch::NONE {
-            // The offset may be of a part of the log that has been truncated since (KIP-320).
+            // The log may have been truncated since the commit (KIP-320).
             self.partitions[index].state = FetchState::AwaitValidation;
             self.to_ask.insert(index);
         }

@@ -1,4 +1,4 @@
-//! Members of groups against a coordinator whose every answer the test decides.
+//! Tests consumer group members against a scripted coordinator.
 
 mod classic;
 mod commits;
@@ -21,15 +21,15 @@ use crate::testing::{Bench, Cluster, Machine, Waiting, all_at, properties, topic
 
 use super::*;
 
-/// An application: it takes what there is whenever it is called, and gives up at once what it is asked for.
+/// A test application that takes all available records and completes revocations immediately.
 #[derive(Debug)]
 struct App {
     consumer: Consumer,
     events: Vec<ConsumerEvent>,
     taken: Vec<(usize, i64)>,
-    /// It does not call.
+    /// Stop polling.
     busy: bool,
-    /// It takes its time with what it is to give up.
+    /// Leave revocations pending.
     holds: bool,
 }
 
@@ -70,7 +70,8 @@ impl Machine for App {
     }
 }
 
-/// A member of the group "g" that is subscribed to the topic "orders" of four partitions, and asks for its coordinator.
+/// Creates a member of group "g", subscribed to the four partitions of "orders", with FindCoordinator
+/// pending.
 fn bench(config: &[(&str, &str)]) -> Bench<App> {
     let cluster = Cluster::new(3, "orders", 4);
     let bootstrap = cluster.bootstrap();
@@ -110,7 +111,7 @@ impl Bench<App> {
         std::mem::take(&mut self.machine.events)
     }
 
-    /// Does something with the application, and lets it act.
+    /// Runs `act` on the application, then lets it poll.
     fn app<R>(&mut self, act: impl FnOnce(&mut App, Now) -> R) -> R {
         let result = act(&mut self.machine, self.world.now);
         self.settle();
@@ -118,13 +119,13 @@ impl Bench<App> {
         result
     }
 
-    /// Answers a request, and lets the application act.
+    /// Answers a request, then lets the application poll.
     fn answer(&mut self, to: &Waiting, body: ResponseKind) {
         self.respond(to, body);
         self.run_for(Span::ZERO);
     }
 
-    /// The oldest request of one kind that waits; others are left.
+    /// Takes the oldest pending request that matches `is`.
     fn next<T>(&mut self, is: impl Fn(&RequestKind) -> Option<T>) -> (Waiting, T) {
         for _ in 0..self.waiting() {
             let waiting = self.request();
@@ -136,7 +137,7 @@ impl Bench<App> {
         panic!("no such request waits; the application was told {:?}", self.machine.events);
     }
 
-    /// How many requests of one kind wait.
+    /// Counts the pending requests that match `is`.
     fn count<T>(&mut self, is: impl Fn(&RequestKind) -> Option<T>) -> usize {
         (0..self.waiting())
             .filter(|_| {
@@ -148,7 +149,7 @@ impl Bench<App> {
             .count()
     }
 
-    /// Lets what is behind a long poll come.
+    /// Completes long polls to unblock the requests queued behind them.
     fn end_long_polls(&mut self) {
         for _ in 0..self.waiting() {
             let waiting = self.request();
@@ -159,7 +160,7 @@ impl Bench<App> {
         }
     }
 
-    /// Broker `node` is the coordinator.
+    /// Answers FindCoordinator with broker `node`.
     fn tell_coordinator(&mut self, node: i32) {
         self.end_long_polls();
         let (request, asked) = self.next(|body| match body {
@@ -176,7 +177,7 @@ impl Bench<App> {
         self.answer(&request, ResponseKind::FindCoordinator(body));
     }
 
-    /// Tells the committed offsets of the partitions asked for; −1 is none.
+    /// Answers OffsetFetch with `offsets`; −1 means no committed offset.
     fn tell_committed(&mut self, offsets: &[i64]) -> Waiting {
         let (request, asked) = self.next(|body| match body {
             RequestKind::OffsetFetch(asked) => Some(asked.clone()),
@@ -211,7 +212,7 @@ impl Bench<App> {
         })
     }
 
-    /// Answers a commit, all its partitions alike.
+    /// Answers a commit with the same error code for every partition.
     fn tell_commit(&mut self, to: &Waiting, error: i16) {
         let RequestKind::OffsetCommit(asked) = &*to.request.body else { panic!("{to:?}") };
         let topics = asked.topics.iter().map(|topic| {
@@ -261,7 +262,7 @@ impl Bench<App> {
         self.answer(&request, ResponseKind::Fetch(body));
     }
 
-    /// The partitions that are asked for in Fetch requests that wait, with their offsets.
+    /// Returns the partitions and offsets in pending Fetch requests.
     fn fetching(&mut self) -> Vec<(i32, i64)> {
         let mut all = Vec::new();
         for _ in 0..self.waiting() {
@@ -277,7 +278,7 @@ impl Bench<App> {
     }
 }
 
-/// What a commit asks for: generation, and each partition with its offset.
+/// Returns a commit's generation and its `(partition, offset)` pairs.
 fn committed(commit: &trial_wire::messages::OffsetCommitRequest) -> (i32, Vec<(i32, i64)>) {
     let partitions = commit.topics.iter().flat_map(|topic| &topic.partitions);
     let offsets = partitions.map(|partition| (partition.partition_index, partition.committed_offset));

@@ -1,8 +1,8 @@
-//! Reading from the replica in the consumer's rack (KIP-392).
+//! Tests fetching from a follower in the consumer's rack (KIP-392).
 
 use super::*;
 
-/// A consumer in rack `a` whose first fetch the leader, broker 0, has answered: read from broker 1. Its next fetch waits.
+/// Creates a consumer in rack `a` that leader 0 has redirected to broker 1. Its next Fetch is pending.
 fn sent_on() -> (Bench<Consumer>, Waiting) {
     let (mut bench, request) = reading(&[("client.rack", "a"), ("metadata.max.age.ms", "60000")]);
     assert_eq!((request.node, fetch(&request).rack_id.as_str()), (NodeId(0), "a"));
@@ -34,12 +34,12 @@ fn a_replica_that_is_behind_or_gone_sends_the_consumer_back_to_the_leader() {
         let (mut bench, request) = sent_on();
         bench.tell_records(&request, 8, vec![refused(error)]);
         bench.run_for(Span::from_secs(1));
-        // The leader's session has the partition still, at the same offset.
+        // The leader's session still has the partition at the same offset.
         let request = bench.request();
         assert_eq!((request.node, session(&request)), (NodeId(0), (7, 1)), "{error:?}");
         assert_eq!(bench.machine.position(0), Some(Offset(10)));
     }
-    // The leader itself knows: there the offset really is out of range.
+    // From the leader, OFFSET_OUT_OF_RANGE is authoritative.
     let (mut bench, request) = reading(&[("client.rack", "a")]);
     bench.tell_records(&request, 7, vec![refused(ErrorCode::OffsetOutOfRange)]);
     let RequestKind::ListOffsets(_) = &*bench.request().request.body else { panic!("no reset") };

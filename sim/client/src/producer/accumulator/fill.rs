@@ -1,4 +1,4 @@
-//! Many records at once: puts them where [`Accumulator::append`] would put one after the other.
+//! Appends records in bulk, with the same result as calling [`Accumulator::append`] for each one.
 
 use std::ops::Range;
 
@@ -11,8 +11,8 @@ use crate::producer::series::Series;
 use super::{Accumulator, Slot, TopicQueues};
 
 impl Accumulator {
-    /// Puts the next records of a series, from `first` up to, not including, `end`, into the last batch of their partition, as many as
-    /// fit, or begins one with the first. Returns the first that was not taken, and why if it can go nowhere else.
+    /// Appends as many records of `first..end` as fit into the partition's last batch, or starts a new batch
+    /// with `first`. Returns the first record not appended, and the reason if it was rejected.
     pub fn append_series(
         &mut self,
         now: Now,
@@ -35,7 +35,7 @@ impl Accumulator {
         self.fill_last(now, slot, series, first..first + 1)
     }
 
-    /// Puts records into the last batch of a partition, as many as fit. If none does, the batch takes no more.
+    /// Appends as many records as fit into the partition's last batch. Closes the batch if none fit.
     fn fill_last(
         &mut self,
         now: Now,
@@ -55,8 +55,8 @@ impl Accumulator {
         last.fill(now, series, next, &mut limits, &mut self.templates)
     }
 
-    /// The first record of a series, from `first` on, that may make a batch due as soon as it is there, or may go to another
-    /// partition than the one before; `end` if none before it does.
+    /// Returns the first record in `first..end` that may make a batch due or switch partitions, or `end` if
+    /// there is none.
     pub fn first_to_matter(
         &self,
         now: Now,

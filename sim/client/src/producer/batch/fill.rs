@@ -1,4 +1,4 @@
-//! Filling a batch with the records of a series: with the same ones as if they were pushed one by one.
+//! Fills a batch from a record series in bulk, choosing the same records as pushing them one at a time would.
 
 use std::ops::Range;
 
@@ -10,43 +10,43 @@ use crate::producer::series::{Series, TemplateId, Templates, wall_ms, when};
 
 use super::{CompressionRatio, ProducerBatch};
 
-/// So much later than the first record, in ms, a timestamp takes more than a byte.
+/// The smallest timestamp delta, in ms, whose varint needs a second byte.
 const TIMESTAMP_GROWS_MS: i64 = 64;
 
-/// Why records were not taken, though there are more.
+/// The reason a record of a series was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::producer) enum Stop {
     /// `buffer.memory` is used up.
     BufferFull,
-    /// The record is larger than a request may be.
+    /// The record exceeds the maximum request size.
     TooLarge,
 }
 
-/// What decides where the next record of a series goes.
+/// The size limits and partitioner state that determine where a batch ends.
 pub(in crate::producer) struct Limits<'a> {
     /// `batch.size`.
     pub batch_size: usize,
-    /// What a record may take with a batch of its own.
+    /// The size limit for a single-record batch.
     pub largest: usize,
     pub ratio: &'a CompressionRatio,
     pub sticky: &'a mut StickyPartitioner,
 }
 
-/// What a record without key and headers takes at most.
+/// Returns an upper bound on the encoded size of a record without key or headers.
 pub(in crate::producer) fn bound(value_len: usize) -> usize {
     RECORD_OVERHEAD_MAX + value_len
 }
 
-/// The batch's estimated size, and whether a record still fits.
+/// Tracks a batch's estimated size while it is filled.
 struct Gauge<'a, 'b> {
     limits: &'a mut Limits<'b>,
-    /// 0 if there is no record yet, as the partitioner counts.
+    /// 0 for an empty batch, to match the partitioner's accounting.
     size: usize,
 }
 
 enum Next {
     Fits,
-    /// It is for another batch.
+    /// The record must go into the next batch.
     Full,
     TooLarge,
 }
@@ -63,7 +63,8 @@ impl Gauge<'_, '_> {
         }
     }
 
-    /// A record was added, and the batch has this size now, uncompressed. Returns whether the next one goes to the same partition.
+    /// Accounts for a record that grew the batch to `uncompressed` bytes. Returns true if the next record
+    /// stays on this partition.
     fn added(&mut self, uncompressed: usize) -> bool {
         let (before, batch_size) = (self.size, self.limits.batch_size);
         self.size = self.limits.ratio.estimate(uncompressed);
@@ -78,8 +79,8 @@ impl ProducerBatch {
         Gauge { limits, size }
     }
 
-    /// Adds the next records of a series, as many as fit; if none does, the batch takes no more. Returns the first that was not added,
-    /// and why, if it can go nowhere else.
+    /// Appends as many records as fit, closing the batch if none do. Returns the first record not appended,
+    /// and the reason if it was rejected.
     pub fn fill(
         &mut self,
         now: Now,
@@ -106,14 +107,16 @@ impl ProducerBatch {
         (end, stop)
     }
 
-    /// The first record, from `first` on, that a template has no right size for, as its timestamp is too far from the first one's.
+    /// Returns the first record, starting at `first`, whose timestamp delta no longer fits the template's
+    /// encoding.
     fn end_of_same_size(&self, now: Now, series: &dyn Series, first: u64) -> u64 {
         let timestamp = wall_ms(now, series.at(first));
         let base = if self.tokens.is_empty() { timestamp } else { self.builder.base_timestamp() };
         if timestamp < base { first } else { series.first_from(when(now, base + TIMESTAMP_GROWS_MS)) }
     }
 
-    /// Adds records that are in a template. Returns the first that was not added, why, and the length of the others' values.
+    /// Appends records from a template. Returns the first record not appended, any rejection, and the value
+    /// bytes appended.
     fn fill_from(
         &mut self,
         template: TemplateId,
@@ -154,7 +157,7 @@ impl ProducerBatch {
         (end, stop, payload)
     }
 
-    /// As [`ProducerBatch::fill_from`], and encodes each record.
+    /// Like [`ProducerBatch::fill_from`], but encodes each record.
     fn fill_one_by_one(
         &mut self,
         now: Now,
@@ -186,7 +189,8 @@ impl ProducerBatch {
         (next.end, None, payload)
     }
 
-    /// The first of the next records of a series that would make the batch full or go elsewhere, or after which the next one may.
+    /// Returns the first record in `next` that would fill the batch, not fit into it, or follow a partition
+    /// switch.
     pub fn first_to_matter(
         &self,
         now: Now,

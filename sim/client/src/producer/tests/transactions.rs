@@ -1,4 +1,4 @@
-//! Transactions, request by request.
+//! Tests the requests that a transactional producer sends.
 
 use trial_node::TopicPartition;
 use trial_wire::messages::add_partitions_to_txn_response::{
@@ -17,7 +17,7 @@ use super::*;
 
 const ID: i64 = 7;
 
-/// A producer whose coordinator is broker 1, of a cluster with this transaction version, ready under epoch 3.
+/// Creates a ready producer at epoch 3, with broker 1 as its coordinator.
 fn ready(transaction_version: i16) -> Bench<Producer> {
     let cluster = Cluster { transaction_version, ..Cluster::new(2, "orders", 2) };
     let bootstrap = cluster.bootstrap();
@@ -47,7 +47,7 @@ impl Bench<Producer> {
         self.machine.transaction_state().unwrap()
     }
 
-    /// Answers the question for the coordinator of `key`.
+    /// Answers FindCoordinator for `key`.
     fn coordinator_is(&mut self, key_type: i8, key: &str, node: i32) {
         let request = self.request();
         let RequestKind::FindCoordinator(find) = &*request.request.body else { panic!("{request:?}") };
@@ -82,7 +82,7 @@ impl Bench<Producer> {
         self.respond(&request, ResponseKind::AddPartitionsToTxn(body));
     }
 
-    /// The request that waits, which must be EndTxn in this version.
+    /// Takes the pending request and asserts that it is the expected EndTxn.
     fn end_txn(&mut self, version: i16, commit: bool, epoch: i16) -> Waiting {
         assert_eq!(self.waiting(), 1);
         let request = self.request();
@@ -164,7 +164,7 @@ fn version_1_adds_partitions_before_it_writes_and_ends_after_all_is_acknowledged
     let end = bench.end_txn(4, true, 3);
     bench.ended(&end, None, -1);
     assert_eq!((bench.state(), bench.machine.commit_in_doubt()), (TransactionState::Ready, false));
-    // Same epoch, and the order goes on.
+    // The epoch is unchanged, so the sequence continues.
     bench.machine.begin_transaction();
     bench.send(0, 3);
     bench.partitions_added(&[0], None);
@@ -208,7 +208,7 @@ fn offsets_go_to_the_groups_coordinator_before_the_end() {
     assert_eq!((add.node, body.group_id.0.as_str(), body.producer_epoch), (NodeId(1), "g", 3));
     bench.respond(&add, ResponseKind::AddOffsetsToTxn(AddOffsetsToTxnResponse::default()));
     bench.coordinator_is(0, "g", 0);
-    // It has just moved: all is asked again.
+    // The coordinator has moved, so the lookup and the commit are repeated.
     bench.offsets_taken(4, Some(ErrorCode::NotCoordinator));
     bench.run_for(Span::from_millis(100));
     bench.coordinator_is(0, "g", 1);
@@ -289,7 +289,7 @@ fn commit_without_an_answer_is_asked_again_and_in_doubt() {
     let again = bench.end_txn(5, true, 3);
     assert_eq!(again.node, NodeId(0));
     assert!(bench.machine.commit_in_doubt());
-    // The first may have been carried out before the producer was fenced.
+    // The first attempt may have committed before the producer was fenced.
     bench.ended(&again, Some(ErrorCode::ProducerFenced), -1);
     assert_eq!(bench.state(), TransactionState::FatalError(ErrorCode::ProducerFenced));
     assert!(bench.machine.commit_in_doubt());
@@ -302,7 +302,7 @@ fn failed_batch_aborts_the_transaction_and_raises_the_epoch() {
     bench.partitions_added(&[0], None);
     bench.send(0, 2);
     let write = bench.request();
-    // The second waits for the first to be acknowledged; it is not sent any more.
+    // The second batch is waiting for the first one's ack, and will never be sent.
     let partition = PartitionProduceResponse::default().with_error_code(ErrorCode::InvalidRecord.code());
     let topic = TopicProduceResponse::default()
         .with_name(topic_name("orders"))
@@ -331,7 +331,8 @@ fn failed_batch_aborts_the_transaction_and_raises_the_epoch() {
 fn abort_drops_what_was_not_sent_and_keeps_the_epoch() {
     let mut bench = ready(1);
     bench.send(0, 1);
-    // Whether the coordinator has the partition is not known: it is asked once more, so that it surely ends the transaction.
+    // The partition may have been added. The producer retries, so that the abort is sure to end the
+    // transaction.
     bench.request();
     bench.reset(NodeId(1));
     bench.abort();

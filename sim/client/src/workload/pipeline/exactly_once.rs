@@ -1,4 +1,4 @@
-//! Output and offsets in one transaction (KIP-98, KIP-447).
+//! The exactly-once pipeline: commits output records and input offsets in one transaction (KIP-98, KIP-447).
 
 use trial_node::{
     ClientEvent, ConnId, GroupEvent, Input, Io, Now, OpenError, Time, TransactionId, TransactionOutcome,
@@ -14,9 +14,11 @@ use super::super::view::ClientView;
 use super::super::writer::Writer;
 use super::{MAX_OUTSTANDING, PipelineWorkload, Work, copy};
 
-/// Reads and writes within a transaction until it is time to commit. What an aborted transaction has read is read again. A
-/// producer that another has fenced, or whose commit is in doubt, is the end of this instance: it leaves its group, and another
-/// begins where the group's offsets say.
+/// Reads and writes inside a transaction until the commit interval ends. After an abort, it rereads the
+/// input.
+///
+/// If the producer is fenced or a commit's outcome is unknown, the instance leaves the group, and a new one
+/// resumes from the committed offsets.
 #[derive(Clone, Debug)]
 pub(super) struct ExactlyOnce {
     process: ClientConfig,
@@ -27,22 +29,22 @@ pub(super) struct ExactlyOnce {
     records: Numbers,
     transactions: Numbers,
     work: Work,
-    /// When the open transaction is to be committed.
+    /// The time at which to commit the open transaction.
     commit_at: Option<Time>,
     /// The transaction with which offsets are being committed.
     committing: Option<TransactionId>,
-    /// Partitions are to be given up once the open transaction has ended.
+    /// A revocation is waiting for the open transaction to end.
     revoking: bool,
-    /// A commit is in doubt: this instance does not know where to go on.
+    /// A commit's outcome is unknown, so this instance cannot tell where to resume.
     in_doubt: bool,
-    /// This instance leaves its group.
+    /// This instance is leaving the group.
     closing: bool,
-    /// SIGTERM came: no other instance follows.
+    /// SIGTERM was received, so no new instance will start.
     stopped: bool,
 }
 
 impl ExactlyOnce {
-    /// The workload's client `index`, which is the run's producer `number`.
+    /// Creates client `index` of the workload, with run-wide producer number `number`.
     pub fn new(
         process: &ClientConfig,
         plan: &PipelineWorkload,
@@ -75,7 +77,7 @@ impl App for ExactlyOnce {
     }
 
     fn poll_timeout(&self) -> Option<Time> {
-        // A transaction that has failed is ending already.
+        // A failed transaction is already ending and needs no timer.
         let commit_at = self.commit_at.filter(|_| self.transactor.is_active());
         [self.transactor.poll_timeout(), self.source.poll_timeout(), commit_at].into_iter().flatten().min()
     }
@@ -91,7 +93,7 @@ impl App for ExactlyOnce {
         self.read(now, io);
         self.advance(now, io);
         self.source.poll(now, io);
-        // What polling has brought about, a lost membership for instance.
+        // Handle events raised by the poll, such as lost membership.
         self.advance(now, io);
     }
 
@@ -100,7 +102,7 @@ impl App for ExactlyOnce {
     }
 
     fn stop(&mut self, _now: Now) {
-        // It commits what it has read, and leaves its group.
+        // The next step commits the consumed offsets and leaves the group.
         self.stopped = true;
     }
 
@@ -115,12 +117,12 @@ impl App for ExactlyOnce {
 }
 
 impl ExactlyOnce {
-    /// Whether all that it may read, as far as it knows, is read, written and committed.
+    /// Returns true if all known input has been read, written and committed.
     fn has_caught_up(&self) -> bool {
         !self.closing && self.transactor.is_at_rest() && self.source.has_caught_up()
     }
 
-    /// Does all that is due, but reads nothing.
+    /// Runs all work that is due, except reading.
     fn advance(&mut self, now: Now, io: &mut Io<'_>) {
         if let Some(outcome) = self.transactor.poll(now, io) {
             self.ended(io, outcome);
@@ -172,7 +174,7 @@ impl ExactlyOnce {
     }
 
     fn read(&mut self, now: Now, io: &mut Io<'_>) {
-        // While a transaction ends, the application waits for it; so it does for its producer's id.
+        // Stop reading while a transaction is ending or the producer is initializing.
         let ready = |transactor: &Transactor| transactor.is_ready() || transactor.is_active();
         while !self.closing
             && !self.revoking
@@ -198,7 +200,7 @@ impl ExactlyOnce {
         }
     }
 
-    /// Commits what was read, with what was written for it.
+    /// Commits the input offsets together with the output.
     fn commit(&mut self, now: Now, io: &mut Io<'_>) {
         let offsets = self.work.offsets();
         let group = self.source.group_metadata().expect("a pipeline has a group");
@@ -251,7 +253,7 @@ impl ExactlyOnce {
         }
     }
 
-    /// Another instance takes the place of the one that has left.
+    /// Starts a new instance after the old one has left the group.
     fn begin_anew(&mut self, io: &mut Io<'_>) {
         let source = source(&self.process, &self.plan, self.index);
         self.source = source.expect("the same configs made one before");

@@ -1,4 +1,4 @@
-//! Reads one topic, and writes what it makes of each record to another.
+//! The pipeline workload: copies records from one topic to another under a chosen delivery guarantee.
 
 mod exactly_once;
 mod plain;
@@ -28,7 +28,8 @@ use super::writer::{Output, Writer};
 use exactly_once::ExactlyOnce;
 use plain::Plain;
 
-/// Clients that read a topic as members of a group and write another: hosts `pipeline-0` and so on.
+/// Clients that read one topic as a consumer group and write to another. Their hosts are `pipeline-0`,
+/// `pipeline-1`, and so on.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PipelineEntry {
@@ -36,24 +37,24 @@ pub struct PipelineEntry {
     pub from: String,
     /// The topic to write.
     pub to: String,
-    /// `group.id`. The producer of client `i` has `transactional.id` `<group>-<i>`, or `<transactional.id>-<i>` if its config has
-    /// one: another pipeline of the same group needs its own.
+    /// The `group.id`. Client `i` uses the `transactional.id` `<group>-<i>`, or `<transactional.id>-<i>` if
+    /// the producer config sets one. Pipelines that share a group need distinct transactional ids.
     pub group: String,
-    /// How many, 1 unless said otherwise.
+    /// The number of clients. Defaults to 1.
     #[serde(default = "one")]
     pub clients: u32,
-    /// What is promised of each record.
+    /// The delivery guarantee. Defaults to `exactly-once`.
     #[serde(default)]
     pub semantics: Semantics,
-    /// How long a transaction, or the time between two commits, is. 100 ms unless said otherwise.
+    /// The length of a transaction, or the time between offset commits. Defaults to 100 ms.
     #[serde(default = "hundred_millis", with = "quantity::span")]
     pub commit_interval: Span,
-    /// The user that they log in as, one of `[cluster.users]`.
+    /// The user to authenticate as, from `[cluster.users]`.
     pub user: Option<String>,
-    /// Consumer configs, as Kafka names them.
+    /// Kafka consumer configs.
     #[serde(default)]
     pub consumer: BTreeMap<String, Value>,
-    /// Producer configs, as Kafka names them.
+    /// Kafka producer configs.
     #[serde(default)]
     pub producer: BTreeMap<String, Value>,
 }
@@ -137,48 +138,48 @@ impl Kind for PipelineEntry {
     }
 }
 
-/// Reads one topic as a consumer group and writes one record to another topic for each that it has read, with the same key
-/// and value. Its clients are a consumer and a producer each.
+/// Reads a topic as a consumer group and copies each record's key and value to another topic. Each client has
+/// one consumer and one producer.
 #[derive(Clone, Debug)]
 pub struct PipelineWorkload {
-    /// The topic to read. It must exist, or come into being some time.
+    /// The topic to read. It may be created later.
     pub from: TopicName,
     /// The topic to write.
     pub to: TopicName,
     /// `group.id`.
     pub group: StrBytes,
-    /// What is promised of each record read.
+    /// The delivery guarantee.
     pub semantics: Semantics,
-    /// How long a transaction, or the time between two commits, is. 1 ms and up.
+    /// The length of a transaction, or the time between offset commits. At least 1 ms.
     pub commit_interval: Span,
-    /// Which of the workload's clients this process hosts; its first number is the first producer's.
+    /// The clients that this process hosts, numbered as producers.
     pub share: Share,
-    /// The number, over the whole run, of client 0's consumer.
+    /// The run-wide number of client 0's consumer.
     pub first_consumer: u32,
-    /// Consumer configs, as Kafka names them. The pipeline sets `enable.auto.commit` (off), and unless they are given here
-    /// `auto.offset.reset` (`earliest`) and, if it is exactly-once, `isolation.level` (`read_committed`). A
-    /// `group.instance.id` gets `-<client>` behind it.
+    /// Kafka consumer configs. `enable.auto.commit` is always off. `auto.offset.reset` defaults to
+    /// `earliest`; for exactly-once, `isolation.level` defaults to `read_committed`. `-<client>` is appended
+    /// to any `group.instance.id`.
     pub consumer: BTreeMap<String, String>,
-    /// Producer configs, as Kafka names them. If the pipeline is exactly-once, the producer of client `i` has the
-    /// `transactional.id` given here (or the group's name) with `-<i>` behind it.
+    /// Kafka producer configs. For exactly-once, client `i` appends `-<i>` to the `transactional.id`, which
+    /// defaults to the group name.
     pub producer: BTreeMap<String, String>,
 }
 
-/// What a pipeline promises of each record that it reads.
+/// A pipeline's delivery guarantee.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Semantics {
-    /// Written once: output and offsets are committed in one transaction (KIP-98, KIP-447).
+    /// Output and offsets are committed in one transaction (KIP-98, KIP-447).
     #[default]
     ExactlyOnce,
-    /// Written once or more often: offsets are committed after the output is acknowledged.
+    /// Offsets are committed after the output is acknowledged, so records may be duplicated.
     AtLeastOnce,
-    /// Written once or not at all: offsets are committed before the output is sent.
+    /// Offsets are committed before the output is sent, so records may be lost.
     AtMostOnce,
 }
 
 impl Semantics {
-    /// Its name in a scenario.
+    /// Returns the name used in scenario files.
     pub fn name(self) -> &'static str {
         match self {
             Semantics::ExactlyOnce => "exactly-once",
@@ -246,10 +247,10 @@ impl PipelineWorkload {
     }
 }
 
-/// Nothing more is read while so many records are on their way.
+/// Reading pauses while this many output records are outstanding.
 const MAX_OUTSTANDING: u64 = 1_000;
 
-/// What was read and is not committed: of each partition, by index, the first record's offset and the one after the last's.
+/// The half-open range of offsets read but not yet committed, by partition index.
 #[derive(Clone, Debug, Default)]
 struct Work(BTreeMap<usize, (Offset, Offset)>);
 
@@ -263,7 +264,7 @@ impl Work {
         *next = Offset(offset + 1);
     }
 
-    /// Forgets partitions that are another's by now.
+    /// Forgets partitions that the consumer has lost.
     fn lose(&mut self, indexes: &[usize]) {
         self.0.retain(|index, _| !indexes.contains(index));
     }
@@ -273,7 +274,7 @@ impl Work {
         self.0.iter().map(|(index, (_, next))| (*index, *next)).collect()
     }
 
-    /// Reads it all once more.
+    /// Seeks back to reread everything uncommitted.
     fn rewind(&mut self, source: &mut Source, io: &mut Io<'_>) {
         for (index, (first, _)) in std::mem::take(&mut self.0) {
             source.seek(io, index, first);
@@ -281,7 +282,7 @@ impl Work {
     }
 }
 
-/// Writes the output for a record: the same key and value.
+/// Writes a copy of the record's key and value.
 fn copy(
     writer: &mut Writer,
     numbers: &mut Numbers,

@@ -1,5 +1,5 @@
-//! Output without transactions, for comparison: offsets are committed after the output is acknowledged (at least once), or
-//! before it is sent (at most once).
+//! Non-transactional pipelines, for comparison with exactly-once. At-least-once commits offsets after the
+//! output is acknowledged; at-most-once commits them before it is sent.
 
 use trial_node::{ConnId, Content, Input, Io, Now, Offset, OpenError, Time, TopicPartition};
 
@@ -23,12 +23,12 @@ pub(super) struct Plain {
     writer: Writer,
     records: Numbers,
     work: Work,
-    /// At most once: what was read and must not be written before it is committed.
+    /// At-most-once only: records held back until their offsets are committed.
     held: Vec<Held>,
-    /// When what was read is to be committed.
+    /// The time of the next commit.
     commit_at: Option<Time>,
     stage: Stage,
-    /// Partitions are to be given up once all that was read is committed.
+    /// A revocation is waiting for all consumed offsets to be committed.
     revoking: bool,
     closing: bool,
     stopped: bool,
@@ -42,7 +42,7 @@ enum Stage {
     Committing(CommitId),
 }
 
-/// A record that waits to be written.
+/// A record waiting to be written.
 #[derive(Clone, Debug)]
 struct Held {
     index: usize,
@@ -65,7 +65,7 @@ impl Held {
 }
 
 impl Plain {
-    /// The workload's client `index`, which is the run's producer `number`.
+    /// Creates client `index` of the workload, with run-wide producer number `number`.
     pub fn new(
         process: &ClientConfig,
         plan: &PipelineWorkload,
@@ -123,7 +123,7 @@ impl App for Plain {
     }
 
     fn stop(&mut self, _now: Now) {
-        // It commits what it has read, and leaves its group.
+        // The next step commits the consumed offsets and leaves the group.
         self.stopped = true;
     }
 
@@ -143,7 +143,7 @@ impl App for Plain {
 }
 
 impl Plain {
-    /// Whether all that it may read, as far as it knows, is read, written and committed.
+    /// Returns true if all known input has been read, written and committed.
     fn has_caught_up(&self) -> bool {
         self.is_at_rest() && self.source.has_caught_up()
     }
@@ -152,7 +152,7 @@ impl Plain {
         self.work.is_empty() && self.stage == Stage::Reading && self.writer.outstanding() == 0
     }
 
-    /// Does all that is due, but reads nothing.
+    /// Runs all work that is due, except reading.
     fn advance(&mut self, now: Now, io: &mut Io<'_>) {
         self.listen(now, io);
         let due = self.revoking || self.stopped || self.commit_at.is_some_and(|at| at <= now.mono);
@@ -187,7 +187,7 @@ impl Plain {
         }
     }
 
-    /// What was read is read again.
+    /// Rewinds to reread the uncommitted input.
     fn start_over(&mut self, io: &mut Io<'_>) {
         self.held.clear();
         self.work.rewind(&mut self.source, io);

@@ -1,4 +1,4 @@
-//! Pipelines, under each of their promises.
+//! Tests pipelines under each delivery guarantee.
 
 use trial_node::{Content, GroupEvent, TransactionEvent, TransactionOutcome};
 use trial_wire::ErrorCode;
@@ -19,7 +19,7 @@ fn pipeline(semantics: Semantics) -> Arc<dyn WorkloadConfig> {
     })
 }
 
-/// 2,000 records in two seconds, and a pipeline that is assigned all partitions.
+/// Sets up 2,000 records over two seconds, and a pipeline that owns all partitions.
 fn bench_of(semantics: Semantics, transaction_version: i16) -> Bench<ClientNode> {
     let mut cluster = Cluster { transaction_version, ..serving() };
     cluster.create(topic_name("copies"), 4);
@@ -28,7 +28,7 @@ fn bench_of(semantics: Semantics, transaction_version: i16) -> Bench<ClientNode>
     bench(cluster, vec![produce(Share::whole(0, 1), &[]), pipeline(semantics)])
 }
 
-/// How often each input was written.
+/// Counts the copies written of each input record.
 fn copies(history: &[ClientEvent]) -> BTreeMap<(TopicPartition, Offset), u32> {
     let mut copies = BTreeMap::new();
     for event in history {
@@ -39,7 +39,7 @@ fn copies(history: &[ClientEvent]) -> BTreeMap<(TopicPartition, Offset), u32> {
     copies
 }
 
-/// The same, of transactions that were committed.
+/// Like `copies`, but counts only committed transactions.
 fn committed_copies(history: &[ClientEvent]) -> BTreeMap<(TopicPartition, Offset), u32> {
     let (mut committed, mut open) = (Vec::new(), Vec::new());
     for event in history {
@@ -112,7 +112,7 @@ fn fenced_pipeline_leaves_and_another_instance_goes_on() {
 fn pipeline_whose_commit_is_in_doubt_goes_on_where_its_group_says() {
     let mut bench = bench_of(Semantics::ExactlyOnce, 2);
     bench.run_until(seconds(2));
-    // The first answer leaves doubt, the second one says that nothing was committed.
+    // The first error is ambiguous; the second says that nothing was committed.
     bench.world.cluster.commits_refused =
         vec![ErrorCode::TransactionAbortable, ErrorCode::CoordinatorNotAvailable];
     bench.run_until(seconds(5));
@@ -154,7 +154,7 @@ fn revoked_partitions_are_committed_first() {
                 if partitions.len() == 1 && partitions[0].partition == 3)
         });
         let revoked = revoked.expect("it has given it up");
-        // All that it had read of the partition was committed before.
+        // Everything read from the partition was committed before the revocation.
         let key = (topic_name("orders"), 3);
         let committed = bench.world.cluster.group.offsets[&key];
         let read_later = history[revoked..]
@@ -226,7 +226,7 @@ fn pipeline_starts_again_under_numbers_that_it_has_not_used() {
     assert!(bench.machine.is_done());
     let after = bench.history();
     assert!(numbers(&after)[0] > last);
-    // The open transaction of before is nobody's.
+    // The transaction left open by the restart does not count.
     let mut copies = committed_copies(&before);
     for (input, count) in committed_copies(&after) {
         *copies.entry(input).or_insert(0) += count;

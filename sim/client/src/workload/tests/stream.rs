@@ -1,4 +1,4 @@
-//! Loads that are measured.
+//! Tests the benchmark producer and consumer.
 
 mod same;
 
@@ -35,7 +35,7 @@ fn drain(group: Option<&'static str>, decode: bool) -> Arc<dyn WorkloadConfig> {
     })
 }
 
-/// Every record's intended time, as the acknowledged batches tell.
+/// Returns the intended time of every acknowledged record.
 fn acked(measures: &[Measure]) -> Vec<Time> {
     let mut times = Vec::new();
     for measure in measures {
@@ -88,7 +88,7 @@ fn batch_is_measured_with_its_size() {
     let millis = |n| seconds(1) + Span::from_millis(n);
     assert_eq!((*producer, *base_offset, *sent), (0, Offset::ZERO, millis(9)));
     assert_eq!(*intended, [Intended { records: 10, first: millis(0), last: millis(9) }]);
-    // Each record has 7 bytes around its value, or 8 if this takes more than 63 - and two bytes for its own length then.
+    // Record overhead is 7 bytes, or 9 for values over 63 bytes, where both length varints grow.
     assert_eq!((*payload, *size), (750, 61 + 5 * (100 + 9) + 5 * (50 + 7)));
     let log_end = |partition: i32| bench.world.cluster.topics[&tp.topic].1[partition as usize].log_end_offset;
     assert_eq!(log_end(tp.partition), 10);
@@ -106,7 +106,7 @@ fn unlimited_stream_keeps_its_buffer_full() {
     assert!(view.behind_since.is_some_and(|since| since > millis(24)), "{view:?}");
     bench.run_until(seconds(3));
     assert!(bench.machine.is_done());
-    // Four batches of some 200 records every 200 µs.
+    // Four batches of about 200 records every 200 µs.
     let records = acked(&bench.world.measures).len();
     assert!(records > 100_000, "{records}");
 }
@@ -122,7 +122,7 @@ fn stalled_stream_falls_behind_its_pace() {
     let view = bench.machine.view().producers[0];
     assert!(view.outstanding > 0 && view.outstanding < 200, "{view:?}");
     assert_eq!(view.behind_since, Some(seconds(1) + Span::from_millis(view.outstanding)));
-    // At the end what was never taken is no longer wanted.
+    // Stopping discards the backlog.
     bench.run_until(seconds(3));
     let view = bench.machine.view().producers[0];
     assert_eq!((view.stopped, view.behind, view.behind_since), (true, 0, None));
@@ -140,7 +140,7 @@ fn refused_records_are_told_together() {
         };
         intended.iter().map(|told| told.records).sum::<u32>()
     };
-    // It does not try again and again at one instant.
+    // The stream pauses instead of retrying in a tight loop.
     assert_eq!(bench.world.measures.iter().map(failed).collect::<Vec<_>>(), [1, 1]);
 }
 

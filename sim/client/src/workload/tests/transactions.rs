@@ -1,4 +1,4 @@
-//! Banks and lists.
+//! Tests the bank and lists workloads.
 
 use trial_node::{Content, TransactionEvent, TransactionId, TransactionOutcome};
 
@@ -135,7 +135,7 @@ fn lists_are_read_and_appended_to_within_transactions() {
                 appended += 1;
             }
             ClientEvent::Polled { consumer, records, .. } => {
-                // What was written last is read when nothing more is to be written.
+                // The final writes are read after the last transaction.
                 assert!(open.contains_key(&(consumer - 5)) || nth > last);
                 polled += records.len();
                 let number = open.get(&(consumer - 5));
@@ -144,7 +144,7 @@ fn lists_are_read_and_appended_to_within_transactions() {
             _ => {}
         }
     }
-    // Only a poll after an append could see what is not committed.
+    // Only a poll after an append could expose uncommitted data.
     assert!(polled_again > 20, "{polled_again}");
     assert!(appended > 200 && polled > 300, "{appended} {polled}");
 }

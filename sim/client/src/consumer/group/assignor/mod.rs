@@ -1,8 +1,8 @@
-//! The assignors of the classic protocol: which of a group's members is to read which partition.
+//! Client-side partition assignors for the classic group protocol.
 //!
-//! An assignor is a pure function that the group's leader evaluates. It gives every partition of every topic that somebody is
-//! subscribed to, to exactly one of its subscribers; except that with [`Assignor::CooperativeSticky`] a partition that moves is
-//! nobody's for one generation (KIP-429).
+//! An assignor is a pure function run by the group leader. It gives each partition of each subscribed topic
+//! to exactly one subscriber. The exception is [`Assignor::CooperativeSticky`], which leaves a moving
+//! partition unassigned for one generation (KIP-429).
 
 mod range;
 mod round_robin;
@@ -18,21 +18,22 @@ use super::embedded::{self, Subscription};
 /// `partition.assignment.strategy`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Assignor {
-    /// Topic by topic, a stretch of its partitions to each member.
+    /// Gives each member a contiguous range of each topic's partitions.
     Range,
-    /// Partition by partition to one member after the other.
+    /// Deals partitions out to the members in turn.
     RoundRobin,
-    /// As even as can be, and what need not move stays (KIP-54). Everything is given up before each rebalance.
+    /// Balances partitions while moving as few as possible (KIP-54). Members revoke everything before each
+    /// rebalance.
     Sticky,
-    /// As [`Assignor::Sticky`], but what does not move is kept during rebalances (KIP-429).
+    /// Like [`Assignor::Sticky`], but members revoke only the partitions that move (KIP-429).
     CooperativeSticky,
 }
 
 impl Assignor {
-    /// All names, for people.
+    /// The valid names, for error messages.
     pub(super) const NAMES: &str = "range, roundrobin, sticky, cooperative-sticky";
 
-    /// Its name, in configs and on the wire.
+    /// Returns the name used in configs and on the wire.
     pub fn name(self) -> &'static str {
         match self {
             Assignor::Range => "range",
@@ -42,27 +43,26 @@ impl Assignor {
         }
     }
 
-    /// The assignor of a name, if it is one.
+    /// Looks up an assignor by name.
     pub fn by_name(name: &str) -> Option<Assignor> {
         let all = [Assignor::Range, Assignor::RoundRobin, Assignor::Sticky, Assignor::CooperativeSticky];
         all.into_iter().find(|assignor| assignor.name() == name)
     }
 }
 
-/// What an assignor knows of a member.
+/// A group member as seen by an assignor.
 #[derive(Clone, Debug)]
 pub(super) struct Member {
     id: StrBytes,
     instance_id: Option<StrBytes>,
-    /// What it is subscribed to.
+    /// The subscribed topics.
     pub topics: BTreeSet<TopicName>,
-    /// What it had, and in which generation.
+    /// The partitions the member owned in `generation`.
     owned: Vec<TopicPartition>,
     generation: i32,
 }
 
 impl Member {
-    /// A member by its subscription.
     pub fn new(
         assignor: Assignor,
         id: StrBytes,
@@ -71,20 +71,22 @@ impl Member {
     ) -> Member {
         let Subscription { topics, user_data, mut owned, mut generation } = subscription;
         if assignor == Assignor::Sticky {
-            // A member that gives everything up before it joins tells in its user data what it had.
+            // An eager member revokes everything before it joins, so its previous assignment is in the user
+            // data.
             let memory = user_data.and_then(|data| embedded::decode_memory(&data).ok());
             (owned, generation) = memory.unwrap_or((Vec::new(), -1));
         }
         Member { id, instance_id, topics: topics.into_iter().collect(), owned, generation }
     }
 
-    /// Static members come first, by their own ids: a restart changes nothing about the order.
+    /// Sorts static members first, by instance id, so that restarts do not change the order.
     fn rank(&self) -> (bool, &StrBytes) {
         (self.instance_id.is_none(), self.instance_id.as_ref().unwrap_or(&self.id))
     }
 }
 
-/// What each member is to have, in the order of the members; `counts` tells how many partitions each topic has.
+/// Returns each member's assignment, in the order of `members`. `counts` holds the partition count of each
+/// topic.
 pub(super) fn assign(
     assignor: Assignor,
     members: &[Member],
@@ -111,7 +113,7 @@ pub(super) fn assign(
     by_member
 }
 
-/// All partitions there are, in order.
+/// Iterates over all partitions in order.
 fn partitions(counts: &BTreeMap<TopicName, usize>) -> impl Iterator<Item = TopicPartition> + '_ {
     counts.iter().flat_map(|(topic, count)| {
         (0..*count as i32).map(move |partition| TopicPartition { topic: topic.clone(), partition })

@@ -1,4 +1,4 @@
-//! RangeAssignor: topic by topic.
+//! Kafka's RangeAssignor: splits each topic into contiguous ranges of partitions.
 
 use std::collections::BTreeMap;
 
@@ -7,9 +7,9 @@ use trial_wire::TopicName;
 
 use super::Member;
 
-/// Each subscriber of a topic gets as many of its partitions, which follow one another; if they do not divide evenly, the
-/// first subscribers get one more. Topics with as many partitions and the same subscribers are assigned alike, so that the
-/// same member reads what belongs together.
+/// Gives each subscriber an equal, contiguous range of a topic's partitions. If they do not divide evenly,
+/// the first subscribers get one extra. Topics with the same partition count and subscribers are assigned
+/// alike, so co-partitioned data goes to the same member.
 pub(super) fn assign(members: &[&Member], counts: &BTreeMap<TopicName, usize>) -> Vec<Vec<TopicPartition>> {
     let mut assigned = vec![Vec::new(); members.len()];
     for (topic, count) in counts {

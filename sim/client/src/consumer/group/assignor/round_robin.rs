@@ -1,4 +1,4 @@
-//! RoundRobinAssignor: partition by partition.
+//! Kafka's RoundRobinAssignor: deals partitions out to the members in turn.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use trial_wire::TopicName;
 
 use super::Member;
 
-/// Goes round the members, and gives each partition, in order, to the next one that is subscribed to its topic.
+/// Cycles through the members, giving each partition to the next one subscribed to its topic.
 pub(super) fn assign(members: &[&Member], counts: &BTreeMap<TopicName, usize>) -> Vec<Vec<TopicPartition>> {
     let mut assigned = vec![Vec::new(); members.len()];
     let mut next = 0;

@@ -1,4 +1,4 @@
-//! StickyAssignor: as even as can be, with as few moves as that takes (KIP-54).
+//! Kafka's StickyAssignor: balances partitions while moving as few as possible (KIP-54).
 
 use std::collections::BTreeMap;
 
@@ -7,8 +7,8 @@ use trial_wire::TopicName;
 
 use super::Member;
 
-/// Whoever had a partition keeps it; what nobody has goes to who has least; and as long as somebody has at least two more than
-/// another who could take one of them, one moves.
+/// Leaves partitions with their owners and gives unowned ones to the least loaded subscriber. Then moves
+/// partitions one at a time while an owner has at least two more than another eligible member.
 pub(super) fn assign(members: &[&Member], counts: &BTreeMap<TopicName, usize>) -> Vec<Vec<TopicPartition>> {
     let mut assigned: Vec<Vec<TopicPartition>> = vec![Vec::new(); members.len()];
     let owners = owners(members);
@@ -20,7 +20,7 @@ pub(super) fn assign(members: &[&Member], counts: &BTreeMap<TopicName, usize>) -
             None => free.push(tp),
         }
     }
-    // What few are subscribed to first: the others can still make up for it.
+    // Assign partitions with the fewest subscribers first; the rest can even out the result.
     free.sort_by_cached_key(|tp| members.iter().filter(|member| member.topics.contains(&tp.topic)).count());
     for tp in free {
         let subscribers = (0..members.len()).filter(|member| members[*member].topics.contains(&tp.topic));
@@ -32,8 +32,8 @@ pub(super) fn assign(members: &[&Member], counts: &BTreeMap<TopicName, usize>) -
     assigned
 }
 
-/// Who had which partition. Of two who say so, the one in the later generation is right (KIP-792); `None` if both say the
-/// same one.
+/// Maps each partition to its previous owner. If two members claim it, the later generation wins (KIP-792); a
+/// tie yields `None`.
 fn owners(members: &[&Member]) -> BTreeMap<TopicPartition, Option<usize>> {
     let mut owners: BTreeMap<TopicPartition, (i32, Option<usize>)> = BTreeMap::new();
     for (index, member) in members.iter().enumerate() {
@@ -50,7 +50,7 @@ fn owners(members: &[&Member]) -> BTreeMap<TopicPartition, Option<usize>> {
     owners.into_iter().map(|(tp, (_, owner))| (tp, owner)).collect()
 }
 
-/// Moves a partition from one who has many to one who has fewer, if that makes it more even.
+/// Moves one partition to a less loaded member. Returns false if no move improves the balance.
 fn move_one(members: &[&Member], assigned: &mut [Vec<TopicPartition>]) -> bool {
     let mut takers: Vec<usize> = (0..members.len()).collect();
     takers.sort_by_key(|member| assigned[*member].len());
@@ -70,8 +70,8 @@ fn move_one(members: &[&Member], assigned: &mut [Vec<TopicPartition>]) -> bool {
     false
 }
 
-/// CooperativeStickyAssignor: a member may get only what nobody has. What another still has is left out, until that one has
-/// given it up and joined again.
+/// Withholds partitions that another member still owns, as CooperativeStickyAssignor does. They are assigned
+/// once the owner has revoked them and rejoined.
 pub(super) fn hold_back_what_moves(members: &[&Member], assigned: &mut [Vec<TopicPartition>]) {
     for (index, partitions) in assigned.iter_mut().enumerate() {
         let others_have = |tp: &TopicPartition| {

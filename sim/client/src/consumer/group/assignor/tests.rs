@@ -78,13 +78,13 @@ fn what_moves_is_nobodys_for_a_generation() {
     let members = [member("a", &[0], &[(0, 0), (0, 1), (0, 2), (0, 3)]), member("b", &[0], &[])];
     let assigned = assign(Assignor::CooperativeSticky, &members, &counts(&[5]));
     assert_eq!(shown(&assigned), ["t0-0 t0-1 t0-2", "t0-4"]);
-    // The first has given it up, and both join again.
+    // The first member has revoked the partition, and both rejoin.
     let members = [member("a", &[0], &[(0, 0), (0, 1), (0, 2)]), member("b", &[0], &[(0, 4)])];
     let assigned = assign(Assignor::CooperativeSticky, &members, &counts(&[5]));
     assert_eq!(shown(&assigned), ["t0-0 t0-1 t0-2", "t0-3 t0-4"]);
 }
 
-/// Some topics, and members with subscriptions and with partitions that they had (or say that they had).
+/// Generates topics, and members with arbitrary subscriptions and ownership claims.
 fn any_group() -> impl Strategy<Value = (Vec<Member>, BTreeMap<TopicName, usize>)> {
     let owned = proptest::collection::btree_set((0..4usize, 0..8i32), 0..10);
     let any_member = (proptest::collection::btree_set(0..4usize, 1..5), owned, 0..3i32, any::<bool>());
@@ -151,7 +151,7 @@ proptest! {
             member.generation = 5;
         }
         prop_assert_eq!(assign(Assignor::Sticky, &members, &counts), first.clone());
-        // Who leaves, leaves the others what they have, if there are others like him.
+        // With identical subscriptions, the remaining members keep their partitions when one leaves.
         members.iter_mut().for_each(|member| member.topics = counts.keys().cloned().collect());
         let first = assign(Assignor::Sticky, &members, &counts);
         for (member, partitions) in members.iter_mut().zip(&first) {
@@ -168,7 +168,7 @@ proptest! {
 
     #[test]
     fn cooperation_ends_where_stickiness_would((mut members, counts) in any_group()) {
-        // Each round the members have what they were given, and what they were not asked to give up.
+        // Each round, members own their new partitions plus those they were not asked to revoke.
         for round in 0..3 {
             let assigned = assign(Assignor::CooperativeSticky, &members, &counts);
             let mut given: Vec<&TopicPartition> = assigned.iter().flatten().collect();

@@ -62,7 +62,7 @@ impl Bench<App> {
         })
     }
 
-    /// Answers JoinGroup as to a follower, and SyncGroup with the partitions.
+    /// Completes JoinGroup with the member as a follower, then assigns `partitions` in SyncGroup.
     fn tell_generation(&mut self, generation: i32, protocol: &'static str, partitions: &[i32]) {
         let (request, _) = self.join();
         self.tell_join(&request, follower(generation, protocol));
@@ -89,7 +89,7 @@ fn subscription(join: &JoinGroupRequest) -> Subscription {
     Subscription::decode(&join.protocols[0].metadata).unwrap()
 }
 
-/// A member of generation 1 with these partitions, which has read its positions.
+/// Creates a member in generation 1 that owns `partitions` and has fetched their offsets.
 fn member(config: &[(&str, &str)], protocol: &'static str, partitions: &[i32]) -> Bench<App> {
     let mut bench = bench(config);
     bench.tell_coordinator(1);
@@ -111,13 +111,13 @@ fn member_joins_syncs_and_reads_from_the_committed_offsets() {
     let names: Vec<&str> = join.protocols.iter().map(|protocol| protocol.name.as_str()).collect();
     assert_eq!(names, ["range", "cooperative-sticky"]);
     assert_eq!(subscription(&join).topics, [topic_name("orders")]);
-    // KIP-394: first of all it gets an id.
+    // KIP-394: the first JoinGroup only assigns a member id.
     let id = StrBytes::from_static_str("m");
     bench.tell_join(&request, refused(ErrorCode::MemberIdRequired).with_member_id(id));
     let (request, join) = bench.join();
     assert_eq!(join.member_id.as_str(), "m");
     bench.tell_join(&request, follower(5, "range"));
-    // What it was assigned in that generation is not known yet.
+    // The assignment for the new generation has not arrived yet.
     assert_eq!(bench.machine.consumer.group_metadata().unwrap().generation, -1);
     let (request, sync) = bench.sync();
     assert_eq!((sync.generation_id, sync.protocol_name.unwrap().as_str()), (5, "range"));
@@ -125,7 +125,7 @@ fn member_joins_syncs_and_reads_from_the_committed_offsets() {
     assert_eq!(bench.events(), [assigned(5, &[0, 1])]);
     assert_eq!(bench.machine.consumer.partition(1), (TopicSlot(0), 3));
     assert_eq!(bench.machine.consumer.position(0), None);
-    // One is committed; of the other, a transaction has yet to end.
+    // One offset is committed; the other is held up by an open transaction.
     bench.tell_committed(&[42, -2]);
     assert_eq!(bench.events(), [reset(0, 42)]);
     bench.run_for(Span::from_millis(200));
@@ -171,7 +171,7 @@ fn leader_assigns_for_all_and_calls_for_another_rebalance_when_partitions_are_ad
     bench.app(|app, _| app.consumer.network.metadata_mut().request_update());
     bench.run_for(Span::from_millis(500));
     bench.end_long_polls();
-    // Eager: what it had is given up first.
+    // An eager member revokes everything first.
     assert!(bench.events().contains(&revoking(&[0, 1])));
     bench.join();
 }
@@ -182,7 +182,7 @@ fn eager_rebalance_gives_everything_up_first() {
     bench.tell_records(0, 10, 5);
     bench.machine.holds = true;
     bench.beat(Some(ErrorCode::RebalanceInProgress));
-    // What was taken is committed while the old generation lasts.
+    // Consumed offsets are committed under the old generation.
     let (request, commit) = bench.commit();
     assert_eq!(committed(&commit), (1, vec![(0, 15), (1, 10)]));
     assert_eq!(bench.count(|body| matches!(body, RequestKind::JoinGroup(_)).then_some(())), 0);
@@ -192,7 +192,7 @@ fn eager_rebalance_gives_everything_up_first() {
     assert_eq!(events, [ConsumerEvent::Committed { commit: CommitId(0) }, revoking(&[0, 1])]);
     assert!(bench.machine.consumer.is_owned(0));
     assert_eq!(bench.count(|body| matches!(body, RequestKind::JoinGroup(_)).then_some(())), 0);
-    // It still is a member, and beats.
+    // The member keeps heartbeating during revocation.
     bench.beat(Some(ErrorCode::RebalanceInProgress));
     bench.app(|app, now| app.consumer.revoked(now));
     assert!(!bench.machine.consumer.is_owned(0));
@@ -201,7 +201,7 @@ fn eager_rebalance_gives_everything_up_first() {
     bench.tell_join(&request, follower(2, "range"));
     let (request, _) = bench.sync();
     bench.tell_sync(&request, 0, &[1, 2]);
-    // A partition that comes back has its index.
+    // A reassigned partition keeps its index.
     assert_eq!(bench.events(), [assigned(2, &[1, 2])]);
     bench.tell_committed(&[10, 0]);
     assert_eq!(bench.events(), [reset(1, 10), reset(2, 0)]);
@@ -217,7 +217,7 @@ fn cooperative_rebalance_gives_up_only_what_moves_and_joins_again() {
     let (request, join) = bench.join();
     let told = subscription(&join);
     assert_eq!((told.owned, told.generation), (tps(&[0, 1]), 1));
-    // It reads on meanwhile.
+    // Consumption continues during the rebalance.
     bench.tell_records(0, 10, 2);
     assert_eq!(bench.machine.taken, [(0, 10), (0, 11)]);
     bench.tell_join(&request, follower(2, "cooperative-sticky"));
@@ -271,7 +271,7 @@ fn coordinator_that_has_moved_is_found_again() {
     let (request, heartbeat) = bench.heartbeat();
     assert_eq!((request.node, heartbeat.generation_id), (NodeId(2), 1));
     bench.tell_heartbeat(&request, None);
-    // It crashes.
+    // The coordinator crashes.
     bench.run_for(Span::from_secs(3));
     bench.heartbeat();
     bench.reset(NodeId(2));
@@ -305,7 +305,8 @@ fn application_that_does_not_call_leaves_the_group() {
     assert_eq!(leave.members[0].member_id.as_str(), "m");
     bench.answer(&request, ResponseKind::LeaveGroup(LeaveGroupResponse::default()));
     assert_eq!(bench.events(), []);
-    // A producer that commits its offsets now must not pass for one who has no group: the coordinator is to refuse it.
+    // The old identity is kept, so that the coordinator rejects a transactional commit instead of treating it
+    // as a standalone consumer's.
     let metadata = bench.machine.consumer.group_metadata().unwrap();
     assert_eq!((metadata.generation, metadata.member_id.as_str()), (generation, "m"));
     bench.run_for(Span::from_secs(20));

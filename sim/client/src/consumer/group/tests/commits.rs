@@ -4,7 +4,7 @@ use crate::consumer::group::embedded;
 
 use super::*;
 
-/// A member of generation 1 with partition 0, which reads it from offset 10 on.
+/// Creates a member in generation 1 that reads partition 0 from offset 10.
 fn member(config: &[(&str, &str)]) -> Bench<App> {
     let mut bench = bench(config);
     bench.tell_coordinator(1);
@@ -104,7 +104,7 @@ fn auto_commit_tells_what_was_taken_before() {
     bench.run_for(Span::from_millis(2_100));
     let (request, commit) = bench.commit();
     assert_eq!(committed(&commit), (1, vec![(0, 15)]));
-    // It is not retried: the next one tells more.
+    // An auto-commit is not retried; the next one supersedes it.
     bench.tell_commit(&request, ErrorCode::CoordinatorNotAvailable.code());
     assert_eq!(bench.events()[1], failed(0, "COORDINATOR_NOT_AVAILABLE", true));
     bench.tell_coordinator(1);

@@ -43,7 +43,7 @@ fn owned(heartbeat: &ConsumerGroupHeartbeatRequest) -> Option<Vec<i32>> {
     Some(topics.iter().flat_map(|topic| topic.partitions.clone()).collect())
 }
 
-/// A member in epoch 1 that has these partitions and has said so; its next heartbeat is due in 5 s.
+/// Creates a member in epoch 1 that has acknowledged `partitions`. Its next heartbeat is due in 5 s.
 fn member(config: &[(&str, &str)], partitions: &[i32]) -> Bench<App> {
     let mut bench = bench(&[&[PROTOCOL], config].concat());
     bench.tell_coordinator(1);
@@ -80,7 +80,7 @@ fn member_joins_under_its_own_id_and_acknowledges_what_it_gets() {
     let RequestKind::OffsetFetch(asked) = &*request.request.body else { panic!() };
     assert_eq!((asked.groups[0].member_epoch, asked.groups[0].member_id.as_ref()), (3, Some(&id)));
     assert_eq!(bench.events(), [reset(0, 42)]);
-    // From now on it says only that it is there.
+    // Later heartbeats omit unchanged fields.
     assert_eq!(bench.heartbeats_waiting(), 0);
     bench.run_for(Span::from_secs(5));
     let (_, heartbeat) = bench.heartbeat_848();
@@ -93,7 +93,7 @@ fn what_is_taken_away_is_given_up_before_the_rest_is_acknowledged() {
     bench.tell_records(0, 10, 5);
     bench.machine.holds = true;
     bench.run_for(Span::from_secs(5));
-    // The auto-commit that was due, too.
+    // An auto-commit is also due.
     let (request, _) = bench.commit();
     bench.tell_commit(&request, 0);
     bench.events();
@@ -108,7 +108,7 @@ fn what_is_taken_away_is_given_up_before_the_rest_is_acknowledged() {
     assert_eq!(bench.events(), [assigned(1, &[])]);
     let (request, heartbeat) = bench.heartbeat_848();
     assert_eq!((heartbeat.member_epoch, owned(&heartbeat)), (1, Some(vec![1])));
-    // Only now the group goes on to the next epoch.
+    // Only now does the epoch advance.
     bench.tell_epoch(&request, 2, Some(&[1, 3]));
     let (request, _) = bench.commit();
     bench.tell_commit(&request, 0);

@@ -1,4 +1,5 @@
-//! What a stream sends is what an application sends that gives its producer one record after the other, each in time.
+//! Checks that a stream's bulk path sends the same requests as submitting each record individually and on
+//! time.
 
 use proptest::prelude::*;
 use trial_node::{Io, Now, TopicPartition};
@@ -11,7 +12,7 @@ use crate::timeout;
 
 use super::*;
 
-/// The application: it wakes up for each record.
+/// The reference application, which wakes up for every record.
 #[derive(Debug)]
 struct OneByOne {
     producer: Producer,
@@ -69,7 +70,7 @@ impl Machine for OneByOne {
             self.producer.poll(now, io);
         }
         self.producer.poll(now, io);
-        // There may be memory for the record that waits.
+        // A delivery may have freed memory for the blocked record.
         self.blocked &= self.producer.deliveries().len() == 0;
     }
 
@@ -80,10 +81,10 @@ impl Machine for OneByOne {
     }
 }
 
-/// A batch as it was sent: where to, its size, its producer's state and timestamps, and its records' values.
+/// A sent batch: partition, size, producer state, timestamps and record values.
 type Sent = (TopicPartition, usize, (i64, i16, i32), (i64, i64), Vec<Bytes>);
 
-/// Each request: when, to whom, and its batches if it is a Produce request.
+/// Lists each request's time and broker, plus its batches if it is a Produce request.
 fn sent<M>(bench: &Bench<M>) -> Vec<(Time, trial_node::NodeId, i32, Vec<Sent>)> {
     let requests = bench.world.sent.iter().map(|(at, node, request)| {
         let mut batches = Vec::new();
@@ -163,7 +164,8 @@ fn case() -> impl Strategy<Value = Case> {
         })
 }
 
-/// The value of each record that a stream has sent, by its number. All must have been acknowledged or refused from the beginning.
+/// Returns the values a stream sent, by record number. Every record must have been acknowledged or rejected
+/// up front.
 fn values(bench: &Bench<ClientNode>, rate: Rate) -> Vec<Bytes> {
     let mut values = BTreeMap::new();
     let number = |at: Time| (at.since(seconds(1)).0 * rate.records).div_ceil(rate.per.0);
@@ -197,7 +199,8 @@ proptest! {
         cluster.produce_latency = Span::from_micros(case.latency_us);
         cluster.produce_errors = case.errors;
         let mut corpus: Vec<Bytes> = case.corpus.into_iter().map(Bytes::from).collect();
-        // Which values are sent again and again is the stream's affair. If its log cannot tell, they are all the same.
+        // The stream chooses which values to reuse. If we cannot recover them from the log, use a single
+        // value.
         let told = cluster.produce_errors.is_empty() && !case.config.contains(&("acks", "0".to_owned()));
         let split = cluster.produce_errors.contains(&Some(ErrorCode::MessageTooLarge));
         if reuse && !told {
@@ -206,7 +209,7 @@ proptest! {
         let mut config: BTreeMap<String, String> =
             case.config.iter().map(|(name, value)| (name.to_string(), value.clone())).collect();
         if reuse {
-            // Other timestamps compress to other sizes.
+            // Different timestamps would compress to different sizes.
             config.remove("compression.type");
         }
         let plan = StreamWorkload {
@@ -228,7 +231,7 @@ proptest! {
         plain.run_until(seconds(4));
         let (mut plain, mut quick) = (sent(&plain), sent(&quick));
         if reuse {
-            // Records from a template have the timestamp of the batch's first one, also in the parts of a batch that was split.
+            // Template records share the batch's first timestamp, even after a split.
             for (_, _, _, batches) in plain.iter_mut().chain(&mut quick) {
                 batches.iter_mut().for_each(|(_, _, _, times, _)| *times = (if split { 0 } else { times.0 }, 0));
             }
