@@ -1,19 +1,20 @@
-//! A list that grows at its end, piece by piece.
+//! A list that grows in fixed-size chunks.
 
 use std::ops::Range;
 
-/// How many entries a piece has.
+/// Entries per chunk.
 const PIECE: usize = 512;
-/// How many of the last entries are looked at one by one.
+/// Number of trailing entries to scan before falling back to binary search.
 const LAST: usize = 8;
 
-/// A list of what a run leaves behind, which is most of what checkers keep. Other than a `Vec` it copies nothing when it grows, and
-/// takes no more memory than it needs: memory that is touched for the first time costs more than what is done with it.
+/// A chunked list for per-run data, which makes up most of the checkers' memory. Unlike a `Vec`, it grows
+/// without copying or over-allocating. That matters because first touching a page costs more than the work
+/// done on it.
 #[derive(Clone, Debug)]
 pub(crate) struct Chunked<T> {
-    /// All are full but the last.
+    /// Every chunk but the last is full.
     pieces: Vec<Vec<T>>,
-    /// How many entries they have together.
+    /// Total number of entries.
     len: usize,
 }
 
@@ -43,14 +44,14 @@ impl<T> Chunked<T> {
     #[inline]
     pub(crate) fn push(&mut self, entry: T) {
         if self.len.is_multiple_of(PIECE) {
-            // The first piece grows with what is in it: most lists are short.
+            // Most lists are short, so the first chunk starts small.
             self.pieces.push(Vec::with_capacity(if self.len > 0 { PIECE } else { 4 }));
         }
         self.pieces[self.len / PIECE].push(entry);
         self.len += 1;
     }
 
-    /// Puts an entry in between. All those behind it move.
+    /// Inserts an entry at `index`, shifting all later entries.
     pub(crate) fn insert(&mut self, index: usize, entry: T) {
         self.push(entry);
         for last in (index / PIECE..self.pieces.len()).rev() {
@@ -68,13 +69,12 @@ impl<T> Chunked<T> {
         self.pieces.iter().flatten()
     }
 
-    /// The entries at these places, all of which must be there.
+    /// Iterates over a range of indexes, which must be in bounds.
     pub(crate) fn range(&self, places: Range<usize>) -> impl Iterator<Item = &T> + Clone {
         places.map(|place| &self.pieces[place / PIECE][place % PIECE])
     }
 
-    /// The first place whose entry `is_before` does not hold for, as [`Chunked::partition_point`] of the whole list. Quick if it is one
-    /// of the last few.
+    /// Like [`Chunked::partition_point`] over the whole list, but faster when the result is near the end.
     pub(crate) fn last_partition_point(&self, is_before: impl Fn(&T) -> bool) -> usize {
         let last = self.pieces.last().map_or(&[][..], |last| &last[last.len().saturating_sub(LAST)..]);
         match last.iter().rev().position(&is_before) {
@@ -83,7 +83,8 @@ impl<T> Chunked<T> {
         }
     }
 
-    /// The first place in `places` whose entry `is_before` does not hold for; it must hold for all before and none behind.
+    /// Returns the first index in the range for which `is_before` is false. The range must be partitioned by
+    /// `is_before`.
     pub(crate) fn partition_point(&self, places: Range<usize>, is_before: impl Fn(&T) -> bool) -> usize {
         let Range { start: mut low, end: mut high } = places;
         while low < high {
@@ -98,7 +99,7 @@ impl<T> Chunked<T> {
 }
 
 impl<T: Clone> Chunked<T> {
-    /// The entry at `index`; if the list ends before, it is filled up to there with `filling`.
+    /// Returns the entry at `index`, padding the list with `filling` if it is too short.
     pub(crate) fn grown(&mut self, index: usize, filling: &T) -> &mut T {
         while self.len <= index {
             self.push(filling.clone());

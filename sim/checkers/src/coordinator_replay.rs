@@ -1,4 +1,4 @@
-//! A coordinator knows what its log says.
+//! Checks that each coordinator's state matches a replay of its log.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "Kafka documentation, Group coordinator; KIP-98",
 };
 
-/// A second coordinator, which has only read the log.
+/// A second coordinator, built only by replaying the log.
 #[derive(Debug)]
 #[allow(clippy::large_enum_variant, reason = "there are few, and they live as long as the run")]
 enum Fresh {
@@ -34,14 +34,14 @@ struct Shadow {
     fresh: Fresh,
 }
 
-/// Reads along with every coordinator.
+/// Keeps a shadow copy of every coordinator by replaying its log.
 #[derive(Default)]
 pub(crate) struct CoordinatorReplay {
     shadows: BTreeMap<(NodeId, TopicIdPartition), Shadow>,
 }
 
 impl CoordinatorReplay {
-    /// A broker's coordinator was loaded, changed or removed.
+    /// Checks a coordinator that was loaded, changed or unloaded.
     pub(crate) fn changed(
         &mut self,
         at: Time,
@@ -101,7 +101,7 @@ impl CoordinatorReplay {
         Ok(())
     }
 
-    /// A broker's process ended.
+    /// Drops the shadows of a broker that stopped.
     pub(crate) fn down(&mut self, node: NodeId) {
         self.shadows.retain(|(broker, _), _| *broker != node);
     }
@@ -143,16 +143,16 @@ fn read(coordinator: &mut impl Coordinator, record: LogRecordView<'_>) {
                 key,
                 value: record.value,
             });
-            // A record that cannot be read is missing in what is compared.
+            // An unreadable record is left out of the replayed state.
             drop(read);
         }
     }
 }
 
-/// An entry as text: with two lists of these the one that differs can be named.
+/// Formats an entry so that two states can be diffed as text.
 fn show(entry: CoordinatorEntry<'_>) -> String {
     match entry {
-        // A rebalance of the classic protocol is in nobody's log.
+        // Classic-protocol rebalances in progress are not logged.
         CoordinatorEntry::Group { group, classic: true, epoch, members, .. } => {
             format!("group {group} in generation {epoch} with {members} members")
         }

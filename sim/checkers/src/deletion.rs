@@ -1,8 +1,9 @@
-//! What may be gone from a log, and why.
+//! Checks that every deletion is justified, and tracks which records may be missing as a result.
 //!
-//! Kafka deletes records by design: retention, DeleteRecords, compaction. Whatever the checkers say of records that must be
-//! there has to leave those out, and only those: so each is justified here, from the topics' configuration and the log files,
-//! before the other properties hear of it. What is not justified is a violation, and for them nothing has been deleted.
+//! Kafka removes records by design, through retention, DeleteRecords and compaction. Checkers that look for
+//! missing records must excuse exactly those. Each deletion is therefore checked here first, against the
+//! topic configs and the log files. An unjustified deletion is a violation, and the other checkers still
+//! expect its records to exist.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,32 +26,31 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-107; Kafka documentation, Log Compaction",
 };
 
-/// How much the wall clocks of brokers and clients may differ where nobody skews them on purpose, in milliseconds.
+/// Allowed difference between broker and client wall clocks when no skew is injected.
 const CLOCKS_DIFFER_MS: i64 = 2_000;
 
-/// What may be gone from one partition.
+/// The records of one partition that may legitimately be removed.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Gone {
-    /// Whose partition it is: the newest topic of its name.
+    /// The id of the newest topic with this name.
     topic_id: Option<Uuid>,
-    /// Those that had the name before.
+    /// The ids of deleted topics with the same name.
     earlier: BTreeSet<Uuid>,
-    /// Everything before.
+    /// All records before this offset may be deleted.
     pub(crate) below: Offset,
-    /// Up to here somebody asked for records to be deleted (KIP-107).
+    /// The highest offset in a DeleteRecords request (KIP-107).
     asked: Offset,
-    /// How often somebody asked for all records that are committed by then to be deleted, and that was not seen to be done yet. When
-    /// a leader gets to it nobody else knows; but it moves the log's start once.
+    /// Number of requests to delete up to the high watermark that have not visibly taken effect. Only the
+    /// leader knows when it handles one, but each moves the log start at most once.
     asked_for_all: u32,
-    /// Records that another of the same key has followed, and tombstones, in a compacted topic; and those that were aborted.
+    /// Records that compaction may remove: overwritten values, tombstones and aborted records.
     pub(crate) superseded: BTreeSet<Offset>,
-    /// The last record of each key that is committed, in a compacted topic.
+    /// The last committed record of each key in a compacted topic.
     last_of_key: BTreeMap<Vec<u8>, Offset>,
-    /// Records of transactions that are not over.
+    /// Records of open transactions.
     open: BTreeMap<ProducerId, Vec<Keyed>>,
 }
 
-/// A record with a key.
 #[derive(Clone, Debug)]
 struct Keyed {
     key: Vec<u8>,
@@ -59,13 +59,13 @@ struct Keyed {
 }
 
 impl Gone {
-    /// Whether the record may have been deleted, or compacted away.
+    /// Returns true if deletion or compaction may have removed the record.
     pub(crate) fn has(&self, offset: Offset) -> bool {
         offset < self.below || self.superseded.contains(&offset)
     }
 
-    /// A replica of the topic with this id is looked at: forgets what was known of a topic that had the name before. `false` if
-    /// the topic is such a one.
+    /// Switches to `topic_id`, discarding the state of any earlier topic with the same name. Returns false if
+    /// `topic_id` is itself an earlier topic.
     pub(crate) fn is_of(&mut self, topic_id: Uuid) -> bool {
         if self.topic_id == Some(topic_id) {
             return true;
@@ -82,7 +82,7 @@ impl Gone {
         true
     }
 
-    /// Somebody asked for what is before `offset` to be deleted; `None`: all that is committed by then.
+    /// Records a request to delete records before `offset`, or up to the high watermark if `None`.
     pub(crate) fn asked_for(&mut self, offset: Option<Offset>) {
         match offset {
             Some(offset) => self.asked = self.asked.max(offset),
@@ -90,7 +90,7 @@ impl Gone {
         }
     }
 
-    /// A record that is committed, in the order of the offsets.
+    /// Applies a record below the high watermark. Must be called in offset order.
     fn committed(&mut self, record: &LogRecordView<'_>) {
         if record.control {
             let ended = self.open.remove(&record.producer_id).unwrap_or_default();
@@ -109,7 +109,8 @@ impl Gone {
         }
     }
 
-    /// A record that readers of committed data see. One that was in a transaction may come after later ones.
+    /// Applies a record that has become visible to `read_committed` consumers. Transactional records may
+    /// arrive out of offset order.
     fn settle(&mut self, Keyed { key, offset, tombstone }: Keyed) {
         if tombstone {
             self.superseded.insert(offset);
@@ -122,8 +123,8 @@ impl Gone {
     }
 }
 
-/// Why the move of a log's start to `to` is not justified; `None` if it is. One that nothing else justifies uses up a request for
-/// all records to be deleted.
+/// Returns why the log start may not move to `to`, or `None` if it may. A move with no other justification
+/// consumes one pending delete-all request.
 fn objection(load: &Load, gone: &mut Gone, change: &Change<'_>, at: Time, to: Offset) -> Option<String> {
     let cleanup = load.cleanup.get(&change.name.topic)?;
     if !cleanup.delete {
@@ -137,7 +138,7 @@ fn objection(load: &Load, gone: &mut Gone, change: &Change<'_>, at: Time, to: Of
         return None;
     }
     let deleted = change.committed.batches.range(gone.below, to);
-    // What was never seen to be committed was not seen to be old.
+    // Age cannot justify deleting records that we never saw committed.
     let newest = deleted.map(|batch| batch.max_timestamp).max().unwrap_or(i64::MAX);
     let ms = |span: Span| i64::try_from(span.as_millis()).unwrap_or(i64::MAX);
     let age = load.wall_start_ms.saturating_add(ms(at.since(Time::ZERO))).saturating_sub(newest);
@@ -155,7 +156,7 @@ fn objection(load: &Load, gone: &mut Gone, change: &Change<'_>, at: Time, to: Of
     ))
 }
 
-/// A replica changed: judges where its log starts now, and notes what that justifies.
+/// Checks a replica's new log start offset and, if it is justified, marks the earlier records as removable.
 pub(crate) fn log_start_moved(
     at: Time,
     load: &Load,
@@ -168,7 +169,7 @@ pub(crate) fn log_start_moved(
         return;
     }
     if !change.before.up && to <= change.inherited.end {
-        // It had gone before the run began.
+        // These records were deleted before the run began.
         gone.below = to;
         return;
     }
@@ -184,10 +185,11 @@ pub(crate) fn log_start_moved(
     }
 }
 
-/// More of a compacted partition is committed, up to `to`: what that means for what may be compacted away.
+/// Reads a compacted partition's newly committed records, up to `to`, and updates which ones compaction may
+/// remove.
 ///
 /// # Errors
-/// What the disk says.
+/// Fails if the log cannot be read.
 pub(crate) fn committed(
     (broker, disk): (&dyn BrokerView, &mut dyn Disk),
     tp: TopicIdPartition,
@@ -201,8 +203,8 @@ pub(crate) fn committed(
     })
 }
 
-/// Everything is over: looks whether a replica of a compacted topic still has the last record of each key. `disk` is a copy of
-/// its broker's.
+/// Checks at the end of the run that a replica of a compacted topic still has the last record of each key.
+/// `disk` is a copy of the broker's disk.
 pub(crate) fn at_rest(
     now: Now,
     node: NodeId,

@@ -1,4 +1,4 @@
-//! What may go is not missed; what may not is found to be gone.
+//! Tests that justified deletions are excused and all others are reported.
 
 use bytes::Bytes;
 use trial_disk::SimDisk;
@@ -24,7 +24,7 @@ fn checkers(cleanup: Cleanup) -> Checkers {
 
 const KEPT: Cleanup = Cleanup { compact: false, delete: true, retention_bytes: None, retention: None };
 
-/// Three committed records of 100 bytes each, all acknowledged, of which the log then loses the first two.
+/// Commits and acknowledges three 100-byte records, then deletes the first two.
 fn starts_at_two(cleanup: Cleanup) -> Vec<String> {
     let mut checkers = checkers(cleanup);
     let mut broker = Fake::new(1);
@@ -57,7 +57,7 @@ fn starts_at_two(cleanup: Cleanup) -> Vec<String> {
 fn what_retention_has_no_room_for_may_go() {
     let none: [&str; 0] = [];
     assert_eq!(starts_at_two(Cleanup { retention_bytes: Some(100), ..KEPT }), none);
-    // The records are 9 seconds old, by clocks that may differ by 2.
+    // The records are 9 seconds old, and clocks may differ by 2 seconds.
     assert_eq!(starts_at_two(Cleanup { retention: Some(Span::from_secs(10)), ..KEPT }), none);
 }
 
@@ -99,7 +99,7 @@ fn the_last_record_of_a_key_must_stay_on_every_replica() {
     );
 }
 
-/// What is found of a log that has these keys, one a record, when all is over.
+/// Runs the final check on a log with one record per entry of `keys` and returns the violations.
 fn at_rest(checkers: &mut Checkers, keys: &[&str]) -> Vec<String> {
     let mut disk = SimDisk::new();
     let mut log = UnifiedLog::open(&mut disk, "orders-0", LogOpen::new(LogConfig::default()), 0).unwrap().0;
@@ -113,7 +113,7 @@ fn at_rest(checkers: &mut Checkers, keys: &[&str]) -> Vec<String> {
     evidence(checkers).into_iter().map(str::to_owned).collect()
 }
 
-/// Makes the replica the leader of a compacted log that has these keys, one a record, all of them committed.
+/// Makes the replica the leader of a compacted log with one committed record per entry of `keys`.
 fn holds(replica: &mut FakeReplica, keys: &[&'static str], log: Vec<BatchView>) {
     let content = |key: &'static str| (Bytes::from_static(key.as_bytes()), Bytes::from_static(b"v"));
     replica.contents = (0..).zip(keys.iter().map(|key| content(key))).collect();
@@ -131,7 +131,8 @@ fn a_record_of_a_transaction_counts_once_that_is_committed() {
     };
     let judged = |keys: [&str; 6]| {
         let mut checkers = checkers(Cleanup { compact: true, delete: false, ..KEPT });
-        // Producer 1 aborts what it wrote of a; producer 2 commits what it wrote of b, before another one's.
+        // Producer 1 aborts its write to key a. Producer 2 commits its write to key b, which precedes another
+        // write to b.
         let log = vec![
             batch(0, 0, 10),
             of(1, 1, false),
@@ -163,7 +164,7 @@ fn a_topic_that_is_made_again_has_nothing_to_do_with_the_one_before() {
     broker.step(&mut checkers, |r| holds(r, &["a", "b"], vec![batch(0, 0, 10), batch(1, 0, 11)]));
     broker.tp = TopicIdPartition { topic_id: Uuid::from_u128(8), ..TP };
     broker.step(&mut checkers, |r| holds(r, &["c"], vec![batch(0, 0, 12)]));
-    // Who has not heard of the deletion may still say something of the first one.
+    // A broker that has not seen the deletion may still report the old topic.
     broker.tp = TP;
     broker.step(&mut checkers, |r| {
         holds(r, &["a", "b", "d"], vec![batch(0, 0, 10), batch(1, 0, 11), batch(2, 0, 12)])

@@ -1,14 +1,20 @@
-//! What must hold: one file per property.
+//! Safety and liveness checkers, one file per property.
 //!
-//! Checkers distrust the broker. Client-side properties judge the history of what clients did and saw; broker-side
-//! properties read each replica's log files through [`trial_node::view::BrokerView`] after every event. What a broker claims
-//! (its role, epoch, ISR and high watermark) is what is judged by them; of its own bookkeeping nothing else counts.
+//! Checkers do not trust the broker. Client-side properties check the history of what clients did and saw.
+//! Broker-side properties read each replica's log files through [`trial_node::view::BrokerView`] after every
+//! event and use them to verify the role, epoch, ISR and high watermark that the broker reports. They rely on
+//! no other broker state.
 //!
-//! How to drive [`Checkers`]: call [`Checkers::client_event`] for every `Effect::History`,
-//! [`Checkers::broker_stepped`] after every step of a broker (start included), [`Checkers::broker_down`] when its process
-//! ends; [`Checkers::healed`] when the last fault is over. After the run has drained come [`Checkers::audit`] and
-//! [`Checkers::audited`], [`Checkers::committed_offsets`], [`Checkers::at_rest`] for each log, and [`Checkers::finish`] once.
-//! [`Checkers::violations`] can be read at any time.
+//! To drive [`Checkers`], call:
+//!
+//! - [`Checkers::client_event`] for every `Effect::History`
+//! - [`Checkers::broker_stepped`] after every broker step, including startup
+//! - [`Checkers::broker_down`] when a broker stops
+//! - [`Checkers::healed`] when the last fault ends
+//!
+//! Once the run has drained, call [`Checkers::audit`], [`Checkers::audited`],
+//! [`Checkers::committed_offsets`], [`Checkers::at_rest`] for each log, and finally [`Checkers::finish`].
+//! [`Checkers::violations`] is available at any time.
 
 mod chunked;
 mod client;
@@ -50,42 +56,42 @@ use model::{ClusterModel, News, QuorumModel};
 use transaction::TransactionChecks;
 use violation::Findings;
 
-/// A property that can be asked for by name.
+/// Describes a property that scenarios can select by name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PropertyInfo {
-    /// Its name, as `expect.checkers` and violations say it.
+    /// The name used in `expect.checkers` and in violations.
     pub name: &'static str,
-    /// What it says.
+    /// The guarantee being checked.
     pub about: &'static str,
-    /// Where it comes from.
+    /// The KIP, paper or document that defines the guarantee.
     pub source: &'static str,
 }
 
 /// A property of the clients' history.
 trait ClientProperty {
-    /// Which events it looks at. Most properties look at few kinds, and most events are of a few kinds.
+    /// The event kinds to receive. Filtering pays off because most properties need only a few.
     fn concerns(&self) -> Concerns {
         Concerns::ALL
     }
-    /// Looks at one event; `history` is as it was before the event.
+    /// Checks one event. `history` does not include the event yet.
     fn event(&mut self, _seen: &Seen<'_>, _history: &History, _out: &mut Findings) {}
-    /// The run has drained.
+    /// Runs the final checks once the run has drained.
     fn finish(&mut self, _at: Time, _history: &History, _out: &mut Findings) {}
 }
 
-/// A property of the replicas of partitions.
+/// A property of partition replicas.
 trait ClusterProperty {
-    /// Which changes it looks at. Most are of few kinds: a log grows, a high watermark moves.
+    /// The kinds of change to receive. Most changes are just appends or high watermark updates.
     fn concerns(&self) -> News {
         News::ALL
     }
-    /// One replica changed; `model` holds all replicas as they are now, `change` what was new.
+    /// Checks a change to one replica. `model` already includes the change.
     fn changed(&mut self, at: Time, model: &ClusterModel, change: &model::Change<'_>, out: &mut Findings);
 }
 
 /// A property of the metadata quorum.
 trait QuorumProperty {
-    /// One node's part in the quorum changed.
+    /// Checks a change to one node's quorum state.
     fn changed(
         &mut self,
         at: Time,
@@ -97,7 +103,7 @@ trait QuorumProperty {
 
 macro_rules! properties {
     ($($list:ident, $object:ident: [$($kind:ty => $info:expr),* $(,)?])*) => {
-        /// Every property that can be asked for.
+        /// All available properties.
         pub const PROPERTIES: &[PropertyInfo] = &[
             $($($info,)*)*
             client::above_high_watermark::INFO,
@@ -160,12 +166,13 @@ properties! {
     ]
 }
 
-/// Whether a property can be judged by what clients did and saw, and by what is read at the end: without a look into brokers.
+/// Returns true if the property needs only the client history and the final audit, with no access to broker
+/// internals.
 pub fn is_judged_by_clients(name: &str) -> bool {
     name == liveness::INFO.name || !client_properties(&|property| property == name).is_empty()
 }
 
-/// Where in a list the properties are that an event concerns.
+/// Returns the indexes of the properties that subscribe to an event.
 fn places(concerned: impl Iterator<Item = bool>) -> Vec<u8> {
     (0..).zip(concerned).filter(|(_, concerned)| *concerned).map(|(place, _)| place).collect()
 }
@@ -174,11 +181,11 @@ fn places(concerned: impl Iterator<Item = bool>) -> Vec<u8> {
 pub struct Checkers {
     history: History,
     client: Vec<(&'static str, Concerns, Box<dyn ClientProperty>)>,
-    /// For each set of kinds, the properties that look at an event of these kinds, by their places in `client`.
+    /// Dispatch table from each set of event kinds to indexes into `client`.
     client_of: [Vec<u8>; Concerns::SETS],
     model: ClusterModel,
     cluster: Vec<(&'static str, News, Box<dyn ClusterProperty>)>,
-    /// Likewise, for each set of news.
+    /// Dispatch table from each set of replica changes to indexes into `cluster`.
     cluster_of: [Vec<u8>; News::SETS],
     quorum_model: QuorumModel,
     quorum: Vec<(&'static str, Box<dyn QuorumProperty>)>,
@@ -189,19 +196,19 @@ pub struct Checkers {
     rebuilt_state: bool,
     deletion: bool,
     liveness: bool,
-    /// Whether what is served is looked at; `None` if nobody wants it.
+    /// True once fetch responses are being checked. `None` if that checker is disabled.
     served: Option<bool>,
     last_heal: Option<Time>,
-    /// What is not judged at the end.
+    /// Properties whose final check is skipped.
     excused: Vec<&'static str>,
     findings: Findings,
 }
 
 impl Checkers {
-    /// All properties, or those that `names` names.
+    /// Enables the named properties, or all of them if `names` is `None`.
     ///
     /// # Errors
-    /// The first name that is no property's.
+    /// Returns the first unknown name.
     pub fn new(names: Option<&[String]>) -> Result<Checkers, String> {
         if let Some(unknown) =
             names.iter().copied().flatten().find(|n| PROPERTIES.iter().all(|p| p.name != n.as_str()))
@@ -244,7 +251,7 @@ impl Checkers {
         })
     }
 
-    /// A client did or saw something.
+    /// Checks a client event and adds it to the history.
     pub fn client_event(&mut self, at: Time, event: &ClientEvent) {
         if self.above_high_watermark {
             self.findings.of(client::above_high_watermark::INFO.name);
@@ -264,10 +271,10 @@ impl Checkers {
         });
     }
 
-    /// A broker handled an input or was started. Cheap if nothing that the properties look at has changed.
+    /// Checks a broker after it starts or handles an input. Cheap if nothing relevant changed.
     ///
     /// # Errors
-    /// What the disk says when a log cannot be read.
+    /// Fails if a log cannot be read.
     pub fn broker_stepped(
         &mut self,
         at: Time,
@@ -335,7 +342,7 @@ impl Checkers {
         Ok(())
     }
 
-    /// A broker's process ended. `lost_power` tells that what was not synced may be gone.
+    /// Records that a broker stopped. If `lost_power` is set, unsynced data may be lost.
     pub fn broker_down(&mut self, node: NodeId, lost_power: bool) {
         self.model.down(node, lost_power);
         self.quorum_model.down(node);
@@ -344,7 +351,8 @@ impl Checkers {
         }
     }
 
-    /// Somebody who is no coordinator asks the leader of a partition to end a transaction there, as an administrator may.
+    /// Records that a client other than a coordinator, such as an admin tool, asked a partition leader to end
+    /// a transaction.
     pub fn marker_asked_for(
         &mut self,
         producer: (ProducerId, ProducerEpoch),
@@ -354,29 +362,29 @@ impl Checkers {
         self.transactions.marker_asked_for(producer, commit, tp);
     }
 
-    /// Somebody who is no part of the load asks for the records of a partition before `offset` to be deleted; `None`: all
-    /// that are committed when its leader does it.
+    /// Records an external request to delete records before `offset`. `None` means up to the high watermark
+    /// at the time the leader handles it.
     pub fn deletion_asked_for(&mut self, tp: &TopicPartition, offset: Option<Offset>) {
         self.history.deletion_asked_for(tp, offset);
     }
 
-    /// Somebody who is no part of the load may have changed how long a topic's records stay; `None`: all topics'.
+    /// Records that an external client may have changed a topic's retention, or every topic's if `None`.
     pub fn retention_may_change(&mut self, topic: Option<&TopicName>) {
         self.history.retention_may_change(topic);
     }
 
-    /// Brokers begin with data: one that has not loaded a replica yet may have its log all the same, and how the transactions in it
-    /// came about is not judged.
+    /// Declares that brokers start with existing data. A broker may then have a log for a replica it has not
+    /// loaded yet, and the history of existing transactions is not checked.
     pub fn begins_with_data(&mut self) {
         self.model.began_with_data = true;
     }
 
-    /// From here on disks may give what nobody has written: what brokers send is looked at.
+    /// Starts checking fetch responses, because disks may return corrupt data from now on.
     pub fn disks_are_harmed(&mut self) {
         self.served = self.served.map(|_| true);
     }
 
-    /// A broker has sent a response.
+    /// Checks a response sent by a broker.
     pub fn responded(&mut self, at: Time, broker: NodeId, response: &ResponseKind) {
         if let (Some(true), ResponseKind::Fetch(response)) = (self.served, response) {
             self.findings.of(served::INFO.name);
@@ -384,12 +392,12 @@ impl Checkers {
         }
     }
 
-    /// The last fault is over; from here on the cluster must recover.
+    /// Records that the last fault has ended, so the cluster must now recover.
     pub fn healed(&mut self, at: Time) {
         self.last_heal = Some(at);
     }
 
-    /// Shows a log of a running broker when everything is over, with a copy of the broker's disk to open it on once more.
+    /// Checks a running broker's log at the end of the run by reopening it on a copy of the broker's disk.
     pub fn at_rest(&mut self, now: Now, node: NodeId, log: &UnifiedLog, copy: &mut dyn Disk) {
         if self.rebuilt_state {
             self.findings.of(rebuilt_state::INFO.name);
@@ -403,40 +411,41 @@ impl Checkers {
         }
     }
 
-    /// Announces the audit: from here on, consumers with the number `first` or a higher one read every topic from its beginning,
-    /// after everything else is over. What they do not find in a partition that they have [read to its end](Self::audited)
-    /// is lost.
+    /// Starts the final audit, in which consumers numbered `first` and up read every topic from the
+    /// beginning. A record is lost if they do not find it in a partition that they [read to the
+    /// end](Self::audited).
     pub fn audit(&mut self, first: u32) {
         self.history.audited_by(first);
     }
 
-    /// The audit has read a partition to its end.
+    /// Records that the audit read a partition to its end.
     pub fn audited(&mut self, tp: TopicPartition) {
         self.history.audited_to_the_end(tp);
     }
 
-    /// What the load is made of; before its first event.
+    /// Sets the workload description. Call this before the first client event.
     pub fn describe(&mut self, load: Load) {
         self.history.describe(load);
     }
 
-    /// The offsets that groups have committed, as their coordinators know them when everything is over.
+    /// Sets the groups' final committed offsets, as reported by their coordinators.
     pub fn committed_offsets(&mut self, offsets: BTreeMap<(String, TopicPartition), Offset>) {
         self.history.commit_offsets(offsets);
     }
 
-    /// What became of the records that each pipeline read, in the order of [`Load::pipelines`].
+    /// Returns each pipeline's record counts, in the order of [`Load::pipelines`].
     pub fn pipelines(&self) -> Vec<PipelineCounts> {
         let pipelines = self.history.load().pipelines.iter();
         pipelines.map(|pipeline| client::exactly_once::count(pipeline, &self.history)).collect()
     }
 
-    /// The run was broken off: nobody waits until everything is read and has recovered, and what depends on that is not judged.
+    /// Records that the run was interrupted, and skips the checks that need it to drain and recover.
     pub fn broken_off(&mut self) {
         self.excused = vec![client::unseen::INFO.name, liveness::INFO.name];
     }
 
-    /// Judges what can only be judged at the end. `state` is what is still not as it should be, from [`pending`].
+    /// Runs the end-of-run checks. `state` lists everything that has not recovered, as returned by
+    /// [`pending`].
     pub fn finish(&mut self, at: Time, state: &[String]) {
         for (name, _, property) in self.client.iter_mut().filter(|(name, ..)| !self.excused.contains(name)) {
             self.findings.of(name);
@@ -456,28 +465,28 @@ impl Checkers {
         }
     }
 
-    /// Whether every acknowledged record has been read, as far as there is a consumer that did not begin after it.
+    /// Returns true if every acknowledged record has been read, ignoring records that no consumer started
+    /// early enough to see.
     pub fn all_acked_are_read(&self) -> bool {
         !self.history.awaits_reading()
     }
 
-    /// How many acknowledged records the audit did not find in the partitions that it read to their end, whatever `acks`
-    /// promised of them.
+    /// Counts the acknowledged records missing from fully audited partitions, regardless of `acks`.
     pub fn lost_records(&self) -> u64 {
         self.history.lost().count() as u64
     }
 
-    /// These records, by name.
+    /// Lists the records counted by [`Checkers::lost_records`].
     pub fn lost(&self) -> Vec<LostRecords> {
         lost::lost(&self.history)
     }
 
-    /// What was found, in the order in which it was found. At most [`Violation::MAX_PER_PROPERTY`] a property.
+    /// Returns the violations in the order found, at most [`Violation::MAX_PER_PROPERTY`] per property.
     pub fn violations(&self) -> &[Violation] {
         self.findings.violations()
     }
 
-    /// How often each property was violated, those beyond the listed ones included.
+    /// Returns the total number of violations per property, including unlisted ones.
     pub fn counts(&self) -> &BTreeMap<&'static str, u64> {
         self.findings.counts()
     }

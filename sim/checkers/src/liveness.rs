@@ -1,4 +1,4 @@
-//! What must become true again once the faults are over.
+//! Checks that the cluster recovers once all faults have healed.
 
 use std::collections::BTreeMap;
 
@@ -16,30 +16,30 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "Kafka documentation, Replication; TigerBeetle, liveness mode",
 };
 
-/// What an observer of the whole cluster sees of what should have recovered.
+/// The cluster-wide state needed to decide whether recovery is complete.
 #[derive(Default)]
 pub struct ClusterState<'a> {
-    /// The brokers that run.
+    /// Running brokers.
     pub brokers: Vec<&'a dyn BrokerView>,
-    /// The brokers that should run and do not, with the reason.
+    /// Brokers that should be running but are not, with the reason.
     pub down: Vec<(NodeId, String)>,
-    /// The client processes that should run and do not, with the reason.
+    /// Client processes that should be running but are not, with the reason.
     pub clients_down: Vec<(String, String)>,
-    /// The brokers that a fault keeps down for ever: nobody waits for their replicas.
+    /// Brokers that a fault keeps down permanently. Their replicas need not recover.
     pub struck: Vec<NodeId>,
-    /// What an operator has moved partitions to: all replicas that each may have.
+    /// The acceptable replica sets of each partition that an operator reassigned.
     pub assignments: BTreeMap<TopicPartition, Vec<Vec<NodeId>>>,
     /// Records that were handed to a producer and are neither acknowledged nor failed.
     pub outstanding: u64,
-    /// Up to where every broker should have applied the metadata: what was committed one or two polls ago. Committed records
-    /// are never all applied everywhere: the controller writes one every `metadata.max.idle.interval.ms`, and a broker hears of
-    /// a commit by the fetch after the one that brought the record.
+    /// The metadata offset every broker should have applied: the committed offset as of one or two polls ago.
+    /// Brokers never all catch up fully, because the controller writes a record every
+    /// `metadata.max.idle.interval.ms` and a broker learns of its commit one fetch later.
     pub metadata_due: Offset,
-    /// Consumers' partitions that are behind: what was read up to, and where the log ends.
+    /// Lagging consumers, with the partition and a description of the position and log end.
     pub behind: Vec<(u32, TopicPartition, String)>,
 }
 
-/// What is not as it should be, one line each; empty once the cluster has recovered.
+/// Lists everything that has not recovered yet, one line each.
 pub fn pending(state: &ClusterState<'_>) -> Vec<String> {
     let mut pending: Vec<String> =
         state.down.iter().map(|(id, why)| format!("broker {id} does not run: {why}")).collect();
@@ -52,7 +52,7 @@ pub fn pending(state: &ClusterState<'_>) -> Vec<String> {
     newest.partitions(&mut |p| {
         let tp = TopicPartition { topic: p.topic.clone(), partition: p.id.partition };
         let name = tp.to_string();
-        // What was taken back keeps the order of the reassignment.
+        // Ignore order: a cancelled reassignment leaves the replicas reordered.
         let same = |wanted: &Vec<NodeId>| {
             wanted.len() == p.replicas.len() && wanted.iter().all(|id| p.replicas.contains(id))
         };
@@ -103,8 +103,8 @@ pub fn pending(state: &ClusterState<'_>) -> Vec<String> {
     pending
 }
 
-/// The log directories that some brokers have taken offline, as the end of a sentence: those who wonder why a replica is not in sync
-/// once the disk is healed want to know.
+/// Describes these brokers' offline log directories as a message suffix. This explains why a replica stays
+/// out of sync after its disk has healed.
 fn offline<'a>(state: &ClusterState<'_>, ids: impl Iterator<Item = &'a NodeId>) -> String {
     let brokers = ids.filter_map(|id| state.brokers.iter().find(|broker| broker.node_id() == *id));
     let offline = brokers.map(|broker| (broker.node_id(), broker.offline_log_dirs()));
@@ -119,7 +119,7 @@ fn ids(ids: &[NodeId]) -> String {
     ids.iter().map(|id| id.to_string()).collect::<Vec<_>>().join(",")
 }
 
-/// What is not over at one broker: transactions, rebalances, coordinators that are not loaded.
+/// Lists one broker's open transactions, rebalances and unloaded coordinators.
 fn pending_at(broker: &dyn BrokerView, pending: &mut Vec<String>) {
     broker.partitions(&mut |p| {
         let Some(replica) = broker.replica(p.id) else { return };

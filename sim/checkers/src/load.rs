@@ -1,81 +1,79 @@
-//! What the load is made of, as far as its own events do not tell.
+//! Workload settings that the checkers cannot derive from client events.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use trial_node::{Span, TopicPartition};
 use trial_wire::TopicName;
 
-/// What checkers must know of the load.
+/// The workload description given to the checkers.
 #[derive(Clone, Debug, Default)]
 pub struct Load {
-    /// The consumers with `isolation.level=read_uncommitted`, by number. All others read what is committed only, or read
-    /// topics that nobody writes to in transactions.
+    /// Consumers with `isolation.level=read_uncommitted`. All others either use `read_committed` or read
+    /// non-transactional topics.
     pub read_uncommitted: BTreeSet<u32>,
-    /// What every wall clock shows at the start of the run, in milliseconds since the Unix epoch.
+    /// Wall-clock time at the start of the run, in milliseconds since the Unix epoch.
     pub wall_start_ms: i64,
-    /// What the topics' configuration says of old records. Nothing is demanded of topics that are not here.
+    /// Each topic's cleanup settings. Deletions are not checked for unlisted topics.
     pub cleanup: BTreeMap<TopicName, Cleanup>,
     /// The pipelines. No two of them may read and write the same topics.
     pub pipelines: Vec<Pipeline>,
 }
 
 impl Load {
-    /// Whether records of the partition may be compacted away.
     pub(crate) fn is_compacted(&self, tp: &TopicPartition) -> bool {
         self.is_topic_compacted(&tp.topic)
     }
 
-    /// Whether records of the topic may be compacted away.
     pub(crate) fn is_topic_compacted(&self, topic: &TopicName) -> bool {
         self.cleanup.get(topic).is_some_and(|cleanup| cleanup.compact)
     }
 }
 
-/// What a topic's configuration says of old records.
+/// A topic's retention and compaction settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Cleanup {
-    /// Whether `cleanup.policy` has `compact` in it.
+    /// True if `cleanup.policy` includes `compact`.
     pub compact: bool,
-    /// Whether it has `delete` in it.
+    /// True if `cleanup.policy` includes `delete`.
     pub delete: bool,
     /// `retention.bytes`; `None` if there is no limit.
     pub retention_bytes: Option<u64>,
-    /// `retention.ms`; `None` if there is no limit, or none that the run could come near.
+    /// `retention.ms`; `None` if unlimited or far longer than the run.
     pub retention: Option<Span>,
 }
 
-/// A pipeline: what it reads, it writes to another topic.
+/// A consumer group that copies records from one topic to another.
 #[derive(Clone, Debug)]
 pub struct Pipeline {
     /// `group.id`.
     pub group: String,
-    /// The topic that it reads.
+    /// The input topic.
     pub from: TopicName,
-    /// The topic that it writes.
+    /// The output topic.
     pub to: TopicName,
-    /// What it promises of each record.
+    /// The delivery guarantee.
     pub promise: Promise,
 }
 
-/// What a pipeline promises of each record that it reads.
+/// A pipeline's delivery guarantee for each input record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Promise {
     /// Written once.
     ExactlyOnce,
-    /// Written once or more often.
+    /// Written one or more times.
     AtLeastOnce,
     /// Written once or not at all.
     AtMostOnce,
 }
 
-/// What became of the records that a pipeline read.
+/// A pipeline's record counts at the end of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PipelineCounts {
-    /// Records in the topic that it reads.
+    /// Records in the input topic.
     pub inputs: u64,
-    /// Those below the group's committed offsets.
+    /// Inputs below the group's committed offsets.
     pub committed: u64,
-    /// Committed records that it has written.
+    /// Committed output records.
     pub outputs: u64,
     /// Inputs below the committed offset without an output.
     pub lost: u64,

@@ -1,23 +1,23 @@
-//! Acknowledged records that are not there any more, by name.
+//! Lists acknowledged records that are missing from the log.
 
 use trial_node::{Offset, RecordId, TopicPartition};
 
 use crate::client::History;
 
-/// Records of one producer that were acknowledged at offsets one after the other, and are lost.
+/// A range of lost records from one producer, acknowledged at consecutive offsets.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LostRecords {
-    /// The first.
+    /// The first lost record.
     pub first: RecordId,
-    /// How many there are, with sequences one after the other.
+    /// The number of records. Their sequence numbers are consecutive.
     pub count: u64,
-    /// Where they were.
+    /// The partition they were written to.
     pub tp: TopicPartition,
-    /// The first one's offset.
+    /// The offset of the first record.
     pub offset: Offset,
 }
 
-/// All that the audit did not find where it has read everything, in order of producer and sequence.
+/// Lists the records missing from fully audited partitions, ordered by producer and sequence.
 pub(crate) fn lost(history: &History) -> Vec<LostRecords> {
     let mut list: Vec<LostRecords> = Vec::new();
     for (id, tp, offset) in history.lost() {

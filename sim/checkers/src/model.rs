@@ -1,4 +1,5 @@
-//! What the replicas hold, as read from their logs, and what is committed, as their high watermarks claim.
+//! The checkers' model of the cluster. Batches come from the replicas' log files, and committed offsets from
+//! their high watermarks.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +10,7 @@ use trial_wire::TopicName;
 use crate::chunked::Chunked;
 use crate::recent::Recent;
 
-/// Batches in offset order, from the first that the log still has.
+/// A log's batches in offset order.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Batches(Chunked<BatchView>);
 
@@ -19,7 +20,6 @@ impl Batches {
         self.0.last().map_or(log_start, |batch| batch.last_offset + 1).max(log_start)
     }
 
-    /// All batches.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &BatchView> + Clone {
         self.0.iter()
     }
@@ -34,18 +34,18 @@ impl Batches {
         self.from(from).take_while(move |batch| batch.base_offset < to)
     }
 
-    /// Takes batches over from another log, of an offset in `from..to`.
+    /// Appends the batches of `other` that overlap `from..to`.
     fn extend_from(&mut self, other: &Batches, from: Offset, to: Offset) {
         self.0.extend(other.range(from, to).copied());
     }
 }
 
-/// The index of the first batch that ends at or after `from`. Nearly always it is one of the last few.
+/// Returns the index of the first batch that ends at or after `from`. This is usually near the end.
 pub(crate) fn first_from(batches: &Chunked<BatchView>, from: Offset) -> usize {
     batches.last_partition_point(|batch| batch.last_offset < from)
 }
 
-/// The first offset in `from..to` where two logs differ, with what each holds there.
+/// Returns the first pair of batches in `from..to` that differs between two logs.
 pub(crate) fn first_difference(
     one: &Batches,
     other: &Batches,
@@ -62,13 +62,14 @@ pub(crate) fn first_difference(
     }
 }
 
-/// Whether two logs' batches are one and the same: a leader writes an offset once in its epoch, and the CRC covers the rest.
+/// Returns true if two batches are identical. A leader writes each offset once per epoch, and the CRC covers
+/// the rest.
 pub(crate) fn same_batch(a: &BatchView, b: &BatchView) -> bool {
     (a.base_offset, a.last_offset, a.leader_epoch, a.crc)
         == (b.base_offset, b.last_offset, b.leader_epoch, b.crc)
 }
 
-/// A batch in evidence.
+/// Formats a batch for a violation message.
 pub(crate) fn show(batch: Option<BatchView>) -> String {
     match batch {
         None => "no batch there".to_owned(),
@@ -85,20 +86,20 @@ pub(crate) fn show(batch: Option<BatchView>) -> String {
     }
 }
 
-/// What of a replica is not its log.
+/// Replica state other than its log.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Head {
     pub(crate) leader: bool,
     pub(crate) leader_epoch: LeaderEpoch,
     pub(crate) log_start_offset: Offset,
-    /// Where the batches in its files end, whatever the broker says.
+    /// Derived from the log files, not reported by the broker.
     pub(crate) log_end_offset: Offset,
     pub(crate) high_watermark: Offset,
     truncations: u64,
-    /// Its process runs.
+    /// True while the replica is online.
     pub(crate) up: bool,
-    /// Where its log ended when its broker lost power, until the log is as long again: it may have acknowledged up to there
-    /// and lost what was not synced. It explains nothing beyond.
+    /// The log end offset before a power loss, kept until the log catches up. The replica may have
+    /// acknowledged and then lost unsynced records up to this offset, but no further.
     pub(crate) before_power_loss: Option<Offset>,
 }
 
@@ -110,15 +111,15 @@ pub(crate) struct Replica {
     pub(crate) batches: Batches,
 }
 
-/// What is committed in one partition: everything below the highest high watermark that any replica ever claimed.
+/// A partition's committed prefix: everything below the highest high watermark any replica has reported.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Committed {
     pub(crate) batches: Batches,
     pub(crate) end: Offset,
 }
 
-/// What a partition's logs had when the run began, of a cluster that began with data: the batches below this end that are not of a
-/// newer epoch, which is who led after that. Whether it was right to write them nobody can tell any more.
+/// The part of a partition's log that predates the run: batches below `end` with a leader epoch no newer than
+/// `epoch`. We cannot check whether they were written correctly.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Inherited {
     pub(crate) end: Offset,
@@ -126,32 +127,32 @@ pub(crate) struct Inherited {
 }
 
 impl Inherited {
-    /// Whether a batch was there already.
+    /// Returns true if the batch predates the run.
     pub(crate) fn has(self, batch: &BatchView) -> bool {
         batch.base_offset < self.end && batch.leader_epoch <= self.epoch
     }
 }
 
-/// All replicas of all partitions, dead brokers' as they were last seen.
+/// All replicas of all partitions. Replicas on stopped brokers keep their last known state.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ClusterModel {
     slots: BTreeMap<TopicIdPartition, Slot>,
-    /// The slots of the partitions that were looked at last.
+    /// Cache of recently used slots.
     recent: Recent,
     partitions: Vec<Partition>,
-    /// The batches that the last look at a replica found.
+    /// New batches found by the last [`ClusterModel::update`].
     appended: Vec<BatchView>,
-    /// What else it found.
+    /// The other results of that update.
     found: Found,
-    /// Where the partition is that was asked for by name last.
+    /// The slot of the partition last looked up by name.
     last_named: u32,
-    /// Brokers began with logs that nobody has seen.
+    /// Brokers started with logs that predate the run.
     pub(crate) began_with_data: bool,
-    /// The newest metadata that any broker has applied: up to where, its digest, and each partition.
+    /// The newest metadata any broker has applied: its offset, digest and partition states.
     decided: (MetadataView, BTreeMap<TopicIdPartition, Decided>),
 }
 
-/// What the controller has decided of a partition.
+/// A partition's state according to the controller.
 #[derive(Clone, Debug)]
 struct Decided {
     leader_epoch: LeaderEpoch,
@@ -159,11 +160,11 @@ struct Decided {
     elr: Vec<NodeId>,
 }
 
-/// Where the model keeps a partition; properties, too, know partitions by it, since it is quick to compare.
+/// A partition's index in the model. Properties also use it as a cheap key.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Slot(u32);
 
-/// Something for each partition, by its slot.
+/// A value per partition, indexed by slot.
 #[derive(Clone, Debug)]
 pub(crate) struct PerSlot<T>(Vec<T>);
 
@@ -174,7 +175,7 @@ impl<T> Default for PerSlot<T> {
 }
 
 impl<T: Default> PerSlot<T> {
-    /// What there is for a partition.
+    /// Returns the partition's value, creating it if needed.
     #[inline]
     pub(crate) fn of(&mut self, slot: Slot) -> &mut T {
         let index = slot.0 as usize;
@@ -185,8 +186,7 @@ impl<T: Default> PerSlot<T> {
     }
 }
 
-/// The replicas of a partition, in the order in which they were seen first. They are few: looking through them takes less time
-/// than a map.
+/// A partition's replicas in the order first seen. There are so few that a linear scan beats a map.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Replicas(Vec<(NodeId, Replica)>);
 
@@ -203,7 +203,7 @@ impl Replicas {
         self.place(broker).map(|place| &mut self.0[place].1)
     }
 
-    /// The place of a broker's replica, made if it is new.
+    /// Returns the index of a broker's replica, creating it if needed.
     fn place_or_new(&mut self, broker: NodeId) -> usize {
         self.place(broker).unwrap_or_else(|| {
             self.0.push((broker, Replica::default()));
@@ -223,7 +223,7 @@ struct Partition {
     compacted: bool,
 }
 
-/// Something for each replica of each partition.
+/// A value per replica of each partition.
 #[derive(Clone, Debug)]
 pub(crate) struct PerReplica<T>(PerSlot<Vec<T>>);
 
@@ -234,7 +234,7 @@ impl<T> Default for PerReplica<T> {
 }
 
 impl<T: Default> PerReplica<T> {
-    /// What there is for the replica that changed.
+    /// Returns the changed replica's value, creating it if needed.
     #[inline]
     pub(crate) fn of(&mut self, change: &Change<'_>) -> &mut T {
         let replicas = self.0.of(change.slot);
@@ -245,12 +245,12 @@ impl<T: Default> PerReplica<T> {
     }
 }
 
-/// What one look at a replica found.
+/// The result of [`ClusterModel::update`], from which a [`Change`] is built.
 #[derive(Clone, Debug, Default)]
 struct Found {
     slot: Slot,
     broker: NodeId,
-    /// Where the partition has the replica.
+    /// The replica's index within the partition.
     place: usize,
     before: Head,
     truncated_to: Option<Offset>,
@@ -258,74 +258,71 @@ struct Found {
     lost: bool,
 }
 
-/// A set of what may be new at a replica: which changes a property looks at.
+/// A bit set of kinds of replica change. Each property subscribes to the kinds it needs.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct News(u8);
 
 impl News {
-    /// It begins to lead, or leads in another leader epoch.
+    /// The replica became leader, or now leads in a different epoch.
     pub(crate) const BEGINS: News = News(1);
-    /// It leads, and says that more is committed: [`Change::claimed`].
+    /// The replica is the leader and advanced its high watermark; see [`Change::claimed`].
     pub(crate) const CLAIMS: News = News(2);
-    /// Its log was appended to or cut.
+    /// The log was appended to or truncated.
     pub(crate) const LOG: News = News(4);
-    /// It leads, or knows of another leader epoch.
+    /// The replica is the leader, or its leader epoch changed.
     pub(crate) const LEADS: News = News(8);
-    /// All of that, and whatever else.
+    /// Any change, including kinds not listed above.
     pub(crate) const ALL: News = News(31);
-    /// How many sets there are.
+    /// Number of possible sets.
     pub(crate) const SETS: usize = 32;
 
-    /// The set with a number below [`News::SETS`].
+    /// Returns the set with the given index, which must be below [`ReplicaChanges::SETS`].
     pub(crate) fn nth(number: usize) -> News {
         News(number as u8)
     }
 
-    /// The set's number.
+    /// The set's index in a dispatch table.
     pub(crate) fn number(self) -> usize {
         usize::from(self.0)
     }
 
-    /// Whether there is any of `news` in the set.
+    /// Returns true if the two sets overlap.
     pub(crate) fn include(self, news: News) -> bool {
         self.0 & news.0 != 0
     }
 }
 
-/// What is new at a replica.
+/// A change to one replica.
 #[derive(Debug)]
 pub(crate) struct Change<'a> {
     /// The partition.
     pub(crate) slot: Slot,
-    /// Where the partition has the replica.
+    /// The replica's index within the partition.
     place: usize,
-    /// The partition by name, for evidence.
+    /// The partition's name, for violation messages.
     pub(crate) name: &'a TopicPartition,
-    /// Whose replica.
     pub(crate) broker: NodeId,
-    /// As it was before.
     pub(crate) before: &'a Head,
-    /// As it is.
     pub(crate) now: &'a Replica,
-    /// The batches that were not there before.
+    /// Newly appended batches.
     pub(crate) appended: &'a [BatchView],
-    /// If the log was cut: the offset up to which it is as before.
+    /// If the log was truncated, the end of the unchanged prefix.
     pub(crate) truncated_to: Option<Offset>,
-    /// What was committed before this change.
+    /// The committed prefix before this change.
     pub(crate) committed: &'a Committed,
-    /// What was there when the run began, as far as it has been seen.
+    /// The data known to predate the run.
     pub(crate) inherited: Inherited,
-    /// Up to where that had been seen before this change.
+    /// The value of `inherited.end` before this change.
     pub(crate) inherited_before: Offset,
-    /// Whether the partition's logs may have been compacted: then each replica writes its batches anew as it likes, and only
-    /// their records can be compared.
+    /// True if the partition may have been compacted. Replicas then rewrite batches independently, so only
+    /// records can be compared.
     pub(crate) compacted: bool,
-    /// It is how it was when its log directory failed, in this step.
+    /// True if the log directory failed in this step. `now` is then the state at the time of the failure.
     pub(crate) lost: bool,
 }
 
 impl Change<'_> {
-    /// What is new.
+    /// Classifies the change.
     pub(crate) fn news(&self) -> News {
         let (before, now) = (self.before, &self.now.head);
         let other_epoch = before.leader_epoch != now.leader_epoch;
@@ -339,20 +336,20 @@ impl Change<'_> {
         News(not_new.fold(News::ALL.0, |news, (kind, _)| news & !kind.0))
     }
 
-    /// The high watermark, if it is a leader's that has just moved up: everything below it is called committed.
+    /// Returns the new high watermark if the replica is the leader and just advanced it.
     pub(crate) fn claimed(&self) -> Option<Offset> {
         let head = &self.now.head;
         (head.leader && head.high_watermark > self.before.high_watermark).then_some(head.high_watermark)
     }
 
-    /// Up to where the high watermark claims that the partition is committed, if that is further than before.
+    /// Returns the new end of the committed prefix if this replica's high watermark extends it.
     pub(crate) fn newly_committed(&self) -> Option<Offset> {
         let head = &self.now.head;
-        // What a replica claims beyond its own log is its own fault, and says nothing of the offsets between.
+        // A high watermark past the replica's own log end is a bug and commits nothing beyond that end.
         Some(head.high_watermark.min(head.log_end_offset)).filter(|claimed| *claimed > self.committed.end)
     }
 
-    /// What [`Change::claimed`] means, for evidence.
+    /// Describes [`Change::claimed`] for a violation message.
     pub(crate) fn claim(&self) -> String {
         let (Change { broker, name, before, now, .. }, epoch) = (self, self.now.head.leader_epoch);
         let (from, to) = (before.high_watermark, now.head.high_watermark);
@@ -363,7 +360,8 @@ impl Change<'_> {
 }
 
 impl ClusterModel {
-    /// Looks at a replica; `false` if it is gone. [`ClusterModel::change`] tells what is new.
+    /// Refreshes a replica from its broker, or returns false if it no longer exists. [`ClusterModel::change`]
+    /// then returns the difference.
     pub(crate) fn update(
         &mut self,
         broker: &dyn BrokerView,
@@ -374,8 +372,8 @@ impl ClusterModel {
         let there = broker.replica(tp);
         let lost = there.is_none();
         let Some(view) = there.or_else(|| broker.lost_replica(tp)) else {
-            // A removed replica (deleted topic) holds nothing that must be kept. What it held is remembered: the leader may not
-            // have heard of the deletion, and count on it.
+            // A removed replica (deleted topic) need not keep any data. Remember its offsets anyway: the
+            // leader may not have seen the deletion and may still count on it.
             let partition = self.slots.get(&tp).map(|slot| &mut self.partitions[slot.0 as usize]);
             if let Some(replica) = partition.and_then(|partition| partition.replicas.get_mut(node)) {
                 replica.head = Head { leader: false, up: false, ..replica.head };
@@ -425,7 +423,7 @@ impl ClusterModel {
         };
         (found.slot, found.broker, found.place) = (slot, node, place);
         (found.truncated_to, found.inherited_before, found.lost) = (truncated_to, inherited.end, lost);
-        // A replica that is seen late, after others have gone on, adds nothing that matters.
+        // Ignore a replica that first appears after the others have committed new records.
         if self.began_with_data
             && is_new
             && committed.end <= inherited.end
@@ -458,7 +456,7 @@ impl ClusterModel {
         slot
     }
 
-    /// What the last look at a replica found.
+    /// Returns the change found by the last [`ClusterModel::update`].
     pub(crate) fn change(&self) -> Change<'_> {
         let found = &self.found;
         let partition = &self.partitions[found.slot.0 as usize];
@@ -479,8 +477,8 @@ impl ClusterModel {
         }
     }
 
-    /// The replica that was looked at is gone with its log directory. Whether its log's start moved for good is seen when the
-    /// directory is back.
+    /// Marks the last updated replica as offline because its log directory failed. Any move of its log start
+    /// is checked when the directory returns, since it may not have persisted.
     pub(crate) fn lost(&mut self) {
         let found = &self.found;
         let Partition { replicas, .. } = &mut self.partitions[found.slot.0 as usize];
@@ -490,8 +488,8 @@ impl ClusterModel {
         replica.batches = Batches::default();
     }
 
-    /// Takes everything up to `claimed`, which the replica that was looked at has [newly committed](Change::newly_committed), as
-    /// committed, after the properties have judged the claim.
+    /// Extends the committed prefix to `claimed`, as [reported](Change::newly_committed) by the last updated
+    /// replica. Call this after the properties have checked the change.
     pub(crate) fn commit(&mut self, claimed: Offset) {
         let Partition { replicas, committed, .. } = &mut self.partitions[self.found.slot.0 as usize];
         let batches = &replicas.0[self.found.place].1.batches;
@@ -510,7 +508,7 @@ impl ClusterModel {
         }
     }
 
-    /// Takes in what a broker's metadata says of the ISRs, if it is newer than what is known.
+    /// Adopts the ISRs in a broker's metadata if it is the newest seen so far.
     pub(crate) fn learn(&mut self, broker: &dyn BrokerView) {
         let view = broker.metadata();
         let (known, decided) = &mut self.decided;
@@ -527,13 +525,13 @@ impl ClusterModel {
         *known = view;
     }
 
-    /// The ISR that the controller decided on last, as far as any broker knows, if it is of this leader epoch. The leader may
-    /// not have been told yet, and must count on it all the same (KIP-497).
+    /// Returns the controller's latest ISR known to any broker, if it is for this leader epoch. The leader
+    /// must honour this ISR even before it is confirmed (KIP-497).
     pub(crate) fn decided_isr(&self, slot: Slot, epoch: LeaderEpoch) -> &[NodeId] {
         self.decided(slot, epoch).map_or(&[], |decided| &decided.isr)
     }
 
-    /// Likewise, who is eligible to lead without being in sync (KIP-966).
+    /// Like `decided_isr`, for the eligible leader replicas (KIP-966).
     pub(crate) fn decided_elr(&self, slot: Slot, epoch: LeaderEpoch) -> &[NodeId] {
         self.decided(slot, epoch).map_or(&[], |decided| &decided.elr)
     }
@@ -543,13 +541,13 @@ impl ClusterModel {
         decided.filter(|decided| decided.leader_epoch == epoch)
     }
 
-    /// The highest high watermark that any replica of a partition has had; of topics that were deleted and made again, that of
-    /// the last one.
+    /// Returns the highest high watermark any replica of the partition has reported. For a recreated topic,
+    /// uses the newest incarnation.
     pub(crate) fn committed_end(&mut self, tp: &TopicPartition) -> Option<Offset> {
         let of = |slot: u32, partitions: &[Partition]| {
             partitions.get(slot as usize).filter(|p| p.name == *tp).map(|p| p.committed.end)
         };
-        // The partition that was asked for last is likely to be asked for again.
+        // Consecutive lookups are usually for the same partition.
         if let Some(end) = of(self.last_named, &self.partitions) {
             return Some(end);
         }
@@ -557,8 +555,8 @@ impl ClusterModel {
         of(self.last_named, &self.partitions)
     }
 
-    /// Where a replica's log ends, for evidence, if it lacks records below `claimed`. One whose broker lost power may have lost what it
-    /// had acknowledged; the controller finds out when it registers anew.
+    /// Returns a replica's log end, formatted for a message, if it lacks records below `claimed`. Records
+    /// lost in a power failure are excused: the controller only finds out when the broker re-registers.
     pub(crate) fn falls_short(&self, slot: Slot, member: NodeId, claimed: Offset) -> Option<String> {
         let Some(held) = self.replicas(slot).get(member).map(|replica| replica.head) else {
             return (!self.began_with_data).then(|| "nothing".to_owned());
@@ -567,15 +565,15 @@ impl ClusterModel {
         (!holds).then(|| held.log_end_offset.to_string())
     }
 
-    /// All replicas of a partition.
     pub(crate) fn replicas(&self, slot: Slot) -> &Replicas {
         &self.partitions[slot.0 as usize].replicas
     }
 }
 
 impl Batches {
-    /// Puts what was read of a whole log in the place of what was known of it. Leaves only what is new in `fresh`, and tells up to
-    /// where the log is as before if it was cut there. One that is compacted is as before as far as it reaches.
+    /// Replaces the known batches with a full reread of the log, leaving only the new ones in `fresh`. If the
+    /// log was truncated, returns the end of the unchanged prefix. A compacted log counts as unchanged up to
+    /// its end.
     fn replace(&mut self, log_start: Offset, compacted: bool, fresh: &mut Vec<BatchView>) -> Option<Offset> {
         let mut now = Batches::default();
         now.0.extend(fresh.iter().copied());
@@ -588,7 +586,7 @@ impl Batches {
         let known = before.0.len();
         let skipped = before.0.partition_point(0..known, |b| b.last_offset < log_start);
         let same = before.0.range(skipped..known).zip(&*fresh).take_while(|(a, b)| same_batch(a, b)).count();
-        // One that begins anew behind where it ended has a hole before its start.
+        // A log that restarts past its previous end has a gap before its new start.
         let anew = skipped == known && before.0.last().is_some_and(|last| last.last_offset + 1 < log_start);
         let cut = known - skipped > same || anew;
         let end = fresh[..same].last().map_or(log_start, |b| b.last_offset + 1);
@@ -597,7 +595,7 @@ impl Batches {
     }
 }
 
-/// One node's part in the quorum as last seen.
+/// A node's last known quorum state.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct QuorumNode {
     pub(crate) view: QuorumView,
@@ -605,14 +603,14 @@ pub(crate) struct QuorumNode {
     pub(crate) up: bool,
 }
 
-/// The metadata quorum: every node's log, and what is committed.
+/// The metadata quorum: every node's log and the committed prefix.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct QuorumModel {
     nodes: BTreeMap<NodeId, QuorumNode>,
     committed: Committed,
 }
 
-/// What one look at a node's part in the quorum found, owned.
+/// The result of [`QuorumModel::update`], from which a [`QuorumChange`] is built.
 #[derive(Debug)]
 pub(crate) struct QuorumChangeFound {
     node: NodeId,
@@ -621,12 +619,12 @@ pub(crate) struct QuorumChangeFound {
     truncated_to: Option<Offset>,
 }
 
-/// What is new at a node of the quorum.
+/// A change to one node's quorum state.
 #[derive(Debug)]
 pub(crate) struct QuorumChange<'a> {
     pub(crate) node: NodeId,
     pub(crate) before: QuorumView,
-    /// Whether `before` is of the same run of the process.
+    /// True if the node has not restarted since `before`.
     pub(crate) was_up: bool,
     pub(crate) now: &'a QuorumNode,
     pub(crate) truncated_to: Option<Offset>,
@@ -647,7 +645,7 @@ impl QuorumChangeFound {
 }
 
 impl QuorumModel {
-    /// Looks at a node's part in the quorum.
+    /// Refreshes a node's quorum state from its broker.
     pub(crate) fn update(
         &mut self,
         broker: &dyn BrokerView,
@@ -676,7 +674,8 @@ impl QuorumModel {
         Ok(QuorumChangeFound { node, before, was_up, truncated_to })
     }
 
-    /// Takes what a node's high watermark claims as committed, after the properties have judged the claim.
+    /// Extends the committed prefix to the node's high watermark. Call this after the properties have checked
+    /// the change.
     pub(crate) fn commit(&mut self, change: &QuorumChangeFound) {
         let node = &self.nodes[&change.node];
         let claimed = node.view.high_watermark.unwrap_or(Offset::ZERO);

@@ -1,4 +1,4 @@
-//! A log that is opened again is the log that it was.
+//! Checks that reopening a log from disk restores the state that the running broker has.
 
 use std::fmt::Debug;
 
@@ -16,7 +16,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "Kafka documentation, Log; KIP-98; KIP-101",
 };
 
-/// Everything that a log knows beyond its records.
+/// Log state other than the records.
 #[derive(Debug, PartialEq, Eq)]
 struct State {
     ends: (Offset, Offset),
@@ -25,14 +25,14 @@ struct State {
     producers: Vec<ProducerDescription>,
     open: Vec<OpenTransactionView>,
     aborted: Vec<AbortedTransactionView>,
-    /// Where each leader epoch that has records ends, from the newest back.
+    /// The end offset of each leader epoch that has records, newest first.
     epochs: Vec<(LeaderEpoch, Offset)>,
 }
 
 impl State {
-    /// What `log` knows. A producer that is due to be forgotten may be, or not: the broker looks for those now and then, and
-    /// one whose records bear old timestamps is due from its first record on. So may one whose records are all before the
-    /// log's start: they are not read again.
+    /// Captures the state of `log`, leaving out producers that may or may not have been dropped. These are
+    /// expired producers, which the broker only removes periodically (old timestamps expire a producer from
+    /// its first record), and producers whose records all precede the log start, which recovery never reads.
     fn of(log: &UnifiedLog, now: Now) -> State {
         let forgotten = now.wall_ms.saturating_sub(log.config().producer_id_expiration_ms);
         let mut state = State {
@@ -58,7 +58,7 @@ impl State {
         });
         let mut next = log.latest_epoch();
         while let Some((epoch, end)) = next.and_then(|epoch| log.end_offset_for_epoch(epoch)) {
-            // An epoch that has no records (yet) need not be remembered.
+            // An epoch without records need not survive.
             if state.epochs.last().is_some_and(|(_, end_of_later)| *end_of_later == end) {
                 state.epochs.pop();
             }
@@ -69,7 +69,7 @@ impl State {
         state
     }
 
-    /// What differs between the running log and the one that was opened again.
+    /// Describes the differences between the live log and the reopened one.
     fn differences(&self, again: &State) -> Vec<String> {
         fn line<T: Debug + PartialEq>(what: &str, live: &T, again: &T) -> Option<String> {
             (live != again).then(|| format!("{what}: {live:?} live, {again:?} from disk"))
@@ -101,7 +101,7 @@ impl State {
     }
 }
 
-/// Opens `live`'s log again from `disk`, a copy of its broker's.
+/// Reopens `live` from `disk`, a copy of its broker's disk, and compares the two.
 pub(crate) fn judge(now: Now, node: NodeId, live: &UnifiedLog, disk: &mut dyn Disk, out: &mut Findings) {
     let options = LogOpen {
         clean_shutdown: false,
@@ -183,13 +183,13 @@ mod tests {
         let mut disk = SimDisk::new();
         let options = LogOpen::new(LogConfig::default());
         let (mut log, _) = UnifiedLog::open(&mut disk, "t-0", options, NOW.wall_ms).expect("an empty folder");
-        // A new leader writes its epoch down before it has anything to append.
+        // A new leader persists its epoch before it appends anything.
         log.assign_epoch_start(&mut disk, LeaderEpoch(0)).expect("the disk has room");
         assert_eq!(differences(&log, &disk), Vec::<String>::new());
         append(&mut log, &mut disk, 0, 0);
         append(&mut log, &mut disk, 1, 3);
         assert_eq!(differences(&log, &disk), Vec::<String>::new());
-        // What the log holds in memory only.
+        // Append to another disk, so that the change exists only in memory.
         let mut elsewhere = disk.clone();
         append(&mut log, &mut elsewhere, 2, 4);
         let found = differences(&log, &disk);

@@ -1,9 +1,9 @@
-//! Where partitions were found last.
+//! A small cache for partition slot lookups.
 
 const PLACES: usize = 32;
 
-/// For each partition's index, where a partition with that index was found last, so that it need not be looked for again: few topics
-/// are busy at once. Whoever asks must see whether it is the right one.
+/// Caches the last slot used for each partition index. This works well because few topics are busy at once.
+/// Entries can collide, so callers must verify a hit.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Recent([u32; PLACES]);
 

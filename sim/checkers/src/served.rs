@@ -1,4 +1,4 @@
-//! What is served is what was written.
+//! Checks that brokers never serve a corrupt batch.
 
 use trial_node::{NodeId, Time};
 use trial_wire::Batches;
@@ -13,7 +13,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "Kafka documentation, Record Batch: crc; KIP-98",
 };
 
-/// Judges a response that a broker has sent.
+/// Verifies every batch in a fetch response.
 pub(crate) fn judge(at: Time, broker: NodeId, response: &FetchResponse, out: &mut Findings) {
     let partitions =
         response.responses.iter().flat_map(|topic| topic.partitions.iter().map(move |p| (topic, p)));

@@ -1,4 +1,4 @@
-//! A broker that holds what a test says, true or not.
+//! A fake broker whose state is set directly by tests and need not be consistent.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -31,13 +31,13 @@ pub(crate) struct FakeReplica {
     pub(crate) truncations: u64,
     pub(crate) log_start_offset: i64,
     pub(crate) compacted: bool,
-    /// By how much it overstates its log's end.
+    /// The amount by which the replica overstates its log end offset.
     pub(crate) boasts: i64,
-    /// What it says is its last stable offset; its high watermark if it says nothing.
+    /// The reported last stable offset. Defaults to the high watermark.
     pub(crate) last_stable_offset: Option<i64>,
-    /// The offsets of control batches that commit a transaction; others abort one.
+    /// The offsets of commit markers. All other control batches are abort markers.
     pub(crate) commits: Vec<i64>,
-    /// Key and value of the records at some offsets.
+    /// Record keys and values, by offset.
     pub(crate) contents: BTreeMap<i64, (Bytes, Bytes)>,
     pub(crate) open: Vec<OpenTransactionView>,
     pub(crate) aborted: Vec<AbortedTransactionView>,
@@ -45,11 +45,11 @@ pub(crate) struct FakeReplica {
 
 pub(crate) struct Fake {
     pub(crate) id: i32,
-    /// The partition that steps change.
+    /// The partition that `step` modifies.
     pub(crate) tp: TopicIdPartition,
     pub(crate) topic: TopicName,
     pub(crate) replicas: BTreeMap<TopicIdPartition, FakeReplica>,
-    /// Whether the directory of the replicas has failed in this step.
+    /// True if the log directory failed in this step.
     lost: bool,
     changed: Vec<TopicIdPartition>,
     pub(crate) quorum: QuorumView,
@@ -57,9 +57,9 @@ pub(crate) struct Fake {
     quorum_changed: bool,
     pub(crate) metadata: MetadataView,
     changed_coordinators: Vec<TopicIdPartition>,
-    /// The coordinator of transactions that it runs.
+    /// The broker's transaction coordinator.
     pub(crate) transactions: Option<TransactionCoordinator>,
-    /// How often all of a log was read.
+    /// Number of times a log was read in full.
     pub(crate) whole_reads: Cell<u32>,
     pub(crate) offline_log_dirs: Vec<String>,
 }
@@ -118,7 +118,7 @@ impl Fake {
         })
     }
 
-    /// Changes the replica of the partition and shows it to the checkers.
+    /// Modifies the replica and runs the checkers.
     pub(crate) fn step(&mut self, checkers: &mut Checkers, change: impl FnOnce(&mut FakeReplica)) {
         change(self.replicas.entry(self.tp).or_default());
         self.changed = vec![self.tp];
@@ -136,7 +136,7 @@ impl Fake {
         self.changed.clear();
     }
 
-    /// Changes the replica of the partition, and then its directory fails in the same step.
+    /// Modifies the replica and fails its log directory in the same step.
     pub(crate) fn lose(&mut self, checkers: &mut Checkers, change: impl FnOnce(&mut FakeReplica)) {
         self.lost = true;
         self.step(checkers, change);
@@ -144,7 +144,7 @@ impl Fake {
         self.lost = false;
     }
 
-    /// Changes the part in the quorum and shows it to the checkers.
+    /// Modifies the quorum state and runs the checkers.
     pub(crate) fn quorum_step(&mut self, checkers: &mut Checkers, change: impl FnOnce(&mut Fake)) {
         change(self);
         self.quorum.log_end_offset = self.quorum_batches.last().map_or(Offset(0), |b| b.last_offset + 1);
@@ -154,7 +154,7 @@ impl Fake {
     }
 }
 
-/// Only the named property.
+/// Creates checkers with only the named property enabled.
 pub(crate) fn only(name: &str) -> Checkers {
     Checkers::new(Some(&[name.to_owned()])).expect("the property exists")
 }

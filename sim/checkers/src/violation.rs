@@ -1,22 +1,22 @@
-//! What a property says when it does not hold.
+//! Collects property violations and their evidence.
 
 use std::collections::BTreeMap;
 
 use trial_node::Time;
 
-/// A property did not hold.
+/// A violation of a property.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
 pub struct Violation {
     /// The property's name.
     pub property: &'static str,
-    /// When it was found.
+    /// The time it was detected.
     pub at: Time,
-    /// The facts that prove it, one a line.
+    /// The supporting facts, one per line.
     pub evidence: Vec<String>,
 }
 
 impl Violation {
-    /// How many violations of one property are kept with their evidence; the others are counted.
+    /// The number of violations kept per property. Further ones are only counted.
     pub const MAX_PER_PROPERTY: u64 = 5;
 }
 
@@ -29,7 +29,7 @@ pub(crate) struct Findings {
 }
 
 impl Findings {
-    /// What is reported from here on is of `property`.
+    /// Attributes subsequent reports to `property`.
     pub(crate) fn of(&mut self, property: &'static str) {
         self.property = property;
     }

@@ -1,10 +1,10 @@
-//! Configs as people write them in files.
+//! Kafka config values as written in scenario files.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-/// The value of a config: a string, or what Kafka would write as one.
+/// A config value: a string, an integer or a boolean.
 #[derive(Clone, Debug, Deserialize, Serialize, PartialEq)]
 #[serde(
     untagged,
@@ -21,7 +21,7 @@ pub enum Value {
 }
 
 impl Value {
-    /// As Kafka would write it.
+    /// Formats the value as a Kafka config string.
     pub fn text(&self) -> String {
         match self {
             Value::Text(text) => text.clone(),
@@ -31,7 +31,7 @@ impl Value {
     }
 }
 
-/// Kafka configs as text.
+/// Converts configs to Kafka's string properties.
 pub fn properties(config: &BTreeMap<String, Value>) -> BTreeMap<String, String> {
     config.iter().map(|(key, value)| (key.clone(), value.text())).collect()
 }

@@ -1,11 +1,11 @@
-//! What a node waits for, and until when.
+//! A queue of timers ordered by deadline.
 
 use std::collections::VecDeque;
 
 use crate::Time;
 
-/// Things in the order of their deadlines, and at one instant in their own. Who waits mostly waits as long as the others, so that a
-/// new deadline is the last one and the first is the next to go: a sorted row takes less time than a tree does.
+/// Items sorted by deadline, with ties broken by the items' own order. Most items use the same timeout, so
+/// they enter at the back and leave at the front. That makes a sorted deque faster than a tree.
 #[derive(Clone, Debug)]
 pub struct Deadlines<T>(VecDeque<(Time, T)>);
 
@@ -16,7 +16,7 @@ impl<T> Default for Deadlines<T> {
 }
 
 impl<T: Copy + Ord> Deadlines<T> {
-    /// Adds a deadline, unless the thing has that one already.
+    /// Adds a deadline for an item. Duplicates are ignored.
     pub fn set(&mut self, at: Time, thing: T) {
         if self.0.back().is_none_or(|last| *last < (at, thing)) {
             self.0.push_back((at, thing));
@@ -25,7 +25,7 @@ impl<T: Copy + Ord> Deadlines<T> {
         }
     }
 
-    /// Takes a deadline back. `at` is what it was set to.
+    /// Cancels a deadline. `at` must be the time it was set to.
     pub fn clear(&mut self, at: Time, thing: T) {
         if self.0.front() == Some(&(at, thing)) {
             self.0.pop_front();
@@ -44,7 +44,7 @@ impl<T: Copy + Ord> Deadlines<T> {
         self.0.iter().map(|(at, _)| *at).find(|at| *at > now)
     }
 
-    /// Takes the first deadline if it is not after `now`.
+    /// Removes and returns the first item if it is due at `now`.
     pub fn pop(&mut self, now: Time) -> Option<T> {
         if self.next()? > now {
             return None;
@@ -52,7 +52,7 @@ impl<T: Copy + Ord> Deadlines<T> {
         self.0.pop_front().map(|(_, thing)| thing)
     }
 
-    /// All, in order.
+    /// Iterates over all items in deadline order.
     pub fn iter(&self) -> impl Iterator<Item = (Time, T)> + '_ {
         self.0.iter().copied()
     }

@@ -1,4 +1,5 @@
-//! The disk as a node sees it: synchronous files that only grow, are cut, renamed and removed.
+//! A node's synchronous disk interface. Files can be appended to, truncated, renamed and removed, but not
+//! overwritten.
 
 use bytes::Bytes;
 
@@ -15,20 +16,20 @@ pub enum DiskError {
         /// The path, relative to the node's data folder.
         path: String,
     },
-    /// The device failed (EIO) or is full (ENOSPC), or the operating system refused.
+    /// The device failed (EIO) or is full (ENOSPC), or the OS rejected the operation.
     #[error("{path}: {what}")]
     Failed {
         /// The path, relative to the node's data folder.
         path: String,
-        /// What went wrong.
+        /// A description of the failure.
         what: String,
     },
-    /// The device gave what nobody has written there.
+    /// The device returned corrupt data.
     #[error("{path}: {what}")]
     Corrupt {
         /// The folder of the partition, relative to the node's data folder.
         path: String,
-        /// What is wrong.
+        /// A description of the corruption.
         what: String,
     },
     /// A read reached past the end of the file.
@@ -36,18 +37,18 @@ pub enum DiskError {
     PastEnd {
         /// The path, relative to the node's data folder.
         path: String,
-        /// Where the read began.
+        /// The start position of the read.
         position: u64,
-        /// How much it wanted.
+        /// The number of bytes requested.
         len: u64,
-        /// How long the file is.
+        /// The file's length in bytes.
         file_len: u64,
     },
 }
 
 impl DiskError {
-    /// The path of what failed, relative to the node's data folder: a file's, or a folder's. It begins with the name of its log
-    /// directory, if there are several.
+    /// The affected file or folder, relative to the node's data folder. Starts with the log directory if the
+    /// node has several.
     pub fn path(&self) -> &str {
         match self {
             DiskError::NotFound { path }
@@ -60,18 +61,19 @@ impl DiskError {
 
 /// One node's data folder.
 ///
-/// Paths are relative, with `/` between folders; folders come into being with the first file in them. Every operation
-/// returns at once; what it costs is the driver's business. What was written but not synced survives the death of the
-/// process and may be lost, wholly or in part, when the machine loses power. A rename or a removal is durable once the
-/// folder was synced.
+/// Paths are relative and separated by `/`. Folders are created implicitly with their first file. Every
+/// operation returns immediately, and the driver accounts for its cost. Unsynced writes survive a process
+/// crash, but a power loss may drop some or all of them. A rename or removal is durable once its folder is
+/// synced.
 pub trait Disk {
-    /// Opens `path` for reading, appending and truncating; creates it, empty, if `create` says so and it is missing.
+    /// Opens `path` for reading, appending and truncating. If `create` is set, a missing file is created
+    /// empty.
     ///
     /// # Errors
-    /// [`DiskError::NotFound`] when it is missing and `create` is false.
+    /// [`DiskError::NotFound`] if the file is missing and `create` is false.
     fn open(&mut self, path: &str, create: bool) -> Result<FileId, DiskError>;
 
-    /// Forgets an open file. Does not sync it.
+    /// Closes a file without syncing it.
     fn close(&mut self, file: FileId);
 
     /// The length of an open file in bytes.
@@ -83,39 +85,40 @@ pub trait Disk {
     /// [`DiskError::Failed`]; the file is then unchanged or holds a prefix of the write.
     fn append(&mut self, file: FileId, chunks: &[Bytes]) -> Result<(), DiskError>;
 
-    /// Reads exactly `len` bytes at `position`. Shares memory with what was appended where it can.
+    /// Reads exactly `len` bytes at `position`, without copying if possible.
     ///
     /// # Errors
     /// [`DiskError::PastEnd`] or [`DiskError::Failed`].
     fn read(&mut self, file: FileId, position: u64, len: u64) -> Result<Bytes, DiskError>;
 
-    /// Reads at least `least` and at most `most` bytes at `position`: all that can be had without a copy, if that is enough.
+    /// Reads between `least` and `most` bytes at `position`. Returns fewer than `most` only to avoid a copy.
     ///
     /// # Errors
-    /// As [`Disk::read`] of `most` bytes.
+    /// Same as a [`Disk::read`] of `most` bytes.
     fn read_some(&mut self, file: FileId, position: u64, least: u64, most: u64) -> Result<Bytes, DiskError> {
         assert!(least <= most, "at least {least} and at most {most} bytes");
         self.read(file, position, most)
     }
 
-    /// As [`Disk::read`], into `out`: for a few bytes, of which nothing is to be kept.
+    /// Like [`Disk::read`], but copies into `out`. Meant for small, short-lived reads.
     ///
     /// # Errors
-    /// As [`Disk::read`].
+    /// Same as [`Disk::read`].
     fn read_into(&mut self, file: FileId, position: u64, out: &mut [u8]) -> Result<(), DiskError> {
         let bytes = self.read(file, position, out.len() as u64)?;
         out.copy_from_slice(&bytes);
         Ok(())
     }
 
-    /// Whether all that the file holds from `position` on is in memory as this machine wrote it since it was switched on, so that
-    /// no device can have changed it. What is not has to be checked by whoever reads it. Never wrongly true.
+    /// Returns true if everything from `position` on was written since boot and is still in the page cache,
+    /// so the device cannot have corrupted it. Readers must verify all other data. Never returns a false
+    /// positive.
     fn is_cached(&self, file: FileId, position: u64) -> bool {
         let _unknown = (file, position);
         false
     }
 
-    /// Cuts the file down to `len` bytes. Longer than the file is an error of the caller's.
+    /// Truncates the file to `len` bytes, which must not exceed its length.
     ///
     /// # Errors
     /// [`DiskError::Failed`].
@@ -133,14 +136,14 @@ pub trait Disk {
     /// [`DiskError::NotFound`] or [`DiskError::Failed`].
     fn rename(&mut self, from: &str, to: &str) -> Result<(), DiskError>;
 
-    /// Removes a file, or a folder with all that is in it. Files of it that are open must not be used any more.
+    /// Removes a file, or a folder recursively. Open handles to removed files must not be used again.
     ///
     /// # Errors
     /// [`DiskError::NotFound`] or [`DiskError::Failed`].
     fn remove(&mut self, path: &str) -> Result<(), DiskError>;
 
-    /// The names, not the paths, of the files and folders directly in `folder` (`""` is the data folder), sorted. A folder
-    /// that does not exist is empty.
+    /// Returns the sorted names of the entries directly in `folder` (`""` is the data folder). A missing
+    /// folder counts as empty.
     ///
     /// # Errors
     /// [`DiskError::Failed`].
@@ -153,7 +156,7 @@ pub trait Disk {
     fn sync_folder(&mut self, folder: &str) -> Result<(), DiskError>;
 }
 
-/// Where `name` is that is directly in the log directory `dir`.
+/// Returns the path of `name` in the log directory `dir`.
 pub fn path_in(dir: &str, name: &str) -> String {
     if dir.is_empty() { name.to_owned() } else { format!("{dir}/{name}") }
 }

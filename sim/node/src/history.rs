@@ -1,4 +1,4 @@
-//! What clients did and saw, for the checkers: the history that they judge the cluster by.
+//! Client history events. They record what clients did and saw, so that checkers can verify it.
 
 mod content;
 mod group;
@@ -15,13 +15,13 @@ pub use content::Content;
 pub use group::GroupEvent;
 pub use transaction::{TransactionEvent, TransactionId, TransactionOutcome};
 
-/// The identity that a workload gives each record, carried in the record's header [`RecordId::HEADER`], so that a checker
-/// can tell a record from its duplicate and know which one is missing.
+/// A unique id that workloads put in each record's [`RecordId::HEADER`] header. Checkers use it to detect
+/// duplicate and missing records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RecordId {
     /// The workload's producer, numbered from 0 over the whole run.
     pub producer: u32,
-    /// The producer's records, numbered from 0 in the order in which they were handed to it.
+    /// The record's number within its producer, counted from 0 in send order.
     pub sequence: u64,
 }
 
@@ -29,7 +29,7 @@ impl RecordId {
     /// The key of the record header that carries the id.
     pub const HEADER: &'static str = "trial-id";
 
-    /// Both numbers, big-endian.
+    /// Encodes the producer and sequence as big-endian bytes.
     #[inline]
     pub fn to_bytes(self) -> [u8; 12] {
         let mut bytes = [0; 12];
@@ -38,7 +38,7 @@ impl RecordId {
         bytes
     }
 
-    /// The header's value in a run with this mark.
+    /// Encodes the header value for a run with the given mark.
     pub fn to_header(self, mark: RunMark) -> RecordHeader {
         let mut bytes = [0; 20];
         bytes[..12].copy_from_slice(&self.to_bytes());
@@ -46,7 +46,7 @@ impl RecordId {
         RecordHeader { bytes, len: if mark == RunMark::default() { 12 } else { 20 } }
     }
 
-    /// Reads the header's value; `None` if it is not one, or of another run.
+    /// Decodes a header value. Returns `None` if it is malformed or from another run.
     pub fn from_header(bytes: &[u8], mark: RunMark) -> Option<RecordId> {
         let (bytes, of_run) = bytes.split_at_checked(12)?;
         let is_ours = match mark {
@@ -64,12 +64,12 @@ impl RecordId {
     }
 }
 
-/// Tells a run's records from those of other runs that write to the same topics. A run that has its cluster for itself needs none:
-/// its mark is 0, and no record carries it.
+/// Distinguishes runs that write to the same topics. A run with its own cluster uses mark 0, which is omitted
+/// from records.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct RunMark(pub u64);
 
-/// The value of a record's header [`RecordId::HEADER`].
+/// The encoded value of the [`RecordId::HEADER`] header.
 #[derive(Clone, Copy, Debug)]
 pub struct RecordHeader {
     bytes: [u8; 20],
@@ -87,59 +87,58 @@ impl Deref for RecordHeader {
 /// A record that a consumer handed to its application.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PolledRecord {
-    /// Its offset.
+    /// The record's offset.
     pub offset: Offset,
-    /// Its identity, if it carries one.
+    /// The record's id, if it has one.
     pub id: Option<RecordId>,
 }
 
-/// One thing that a client did or saw. The instant is that of the step that it came from.
+/// An action or observation of a client, timestamped by the step that emitted it.
 ///
-/// What happens to the records of a batch together is one event: there are as many records as a run has time for, and each
-/// event is hashed, kept and judged.
+/// A batch's records share one event, because every event is hashed, stored and checked, and that cost limits
+/// how many records a run can handle.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ClientEvent {
     /// A record was handed to a producer.
     SendInvoked {
         /// The record.
         id: RecordId,
-        /// Its topic.
+        /// The destination topic.
         topic: TopicName,
-        /// When the load plan wanted it sent; latency is measured from here, so a stalled producer counts.
+        /// The scheduled send time. Latency is measured from here, so it includes producer stalls.
         intended: Time,
-        /// Key and value, in bytes.
+        /// The size of the key and value in bytes.
         bytes: u32,
-        /// Whether the producer promises order and no duplicates (`enable.idempotence`).
+        /// True if the producer guarantees ordering and no duplicates (`enable.idempotence`).
         idempotent: bool,
-        /// Whether a missing acknowledgement is expected (`acks=0` promises nothing, `acks=1` only the leader).
+        /// The `acks` setting: 0 guarantees nothing, 1 only the leader's copy, and -1 means `all`.
         acks: i16,
-        /// What the record means to its workload.
+        /// The record's meaning within its workload.
         content: Content,
     },
     /// The cluster acknowledged the records of a batch.
     SendAcked {
-        /// Their producer.
+        /// The producer.
         producer: u32,
-        /// Their sequences, in the order in which they were written.
+        /// The records' sequence numbers, in log order.
         sequences: Vec<u64>,
-        /// Where they were written.
+        /// The partition written to.
         tp: TopicPartition,
-        /// The offset that the cluster gave the first, the others follow without a gap; [`Offset::UNKNOWN`] for all with
-        /// `acks=0`.
+        /// The first record's offset; the rest are consecutive. [`Offset::UNKNOWN`] with `acks=0`.
         base_offset: Offset,
     },
-    /// The producer gave up on records, for one and the same reason.
+    /// The producer gave up on records, all with the same error.
     SendFailed {
-        /// Their producer.
+        /// The producer.
         producer: u32,
-        /// Their sequences.
+        /// The records' sequence numbers.
         sequences: Vec<u64>,
-        /// Where they were to be written, if that was known yet.
+        /// The destination partition, if one was chosen.
         tp: Option<TopicPartition>,
-        /// Kafka's name of the error, for people.
+        /// The Kafka error name.
         error: &'static str,
-        /// Whether the records may have been written all the same (a time-out, a lost connection). If false they must never
-        /// be read.
+        /// True if the records may still have been written, as after a timeout or disconnect. If false, they
+        /// must never be read.
         ambiguous: bool,
     },
     /// A consumer handed records of one partition to its application.
@@ -148,33 +147,33 @@ pub enum ClientEvent {
         consumer: u32,
         /// The partition.
         tp: TopicPartition,
-        /// The records, in the order in which they were handed out.
+        /// The records, in delivery order.
         records: Vec<PolledRecord>,
     },
-    /// A consumer's position jumped other than by reading: its start, a reset policy (`auto.offset.reset`), or a
-    /// truncation that it detected (KIP-320). The next record may be any from `to` on.
+    /// A consumer's position was set at startup, by `auto.offset.reset`, or after it detected a truncation
+    /// (KIP-320). The next record may be at any offset from `to` on.
     PositionReset {
         /// The consumer.
         consumer: u32,
         /// The partition.
         tp: TopicPartition,
-        /// Where it would have read next; [`Offset::UNKNOWN`] at its start.
+        /// The old position, or [`Offset::UNKNOWN`] at startup.
         from: Offset,
-        /// Where it reads next.
+        /// The new position.
         to: Offset,
     },
-    /// A client's process started (again); its consumers or producers begin anew.
+    /// A client process started or restarted, resetting its consumers or producers.
     ClientStarted {
-        /// Whether the numbers are consumers'; else they are producers'.
+        /// True if `first` and `count` refer to consumers, false for producers.
         consumers: bool,
-        /// The first of them.
+        /// The number of the first consumer or producer.
         first: u32,
-        /// How many there are.
+        /// The number of consumers or producers in the process.
         count: u32,
     },
     /// A transaction began, is about to end, or has ended.
     Transaction(TransactionEvent),
-    /// A member of a consumer group got or gave up partitions, or committed offsets.
+    /// A group member gained or lost partitions, or committed offsets.
     Group(GroupEvent),
 }
 

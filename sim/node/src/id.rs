@@ -1,4 +1,4 @@
-//! Kafka's identifiers and positions as distinct types.
+//! Newtypes for Kafka's ids, offsets and epochs.
 
 use std::cmp::Ordering;
 use std::fmt;
@@ -85,7 +85,7 @@ impl Sub for Offset {
     }
 }
 
-/// A partition by its topic's name, as clients say it.
+/// A partition identified by topic name, as used by clients.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TopicPartition {
     /// The topic's name.
@@ -107,7 +107,7 @@ impl fmt::Display for TopicPartition {
     }
 }
 
-/// A partition by its topic's id (KIP-516), as nodes say it: a topic that is deleted and created again is another.
+/// A partition identified by topic id (KIP-516), as used by brokers. A recreated topic gets a new id.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct TopicIdPartition {
     /// The topic's id.
@@ -117,8 +117,9 @@ pub struct TopicIdPartition {
 }
 
 impl Ord for TopicIdPartition {
-    /// By topic id, then partition. Half of what a broker does is to look partitions up, mostly among those of one topic; of
-    /// different topics, numbers compare faster than the bytes of an id, in the same order.
+    /// Orders by topic id, then partition. Partition lookups dominate broker time and mostly stay within one
+    /// topic. Different ids are compared as integers, which is faster than comparing bytes and gives the same
+    /// order.
     #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
         if self.topic_id == other.topic_id {
@@ -135,7 +136,7 @@ impl PartialOrd for TopicIdPartition {
     }
 }
 
-/// Where a node listens.
+/// A node's listener address.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Endpoint {
     /// A host's name in the simulated network, or a name or address on a real one.

@@ -1,4 +1,4 @@
-//! What goes into a node and what comes out of it.
+//! The [`Node`] trait, with its inputs and effects.
 
 use std::fmt;
 
@@ -14,29 +14,29 @@ use crate::trace::TraceEvent;
 
 /// A Kafka node as a state machine without I/O.
 pub trait Node: Clone {
-    /// What the node must know before it reads its disk. A driver keeps a copy for each restart.
+    /// The node's startup configuration. The driver keeps a copy for restarts.
     type Config: Clone;
 
-    /// Rebuilds the node from what its disk holds; first start and restart after a crash are one path.
+    /// Rebuilds the node from its disk. A first start and crash recovery use the same code.
     ///
     /// # Errors
-    /// [`OpenError`] when the disk fails or holds what no crash can explain; the node does not start.
+    /// [`OpenError`] if the disk fails or has damage that a crash cannot explain. The node does not start.
     fn open(config: Self::Config, io: &mut Io<'_>, now: Now) -> Result<Self, OpenError>;
 
-    /// Takes one input and leaves effects in `io`. Returns promptly and never blocks.
+    /// Handles one input and pushes effects to `io`. Returns promptly and never blocks.
     fn handle(&mut self, now: Now, input: Input, io: &mut Io<'_>);
 
-    /// The next instant at which the node wants [`Input::Timeout`], if any. Cheap: drivers ask after every input. An
-    /// instant in the past means "at once". A driver may deliver the time-out late, never early.
+    /// Returns when the node next needs [`Input::Timeout`]; a time in the past means immediately. Must be
+    /// cheap, because drivers call it after every input. The timeout may be delivered late but never early.
     fn poll_timeout(&self) -> Option<Time>;
 }
 
-/// One connection, as one of its two ends names it. Each end has a name of its own; a node never sees the other's. An id
-/// is not used twice between two starts of a node.
+/// A node-local connection id. Each end has its own and never sees the peer's. Ids are not reused until the
+/// node restarts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ConnId(pub u64);
 
-/// A Kafka request with the parts of its header that matter.
+/// A Kafka request and its relevant header fields.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Request {
     /// Chosen by the client, echoed by the response.
@@ -45,36 +45,37 @@ pub struct Request {
     pub api_version: i16,
     /// The client's self-chosen name.
     pub client_id: StrBytes,
-    /// The message. Boxed: on its way it is moved a dozen times, which costs more than an allocation.
+    /// The message. Boxed because it is moved a dozen times in transit, which would cost more than the
+    /// allocation.
     pub body: Box<RequestKind>,
 }
 
 /// A Kafka response.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Response {
-    /// The request's.
+    /// The correlation id of the request.
     pub correlation_id: i32,
-    /// The request's.
+    /// The API version of the request.
     pub api_version: i16,
-    /// The message, boxed as a request's.
+    /// The message, boxed for the same reason as a request's.
     pub body: Box<ResponseKind>,
 }
 
-/// What a connection carries.
+/// A message on a connection.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Message {
-    /// From the end that connected to the end that accepted.
+    /// Sent by the side that connected.
     Request(Request),
-    /// The other way.
+    /// Sent by the side that accepted.
     Response(Response),
 }
 
-/// What happens to a node.
+/// An event delivered to a node.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Input {
-    /// The instant that [`Node::poll_timeout`] named has come.
+    /// The deadline from [`Node::poll_timeout`] was reached.
     Timeout,
-    /// A connection that this node asked for with [`Io::connect`] stands.
+    /// A connection requested with [`Io::connect`] is established.
     Connected {
         /// The connection.
         conn: ConnId,
@@ -83,15 +84,15 @@ pub enum Input {
     Accepted {
         /// The new connection.
         conn: ConnId,
-        /// The port of ours that it came in on.
+        /// The local port.
         port: u16,
     },
-    /// A connection is gone, or could not be made. Nothing more arrives on it; what was sent on it may or may not have
-    /// arrived. Not delivered for a connection that the node closed itself.
+    /// A connection closed or could not be established. Nothing more arrives on it, and sent messages may or
+    /// may not have been delivered. Not reported for connections the node closed itself.
     Closed {
         /// The connection.
         conn: ConnId,
-        /// Why.
+        /// The cause.
         reason: CloseReason,
     },
     /// A request arrived on a connection that this node accepted.
@@ -108,38 +109,38 @@ pub enum Input {
         /// The response.
         response: Response,
     },
-    /// The operator wants something of the process, as with a Unix signal.
+    /// The operator sent a signal.
     Signal(Signal),
 }
 
-/// What an operator can ask of a running process.
+/// An operator's request to a running process, like a Unix signal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Signal {
-    /// SIGTERM: stop in an orderly way (a broker does a controlled shutdown), then [`Effect::Halt`].
+    /// SIGTERM: stop gracefully (a controlled shutdown for brokers), then emit [`Effect::Halt`].
     Terminate,
-    /// Give up quorum leadership if this node holds it (EndQuorumEpoch to the others), and go on as a follower.
+    /// If this node leads the quorum, resign with EndQuorumEpoch and continue as a follower.
     ResignQuorumLeadership,
 }
 
-/// Why a connection ended.
+/// The reason a connection ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CloseReason {
-    /// Nobody listens at that host and port, or no such host.
+    /// The host does not exist or nothing listens on the port.
     Refused,
-    /// The other end closed it, in order.
+    /// The peer closed the connection cleanly.
     PeerClosed,
-    /// The other end's process died, or its host does not know the connection (any more).
+    /// The peer's process died, or its host does not recognize the connection.
     Reset,
-    /// The operating system gave up on an end that has been silent for too long.
+    /// The OS gave up on an unresponsive peer.
     TimedOut,
 }
 
-/// Why a node stopped for good.
+/// The reason a node stopped.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum HaltReason {
-    /// It was asked to.
+    /// A shutdown was requested.
     Shutdown,
-    /// It met something that it must not go on after; says what.
+    /// The node hit an unrecoverable error.
     Fatal(String),
 }
 
@@ -152,14 +153,14 @@ impl fmt::Display for HaltReason {
     }
 }
 
-/// What a node wants done, in the order in which it wants it.
+/// An action for the driver to perform. Effects must be applied in order.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Effect {
-    /// Open a connection; [`Input::Connected`] or [`Input::Closed`] will tell.
+    /// Open a connection. The result arrives as [`Input::Connected`] or [`Input::Closed`].
     Connect {
-        /// The name that the node will know it by.
+        /// The id for the new connection.
         conn: ConnId,
-        /// Where to.
+        /// The address to connect to.
         to: Endpoint,
     },
     /// Send a message. Messages on one connection arrive in the order in which they were sent, or not at all.
@@ -169,18 +170,18 @@ pub enum Effect {
         /// The message.
         message: Message,
     },
-    /// Close a connection. What was sent before may still arrive.
+    /// Close a connection. Messages already sent may still arrive.
     Close {
         /// The connection.
         conn: ConnId,
     },
-    /// For the people who read the run: something worth knowing happened.
+    /// Add an event to the run's timeline.
     Trace(TraceEvent),
-    /// For the checkers: what a workload did and saw.
+    /// Record a client event for the checkers.
     History(ClientEvent),
-    /// For benchmarks: what became of a batch.
+    /// Record a batch measurement for benchmarks.
     Measure(Box<Measure>),
-    /// The node has stopped; call it no more.
+    /// The node has stopped and must not be called again.
     Halt(HaltReason),
 }
 
@@ -190,39 +191,39 @@ pub enum OpenError {
     /// The disk failed.
     #[error(transparent)]
     Disk(#[from] crate::disk::DiskError),
-    /// A file holds what no crash can explain.
+    /// A file has damage that a crash cannot explain.
     #[error("{path}: {what}")]
     Corrupt {
         /// The file.
         path: String,
-        /// What is wrong with it.
+        /// A description of the damage.
         what: String,
     },
-    /// The configuration makes no sense.
+    /// The configuration is invalid.
     #[error("config {key}: {what}")]
     Config {
-        /// The configuration's name, as Kafka names it.
+        /// The Kafka config name.
         key: String,
-        /// What is wrong with its value, and what would be right.
+        /// The problem with the value and how to fix it.
         what: String,
     },
 }
 
-/// A node's access to its surroundings during one call.
+/// A node's access to the outside world during one call.
 pub struct Io<'a> {
     /// The node's disk. Operations return at once; the driver charges their time to the node.
     pub disk: &'a mut dyn Disk,
     /// The node's own random stream.
     pub rng: &'a mut Rng,
-    /// What the node wants done. Push to it directly or with the methods below.
+    /// The node's pending effects. Push directly or use the methods below.
     pub effects: &'a mut Vec<Effect>,
-    /// The last connection id that was given out to this node; the driver owns it and also draws from it for accepted
-    /// connections.
+    /// The last connection id issued for this node. The driver owns this counter and also uses it for
+    /// accepted connections.
     pub last_conn: &'a mut u64,
 }
 
 impl Io<'_> {
-    /// Asks for a connection and names it.
+    /// Requests a connection and returns its id.
     pub fn connect(&mut self, to: Endpoint) -> ConnId {
         *self.last_conn += 1;
         let conn = ConnId(*self.last_conn);
@@ -247,18 +248,18 @@ impl Io<'_> {
         self.effects.push(Effect::Close { conn });
     }
 
-    /// Tells the people who read the run.
+    /// Adds an event to the run's timeline.
     pub fn trace(&mut self, event: TraceEvent) {
         self.effects.push(Effect::Trace(event));
     }
 
-    /// Tells the checkers.
+    /// Records a client event for the checkers.
     #[inline]
     pub fn history(&mut self, event: ClientEvent) {
         self.effects.push(Effect::History(event));
     }
 
-    /// Tells a benchmark.
+    /// Records a benchmark measurement.
     pub fn measure(&mut self, measure: Measure) {
         self.effects.push(Effect::Measure(Box::new(measure)));
     }

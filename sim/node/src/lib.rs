@@ -1,14 +1,15 @@
-//! The boundary between a Kafka node and whatever drives it.
+//! The interface between a Kafka node and the driver that runs it.
 //!
-//! A broker, a controller, a producer or a consumer is plain data that implements [`Node`]. It never does I/O,
-//! never reads a clock and never draws ambient randomness: a driver calls [`Node::handle`] with an [`Input`], the
-//! current [`Now`] and an [`Io`], and carries out the [`Effect`]s that the node left there. The same node therefore
-//! runs in virtual time, on a simulated network or on real sockets.
+//! Brokers, controllers, producers and consumers are plain data that implements [`Node`]. A node never does
+//! I/O, reads a clock or uses global randomness. Instead, a driver calls [`Node::handle`] with an [`Input`],
+//! the current [`Now`] and an [`Io`], and then applies the resulting [`Effect`]s. The same node can therefore
+//! run in virtual time, on a simulated network or on real sockets.
 //!
-//! How to drive a node:
-//! 1. `Node::open` rebuilds it from its disk (first start and restart are one path);
-//! 2. carry out the effects in `Io::effects`, in order;
-//! 3. wait for the next input or for `Node::poll_timeout`, whichever is first; call `Node::handle`; go to 2.
+//! To drive a node:
+//! 1. Call `Node::open` to rebuild it from its disk, on first start and restart alike.
+//! 2. Apply the effects in `Io::effects`, in order.
+//! 3. Wait for the next input or the `Node::poll_timeout` deadline, call `Node::handle`, and go back to step
+//!    2.
 
 pub mod config;
 mod deadlines;

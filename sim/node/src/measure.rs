@@ -1,21 +1,21 @@
-//! What clients measure where a load is measured and not judged: one entry a batch, whatever the number of its records.
+//! Benchmark measurements, which clients report per batch rather than per record.
 
 use crate::id::{Offset, TopicPartition};
 use crate::time::{Span, Time};
 
-/// Records that were intended at even distances.
+/// The scheduled send times of a run of evenly spaced records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Intended {
-    /// How many, 1 and up.
+    /// The number of records, at least 1.
     pub records: u32,
-    /// When the load plan wanted the first sent.
+    /// The scheduled send time of the first record.
     pub first: Time,
-    /// When it wanted the last sent.
+    /// The scheduled send time of the last record.
     pub last: Time,
 }
 
 impl Intended {
-    /// When the load plan wanted record `n` sent, counted from 0.
+    /// Returns the scheduled send time of record `n`, counted from 0.
     pub fn nth(&self, n: u32) -> Time {
         let steps = u64::from(self.records.saturating_sub(1)).max(1);
         let after = u128::from(self.last.since(self.first).0) * u128::from(n) / u128::from(steps);
@@ -23,48 +23,48 @@ impl Intended {
     }
 }
 
-/// What happened to the records of a batch.
+/// A measurement of one batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Measure {
-    /// The cluster acknowledged them.
+    /// The cluster acknowledged the batch.
     Acked {
-        /// Their producer, numbered from 0 over the whole run.
+        /// The producer, numbered from 0 over the whole run.
         producer: u32,
-        /// Where they were written.
+        /// The partition written to.
         tp: TopicPartition,
-        /// The first record's offset, the others follow without a gap; [`Offset::UNKNOWN`] with `acks=0`.
+        /// The first record's offset; the rest are consecutive. [`Offset::UNKNOWN`] with `acks=0`.
         base_offset: Offset,
-        /// When they were intended, in their order.
+        /// The records' scheduled send times, in order.
         intended: Vec<Intended>,
-        /// When the batch was first sent to the cluster.
+        /// The time of the first send attempt.
         sent: Time,
-        /// Keys and values, in bytes.
+        /// The total size of keys and values in bytes.
         payload: u64,
-        /// The batch as it was sent, in bytes.
+        /// The batch's size on the wire in bytes.
         size: u32,
     },
-    /// Their producer gave them up.
+    /// The producer gave up on the batch.
     Failed {
-        /// Their producer.
+        /// The producer.
         producer: u32,
-        /// Where they were to be written, if that was known yet.
+        /// The destination partition, if one was chosen.
         tp: Option<TopicPartition>,
-        /// When they were intended.
+        /// The records' scheduled send times, in order.
         intended: Vec<Intended>,
-        /// Kafka's name of the error.
+        /// The Kafka error name.
         error: &'static str,
     },
-    /// A consumer handed them to its application.
+    /// A consumer delivered the batch to its application.
     Read {
         /// The consumer, numbered from 0 over the whole run.
         consumer: u32,
-        /// Their partition.
+        /// The partition.
         tp: TopicPartition,
         /// The first record's offset.
         base_offset: Offset,
-        /// How many, 1 and up; without a gap.
+        /// The number of consecutive records, at least 1.
         records: u32,
-        /// The batch as it was fetched, in bytes.
+        /// The batch's size on the wire in bytes.
         size: u32,
     },
 }

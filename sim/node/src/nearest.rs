@@ -1,8 +1,8 @@
-//! The name that somebody probably meant.
+//! Finds "did you mean" suggestions for misspelled names.
 
-/// The candidate that takes the fewest edits from `name`, the first in the alphabet of several, if those are at most a third of the
-/// longer of the two: further away, a suggestion would be a guess. An edit puts in, takes out or replaces a character, or swaps two that are
-/// neighbours.
+/// Returns the candidate with the smallest edit distance to `name`, breaking ties alphabetically. An edit
+/// inserts, deletes or replaces a character, or swaps two adjacent ones. Returns `None` if the distance
+/// exceeds a third of the longer string, since the suggestion would be a guess.
 pub fn nearest<'a>(name: &str, candidates: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let edits = candidates.into_iter().map(|candidate| (strsim::osa_distance(name, candidate), candidate));
     edits.min().filter(|(edits, near)| edits * 3 <= name.len().max(near.len())).map(|(_, near)| near)

@@ -1,14 +1,15 @@
-//! Lengths of time and bandwidths as people write them: `"250ms"`, `"1.5s"`, `"10MB/s"`, `"1Gbit/s"`. Integers inside.
+//! Parses and formats durations, sizes and bandwidths such as `"250ms"`, `"64MB"` and `"1Gbit/s"`. Values are
+//! stored as integers.
 
 use crate::Span;
 
-/// Text that is not the quantity that was asked for.
+/// A quantity could not be parsed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{text:?} is not {wanted}")]
 pub struct QuantityError {
-    /// The text.
+    /// The invalid input.
     pub text: String,
-    /// What was wanted, with examples.
+    /// The expected format, with examples.
     pub wanted: &'static str,
 }
 
@@ -42,8 +43,8 @@ const BANDWIDTH_UNITS: [(&str, u64); 7] = [
     ("kbit/s", 1_000),
 ];
 
-/// Reads a number with at most one decimal point and one of `units`; `None` if it is not one, does not fit, or is not a
-/// whole number of the smallest unit.
+/// Parses a decimal number followed by one of `units`. Returns `None` if it is malformed, overflows or is not
+/// a whole multiple of the base unit.
 fn parse(text: &str, units: &[(&str, u64)]) -> Option<u64> {
     let text = text.trim();
     let end = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
@@ -64,15 +65,15 @@ fn parse(text: &str, units: &[(&str, u64)]) -> Option<u64> {
     u64::try_from(value / scale).ok()
 }
 
-/// Reads a length of time.
+/// Parses a duration.
 ///
 /// # Errors
-/// [`QuantityError`] when it is none, has no unit, or is no whole number of nanoseconds.
+/// [`QuantityError`] if the text is malformed, has no unit or is not a whole number of nanoseconds.
 pub fn parse_span(text: &str) -> Result<Span, QuantityError> {
     parse(text, &SPAN_UNITS).map(Span).ok_or_else(|| QuantityError { text: text.to_owned(), wanted: SPAN })
 }
 
-/// Writes a length of time in the largest unit that it is a whole number of: what [`parse_span`] reads.
+/// Formats a duration in the largest unit that divides it evenly. The inverse of [`parse_span`].
 pub fn format_span(span: Span) -> String {
     if span.0 == 0 {
         return "0s".to_owned();
@@ -82,10 +83,10 @@ pub fn format_span(span: Span) -> String {
     format!("{}{unit}", span.0 / factor)
 }
 
-/// Reads a length of time with an optional sign, in nanoseconds.
+/// Parses an optionally signed duration into nanoseconds.
 ///
 /// # Errors
-/// As [`parse_span`].
+/// Same as [`parse_span`].
 pub fn parse_signed_span(text: &str) -> Result<i64, QuantityError> {
     let error = || QuantityError { text: text.to_owned(), wanted: SIGNED_SPAN };
     let (negative, magnitude) = match text.trim().strip_prefix('-') {
@@ -96,16 +97,16 @@ pub fn parse_signed_span(text: &str) -> Result<i64, QuantityError> {
     Ok(if negative { -nanos } else { nanos })
 }
 
-/// Writes what [`parse_signed_span`] reads.
+/// Formats a signed duration. The inverse of [`parse_signed_span`].
 pub fn format_signed_span(nanos: i64) -> String {
     let sign = if nanos < 0 { "-" } else { "" };
     format!("{sign}{}", format_span(Span(nanos.unsigned_abs())))
 }
 
-/// Reads a bandwidth, in bytes per second.
+/// Parses a bandwidth into bytes per second.
 ///
 /// # Errors
-/// [`QuantityError`] when it is none, has no unit, or is less than one byte per second.
+/// [`QuantityError`] if the text is malformed, has no unit or is less than one byte per second.
 pub fn parse_bandwidth(text: &str) -> Result<u64, QuantityError> {
     parse(text, &BANDWIDTH_UNITS)
         .map(|bits| bits / 8)
@@ -113,7 +114,7 @@ pub fn parse_bandwidth(text: &str) -> Result<u64, QuantityError> {
         .ok_or_else(|| QuantityError { text: text.to_owned(), wanted: BANDWIDTH })
 }
 
-/// Writes a bandwidth of so many bytes per second: what [`parse_bandwidth`] reads.
+/// Formats a bandwidth. The inverse of [`parse_bandwidth`].
 pub fn format_bandwidth(bytes_per_s: u64) -> String {
     let (unit, bits) = BANDWIDTH_UNITS[..4]
         .iter()
@@ -122,15 +123,15 @@ pub fn format_bandwidth(bytes_per_s: u64) -> String {
     format!("{}{unit}", bytes_per_s / (bits / 8))
 }
 
-/// Reads a number of bytes.
+/// Parses a size into bytes.
 ///
 /// # Errors
-/// [`QuantityError`] when it is none, or has no unit.
+/// [`QuantityError`] if the text is malformed or has no unit.
 pub fn parse_bytes(text: &str) -> Result<u64, QuantityError> {
     parse(text, &BYTE_UNITS).ok_or_else(|| QuantityError { text: text.to_owned(), wanted: BYTES })
 }
 
-/// Writes what [`parse_bytes`] reads.
+/// Formats a size. The inverse of [`parse_bytes`].
 pub fn format_bytes(bytes: u64) -> String {
     let whole = BYTE_UNITS.iter().find(|(_, factor)| bytes > 0 && bytes.is_multiple_of(*factor));
     let (unit, factor) = whole.unwrap_or(&("B", 1));
@@ -145,18 +146,18 @@ macro_rules! as_text {
             use super::*;
             use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
-            /// For `#[serde(with)]`.
+            /// Serializes the quantity as text, for `#[serde(with)]`.
             ///
             /// # Errors
-            /// The serializer's.
+            /// Fails if the serializer does.
             pub fn serialize<S: Serializer>(value: &$type, serializer: S) -> Result<S::Ok, S::Error> {
                 $format(*value).serialize(serializer)
             }
 
-            /// For `#[serde(with)]`.
+            /// Deserializes the quantity from text, for `#[serde(with)]`.
             ///
             /// # Errors
-            /// The deserializer's, and text that is not such a quantity.
+            /// Fails if the deserializer does or the text is not a valid quantity.
             pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<$type, D::Error> {
                 struct Text;
                 impl de::Visitor<'_> for Text {
@@ -173,17 +174,17 @@ macro_rules! as_text {
                 deserializer.deserialize_str(Text)
             }
 
-            /// The same for a value that may be absent; the field also needs `#[serde(default)]`.
+            /// Support for `Option` fields, which also need `#[serde(default)]`.
             pub mod option {
                 use super::*;
 
                 #[derive(Deserialize)]
                 struct Quantity(#[serde(deserialize_with = "super::deserialize")] $type);
 
-                /// For `#[serde(with)]`.
+                /// Serializes the quantity as text, for `#[serde(with)]`.
                 ///
                 /// # Errors
-                /// The serializer's.
+                /// Fails if the serializer does.
                 pub fn serialize<S: Serializer>(
                     value: &Option<$type>,
                     serializer: S,
@@ -191,10 +192,10 @@ macro_rules! as_text {
                     value.map($format).serialize(serializer)
                 }
 
-                /// For `#[serde(with)]`.
+                /// Deserializes the quantity from text, for `#[serde(with)]`.
                 ///
                 /// # Errors
-                /// The deserializer's, and text that is not such a quantity.
+                /// Fails if the deserializer does or the text is not a valid quantity.
                 pub fn deserialize<'de, D: Deserializer<'de>>(
                     deserializer: D,
                 ) -> Result<Option<$type>, D::Error> {

@@ -4,14 +4,15 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng as _, SeedableRng};
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
-/// One random stream. Streams are forked by name from a run's seed: a new draw in one leaves all others alone.
+/// A random stream derived by name from the run's seed. Adding a draw to one stream does not affect the
+/// others.
 ///
-/// Everything is integer arithmetic on ChaCha8's output, the same on every machine.
+/// Uses only integer arithmetic on ChaCha8 output, so results are identical on every machine.
 #[derive(Clone, Debug)]
 pub struct Rng(ChaCha8Rng);
 
 impl Rng {
-    /// The stream called `name` of the run with `seed`, for example `("net/latency", 7)`. Different names give unrelated
+    /// Derives the stream `name`, such as `"net/latency"`, from `seed`. Different names give independent
     /// streams.
     pub fn named(seed: u64, name: &str) -> Rng {
         let mut key = [0; 32];
@@ -25,7 +26,7 @@ impl Rng {
         self.0.next_u64()
     }
 
-    /// A number from 0 to `n − 1`, all alike (Lemire's multiply-shift with rejection). `n` must not be 0.
+    /// Returns a uniform number in `0..n`, using Lemire's multiply-shift with rejection. `n` must not be 0.
     pub fn below(&mut self, n: u64) -> u64 {
         assert!(n > 0, "a draw needs at least one outcome");
         let threshold = n.wrapping_neg() % n;
@@ -37,7 +38,7 @@ impl Rng {
         }
     }
 
-    /// A number from `low` to `high`, both included. `low` must not be above `high`.
+    /// Returns a uniform number in `low..=high`, which must not be empty.
     pub fn between(&mut self, low: u64, high: u64) -> u64 {
         assert!(low <= high, "empty range {low}..={high}");
         match (high - low).checked_add(1) {
@@ -69,7 +70,7 @@ mod tests {
         assert_ne!(first(7, "net"), first(8, "net"));
     }
 
-    /// The values are part of the product: if they change, every committed seed means another run.
+    /// These values must stay stable. If they change, every saved seed produces a different run.
     #[test]
     fn stream_is_pinned() {
         let mut rng = Rng::named(1, "pin");

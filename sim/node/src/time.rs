@@ -1,6 +1,6 @@
-//! Time as a node sees it: integer nanoseconds that a driver hands in.
+//! Time types for nodes, in integer nanoseconds supplied by the driver.
 //!
-//! These types are deliberately not `std::time`: a simulated instant and a wall-clock instant never mix.
+//! They are deliberately separate from `std::time`, so that simulated time and real time cannot be mixed up.
 
 use std::fmt;
 use std::ops::{Add, AddAssign, Sub};
@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 #[serde(transparent)]
 pub struct Time(pub u64);
 
-/// A length of time in nanoseconds. Range: 584 years.
+/// A duration in nanoseconds. Range: 584 years.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Span(pub u64);
@@ -20,10 +20,10 @@ pub struct Span(pub u64);
 /// Both clocks of a node at one instant.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Now {
-    /// Never goes back while the node runs; time-outs are measured on it.
+    /// The monotonic clock, used for timeouts. Never goes backwards while the node runs.
     pub mono: Time,
-    /// Milliseconds since the Unix epoch, as the node's wall clock shows them. May be skewed and may jump; only record
-    /// timestamps and retention use it.
+    /// The node's wall clock, in milliseconds since the Unix epoch. May be skewed or jump. Used only for
+    /// record timestamps and retention.
     pub wall_ms: i64,
 }
 
@@ -33,14 +33,14 @@ impl Time {
     /// Later than every instant that a run reaches.
     pub const MAX: Time = Time(u64::MAX);
 
-    /// How long ago `earlier` was; zero if it is not earlier.
+    /// Returns the time elapsed since `earlier`, saturating at zero.
     pub fn since(self, earlier: Time) -> Span {
         Span(self.0.saturating_sub(earlier.0))
     }
 }
 
 impl Span {
-    /// No time at all.
+    /// A zero duration.
     pub const ZERO: Span = Span(0);
 
     /// A span of `n` nanoseconds.
@@ -63,7 +63,7 @@ impl Span {
     pub const fn as_millis(self) -> u64 {
         self.0 / 1_000_000
     }
-    /// The span multiplied by `n`, at most the largest span.
+    /// Multiplies the span by `n`, saturating on overflow.
     pub const fn times(self, n: u64) -> Span {
         Span(self.0.saturating_mul(n))
     }

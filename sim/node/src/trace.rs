@@ -1,4 +1,4 @@
-//! What a node tells the people who read a run: the timeline's entries and the last lines before a violation.
+//! Trace events, which appear in the report's timeline and in the lines leading up to a violation.
 
 use std::fmt;
 
@@ -6,12 +6,12 @@ use trial_wire::{StrBytes, TopicName};
 
 use crate::id::{LeaderEpoch, NodeId, Offset, ProducerEpoch, ProducerId, TopicPartition};
 
-/// Something worth knowing happened at a node. Rare by design: nothing here is per record or per request.
+/// A notable event at a node. Deliberately rare: none is emitted per record or per request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TraceEvent {
-    /// A broker's process rebuilt its state from disk and begins to register.
+    /// A broker rebuilt its state from disk and is about to register.
     BrokerStarted,
-    /// A broker learned that the controller has unfenced it: it serves.
+    /// A broker learned that the controller has unfenced it, and starts serving.
     BrokerUnfenced,
     /// A broker learned that the controller has fenced it.
     BrokerFenced,
@@ -19,9 +19,9 @@ pub enum TraceEvent {
     ShutdownStarted,
     /// A node became a prospective (KIP-996) or a candidate in the quorum.
     QuorumElectionStarted {
-        /// The epoch that it is in (prospective) or asks for (candidate).
+        /// The current epoch for a pre-vote, otherwise the new epoch.
         epoch: LeaderEpoch,
-        /// Whether it only asks whether it would win.
+        /// True for a pre-vote.
         pre_vote: bool,
     },
     /// A node became the quorum's leader.
@@ -36,14 +36,14 @@ pub enum TraceEvent {
         /// The leader.
         leader: NodeId,
     },
-    /// A quorum leader gave up, by an operator's wish or because it does not hear a majority.
+    /// A quorum leader resigned, on request or because it lost contact with the majority.
     QuorumLeaderResigned {
         /// The epoch that it led.
         epoch: LeaderEpoch,
     },
     /// The quorum's leader has caught up with its own log and acts as the active controller.
     ControllerActivated {
-        /// Its epoch.
+        /// The controller's epoch.
         epoch: LeaderEpoch,
     },
     /// The active controller fenced a broker.
@@ -64,7 +64,7 @@ pub enum TraceEvent {
         leader: NodeId,
         /// The new leader epoch.
         leader_epoch: LeaderEpoch,
-        /// Whether it was taken from outside the ISR: committed records may be lost.
+        /// True if the leader came from outside the ISR, so committed records may be lost.
         unclean: bool,
     },
     /// A broker began to lead a partition.
@@ -73,7 +73,7 @@ pub enum TraceEvent {
         tp: TopicPartition,
         /// The leader epoch.
         leader_epoch: LeaderEpoch,
-        /// Its log's end at that instant.
+        /// The log end offset at that time.
         log_end_offset: Offset,
     },
     /// A broker began to follow a partition's leader.
@@ -89,91 +89,89 @@ pub enum TraceEvent {
     IsrShrunk {
         /// The partition.
         tp: TopicPartition,
-        /// The members now.
+        /// The new ISR.
         isr: Vec<NodeId>,
     },
     /// A leader learned that the controller accepted its larger ISR.
     IsrExpanded {
         /// The partition.
         tp: TopicPartition,
-        /// The members now.
+        /// The new ISR.
         isr: Vec<NodeId>,
     },
-    /// The active controller began to move a partition to other replicas (KIP-455), or changed where to.
+    /// The active controller started a partition reassignment (KIP-455) or changed its target.
     ReassignmentStarted {
         /// The partition.
         tp: TopicPartition,
-        /// All replicas for the time being.
+        /// All replicas during the reassignment.
         replicas: Vec<NodeId>,
-        /// Those that come.
+        /// The replicas being added.
         adding: Vec<NodeId>,
-        /// Those that go once the others are in sync.
+        /// The replicas to remove once the others are in sync.
         removing: Vec<NodeId>,
     },
-    /// A partition has moved: its replicas are those that were asked for.
+    /// A partition reassignment completed.
     ReassignmentCompleted {
         /// The partition.
         tp: TopicPartition,
-        /// Its replicas.
+        /// The new replicas.
         replicas: Vec<NodeId>,
     },
-    /// The active controller took back a reassignment.
+    /// The active controller cancelled a reassignment.
     ReassignmentCancelled {
         /// The partition.
         tp: TopicPartition,
-        /// Its replicas, as before.
+        /// The restored replicas.
         replicas: Vec<NodeId>,
     },
-    /// A leader sent a consumer to a replica in its rack (KIP-392).
+    /// A leader redirected a consumer to a replica in the consumer's rack (KIP-392).
     ReadReplicaChosen {
         /// The partition.
         tp: TopicPartition,
         /// The replica.
         replica: NodeId,
     },
-    /// A replica cut its log because it had diverged from the leader's.
+    /// A replica truncated its log because it had diverged from the leader's.
     LogTruncated {
         /// The partition.
         tp: TopicPartition,
-        /// Its log's end before.
+        /// The old log end offset.
         from: Offset,
-        /// Its log's end after.
+        /// The new log end offset.
         to: Offset,
     },
-    /// The leader of a partition moved its log's start: records before it are deleted, because somebody asked for that or
-    /// because they are too old or too many.
+    /// A leader advanced its log start offset because of DeleteRecords or retention.
     LogStartAdvanced {
         /// The partition.
         tp: TopicPartition,
-        /// Where the log started before.
+        /// The old log start offset.
         from: Offset,
-        /// Where it starts now.
+        /// The new log start offset.
         to: Offset,
     },
     /// A replica compacted its log.
     LogCompacted {
         /// The partition.
         tp: TopicPartition,
-        /// The size of what was looked at, in bytes.
+        /// The size of the cleaned range before compaction, in bytes.
         before: u64,
-        /// Its size now, in bytes.
+        /// The size after compaction, in bytes.
         after: u64,
     },
-    /// A replica cannot compact its log, and leaves it alone until the broker starts again.
+    /// A replica failed to compact its log and will not retry until the broker restarts.
     LogUncleanable {
         /// The partition.
         tp: TopicPartition,
-        /// What is wrong with it.
+        /// A description of the error.
         what: String,
     },
-    /// A broker has loaded the coordinator of a partition, whose log was not empty, and begins to serve its groups or
-    /// transactional ids.
+    /// A broker loaded a coordinator from a non-empty log and starts serving its groups or transactional ids.
     CoordinatorLoaded {
         /// The partition of `__consumer_offsets` or `__transaction_state`.
         tp: TopicPartition,
         /// The leader epoch.
         leader_epoch: LeaderEpoch,
-        /// Its log's end.
+        /// The log end offset.
         applied: Offset,
     },
     /// A group has begun a new generation (classic protocol).
@@ -182,77 +180,77 @@ pub enum TraceEvent {
         group: StrBytes,
         /// The generation.
         generation: i32,
-        /// How many members it has.
+        /// The number of members.
         members: usize,
     },
-    /// A classic group with members has become one of KIP-848.
+    /// A non-empty classic group was upgraded to the KIP-848 protocol.
     GroupUpgraded {
         /// The group.
         group: StrBytes,
     },
-    /// A KIP-848 group with members has become a classic one.
+    /// A non-empty KIP-848 group was downgraded to the classic protocol.
     GroupDowngraded {
         /// The group.
         group: StrBytes,
     },
-    /// A transaction was open for too long and is aborted by its coordinator.
+    /// A coordinator is aborting a transaction that timed out.
     TransactionTimedOut {
         /// The transactional id.
         transactional_id: StrBytes,
-        /// Its producer.
+        /// The producer id.
         producer_id: ProducerId,
         /// The producer's epoch.
         producer_epoch: ProducerEpoch,
     },
-    /// A coordinator refused a producer because a newer one has taken its transactional id over.
+    /// A coordinator fenced a producer because a newer one took over its transactional id.
     ProducerFenced {
         /// The transactional id.
         transactional_id: StrBytes,
-        /// The producer that was refused.
+        /// The fenced producer.
         producer_id: ProducerId,
-        /// Its epoch.
+        /// The producer's epoch.
         producer_epoch: ProducerEpoch,
     },
     /// A topic was created.
     TopicCreated {
-        /// Its name.
+        /// The topic's name.
         topic: TopicName,
     },
     /// A topic was deleted.
     TopicDeleted {
-        /// Its name.
+        /// The topic's name.
         topic: TopicName,
     },
     /// Recovery found something to repair on disk.
     Recovered {
         /// The file or folder.
         path: String,
-        /// What was repaired.
+        /// A description of the repair.
         what: String,
     },
     /// A broker has stopped using one of its log directories.
     LogDirOffline {
-        /// Its path within the node's disk, with a slash before it.
+        /// The directory's path on the node's disk, with a leading slash.
         directory: String,
-        /// What failed there.
+        /// A description of the error.
         what: String,
     },
-    /// A broker makes a client wait that is over its quota.
+    /// A broker throttled a client that exceeded its quota.
     ClientThrottled {
         /// The client's id.
         client_id: StrBytes,
-        /// For how long, in milliseconds.
+        /// The throttle time in milliseconds.
         ms: u64,
     },
     /// A client gave up on a connection or a request.
     ClientError {
-        /// What happened.
+        /// A description of the error.
         what: String,
     },
 }
 
 impl TraceEvent {
-    /// The event's kind, as `expect.reached` in a scenario names it.
+    /// The event's name, as used in a scenario's `expect.reached`.
     pub fn kind(&self) -> &'static str {
         match self {
             TraceEvent::BrokerStarted => "broker-started",
@@ -295,7 +293,7 @@ impl TraceEvent {
         }
     }
 
-    /// The partition whose leadership, replicas or log it is about.
+    /// The affected partition, for events about leadership, replicas or logs.
     pub fn of_partition(&self) -> Option<&TopicPartition> {
         match self {
             TraceEvent::LeaderElected { tp, .. }
@@ -315,7 +313,7 @@ impl TraceEvent {
         }
     }
 
-    /// Every kind there is, for messages that suggest one.
+    /// All event names, used for suggestions in error messages.
     pub const KINDS: [&'static str; 37] = [
         "broker-started",
         "broker-unfenced",

@@ -1,32 +1,31 @@
-//! What an observer may read of a broker between two events. Checkers judge by these views, never by what the broker says
-//! of itself in messages or traces.
+//! Read-only views of a broker's state between events. Checkers rely on these views, never on the broker's
+//! messages or traces.
 
 use crate::disk::{Disk, DiskError};
 use crate::id::{LeaderEpoch, NodeId, Offset, ProducerEpoch, ProducerId, TopicIdPartition};
 use trial_wire::TopicName;
 
-/// A broker (with its controller, if it has one) seen from outside.
+/// A read-only view of a broker and its controller, if it has one.
 pub trait BrokerView {
     /// The node's id.
     fn node_id(&self) -> NodeId;
 
-    /// The partitions whose replica on this broker was created, changed (log, high watermark, role, epoch, ISR) or removed
-    /// by the last call of `Node::open` or `Node::handle`. Each at most once, in any order that repeats.
+    /// The replicas that the last `Node::open` or `Node::handle` call created, changed (log, high watermark,
+    /// role, epoch, ISR) or removed. Each appears once, in a deterministic order.
     fn changed_replicas(&self) -> &[TopicIdPartition];
 
     /// This broker's replica of a partition, if it has one.
     fn replica(&self, tp: TopicIdPartition) -> Option<ReplicaView<'_>>;
 
-    /// The replica that was in a log directory which failed in the last call of `Node::open` or `Node::handle`, as it was then,
-    /// if it led and had changed in that call: what it did before, others may have been told. It is among the changed ones, and
-    /// its log can be read until the next call.
+    /// The final state of a leader replica that changed and then lost its log directory within the last
+    /// `Node::open` or `Node::handle` call. Other nodes may already have seen that change. The replica is
+    /// listed as changed, and its log stays readable until the next call.
     fn lost_replica(&self, tp: TopicIdPartition) -> Option<ReplicaView<'_>>;
 
-    /// Calls `each` with every record batch of the replica's log that ends at or after `from`, in order, as the log's files
-    /// hold them.
+    /// Calls `each`, in order, for every batch in the replica's log files that ends at or after `from`.
     ///
     /// # Errors
-    /// What the disk says.
+    /// Fails if the log cannot be read.
     fn batches(
         &self,
         disk: &mut dyn Disk,
@@ -35,10 +34,11 @@ pub trait BrokerView {
         each: &mut dyn FnMut(BatchView),
     ) -> Result<(), DiskError>;
 
-    /// Calls `each` with every record of the replica's log from `from` on, in order, control records included.
+    /// Calls `each`, in order, for every record in the replica's log starting at `from`, including control
+    /// records.
     ///
     /// # Errors
-    /// What the disk says; [`DiskError::Failed`] if a batch cannot be decoded.
+    /// Fails if the log cannot be read, or with [`DiskError::Failed`] if a batch cannot be decoded.
     fn records(
         &self,
         disk: &mut dyn Disk,
@@ -47,14 +47,14 @@ pub trait BrokerView {
         each: &mut dyn FnMut(LogRecordView<'_>),
     ) -> Result<(), DiskError>;
 
-    /// Calls `each` with every transaction that the replica believes to be open, by producer id.
+    /// Calls `each` for every transaction the replica considers open, ordered by producer id.
     fn open_transactions(&self, tp: TopicIdPartition, each: &mut dyn FnMut(OpenTransactionView));
 
-    /// Calls `each` with every aborted transaction that the replica's index (KIP-98, `.txnindex`) names for a reader of
-    /// offsets from `from` up to, not including, `to`.
+    /// Calls `each` for every aborted transaction that the replica's `.txnindex` (KIP-98) returns for offsets
+    /// `from..to`.
     ///
     /// # Errors
-    /// What the disk says.
+    /// Fails if the index cannot be read.
     fn aborted_transactions(
         &self,
         disk: &mut dyn Disk,
@@ -64,26 +64,27 @@ pub trait BrokerView {
         each: &mut dyn FnMut(AbortedTransactionView),
     ) -> Result<(), DiskError>;
 
-    /// The partitions of `__consumer_offsets` and `__transaction_state` whose coordinator on this broker was loaded, changed
-    /// or removed by the last call of `Node::open` or `Node::handle`. Each at most once, in an order that repeats.
+    /// The `__consumer_offsets` and `__transaction_state` partitions whose coordinator the last `Node::open`
+    /// or `Node::handle` call loaded, changed or unloaded. Each appears once, in a deterministic order.
     fn changed_coordinators(&self) -> &[TopicIdPartition];
 
-    /// The coordinator that this broker runs for a partition; `None` while it does not lead it or has not loaded it.
+    /// This broker's coordinator for a partition. `None` unless the broker leads the partition and has loaded
+    /// it.
     fn coordinator(&self, tp: TopicIdPartition) -> Option<CoordinatorView>;
 
-    /// Calls `each` with everything durable that the coordinator of a partition knows, in an order that repeats.
+    /// Calls `each` for every entry of a coordinator's durable state, in a deterministic order.
     fn coordinator_entries(&self, tp: TopicIdPartition, each: &mut dyn FnMut(CoordinatorEntry<'_>));
 
-    /// Whether the last call of `Node::open` or `Node::handle` changed anything that [`BrokerView::quorum`] shows.
+    /// Returns true if the last `Node::open` or `Node::handle` call changed [`BrokerView::quorum`].
     fn quorum_changed(&self) -> bool;
 
-    /// This node's part in the KRaft quorum.
+    /// This node's KRaft quorum state.
     fn quorum(&self) -> QuorumView;
 
-    /// As [`BrokerView::batches`], for the log of the metadata quorum.
+    /// Like [`BrokerView::batches`], for the metadata log.
     ///
     /// # Errors
-    /// What the disk says.
+    /// Fails if the log cannot be read.
     fn quorum_batches(
         &self,
         disk: &mut dyn Disk,
@@ -95,43 +96,41 @@ pub trait BrokerView {
     /// image at that offset. Two brokers at one offset must agree on the digest.
     fn metadata(&self) -> MetadataView;
 
-    /// The log directories that it does not use until it is restarted, as the disk has failed there (KIP-112); `/` for the whole
-    /// disk.
+    /// Log directories that are offline until restart because of a disk failure (KIP-112). `/` means the
+    /// whole disk.
     fn offline_log_dirs(&self) -> Vec<String>;
 
-    /// Calls `each` with every partition that the metadata of this broker knows: the partition, its topic's name, its leader,
-    /// leader epoch and ISR.
+    /// Calls `each` for every partition in this broker's metadata.
     fn partitions(&self, each: &mut dyn FnMut(PartitionView<'_>));
 }
 
-/// A replica seen from outside.
+/// A read-only view of a replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReplicaView<'a> {
     /// The topic's name.
     pub topic: &'a TopicName,
-    /// Whether this broker believes that it leads the partition.
+    /// True if this broker considers itself the leader.
     pub leader: bool,
-    /// The leader epoch that it knows.
+    /// The latest leader epoch known to the replica.
     pub leader_epoch: LeaderEpoch,
     /// As a leader: the ISR that the controller last confirmed. As a follower: empty.
     pub isr: &'a [NodeId],
-    /// The first offset of its log.
+    /// The first offset in the log.
     pub log_start_offset: Offset,
     /// The offset that the next record will get.
     pub log_end_offset: Offset,
-    /// Everything below is committed, as far as it knows.
+    /// The offset below which the replica considers all records committed.
     pub high_watermark: Offset,
-    /// Everything below is committed and in no open transaction, as far as it knows (KIP-98).
+    /// The offset below which all records are committed and outside any open transaction (KIP-98).
     pub last_stable_offset: Offset,
-    /// Grows with each truncation (and with each loss at recovery), so that an observer knows to look again at what it has
-    /// seen.
+    /// Counts truncations, including data lost in recovery. Observers must reread the log when it changes.
     pub truncations: u64,
-    /// Whether it may have been compacted, and so have fewer records than other replicas: the topic's configuration wants
-    /// that, and the log has more than the segment that it grows by, which is never touched.
+    /// True if compaction may have left this replica with fewer records than others: the topic is compacted,
+    /// and the log has more than its active segment, which is never cleaned.
     pub compacted: bool,
 }
 
-/// A record batch as a log's file holds it.
+/// A record batch as stored in a log file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BatchView {
     /// The first record's offset.
@@ -152,36 +151,36 @@ pub struct BatchView {
     pub base_sequence: i32,
     /// The last record's sequence number, likewise. Sequence numbers wrap from 2³¹ − 1 to 0.
     pub last_sequence: i32,
-    /// Whether it holds control records.
+    /// True for a control batch.
     pub control: bool,
-    /// Whether it belongs to a transaction; markers do, too.
+    /// True for transactional batches, including markers.
     pub transactional: bool,
     /// The batch's size in bytes.
     pub size: u32,
 }
 
-/// A node's part in the KRaft quorum.
+/// A node's KRaft quorum state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct QuorumView {
-    /// The epoch that it is in.
+    /// The current epoch.
     pub epoch: LeaderEpoch,
-    /// The leader that it knows in this epoch.
+    /// The leader of this epoch, if known.
     pub leader: Option<NodeId>,
-    /// Whom it voted for in this epoch.
+    /// The candidate this node voted for in this epoch.
     pub voted_for: Option<NodeId>,
-    /// Whether it leads.
+    /// True if this node is the leader.
     pub is_leader: bool,
-    /// The first offset of its log.
+    /// The first offset in the log.
     pub log_start_offset: Offset,
-    /// Its log's end.
+    /// The log end offset.
     pub log_end_offset: Offset,
-    /// Its high watermark; `None` while it does not know one in this run.
+    /// The high watermark, or `None` if the node has not learned it since starting.
     pub high_watermark: Option<Offset>,
-    /// Grows with each truncation of its log.
+    /// Counts log truncations.
     pub truncations: u64,
 }
 
-/// How far a broker has applied the cluster's metadata.
+/// A broker's progress in applying the metadata log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct MetadataView {
     /// The offset after the last applied record.
@@ -190,43 +189,43 @@ pub struct MetadataView {
     pub digest: u128,
 }
 
-/// A partition as a broker's metadata knows it.
+/// A partition's state in a broker's metadata.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PartitionView<'a> {
     /// The partition.
     pub id: TopicIdPartition,
     /// The topic's name.
     pub topic: &'a TopicName,
-    /// Its leader; [`NodeId::NONE`] if there is none.
+    /// The leader, or [`NodeId::NONE`].
     pub leader: NodeId,
-    /// Its leader epoch.
+    /// The leader epoch.
     pub leader_epoch: LeaderEpoch,
-    /// Its in-sync replicas.
+    /// The in-sync replicas.
     pub isr: &'a [NodeId],
-    /// The replicas that may lead without being in sync (KIP-966).
+    /// The eligible leader replicas, which may lead without being in sync (KIP-966).
     pub elr: &'a [NodeId],
-    /// All its replicas, the preferred leader first.
+    /// All replicas, with the preferred leader first.
     pub replicas: &'a [NodeId],
 }
 
-/// A record as a log's file holds it.
+/// A record as stored in a log file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LogRecordView<'a> {
-    /// Its offset.
+    /// The record's offset.
     pub offset: Offset,
     /// The epoch of the leader that appended it.
     pub leader_epoch: LeaderEpoch,
-    /// Its batch's producer; [`ProducerId::NONE`] if there is none.
+    /// The batch's producer id, or [`ProducerId::NONE`].
     pub producer_id: ProducerId,
     /// The producer's epoch.
     pub producer_epoch: ProducerEpoch,
-    /// Whether its batch belongs to a transaction.
+    /// True if the batch is transactional.
     pub transactional: bool,
-    /// Whether it is a control record.
+    /// True for a control record.
     pub control: bool,
-    /// Its key.
+    /// The record's key.
     pub key: Option<&'a [u8]>,
-    /// Its value.
+    /// The record's value.
     pub value: Option<&'a [u8]>,
 }
 
@@ -235,7 +234,7 @@ pub struct LogRecordView<'a> {
 pub struct OpenTransactionView {
     /// The producer.
     pub producer_id: ProducerId,
-    /// Its epoch.
+    /// The producer's epoch.
     pub producer_epoch: ProducerEpoch,
     /// The transaction's first record in this partition.
     pub first_offset: Offset,
@@ -248,73 +247,73 @@ pub struct AbortedTransactionView {
     pub producer_id: ProducerId,
     /// The transaction's first record in this partition.
     pub first_offset: Offset,
-    /// The offset of its marker.
+    /// The offset of the abort marker.
     pub last_offset: Offset,
 }
 
-/// A coordinator seen from outside.
+/// A read-only view of a coordinator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CoordinatorView {
-    /// Which kind it is.
+    /// The kind of coordinator.
     pub kind: CoordinatorKind,
-    /// The leader epoch of the partition in which it was loaded.
+    /// The partition's leader epoch when the coordinator was loaded.
     pub leader_epoch: LeaderEpoch,
-    /// It knows all records of its partition before this offset.
+    /// The offset after the last applied record.
     pub applied: Offset,
 }
 
 /// The two kinds of coordinator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum CoordinatorKind {
-    /// Of consumer groups; its log is a partition of `__consumer_offsets`.
+    /// A group coordinator, backed by a partition of `__consumer_offsets`.
     Group,
-    /// Of transactions; its log is a partition of `__transaction_state`.
+    /// A transaction coordinator, backed by a partition of `__transaction_state`.
     Transaction,
 }
 
-/// One thing that a coordinator knows and that its log must be able to give back.
+/// A piece of coordinator state that must be recoverable from the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CoordinatorEntry<'a> {
     /// A group's committed offset.
     Offset {
         /// The group.
         group: &'a str,
-        /// The partition.
+        /// The topic's name.
         topic: &'a str,
-        /// Its index.
+        /// The partition's index.
         partition: i32,
         /// The offset to be read next.
         offset: Offset,
-        /// The leader epoch of the last record that was read; [`LeaderEpoch::NONE`] if the commit did not tell.
+        /// The leader epoch of the last record read, or [`LeaderEpoch::NONE`] if the commit omitted it.
         leader_epoch: LeaderEpoch,
     },
-    /// An offset that a transaction which is not over has committed.
+    /// An offset committed in a transaction that is still open.
     PendingOffset {
         /// The group.
         group: &'a str,
         /// The transaction's producer.
         producer_id: ProducerId,
-        /// The partition.
+        /// The topic's name.
         topic: &'a str,
-        /// Its index.
+        /// The partition's index.
         partition: i32,
         /// The offset to be read next.
         offset: Offset,
     },
-    /// A group with members or with none.
+    /// A group, which may be empty.
     Group {
         /// The group.
         group: &'a str,
-        /// Whether it uses the classic protocol; else KIP-848's.
+        /// True for the classic protocol, false for KIP-848.
         classic: bool,
         /// The generation as last written to the log, or the group epoch.
         epoch: i32,
-        /// How many members it has, as last written to the log.
+        /// The number of members, as last written to the log.
         members: usize,
-        /// Whether members are on their way to another assignment: a rebalance, or a reconciliation (KIP-848).
+        /// True during a rebalance or a KIP-848 reconciliation.
         rebalancing: bool,
     },
-    /// A partition that belongs to a member of a KIP-848 group (its current assignment, what it must still give up included).
+    /// A partition owned by a member of a KIP-848 group, including one that is pending revocation.
     Owned {
         /// The group.
         group: &'a str,
@@ -331,31 +330,31 @@ pub enum CoordinatorEntry<'a> {
     Transaction {
         /// The id.
         transactional_id: &'a str,
-        /// Its producer.
+        /// The producer id.
         producer_id: ProducerId,
         /// The producer's epoch.
         producer_epoch: ProducerEpoch,
-        /// Its state.
+        /// The transaction's state.
         state: TransactionState,
-        /// How many partitions belong to the transaction, as last written to the log.
+        /// The number of partitions in the transaction, as last written to the log.
         partitions: usize,
-        /// When the state was last changed, ms since the epoch.
+        /// The time of the last state change, in milliseconds since the Unix epoch.
         last_update_ms: i64,
         /// `transaction.timeout.ms`.
         timeout_ms: i32,
     },
-    /// A partition of a transaction that is not over, in order of (transactional id, topic, partition).
+    /// A partition in an unfinished transaction. Ordered by transactional id, topic and partition.
     TransactionPartition {
         /// The transactional id.
         transactional_id: &'a str,
         /// The topic.
         topic: &'a str,
-        /// Its index.
+        /// The partition's index.
         partition: i32,
     },
 }
 
-/// The states of a transactional id; the numbers are those in the log (KIP-98).
+/// The state of a transactional id. Discriminants match the log format (KIP-98).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(i8)]
 pub enum TransactionState {
@@ -363,16 +362,16 @@ pub enum TransactionState {
     Empty = 0,
     /// A transaction is open.
     Ongoing = 1,
-    /// It will be committed; markers are on their way.
+    /// The transaction will commit; markers are being written.
     PrepareCommit = 2,
-    /// It will be aborted; markers are on their way.
+    /// The transaction will abort; markers are being written.
     PrepareAbort = 3,
     /// All markers of a commit are written.
     CompleteCommit = 4,
     /// All markers of an abort are written.
     CompleteAbort = 5,
-    /// The id has expired and is being forgotten.
+    /// The id has expired and is being removed.
     Dead = 6,
-    /// The producer is being fenced by another epoch (KIP-360).
+    /// The producer is being fenced by an epoch bump (KIP-360).
     PrepareEpochFence = 7,
 }

@@ -1,38 +1,40 @@
-//! What a quorum member must know before it reads its disk.
+//! Quorum configuration: voters, timeouts and size limits.
 
 use trial_node::{Endpoint, NodeId, OpenError, Span};
 use trial_wire::StrBytes;
 
-/// Configuration of one member. Names in the docs are Kafka's.
+/// The configuration of one quorum member. Field docs give the Kafka config names.
 #[derive(Clone, Debug)]
 pub struct RaftConfig {
     /// `node.id`.
     pub node_id: NodeId,
-    /// The cluster's id, sent with each request; a request with another one is refused.
+    /// The cluster id, sent with each request. Requests with a different id are rejected.
     pub cluster_id: StrBytes,
-    /// `controller.quorum.voters`: the members that vote, with where they listen. A node that is not among them is an
-    /// observer: it fetches and never votes.
+    /// `controller.quorum.voters`: the voters and their endpoints. Any other node is an observer, which
+    /// fetches but never votes.
     pub voters: Vec<(NodeId, Endpoint)>,
     /// The folder of the metadata log, where `quorum-state` and the snapshots live too.
     pub folder: String,
-    /// `controller.quorum.election.timeout.ms`: how long a member without a leader waits for one; each wait is drawn from
-    /// this to twice this.
+    /// `controller.quorum.election.timeout.ms`: how long a member waits for a leader. Each wait is randomized
+    /// between one and two times this value.
     pub election_timeout: Span,
-    /// `controller.quorum.fetch.timeout.ms`: how long a follower may go without a successful fetch before it asks for an
-    /// election. A leader resigns after one and a half times this without a majority that fetches.
+    /// `controller.quorum.fetch.timeout.ms`: how long a follower may go without a successful fetch before it
+    /// starts an election. A leader resigns if a majority has not fetched within 1.5 times this value.
     pub fetch_timeout: Span,
-    /// `controller.quorum.election.backoff.max.ms`: the longest that a preferred successor waits for those before it.
+    /// `controller.quorum.election.backoff.max.ms`: the maximum time a preferred successor waits for those
+    /// ranked ahead of it.
     pub election_backoff_max: Span,
     /// `controller.quorum.request.timeout.ms`: after this long a request counts as lost.
     pub request_timeout: Span,
-    /// `controller.quorum.retry.backoff.ms`: how long a peer is left alone after a request to it failed.
+    /// `controller.quorum.retry.backoff.ms`: the delay before contacting a peer again after a failed request.
     pub retry_backoff: Span,
     /// `controller.quorum.append.linger.ms`: how long a leader may wait for more records to write and flush together;
     /// zero writes at once.
     pub append_linger: Span,
-    /// How long a leader may hold a follower's fetch that finds nothing new (500 ms in Kafka, not configurable there).
+    /// The maximum time a leader holds a fetch that has no new data. Fixed at 500 ms in Kafka.
     pub fetch_max_wait: Span,
-    /// The most bytes of records or snapshot that one fetch asks for (8 MiB in Kafka); one batch may exceed it.
+    /// The maximum bytes of records or snapshot data per fetch (8 MiB in Kafka). A single batch may exceed
+    /// it.
     pub fetch_max_bytes: u32,
 }
 
@@ -55,12 +57,12 @@ impl RaftConfig {
         }
     }
 
-    /// Whether `node` votes.
+    /// Returns true if `node` is a voter.
     pub fn is_voter(&self, node: NodeId) -> bool {
         self.voters.iter().any(|(voter, _)| *voter == node)
     }
 
-    /// How many votes win.
+    /// The number of votes needed to win.
     pub(crate) fn majority(&self) -> usize {
         self.voters.len() / 2 + 1
     }

@@ -1,4 +1,4 @@
-//! Vote, BeginQuorumEpoch and EndQuorumEpoch: requests and answers.
+//! Handles Vote, BeginQuorumEpoch and EndQuorumEpoch requests and responses.
 
 use trial_node::{LeaderEpoch, NodeId, Offset, Span};
 use trial_wire::ErrorCode;
@@ -14,11 +14,12 @@ use crate::quorum_state::ElectionState;
 use crate::raft::{Handled, Raft};
 use crate::role::Role;
 
-/// The epoch that no election can follow: whoever names it is wrong, or wants no election any more.
+/// The largest epoch. Messages that carry it are rejected, because no election could ever follow.
 const LAST_EPOCH: LeaderEpoch = LeaderEpoch(i32::MAX);
 
 impl<L: ReplicatedLog> Raft<L> {
-    /// Heeds what every answer says of epoch and leader, whatever was asked. `None` if the rest of the answer holds too.
+    /// Applies the epoch and leader that every response carries. Returns `None` if the caller should process
+    /// the rest of the response.
     pub(crate) fn heed(&mut self, env: &mut Env<'_>, status: Status) -> Result<Option<Handled>, RaftError> {
         let asked = self.election.epoch;
         if status.epoch < asked
@@ -54,7 +55,7 @@ impl<L: ReplicatedLog> Raft<L> {
         let pre_vote = partition.pre_vote;
         let end =
             OffsetAndEpoch::new(Offset(partition.last_offset), LeaderEpoch(partition.last_offset_epoch));
-        // A candidate has just opened its epoch, so nothing of that epoch can be in its log yet.
+        // A candidate has just started its epoch, so its log cannot have records from that epoch.
         let possible_epoch = if pre_vote { end.epoch <= epoch } else { end.epoch < epoch };
         let possible_epoch = possible_epoch && epoch != LAST_EPOCH;
         let error = if end.offset < Offset::ZERO || end.epoch < LeaderEpoch(0) || !possible_epoch {
@@ -76,7 +77,7 @@ impl<L: ReplicatedLog> Raft<L> {
         }
         let granted = self.can_grant_vote(candidate, end, pre_vote);
         if granted && !pre_vote && self.election.voted.is_none() {
-            // The candidate has as good a chance as this voter would have: it gets the time to win.
+            // Reset the election timer to give the candidate time to win. Its chances are as good as ours.
             let election_deadline = Some(self.random_election_deadline(env));
             let election = ElectionState { voted: Some(candidate), ..self.election };
             self.set_role(env, election, Role::Unattached { election_deadline })?;
@@ -112,7 +113,7 @@ impl<L: ReplicatedLog> Raft<L> {
         if let Some(handled) = self.heed(env, status)? {
             return Ok(handled);
         }
-        // A change of role forgets what was asked in the one before, so this answer is to this count's question.
+        // A role change drops all requests in flight, so this response belongs to the current election.
         if let Role::Prospective(election) | Role::Candidate(election) = &mut self.role {
             election.record(from, granted);
         }
@@ -146,7 +147,7 @@ impl<L: ReplicatedLog> Raft<L> {
         Ok(messages::begin_response(&self.config, version, self.status(error)))
     }
 
-    /// What is wrong with a request of a node that says that it leads (or led) an epoch.
+    /// Validates a request from a node that claims to lead, or to have led, `epoch`.
     fn check_leader_request(&self, leader: NodeId, epoch: LeaderEpoch) -> Option<ErrorCode> {
         if epoch < self.election.epoch {
             return Some(ErrorCode::FencedLeaderEpoch);
@@ -204,7 +205,7 @@ impl<L: ReplicatedLog> Raft<L> {
             let backoff = successor_backoff(self.config.election_backoff_max, position, successors);
             if let Role::Follower(follower) = &mut self.role {
                 follower.fetch_deadline = env.now.mono + backoff;
-                // Its leader is gone and says so: there is nothing left to protect from an election.
+                // The leader has resigned, so there is no reason to deny pre-votes any more.
                 follower.has_fetched = false;
             }
         }
@@ -230,8 +231,8 @@ impl<L: ReplicatedLog> Raft<L> {
     }
 }
 
-/// How long the successor at `position` waits before it asks for an election: the first not at all, each next one twice as
-/// long as the one before, the last the longest.
+/// Returns how long the successor at `position` waits before starting an election. The first does not wait,
+/// and the delay doubles for each later one.
 fn successor_backoff(max: Span, position: usize, successors: usize) -> Span {
     let Some(doublings) = position.checked_sub(1) else {
         return Span::ZERO;

@@ -1,4 +1,4 @@
-//! What a follower does: fetch the log, or a snapshot in its place.
+//! Follower logic: fetches the log or a snapshot from the leader.
 
 use bytes::Bytes;
 use trial_node::{LeaderEpoch, NodeId, Offset, TopicPartition, TraceEvent};
@@ -13,8 +13,8 @@ use crate::raft::{Handled, Raft};
 use crate::role::{Follower, Role};
 
 impl<L: ReplicatedLog> Raft<L> {
-    /// Sends the next fetch, if none is in flight: to the leader, or while that one does not answer to any other voter, which
-    /// may know a new one.
+    /// Sends the next fetch unless one is in flight. If the leader is unresponsive, tries a random voter,
+    /// which may know of a new leader.
     pub(crate) fn poll_follower(&mut self, env: &mut Env<'_>) -> Result<(), RaftError> {
         let now = env.now.mono;
         let Role::Follower(follower) = &mut self.role else {
@@ -112,8 +112,8 @@ impl<L: ReplicatedLog> Raft<L> {
         }
     }
 
-    /// Appends the batches that continue the log, up to the first one that is broken or does not (KAFKA-18723). A voter
-    /// flushes: its next fetch tells the leader that it has them for good. Whether there was one.
+    /// Appends batches up to the first corrupt or out-of-order one (KAFKA-18723), and returns true if there
+    /// were any. Voters flush, because the leader treats the next fetch offset as durable.
     fn append_as_follower(&mut self, env: &mut Env<'_>, records: Bytes) -> Result<bool, RaftError> {
         let end = self.log_end();
         let (mut next, mut epoch) = (end.offset.0, end.epoch.0);
@@ -142,8 +142,8 @@ impl<L: ReplicatedLog> Raft<L> {
         Ok(true)
     }
 
-    /// Cuts off what the leader does not have. If it does not know the epoch that this log ends with, the next fetch, with
-    /// an older one, goes on from there.
+    /// Truncates the part of the log that diverges from the leader's. If the leader also lacks the new last
+    /// epoch, the next fetch truncates further.
     fn truncate_to_end_offset(&mut self, env: &mut Env<'_>, end: OffsetAndEpoch) -> Result<(), RaftError> {
         let local = self.end_offset_for_epoch(end.epoch);
         let offset = if end.epoch == LeaderEpoch(0) || local.epoch == end.epoch {
@@ -190,7 +190,7 @@ impl<L: ReplicatedLog> Raft<L> {
                 && let Role::Follower(follower) = &mut self.role
                 && let Some(partial) = follower.snapshot.take()
             {
-                // The leader has a newer one by now; the next fetch will say which.
+                // The leader has a newer snapshot by now. The next fetch returns its id.
                 self.snapshots.abandon(env.disk, partial)?;
                 return Ok(Handled::Well);
             }

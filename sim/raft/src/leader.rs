@@ -1,4 +1,4 @@
-//! What a leader does: append, commit, serve fetches.
+//! Leader logic: appends records, advances the high watermark and serves fetches.
 
 use bytes::Bytes;
 use trial_node::{LeaderEpoch, NodeId, Now, Offset, Span};
@@ -15,16 +15,16 @@ use crate::output::{AppendError, Env, Output, RequestToken};
 use crate::raft::{Raft, ValidOffset};
 use crate::role::{HeldFetch, PendingBatch, Replica, Role};
 
-/// The most bytes of records in one batch, as in Kafka.
+/// The maximum size of the records in one batch, as in Kafka.
 const BATCH_BYTES_MAX: usize = 8 << 20;
 
-/// How long an observer that does not fetch is still described.
+/// DescribeQuorum stops listing an observer that has not fetched for this long.
 const OBSERVER_SESSION_TIMEOUT: Span = Span::from_secs(300);
 
 impl<L: ReplicatedLog> Raft<L> {
     // ---- Append
 
-    /// Adds records to the batch that lingers, and writes it if it need not linger.
+    /// Adds records to the pending batch, first writing that batch out if they do not fit.
     pub(crate) fn enqueue(
         &mut self,
         env: &mut Env<'_>,
@@ -74,7 +74,7 @@ impl<L: ReplicatedLog> Raft<L> {
         }
     }
 
-    /// Appends and flushes; only then does the leader count itself.
+    /// Appends and flushes a batch. The leader only counts towards the majority after the flush.
     pub(crate) fn write_as_leader(&mut self, env: &mut Env<'_>, batch: Bytes) -> Result<(), RaftError> {
         self.log.append(env.disk, batch)?;
         self.log.flush(env.disk)?;
@@ -99,7 +99,7 @@ impl<L: ReplicatedLog> Raft<L> {
         self.answer_held(env, |held| held.high_watermark < high_watermark.0)
     }
 
-    /// Answers those held fetches that `due` picks.
+    /// Responds to the held fetches that match `due`.
     pub(crate) fn answer_held(
         &mut self,
         env: &mut Env<'_>,
@@ -123,7 +123,7 @@ impl<L: ReplicatedLog> Raft<L> {
 
     // ---- Fetch
 
-    /// What is wrong with a request that only the leader of `epoch` can serve.
+    /// Validates a request that only the leader of `epoch` can serve.
     fn check_led_epoch(&self, epoch: LeaderEpoch) -> Option<ErrorCode> {
         match epoch.cmp(&self.election.epoch) {
             std::cmp::Ordering::Less => Some(ErrorCode::FencedLeaderEpoch),
@@ -132,7 +132,7 @@ impl<L: ReplicatedLog> Raft<L> {
         }
     }
 
-    /// The answer to a fetch; `None` if it is held.
+    /// Returns the response to a fetch, or `None` if the fetch is held.
     pub(crate) fn handle_fetch_request(
         &mut self,
         env: &mut Env<'_>,
@@ -187,7 +187,7 @@ impl<L: ReplicatedLog> Raft<L> {
         Ok(None)
     }
 
-    /// Learns from a fetch how far the replica is: it has flushed everything before the offset that it asks for.
+    /// Updates a replica's progress. A fetch implies that everything before its offset is flushed.
     fn note_fetch(&mut self, env: &mut Env<'_>, id: NodeId, fetch: &HeldFetch) -> Result<(), RaftError> {
         let valid = self.validate(fetch.offset, LeaderEpoch(fetch.last_fetched_epoch)) == ValidOffset::Valid;
         let end = self.log.end_offset();
@@ -227,7 +227,7 @@ impl<L: ReplicatedLog> Raft<L> {
             .with_high_watermark(known.unwrap_or(Offset::UNKNOWN).0)
             .with_log_start_offset(self.log.start_offset().0)
             .with_records(Some(Bytes::new()));
-        // A follower that has nothing is served faster with the snapshot than with the log.
+        // An empty follower catches up faster from the snapshot than from the log.
         let valid = match self.snapshots.latest().filter(|_| fetch.offset == Offset::ZERO) {
             Some(latest) => ValidOffset::Snapshot(latest),
             None => self.validate(fetch.offset, LeaderEpoch(fetch.last_fetched_epoch)),

@@ -1,18 +1,19 @@
-//! The KRaft quorum (KIP-595) as a state machine without I/O: elections with pre-vote (KIP-996), replication by fetch,
-//! snapshots (KIP-630), on the wire as of KIP-853 with a static voter set.
+//! The KRaft quorum (KIP-595) as a sans-I/O state machine. It supports pre-vote (KIP-996), fetch-based
+//! replication and snapshots (KIP-630), and uses the KIP-853 wire format with a static voter set.
 //!
-//! How to drive a [`Raft`]:
-//! 1. [`Raft::open`] rebuilds it from the disk;
-//! 2. drain [`Raft::poll_output`] and carry out each [`Output`], after this call and after each of the next step;
-//! 3. hand in what happens: [`Raft::handle_request`], [`Raft::handle_response`], [`Raft::handle_failure`], and
-//!    [`Raft::handle_timeout`] at [`Raft::poll_timeout`]; as a leader also [`Raft::append`] and [`Raft::resign`];
-//!    [`Raft::shut_down`] before the node stops for good;
-//! 4. on [`Output::HighWatermarkAdvanced`] read on with [`Raft::read_committed`].
+//! To drive a [`Raft`]:
+//! 1. Call [`Raft::open`] to rebuild it from disk.
+//! 2. Pass events to [`Raft::handle_request`], [`Raft::handle_response`] and [`Raft::handle_failure`], and
+//!    call [`Raft::handle_timeout`] at the [`Raft::poll_timeout`] deadline. A leader can also
+//!    [`Raft::append`] and [`Raft::resign`]. Call [`Raft::shut_down`] before the node stops.
+//! 3. After each call above, drain [`Raft::poll_output`] and apply every [`Output`].
+//! 4. On [`Output::HighWatermarkAdvanced`], read the new records with [`Raft::read_committed`].
 //!
-//! A [`RaftError`] from any call means that the node must halt: what it has promised is not on its disk.
+//! Any [`RaftError`] means that the node must halt, because its disk no longer backs its promises.
 //!
-//! Whatever a message promises is durable before the message is emitted: the vote and the epoch in `quorum-state`, a
-//! voter's log before its next fetch, the leader's log before it counts itself.
+//! State is durable before any message that depends on it is sent. The vote and epoch are synced to
+//! `quorum-state`, a voter flushes before its next fetch, and the leader flushes before it counts towards the
+//! majority.
 
 mod config;
 mod election;

@@ -1,4 +1,4 @@
-//! The log that the quorum replicates, as it needs it.
+//! The storage interface for the replicated metadata log.
 
 use std::fmt;
 
@@ -41,26 +41,25 @@ impl fmt::Display for OffsetAndEpoch {
     }
 }
 
-/// The member cannot go on: its disk failed or its log does not fit together. The node must halt.
+/// A fatal error: the disk failed or the log is inconsistent. The node must halt.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RaftError {
     /// The disk failed.
     #[error(transparent)]
     Disk(#[from] DiskError),
-    /// The log refused something that a sound log accepts.
+    /// The log rejected an operation that a healthy log would accept.
     #[error("metadata log: {what}")]
     Log {
-        /// What it said.
+        /// A description of the error.
         what: String,
     },
 }
 
-/// The metadata partition's log on this node's disk. Everything is in whole RecordBatch v2.
+/// The local log of the metadata partition. All operations work on whole v2 record batches.
 ///
-/// Snapshots and `quorum-state` are not its business, though they are files in the same folder: an implementation leaves
-/// files that are not its own alone.
+/// Snapshots and `quorum-state` share the log's folder, so implementations must ignore files they do not own.
 pub trait ReplicatedLog: Clone {
-    /// The first offset that it holds; equal to [`ReplicatedLog::end_offset`] if it holds none.
+    /// The first offset in the log, or [`ReplicatedLog::end_offset`] if it is empty.
     fn start_offset(&self) -> Offset;
 
     /// The offset that the next record will get.
@@ -69,28 +68,29 @@ pub trait ReplicatedLog: Clone {
     /// The epoch of the last record; `None` if there is no record.
     fn last_epoch(&self) -> Option<LeaderEpoch>;
 
-    /// The largest epoch with records that is not above `epoch`, and where it ends: the start of the next larger epoch, or
-    /// the log's end. `None` if the log holds no record of such an epoch. What the leader epoch cache says (KIP-101).
+    /// Looks up the largest epoch with records that is at most `epoch` in the leader epoch cache (KIP-101).
+    /// Returns it with its end offset, which is the start of the next epoch or the log end. `None` if there
+    /// is no such epoch.
     fn end_offset_for_epoch(&self, epoch: LeaderEpoch) -> Option<OffsetAndEpoch>;
 
-    /// Appends whole batches. They have been checked: their CRC is right, the first begins at the log's end, each next one
-    /// where the one before ended, and epochs do not fall. Not durable before [`ReplicatedLog::flush`].
+    /// Appends batches that the caller has validated: CRCs match, offsets are contiguous from the log end,
+    /// and epochs never decrease. Not durable until [`ReplicatedLog::flush`].
     ///
     /// # Errors
-    /// [`RaftError`].
+    /// [`RaftError`]: the node must halt.
     fn append(&mut self, disk: &mut dyn Disk, batches: Bytes) -> Result<(), RaftError>;
 
-    /// Reads whole batches from the one that holds `from` on, as many as fit `max_bytes` but at least one; empty at the
-    /// log's end. `from` lies from the start to the end of the log.
+    /// Reads up to `max_bytes` of whole batches, starting with the one that contains `from`. Returns at least
+    /// one batch, except at the log end. `from` must be between the log's start and end offsets.
     ///
     /// # Errors
-    /// [`RaftError`].
+    /// [`RaftError`]: the node must halt.
     fn read(&self, disk: &mut dyn Disk, from: Offset, max_bytes: u32) -> Result<Bytes, RaftError>;
 
-    /// Makes everything up to the log's end durable (and a truncation before it).
+    /// Makes all earlier appends and truncations durable.
     ///
     /// # Errors
-    /// [`RaftError`].
+    /// [`RaftError`]: the node must halt.
     fn flush(&mut self, disk: &mut dyn Disk) -> Result<(), RaftError>;
 
     /// Removes the records from `offset` on. `offset` is a batch's first offset or the log's end.
@@ -99,19 +99,20 @@ pub trait ReplicatedLog: Clone {
     /// [`RaftError`].
     fn truncate_to(&mut self, disk: &mut dyn Disk, offset: Offset) -> Result<(), RaftError>;
 
-    /// Removes everything and goes on at `offset`, durably: a snapshot up to there has just been made durable.
+    /// Durably empties the log and restarts it at `offset`. Called once a snapshot up to that offset is
+    /// durable.
     ///
     /// # Errors
-    /// [`RaftError`].
+    /// [`RaftError`]: the node must halt.
     fn truncate_fully_and_start_at(&mut self, disk: &mut dyn Disk, offset: Offset) -> Result<(), RaftError>;
 
-    /// Raises the first offset to `offset` (at most the high watermark) because a snapshot covers what is before it; whole
-    /// segments below may go.
+    /// Raises the start offset to `offset`, which a snapshot covers and which is at most the high watermark.
+    /// Whole segments below it may be deleted.
     ///
     /// # Errors
-    /// [`RaftError`].
+    /// [`RaftError`]: the node must halt.
     fn raise_start_offset(&mut self, disk: &mut dyn Disk, offset: Offset) -> Result<(), RaftError>;
 
-    /// Tells that everything below `offset` is committed. Never falls.
+    /// Marks everything below `offset` as committed. The offset never decreases.
     fn update_high_watermark(&mut self, offset: Offset);
 }

@@ -1,4 +1,4 @@
-//! The quorum's messages for the one partition that there is.
+//! Builds and unpacks quorum messages, which always address the single metadata partition.
 
 use bytes::Bytes;
 use trial_node::{LeaderEpoch, NodeId, Offset};
@@ -18,10 +18,10 @@ use crate::log::OffsetAndEpoch;
 /// The name of the topic that the quorum replicates.
 pub const METADATA_TOPIC: &str = "__cluster_metadata";
 
-/// The id of that topic.
+/// The id of the metadata topic.
 pub const METADATA_TOPIC_ID: Uuid = Uuid::from_u128(1);
 
-/// The outcome of a request, with what the answering node knows of the leader.
+/// A request's error code, with the leader and epoch known to the responder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Status {
     /// `None` is success.
@@ -55,7 +55,7 @@ fn status(code: i16, leader: BrokerId, epoch: i32) -> Status {
     Status { error: error(code), leader: node(leader), epoch: LeaderEpoch(epoch) }
 }
 
-/// The one element, if there is exactly one.
+/// Returns the only element, or `None` unless there is exactly one.
 fn single<T>(items: &[T]) -> Option<&T> {
     match items {
         [item] => Some(item),
@@ -63,7 +63,7 @@ fn single<T>(items: &[T]) -> Option<&T> {
     }
 }
 
-/// Finds the one partition in `topics` of a message whose topics carry names.
+/// Extracts the metadata partition from a message that identifies topics by name.
 macro_rules! partition {
     ($topics:expr, $name:ident, $index:ident) => {
         single($topics)
@@ -225,7 +225,7 @@ pub(crate) fn end_partition(
     partition!(&request.topics, topic_name, partition_index)
 }
 
-/// Where `node` stands in the line of successors, and how many there are.
+/// Returns `node`'s rank among the preferred successors, and their total number.
 pub(crate) fn successor_position(
     version: i16,
     partition: &end_quorum_epoch_request::PartitionData,
@@ -317,7 +317,7 @@ pub(crate) fn fetch_partition(
         .filter(|partition| partition.partition == 0)
 }
 
-/// A response with this partition, to which the status is added.
+/// Builds a response from `partition` and `status`.
 pub(crate) fn fetch_response(
     config: &RaftConfig,
     version: i16,
@@ -388,7 +388,7 @@ pub(crate) fn fetch_snapshot_partition(
     partition!(&request.topics, name, partition)
 }
 
-/// A response with this partition, to which the status is added.
+/// Builds a response from `partition` and `status`.
 pub(crate) fn fetch_snapshot_response(
     config: &RaftConfig,
     version: i16,

@@ -1,4 +1,4 @@
-//! What goes into a quorum member beside messages, and what comes out.
+//! The context passed to a quorum member, and the outputs and errors it returns.
 
 use bytes::Bytes;
 use trial_node::{Disk, LeaderEpoch, NodeId, Now, Offset, Rng, TraceEvent};
@@ -6,9 +6,9 @@ use trial_wire::{RequestKind, ResponseKind};
 
 use crate::log::{OffsetAndEpoch, RaftError};
 
-/// The surroundings of one call.
+/// The time, disk and randomness available during one call.
 pub struct Env<'a> {
-    /// The instant.
+    /// The current time.
     pub now: Now,
     /// The node's disk.
     pub disk: &'a mut dyn Disk,
@@ -16,77 +16,78 @@ pub struct Env<'a> {
     pub rng: &'a mut Rng,
 }
 
-/// The caller's name for a request that it handed in, echoed by [`Output::Response`].
+/// The caller's id for an incoming request, echoed in [`Output::Response`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RequestToken(pub u64);
 
-/// The member's name for a request that it sent, unique until the node restarts.
+/// The id of an outgoing request, unique until the node restarts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RequestId(pub u64);
 
-/// What the caller should do, in this order.
+/// An action for the caller to perform. Outputs must be applied in order.
 #[derive(Clone, Debug, PartialEq)]
 #[allow(clippy::large_enum_variant, reason = "boxing would cost an allocation per message")]
 pub enum Output {
     /// Send a request; hand the outcome to `Raft::handle_response` or `Raft::handle_failure`.
     Request {
-        /// To whom. Always a voter.
+        /// The destination, which is always a voter.
         to: NodeId,
-        /// Its name.
+        /// The request id.
         id: RequestId,
-        /// The version of its API.
+        /// The API version.
         api_version: i16,
         /// The message.
         body: RequestKind,
     },
-    /// Answer a request that was handed in. There is exactly one answer to each, unless the node stops first.
+    /// Respond to an incoming request. Each gets exactly one response, unless the node stops first.
     Response {
         /// The request.
         token: RequestToken,
-        /// The answer.
+        /// The response.
         body: ResponseKind,
     },
-    /// A request was not answered within `controller.quorum.request.timeout.ms`. Its answer will be ignored, and the
-    /// connection to that voter had better be closed and made anew, as Kafka's clients do.
+    /// A request exceeded `controller.quorum.request.timeout.ms`, and any late response is ignored. The
+    /// caller should reconnect to that voter, as Kafka's clients do.
     RequestTimedOut {
-        /// To whom it was sent.
+        /// The destination.
         to: NodeId,
         /// The request.
         id: RequestId,
     },
-    /// The leader or the epoch changed. When `leader` is this node it leads: it may append at once, but has seen all that
-    /// is committed only once the high watermark is above `Raft::epoch_start_offset`.
+    /// The leader or epoch changed. If this node is the new leader, it may append immediately, but it has
+    /// only seen all committed records once the high watermark passes `Raft::epoch_start_offset`.
     LeaderChanged {
         /// The leader; `None` if it is unknown.
         leader: Option<NodeId>,
         /// The epoch.
         epoch: LeaderEpoch,
     },
-    /// More is committed; `Raft::read_committed` gives it. Also after a snapshot was fetched from the leader.
+    /// More records are committed and available from `Raft::read_committed`. Also emitted after fetching a
+    /// snapshot.
     HighWatermarkAdvanced(Offset),
-    /// For the people who read the run.
+    /// Add an event to the run's timeline.
     Trace(TraceEvent),
 }
 
 /// Records could not be appended.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AppendError {
-    /// This node does not lead that epoch (any more).
+    /// This node is not the leader of the given epoch.
     #[error("not the leader of epoch {epoch}; the epoch is {current} and its leader {leader:?}")]
     NotLeader {
         /// The epoch that the caller believes it leads.
         epoch: LeaderEpoch,
-        /// The epoch now.
+        /// The current epoch.
         current: LeaderEpoch,
-        /// The leader now, if it is known.
+        /// The current leader, if known.
         leader: Option<NodeId>,
     },
-    /// The records do not fit one batch; they are written whole or not at all.
+    /// The records must be written atomically but do not fit in one batch.
     #[error("{size} bytes of records exceed a batch's {max}")]
     TooLarge {
-        /// Their size in bytes.
+        /// The records' size in bytes.
         size: usize,
-        /// The most that fits in bytes.
+        /// The limit in bytes.
         max: usize,
     },
     /// The node must halt.
@@ -97,15 +98,15 @@ pub enum AppendError {
 /// A snapshot could not be created.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SnapshotError {
-    /// It is not newer than the newest one.
+    /// The snapshot is no newer than the latest one.
     #[error("snapshot {id} is not newer than {latest}")]
     Stale {
         /// The snapshot.
         id: OffsetAndEpoch,
-        /// The newest one, or the log's start.
+        /// The latest snapshot, or the log start.
         latest: OffsetAndEpoch,
     },
-    /// It reaches above the high watermark, or no batch of its epoch ends at its offset.
+    /// The snapshot is past the high watermark, or no batch of its epoch ends at its offset.
     #[error("snapshot {id} is not a committed end of a batch in the log")]
     NotInLog {
         /// The snapshot.
@@ -116,12 +117,13 @@ pub enum SnapshotError {
     Fatal(#[from] RaftError),
 }
 
-/// What a listener reads next.
+/// The result of `Raft::read_committed`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Committed {
-    /// Whole batches, the first of which holds the offset asked for; all of it is committed.
+    /// Whole committed batches, starting with the one that contains the requested offset.
     Batches(Bytes),
-    /// The log begins later: load this snapshot with `Raft::read_snapshot` and go on at its offset.
+    /// Load this snapshot with `Raft::read_snapshot` in place of the log before it, then continue from its
+    /// offset.
     Snapshot(OffsetAndEpoch),
     /// Nothing more is committed.
     Nothing,

@@ -1,11 +1,12 @@
-//! The other voters as destinations: one request at a time to each, and a pause after a failure.
+//! Tracks requests to the other voters. Each has at most one request in flight and gets a backoff after a
+//! failure.
 
 use trial_node::{NodeId, Rng, Time};
 
 use crate::config::RaftConfig;
 use crate::output::RequestId;
 
-/// What a request asks, for its answer.
+/// The type of a request in flight, used to match its response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Ask {
     Vote,
@@ -44,7 +45,7 @@ impl Peers {
         }
     }
 
-    /// Forgets what is in flight and every pause: after a change of role all is asked anew.
+    /// Drops all requests in flight and all backoffs. Called on every role change.
     pub fn reset(&mut self) {
         for peer in &mut self.peers {
             peer.in_flight = None;
@@ -68,7 +69,7 @@ impl Peers {
         self.get(id).is_some_and(|peer| peer.in_flight.is_none() && peer.paused_until <= now)
     }
 
-    /// When something could next be sent to this voter; `None` while a request is in flight.
+    /// Returns when the next request may go to this voter, or `None` while one is in flight.
     pub fn ready_at(&self, id: NodeId) -> Option<Time> {
         let peer = self.get(id)?;
         peer.in_flight.is_none().then_some(peer.paused_until)
@@ -78,7 +79,7 @@ impl Peers {
         self.peers.iter().any(|peer| peer.in_flight.is_some())
     }
 
-    /// A ready voter, drawn.
+    /// Picks a random ready voter.
     pub fn any_ready(&self, now: Time, rng: &mut Rng) -> Option<NodeId> {
         let ready = |peer: &&Peer| peer.in_flight.is_none() && peer.paused_until <= now;
         let count = self.peers.iter().filter(ready).count();
@@ -89,7 +90,7 @@ impl Peers {
         self.peers.iter().filter(ready).nth(chosen).map(|peer| peer.id)
     }
 
-    /// Notes a request that is being sent.
+    /// Registers an outgoing request and returns its id.
     pub fn sent(&mut self, to: NodeId, ask: Ask, deadline: Time) -> RequestId {
         self.last_id += 1;
         let id = RequestId(self.last_id);
@@ -97,19 +98,19 @@ impl Peers {
         id
     }
 
-    /// Ends a request; `None` if nobody waits for it any more.
+    /// Completes a request. Returns `None` if it is no longer in flight.
     pub fn answered(&mut self, id: RequestId) -> Option<(NodeId, Ask)> {
         let peer = self.peers.iter_mut().find(|peer| peer.in_flight.is_some_and(|sent| sent.id == id))?;
         let ask = peer.in_flight.take()?.ask;
         Some((peer.id, ask))
     }
 
-    /// Leaves a voter alone for a while.
+    /// Backs off from a voter until the given time.
     pub fn pause(&mut self, id: NodeId, until: Time) {
         self.get_mut(id).paused_until = until;
     }
 
-    /// Ends a request that has waited too long.
+    /// Removes and returns one timed-out request.
     pub fn expire(&mut self, now: Time) -> Option<(NodeId, RequestId)> {
         let late = |sent: InFlight| sent.deadline <= now;
         let peer = self.peers.iter_mut().find(|peer| peer.in_flight.is_some_and(late))?;
@@ -117,12 +118,12 @@ impl Peers {
         Some((peer.id, sent.id))
     }
 
-    /// When the first request in flight will have waited too long.
+    /// The earliest deadline among requests in flight.
     pub fn next_expiry(&self) -> Option<Time> {
         self.peers.iter().filter_map(|peer| peer.in_flight.map(|sent| sent.deadline)).min()
     }
 
-    /// When the first pause ends of a voter that nothing is in flight to.
+    /// The earliest time at which an idle voter's backoff ends.
     pub fn next_ready(&self) -> Option<Time> {
         self.peers.iter().filter(|peer| peer.in_flight.is_none()).map(|peer| peer.paused_until).min()
     }

@@ -1,4 +1,4 @@
-//! What each role does by itself, and when it next has to.
+//! Runs each role's timer-driven work and computes the next deadline.
 
 use trial_node::{NodeId, Time};
 use trial_wire::{ApiKey, api};
@@ -10,7 +10,7 @@ use crate::peers::Ask;
 use crate::raft::Raft;
 use crate::role::{Leader, Role};
 
-/// Whether a role has changed into another, which may have something to do at once.
+/// The result of polling a role. After a role change, the new role is polled immediately.
 #[derive(PartialEq, Eq)]
 enum Next {
     Again,
@@ -18,7 +18,7 @@ enum Next {
 }
 
 impl<L: ReplicatedLog> Raft<L> {
-    /// Does everything that is due. Each call from outside ends with this.
+    /// Runs all work that is due. Called after every input.
     pub(crate) fn poll(&mut self, env: &mut Env<'_>) -> Result<(), RaftError> {
         while let Some((to, id)) = self.peers.expire(env.now.mono) {
             self.peers.pause(to, env.now.mono + self.config.retry_backoff);
@@ -63,7 +63,7 @@ impl<L: ReplicatedLog> Raft<L> {
                     self.become_prospective(env)?;
                     return Ok(Next::Again);
                 }
-                // One that has lost waits for the deadline: another may be winning.
+                // A candidate that has lost waits for its deadline, since another may be winning.
                 if !election.is_lost(&self.config) {
                     self.send_votes(env, false);
                 }
@@ -84,7 +84,7 @@ impl<L: ReplicatedLog> Raft<L> {
             }
             Role::Resigned { election_deadline, .. } => {
                 if !self.shutting_down && *election_deadline <= now {
-                    // In its own epoch it can follow nobody; the next one is open to all.
+                    // A former leader cannot follow anyone in its own epoch, so move to the next one.
                     let next = self.next_epoch()?;
                     self.become_unattached(env, next)?;
                     return Ok(Next::Again);
@@ -125,7 +125,7 @@ impl<L: ReplicatedLog> Raft<L> {
         }
     }
 
-    /// Tells voters that have neither fetched nor acknowledged for a while who leads.
+    /// Sends BeginQuorumEpoch to voters that have not fetched or acknowledged the leader recently.
     fn send_begin_epochs(&mut self, env: &mut Env<'_>) {
         let Role::Leader(leader) = &self.role else {
             return;

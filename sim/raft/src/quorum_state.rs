@@ -1,4 +1,4 @@
-//! `quorum-state`: what a member must not forget, in Kafka's format.
+//! Persists the epoch, leader and vote in Kafka's `quorum-state` file format.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -8,7 +8,7 @@ use crate::config::RaftConfig;
 
 const NAME: &str = "quorum-state";
 
-/// The epoch, and within it the leader and the vote. Neither of the two changes to another node within an epoch.
+/// The current epoch with its leader and vote. Once set, neither changes to another node within the epoch.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ElectionState {
     pub epoch: LeaderEpoch,
@@ -22,7 +22,7 @@ impl ElectionState {
     }
 }
 
-/// The file's content. Version 0 is that of a static voter set; version 1 (KIP-853) lacks the voters.
+/// The file format. Version 0 is for a static voter set; version 1 (KIP-853) omits the voters.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct File {
@@ -49,7 +49,7 @@ fn path(config: &RaftConfig) -> String {
     format!("{}/{NAME}", config.folder)
 }
 
-/// What the file says; epoch 0 without leader or vote if there is none yet.
+/// Reads the file. If it is missing, returns epoch 0 with no leader or vote.
 pub(crate) fn read(config: &RaftConfig, disk: &mut dyn Disk) -> Result<ElectionState, OpenError> {
     let path = path(config);
     let file = match disk.open(&path, false) {
@@ -77,7 +77,7 @@ pub(crate) fn read(config: &RaftConfig, disk: &mut dyn Disk) -> Result<ElectionS
     })
 }
 
-/// Replaces the file, durably, or leaves the old one.
+/// Replaces the file atomically and durably.
 pub(crate) fn write(
     config: &RaftConfig,
     disk: &mut dyn Disk,
@@ -101,7 +101,7 @@ pub(crate) fn write(
     disk.sync_folder(&config.folder)
 }
 
-/// Gives the file this content alone, synced.
+/// Overwrites a file and syncs it.
 pub(crate) fn write_file(disk: &mut dyn Disk, path: &str, content: Bytes) -> Result<(), DiskError> {
     let file = disk.open(path, true)?;
     let mut written = Ok(());

@@ -1,4 +1,4 @@
-//! The member: what it is asked and what it tells.
+//! The [`Raft`] type and its public API.
 
 use std::collections::VecDeque;
 
@@ -22,7 +22,7 @@ pub struct Raft<L> {
     pub(crate) config: RaftConfig,
     pub(crate) log: L,
     pub(crate) snapshots: Snapshots,
-    /// As `quorum-state` on disk has it.
+    /// Mirrors the `quorum-state` file.
     pub(crate) election: ElectionState,
     pub(crate) role: Role,
     pub(crate) peers: Peers,
@@ -31,34 +31,35 @@ pub struct Raft<L> {
     pub(crate) deadline: Option<Time>,
     pub(crate) truncations: u64,
     pub(crate) changed: bool,
-    /// Whether the node is about to stop: it begins no election any more.
+    /// True once the node is about to stop. It then starts no more elections.
     pub(crate) shutting_down: bool,
 }
 
-/// How an answer was taken.
+/// The result of handling a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Handled {
-    /// There was something to learn from it; the next request may follow at once.
+    /// The response was useful, so the next request can follow immediately.
     Well,
-    /// It was of no use; the voter that sent it is left alone for a while.
+    /// The response was an error or unusable, so back off from its sender.
     Badly,
 }
 
-/// How a log compares with what a fetch says of the follower's (KIP-595, KIP-630).
+/// The result of comparing a follower's fetch position with this log (KIP-595, KIP-630).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ValidOffset {
     Valid,
-    /// The follower's log parts from this one at or before this end.
+    /// The follower's log diverges at or before this point.
     Diverging(OffsetAndEpoch),
     /// The follower must fetch this snapshot first.
     Snapshot(OffsetAndEpoch),
 }
 
 impl<L: ReplicatedLog> Raft<L> {
-    /// Rebuilds the member from its `quorum-state`, its snapshots and its log.
+    /// Rebuilds the member from its `quorum-state`, snapshots and log.
     ///
     /// # Errors
-    /// [`OpenError`] when the configuration makes no sense, the disk fails, or a file holds what no crash can explain.
+    /// [`OpenError`] if the configuration is invalid, the disk fails, or a file has damage that a crash
+    /// cannot explain.
     pub fn open(config: RaftConfig, log: L, env: &mut Env<'_>) -> Result<Raft<L>, OpenError> {
         config.check()?;
         let election = quorum_state::read(&config, env.disk)?;
@@ -93,8 +94,9 @@ impl<L: ReplicatedLog> Raft<L> {
         let role = if !self.is_voter() {
             Role::Unattached { election_deadline: None }
         } else if found.epoch >= log_epoch && found.leader == Some(own) {
-            // It must not lead this epoch again: records that it had not flushed would get other content at the same offset
-            // and epoch. Nor may it vote for another in this epoch.
+            // A restarted leader must not lead the same epoch again, or it could replace unflushed records
+            // with different ones at the same offset and epoch. It must not vote for another node in this
+            // epoch either.
             Role::Resigned {
                 election_deadline: self.random_election_deadline(env),
                 unacknowledged: Vec::new(),
@@ -114,7 +116,7 @@ impl<L: ReplicatedLog> Raft<L> {
         {
             self.become_follower(env, leader, self.election.epoch)?;
         }
-        // The caller hears where this node stands even if that is news to nobody else.
+        // Always report the initial leader and epoch, even if they did not change.
         let (leader, epoch) = self.leader_and_epoch();
         self.outputs.retain(|output| !matches!(output, Output::LeaderChanged { .. }));
         self.outputs.push_front(Output::LeaderChanged { leader, epoch });
@@ -124,9 +126,9 @@ impl<L: ReplicatedLog> Raft<L> {
         self.poll(env)
     }
 
-    /// Makes the log begin where the newest snapshot ends, or at 0. That finishes what a crash may have interrupted: the
-    /// replacement of the log by a snapshot, or the removal of what is before one. Neither the log's start nor what it knows
-    /// of the epochs before a snapshot need have survived.
+    /// Aligns the log start with the end of the latest snapshot, or with 0. This finishes any snapshot
+    /// installation or log cleanup that a crash interrupted, even if the log lost its start offset or its
+    /// epochs from before the snapshot.
     fn join_log_and_snapshots(&mut self, disk: &mut dyn Disk) -> Result<(), RaftError> {
         self.truncate_to_latest_snapshot(disk)?;
         if let Some(latest) = self.snapshots.latest().filter(|id| id.offset <= self.log.end_offset()) {
@@ -140,14 +142,14 @@ impl<L: ReplicatedLog> Raft<L> {
         Err(RaftError::Log { what: format!("the log begins at offset {start} but no snapshot ends there") })
     }
 
-    /// Takes a request of the quorum's APIs: Vote, BeginQuorumEpoch, EndQuorumEpoch, Fetch, FetchSnapshot,
-    /// DescribeQuorum. The answer may come from a later call (a fetch is held until there is something to tell).
+    /// Handles a Vote, BeginQuorumEpoch, EndQuorumEpoch, Fetch, FetchSnapshot or DescribeQuorum request. A
+    /// fetch is held until there is new data, so its response may come from a later call.
     ///
     /// # Errors
     /// [`RaftError`]: the node must halt.
     ///
     /// # Panics
-    /// On a request of another API.
+    /// Panics on any other API.
     pub fn handle_request(
         &mut self,
         env: &mut Env<'_>,
@@ -181,14 +183,14 @@ impl<L: ReplicatedLog> Raft<L> {
         self.poll(env)
     }
 
-    /// Forgets a request whose answer nobody waits for any more: its connection is gone.
+    /// Drops a held request whose connection has closed.
     pub fn cancel_request(&mut self, token: RequestToken) {
         if let Role::Leader(leader) = &mut self.role {
             leader.held.retain(|held| held.token != token);
         }
     }
 
-    /// Takes the answer to a request of this member's. Answers that came too late are ignored.
+    /// Handles the response to an outgoing request. Late responses are ignored.
     ///
     /// # Errors
     /// [`RaftError`]: the node must halt.
@@ -223,8 +225,8 @@ impl<L: ReplicatedLog> Raft<L> {
         self.poll(env)
     }
 
-    /// Learns that a request of this member's will not be answered: the connection was refused, reset or closed, or could
-    /// not be made in time.
+    /// Fails an outgoing request because its connection was refused, reset, closed or not established in
+    /// time.
     ///
     /// # Errors
     /// [`RaftError`]: the node must halt.
@@ -236,7 +238,7 @@ impl<L: ReplicatedLog> Raft<L> {
         self.poll(env)
     }
 
-    /// Does what is due at [`Raft::poll_timeout`]. Harmless when it comes early.
+    /// Runs the work due at [`Raft::poll_timeout`]. Safe to call early.
     ///
     /// # Errors
     /// [`RaftError`]: the node must halt.
@@ -249,19 +251,21 @@ impl<L: ReplicatedLog> Raft<L> {
         self.deadline
     }
 
-    /// The next thing to do for the caller.
+    /// Returns the next action for the caller.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.outputs.pop_front()
     }
 
-    /// Whether [`Raft::poll_output`] has something.
+    /// Returns true if [`Raft::poll_output`] has an action to return.
     pub fn has_outputs(&self) -> bool {
         !self.outputs.is_empty()
     }
 
-    /// Appends records with these values (no keys, no headers) in one batch, if this node leads `epoch`. Gives the offset
-    /// of the last one at once; the batch is written now or within `controller.quorum.append.linger.ms`, and committed when
-    /// the high watermark is above that offset. `values` must not be empty.
+    /// Appends `values`, which must not be empty, in one batch without keys or headers. This node must lead
+    /// `epoch`.
+    ///
+    /// Returns the last record's offset immediately. The batch is written within
+    /// `controller.quorum.append.linger.ms` and is committed once the high watermark passes that offset.
     ///
     /// # Errors
     /// [`AppendError`]; nothing was appended.
@@ -276,8 +280,8 @@ impl<L: ReplicatedLog> Raft<L> {
         Ok(last)
     }
 
-    /// Gives up the leadership of `epoch`, if this node has it, and tells the others, the most caught up first in line. A
-    /// quorum's only voter stays.
+    /// Resigns if this node leads `epoch`, and notifies the other voters, preferring the most caught-up as
+    /// successor. A sole voter never resigns.
     ///
     /// # Errors
     /// [`RaftError`]: the node must halt.
@@ -289,8 +293,8 @@ impl<L: ReplicatedLog> Raft<L> {
         self.poll(env)
     }
 
-    /// Gives up the leadership, if this node has it, as [`Raft::resign`] does, and begins no election from now on: the
-    /// node is about to stop. It may halt once another leads, or after as long as it likes to wait for that.
+    /// Prepares to stop: resigns like [`Raft::resign`] and starts no more elections. The caller can halt once
+    /// there is a new leader, or after a timeout of its choice.
     ///
     /// # Errors
     /// [`RaftError`]: the node must halt.
@@ -299,13 +303,13 @@ impl<L: ReplicatedLog> Raft<L> {
         self.resign(env, self.election.epoch)
     }
 
-    /// The leader that it knows, which may be this node, and the epoch.
+    /// Returns the known leader, which may be this node, and the current epoch.
     pub fn leader_and_epoch(&self) -> (Option<NodeId>, LeaderEpoch) {
         let leader = self.election.leader.filter(|leader| *leader != self.config.node_id || self.is_leader());
         (leader, self.election.epoch)
     }
 
-    /// Whether this node leads.
+    /// Returns true if this node is the leader.
     pub fn is_leader(&self) -> bool {
         matches!(self.role, Role::Leader(_))
     }
@@ -318,13 +322,13 @@ impl<L: ReplicatedLog> Raft<L> {
         }
     }
 
-    /// Everything below is committed; `None` while this run of the node has not learned it. Never falls.
+    /// The high watermark, or `None` if the node has not learned it since starting. Never decreases.
     pub fn high_watermark(&self) -> Option<Offset> {
         self.high_watermark
     }
 
-    /// What is committed from `from` on, at most about `max_bytes` of it but at least one batch if there is one. From 0 on
-    /// that is the newest snapshot first, if there is one.
+    /// Reads about `max_bytes` of committed batches starting at `from`, and at least one if available.
+    /// Reading from offset 0 first returns the latest snapshot, if any.
     ///
     /// # Errors
     /// [`RaftError`]: the node must halt.
@@ -357,7 +361,7 @@ impl<L: ReplicatedLog> Raft<L> {
         Ok(if batches.is_empty() { Committed::Nothing } else { Committed::Batches(batches) })
     }
 
-    /// A snapshot's content.
+    /// Reads a whole snapshot.
     ///
     /// # Errors
     /// [`RaftError`]: the node must halt.
@@ -365,8 +369,9 @@ impl<L: ReplicatedLog> Raft<L> {
         Ok(self.snapshots.read(disk, id)?)
     }
 
-    /// Stores the listener's snapshot of everything below `id.offset`, durably. `id.epoch` is that of the last batch in it.
-    /// `content` must not be empty; Kafka's begins and ends with a control batch (KIP-630).
+    /// Durably stores the caller's snapshot of everything below `id.offset`. `id.epoch` is the epoch of the
+    /// last batch it covers. `content` must not be empty; in Kafka it starts and ends with a control batch
+    /// (KIP-630).
     ///
     /// # Errors
     /// [`SnapshotError`].
@@ -400,8 +405,8 @@ impl<L: ReplicatedLog> Raft<L> {
         Ok(Batch::peek(&next).is_ok_and(|header| header.base_offset == id.offset.0))
     }
 
-    /// Removes what the newest snapshot makes superfluous: older snapshots, and the log before it. Followers that are
-    /// further behind will fetch the snapshot.
+    /// Deletes older snapshots and the log before the latest snapshot. Followers that are further behind will
+    /// fetch the snapshot.
     ///
     /// # Errors
     /// [`RaftError`]: the node must halt.
@@ -415,7 +420,7 @@ impl<L: ReplicatedLog> Raft<L> {
         Ok(())
     }
 
-    /// This node's part in the quorum, for checkers.
+    /// This node's quorum state, for checkers.
     pub fn quorum_view(&self) -> QuorumView {
         let (leader, epoch) = self.leader_and_epoch();
         QuorumView {
@@ -430,7 +435,7 @@ impl<L: ReplicatedLog> Raft<L> {
         }
     }
 
-    /// Whether [`Raft::quorum_view`] may have changed since this was last asked.
+    /// Returns true if [`Raft::quorum_view`] may have changed since the last call.
     pub fn take_changed(&mut self) -> bool {
         std::mem::take(&mut self.changed)
     }
@@ -445,7 +450,7 @@ impl<L: ReplicatedLog> Raft<L> {
         &self.config
     }
 
-    // ---- What the other files share
+    // ---- Shared within the crate
 
     pub(crate) fn is_voter(&self) -> bool {
         self.config.is_voter(self.config.node_id)
@@ -459,7 +464,7 @@ impl<L: ReplicatedLog> Raft<L> {
         self.outputs.push_back(Output::Trace(event));
     }
 
-    /// The outcome of a request, with what this member knows of the leader.
+    /// Combines an error code with the current leader and epoch.
     pub(crate) fn status(&self, error: Option<ErrorCode>) -> Status {
         let (leader, epoch) = self.leader_and_epoch();
         Status { error, leader, epoch }
@@ -469,7 +474,7 @@ impl<L: ReplicatedLog> Raft<L> {
         id.is_none_or(|id| *id == self.config.cluster_id)
     }
 
-    /// Whether a request that names its receiver means this member; old versions do not say.
+    /// Returns true if a request is addressed to this member. Old versions omit the voter id.
     pub(crate) fn is_meant(&self, voter_id: i32) -> bool {
         voter_id == NodeId::NONE.0 || voter_id == self.config.node_id.0
     }
@@ -479,7 +484,7 @@ impl<L: ReplicatedLog> Raft<L> {
         self.outputs.push_back(Output::Request { to, id, api_version: api::latest(api), body });
     }
 
-    /// Where the log ends; the snapshot before it counts if it holds no record.
+    /// Returns the log's end offset and epoch. An empty log takes its epoch from the preceding snapshot.
     pub(crate) fn log_end(&self) -> OffsetAndEpoch {
         let epoch = self
             .log
@@ -489,7 +494,7 @@ impl<L: ReplicatedLog> Raft<L> {
         OffsetAndEpoch::new(self.log.end_offset(), epoch)
     }
 
-    /// The largest epoch not above `epoch` in log and snapshot, and where it ends.
+    /// Returns the largest epoch up to `epoch` in the log or snapshot, with its end offset.
     pub(crate) fn end_offset_for_epoch(&self, epoch: LeaderEpoch) -> OffsetAndEpoch {
         let end = self.log_end();
         if epoch >= end.epoch {
@@ -502,7 +507,7 @@ impl<L: ReplicatedLog> Raft<L> {
             .unwrap_or(OffsetAndEpoch::new(start, LeaderEpoch(0)))
     }
 
-    /// Whether a log that ends at `offset`, with a last record of `epoch`, is a prefix of this one.
+    /// Checks whether a log that ends at `offset` in `epoch` is a prefix of this one.
     pub(crate) fn validate(&self, offset: Offset, epoch: LeaderEpoch) -> ValidOffset {
         let start = self.log.start_offset();
         if start == Offset::ZERO && offset == Offset::ZERO {
@@ -521,14 +526,14 @@ impl<L: ReplicatedLog> Raft<L> {
         ValidOffset::Valid
     }
 
-    /// Whether a snapshot holds what the log lacks. One that reaches as far does, even if the log ends with a later epoch:
-    /// what a snapshot holds is committed, so such an end is not.
+    /// Returns true if a snapshot has records that the log lacks. This includes a snapshot that reaches the
+    /// log end with an older epoch: snapshots are committed, so the log's tail cannot be.
     pub(crate) fn is_ahead_of_log(&self, id: OffsetAndEpoch) -> bool {
         let end = self.log_end();
         id > end || (id != end && id.offset >= end.offset)
     }
 
-    /// Lets a snapshot that is ahead of the log take its place.
+    /// Replaces the log with the latest snapshot if that snapshot is ahead.
     pub(crate) fn truncate_to_latest_snapshot(&mut self, disk: &mut dyn Disk) -> Result<(), RaftError> {
         let Some(latest) = self.snapshots.latest().filter(|id| self.is_ahead_of_log(*id)) else {
             return Ok(());

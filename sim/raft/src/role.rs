@@ -1,4 +1,4 @@
-//! What a member knows in each of its roles, beyond epoch, leader and vote.
+//! The Raft roles and the state that each one keeps in memory.
 
 use std::collections::BTreeMap;
 
@@ -9,31 +9,31 @@ use crate::config::RaftConfig;
 use crate::output::RequestToken;
 use crate::snapshots::PartialSnapshot;
 
-/// An observer knows only `Unattached` and `Follower`.
+/// A member's role. Observers are only ever `Unattached` or `Follower`.
 #[derive(Clone, Debug)]
 #[allow(clippy::large_enum_variant, reason = "there is one per node")]
 pub(crate) enum Role {
-    /// Knows no leader. A voter asks for an election at the deadline; an observer has none.
+    /// Has no leader. A voter starts an election at the deadline; an observer has no deadline.
     Unattached { election_deadline: Option<Time> },
-    /// Asks, in its own epoch, whether it would win an election (KIP-996).
+    /// Requests pre-votes without bumping the epoch (KIP-996).
     Prospective(Election),
-    /// Asks for votes in an epoch that it opened.
+    /// Requests votes in a new epoch.
     Candidate(Election),
-    /// Leads.
+    /// Leads the current epoch.
     Leader(Leader),
     /// Fetches from a leader.
     Follower(Follower),
-    /// Led this epoch and does not any more, in this run of the node or in an earlier one.
+    /// Led this epoch until it resigned or restarted.
     Resigned {
         election_deadline: Time,
-        /// Voters that have not yet heard of it.
+        /// Voters that have not acknowledged the resignation.
         unacknowledged: Vec<NodeId>,
-        /// All other voters, the most caught up first; nobody after a restart.
+        /// The other voters, most caught-up first. Empty after a restart.
         preferred: Vec<NodeId>,
     },
 }
 
-/// The count of an election.
+/// The vote tally of an election.
 #[derive(Clone, Debug)]
 pub(crate) struct Election {
     pub deadline: Time,
@@ -46,7 +46,7 @@ impl Election {
         Election { deadline, granted: vec![own], rejected: Vec::new() }
     }
 
-    /// Counts an answer; a voter's first counts.
+    /// Records a vote. Only a voter's first response counts.
     pub fn record(&mut self, voter: NodeId, granted: bool) {
         if self.has_answered(voter) {
             return;
@@ -62,7 +62,7 @@ impl Election {
         self.granted.len() >= config.majority()
     }
 
-    /// Whether the voters that are left cannot make a majority any more.
+    /// Returns true if a majority is no longer possible.
     pub fn is_lost(&self, config: &RaftConfig) -> bool {
         config.voters.len() - self.rejected.len() < config.majority()
     }
@@ -70,11 +70,11 @@ impl Election {
 
 #[derive(Clone, Debug)]
 pub(crate) struct Follower {
-    /// When it gives the leader up.
+    /// The time at which the follower gives up on the leader.
     pub fetch_deadline: Time,
-    /// Whether the leader has answered a fetch: as long as this follower trusts it, nobody gets its pre-vote.
+    /// True once the leader has answered a fetch. The follower denies pre-votes while this is set.
     pub has_fetched: bool,
-    /// The snapshot that it fetches in place of the log.
+    /// The snapshot being downloaded, if any.
     pub snapshot: Option<PartialSnapshot>,
 }
 
@@ -83,33 +83,32 @@ pub(crate) struct Leader {
     pub epoch_start: Offset,
     /// This epoch's high watermark; unknown until a record of this epoch is committed.
     pub high_watermark: Option<Offset>,
-    /// Its own log's end, as far as it is flushed.
+    /// The flushed end of the leader's own log.
     pub flushed: Offset,
     /// The other voters, in the configuration's order.
     pub voters: Vec<Replica>,
-    /// Who else fetches.
+    /// Non-voters that fetch from this leader.
     pub observers: BTreeMap<NodeId, Replica>,
     /// The voters that fetched since the deadline was last set.
     pub fetched: Vec<NodeId>,
-    /// When it resigns, unless a majority fetches before; a single voter never does.
+    /// The leader resigns at this time unless a majority fetches first. `None` for a sole voter.
     pub check_quorum_deadline: Option<Time>,
-    /// Fetches that wait for news.
+    /// Fetches waiting for new records or a new high watermark.
     pub held: Vec<HeldFetch>,
-    /// Records that linger.
+    /// Records waiting for the linger time to expire.
     pub pending: Option<PendingBatch>,
 }
 
-/// A replica as the leader knows it.
+/// The leader's view of a replica.
 #[derive(Clone, Debug)]
 pub(crate) struct Replica {
     pub id: NodeId,
-    /// Its log's end as its last valid fetch said.
+    /// The replica's log end offset as of its last valid fetch.
     pub end_offset: Option<Offset>,
     pub last_fetch: Option<Now>,
     pub last_caught_up_ms: Option<i64>,
-    /// The leader's end when it last fetched.
     leader_end_at_last_fetch: Offset,
-    /// When it last fetched or acknowledged the leader: one that does neither is told again who leads.
+    /// The time of the last fetch or acknowledgement. A silent voter is sent BeginQuorumEpoch again.
     pub heard: Option<Time>,
 }
 
@@ -125,7 +124,8 @@ impl Replica {
         }
     }
 
-    /// Notes a fetch at `offset`. It has caught up now if it has all, or at the fetch before if it has all that there was then.
+    /// Records a fetch at `offset`. The replica is caught up as of now if it has reached the leader's log
+    /// end, or as of its previous fetch if it has reached the log end of that time.
     pub fn fetched(&mut self, now: Now, offset: Offset, leader_end: Offset) {
         if offset >= leader_end {
             self.last_caught_up_ms = Some(now.wall_ms);
@@ -146,7 +146,7 @@ pub(crate) struct HeldFetch {
     pub offset: Offset,
     pub last_fetched_epoch: i32,
     pub max_bytes: i32,
-    /// The high watermark that the follower knows (KIP-1166); the largest number if it does not say.
+    /// The follower's high watermark (KIP-1166), or `i64::MAX` if the request omits it.
     pub high_watermark: i64,
     pub deadline: Time,
 }
@@ -180,7 +180,8 @@ impl Leader {
         (config.voters.len() > 1).then(|| now + timeout)
     }
 
-    /// Notes that a voter is alive; with itself a majority of them puts the resignation off.
+    /// Records that a voter is alive. Once a majority is, counting the leader, the check-quorum deadline is
+    /// reset.
     pub fn check_quorum(&mut self, config: &RaftConfig, voter: NodeId, now: Time) {
         if !config.is_voter(voter) || self.fetched.contains(&voter) {
             return;
@@ -203,13 +204,13 @@ impl Leader {
         voters.into_iter().map(|(_, id)| id).collect()
     }
 
-    /// How long a voter may be silent before it is told again who leads.
+    /// The period of silence after which a voter is sent BeginQuorumEpoch again.
     pub fn begin_epoch_period(config: &RaftConfig) -> Span {
         Span(config.fetch_timeout.0 / 2)
     }
 
-    /// Raises the high watermark to what a majority has flushed, if that covers a record of this epoch: a majority that has
-    /// only older records could still lose them (Raft §5.4.2).
+    /// Raises the high watermark to the offset a majority has flushed, if that includes a record of this
+    /// epoch. Older records alone could still be lost, even on a majority (Raft §5.4.2).
     pub fn maybe_advance_high_watermark(&mut self, majority: usize) -> Option<Offset> {
         let mut ends: Vec<Offset> =
             self.voters.iter().map(|voter| voter.end_offset.unwrap_or(Offset::UNKNOWN)).collect();

@@ -1,4 +1,4 @@
-//! Snapshots on disk (KIP-630): `<end offset>-<epoch>.checkpoint` in the log's folder.
+//! Stores snapshots (KIP-630) as `<end offset>-<epoch>.checkpoint` files in the log's folder.
 
 use bytes::Bytes;
 use trial_node::{Disk, DiskError, FileId, LeaderEpoch, Offset, OpenError};
@@ -15,7 +15,7 @@ pub(crate) struct Snapshots {
     ids: Vec<OffsetAndEpoch>,
 }
 
-/// A snapshot that comes from the leader piece by piece.
+/// A snapshot being downloaded from the leader in chunks.
 #[derive(Clone, Debug)]
 pub(crate) struct PartialSnapshot {
     pub id: OffsetAndEpoch,
@@ -46,7 +46,7 @@ impl Snapshots {
         self.ids.last().copied()
     }
 
-    /// The snapshot that ends where the log starts.
+    /// Returns the snapshot that ends at `offset`.
     pub fn at(&self, offset: Offset) -> Option<OffsetAndEpoch> {
         self.ids.iter().rev().copied().find(|id| id.offset == offset)
     }
@@ -71,7 +71,8 @@ impl Snapshots {
         content
     }
 
-    /// The size of a snapshot, and up to `max_bytes` of it from `position`; `None` if that lies outside of it.
+    /// Returns a snapshot's size and up to `max_bytes` of it from `position`, or `None` if `position` is out
+    /// of range.
     pub fn read_chunk(
         &self,
         disk: &mut dyn Disk,
@@ -105,7 +106,7 @@ impl Snapshots {
         self.freeze(disk, partial)
     }
 
-    /// Begins a snapshot that comes in pieces.
+    /// Starts a snapshot that is written in chunks.
     pub fn begin(&self, disk: &mut dyn Disk, id: OffsetAndEpoch) -> Result<PartialSnapshot, DiskError> {
         let file = disk.open(&self.partial_path(id), true)?;
         if disk.len(file) > 0 {
@@ -114,7 +115,7 @@ impl Snapshots {
         Ok(PartialSnapshot { id, file })
     }
 
-    /// Makes a complete snapshot durable and gives it its name.
+    /// Syncs a completed snapshot and renames it to its final name.
     pub fn freeze(&mut self, disk: &mut dyn Disk, partial: PartialSnapshot) -> Result<(), DiskError> {
         let PartialSnapshot { id, file } = partial;
         let synced = disk.sync(file);
@@ -144,7 +145,7 @@ impl Snapshots {
 }
 
 impl PartialSnapshot {
-    /// How many bytes of it are there, which is where the next piece goes.
+    /// The number of bytes received, which is the position of the next chunk.
     pub fn position(&self, disk: &dyn Disk) -> i64 {
         i64::try_from(disk.len(self.file)).unwrap_or(i64::MAX)
     }

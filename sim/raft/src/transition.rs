@@ -1,4 +1,4 @@
-//! From role to role. What a role promises is on disk before the role is taken.
+//! Transitions between Raft roles. The election state is persisted before a new role takes effect.
 
 use trial_node::{LeaderEpoch, NodeId, Span, Time, TraceEvent};
 use trial_wire::messages::LeaderChangeMessage;
@@ -13,13 +13,13 @@ use crate::raft::Raft;
 use crate::role::{Election, Follower, Leader, Role};
 
 impl<L: ReplicatedLog> Raft<L> {
-    /// From the election timeout to twice that.
+    /// Returns a random deadline between one and two election timeouts from now.
     pub(crate) fn random_election_deadline(&self, env: &mut Env<'_>) -> Time {
         let timeout = self.config.election_timeout;
         env.now.mono + timeout + Span(env.rng.below(timeout.0))
     }
 
-    /// Takes a role, after writing down what must not be forgotten in it.
+    /// Persists the election state, then switches role.
     pub(crate) fn set_role(
         &mut self,
         env: &mut Env<'_>,
@@ -55,7 +55,7 @@ impl<L: ReplicatedLog> Raft<L> {
         Ok(())
     }
 
-    /// Learns of an epoch without a known leader. Keeps waiting for as long as it would have.
+    /// Moves to an epoch with no known leader, keeping the current deadline.
     pub(crate) fn become_unattached(
         &mut self,
         env: &mut Env<'_>,
@@ -72,7 +72,7 @@ impl<L: ReplicatedLog> Raft<L> {
         self.set_role(env, ElectionState::unknown_leader(epoch), Role::Unattached { election_deadline })
     }
 
-    /// Asks whether it would win an election.
+    /// Starts a pre-vote.
     pub(crate) fn become_prospective(&mut self, env: &mut Env<'_>) -> Result<(), RaftError> {
         let deadline = self.random_election_deadline(env);
         let role = Role::Prospective(Election::new(self.config.node_id, deadline));
@@ -81,7 +81,7 @@ impl<L: ReplicatedLog> Raft<L> {
         Ok(())
     }
 
-    /// Gives up asking: back to the leader, if it knows one in this epoch, else waits for another turn.
+    /// Abandons the pre-vote. Follows this epoch's leader if one is known, and otherwise waits to try again.
     pub(crate) fn give_up_pre_vote(&mut self, env: &mut Env<'_>) -> Result<(), RaftError> {
         if let Some(leader) = self.election.leader.filter(|leader| *leader != self.config.node_id) {
             return self.become_follower(env, leader, self.election.epoch);
@@ -90,13 +90,13 @@ impl<L: ReplicatedLog> Raft<L> {
         self.set_role(env, self.election, Role::Unattached { election_deadline })
     }
 
-    /// The epoch that an election opens.
+    /// Returns the epoch for the next election.
     pub(crate) fn next_epoch(&self) -> Result<LeaderEpoch, RaftError> {
         let next = self.election.epoch.0.checked_add(1).map(LeaderEpoch);
         next.ok_or_else(|| RaftError::Log { what: format!("no epoch follows {}", self.election.epoch) })
     }
 
-    /// Opens a new epoch, with its own vote for itself.
+    /// Starts a new epoch and votes for this node.
     pub(crate) fn become_candidate(&mut self, env: &mut Env<'_>) -> Result<(), RaftError> {
         let epoch = self.next_epoch()?;
         let deadline = self.random_election_deadline(env);
@@ -106,8 +106,8 @@ impl<L: ReplicatedLog> Raft<L> {
         Ok(())
     }
 
-    /// Leads the epoch in which it was elected, and writes the epoch's first record at once: nothing is committed before
-    /// that one is.
+    /// Becomes leader and writes the epoch's first record immediately, because nothing can be committed
+    /// without it.
     pub(crate) fn become_leader(&mut self, env: &mut Env<'_>) -> Result<(), RaftError> {
         let Role::Candidate(count) = &self.role else {
             panic!("only a candidate is elected");
@@ -129,7 +129,6 @@ impl<L: ReplicatedLog> Raft<L> {
         self.write_as_leader(env, batch.bytes().clone())
     }
 
-    /// Follows a leader.
     pub(crate) fn become_follower(
         &mut self,
         env: &mut Env<'_>,
@@ -149,7 +148,7 @@ impl<L: ReplicatedLog> Raft<L> {
         Ok(())
     }
 
-    /// Stops leading; the successors are told, the most caught up first in line.
+    /// Resigns and ranks the successors to notify, most caught-up first.
     pub(crate) fn become_resigned(&mut self, env: &mut Env<'_>) -> Result<(), RaftError> {
         let Role::Leader(leader) = &self.role else {
             panic!("only a leader resigns");
@@ -162,7 +161,7 @@ impl<L: ReplicatedLog> Raft<L> {
         Ok(())
     }
 
-    /// Follows what another node says of epoch and leader, if that is news. Whether it was.
+    /// Adopts the epoch and leader reported by another node if they are new. Returns true if it did.
     pub(crate) fn maybe_transition(
         &mut self,
         env: &mut Env<'_>,

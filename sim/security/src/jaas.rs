@@ -1,8 +1,8 @@
-//! The login text of Kafka's clients, `sasl.jaas.config`: a login module, `required`, and options.
+//! Parses the `sasl.jaas.config` client setting.
 
 use std::collections::BTreeMap;
 
-/// Who a client is to log in as.
+/// A client's login credentials.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JaasConfig {
     /// `username`.
@@ -11,13 +11,13 @@ pub struct JaasConfig {
     pub password: String,
 }
 
-/// The text makes no sense.
+/// An invalid `sasl.jaas.config` value.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum JaasError {
-    /// It does not have the form of one entry.
+    /// The value is not a single well-formed entry.
     #[error("write it as: <login module> required username=\"<name>\" password=\"<password>\";")]
     Form,
-    /// The login module is not one of a mechanism that we have.
+    /// The login module is not supported.
     #[error("login module {0:?}: there are PlainLoginModule and ScramLoginModule")]
     Module(String),
     /// An option is missing.
@@ -51,7 +51,8 @@ impl JaasConfig {
     }
 }
 
-/// Splits at spaces outside of quotes, which fall away; a backslash takes the next character as it is.
+/// Splits on unquoted whitespace and strips the quotes. Inside quotes, a backslash escapes the next
+/// character.
 fn words(text: &str) -> Result<Vec<String>, JaasError> {
     let mut words = Vec::new();
     let mut word: Option<String> = None;

@@ -1,9 +1,9 @@
-//! Who somebody is, and what they may do: SASL mechanisms and ACLs, as plain data without I/O.
+//! SASL authentication and ACL authorization, without any I/O.
 //!
-//! - [`KafkaPrincipal`]: who somebody is;
-//! - [`SaslServer`], [`SaslClient`]: the two ends of an authentication, driven token by token (PLAIN, SCRAM);
-//! - [`JaasConfig`]: the login text of Kafka's clients;
-//! - [`acl`]: rules about principals, and [`acl::Authorizer`], which decides by them.
+//! - [`KafkaPrincipal`] identifies a client.
+//! - [`SaslServer`] and [`SaslClient`] run PLAIN and SCRAM exchanges one token at a time.
+//! - [`JaasConfig`] parses a client's login settings.
+//! - [`acl`] defines ACLs, and [`acl::Authorizer`] enforces them.
 
 pub mod acl;
 mod jaas;

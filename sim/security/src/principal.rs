@@ -1,10 +1,10 @@
-//! Who somebody is.
+//! Principals, which identify clients for authorization.
 
 use std::fmt;
 
 use trial_wire::StrBytes;
 
-/// Who somebody is (`KafkaPrincipal`): a type and a name, written `User:alice`.
+/// A client's identity: a type and a name, written as `User:alice`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct KafkaPrincipal {
     text: StrBytes,
@@ -14,23 +14,23 @@ impl KafkaPrincipal {
     /// The type of all principals that authentication yields.
     pub const USER: &'static str = "User";
 
-    /// The user of that name.
+    /// Returns the principal `User:<name>`.
     pub fn user(name: &str) -> KafkaPrincipal {
         KafkaPrincipal { text: StrBytes::from_string(format!("{}:{name}", KafkaPrincipal::USER)) }
     }
 
-    /// Who did not say who they are: clients of listeners without authentication.
+    /// The principal for clients on listeners without authentication.
     pub fn anonymous() -> KafkaPrincipal {
         KafkaPrincipal { text: StrBytes::from_static_str("User:ANONYMOUS") }
     }
 
-    /// A principal from its text; `None` unless it is a type, a colon, and a name.
+    /// Parses `<type>:<name>`. Returns `None` if either part is missing.
     pub fn parse(text: &StrBytes) -> Option<KafkaPrincipal> {
         let (kind, name) = text.split_once(':')?;
         (!kind.is_empty() && !name.is_empty()).then(|| KafkaPrincipal { text: text.clone() })
     }
 
-    /// As it is written: type, colon, name.
+    /// The principal as `<type>:<name>`.
     pub fn text(&self) -> &StrBytes {
         &self.text
     }

@@ -1,4 +1,4 @@
-//! SASL mechanisms (RFC 4422), token by token.
+//! Client and server state machines for SASL authentication (RFC 4422).
 
 use bytes::Bytes;
 use trial_wire::StrBytes;
@@ -6,14 +6,14 @@ use trial_wire::StrBytes;
 use crate::scram::{ScramClient, ScramServer};
 use crate::{KafkaPrincipal, ScramCredential, ScramMechanism};
 
-/// How somebody proves who they are.
+/// An authentication mechanism.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum SaslMechanism {
-    /// The password as it is (RFC 4616).
+    /// Sends the password in clear text (RFC 4616).
     Plain,
-    /// Knowledge of the password, without giving it away (RFC 5802).
+    /// Proves knowledge of the password without sending it (RFC 5802).
     Scram(ScramMechanism),
-    /// What a layer below has found out (RFC 4422, appendix A): the certificate of a TLS client. Only on the listener that is
+    /// Uses the identity in the TLS client certificate (RFC 4422, appendix A). Only available on the listener
     /// behind TLS.
     External,
 }
@@ -27,61 +27,62 @@ impl SaslMechanism {
         ("EXTERNAL", SaslMechanism::External),
     ];
 
-    /// The mechanism of this name.
+    /// Looks up a mechanism by name.
     pub fn named(name: &str) -> Option<SaslMechanism> {
         SaslMechanism::ALL.iter().find(|(other, _)| *other == name).map(|(_, mechanism)| *mechanism)
     }
 
-    /// Its name.
+    /// The mechanism's SASL name.
     pub fn name(self) -> &'static str {
         let named = SaslMechanism::ALL.iter().find(|(_, mechanism)| *mechanism == self);
         named.expect("every mechanism has a name").0
     }
 }
 
-/// What a server knows of its users.
+/// The server's credential store.
 pub trait Credentials {
     /// A user's password for PLAIN.
     fn password(&self, user: &str) -> Option<&str>;
-    /// What is kept of a user's password for SCRAM.
+    /// A user's stored SCRAM credential.
     fn scram(&self, mechanism: ScramMechanism, user: &str) -> Option<&ScramCredential>;
 }
 
-/// Why somebody is not let in. The texts are Kafka's, which clients show to people; none of them tells whether a user exists.
+/// An authentication failure. Clients display these messages, which match Kafka's and never reveal whether a
+/// user exists.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
-    /// The credentials are wrong, or what was said makes no sense.
+    /// The credentials are wrong or the message is malformed.
     #[error("invalid credentials")]
     Credentials,
-    /// PLAIN: no such user, or another password.
+    /// PLAIN: unknown user or wrong password.
     #[error("Authentication failed: Invalid username or password")]
     Password,
-    /// PLAIN: no name.
+    /// PLAIN: no username.
     #[error("Authentication failed: username not specified")]
     NoUsername,
     /// PLAIN: no password.
     #[error("Authentication failed: password not specified")]
     NoPassword,
-    /// Somebody wants to act as somebody else.
+    /// The authorization id differs from the username.
     #[error("Authentication failed: Client requested an authorization id that is different from username")]
     Impersonation,
 }
 
-/// How far an authentication has come.
+/// The server's result for one step of an exchange.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// The client is to hear this, and to go on.
+    /// Send this challenge and wait for the client's next token.
     Continue(Bytes),
-    /// It is over; the client is to hear this.
+    /// Authentication succeeded.
     Done {
-        /// The last token.
+        /// The final token to send to the client.
         token: Bytes,
-        /// Who the client is.
+        /// The authenticated principal.
         principal: KafkaPrincipal,
     },
 }
 
-/// A server's end of an authentication.
+/// The server side of a SASL exchange.
 #[derive(Clone, Debug)]
 pub enum SaslServer {
     /// PLAIN.
@@ -93,7 +94,7 @@ pub enum SaslServer {
 }
 
 impl SaslServer {
-    /// The beginning of an authentication. `nonce` as for [`ScramServer::new`]; only SCRAM calls it.
+    /// Starts an exchange. Only SCRAM calls `nonce`; see [`ScramServer::new`].
     pub fn new(mechanism: SaslMechanism, nonce: impl FnOnce() -> String) -> SaslServer {
         match mechanism {
             SaslMechanism::Plain => SaslServer::Plain,
@@ -102,10 +103,10 @@ impl SaslServer {
         }
     }
 
-    /// Takes the client's next token.
+    /// Handles the client's next token.
     ///
     /// # Errors
-    /// [`Refusal`]: the authentication is over.
+    /// [`Refusal`] if authentication fails, which ends the exchange.
     pub fn step(&mut self, token: &[u8], credentials: &dyn Credentials) -> Result<Step, Refusal> {
         match self {
             SaslServer::Plain => plain(token, credentials),
@@ -118,7 +119,7 @@ impl SaslServer {
     }
 }
 
-/// On whose behalf, who, and the password, with zero bytes between.
+/// Verifies a PLAIN token: authorization id, username and password, separated by NUL bytes.
 fn plain(token: &[u8], credentials: &dyn Credentials) -> Result<Step, Refusal> {
     let text = std::str::from_utf8(token).map_err(|_| Refusal::Credentials)?;
     let parts: Vec<&str> = text.split('\0').collect();
@@ -145,18 +146,18 @@ fn external(token: &[u8]) -> Result<Step, Refusal> {
     Ok(Step::Done { token: Bytes::new(), principal })
 }
 
-/// A client's end of an authentication.
+/// The client side of a SASL exchange.
 #[derive(Clone, Debug)]
 pub enum SaslClient {
-    /// PLAIN, with the only token.
+    /// PLAIN, with its single token.
     Plain(Bytes),
     /// SCRAM.
     Scram(ScramClient),
 }
 
 impl SaslClient {
-    /// The beginning of an authentication. `nonce` as for [`ScramClient::new`]; only SCRAM calls it. `None` if clients do not
-    /// speak the mechanism.
+    /// Starts an exchange, or returns `None` if the client does not support the mechanism. Only SCRAM calls
+    /// `nonce`; see [`ScramClient::new`].
     pub fn new(
         mechanism: SaslMechanism,
         username: &str,
@@ -180,10 +181,10 @@ impl SaslClient {
         }
     }
 
-    /// Takes the server's next token. Gives the answer to it, or nothing when the authentication is over.
+    /// Handles the server's next token and returns the reply, or `None` once authentication is complete.
     ///
     /// # Errors
-    /// What is wrong with the server's token.
+    /// Fails if the server's token is invalid.
     pub fn step(&mut self, token: &[u8]) -> Result<Option<Bytes>, &'static str> {
         match self {
             SaslClient::Plain(_) => Ok(None),

@@ -1,4 +1,4 @@
-//! SCRAM (RFC 5802, RFC 7677; KIP-84): credentials, messages, and the two ends of the exchange.
+//! SCRAM authentication (RFC 5802, RFC 7677, KIP-84): credentials, messages, client and server.
 
 mod client;
 mod message;
@@ -24,13 +24,13 @@ pub enum ScramMechanism {
     Sha512 = 2,
 }
 
-/// The fewest iterations of a credential.
+/// The minimum iteration count for a credential.
 pub const MIN_ITERATIONS: i32 = 4096;
-/// The most iterations of a credential.
+/// The maximum iteration count for a credential.
 pub const MAX_ITERATIONS: i32 = 16_384;
 
 impl ScramMechanism {
-    /// The mechanism with this number (`ScramMechanism.type`).
+    /// Looks up a mechanism by its wire id (`ScramMechanism.type`).
     pub fn from_id(id: i8) -> Option<ScramMechanism> {
         match id {
             1 => Some(ScramMechanism::Sha256),
@@ -39,7 +39,7 @@ impl ScramMechanism {
         }
     }
 
-    /// Its number.
+    /// The mechanism's wire id.
     pub fn id(self) -> i8 {
         self as i8
     }
@@ -65,7 +65,8 @@ impl ScramMechanism {
         }
     }
 
-    /// `Hi(password, salt, iterations)`: what clients derive from their password, and what credentials are made of.
+    /// Computes `Hi(password, salt, iterations)`, from which client proofs and stored credentials are
+    /// derived.
     pub fn salted_password(self, password: &[u8], salt: &[u8], iterations: u32) -> Bytes {
         match self {
             ScramMechanism::Sha256 => {
@@ -82,7 +83,7 @@ impl ScramMechanism {
     }
 }
 
-/// What a server keeps of a user's password.
+/// The credential a server stores in place of a password.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ScramCredential {
     /// The salt.
@@ -91,22 +92,22 @@ pub struct ScramCredential {
     pub stored_key: Bytes,
     /// `ServerKey`.
     pub server_key: Bytes,
-    /// How often the password was hashed.
+    /// The PBKDF2 iteration count.
     pub iterations: i32,
 }
 
 impl ScramCredential {
-    /// The credential of a password.
+    /// Derives a credential from a password.
     ///
     /// # Panics
-    /// With less than one iteration.
+    /// Panics if `iterations` is negative.
     pub fn new(mechanism: ScramMechanism, password: &[u8], salt: Bytes, iterations: i32) -> ScramCredential {
         let times = u32::try_from(iterations).expect("a credential has iterations");
         let salted = mechanism.salted_password(password, &salt, times);
         ScramCredential::of_salted(mechanism, &salted, salt, iterations)
     }
 
-    /// The credential of a password that is salted already (KIP-554).
+    /// Derives a credential from an already salted password (KIP-554).
     pub fn of_salted(
         mechanism: ScramMechanism,
         salted_password: &[u8],

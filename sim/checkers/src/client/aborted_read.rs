@@ -1,4 +1,4 @@
-//! What was aborted is not read.
+//! Checks that `read_committed` consumers never see aborted records.
 
 use trial_node::{Offset, RecordId, Time, TopicPartition};
 
@@ -13,7 +13,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-98; Jepsen's Kafka workload: aborted read",
 };
 
-/// The read of a record whose transaction was not known to be committed then; judged at the end.
+/// A read of a record whose transaction was not yet known to be committed. Checked at the end of the run.
 struct Read {
     at: Time,
     id: RecordId,

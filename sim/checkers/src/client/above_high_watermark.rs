@@ -1,4 +1,4 @@
-//! Nothing is served that is not committed.
+//! Checks that consumers never read past the high watermark.
 
 use trial_node::{ClientEvent, Time};
 
@@ -12,7 +12,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "Kafka documentation, Replication",
 };
 
-/// Judges what a consumer read.
+/// Checks a poll against the partition's highest known high watermark.
 pub(crate) fn judge(at: Time, event: &ClientEvent, model: &mut ClusterModel, out: &mut Findings) {
     let ClientEvent::Polled { consumer, tp, records } = event else { return };
     let (Some(last), Some(committed)) = (records.last(), model.committed_end(tp)) else { return };

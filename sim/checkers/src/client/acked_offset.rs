@@ -1,4 +1,4 @@
-//! A record is where its acknowledgement said.
+//! Checks that each record is read at the offset in its acknowledgement.
 
 use trial_node::{Offset, RecordId, Time, TopicPartition};
 
@@ -21,7 +21,8 @@ impl ClientProperty for AckedOffset {
     }
 
     fn event(&mut self, &Seen { at, event, slot, sent }: &Seen<'_>, history: &History, out: &mut Findings) {
-        // Whichever comes second is judged. A producer that may duplicate has its record at other offsets too.
+        // Check on the ack or the read, whichever comes second. Skip non-idempotent producers, whose records
+        // may appear at several offsets.
         match event {
             Event::Polled { tp, offset, id: Some(id), .. } => {
                 let Some(sent) = sent.filter(|s| s.idempotent) else { return };

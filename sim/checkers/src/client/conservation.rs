@@ -1,4 +1,4 @@
-//! Money is neither made nor lost.
+//! Checks that bank transfers neither create nor destroy money.
 
 use std::collections::BTreeSet;
 
@@ -35,7 +35,7 @@ impl ClientProperty for Conservation {
                 out.report(at, vec![what]);
                 continue;
             }
-            // A side that is in the log twice counts twice.
+            // A debit or credit that appears twice in the log counts twice.
             let there = history.partitions_of(topic).flat_map(|(_, _, known)| known.audited.iter());
             let amounts = there.filter_map(|(_, id)| match history.contents().get(&(*id)?)? {
                 Content::Transfer { amount, .. } => Some(*amount),

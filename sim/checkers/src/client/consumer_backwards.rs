@@ -1,4 +1,4 @@
-//! A consumer does not go back.
+//! Checks that a consumer's position never moves backwards without a reset.
 
 use crate::client::{Concerns, Event, History, Seen};
 use crate::violation::Findings;

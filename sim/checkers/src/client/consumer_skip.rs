@@ -1,4 +1,4 @@
-//! A consumer leaves nothing out.
+//! Checks that consumers never skip a record.
 
 use trial_node::{ClientEvent, Offset, RecordId, Time};
 
@@ -13,7 +13,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "Jepsen's Kafka workload: poll skip",
 };
 
-/// A jump, judged at the end, when it is known which offsets hold records.
+/// A jump in a consumer's position. Checked at the end of the run, once we know which offsets hold records.
 #[derive(Clone, Copy)]
 struct Gap {
     at: Time,
@@ -53,8 +53,8 @@ impl ClientProperty for ConsumerSkip {
         for gap in &self.gaps {
             let (name, partition) = history.partition(gap.slot);
             let end = gap.to.0.min(partition.values.len() as i64);
-            // What is not committed takes up offsets, but is not handed out; nor is it to a consumer that might see it, where
-            // only what the log has kept can be known.
+            // Uncommitted records take up offsets but are not delivered. Excuse them even for a
+            // `read_uncommitted` consumer, because we can only be sure of what the log kept.
             let shown = |id: Option<RecordId>| id.is_some_and(|id| !history.may_be_hidden(id));
             let compacted = |offset: Offset| partition.gone.superseded.contains(&offset);
             let read = (gap.from.0..end)

@@ -1,4 +1,4 @@
-//! An idempotent producer's record is there once.
+//! Checks that idempotent producers never write a record twice.
 
 use crate::client::{Concerns, Event, History, Seen};
 use crate::violation::Findings;

@@ -1,4 +1,4 @@
-//! A pipeline writes what it has read as often as it promises.
+//! Checks that each consume-transform-produce pipeline meets its delivery guarantee.
 
 use std::collections::BTreeMap;
 
@@ -26,11 +26,11 @@ pub(crate) struct ExactlyOnce;
 struct Input {
     exists: bool,
     outputs: u64,
-    /// There may have been an output that is compacted away.
+    /// Compaction may have removed an output of this record.
     perhaps_compacted: bool,
 }
 
-/// What each pipeline made of each offset of the partitions that it reads.
+/// A pipeline's inputs, keyed by partition slot and offset.
 type Inputs = BTreeMap<(u32, Offset), Input>;
 
 fn inputs(pipeline: &Pipeline, history: &History) -> Inputs {
@@ -40,7 +40,7 @@ fn inputs(pipeline: &Pipeline, history: &History) -> Inputs {
             inputs.entry((slot, *offset)).or_default().exists = true;
         }
     }
-    // An output that is in the log twice counts twice, whoever is to blame.
+    // An output that appears twice in the log counts twice, whatever the cause.
     for (_, _, known) in history.partitions_of(pipeline.to.as_str()) {
         for id in known.audited.iter().filter_map(|(_, id)| *id) {
             let Some(Content::Copy { source, offset }) = history.contents().get(&id) else { continue };
@@ -55,8 +55,8 @@ fn inputs(pipeline: &Pipeline, history: &History) -> Inputs {
     inputs
 }
 
-/// Outputs that the audit has not found, and that may have been compacted away all the same: of some nobody was told where they
-/// are.
+/// Marks inputs whose output the audit missed but compaction may have removed. This includes unacknowledged
+/// outputs, whose offsets are unknown.
 fn note_compacted(pipeline: &Pipeline, history: &History, inputs: &mut Inputs) {
     for (id, content) in history.contents() {
         let Content::Copy { source, offset } = content else { continue };
@@ -76,12 +76,12 @@ fn note_compacted(pipeline: &Pipeline, history: &History, inputs: &mut Inputs) {
     }
 }
 
-/// The group's committed offset in the partition; nothing is committed if there is none.
+/// Returns the group's committed offset for the partition, or zero if it has none.
 fn committed(pipeline: &Pipeline, history: &History, tp: &TopicPartition) -> Offset {
     history.committed_offset(&pipeline.group, tp).unwrap_or(Offset::ZERO)
 }
 
-/// What became of the records that a pipeline read.
+/// Counts a pipeline's inputs, outputs, losses and duplicates.
 pub(crate) fn count(pipeline: &Pipeline, history: &History) -> PipelineCounts {
     let mut counts = PipelineCounts::default();
     for ((slot, offset), input) in inputs(pipeline, history) {

@@ -1,4 +1,4 @@
-//! A group goes on where its commits say.
+//! Checks that a consumer group resumes from its committed offsets.
 
 use std::collections::BTreeMap;
 
@@ -17,16 +17,16 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "Kafka documentation, Consumer groups; KIP-447",
 };
 
-/// What a group has committed of a partition.
+/// A group's offset commits for one partition.
 #[derive(Clone, Copy, Default)]
 struct Committed {
     /// The highest offset that was acknowledged.
     acked: Option<Offset>,
-    /// The lowest offset of a commit in doubt.
+    /// The lowest offset among commits with an unknown outcome.
     doubtful: Option<Offset>,
 }
 
-/// A commit that is under way.
+/// An offset commit in flight.
 struct UnderWay {
     group: StrBytes,
     offsets: Vec<(TopicPartition, Offset)>,
@@ -35,10 +35,10 @@ struct UnderWay {
 #[derive(Default)]
 pub(crate) struct GroupPosition {
     committed: BTreeMap<(StrBytes, TopicPartition), Committed>,
-    /// By consumer and commit.
+    /// Keyed by consumer and commit number.
     under_way: BTreeMap<(u32, u64), UnderWay>,
-    /// The partitions that each consumer was assigned and has no position in, with their group and what it had committed when
-    /// they were assigned.
+    /// Assigned partitions for which the consumer has no position yet, with the group and its commits at the
+    /// time of assignment.
     begins: BTreeMap<(u32, TopicPartition), (StrBytes, Committed)>,
 }
 
@@ -119,7 +119,7 @@ impl GroupPosition {
         }
     }
 
-    /// A commit may take effect, now or later.
+    /// Marks a commit's outcome as unknown: it may take effect now or later.
     fn doubt(&mut self, consumer: u32, commit: u64) {
         let Some(UnderWay { group, offsets }) = self.under_way.remove(&(consumer, commit)) else { return };
         for (tp, offset) in offsets {

@@ -1,4 +1,4 @@
-//! What the clients' events add up to.
+//! Builds the client history that the checkers query: which records were sent, acknowledged and read.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,34 +13,34 @@ use crate::deletion::Gone;
 use crate::load::Load;
 use crate::recent::Recent;
 
-/// One record of a workload. There is one for each record of a run, so it is packed.
+/// The state of one produced record. Kept compact because a run stores one per record.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Sent {
     acked: Place,
     read: Place,
     audited: Place,
-    /// The transaction's number and 1; 0 for none.
+    /// The transaction's index plus 1, or 0 for none.
     transaction: u32,
-    /// `acks=all`: an acknowledgement is a promise.
+    /// Sent with `acks=all`, so an acknowledgement guarantees durability.
     pub(crate) promised: bool,
-    /// The producer promises order and no duplicates.
+    /// The producer guarantees ordering and no duplicates.
     pub(crate) idempotent: bool,
-    /// The producer reported a failure after which the record must not exist.
+    /// The send definitely failed, so the record must not exist.
     pub(crate) refused: bool,
     invoked: bool,
 }
 
-/// An offset of a partition, or nowhere.
+/// An optional partition and offset.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[repr(Rust, packed(4))]
 struct Place {
     offset: i64,
-    /// The partition's slot and 1; 0 for nowhere.
+    /// The partition's slot plus 1, or 0 if unset.
     slot: u32,
 }
 
 impl Place {
-    /// Whether it is nowhere but there.
+    /// Returns true if this location is unset or equals `there`.
     fn is_at_most(self, there: Place) -> bool {
         self.slot == 0 || self == there
     }
@@ -55,50 +55,50 @@ impl Place {
 }
 
 impl Sent {
-    /// Where it was acknowledged: the partition's slot and the offset.
+    /// The partition slot and offset in the acknowledgement.
     pub(crate) fn acked(&self) -> Option<(u32, Offset)> {
         self.acked.get()
     }
 
-    /// Where it was first read: the partition's slot and the offset.
+    /// The partition slot and offset of the first read.
     pub(crate) fn read(&self) -> Option<(u32, Offset)> {
         self.read.get()
     }
 
-    /// Where the audit found it first: the partition's slot and the offset.
+    /// The partition slot and offset where the audit first found the record.
     pub(crate) fn audited(&self) -> Option<(u32, Offset)> {
         self.audited.get()
     }
 
-    /// The transaction that it belongs to.
+    /// The index of the record's transaction.
     pub(crate) fn transaction(&self) -> Option<u32> {
         self.transaction.checked_sub(1)
     }
 }
 
-/// One partition as clients know it.
+/// The clients' view of one partition.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Known {
-    /// What was first read at each offset.
+    /// The record first read at each offset.
     pub(crate) values: Chunked<Option<RecordId>>,
-    /// The furthest that a consumer has got.
+    /// The furthest position any consumer has reached.
     pub(crate) read_to: Offset,
-    /// Offsets that were acknowledged but not read, with what was acknowledged there.
+    /// Records that were acknowledged but not yet read, by offset.
     pub(crate) acked: Unread,
-    /// What may have been deleted, or compacted away.
+    /// Records that deletion or compaction may have removed.
     pub(crate) gone: Gone,
-    /// What the audit found, in the order of the offsets: a record that is there twice is here twice.
+    /// Records found by the audit, in offset order, including duplicates.
     pub(crate) audited: Chunked<(Offset, Option<RecordId>)>,
 }
 
 impl Known {
-    /// What was first read at an offset.
+    /// Returns the record first read at `offset`.
     pub(crate) fn value(&self, offset: Offset) -> Option<RecordId> {
         usize::try_from(offset.0).ok().and_then(|i| self.values.get(i).copied().flatten())
     }
 }
 
-/// A client's event as properties see it: one record at a time.
+/// A client event, split up so that properties see one record at a time.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Event<'a> {
     /// A record was acknowledged.
@@ -107,12 +107,12 @@ pub(crate) enum Event<'a> {
     Failed { id: RecordId, error: &'static str, ambiguous: bool },
     /// A consumer handed a record to its application.
     Polled { consumer: u32, tp: &'a TopicPartition, offset: Offset, id: Option<RecordId> },
-    /// What is not about several records, as it came.
+    /// Any event that needs no splitting, unchanged.
     Single(&'a ClientEvent),
 }
 
 impl Event<'_> {
-    /// The record that it is about, if there is one and was one before.
+    /// The previously sent record that this event refers to, if any.
     pub(crate) fn id(&self) -> Option<RecordId> {
         match self {
             Event::Acked { id, .. } | Event::Failed { id, .. } => Some(*id),
@@ -122,7 +122,7 @@ impl Event<'_> {
     }
 }
 
-/// A set of kinds of event: which ones a property looks at.
+/// A bit set of event kinds. Each property subscribes to the kinds it needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Concerns(u8);
 
@@ -138,25 +138,25 @@ impl Concerns {
     pub(crate) const POLLED: Concerns = Concerns(8);
     /// Everything else.
     pub(crate) const OTHER: Concerns = Concerns(16);
-    /// Of the records that were read only those that a transaction wrote.
+    /// Reads of transactional records only.
     pub(crate) const POLLED_TRANSACTED: Concerns = Concerns(32);
-    /// Of the records that were read only those that contradict anything known before: see [`History::expects`].
+    /// Only reads that contradict the history so far; see [`History::expects`].
     pub(crate) const POLLED_ODD: Concerns = Concerns(64);
     pub(crate) const ALL: Concerns = Concerns(127);
-    /// How many sets there are.
+    /// Number of possible sets.
     pub(crate) const SETS: usize = 128;
 
-    /// The set with a number below [`Concerns::SETS`].
+    /// Returns the set with the given index, which must be below [`EventKinds::SETS`].
     pub(crate) fn nth(number: usize) -> Concerns {
         Concerns(number as u8)
     }
 
-    /// The set's number.
+    /// The set's index in a dispatch table.
     pub(crate) fn number(self) -> usize {
         usize::from(self.0)
     }
 
-    /// What is in one set or the other.
+    /// Returns the union of both sets.
     pub(crate) const fn and(self, other: Concerns) -> Concerns {
         Concerns(self.0 | other.0)
     }
@@ -175,25 +175,24 @@ impl Concerns {
         }
     }
 
-    /// Whether an event of these kinds is to be looked at.
+    /// Returns true if the two sets overlap.
     pub(crate) fn include(self, kinds: Concerns) -> bool {
         self.0 & kinds.0 != 0
     }
 }
 
-/// An event on its way through the properties.
+/// An event and its context, as passed to each property.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Seen<'a> {
     pub(crate) at: Time,
     pub(crate) event: Event<'a>,
-    /// The slot of the partition that the event names; 0 if it names none.
+    /// The slot of the event's partition, or 0 if it has none.
     pub(crate) slot: u32,
-    /// The record that the event is about, as it was before the event; `None` if it is about none, or about one that was never
-    /// handed to a producer.
+    /// The record's state before this event. `None` if the event has no record or the record was never sent.
     pub(crate) sent: Option<&'a Sent>,
 }
 
-/// Takes an event apart into what happened to each record, and calls `each` with that.
+/// Splits an event by record and calls `each` for every part.
 pub(crate) fn for_each_record<'a>(event: &'a ClientEvent, mut each: impl FnMut(Event<'a>)) {
     match event {
         ClientEvent::SendAcked { producer, sequences, tp, base_offset } => {
@@ -223,14 +222,14 @@ pub(crate) fn for_each_record<'a>(event: &'a ClientEvent, mut each: impl FnMut(E
     }
 }
 
-/// The state of the clients' history.
+/// State accumulated from all client events.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct History {
     sent: Vec<Chunked<Sent>>,
     slots: BTreeMap<TopicPartition, u32>,
     names: Vec<TopicPartition>,
     partitions: Vec<Known>,
-    /// The slots that the last events named.
+    /// Cache of recently used slots.
     recent: Recent,
     positions: Positions,
     consumed: BTreeSet<TopicName>,
@@ -238,20 +237,20 @@ pub(crate) struct History {
     auditors: Option<u32>,
     audited: BTreeSet<TopicPartition>,
     transactions: Transactions,
-    /// What records mean, of those that mean something.
+    /// The contents of all records other than `Content::Plain` ones.
     contents: BTreeMap<RecordId, Content>,
     load: Load,
-    /// The groups' committed offsets at the end.
+    /// The groups' final committed offsets.
     committed_offsets: BTreeMap<(String, TopicPartition), Offset>,
 }
 
 impl History {
-    /// A record that was handed to a producer.
+    /// Looks up a record that was passed to a producer.
     pub(crate) fn sent(&self, id: RecordId) -> Option<&Sent> {
         self.sent.get(id.producer as usize)?.get(usize::try_from(id.sequence).ok()?).filter(|s| s.invoked)
     }
 
-    /// Every record that was handed to a producer, in order of producer and sequence.
+    /// Iterates over all sent records, ordered by producer and sequence.
     pub(crate) fn all_sent(&self) -> impl Iterator<Item = (RecordId, &Sent)> {
         self.sent.iter().enumerate().flat_map(|(producer, records)| {
             records.iter().enumerate().filter(|(_, s)| s.invoked).map(move |(sequence, sent)| {
@@ -260,7 +259,7 @@ impl History {
         })
     }
 
-    /// What the load is made of, as far as its own events do not tell.
+    /// Workload settings that cannot be derived from events.
     pub(crate) fn load(&self) -> &Load {
         &self.load
     }
@@ -273,12 +272,11 @@ impl History {
         self.committed_offsets = offsets;
     }
 
-    /// A group's committed offset at the end.
+    /// Returns a group's final committed offset.
     pub(crate) fn committed_offset(&self, group: &str, tp: &TopicPartition) -> Option<Offset> {
         self.committed_offsets.get(&(group.to_owned(), tp.clone())).copied()
     }
 
-    /// The transactions.
     pub(crate) fn transactions(&self) -> &Transactions {
         &self.transactions
     }
@@ -288,35 +286,35 @@ impl History {
         sent.transaction().map(|index| self.transactions.get(index))
     }
 
-    /// Every record that means something, with what it means.
+    /// The contents of all records other than `Content::Plain` ones.
     pub(crate) fn contents(&self) -> &BTreeMap<RecordId, Content> {
         &self.contents
     }
 
-    /// Whether the consumer reads what is committed only.
+    /// Returns true if the consumer reads only committed records.
     pub(crate) fn reads_committed(&self, consumer: u32) -> bool {
         self.auditors.is_some_and(|first| consumer >= first)
             || !self.load.read_uncommitted.contains(&consumer)
     }
 
-    /// Whether the acknowledgement of a record is a promise that it will be read: `acks=all`, and its transaction, if it
-    /// has one, is committed.
+    /// Returns true if an acknowledgement guarantees that the record is readable: it used `acks=all`, and its
+    /// transaction, if any, committed.
     pub(crate) fn is_promised(&self, sent: &Sent) -> bool {
         sent.promised && self.transaction_of(sent).is_none_or(Transaction::is_committed)
     }
 
-    /// Whether a consumer of the topic may leave a record out: it is in a transaction that is not known to be committed.
+    /// Returns true if consumers may skip the record because its transaction is not known to be committed.
     pub(crate) fn may_be_hidden(&self, id: RecordId) -> bool {
         self.sent(id).and_then(|sent| self.transaction_of(sent)).is_some_and(|t| !t.is_committed())
     }
 
-    /// The slot of a partition, if any event has named it.
+    /// Returns the partition's slot, if it has appeared in an event.
     pub(crate) fn slot(&self, tp: &TopicPartition) -> Option<u32> {
         self.slots.get(tp).copied()
     }
 
-    /// What may be gone from a partition, to be added to; and what the load is made of. `None` if another topic has the name
-    /// by now.
+    /// Returns the workload settings and the partition's removable records. `None` if the topic has since
+    /// been recreated.
     pub(crate) fn gone_for(&mut self, tp: &TopicPartition, topic_id: Uuid) -> Option<(&Load, &mut Gone)> {
         let gone = self.gone_by_name(tp);
         gone.1.is_of(topic_id).then_some(gone)
@@ -327,12 +325,12 @@ impl History {
         (&self.load, &mut self.partitions[slot as usize].gone)
     }
 
-    /// Somebody who is no part of the load asks for what is before `offset` to be deleted; `None`: all.
+    /// Records an external request to delete records before `offset`, or all records if `None`.
     pub(crate) fn deletion_asked_for(&mut self, tp: &TopicPartition, offset: Option<Offset>) {
         self.gone_by_name(tp).1.asked_for(offset);
     }
 
-    /// Somebody who is no part of the load may have changed how long a topic's records stay; `None`: all topics'.
+    /// Records that an external client may have changed a topic's retention, or every topic's if `None`.
     pub(crate) fn retention_may_change(&mut self, topic: Option<&TopicName>) {
         for (name, cleanup) in &mut self.load.cleanup {
             if topic.is_none_or(|topic| topic == name) {
@@ -341,7 +339,7 @@ impl History {
         }
     }
 
-    /// What may be gone from a partition that is known; with its name.
+    /// Looks up a partition and its removable records by log folder name.
     pub(crate) fn gone(&self, folder: &str) -> Option<(&TopicPartition, &Gone)> {
         let is_it = |tp: &TopicPartition| {
             folder.strip_prefix(tp.topic.as_str()).and_then(|rest| rest.strip_prefix('-'))
@@ -351,12 +349,12 @@ impl History {
         Some((&self.names[slot], &self.partitions[slot].gone))
     }
 
-    /// A partition by its slot, with its name.
+    /// Looks up a partition's name and history by slot.
     pub(crate) fn partition(&self, slot: u32) -> (&TopicPartition, &Known) {
         (&self.names[slot as usize], &self.partitions[slot as usize])
     }
 
-    /// Every partition of a topic that any event has named.
+    /// Iterates over the topic's partitions that have appeared in an event.
     pub(crate) fn partitions_of(&self, topic: &str) -> impl Iterator<Item = (u32, &TopicPartition, &Known)> {
         let partitions = (0..).zip(&self.names).zip(&self.partitions);
         partitions
@@ -364,7 +362,8 @@ impl History {
             .map(|((slot, tp), known)| (slot, tp, known))
     }
 
-    /// The slot of the partition that an event names, made if it is the first; 0 if the event names none.
+    /// Returns the slot of the event's partition, allocating it on first use. Returns 0 if the event has no
+    /// partition.
     pub(crate) fn slot_of(&mut self, event: &ClientEvent) -> u32 {
         match event {
             ClientEvent::SendAcked { tp, .. }
@@ -378,12 +377,12 @@ impl History {
         }
     }
 
-    /// The offset that a consumer reads next in a partition, as its own events tell.
+    /// Returns the consumer's next offset in a partition, according to its own events.
     pub(crate) fn position(&self, consumer: u32, slot: u32) -> Option<Offset> {
         self.positions.get(consumer, slot)
     }
 
-    /// All kinds that an event about one record is of; `kind` is what it is anyway.
+    /// Refines the base `kind` of a per-record event with any further kinds that apply.
     pub(crate) fn kinds(&self, kind: Concerns, seen: &Seen<'_>) -> Concerns {
         let Event::Polled { consumer, offset, id, .. } = seen.event else { return kind };
         let mut kinds = kind;
@@ -397,8 +396,8 @@ impl History {
         kinds
     }
 
-    /// Whether a consumer that reads a record reads what it must: the offset is the next one for it, the record was not refused,
-    /// and as far as anybody knows the record is at no other offset, and no other record at this one.
+    /// Returns true if a read matches the history so far: it is at the consumer's position, the send did not
+    /// definitely fail, the record is not known at another offset, and no other record is known at this one.
     fn expects(&self, consumer: u32, (slot, offset): (u32, Offset), (id, sent): (RecordId, &Sent)) -> bool {
         let here = Place::new(slot, offset);
         self.position(consumer, slot) == Some(offset)
@@ -409,12 +408,12 @@ impl History {
             && self.partitions[slot as usize].value(offset).is_none_or(|known| known == id)
     }
 
-    /// Whether anything consumes the topic.
+    /// Returns true if the topic has a consumer.
     pub(crate) fn is_consumed(&self, topic: &TopicName) -> bool {
         self.consumed.contains(topic)
     }
 
-    /// Whether a record whose acknowledgement is a promise has yet to be read by a consumer of its topic.
+    /// Returns true if consumers still have to read a record that is guaranteed to be readable.
     pub(crate) fn awaits_reading(&self) -> bool {
         let unread = |s: &Sent| s.read().is_none() && self.is_promised(s);
         self.acked_unread > 0
@@ -428,24 +427,26 @@ impl History {
             })
     }
 
-    /// Whether nobody will read an offset: every consumer of the partition is beyond it, by reading or because it began there
-    /// (`auto.offset.reset=latest`, an offset that was committed, a log that begins later now). Not if the offset is unknown.
+    /// Returns true if every consumer of the partition is already past `offset`, so none will read it. A
+    /// consumer may also have started past it, due to `auto.offset.reset=latest`, a committed offset or a
+    /// later log start. False if the offset is unknown.
     pub(crate) fn is_passed_over(&self, slot: u32, offset: Offset) -> bool {
         offset != Offset::UNKNOWN
             && self.positions.all_beyond(self.auditors.unwrap_or(u32::MAX), slot, offset)
     }
 
-    /// Consumers with this number or a higher one read what is left at the end.
+    /// Marks consumers numbered `first` and up as auditors, which read the logs at the end of the run.
     pub(crate) fn audited_by(&mut self, first: u32) {
         self.auditors = Some(first);
     }
 
-    /// The audit has read a partition to its end.
+    /// Records that the audit read a partition to its end.
     pub(crate) fn audited_to_the_end(&mut self, tp: TopicPartition) {
         self.audited.insert(tp);
     }
 
-    /// Acknowledged records that the audit did not find where it has read everything, with the place of their acknowledgement.
+    /// Iterates over acknowledged records missing from fully audited partitions, with their acknowledged
+    /// locations.
     pub(crate) fn lost(&self) -> impl Iterator<Item = (RecordId, &TopicPartition, Offset)> {
         self.all_sent().filter_map(|(id, sent)| {
             let (slot, offset) = sent.acked().filter(|(_, offset)| *offset != Offset::UNKNOWN)?;
@@ -457,17 +458,17 @@ impl History {
         })
     }
 
-    /// Whether every partition of a topic that any event has named was read from end to end once more after the run.
+    /// Returns true if the audit read every known partition of the topic in full.
     pub(crate) fn is_topic_audited(&self, topic: &str) -> bool {
         self.partitions_of(topic).all(|(_, tp, _)| self.is_audited(tp))
     }
 
-    /// Whether a partition was read from end to end once more after the run.
+    /// Returns true if the audit read the partition in full.
     pub(crate) fn is_audited(&self, tp: &TopicPartition) -> bool {
         self.audited.contains(tp)
     }
 
-    /// Takes an event about the partition in `slot` into account.
+    /// Applies an event for the partition in `slot`.
     pub(crate) fn apply(&mut self, event: &Event<'_>, slot: u32) {
         match *event {
             Event::Single(ClientEvent::SendInvoked { id, idempotent, acks, content, .. }) => {
@@ -487,7 +488,8 @@ impl History {
                 }
                 if offset != Offset::UNKNOWN {
                     let partition = &mut self.partitions[slot as usize];
-                    // A consumer may have got past the offset before the producer heard of it, with or without the record.
+                    // A consumer may pass this offset before the producer gets its ack, with or without
+                    // reading the record.
                     if partition.value(offset).is_none() {
                         partition.acked.insert(offset, id);
                     }
@@ -560,7 +562,7 @@ impl History {
         self.sent[producer].grown(sequence, &Sent::default())
     }
 
-    /// A record that was handed to a producer.
+    /// Mutable version of [`History::sent`].
     fn known_mut(&mut self, id: RecordId) -> Option<&mut Sent> {
         let records = self.sent.get_mut(id.producer as usize)?;
         records.get_mut(usize::try_from(id.sequence).ok()?).filter(|s| s.invoked)

@@ -1,4 +1,4 @@
-//! What was acknowledged is there.
+//! Checks that records acknowledged with `acks=all` are never lost.
 
 use trial_node::Time;
 
@@ -29,7 +29,8 @@ impl ClientProperty for LostWrite {
             if partition.gone.has(offset) {
                 continue;
             }
-            // Where the audit has not been, only what consumers have passed by is known to be lost.
+            // Without an audit, a record is only known to be lost if consumers passed its offset without
+            // reading it.
             if !history.is_audited(name) && (sent.read().is_some() || partition.read_to <= offset) {
                 continue;
             }

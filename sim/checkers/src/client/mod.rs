@@ -1,4 +1,4 @@
-//! Properties of the clients' history.
+//! Properties checked against the client history.
 
 pub(crate) mod aborted_read;
 pub(crate) mod above_high_watermark;

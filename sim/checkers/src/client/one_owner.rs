@@ -1,4 +1,4 @@
-//! A partition belongs to one member of a group.
+//! Checks that a partition has at most one owner per group epoch.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 
 #[derive(Default)]
 pub(crate) struct OneOwner {
-    /// By group and partition: each consumer that believes to own it, with the last epoch in which it said so.
+    /// For each group and partition, the consumers that claim it and the last epoch in which each did.
     owners: BTreeMap<(StrBytes, TopicPartition), BTreeMap<u32, i32>>,
 }
 
@@ -35,7 +35,7 @@ impl ClientProperty for OneOwner {
                 epoch,
                 partitions,
             })) => {
-                // What it has already stays its own, in the new epoch.
+                // The consumer keeps its existing partitions in the new epoch.
                 let of_consumer = |(key, owners): (&(StrBytes, TopicPartition), &BTreeMap<u32, i32>)| {
                     (key.0 == *group && owners.contains_key(consumer)).then(|| key.1.clone())
                 };
@@ -44,7 +44,7 @@ impl ClientProperty for OneOwner {
                     self.owns(at, (group, tp), (*consumer, *epoch), out);
                 }
             }
-            // Whoever commits with an epoch takes the partition for its own in it.
+            // Committing an offset claims the partition for that epoch.
             Event::Single(ClientEvent::Group(GroupEvent::CommitInvoked {
                 consumer,
                 group,
@@ -79,7 +79,7 @@ impl ClientProperty for OneOwner {
 }
 
 impl OneOwner {
-    /// A consumer believes to own a partition in an epoch.
+    /// Records a consumer's claim to a partition in an epoch and reports any conflict.
     fn owns(
         &mut self,
         at: Time,

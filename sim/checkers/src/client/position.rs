@@ -1,10 +1,10 @@
-//! Where each consumer is, as its own events tell.
+//! Tracks each consumer's position from its own events.
 
 use std::ops::Range;
 
 use trial_node::Offset;
 
-/// What a consumer should read next in each of its partitions: by consumer, then by partition's slot.
+/// The next offset to read, indexed by consumer and then by partition slot.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Positions(Vec<Vec<Option<Offset>>>);
 
@@ -13,7 +13,8 @@ impl Positions {
         self.0.get(consumer as usize)?.get(slot as usize).copied().flatten()
     }
 
-    /// Whether consumers with a number below `end` have positions in the partition, and all are beyond `offset`.
+    /// Returns true if at least one consumer numbered below `end` has a position in the partition, and all
+    /// such positions are past `offset`.
     pub(crate) fn all_beyond(&self, end: u32, slot: u32, offset: Offset) -> bool {
         let consumers = self.0.iter().take(end as usize);
         let mut positions =
@@ -21,12 +22,12 @@ impl Positions {
         positions.peek().is_some() && positions.all(|position| position > offset)
     }
 
-    /// The processes of these consumers began anew.
+    /// Clears the positions of consumers whose process restarted.
     pub(crate) fn restarted(&mut self, consumers: Range<u32>) {
         self.0.iter_mut().take(consumers.end as usize).skip(consumers.start as usize).for_each(Vec::clear);
     }
 
-    /// The consumer has the partition no more.
+    /// Clears the position for a partition the consumer no longer owns.
     pub(crate) fn forget(&mut self, consumer: u32, slot: u32) {
         if let Some(position) =
             self.0.get_mut(consumer as usize).and_then(|slots| slots.get_mut(slot as usize))
@@ -35,7 +36,6 @@ impl Positions {
         }
     }
 
-    /// The consumer goes on from `offset`.
     pub(crate) fn set(&mut self, consumer: u32, slot: u32, offset: Offset) {
         let (consumer, slot) = (consumer as usize, slot as usize);
         if let Some(position) = self.0.get_mut(consumer).and_then(|slots| slots.get_mut(slot)) {

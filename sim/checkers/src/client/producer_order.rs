@@ -1,4 +1,4 @@
-//! A producer's records keep their order.
+//! Checks that an idempotent producer's records are read in the order they were sent.
 
 use trial_node::{ClientEvent, RecordId};
 
@@ -14,7 +14,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 
 #[derive(Default)]
 pub(crate) struct ProducerOrder {
-    /// By consumer, partition's slot and producer, all numbered from 0: the last record that was read.
+    /// The last sequence read, indexed by consumer, partition slot and producer.
     last: Vec<Vec<Vec<Option<u64>>>>,
 }
 
@@ -33,7 +33,7 @@ impl ClientProperty for ProducerOrder {
                 let of_consumer = grown(&mut self.last, consumer);
                 let last = grown(grown(of_consumer, slot), producer);
                 let before = last.replace(sequence);
-                // The same record again is a duplicate, which has a property of its own.
+                // A repeated record is left to the `duplicate` checker.
                 if let Some(before) = before.filter(|before| *before > sequence) {
                     out.report(
                         at,
@@ -55,7 +55,7 @@ impl ClientProperty for ProducerOrder {
     }
 }
 
-/// The element at `index`, made with all before it if it is not there.
+/// Returns the element at `index`, growing the list if needed.
 fn grown<T: Default>(list: &mut Vec<T>, index: u32) -> &mut T {
     let index = index as usize;
     if list.len() <= index {

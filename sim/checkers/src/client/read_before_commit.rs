@@ -1,4 +1,4 @@
-//! What is not committed yet is not read.
+//! Checks that `read_committed` consumers never see records of an open transaction.
 
 use crate::client::transactions::State;
 use crate::client::{Concerns, Event, History, Seen};

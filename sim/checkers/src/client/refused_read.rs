@@ -1,4 +1,4 @@
-//! What was refused is not there.
+//! Checks that consumers never see a record that was rejected or never sent.
 
 use crate::client::{Concerns, Event, History, Seen, Sent};
 use crate::violation::Findings;
@@ -19,7 +19,7 @@ impl ClientProperty for RefusedRead {
     }
 
     fn event(&mut self, &Seen { at, event, sent, .. }: &Seen<'_>, history: &History, out: &mut Findings) {
-        // Whichever comes second is judged.
+        // Check on the failure or the read, whichever comes second.
         match event {
             Event::Polled { consumer, tp, offset, id: Some(id) } => {
                 let what = match sent {

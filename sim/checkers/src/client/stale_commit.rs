@@ -1,4 +1,4 @@
-//! Whoever has lost a partition commits no offset of it.
+//! Checks that a member cannot commit offsets for a partition it has lost.
 
 use std::collections::BTreeMap;
 
@@ -16,14 +16,14 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-447; KIP-848; Kafka documentation, Consumer groups",
 };
 
-/// The member that was assigned a partition last.
+/// The member most recently assigned a partition.
 struct Owner {
     consumer: u32,
     since: Time,
     epoch: i32,
 }
 
-/// A commit that came too late.
+/// A commit sent after the partition was reassigned.
 struct Stale {
     tp: TopicPartition,
     epoch: i32,
@@ -35,7 +35,7 @@ struct Stale {
 #[derive(Default)]
 pub(crate) struct StaleCommit {
     owners: BTreeMap<(StrBytes, TopicPartition), Owner>,
-    /// By consumer and commit.
+    /// Keyed by consumer and commit number.
     pending: BTreeMap<(u32, u64), Stale>,
 }
 
@@ -46,7 +46,7 @@ impl ClientProperty for StaleCommit {
 
     fn event(&mut self, &Seen { at, event, .. }: &Seen<'_>, _: &History, out: &mut Findings) {
         if let Event::Single(ClientEvent::ClientStarted { consumers: true, first, count }) = event {
-            // A process that starts again numbers its commits anew.
+            // Commit numbers start over when a process restarts.
             self.pending.retain(|(consumer, _), _| !(*first..first + count).contains(consumer));
         }
         let Event::Single(ClientEvent::Group(event)) = event else { return };

@@ -1,4 +1,4 @@
-//! Each property holds in a healthy history and fires in a broken one.
+//! Tests that each client property accepts a valid history and rejects a broken one.
 
 use trial_node::{ClientEvent, Content, Offset, PolledRecord, RecordId, Time, TopicPartition};
 use trial_wire::TopicName;
@@ -57,7 +57,7 @@ fn reset(from: i64, to: i64) -> ClientEvent {
     ClientEvent::PositionReset { consumer: 0, tp: tp(), from: Offset(from), to: Offset(to) }
 }
 
-/// Runs a history past one property; a reset to 0 comes first, so the topic has a consumer.
+/// Checks a history against one property. Starts with a reset to offset 0 so that the topic has a consumer.
 fn judge(property: &str, events: &[ClientEvent]) -> Checkers {
     let mut checkers = only(property);
     checkers.client_event(Time(0), &reset(-1, 0));
@@ -123,7 +123,7 @@ fn an_unseen_record_is_found() {
 
 #[test]
 fn what_consumers_begin_after_is_not_waited_for() {
-    // A consumer that begins at the end, and begins anew there after its process has started again.
+    // The consumer starts at the log end, and does so again after a restart.
     let restarted = ClientEvent::ClientStarted { consumers: true, first: 0, count: 1 };
     let events = [invoked(0), acked(0, 0), reset(-1, 1), polled(1, 7), restarted, invoked(1), acked(1, 2)];
     let checkers = judge("unseen-after-heal", &events);
@@ -132,7 +132,7 @@ fn what_consumers_begin_after_is_not_waited_for() {
     let checkers = judge("unseen-after-heal", &[&events[..], &[reset(-1, 3)]].concat());
     assert_eq!(evidence(&checkers), Vec::<&str>::new());
     assert!(checkers.all_acked_are_read());
-    // Another consumer will read it still.
+    // Another consumer can still read the record.
     let other = ClientEvent::PositionReset { consumer: 1, tp: tp(), from: Offset::UNKNOWN, to: Offset::ZERO };
     let checkers = judge("unseen-after-heal", &[&events[..], &[reset(-1, 3), other]].concat());
     assert!(!checkers.all_acked_are_read());
@@ -238,7 +238,7 @@ fn a_skip_is_found() {
         ],
         "consumer 0 went on from orders-0 offset 1 to 2",
     );
-    // The consumer passes the record before its producer hears of it.
+    // The consumer skips the record before the producer gets its ack.
     fires(
         "consumer-skip",
         &[invoked(0), invoked(1), invoked(2), polled(0, 0), polled(2, 2), acked(1, 1)],
@@ -349,7 +349,7 @@ fn lost_records_are_named_whatever_their_acknowledgement_promises() {
         other => other,
     };
     (0..6).for_each(|sequence| checkers.client_event(Time(0), &invoked(sequence)));
-    // 4 is not acknowledged; of the others 2 is still there.
+    // Record 4 is never acknowledged. Of the rest, only record 2 survives.
     for (sequence, offset) in [(0, 10), (1, 11), (2, 12), (3, 13), (5, 14)] {
         checkers.client_event(Time(0), &acked(sequence, offset));
     }

@@ -1,4 +1,4 @@
-//! A transaction takes effect as a whole.
+//! Checks that transactions are atomic: either all of their records are visible or none are.
 
 use trial_node::Time;
 
@@ -24,7 +24,7 @@ impl ClientProperty for TornTransaction {
 
     fn finish(&mut self, at: Time, history: &History, out: &mut Findings) {
         for transaction in history.transactions().all() {
-            // Nothing of one that was aborted must be there: that is another property's.
+            // Aborted transactions are left to the `aborted-read` checker.
             if !matches!(transaction.state, State::Committed | State::Unknown | State::Committing) {
                 continue;
             }
@@ -35,9 +35,9 @@ impl ClientProperty for TornTransaction {
                 let audited = |slot| history.is_audited(history.partition(slot).0);
                 match (sent.audited(), sent.acked()) {
                     (Some(_), _) => there.push(id),
-                    // Where the audit could not read to the end, nothing is known to be missing.
+                    // A record only counts as missing if the audit read its partition to the end.
                     (None, Some((slot, offset))) if audited(slot) => {
-                        // Of a compacted topic it may be gone by right.
+                        // Compaction may have legitimately removed the record.
                         if !history.partition(slot).1.gone.has(offset) {
                             missing.push(id);
                         }

@@ -1,4 +1,4 @@
-//! Each property of transactions and groups holds in a healthy history and fires in a broken one.
+//! Tests that each transaction and group property accepts a valid history and rejects a broken one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -59,7 +59,7 @@ fn ended(producer: u32, number: u64, outcome: TransactionOutcome) -> ClientEvent
     ClientEvent::Transaction(TransactionEvent::Ended { id: TransactionId { producer, number }, outcome })
 }
 
-/// Two records of producer 0 in two partitions, in one transaction that is about to end.
+/// A transaction of producer 0 that has written to two partitions and is about to end.
 fn transaction(commit: bool) -> Vec<ClientEvent> {
     vec![
         begun(0, 0, None),
@@ -73,7 +73,7 @@ fn transaction(commit: bool) -> Vec<ClientEvent> {
 
 const UNKNOWN: TransactionOutcome = TransactionOutcome::Unknown { error: "REQUEST_TIMED_OUT" };
 
-/// Runs a history and then an audit past one property.
+/// Checks a history, followed by an audit, against one property.
 fn judge(
     property: &str,
     load: Load,
@@ -124,7 +124,7 @@ fn an_aborted_read_is_found() {
     fires("aborted-read", &broken, &[], what);
     let load = Load { read_uncommitted: BTreeSet::from([3]), ..Load::default() };
     assert_eq!(evidence(&judge("aborted-read", load, &broken, &[], 0)), Vec::<&str>::new());
-    // A process that died before it asked to commit has aborted as well.
+    // Crashing before the commit request also aborts the transaction.
     let died = ClientEvent::ClientStarted { consumers: false, first: 0, count: 1 };
     let broken = with(transaction(false), &[died, polled(3, 0, 0, 0, 0)]);
     fires("aborted-read", &broken, &[], what);
@@ -169,7 +169,7 @@ fn what_is_not_committed_is_not_lost_and_may_be_passed() {
 
 #[test]
 fn a_cycle_of_reads_is_found() {
-    // Each reads what the other has written.
+    // Each transaction reads the other's write.
     let both = |second_reads: bool| {
         let mut history = vec![
             begun(0, 0, Some(3)),
@@ -197,11 +197,11 @@ fn money_that_was_made_is_found() {
     holds("conservation", &committed, &both);
     let what = "the 1 sides of transfers in lists add up to 5, not to 0";
     fires("conservation", &committed, &both[..1], what);
-    // The same record twice is money, too.
+    // A duplicated record also changes the balance.
     let twice = [both[0].clone(), both[1].clone(), polled(AUDITOR, 1, 1, 0, 1)];
     let what = "the 3 sides of transfers in lists add up to -5, not to 0";
     fires("conservation", &committed, &twice, what);
-    // What nobody has counted is not conserved.
+    // A topic that was not audited fails the check.
     let mut checkers = only("conservation");
     committed.iter().for_each(|event| checkers.client_event(Time(1), event));
     checkers.finish(Time(3), &[]);
@@ -209,7 +209,8 @@ fn money_that_was_made_is_found() {
     assert_eq!(evidence(&checkers), [what]);
 }
 
-/// A pipeline from `orders` to `lists` has read orders 0 and 1, and written each of them so many times.
+/// Checks a pipeline from `orders` to `lists` that read orders 0 and 1 and wrote order `i` `written[i]`
+/// times.
 fn pipeline(promise: Promise, written: [u64; 2], committed: i64) -> Vec<String> {
     let source = TopicPartition::new("orders", 0);
     let mut history = vec![];
@@ -284,7 +285,7 @@ fn what_is_in_the_log_twice_counts_twice() {
         let checkers = judge("exactly-once", load, &history, audit, 2);
         evidence(&checkers).into_iter().map(str::to_owned).collect::<Vec<_>>()
     };
-    // A producer without idempotence has written its record twice: each of the two is an input.
+    // A non-idempotent producer wrote its record twice. Each copy is a separate input.
     let outputs = [polled(AUDITOR, 0, 0, 8, 0), polled(AUDITOR, 0, 1, 8, 1)];
     assert_eq!(judge(&with(vec![order(0), order(1)], &outputs)), Vec::<String>::new());
     // One output was appended twice by the broker.
@@ -328,7 +329,7 @@ fn two_owners_in_one_epoch_are_found() {
     let what =
         "lists-0 was assigned to consumer 1 in epoch 1 of group billing; consumer 0 has it in the same epoch";
     fires("one-owner", &[assigned(0, 1), assigned(1, 1)], &[], what);
-    // Whoever gets nothing new in an epoch keeps what it has.
+    // A member keeps its partitions in an epoch that assigns it no new ones.
     let kept = ClientEvent::Group(GroupEvent::Assigned {
         consumer: 0,
         group: "billing".into(),
@@ -338,7 +339,7 @@ fn two_owners_in_one_epoch_are_found() {
     let in_epoch_2 =
         "lists-0 was assigned to consumer 1 in epoch 2 of group billing; consumer 0 has it in the same epoch";
     fires("one-owner", &[assigned(0, 1), kept, assigned(1, 2)], &[], in_epoch_2);
-    // So does whoever commits in an epoch.
+    // So does a member that commits in that epoch.
     fires("one-owner", &[assigned(0, 1), commit(2), assigned(1, 2)], &[], in_epoch_2);
     holds("one-owner", &[assigned(0, 1), commit(2), revoked(0), commit(2), assigned(1, 2)], &[]);
 }
@@ -364,12 +365,12 @@ fn a_commit_from_an_earlier_generation_is_found() {
         error: "ILLEGAL_GENERATION",
         ambiguous: false,
     });
-    // It was sent before the other member had the partition.
+    // The commit was sent before the partition was reassigned.
     holds("stale-commit", &[assigned(0, 1), invoked.clone(), assigned(1, 2), acked.clone()], &[]);
     holds("stale-commit", &[assigned(0, 1), assigned(1, 2), invoked.clone(), failed], &[]);
     let what = "a commit of lists-0 by consumer 0 with epoch 1 was accepted";
     fires("stale-commit", &[assigned(0, 1), assigned(1, 2), invoked, acked.clone()], &[], what);
-    // To say nothing of the generation is no excuse.
+    // Omitting the generation does not excuse a stale commit.
     let what = "a commit of lists-0 by consumer 0 with epoch -1 was accepted";
     fires("stale-commit", &[assigned(0, 1), assigned(1, 2), commit(-1), acked], &[], what);
 }
@@ -389,7 +390,7 @@ fn a_group_that_goes_on_somewhere_else_is_found() {
         error: "REQUEST_TIMED_OUT",
         ambiguous: true,
     });
-    // Consumer 0 has read offsets 0 to 5 and commits that 4 is next; the partition passes to consumer 1.
+    // Consumer 0 reads offsets 0 to 5 and commits offset 4. The partition then moves to consumer 1.
     let passes = |end: &ClientEvent, to| {
         let read = (0..6).map(|offset| polled(0, 0, offset, 7, offset as u64));
         let mut history = vec![assigned(0, 1)];
@@ -399,12 +400,12 @@ fn a_group_that_goes_on_somewhere_else_is_found() {
     };
     holds("group-position", &passes(&acked, 4), &[]);
     holds("group-position", &passes(&in_doubt, 0), &[]);
-    // Another commit, in doubt, may have taken effect.
+    // Another commit with an unknown outcome may have taken effect.
     holds("group-position", &passes(&acked, 5), &[]);
     let goes_on = |offset| format!("consumer 1 goes on at lists-0 offset {offset} for group billing");
     fires("group-position", &passes(&acked, 3), &[], &goes_on(3));
     fires("group-position", &passes(&acked, 7), &[], &goes_on(7));
-    // Its process died before it knew.
+    // The consumer crashed before it learned the outcome.
     let died = ClientEvent::ClientStarted { consumers: true, first: 0, count: 1 };
     holds("group-position", &passes(&died, 0), &[]);
 }

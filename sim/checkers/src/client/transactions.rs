@@ -1,33 +1,32 @@
-//! What the clients' transactions came to.
+//! Tracks the state and outcome of each client transaction.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 
 use trial_node::{RecordId, TransactionEvent, TransactionId, TransactionOutcome};
 
-/// How far a transaction has come, as its client knows.
+/// A transaction's state, as known to its client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum State {
-    /// It has begun.
     Open,
-    /// Its client has asked to commit.
+    /// The client has requested a commit.
     Committing,
-    /// Its client has been told that it is committed.
+    /// The commit was acknowledged.
     Committed,
-    /// It is certain that it must not take effect: it was aborted, or its client died before it asked to commit.
+    /// The transaction must not take effect: it was aborted, or the client crashed before requesting a
+    /// commit.
     Aborted,
-    /// Its client asked to commit and does not know what became of it.
+    /// The client requested a commit but never learned the outcome.
     Unknown,
 }
 
-/// A transaction.
 #[derive(Clone, Debug)]
 pub(crate) struct Transaction {
     pub(crate) id: TransactionId,
-    /// The consumer that reads within it.
+    /// The consumer whose reads are part of the transaction.
     pub(crate) consumer: Option<u32>,
     pub(crate) state: State,
-    /// The records that were sent within it.
+    /// The records sent in the transaction.
     pub(crate) sent: Vec<RecordId>,
 }
 
@@ -43,7 +42,7 @@ pub(crate) struct Transactions {
     list: Vec<Transaction>,
     /// The transaction that each producer has open.
     open: BTreeMap<u32, u32>,
-    /// The transaction within which each consumer reads.
+    /// Each consumer's current transaction.
     reading: BTreeMap<u32, u32>,
 }
 
@@ -56,12 +55,12 @@ impl Transactions {
         &self.list
     }
 
-    /// The transaction within which a consumer reads now.
+    /// Returns the consumer's current transaction.
     pub(crate) fn reading(&self, consumer: u32) -> Option<u32> {
         self.reading.get(&consumer).copied()
     }
 
-    /// A record was handed to its producer: gives the transaction that it belongs to.
+    /// Adds a record to its producer's open transaction, if any, and returns that transaction's index.
     pub(crate) fn sent(&mut self, id: RecordId) -> Option<u32> {
         let index = *self.open.get(&id.producer)?;
         self.list[index as usize].sent.push(id);
@@ -100,7 +99,7 @@ impl Transactions {
         }
     }
 
-    /// The processes of these producers began anew.
+    /// Ends the open transactions of producers whose process restarted.
     pub(crate) fn restarted(&mut self, producers: Range<u32>) {
         for producer in producers {
             let Some(&index) = self.open.get(&producer) else { continue };

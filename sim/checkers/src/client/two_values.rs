@@ -1,4 +1,4 @@
-//! An offset holds one record.
+//! Checks that every read of an offset returns the same record.
 
 use crate::client::{Concerns, Event, History, Seen};
 use crate::violation::Findings;

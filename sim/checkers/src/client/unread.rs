@@ -1,17 +1,19 @@
-//! What was acknowledged in a partition and not read yet.
+//! Tracks a partition's records that are acknowledged but not yet read.
 
 use std::collections::VecDeque;
 use std::ops::Range;
 
 use trial_node::{Offset, RecordId};
 
-/// Acknowledged offsets that nobody has read, in their order, with what was acknowledged there last. Both acknowledgements and reads
-/// come nearly in the order of the offsets: the one at the end, the other at the front. What nobody ever reads stays in front of the
-/// others, so that what is read behind it is only marked, and taken out when that is half of all.
+/// A sorted map from unread offsets to the record last acknowledged there.
+///
+/// Acks and reads both arrive roughly in offset order, so most inserts are at the back and most removals at
+/// the front. A record that is never read blocks the front. Entries behind it are therefore only marked as
+/// read, and purged once they make up half the queue.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Unread {
     entries: VecDeque<(Offset, Option<RecordId>)>,
-    /// How many entries are marked as read.
+    /// Number of entries marked as read.
     read: usize,
 }
 

@@ -1,4 +1,4 @@
-//! What was acknowledged becomes readable.
+//! Checks that consumers read every acknowledged record once all faults have healed.
 
 use trial_node::Time;
 

@@ -1,4 +1,4 @@
-//! Transactions read only what was written before them.
+//! Checks that transactions never read each other's writes in a cycle (G1c).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +18,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 
 #[derive(Default)]
 pub(crate) struct WriteReadCycle {
-    /// By transaction: those that have read what it wrote.
+    /// For each transaction, the transactions that read its writes.
     readers: BTreeMap<u32, BTreeSet<u32>>,
 }
 
@@ -57,11 +57,11 @@ impl ClientProperty for WriteReadCycle {
     }
 }
 
-/// A cycle in a graph, if it has one: its nodes, each with an edge to the next and the last to the first.
+/// Finds a cycle in a directed graph and returns its nodes in edge order.
 fn find_cycle(edges: &BTreeMap<u32, BTreeSet<u32>>) -> Option<Vec<u32>> {
     let mut done = BTreeSet::new();
     for &root in edges.keys() {
-        // The way from the root, each node with the edges that are left to follow.
+        // The path from the root, with each node's unexplored edges.
         let next = |node: &u32| edges.get(node).into_iter().flatten().copied().collect::<Vec<u32>>();
         let mut path = vec![(root, next(&root))];
         if done.contains(&root) {

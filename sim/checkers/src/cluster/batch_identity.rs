@@ -1,4 +1,4 @@
-//! A leader writes an offset once in its epoch.
+//! Checks that an offset and a leader epoch identify the same batch on every replica.
 
 use std::collections::BTreeMap;
 

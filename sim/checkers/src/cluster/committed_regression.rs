@@ -1,4 +1,4 @@
-//! What is committed stays committed.
+//! Checks that a leader never drops committed offsets or lowers its high watermark.
 
 use trial_node::{LeaderEpoch, Time};
 

@@ -1,4 +1,4 @@
-//! Every eligible leader replica holds what the leader calls committed.
+//! Checks that every eligible leader replica (ELR) has all committed records.
 
 use trial_node::Time;
 

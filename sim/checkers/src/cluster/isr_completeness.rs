@@ -1,4 +1,4 @@
-//! Every in-sync replica holds what its leader calls committed.
+//! Checks that every in-sync replica has all committed records.
 
 use trial_node::{NodeId, Time};
 

@@ -1,4 +1,4 @@
-//! A new leader holds every committed record.
+//! Checks that a new leader has all committed records.
 
 use trial_node::Time;
 

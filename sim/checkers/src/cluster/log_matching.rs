@@ -1,4 +1,4 @@
-//! Below their high watermarks all replicas hold the same.
+//! Checks that all replicas' logs match below their high watermarks.
 
 use trial_node::{Offset, Time};
 
@@ -14,7 +14,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 
 #[derive(Default)]
 pub(crate) struct LogMatching {
-    /// Up to where a replica was found to match.
+    /// The offset up to which each replica has been verified.
     matched: PerReplica<Offset>,
 }
 

@@ -1,4 +1,4 @@
-//! Properties of the replicas of partitions, judged after every event.
+//! Properties of partition replicas, checked after every event.
 
 pub(crate) mod batch_identity;
 pub(crate) mod committed_regression;

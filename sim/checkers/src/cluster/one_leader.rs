@@ -1,4 +1,4 @@
-//! A leader epoch has one leader.
+//! Checks that a partition has at most one leader per leader epoch.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! A producer's batches follow one another in a log without gap or repetition.
+//! Checks that each producer's sequence numbers appear in the log without gaps or repeats.
 
 use std::collections::BTreeMap;
 
@@ -29,15 +29,16 @@ impl ClusterProperty for ProducerSequence {
     }
 
     fn changed(&mut self, at: Time, _: &ClusterModel, change: &Change<'_>, out: &mut Findings) {
-        // A follower may be sent what is left of a compacted log.
+        // A follower may replicate an already compacted log, which has gaps.
         if change.compacted || (change.appended.is_empty() && change.truncated_to.is_none()) {
             return;
         }
         let last = self.last.of(change);
-        // A replica that was not served, for its directory was offline, may have been cut since.
+        // A replica whose log directory was offline may have been truncated in the meantime.
         let anew = || (!change.before.up).then(|| change.appended.first().map(|batch| batch.base_offset));
         if let Some(cut) = change.truncated_to.or_else(|| anew().flatten()) {
-            // What was cut was judged when it came; what is left sets where each producer stands.
+            // Truncated batches were checked when appended. Rebuild the producer state from the remaining
+            // ones.
             last.clear();
             let left = change.now.batches.range(change.now.head.log_start_offset, cut);
             for batch in left.filter(|batch| is_sequenced(change, batch)) {
@@ -63,13 +64,14 @@ impl ClusterProperty for ProducerSequence {
     }
 }
 
-/// Offsets that a group's coordinator writes in a transaction have a producer, but no sequence: it writes them itself.
+/// Returns true if the batch has sequence numbers. Transactional offset commits have a producer id but no
+/// sequence, because the group coordinator writes them.
 fn is_sequenced(change: &Change<'_>, batch: &BatchView) -> bool {
     let own = batch.base_sequence == -1 && change.name.topic.as_str() == trial_coordinator::CONSUMER_OFFSETS;
     batch.producer_id != ProducerId::NONE && !batch.control && !own
 }
 
-/// A new epoch starts at any sequence number that the broker accepts: 0, by KIP-98.
+/// Returns true if `batch` is next in sequence. A new producer epoch must start at 0 (KIP-98).
 fn follows((epoch, last): (ProducerEpoch, i32), batch: &BatchView) -> bool {
     if batch.producer_epoch == epoch {
         batch.base_sequence == if last == i32::MAX { 0 } else { last + 1 }

@@ -1,4 +1,4 @@
-//! Each property holds in a healthy history and fires in a broken one.
+//! Tests that each replica property accepts a healthy cluster and rejects a broken one.
 
 use trial_node::view::{BatchView, MetadataView};
 use trial_node::{NodeId, Offset, ProducerEpoch, ProducerId};
@@ -7,7 +7,7 @@ use crate::testing::{Fake, FakeReplica, TP, batch, evidence, only};
 
 const ISR: [NodeId; 2] = [NodeId(1), NodeId(2)];
 
-/// Broker 1 leads with three records, broker 2 has them, all are committed.
+/// Sets up three committed records on leader 1 and follower 2.
 fn replicated(checkers: &mut crate::Checkers) -> (Fake, Fake) {
     let (mut one, mut two) = (Fake::new(1), Fake::new(2));
     let log = vec![batch(0, 0, 10), batch(1, 0, 11), batch(2, 0, 12)];
@@ -50,7 +50,7 @@ fn what_a_leader_commits_in_the_step_in_which_its_directory_fails_counts() {
         evidence(&checkers),
         ["broker 2 leads orders-0 in epoch 1 with log end offset 4; committed is everything below 5"]
     );
-    // It is gone after that, and what comes back is looked at anew.
+    // The replica then goes offline and is reread in full when it returns.
     let log = [batch(0, 0, 10), batch(1, 0, 11), batch(2, 0, 12)].into_iter().chain(more);
     one.step(&mut checkers, |r| {
         r.batches = log.collect();
@@ -79,13 +79,13 @@ fn a_high_watermark_beyond_the_log_is_found_where_it_is_claimed() {
     two.step(&mut checkers, |r| r.epoch = 0);
     let found = ["broker 2's replica of orders-0 has high watermark 5, but its log ends at 3"];
     assert_eq!(evidence(&checkers), found);
-    // What comes there later is nobody's difference.
+    // Batches appended at those offsets later are not a mismatch.
     let more = [batch(3, 0, 13), batch(4, 0, 14)];
     one.step(&mut checkers, |r| r.batches.extend(more));
     one.step(&mut checkers, |r| r.high_watermark = 5);
     two.step(&mut checkers, |r| r.batches.extend(more));
     assert_eq!(evidence(&checkers), found);
-    // And it is known as committed.
+    // They also count as committed.
     one.step(&mut checkers, |r| (r.batches[4], r.truncations) = (batch(4, 0, 99), 1));
     assert_eq!(
         evidence(&checkers)[1..],
@@ -146,7 +146,7 @@ fn logs_are_compared_until_one_of_them_may_have_been_compacted() {
         let mut checkers = only("log-matching");
         let (mut one, mut two) = replicated(&mut checkers);
         one.step(&mut checkers, |r| r.compacted = may_be);
-        // Others may have fetched what was left before that one was cut.
+        // Other replicas may have fetched the compacted log before it was truncated.
         one.step(&mut checkers, |r| r.compacted = false);
         one.step(&mut checkers, |r| r.batches.push(batch(3, 0, 13)));
         one.step(&mut checkers, |r| r.high_watermark = 4);
@@ -161,7 +161,7 @@ fn a_member_that_the_leader_has_not_been_told_of_counts() {
     let mut checkers = only("isr-completeness");
     let (mut one, _) = replicated(&mut checkers);
     one.step(&mut checkers, |r| r.isr = vec![NodeId(1)]);
-    // The controller has let broker 2 in; its own broker is the first to know.
+    // The controller has added broker 2 to the ISR. The controller's own broker learns of it first.
     let mut three = Fake::new(3);
     three.replicas.insert(TP, FakeReplica { leader: true, isr: ISR.to_vec(), ..FakeReplica::default() });
     three.quorum_step(&mut checkers, |n| n.metadata = MetadataView { offset: Offset(9), digest: 1 });

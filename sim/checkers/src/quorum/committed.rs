@@ -1,4 +1,4 @@
-//! Committed metadata never changes.
+//! Checks that committed metadata is never changed or lost.
 
 use std::collections::BTreeMap;
 

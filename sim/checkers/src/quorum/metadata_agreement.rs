@@ -1,4 +1,4 @@
-//! Equal offsets, equal metadata.
+//! Checks that brokers at the same metadata offset have the same metadata image.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-631",
 };
 
-/// Which digest was seen first at each offset, and where.
+/// Remembers the first digest seen at each offset and the node that reported it.
 #[derive(Default)]
 pub(crate) struct MetadataAgreement {
     digests: BTreeMap<Offset, (u128, NodeId)>,

@@ -1,4 +1,4 @@
-//! Properties of the KRaft metadata quorum, judged after every event.
+//! Properties of the KRaft metadata quorum, checked after every event.
 
 pub(crate) mod committed;
 pub(crate) mod metadata_agreement;

@@ -1,4 +1,4 @@
-//! A node's quorum epoch and high watermark only grow.
+//! Checks that a node's quorum epoch and high watermark never decrease.
 
 use std::collections::BTreeMap;
 

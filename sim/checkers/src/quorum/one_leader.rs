@@ -1,4 +1,4 @@
-//! A quorum epoch has one leader, and a node one vote in it.
+//! Checks that each quorum epoch has at most one leader and one vote per node.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Each property holds in a healthy quorum and fires in a broken one.
+//! Tests that each quorum property accepts a healthy quorum and rejects a broken one.
 
 use trial_node::view::MetadataView;
 use trial_node::{LeaderEpoch, NodeId, Offset};

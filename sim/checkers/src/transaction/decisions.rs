@@ -1,4 +1,4 @@
-//! What coordinators of transactions have decided, read from the committed part of their log.
+//! Tracks the transaction coordinators' decisions by reading their committed logs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,7 +6,7 @@ use trial_coordinator::transaction::record::{decode_key, decode_value};
 use trial_node::view::{BrokerView, TransactionState};
 use trial_node::{Disk, DiskError, Offset, ProducerEpoch, ProducerId, TopicIdPartition, TopicPartition};
 
-/// What is known of a producer's transaction.
+/// The latest logged state of a producer's transaction.
 #[derive(Clone, Debug)]
 pub(crate) struct Current {
     pub(crate) transactional_id: String,
@@ -15,25 +15,25 @@ pub(crate) struct Current {
     pub(crate) partitions: BTreeSet<TopicPartition>,
 }
 
-/// How a transaction was to end.
+/// A decision to commit or abort a transaction.
 #[derive(Clone, Debug)]
 pub(crate) struct Decision {
     pub(crate) commit: bool,
     pub(crate) partitions: BTreeSet<TopicPartition>,
 }
 
-/// A transaction whose coordinator says that all its markers are written.
+/// A transaction that its coordinator has logged as complete.
 #[derive(Clone, Debug)]
 pub(crate) struct Completed {
     pub(crate) producer_id: ProducerId,
     pub(crate) partitions: BTreeSet<TopicPartition>,
 }
 
-/// Everything that coordinators have decided.
+/// The decisions of all transaction coordinators.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Decisions {
     current: BTreeMap<ProducerId, Current>,
-    /// By the producer id and epoch that its markers carry.
+    /// Keyed by the producer id and epoch in the markers.
     decided: BTreeMap<(ProducerId, ProducerEpoch), Decision>,
 }
 
@@ -46,8 +46,8 @@ impl Decisions {
         self.decided.get(&(producer_id, epoch))
     }
 
-    /// An administrator ends a transaction in a partition (`Admin.abortTransaction`, KIP-664): the leader is asked for the
-    /// marker without the coordinator. What the coordinator has decided otherwise stands.
+    /// Records a marker that an administrator requested directly from the partition leader
+    /// (`Admin.abortTransaction`, KIP-664). A conflicting coordinator decision takes precedence.
     pub(crate) fn by_hand(
         &mut self,
         (producer_id, epoch): (ProducerId, ProducerEpoch),
@@ -61,7 +61,8 @@ impl Decisions {
         }
     }
 
-    /// Takes in the records of a partition of the log from one offset up to another; adds to `completed` what they complete.
+    /// Applies records `from..to` of a `__transaction_state` partition and adds the transactions they
+    /// complete to `completed`.
     pub(crate) fn read(
         &mut self,
         broker: &dyn BrokerView,
@@ -74,7 +75,7 @@ impl Decisions {
             if !(from..to).contains(&record.offset) || record.control {
                 return;
             }
-            // What cannot be read is the business of the coordinator that must load it.
+            // Unreadable records are left for the coordinator to report when it loads them.
             let Some(Ok(Some(id))) = record.key.map(decode_key) else { return };
             let Some(Ok(Some(value))) = record.value.map(decode_value) else { return };
             let decision = match value.state {
@@ -87,7 +88,7 @@ impl Decisions {
                 self.decided.insert((value.producer_id, value.producer_epoch), decision);
             }
             if matches!(value.state, TransactionState::CompleteCommit | TransactionState::CompleteAbort) {
-                // The record itself names no partition any more, and perhaps the next producer id already.
+                // The completion record lists no partitions and may already carry the next producer id.
                 let of_id = |current: &&mut Current| current.transactional_id == id;
                 for (producer_id, current) in &mut self.current {
                     if of_id(&current) && !current.partitions.is_empty() {

@@ -1,4 +1,4 @@
-//! What a log's batches add up to: open transactions, ended ones, aborted ones.
+//! Derives the open, ended and aborted transactions from a log's batches.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ pub(crate) struct Marker {
 }
 
 impl Marker {
-    /// Reads what a control batch says.
+    /// Reads the marker in a control batch.
     pub(crate) fn read(
         broker: &dyn BrokerView,
         disk: &mut dyn Disk,
@@ -45,7 +45,7 @@ pub(crate) struct Open {
     pub(crate) first_offset: Offset,
 }
 
-/// What a log's batches add up to.
+/// The transaction state derived from one log.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Fold {
     name: Option<TopicPartition>,
@@ -69,14 +69,14 @@ impl Fold {
         &self.aborted
     }
 
-    /// Compaction has left these of the aborted transactions whose markers are at `from` or later.
+    /// Replaces the aborted transactions with markers at or after `from` by those that survived compaction.
     pub(crate) fn replace_aborted(&mut self, from: Offset, left: Vec<AbortedTransactionView>) {
         self.aborted.retain(|aborted| aborted.last_offset < from);
         self.aborted.extend(left);
         self.aborted.sort_unstable_by_key(|aborted| aborted.last_offset);
     }
 
-    /// Whose log it is, for evidence.
+    /// Sets the partition that this log belongs to.
     pub(crate) fn name(&mut self, name: &TopicPartition) {
         if self.name.is_none() {
             self.name = Some(name.clone());
@@ -87,13 +87,13 @@ impl Fold {
         self.name.as_ref() == Some(tp)
     }
 
-    /// A batch of records within a transaction.
+    /// Applies a transactional data batch.
     pub(crate) fn data(&mut self, batch: &BatchView) {
         let open = Open { producer_epoch: batch.producer_epoch, first_offset: batch.base_offset };
         self.open.entry(batch.producer_id).or_insert(open);
     }
 
-    /// A marker, which ends what its producer has open.
+    /// Applies a marker, ending its producer's open transaction.
     pub(crate) fn marker(&mut self, marker: &Marker) {
         let Some(Open { first_offset, .. }) = self.open.remove(&marker.producer_id) else { return };
         self.ended.push((first_offset, marker.offset));
@@ -103,9 +103,11 @@ impl Fold {
         }
     }
 
-    /// The last stable offset under a high watermark: no transaction that is open, or whose marker is not committed, begins
-    /// below it. What a replica has once known as committed stays so while its process runs, even if it takes over a lower high
-    /// watermark from a new leader that has not heard of its own followers yet.
+    /// Returns the high watermark or, if lower, the first offset of any transaction that is open or has an
+    /// uncommitted marker.
+    ///
+    /// A committed marker stays committed until the broker restarts, even if the replica adopts a lower high
+    /// watermark from a new leader that has not heard from its followers yet.
     pub(crate) fn last_stable_offset(&mut self, high_watermark: Offset) -> Offset {
         self.ended.retain(|(_, marker)| *marker >= high_watermark);
         let open = self.open.values().map(|open| open.first_offset);

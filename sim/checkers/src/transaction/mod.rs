@@ -1,4 +1,4 @@
-//! Properties of transactions in the replicas' logs and in the log of their coordinators.
+//! Transaction properties, checked against the replicas' logs and the coordinators' logs.
 
 mod decisions;
 mod fold;
@@ -22,16 +22,16 @@ use crate::violation::Findings;
 use decisions::Decisions;
 use fold::{Fold, Marker};
 
-/// The checkers of transactions below the clients.
+/// The broker-side transaction checkers.
 pub(crate) struct TransactionChecks {
     stable_offset: bool,
     registered: bool,
     one_marker: bool,
-    /// What each replica's log says.
+    /// Transaction state of each replica's log.
     replicas: BTreeMap<(Slot, NodeId), Fold>,
-    /// What the committed part of each partition's log says.
+    /// Transaction state of each partition's committed prefix.
     committed: BTreeMap<Slot, Fold>,
-    /// What coordinators have decided, as far as that is committed.
+    /// The coordinators' committed decisions.
     decisions: Decisions,
 }
 
@@ -57,7 +57,7 @@ impl TransactionChecks {
         self.decisions.by_hand(producer, commit, tp);
     }
 
-    /// Whether a change is to be looked at: most partitions have no transactions.
+    /// Returns true if the change needs checking. Most partitions have no transactions.
     #[inline]
     pub(crate) fn concerns(&self, change: &Change<'_>) -> bool {
         change.inherited.end > change.inherited_before
@@ -65,7 +65,7 @@ impl TransactionChecks {
             || change.appended.iter().any(|batch| batch.transactional)
     }
 
-    /// A replica changed.
+    /// Checks a change to a replica.
     pub(crate) fn changed(
         &mut self,
         at: Time,
@@ -76,7 +76,7 @@ impl TransactionChecks {
         out: &mut Findings,
     ) -> Result<(), DiskError> {
         if change.inherited.end > change.inherited_before && change.name.topic.as_str() == TRANSACTION_STATE {
-            // A coordinator goes by all of its log as soon as it has loaded it, whatever a high watermark says yet.
+            // A coordinator acts on its whole log once it is loaded, regardless of the high watermark.
             let inherited = (change.inherited_before, change.inherited.end);
             self.decisions.read(broker, disk, tp, inherited, &mut Vec::new())?;
         }
@@ -89,7 +89,8 @@ impl TransactionChecks {
             return Ok(());
         }
         let fold = self.replicas.entry(key).or_default();
-        // A process that starts again goes back to a high watermark that it had noted: what ended below the last one counts again.
+        // A restarted broker falls back to its checkpointed high watermark, so transactions that ended above
+        // it are unstable again.
         let again = change.truncated_to.is_some() || !change.before.up;
         if again {
             *fold = Fold::default();
@@ -106,7 +107,7 @@ impl TransactionChecks {
         stable_offset::judge(at, broker, disk, tp, change, fold, out)
     }
 
-    /// The committed part of a partition has grown to `to`, as this broker's replica claims and holds it.
+    /// Checks the batches that this replica's high watermark has just committed, up to `to`.
     pub(crate) fn committed(
         &mut self,
         at: Time,
@@ -124,7 +125,7 @@ impl TransactionChecks {
             out.of(one_marker::INFO.name);
             let (committed, one_marker) = (&self.committed, self.one_marker);
             let mut completed = Vec::new();
-            // What the run began with is known, and would take what is known back to what it was.
+            // Records that predate the run are already applied. Replaying them would roll the state back.
             let new = change.now.batches.range(from, to).find(|batch| !change.inherited.has(batch));
             let from = new.map_or(to, |batch| batch.base_offset.max(from));
             self.decisions.read(broker, disk, tp, (from, to), &mut completed)?;

@@ -1,4 +1,4 @@
-//! A transaction ends in every partition as its coordinator has decided.
+//! Checks that a transaction's markers match its coordinator's decision in every partition.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-98; KIP-890",
 };
 
-/// Judges a marker that ends a transaction in the committed part of a partition.
+/// Checks a committed marker that ends a transaction.
 pub(crate) fn judge_marker(
     at: Time,
     name: &TopicPartition,
@@ -55,7 +55,7 @@ pub(crate) fn judge_marker(
     );
 }
 
-/// Judges transactions that their coordinators say are complete.
+/// Checks that transactions logged as complete are no longer open in any partition.
 pub(crate) fn judge_completed(
     at: Time,
     completed: &[Completed],

@@ -1,4 +1,4 @@
-//! No log has a transaction that its coordinator does not know.
+//! Checks that every transaction in a log is registered with its coordinator.
 
 use trial_node::view::{BatchView, TransactionState};
 use trial_node::{Time, TopicPartition};
@@ -15,7 +15,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-890",
 };
 
-/// Judges a batch that begins a transaction in the committed part of a partition.
+/// Checks a committed batch that opens a transaction in its partition.
 pub(crate) fn judge(
     at: Time,
     name: &TopicPartition,
@@ -33,7 +33,7 @@ pub(crate) fn judge(
                 | TransactionState::Dead
         )
     };
-    // A transaction that ends may have raised the epoch already (KIP-360).
+    // Ending a transaction may already have bumped the epoch (KIP-360).
     let of_epoch =
         |t: &Current| t.state != TransactionState::Ongoing || t.producer_epoch == batch.producer_epoch;
     if current.is_some_and(|t| !is_over(t.state) && of_epoch(t) && t.partitions.contains(name)) {

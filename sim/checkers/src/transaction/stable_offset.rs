@@ -1,4 +1,4 @@
-//! The last stable offset, the open transactions and the index of aborted ones are what the log says.
+//! Checks that a replica's last stable offset, open transactions and aborted transaction index match its log.
 
 use std::collections::BTreeMap;
 
@@ -56,7 +56,7 @@ pub(crate) fn judge(
             )],
         );
     }
-    // Only where the index may have changed: all of it when it was rebuilt.
+    // Check only the part of the index that may have changed, or all of it after a rebuild.
     let rebuilt = change.truncated_to.is_some() || !change.before.up;
     if !rebuilt && !change.appended.iter().any(|b| b.control && b.transactional) {
         return Ok(());
@@ -75,7 +75,7 @@ pub(crate) fn judge(
         return Ok(());
     }
     if change.compacted && fits_what_is_left(broker, disk, tp, from, &indexed)? {
-        // What a cleaning did to the index is looked at once: that takes all of the log.
+        // Adopt the compacted index, so that each cleaning costs only one full scan of the log.
         fold.replace_aborted(from, indexed);
     } else {
         out.report(
@@ -94,9 +94,9 @@ pub(crate) fn judge(
     Ok(())
 }
 
-/// Whether the index fits a log that compaction has taken records out of: each aborted transaction that has some left is named
-/// from its first one on at the latest, and no other transaction of its producer is covered. Where the marker's segment was not
-/// written anew, more is named than is left.
+/// Returns true if the index is valid for a compacted log. It must cover all remaining records of each
+/// aborted transaction, and no other transaction of the same producer. An entry may also cover removed
+/// records if the marker's segment was not rewritten.
 fn fits_what_is_left(
     broker: &dyn BrokerView,
     disk: &mut dyn Disk,

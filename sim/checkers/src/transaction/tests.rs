@@ -1,4 +1,4 @@
-//! Each property of transactions in logs holds for a healthy cluster and fires for a broken one.
+//! Tests that each broker-side transaction property accepts a healthy cluster and rejects a broken one.
 
 use std::collections::BTreeSet;
 
@@ -35,7 +35,7 @@ fn nothing() -> Vec<&'static str> {
     Vec::new()
 }
 
-/// A replica with one record before a transaction of one record, and its abort marker; everything is committed.
+/// Sets up a plain record, a transactional record and an abort marker, all committed.
 fn aborted(r: &mut FakeReplica) {
     r.leader = true;
     r.batches = vec![batch(0, 0, 1), in_transaction(1, false), in_transaction(2, true)];
@@ -149,7 +149,7 @@ fn log_value(state: TransactionState, partitions: BTreeSet<TopicPartition>) -> T
     }
 }
 
-/// Lets the coordinator write down a state of the transaction of [`PRODUCER`].
+/// Makes the coordinator log a new state for [`PRODUCER`]'s transaction.
 fn coordinator(checkers: &mut Checkers, broker: &mut Fake, state: TransactionState, partitions: &[&str]) {
     let partitions = partitions.iter().map(|topic| TopicPartition::new((*topic).to_owned(), 0));
     let value = log_value(state, partitions.collect());
@@ -163,7 +163,7 @@ fn coordinator(checkers: &mut Checkers, broker: &mut Fake, state: TransactionSta
     });
 }
 
-/// Two brokers: one leads the log of the coordinator, the other `orders`.
+/// Two brokers: one leads `__transaction_state`, the other `orders`.
 fn cluster() -> (Fake, Fake) {
     let topic = TopicName("__transaction_state".into());
     let tp = TopicIdPartition { topic_id: Uuid::from_u128(8), partition: 0 };
@@ -199,7 +199,7 @@ fn a_transaction_that_nobody_knows_is_found() {
     let what = "producer 7 epoch 0 has begun a transaction in orders-0 at offset 0, which is not registered";
     assert_eq!(evidence(&checkers), [what]);
 
-    // The transaction that is registered is of another epoch.
+    // The registered transaction has a different epoch.
     let (mut one, mut two) = cluster();
     let mut checkers = only("transaction-registered");
     coordinator(&mut checkers, &mut one, TransactionState::Ongoing, &["orders"]);
@@ -242,7 +242,7 @@ fn transactions_that_a_run_began_with_are_not_judged_and_new_ones_are() {
         let mut checkers = only(name);
         checkers.begins_with_data();
         let mut two = Fake::new(2);
-        // Seen in the log first, under the high watermark later; then one more of which no coordinator knows.
+        // The old transaction appears in the log before it is committed. A new, unregistered one follows.
         two.step(&mut checkers, |r| {
             aborted(r);
             r.high_watermark = 0;
@@ -282,7 +282,7 @@ fn a_log_that_another_leader_has_overwritten_is_judged() {
 fn a_decision_that_a_run_began_with_stands_before_it_is_committed_again() {
     let judge = |commits: bool| {
         let (mut one, mut two) = cluster();
-        // What the last session wrote, seen by nobody.
+        // Data from the previous session, which this run's checkers never saw.
         let mut unseen = only("transaction-marker");
         coordinator(&mut unseen, &mut one, TransactionState::Ongoing, &["orders"]);
         coordinator(&mut unseen, &mut one, TransactionState::PrepareCommit, &["orders"]);

@@ -1,25 +1,25 @@
-//! What a record means to the workload that sent it, as far as a checker must know.
+//! Describes a record's role in its workload, for use by checkers.
 
 use crate::id::{Offset, TopicPartition};
 
-/// What a record means to its workload. It is part of the history, not of the record's bytes.
+/// A record's meaning within its workload. Stored in the history, not in the record.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Content {
-    /// Nothing beyond its bytes.
+    /// An opaque payload.
     #[default]
     Plain,
-    /// What a pipeline made of one record that it read.
+    /// A pipeline's output for one input record.
     Copy {
-        /// Where the input was read.
+        /// The input's partition.
         source: TopicPartition,
         /// The input's offset.
         offset: Offset,
     },
-    /// One side of a bank transfer: the sides of one transaction add up to zero.
+    /// A debit or credit in a bank transfer. The amounts in one transaction sum to zero.
     Transfer {
         /// The account, numbered from 0.
         account: u32,
-        /// What is added to it; may be negative.
+        /// The change to the balance, which may be negative.
         amount: i64,
     },
     /// An element appended to a list (Elle's list-append, as in Jepsen's Kafka workload). A list is a partition.

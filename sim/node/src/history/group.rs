@@ -1,15 +1,15 @@
-//! What clients did as members of consumer groups.
+//! History events for consumer group assignments and offset commits.
 
 use trial_wire::StrBytes;
 
 use super::TransactionId;
 use crate::id::{Offset, TopicPartition};
 
-/// One thing that a member of a consumer group did or was told. Assigned partitions are the member's until
-/// [`GroupEvent::Revoked`] or [`GroupEvent::Lost`] names them, or its process starts again.
+/// An event at a consumer group member. The member owns its assigned partitions until
+/// [`GroupEvent::Revoked`], [`GroupEvent::Lost`] or a restart.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum GroupEvent {
-    /// `onPartitionsAssigned`: these are new to the member; those that it has already stay.
+    /// `onPartitionsAssigned`: the member gains these partitions and keeps its existing ones.
     Assigned {
         /// The consumer, numbered from 0 over the whole run.
         consumer: u32,
@@ -20,21 +20,23 @@ pub enum GroupEvent {
         /// The partitions.
         partitions: Vec<TopicPartition>,
     },
-    /// `onPartitionsRevoked` has returned: the member gives these up in order; others get them only now.
+    /// `onPartitionsRevoked` returned: the member released these partitions cleanly, and only now can others
+    /// get them.
     Revoked {
         /// The consumer.
         consumer: u32,
         /// The partitions.
         partitions: Vec<TopicPartition>,
     },
-    /// `onPartitionsLost`: the member has learned that it was thrown out of the group; others may have these for a while.
+    /// `onPartitionsLost`: the member learned that it was removed from the group. Others may already own
+    /// these partitions.
     Lost {
         /// The consumer.
         consumer: u32,
         /// The partitions.
         partitions: Vec<TopicPartition>,
     },
-    /// Offsets are sent to be committed, by `commitSync`, `commitAsync`, auto-commit or `sendOffsetsToTransaction`.
+    /// An offset commit was sent by `commitSync`, `commitAsync`, auto-commit or `sendOffsetsToTransaction`.
     CommitInvoked {
         /// The consumer, or the consumer whose offsets a producer commits.
         consumer: u32,
@@ -42,14 +44,14 @@ pub enum GroupEvent {
         group: StrBytes,
         /// The generation or member epoch that the commit carries; −1 if it carries none.
         epoch: i32,
-        /// Numbers this consumer's commits, from 0 at each start of its process.
+        /// The commit's number within this consumer. Restarts at 0 with the process.
         commit: u64,
-        /// The transaction that it belongs to.
+        /// The enclosing transaction, if any.
         transaction: Option<TransactionId>,
-        /// Each partition with the offset that is to be read next.
+        /// The next offset to read in each partition.
         offsets: Vec<(TopicPartition, Offset)>,
     },
-    /// The coordinator accepted a commit (which within a transaction takes effect only when that is committed).
+    /// The coordinator accepted a commit. A transactional one only takes effect when its transaction commits.
     CommitAcked {
         /// The consumer.
         consumer: u32,
@@ -62,9 +64,9 @@ pub enum GroupEvent {
         consumer: u32,
         /// The commit.
         commit: u64,
-        /// Kafka's name of the error.
+        /// The Kafka error name.
         error: &'static str,
-        /// Whether it may have taken effect all the same.
+        /// True if the commit may still have taken effect.
         ambiguous: bool,
     },
 }

@@ -1,54 +1,54 @@
-//! What clients did with transactions.
+//! History events for client transactions.
 
-/// Names a transaction over the whole run.
+/// Identifies a transaction within a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TransactionId {
     /// The workload's producer, numbered from 0 over the whole run.
     pub producer: u32,
-    /// Its transactions, numbered from 0. A process that starts again goes on with a number that it has not used.
+    /// The transaction's number within its producer, from 0. Never reused, even after a restart.
     pub number: u64,
 }
 
-/// One thing that happened to a transaction. Records that the producer is handed (`SendInvoked`) between
-/// [`TransactionEvent::Begun`] and [`TransactionEvent::Ending`] belong to it, and so do offsets that are committed with it
-/// ([`crate::history::GroupEvent::CommitInvoked`]). A producer has at most one at a time.
+/// A step in a transaction's lifecycle. The transaction includes all records sent (`SendInvoked`) between
+/// [`TransactionEvent::Begun`] and [`TransactionEvent::Ending`], and any offsets committed with it
+/// ([`crate::history::GroupEvent::CommitInvoked`]). A producer has at most one open transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TransactionEvent {
     /// `beginTransaction`.
     Begun {
         /// The transaction.
         id: TransactionId,
-        /// The consumer whose records are read within it (`Polled` between begin and end), if it has one.
+        /// The consumer, if any, whose polls between begin and end are part of the transaction.
         consumer: Option<u32>,
     },
     /// `commitTransaction` or `abortTransaction` was called.
     Ending {
         /// The transaction.
         id: TransactionId,
-        /// Which of the two.
+        /// True for commit, false for abort.
         commit: bool,
     },
     /// The transaction is over as far as the client is concerned.
     Ended {
         /// The transaction.
         id: TransactionId,
-        /// How.
+        /// The outcome.
         outcome: TransactionOutcome,
     },
 }
 
-/// How a transaction ended, as far as its client knows. A process that crashes leaves its transaction without an end: that
-/// is as [`TransactionOutcome::Unknown`] if `Ending` with commit was there, else it must never be committed.
+/// A transaction's outcome as known to its client. A crashed client reports none. Its transaction counts as
+/// [`TransactionOutcome::Unknown`] if it had requested a commit, and otherwise must never commit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TransactionOutcome {
-    /// The coordinator has said that it is committed.
+    /// The coordinator confirmed the commit.
     Committed,
-    /// It is certain that it is not and will not be committed: the coordinator has said so, or the client was fenced before
-    /// it asked to commit.
+    /// The transaction will never commit: the coordinator confirmed the abort, or the client was fenced
+    /// before requesting a commit.
     Aborted,
-    /// The client asked to commit and does not know what became of it.
+    /// The client requested a commit but never learned the outcome.
     Unknown {
-        /// Kafka's name of the last error.
+        /// The name of the last Kafka error.
         error: &'static str,
     },
 }

@@ -1,4 +1,4 @@
-//! A whole quorum on a hostile network and on disks that lose power, against KRaft's invariants.
+//! Checks KRaft's invariants on a whole quorum under network faults and power loss.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,17 +14,17 @@ use crate::disk::TestDisk;
 use crate::log::TestLog;
 use crate::member::{MS, config};
 
-/// How a run is set up; everything else comes from the seed.
+/// A run's parameters. Everything else is derived from the seed.
 #[derive(Clone, Copy, Debug)]
 pub struct Plan {
     pub seed: u64,
     pub voters: i32,
     pub observers: i32,
-    /// How long faults go on, in seconds.
+    /// The length of the fault phase in seconds.
     pub faults_s: u64,
 }
 
-/// What a run came to, for comparing two of them.
+/// A run's results, for comparing two runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Summary {
     pub steps: u64,
@@ -47,13 +47,13 @@ enum Event {
     Append,
 }
 
-/// A batch that some node called committed.
+/// A batch that some node reported as committed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct CommittedBatch {
     next: i64,
     epoch: i32,
     crc: u32,
-    /// Of everything up to its end.
+    /// A digest of the log up to and including this batch.
     digest: u64,
 }
 
@@ -61,15 +61,15 @@ struct Node {
     raft: Option<Raft<TestLog>>,
     disk: TestDisk,
     rng: Rng,
-    /// Grows with each restart.
+    /// Incremented on each restart.
     life: u32,
     timer: Option<Time>,
     tokens: BTreeMap<RequestToken, (usize, u32, RequestId)>,
     last_token: u64,
-    /// How far the listener has read, and the digest of what it read.
+    /// The listener's read position. `digest` covers everything before it.
     applied: OffsetAndEpoch,
     digest: u64,
-    // What must never go back.
+    // State that must never go backwards.
     epoch: LeaderEpoch,
     high_watermark: Option<Offset>,
     votes: BTreeMap<LeaderEpoch, NodeId>,
@@ -93,7 +93,7 @@ pub struct Cluster {
     nodes: Vec<Node>,
     cut: Vec<Vec<bool>>,
     loss_percent: u64,
-    /// How rarely the next step is a node's last.
+    /// The odds (one in n) that a node loses power during the next step.
     dies_one_in: u64,
     linger: Span,
     quiet: bool,
@@ -113,7 +113,7 @@ fn mix(digest: u64, value: u64) -> u64 {
 }
 
 impl Cluster {
-    /// Runs a plan: faults, then a healed network in which everything must come right.
+    /// Runs the fault phase, then heals everything and checks recovery.
     pub fn run(plan: Plan) -> Summary {
         let mut rng = Rng::named(plan.seed, "cluster");
         let count = (plan.voters + plan.observers) as usize;
@@ -166,7 +166,7 @@ impl Cluster {
         cluster.finish()
     }
 
-    /// Everything is healed: the quorum must elect, commit, and agree.
+    /// Heals all faults and checks that the quorum elects a leader, commits and converges.
     fn finish(mut self) -> Summary {
         self.quiet = true;
         self.heal();
@@ -244,7 +244,7 @@ impl Cluster {
                 self.step(to, |raft, env| raft.handle_request(env, token, version, &body));
             }
             Event::Response { to, life, id, body } if self.is_alive(to, life) => {
-                // The one step that does much to the disk is tried harder.
+                // This step does the most disk operations, so crash it more often.
                 if matches!(body, ResponseKind::FetchSnapshot(_)) {
                     self.dies_one_in = 20;
                 }
@@ -308,7 +308,7 @@ impl Cluster {
                 self.at(Span::from_millis(for_ms), Event::Restart { node: victim });
             }
             2 => {
-                // Everyone at once, as when a data centre loses power.
+                // Crash all nodes at once, as in a data centre power outage.
                 for node in 0..count {
                     self.crash(node, true);
                     let after = Span::from_millis(self.rng.between(1, 3_000));
@@ -324,7 +324,7 @@ impl Cluster {
                 self.at(Span::from_millis(for_ms), Event::Heal);
             }
             5 => {
-                // Any links, each way by itself.
+                // Cut random links, independently in each direction.
                 for (from, to) in (0..count).flat_map(|from| (0..count).map(move |to| (from, to))) {
                     self.cut[from][to] = self.rng.chance(1, 3);
                 }
@@ -405,7 +405,7 @@ impl Cluster {
         }
     }
 
-    /// The listener of a node stores what it has applied, and may let the log before it go.
+    /// Snapshots a node's applied state and sometimes deletes the log before it.
     fn snapshot(&mut self, index: usize) {
         let clean = self.rng.chance(1, 2);
         let node = &mut self.nodes[index];
@@ -425,8 +425,8 @@ impl Cluster {
         self.after_step(index);
     }
 
-    /// One step of a node and what comes of it. Rarely the node loses power in its course, after any of the things that it
-    /// does to its disk, and nothing that it wanted sent gets out.
+    /// Runs one step of a node and applies its outputs. Occasionally the node loses power after one of the
+    /// step's disk operations, and its outputs are dropped.
     fn step(
         &mut self,
         index: usize,
@@ -499,7 +499,8 @@ impl Cluster {
 
     // ---- Invariants
 
-    /// Monotonic epoch and high watermark, one vote and one leader per epoch; acknowledges appends.
+    /// Checks that epoch and high watermark are monotonic and that each epoch has one vote and one leader.
+    /// Also acknowledges appends.
     fn check(&mut self, index: usize) {
         let seed = self.plan.seed;
         let node = &mut self.nodes[index];
@@ -535,7 +536,7 @@ impl Cluster {
         });
     }
 
-    /// A new leader has everything that anyone ever called committed, and leads an epoch that nobody ever led.
+    /// Checks that a new leader has every committed batch and is the first leader of its epoch.
     fn check_new_leader(&mut self, index: usize, epoch: LeaderEpoch) {
         let seed = self.plan.seed;
         assert!(self.elected.insert(epoch), "{seed}: epoch {epoch} has a leader, node {index}, again");
@@ -556,7 +557,7 @@ impl Cluster {
         assert!(log.end_offset().0 >= self.committed_end(), "{seed}: leader {index} ends too soon");
     }
 
-    /// The listener reads on; what it reads must be what everyone reads.
+    /// Reads newly committed data and checks that it matches every other node's.
     fn apply(&mut self, index: usize) {
         let seed = self.plan.seed;
         loop {
@@ -600,7 +601,7 @@ impl Cluster {
     }
 }
 
-/// Names the plan of a run that panics wherever it does.
+/// Prints the run's plan if the run panics.
 struct Witness(Plan);
 
 impl Drop for Witness {

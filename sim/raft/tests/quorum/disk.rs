@@ -1,4 +1,4 @@
-//! A disk in memory that knows what would survive a loss of power.
+//! An in-memory disk that simulates power loss.
 
 use std::collections::BTreeMap;
 
@@ -8,9 +8,9 @@ use trial_node::{Disk, DiskError, FileId, Rng};
 #[derive(Clone, Debug, Default)]
 struct Inode {
     content: Vec<u8>,
-    /// How much of the content is synced.
+    /// The number of synced bytes.
     synced: usize,
-    /// What a sync last saved, if some of that was cut off since.
+    /// The content at the last sync, if some of it has been truncated since.
     cut: Option<Vec<u8>>,
 }
 
@@ -29,12 +29,12 @@ pub struct TestDisk {
     open: Vec<usize>,
     /// Every operation that changes or syncs something, in order.
     pub operations: Vec<String>,
-    /// How many more of these go well before the power is gone.
+    /// The number of operations left before the power fails.
     pub fuse: Option<u64>,
 }
 
 impl TestDisk {
-    /// What was synced stays; of the rest, whatever chance has it.
+    /// Keeps all synced data and a random part of the rest.
     pub fn lose_power(&mut self, rng: &mut Rng) {
         if rng.chance(1, 2) {
             self.names = self.durable_names.clone();
@@ -55,12 +55,11 @@ impl TestDisk {
         self.operations.clear();
     }
 
-    /// Whether the power is gone.
+    /// Returns true once the power has failed.
     pub fn is_dead(&self) -> bool {
         self.fuse == Some(0)
     }
 
-    /// Nothing that was not synced stays.
     pub fn lose_everything_unsynced(&mut self) {
         self.names = self.durable_names.clone();
         for inode in &mut self.inodes {

@@ -1,4 +1,4 @@
-//! What a follower fetches, writes, cuts off and gives up.
+//! Tests how a follower fetches, appends, truncates and times out.
 
 use bytes::Bytes;
 use trial_node::{NodeId, Offset, TopicPartition, TraceEvent};
@@ -8,7 +8,7 @@ use trial_wire::{ErrorCode, RequestKind, StrBytes};
 
 use crate::member::*;
 
-/// Node 1 follows node 3 in epoch 4; gives also its first fetch.
+/// Returns node 1 following node 3 in epoch 4, and the id of its first fetch.
 fn follower(log: &[(i32, usize)]) -> (Member, RequestId) {
     let mut member = Member::start(config(1, 3), Before { log, state: Some((4, 3, -1)) });
     let (fetch, _) = member.request_to(3);
@@ -153,7 +153,7 @@ fn batches_that_are_broken_are_left_out() {
         member.requests();
         let asked = member.raft.poll_timeout();
         assert!(asked.is_some());
-        // Another voter was asked meanwhile; it knows no better.
+        // The follower has meanwhile asked another voter, which knows of no other leader.
         member.restart();
         member.sleep(0);
     }

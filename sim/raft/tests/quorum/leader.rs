@@ -1,4 +1,4 @@
-//! What a leader appends, commits, answers and gives up.
+//! Tests how a leader appends, commits, serves fetches and resigns.
 
 use bytes::Bytes;
 use trial_node::{LeaderEpoch, NodeId, Offset, Span};
@@ -8,7 +8,7 @@ use trial_wire::{Batch, Batches, ControlRecord, ErrorCode, RequestKind, Response
 
 use crate::member::*;
 
-/// A member with this log that leads epoch `state.0 + 1` of three.
+/// Returns the leader of a three-voter quorum in epoch `state.0 + 1`, with the given log.
 fn leader(before: Before<'_>) -> Member {
     let mut member = Member::start(config(1, 3), before);
     member.win_election();

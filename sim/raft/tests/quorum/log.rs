@@ -1,4 +1,4 @@
-//! The simplest log that holds what the quorum demands: one file of batches.
+//! A minimal `ReplicatedLog` for tests that keeps all batches in one file.
 
 use bytes::Bytes;
 use trial_node::{Disk, FileId, LeaderEpoch, Offset};
@@ -25,7 +25,7 @@ pub struct TestLog {
 }
 
 impl TestLog {
-    /// Opens the log; a torn tail goes.
+    /// Opens the log, dropping any torn tail.
     pub fn open(disk: &mut dyn Disk) -> TestLog {
         let mut start = Offset::ZERO;
         if let Ok(file) = disk.open(START, false) {
@@ -80,7 +80,7 @@ impl TestLog {
         &self.entries[gone..]
     }
 
-    /// Every batch that it holds: base offset, offset after, epoch, bytes.
+    /// Returns each batch's base offset, next offset, epoch and bytes.
     pub fn batches(&self, disk: &mut dyn Disk) -> Vec<(Offset, Offset, LeaderEpoch, Bytes)> {
         let read =
             |disk: &mut dyn Disk, entry: &Entry| disk.read(self.file, entry.position, entry.size).unwrap();

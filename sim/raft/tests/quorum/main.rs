@@ -1,4 +1,4 @@
-//! The quorum's tests: single transitions by their exact effects, and whole quorums under faults.
+//! Quorum tests. They check the exact effects of single transitions and run whole quorums under faults.
 
 mod cluster;
 mod disk;

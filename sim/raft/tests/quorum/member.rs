@@ -1,4 +1,4 @@
-//! One member under test, with everything around it played by hand.
+//! A harness for one quorum member, in which the test plays all of its peers.
 
 use bytes::Bytes;
 use trial_node::{Endpoint, LeaderEpoch, NodeId, Now, Offset, Rng, Time, TraceEvent};
@@ -43,7 +43,7 @@ pub struct Member {
     tokens: u64,
 }
 
-/// A log, in `(epoch, records)`, and a `quorum-state`: epoch, leader, vote.
+/// The initial disk contents: a log as `(epoch, records)` and a `quorum-state` as `(epoch, leader, vote)`.
 #[derive(Default)]
 pub struct Before<'a> {
     pub log: &'a [(i32, usize)],
@@ -51,7 +51,7 @@ pub struct Before<'a> {
 }
 
 impl Member {
-    /// A voter with this past that starts now.
+    /// Starts a member from the given disk contents.
     pub fn start(config: RaftConfig, before: Before<'_>) -> Member {
         let mut disk = TestDisk::default();
         let mut log = TestLog::open(&mut disk);
@@ -78,14 +78,14 @@ impl Member {
         Member { raft, disk, rng, now, tokens: 0 }
     }
 
-    /// A voter of three that leads epoch 1, has committed nothing, and has told nobody yet.
+    /// Returns the leader of three voters in epoch 1, before it has committed or announced anything.
     pub fn leader_of_three() -> Member {
         let mut member = Member::start(config(1, 3), Before::default());
         member.win_election();
         member
     }
 
-    /// Lets the time run until it asks for votes, and grants it those of node 2.
+    /// Advances time until the member starts an election, then grants it node 2's votes.
     pub fn win_election(&mut self) {
         for pre_vote in [true, false] {
             while self.vote_requests(pre_vote).is_empty() {
@@ -134,12 +134,12 @@ impl Member {
         self.raft.high_watermark().map(|offset| offset.0)
     }
 
-    /// All outputs since last asked.
+    /// Drains the outputs.
     pub fn outputs(&mut self) -> Vec<Output> {
         std::iter::from_fn(|| self.raft.poll_output()).collect()
     }
 
-    /// The requests among the outputs since last asked.
+    /// Drains the outputs and returns the requests.
     pub fn requests(&mut self) -> Vec<(NodeId, RequestId, RequestKind)> {
         let request = |output| match output {
             Output::Request { to, id, body, .. } => Some((to, id, body)),
@@ -148,7 +148,7 @@ impl Member {
         self.outputs().into_iter().filter_map(request).collect()
     }
 
-    /// The one request to `to` among the outputs since last asked.
+    /// Drains the outputs and returns the only request for `to`.
     pub fn request_to(&mut self, to: i32) -> (RequestId, RequestKind) {
         let mut requests = self.requests();
         requests.retain(|(id, ..)| *id == NodeId(to));
@@ -174,13 +174,13 @@ impl Member {
         token
     }
 
-    /// Asks, and gives the answer, which must come at once.
+    /// Sends a request and returns its response, which must be immediate.
     pub fn answer(&mut self, body: impl Into<RequestKind>) -> ResponseKind {
         let token = self.ask(body);
         self.response_to(token).expect("an answer at once")
     }
 
-    /// The answer to `token` among the outputs since last asked.
+    /// Drains the outputs and returns the response for `token`.
     pub fn response_to(&mut self, token: RequestToken) -> Option<ResponseKind> {
         self.outputs().into_iter().find_map(|output| match output {
             Output::Response { token: answered, body } if answered == token => Some(body),
@@ -235,7 +235,7 @@ pub fn is_trace(output: &Output, wanted: &TraceEvent) -> bool {
     matches!(output, Output::Trace(event) if event == wanted)
 }
 
-// ---- Messages of the others
+// ---- Messages from peers
 
 fn topic() -> TopicName {
     TopicName(StrBytes::from_static_str(METADATA_TOPIC))
@@ -310,8 +310,7 @@ pub fn end_response(epoch: i32) -> EndQuorumEpochResponse {
     ])
 }
 
-/// Replica `from`, in `epoch`, has everything up to `offset` with a last record of `last_epoch`, and knows
-/// `high_watermark`.
+/// Builds a fetch from replica `from`, whose log ends at `offset` with a record of `last_epoch`.
 pub fn fetch_request(
     from: i32,
     epoch: i32,
@@ -335,7 +334,7 @@ pub fn fetch_request(
         ])
 }
 
-/// The leader's answer to a fetch, still empty.
+/// Builds an empty partition for the leader's fetch response.
 pub fn fetch_partition(leader: i32, epoch: i32, high_watermark: i64) -> fetch_response::PartitionData {
     fetch_response::PartitionData::default()
         .with_high_watermark(high_watermark)
@@ -355,7 +354,7 @@ pub fn fetch_response(partition: fetch_response::PartitionData) -> FetchResponse
     ])
 }
 
-/// The partition in an answer to a fetch.
+/// Extracts the partition from a fetch response.
 pub fn fetched(response: ResponseKind) -> fetch_response::PartitionData {
     let ResponseKind::Fetch(mut response) = response else { panic!("not a fetch: {response:?}") };
     assert_eq!(response.error_code, 0);
@@ -367,7 +366,7 @@ pub fn fetch_of(request: &RequestKind) -> &fetch_request::FetchPartition {
     &fetch.topics[0].partitions[0]
 }
 
-/// The answer to a fetch that was held by a leader of `epoch` that leads no more.
+/// The response to a held fetch when the leader of `epoch` steps down.
 pub fn refused_fetch(epoch: i32) -> ResponseKind {
     let partition = fetch_response::PartitionData::default()
         .with_error_code(trial_wire::ErrorCode::NotLeaderOrFollower.code())

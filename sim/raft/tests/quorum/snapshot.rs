@@ -1,4 +1,4 @@
-//! Snapshots: made, served, fetched, and what a listener reads.
+//! Tests creating, serving and fetching snapshots, and reading committed data.
 
 use bytes::Bytes;
 use trial_node::{Disk, Offset};
@@ -168,7 +168,7 @@ fn a_snapshot_of_an_epoch_that_has_not_begun_is_not_taken() {
         let (fetch, _) = member.request_to(3);
         member.respond(fetch, fetch_response(offer(id(10, epoch))));
         member.sleep(20);
-        // Whichever voter it asks next, it asks for the log.
+        // The next request is a plain Fetch, whichever voter it goes to.
         let next = member.requests();
         assert!(matches!(next.as_slice(), [(_, _, RequestKind::Fetch(_))]), "{next:?}");
         assert!(member.disk.operations.is_empty());
@@ -260,7 +260,8 @@ fn a_snapshot_takes_the_logs_place() {
     assert_eq!(member.end(), 10);
 }
 
-/// It led epoch 3 and wrote what nobody got; then the leader of epoch 4 committed what it had of epoch 2.
+/// The node led epoch 3 and wrote records that were never replicated. The leader of epoch 4 then committed
+/// its records from epoch 2.
 #[test]
 fn a_snapshot_takes_the_place_of_a_log_that_ends_with_a_later_epoch() {
     for written in [1, 7] {
@@ -284,7 +285,7 @@ fn a_crash_between_snapshot_and_truncation_is_made_good() {
     let (request, _) = asked(&mut member);
     let mut before = member.disk.clone();
     member.respond(request, chunk(0, id(10, 3), 4, 0, b"abcd"));
-    // As if the power had gone just after the snapshot got its name.
+    // Simulate a power loss just after the snapshot was renamed.
     let name = "__cluster_metadata-0/00000000000000000010-0000000003.checkpoint";
     before.rename(&format!("{name}.part"), name).unwrap();
     before.sync_folder("__cluster_metadata-0").unwrap();

@@ -1,4 +1,4 @@
-//! `quorum-state` and the configuration: what is written, and what does not open.
+//! Tests the `quorum-state` format and the rejection of invalid files and configs.
 
 use bytes::Bytes;
 use trial_node::{Disk, NodeId, Now, OpenError, Rng};

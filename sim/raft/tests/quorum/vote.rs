@@ -1,4 +1,4 @@
-//! Elections: who gets a vote, what is on disk by then, and which role follows.
+//! Tests elections: granting votes, persisting them and changing roles.
 
 use trial_node::{LeaderEpoch, NodeId, Span, TraceEvent};
 use trial_raft::Output;
@@ -390,7 +390,7 @@ fn the_last_epoch_is_nobodys() {
     assert_eq!((member.leader(), member.epoch()), (Some(3), 5));
     assert!(member.disk.operations.is_empty());
 
-    // The one before it is anybody's, and the elections after it come to an end in order.
+    // The second-to-last epoch is valid, and running out of epochs fails cleanly.
     assert_eq!(member.vote(vote_request(2, i32::MAX - 1, 0, 0, false)), (0, true));
     let mut member = Member::start(config(1, 3), Before { log: &[], state: Some((i32::MAX, 1, 1)) });
     let deadline = member.raft.poll_timeout().unwrap();

@@ -1,4 +1,4 @@
-//! Deciding by rules (`StandardAuthorizer`, KIP-801).
+//! Authorizes operations against ACLs, like Kafka's `StandardAuthorizer` (KIP-801).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,15 +7,15 @@ use trial_wire::{StrBytes, Uuid};
 use super::{Acl, AclOperation, AclPermission, PatternType, ResourceType, WILDCARD};
 use crate::KafkaPrincipal;
 
-/// Everybody, in a rule.
+/// The principal that matches every user.
 const EVERYBODY: &str = "User:*";
-/// A name as good as any other.
+/// An arbitrary resource name that no ACL is expected to mention.
 const ANY_NAME: &str = "hardcode";
 
-/// Every rule, and what holds where there is none.
+/// An index of all ACLs, plus the default for resources that have none.
 #[derive(Clone, Debug, Default)]
 pub struct Authorizer {
-    /// `super.users`: they may do everything.
+    /// `super.users`: principals that bypass all ACLs.
     super_users: BTreeSet<StrBytes>,
     /// `allow.everyone.if.no.acl.found`.
     allow_without_acl: bool,
@@ -23,7 +23,7 @@ pub struct Authorizer {
     patterns: BTreeMap<ResourceType, Patterns>,
 }
 
-/// The rules about resources of one type, by the names in their patterns.
+/// The ACLs for one resource type, indexed by resource name or prefix.
 #[derive(Clone, Debug, Default)]
 struct Patterns {
     literal: BTreeMap<StrBytes, Vec<Uuid>>,
@@ -38,7 +38,7 @@ impl Patterns {
         }
     }
 
-    /// The rules about the resource of this name.
+    /// Returns the ACLs that match a resource name.
     fn about<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a Uuid> {
         let wildcard = self.literal.get(WILDCARD.as_bytes()).filter(|_| name != WILDCARD);
         let literal = [self.literal.get(name.as_bytes()), wildcard];
@@ -49,7 +49,7 @@ impl Patterns {
 }
 
 impl Authorizer {
-    /// No rules yet.
+    /// Creates an authorizer with no ACLs.
     pub fn new(super_users: impl IntoIterator<Item = StrBytes>, allow_without_acl: bool) -> Authorizer {
         Authorizer {
             super_users: super_users.into_iter().collect(),
@@ -58,7 +58,7 @@ impl Authorizer {
         }
     }
 
-    /// A rule is there, has changed, or with `None` is gone.
+    /// Adds or replaces an ACL, or removes it if `acl` is `None`.
     pub fn set(&mut self, id: Uuid, acl: Option<&Acl>) {
         if let Some(old) = self.acls.remove(&id) {
             let patterns = self.patterns.entry(old.resource_type).or_default().of(old.pattern_type);
@@ -75,7 +75,8 @@ impl Authorizer {
         }
     }
 
-    /// Whether somebody may do something to a resource: if no rule denies it, and some rule allows it.
+    /// Returns true if the principal may perform the operation on the resource: some ACL allows it and none
+    /// denies it.
     pub fn allows(
         &self,
         who: &KafkaPrincipal,
@@ -101,15 +102,15 @@ impl Authorizer {
         allowed || !any && self.allow_without_acl
     }
 
-    /// Whether there can be any resource of the type that somebody may do something to (KIP-679): whether some rule allows it
-    /// that no other takes back entirely.
+    /// Returns true if the principal may perform the operation on at least one possible resource of this type
+    /// (KIP-679). That requires an allow ACL that is not fully covered by a deny.
     pub fn allows_any(
         &self,
         who: &KafkaPrincipal,
         operation: AclOperation,
         resource_type: ResourceType,
     ) -> bool {
-        // A name that no rule is about shows what holds for super users, by wildcards, and without rules.
+        // Probing an arbitrary name covers super users, wildcards and the no-ACL default.
         if self.allows(who, operation, resource_type, ANY_NAME) {
             return true;
         }
@@ -117,7 +118,7 @@ impl Authorizer {
         let patterns = self.patterns.get(&resource_type).unwrap_or(&none);
         let says = |ids: &Vec<Uuid>, permission| {
             ids.iter().map(|id| &self.acls[id]).any(|acl| {
-                // What implies an operation does not count here.
+                // Implied operations do not count here.
                 let exactly = [operation, AclOperation::All].contains(&acl.operation);
                 acl.permission == permission && exactly && applies(acl, who, operation)
             })
@@ -138,7 +139,7 @@ impl Authorizer {
     }
 }
 
-/// Whether a rule about the right resource is about somebody's operation on it.
+/// Returns true if an ACL that matches the resource also matches the principal and operation.
 fn applies(acl: &Acl, who: &KafkaPrincipal, operation: AclOperation) -> bool {
     (acl.principal == *who.text() || acl.principal.as_str() == EVERYBODY)
         && acl.host.as_str() == WILDCARD
@@ -147,7 +148,7 @@ fn applies(acl: &Acl, who: &KafkaPrincipal, operation: AclOperation) -> bool {
             || acl.permission == AclPermission::Allow && implies(acl.operation, operation))
 }
 
-/// Whether who may do the first may do the second.
+/// Returns true if permission for `allowed` also grants `operation`.
 fn implies(allowed: AclOperation, operation: AclOperation) -> bool {
     use AclOperation::{Alter, AlterConfigs, Delete, Describe, DescribeConfigs, Read, Write};
     match operation {

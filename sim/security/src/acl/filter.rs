@@ -1,15 +1,15 @@
-//! Which rules somebody asks for (`AclBindingFilter`).
+//! Filters that select ACLs, like Kafka's `AclBindingFilter`.
 
 use trial_wire::StrBytes;
 
 use super::{Acl, AclOperation, AclPermission, PatternType, ResourceType};
 
-/// `ANY` of each enumeration on the wire.
+/// The wire value of `ANY` in every ACL enum.
 const ANY: i8 = 1;
 /// `PatternType.MATCH` on the wire.
 const MATCH: i8 = 2;
 
-/// Some rules; what is `None` does not matter.
+/// A filter over ACLs. Fields set to `None` match anything.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AclFilter {
     resource_type: Option<ResourceType>,
@@ -23,17 +23,16 @@ pub struct AclFilter {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Pattern {
-    /// Whatever the pattern is.
+    /// Any pattern type.
     Any,
-    /// Every rule that is about the resource of that name.
+    /// Every ACL that applies to the named resource.
     Match,
-    /// Rules of this type of pattern.
+    /// Only ACLs with this pattern type.
     Is(PatternType),
 }
 
 impl AclFilter {
-    /// A filter from its parts on the wire: the type, name and pattern of the resource, principal, host, operation and
-    /// permission. `None` if a number is unknown.
+    /// Builds a filter from its wire fields. Returns `None` if any code is unknown.
     pub fn from_wire(
         (resource_type, resource_name, pattern_type): (i8, Option<StrBytes>, i8),
         (principal, host): (Option<StrBytes>, Option<StrBytes>),
@@ -54,7 +53,7 @@ impl AclFilter {
         })
     }
 
-    /// Whether a rule is among them.
+    /// Returns true if the filter selects `acl`.
     pub fn matches(&self, acl: &Acl) -> bool {
         fn fits<T: PartialEq>(wanted: &Option<T>, given: &T) -> bool {
             wanted.as_ref().is_none_or(|wanted| wanted == given)

@@ -1,4 +1,4 @@
-//! Access control lists: rules about who may do what to which resource (KIP-11, KIP-290), and deciding by them.
+//! Access control lists (KIP-11, KIP-290) and the authorizer that enforces them.
 
 mod authorizer;
 mod filter;
@@ -8,7 +8,7 @@ pub use authorizer::Authorizer;
 pub use filter::AclFilter;
 pub use types::{Acl, AclOperation, AclPermission, PatternType, ResourceType};
 
-/// The name, host or user that stands for all.
+/// Matches any resource name, host or user.
 pub const WILDCARD: &str = "*";
 /// The name of the one resource of type [`ResourceType::Cluster`].
 pub const CLUSTER_NAME: &str = "kafka-cluster";

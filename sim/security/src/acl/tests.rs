@@ -46,7 +46,7 @@ fn acls() -> impl Strategy<Value = Acl> {
     )
 }
 
-/// What Kafka's documentation says, rule by rule.
+/// A reference model that follows Kafka's documentation literally.
 fn naive(acls: &[Acl], allow_without_acl: bool, who: &str, operation: AclOperation, name: &str) -> bool {
     use AclOperation::*;
     let about: Vec<&Acl> = acls
@@ -101,7 +101,7 @@ proptest! {
         prop_assert!(authorizer.allows(&KafkaPrincipal::user("root"), operation, ResourceType::Topic, name));
     }
 
-    /// Whoever may do something to some resource may do it to any; if there are no prefixes, the other way round as well.
+    /// Access to some resource implies `allows_any`. Without prefixed ACLs, the converse holds too.
     #[test]
     fn any_resource_is_one_of_those_that_there_can_be(
         given in prop::collection::vec(acls(), 0..8),

@@ -1,4 +1,4 @@
-//! What a rule is made of. The numbers are those on the wire and in metadata records.
+//! The ACL type and its enums. The numeric codes match the wire protocol and the metadata records.
 
 use trial_wire::StrBytes;
 
@@ -14,27 +14,27 @@ macro_rules! codes {
         }
 
         impl $name {
-            /// All of them.
+            /// All variants.
             pub const ALL: &[$name] = &[$($name::$variant),*];
 
-            /// The one with this number; `None` for a number that no rule can have.
+            /// Looks up a variant by code. Returns `None` for codes that are not valid in an ACL.
             pub fn from_code(code: i8) -> Option<$name> {
                 $name::ALL.iter().copied().find(|one| *one as i8 == code)
             }
 
-            /// Its number.
+            /// The wire code.
             pub fn code(self) -> i8 {
                 self as i8
             }
 
-            /// Its name, as in Kafka's tools.
+            /// The name used by Kafka's tools.
             pub fn name(self) -> &'static str {
                 match self {
                     $($name::$variant => stringify!($variant),)*
                 }
             }
 
-            /// The one of this name.
+            /// Looks up a variant by name.
             pub fn named(name: &str) -> Option<$name> {
                 $name::ALL.iter().copied().find(|one| one.name() == name)
             }
@@ -43,7 +43,7 @@ macro_rules! codes {
 }
 
 codes! {
-    /// What kind of thing a rule is about.
+    /// The type of resource an ACL applies to.
     ResourceType {
         /// A topic, by name.
         Topic = 2,
@@ -53,67 +53,67 @@ codes! {
         Cluster = 4,
         /// A transactional id.
         TransactionalId = 5,
-        /// A delegation token, by its id. There are none, but there may be rules about them.
+        /// A delegation token, by id. Tokens are not supported, but ACLs for them are accepted.
         DelegationToken = 6,
-        /// A user, by its principal. As with delegation tokens.
+        /// A user, by principal. Accepted in ACLs but unused, like delegation tokens.
         User = 7,
     }
 }
 
 codes! {
-    /// Which resources of its type a rule is about (KIP-290).
+    /// The way an ACL's resource name is matched (KIP-290).
     PatternType {
-        /// The one of that name; all of them if the name is `*`.
+        /// Matches the exact name, or every resource if the name is `*`.
         Literal = 3,
-        /// Those whose names begin so.
+        /// Matches every name with this prefix.
         Prefixed = 4,
     }
 }
 
 codes! {
-    /// What is done to a resource.
+    /// An operation on a resource.
     AclOperation {
-        /// Everything.
+        /// All operations.
         All = 2,
-        /// To fetch from a topic; to be a member of a group.
+        /// Fetch from a topic or join a group.
         Read = 3,
-        /// To produce to a topic; to use a transactional id.
+        /// Produce to a topic or use a transactional id.
         Write = 4,
-        /// To create it.
+        /// Create the resource.
         Create = 5,
-        /// To delete it.
+        /// Delete the resource.
         Delete = 6,
-        /// To change it.
+        /// Modify the resource.
         Alter = 7,
-        /// To see it.
+        /// Describe the resource.
         Describe = 8,
-        /// What only brokers do.
+        /// Send inter-broker requests.
         ClusterAction = 9,
-        /// To see its configs.
+        /// Read the resource's configs.
         DescribeConfigs = 10,
-        /// To change its configs.
+        /// Change the resource's configs.
         AlterConfigs = 11,
-        /// To produce idempotently (superseded by KIP-679).
+        /// Produce idempotently (superseded by KIP-679).
         IdempotentWrite = 12,
-        /// To create tokens for a user.
+        /// Create delegation tokens for a user.
         CreateTokens = 13,
-        /// To see a user's tokens.
+        /// Describe a user's delegation tokens.
         DescribeTokens = 14,
     }
 }
 
 codes! {
-    /// What a rule says.
+    /// The effect of an ACL.
     AclPermission {
-        /// No. It wins over every yes.
+        /// Denies access, overriding any allow.
         Deny = 2,
-        /// Yes.
+        /// Allows access.
         Allow = 3,
     }
 }
 
 impl ResourceType {
-    /// What can be done to resources of this type (`AclEntry.supportedOperations`), besides everything.
+    /// The operations this resource type supports, other than `All` (`AclEntry.supportedOperations`).
     pub fn operations(self) -> &'static [AclOperation] {
         use AclOperation::{
             Alter, AlterConfigs, ClusterAction, Create, CreateTokens, Delete, Describe, DescribeConfigs,
@@ -134,27 +134,27 @@ impl ResourceType {
     }
 }
 
-/// A rule.
+/// An access control rule.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Acl {
-    /// What kind of resource it is about.
+    /// The type of resource an ACL applies to.
     pub resource_type: ResourceType,
-    /// The name in the pattern.
+    /// The resource name or prefix.
     pub resource_name: StrBytes,
-    /// How the name is meant.
+    /// The way an ACL's resource name is matched (KIP-290).
     pub pattern_type: PatternType,
-    /// About whom: a principal's text, or `User:*` for everybody.
+    /// The principal, or `User:*` for all users.
     pub principal: StrBytes,
-    /// From where. Nodes do not see addresses: a rule for another host than `*` applies to nobody.
+    /// The client host. Nodes cannot see addresses, so any value other than `*` never matches.
     pub host: StrBytes,
-    /// What it is about.
+    /// The operation to allow or deny.
     pub operation: AclOperation,
-    /// What it says.
+    /// Allow or deny.
     pub permission: AclPermission,
 }
 
 impl Acl {
-    /// Whether the rule is about a resource of its type with this name.
+    /// Returns true if the ACL's pattern matches the resource name.
     pub fn is_about(&self, name: &str) -> bool {
         match self.pattern_type {
             PatternType::Literal => {

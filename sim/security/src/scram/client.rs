@@ -1,11 +1,11 @@
-//! The client's end.
+//! The client side of a SCRAM exchange.
 
 use bytes::Bytes;
 
 use super::message::{GS2_HEADER, ServerFirst, escape};
 use super::{MIN_ITERATIONS, ScramMechanism, base64, xor};
 
-/// A client's end of one exchange.
+/// The client's state during one SCRAM exchange.
 #[derive(Clone, Debug)]
 pub struct ScramClient {
     mechanism: ScramMechanism,
@@ -13,12 +13,12 @@ pub struct ScramClient {
     nonce: String,
     /// The client's first message, without its header.
     bare: String,
-    /// What the server has to say at the end, once that is known.
+    /// The expected server-final message, once known.
     expected: Option<String>,
 }
 
 impl ScramClient {
-    /// The beginning of an exchange. `nonce` is the client's part of it: printable, without commas, never used before.
+    /// Starts an exchange. The client `nonce` must be unique, printable and free of commas.
     pub fn new(mechanism: ScramMechanism, username: &str, password: &str, nonce: String) -> ScramClient {
         let bare = format!("n={},r={nonce}", escape(username));
         ScramClient { mechanism, password: password.to_owned(), nonce, bare, expected: None }
@@ -29,11 +29,11 @@ impl ScramClient {
         Bytes::from(format!("{GS2_HEADER}{}", self.bare))
     }
 
-    /// Takes the server's next message. Gives the answer to it; nothing at the end, when the server has proved that it knows
-    /// the credential.
+    /// Handles the server's next message and returns the reply, or `None` once the server has proved that it
+    /// knows the credential.
     ///
     /// # Errors
-    /// What is wrong with the server's message.
+    /// Fails if the server's message is invalid.
     pub fn step(&mut self, message: &[u8]) -> Result<Option<Bytes>, &'static str> {
         let text = std::str::from_utf8(message).map_err(|_| "the server's message is no text")?;
         match &self.expected {

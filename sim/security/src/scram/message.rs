@@ -1,4 +1,4 @@
-//! The messages of the exchange: attributes, separated by commas.
+//! Parses SCRAM messages, which are lists of comma-separated attributes.
 
 use bytes::Bytes;
 
@@ -7,14 +7,14 @@ use super::from_base64;
 /// The header of a client that uses no channel binding and authenticates as itself.
 pub(super) const GS2_HEADER: &str = "n,,";
 
-/// What a client says first.
+/// The client-first message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct ClientFirst<'a> {
-    /// What comes before the message proper: channel binding, and on whose behalf.
+    /// The channel binding flag and authorization id.
     pub gs2_header: &'a str,
-    /// The message proper.
+    /// The message without its GS2 header.
     pub bare: &'a str,
-    /// On whose behalf the client acts, if not its own.
+    /// The identity to act as, if given.
     pub authorization_id: Option<String>,
     pub username: String,
     pub nonce: &'a str,
@@ -40,7 +40,7 @@ impl ClientFirst<'_> {
     }
 }
 
-/// What a server answers to that.
+/// The server-first message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct ServerFirst<'a> {
     pub nonce: &'a str,
@@ -58,13 +58,12 @@ impl ServerFirst<'_> {
     }
 }
 
-/// The proof of a client that it knows the password.
+/// The client-final message, which proves knowledge of the password.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct ClientFinal<'a> {
     pub channel_binding: Bytes,
     pub nonce: &'a str,
     pub proof: Bytes,
-    /// All but the proof.
     pub without_proof: &'a str,
 }
 
@@ -78,12 +77,12 @@ impl ClientFinal<'_> {
     }
 }
 
-/// A user's name as it stands in a message.
+/// Escapes a username for use in a message.
 pub(super) fn escape(name: &str) -> String {
     name.replace('=', "=3D").replace(',', "=2C")
 }
 
-/// The name that stands in a message so; `None` if none does.
+/// Unescapes a username. Returns `None` if it is empty or has an invalid escape.
 fn unescape(text: &str) -> Option<String> {
     let mut name = String::with_capacity(text.len());
     let mut rest = text;

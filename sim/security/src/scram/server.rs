@@ -1,4 +1,4 @@
-//! The server's end.
+//! The server side of a SCRAM exchange.
 
 use bytes::Bytes;
 
@@ -6,7 +6,7 @@ use super::message::{ClientFinal, ClientFirst};
 use super::{MIN_ITERATIONS, ScramCredential, ScramMechanism, base64, xor};
 use crate::{KafkaPrincipal, Refusal, Step};
 
-/// A server's end of one exchange: takes the client's two messages, answers each.
+/// The server's state during one SCRAM exchange, in which it answers two client messages.
 #[derive(Clone, Debug)]
 pub struct ScramServer {
     mechanism: ScramMechanism,
@@ -15,7 +15,7 @@ pub struct ScramServer {
 
 #[derive(Clone, Debug)]
 enum State {
-    /// Waits for the client's first message; has the part of the nonce that is the server's.
+    /// Waits for the client's first message. Holds the server's part of the nonce.
     First { nonce: String },
     /// Waits for the client's proof.
     Final {
@@ -23,28 +23,28 @@ enum State {
         credential: ScramCredential,
         gs2_header: String,
         nonce: String,
-        /// What both have said, up to the proof.
+        /// The messages exchanged so far.
         said: String,
     },
-    /// It is over.
+    /// The exchange has ended.
     Done,
 }
 
 impl ScramServer {
-    /// The beginning of an exchange. `nonce` is the server's part of it: printable, without commas, never used before.
+    /// Starts an exchange. The server `nonce` must be unique, printable and free of commas.
     pub fn new(mechanism: ScramMechanism, nonce: String) -> ScramServer {
         ScramServer { mechanism, state: State::First { nonce } }
     }
 
-    /// Which variant is spoken.
+    /// The SCRAM variant in use.
     pub fn mechanism(&self) -> ScramMechanism {
         self.mechanism
     }
 
-    /// Takes the client's next message. `credential_of` finds what is known of a user.
+    /// Handles the client's next message. `credential_of` looks up a user's credential.
     ///
     /// # Errors
-    /// [`Refusal`]: the exchange is over, the client is not who it says.
+    /// [`Refusal`] if authentication fails, which ends the exchange.
     pub fn step(
         &mut self,
         message: &[u8],

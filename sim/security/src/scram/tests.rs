@@ -43,7 +43,7 @@ fn the_server_says_what_the_rfc_says() {
     assert_eq!(server.step(CLIENT_FINAL.as_bytes(), known), Err(Refusal::Credentials), "only once");
 }
 
-/// RFC 5802's own example is of SHA-1; these are the same steps with SHA-512, both ends against each other.
+/// RFC 5802's example uses SHA-1, so SHA-512 is tested by running our client against our server.
 #[test]
 fn both_ends_agree_with_every_mechanism() {
     for mechanism in [ScramMechanism::Sha256, ScramMechanism::Sha512] {
