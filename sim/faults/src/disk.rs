@@ -1,4 +1,5 @@
-//! Faults of disks, as a plan writes them: `disk_error = { on = "broker-1", partition = "orders-0", ops = ["read"] }`.
+//! TOML syntax of disk faults, e.g. `disk_error = { on = "broker-1", partition = "orders-0", ops = ["read"]
+//! }`.
 
 use serde::{Deserialize, Serialize};
 use trial_disk::{DiskFault, DiskPart, FailingOps};
@@ -8,7 +9,7 @@ use crate::fault::{Fault, FaultKind};
 use crate::plan::{PlanError, value};
 use crate::target::parse_partition;
 
-/// The table of any fault of a disk. Which keys belong to which fault is checked when it becomes one.
+/// The TOML table shared by all disk faults. [`DiskForm::checked`] rejects keys that do not apply.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct DiskForm<T> {
@@ -35,10 +36,10 @@ enum OpForm {
     Sync,
 }
 
-/// What a file is called unless a plan says otherwise: a segment.
+/// Default file suffix: a log segment.
 const SEGMENT: &str = "log";
 
-/// A disk's fault as its sentence ends.
+/// Describes a disk fault for the timeline. This text is part of the trace hash.
 pub(crate) fn describe(what: &DiskFault, part: &DiskPart, on: &impl std::fmt::Display) -> String {
     match what {
         DiskFault::Error(ops) => {
@@ -59,7 +60,6 @@ pub(crate) fn describe(what: &DiskFault, part: &DiskPart, on: &impl std::fmt::Di
     }
 }
 
-/// The kind of a disk's fault.
 pub(crate) fn kind(what: &DiskFault) -> FaultKind {
     match what {
         DiskFault::Error(_) => FaultKind::DiskError,
@@ -73,7 +73,7 @@ pub(crate) fn kind(what: &DiskFault) -> FaultKind {
 }
 
 impl<T> DiskForm<T> {
-    /// The fault of this kind that the table says.
+    /// Validates the table and converts it to a fault of the given kind.
     pub(crate) fn checked(self, kind: FaultKind) -> Result<Fault<T>, PlanError> {
         let name = kind.name();
         let stray = |key: &str| Err(value(name, format!("{key} does not belong here")));
@@ -135,7 +135,7 @@ impl<T> DiskForm<T> {
         Ok(Fault::Disk { on: self.on, part, what })
     }
 
-    /// The table of a fault, to be written.
+    /// Converts a fault to its table, for serialization.
     pub(crate) fn of(on: T, part: DiskPart, what: DiskFault) -> DiskForm<T> {
         let (dir, partition) = match part {
             DiskPart::Everything => (None, None),

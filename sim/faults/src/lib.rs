@@ -1,12 +1,12 @@
-//! Faults as data: what can go wrong, to whom, when and for how long.
+//! Describes faults as data: what fails, on which hosts, when and for how long.
 //!
-//! - [`Fault`]: one thing that goes wrong. Generic over how it says to whom: in a plan by [`Target`] (a host's name or a
-//!   role such as "the leader of orders-0"), and, once it is injected, by [`Hosts`], the names that the roles stood for;
-//! - [`FaultPlan`]: faults with their times, in the form of a scenario's `[[fault]]` tables; what was injected is written
-//!   out in the same form, so that a run's plan can be replayed although roles may fall differently;
-//! - [`Nemesis`]: writes a random plan from a seed.
+//! - [`Fault`] is a single failure. In a plan it refers to a [`Target`]: a host name, or a role such as "the
+//!   leader of orders-0". On injection the target is resolved to [`Hosts`].
+//! - [`FaultPlan`] is a schedule of faults, written as a scenario's `[[fault]]` tables. Injected faults are
+//!   saved in the same format, so a replay hits the same hosts even if roles have moved.
+//! - [`Nemesis`] generates a random plan from a seed.
 //!
-//! Nothing here acts: the world carries out a [`ResolvedFault`].
+//! This crate injects nothing itself; an engine applies each [`ResolvedFault`].
 
 mod disk;
 mod fault;

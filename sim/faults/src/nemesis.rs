@@ -1,4 +1,4 @@
-//! A random plan from a seed.
+//! Generates a random fault plan from a seed.
 
 use trial_disk::{DiskFault, DiskPart, FailingOps};
 use trial_node::{Rng, Span};
@@ -7,42 +7,43 @@ use crate::fault::{Fault, FaultKind, Leadership, Links};
 use crate::plan::{FaultEntry, FaultPlan};
 use crate::target::Target;
 
-/// What kind of trouble to make. The plan is data like any other: it can be replayed, edited and shrunk.
+/// Settings for a random fault plan. The result is an ordinary plan that can be replayed, edited and shrunk.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Nemesis {
-    /// The kinds of fault to choose from; a kind that is listed twice is twice as likely.
+    /// Fault kinds to choose from. Listing a kind twice doubles its weight.
     pub kinds: Vec<FaultKind>,
-    /// How many brokers the cluster has, at least 1.
+    /// Number of brokers in the cluster, at least 1.
     pub brokers: u32,
-    /// Partitions whose leader may be the target, instead of a broker by its index or the controller.
+    /// Partitions whose leaders may be targeted, in addition to the controller and brokers picked by index.
     pub partitions: Vec<trial_node::TopicPartition>,
-    /// No fault comes before this instant.
+    /// Earliest time for a fault.
     pub start: Span,
-    /// Everything has healed by this instant.
+    /// Time by which all faults have healed.
     pub end: Span,
-    /// The mean time from one injection to the next; each is drawn from half of it to one and a half of it.
+    /// Mean time between injections. Each gap is drawn from 0.5 to 1.5 times this value.
     pub gap: Span,
-    /// The shortest time that a fault lasts.
+    /// Minimum duration of a fault.
     pub lasts_min: Span,
-    /// The longest.
+    /// Maximum duration of a fault.
     pub lasts_max: Span,
-    /// How many faults may last at one instant. Each disturbs one broker; so with fewer than half of the brokers, and not
-    /// more than the replication factor less `min.insync.replicas`, a majority and an ISR that suffices can always go on.
+    /// Maximum number of concurrent faults. Each affects one broker. To preserve a quorum and a large enough
+    /// ISR, keep this below half the brokers and at most the replication factor minus `min.insync.replicas`.
     pub at_once_max: u32,
 }
 
-/// A nemesis that cannot make a plan.
+/// Invalid nemesis settings.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("nemesis: {0}")]
 pub struct NemesisError(pub &'static str);
 
-/// The kinds that it can choose from: it knows no commands.
+/// All fault kinds except `exec`, which needs a command from the user.
 fn kinds() -> impl Iterator<Item = FaultKind> {
     FaultKind::ALL.into_iter().filter(|kind| *kind != FaultKind::Exec)
 }
 
 impl Nemesis {
-    /// One fault at a time, of every kind that leaves what disks hold alone, from 5 s on, each lasting 1 to 10 s, about every 5 s, all healed by `end`.
+    /// Mild defaults: one fault at a time, of any kind that leaves stored data intact. Faults start after 5
+    /// s, occur about every 5 s, last 1 to 10 s and all heal by `end`.
     pub fn gentle(brokers: u32, end: Span) -> Nemesis {
         Nemesis {
             kinds: kinds().filter(|kind| !kind.harms_disks()).collect(),
@@ -57,22 +58,22 @@ impl Nemesis {
         }
     }
 
-    /// The plan for `seed`: the same for the same seed and settings, on every machine.
+    /// Generates a plan. The same seed and settings give the same plan on every machine.
     ///
     /// # Errors
-    /// [`NemesisError`] when the settings contradict each other.
+    /// [`NemesisError`] if the settings are invalid.
     pub fn plan(&self, seed: u64) -> Result<FaultPlan, NemesisError> {
         self.check()?;
         let mut rng = Rng::named(seed, "nemesis");
         let mut plan = FaultPlan::default();
-        // When each fault that may last now heals.
+        // Heal times of the active faults.
         let mut heals: Vec<Span> = Vec::new();
         let mut at = self.start;
         loop {
             at += Span(rng.between(self.gap.0 / 2, self.gap.0 + self.gap.0 / 2));
             heals.retain(|heal| *heal > at);
             if heals.len() >= self.at_once_max as usize {
-                // Wait for the first of them.
+                // Wait until one of them heals.
                 at = at.max(heals.iter().copied().min().expect("there is at least one"));
                 heals.retain(|heal| *heal > at);
             }
@@ -103,7 +104,7 @@ impl Nemesis {
         }
     }
 
-    /// One broker: by index, as the controller, or as a partition's leader.
+    /// Picks a target: a broker by index, the controller or a partition leader.
     fn broker(&self, rng: &mut Rng) -> Target {
         match rng.below(4) {
             0 => Target::Controller,
@@ -168,7 +169,7 @@ impl Nemesis {
         }
     }
 
-    /// A fault of one broker's disk, with the files of one partition if any is known.
+    /// Builds a disk fault on one broker, limited to one partition's files if any partitions are configured.
     fn disk(&self, what: DiskFault, rng: &mut Rng) -> Fault {
         let part = match self.partitions.len() as u64 {
             0 => DiskPart::Everything,
@@ -178,7 +179,7 @@ impl Nemesis {
     }
 }
 
-/// People read the plan: no fractions of a millisecond.
+/// Rounds up to milliseconds to keep the plan readable.
 fn whole_millis(nanos: u64) -> Span {
     Span::from_millis(nanos.div_ceil(1_000_000))
 }
@@ -208,7 +209,7 @@ mod tests {
         assert_ne!(busy().plan(7), busy().plan(8));
     }
 
-    /// The plan of a seed is part of the product, as the streams are.
+    /// Users rely on a seed giving the same plan, just as it gives the same random streams.
     #[test]
     fn plan_is_pinned() {
         let plan = Nemesis::gentle(3, Span::from_secs(30)).plan(1).unwrap();

@@ -1,4 +1,4 @@
-//! To whom a fault happens: by name or by role, and the names that a role stands for at one instant.
+//! Fault targets, given by host name or by role, and their resolution to hosts.
 
 use std::fmt;
 
@@ -7,49 +7,52 @@ use serde::ser::{Serialize, SerializeMap, SerializeSeq, Serializer};
 use trial_node::TopicPartition;
 use trial_wire::StrBytes;
 
-/// To whom a fault happens, as a plan says it.
+/// The target of a fault, as written in a plan.
 ///
-/// In TOML: a host's name (`"broker-1"`, `"produce-0"`), one of the words `"controller"`, `"all_brokers"` and
-/// `"all_clients"`, a table with one of `leader_of`, `followers_of`, `broker`, `group_coordinator_of` and
-/// `transaction_coordinator_of`, or a list of these.
+/// In TOML this is one of:
+/// - a host name, such as `"broker-1"` or `"produce-0"`;
+/// - `"controller"`, `"all_brokers"` or `"all_clients"`;
+/// - a table with one key: `leader_of`, `followers_of`, `broker`, `group_coordinator_of` or
+///   `transaction_coordinator_of`;
+/// - a list of the above.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Target {
-    /// The host of that name: a broker or a client.
+    /// A broker or client, by host name.
     Host(String),
     /// The leader of a partition.
     LeaderOf(TopicPartition),
-    /// The replicas of a partition that do not lead it.
+    /// The followers of a partition.
     FollowersOf(TopicPartition),
-    /// The broker that coordinates the group with that `group.id`.
+    /// The group coordinator for a `group.id`.
     GroupCoordinatorOf(String),
-    /// The broker that coordinates transactions of that `transactional.id`.
+    /// The transaction coordinator for a `transactional.id`.
     TransactionCoordinatorOf(String),
-    /// The quorum's leader, the active controller.
+    /// The active controller (the quorum leader).
     Controller,
-    /// The broker with that index, from 0, in the order in which the cluster was laid out.
+    /// A broker, by its zero-based index in the cluster.
     Broker(u32),
     /// Every broker.
     AllBrokers,
     /// Every host that is not a broker.
     AllClients,
-    /// All of these.
+    /// The union of several targets.
     Many(Vec<Target>),
 }
 
-/// The names of the hosts that a fault happens to; sorted, each once, at least one.
+/// Names of the hosts a fault affects: sorted, unique and never empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 #[serde(transparent)]
 pub struct Hosts(Vec<String>);
 
 impl Hosts {
-    /// These hosts.
+    /// Sorts and deduplicates `names`.
     pub fn new(mut names: Vec<String>) -> Hosts {
         names.sort_unstable();
         names.dedup();
         Hosts(names)
     }
 
-    /// Their names.
+    /// The host names, sorted.
     pub fn names(&self) -> &[String] {
         &self.0
     }
@@ -61,15 +64,15 @@ impl fmt::Display for Hosts {
     }
 }
 
-/// Who plays which role now, by names of hosts. The runner of a scenario knows.
+/// Maps roles to the hosts that currently hold them. Implemented by the scenario runner.
 pub trait Roles {
-    /// Whether there is a host of that name.
+    /// Returns true if a host has this name.
     fn is_host(&self, name: &str) -> bool;
-    /// Every broker, in the order in which the cluster was laid out.
+    /// All brokers, in index order.
     fn brokers(&self) -> Vec<String>;
     /// Every host that is not a broker.
     fn clients(&self) -> Vec<String>;
-    /// The quorum's leader, if it has one.
+    /// The quorum leader, if any.
     fn controller(&self) -> Option<String>;
     /// The broker that coordinates a group, by `group.id`.
     fn group_coordinator_of(&self, group: &str) -> Option<String>;
@@ -77,28 +80,28 @@ pub trait Roles {
     fn transaction_coordinator_of(&self, transactional_id: &str) -> Option<String>;
     /// A partition's leader, if it exists and has one.
     fn leader_of(&self, tp: &TopicPartition) -> Option<String>;
-    /// A partition's replicas without its leader; empty if the partition does not exist.
+    /// A partition's followers; empty if the partition does not exist.
     fn followers_of(&self, tp: &TopicPartition) -> Vec<String>;
 }
 
-/// A target stands for nobody.
+/// A target matches no host.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ResolveError {
-    /// No host has that name: the plan is wrong.
+    /// The plan names an unknown host.
     #[error("there is no host called {name:?}")]
     NoSuchHost {
-        /// The name.
+        /// The unknown name.
         name: String,
     },
-    /// No broker has that index: the plan is wrong.
+    /// The plan uses a broker index that is out of range.
     #[error("there is no broker {index}: the cluster has {count}, counted from 0")]
     NoSuchBroker {
-        /// The index.
+        /// The requested index.
         index: u32,
-        /// How many there are.
+        /// Number of brokers in the cluster.
         count: usize,
     },
-    /// Nobody plays that role at this instant: the fault has nothing to happen to.
+    /// No host currently holds the role, so the fault cannot be injected.
     #[error("at this instant there is no {role}")]
     Vacant {
         /// The role.
@@ -107,10 +110,10 @@ pub enum ResolveError {
 }
 
 impl Target {
-    /// The names that the target stands for now.
+    /// Resolves the target to the hosts it currently matches.
     ///
     /// # Errors
-    /// [`ResolveError`] when there is nobody.
+    /// [`ResolveError`] if any part of it matches no host.
     pub fn resolve(&self, roles: &impl Roles) -> Result<Hosts, ResolveError> {
         let mut names = Vec::new();
         self.collect(roles, &mut names)?;
@@ -180,10 +183,10 @@ const EXPECTED: &str = "a host's name, \"controller\", \"all_brokers\", \"all_cl
 const KEYS: &[&str] =
     &["leader_of", "followers_of", "broker", "group_coordinator_of", "transaction_coordinator_of"];
 
-/// Reads a partition as people write it: `orders-0`. The last dash ends the topic's name.
+/// Parses a partition name such as `orders-0`, splitting at the last dash.
 ///
 /// # Errors
-/// What is wrong with the text.
+/// A message that shows the expected format.
 pub fn parse_partition(text: &str) -> Result<TopicPartition, String> {
     text.rsplit_once('-')
         .filter(|(topic, index)| !topic.is_empty() && index.bytes().all(|b| b.is_ascii_digit()))

@@ -1,4 +1,4 @@
-//! Fault plans as people write them.
+//! Tests parsing, scheduling and resolving fault plans.
 
 use expect_test::{expect, expect_file};
 use trial_faults::{Fault, FaultEntry, FaultPlan, Hosts, Links, ResolveError, Roles, Target, What};
@@ -17,7 +17,7 @@ fn orders() -> TopicPartition {
     TopicPartition::new(StrBytes::from_static_str("orders"), 0)
 }
 
-/// `broker-0` leads everything and the quorum; nobody leads `lost-0`.
+/// `broker-0` leads the quorum and every partition except `lost-0`, which has no leader.
 struct Cluster;
 
 impl Roles for Cluster {
@@ -163,7 +163,7 @@ fn roles_become_names_and_the_resolved_plan_replays() {
     expect_file!["golden/resolved.toml"].assert_eq(&written);
     assert_eq!(toml::from_str::<FaultPlan<Hosts>>(&written).unwrap(), resolved);
 
-    // Read as a plan, it stands for the same hosts whoever plays which role.
+    // A resolved plan targets the same hosts regardless of their current roles.
     let again: FaultPlan = toml::from_str(&written).unwrap();
     let hosts = |fault: &Fault| fault.resolve(&Cluster).unwrap();
     for (entry, before) in again.entries.iter().zip(&resolved.entries) {

@@ -1,4 +1,4 @@
-//! Between frames and typed messages.
+//! Decodes request frames and rejects malformed or unsupported requests.
 
 use bytes::Bytes;
 use trial_node::Request;
@@ -8,19 +8,19 @@ use trial_wire::message::{MessageError, decode_request};
 use trial_wire::messages::ApiVersionsRequest;
 use trial_wire::{ApiKey, RequestKind};
 
-/// Why a connection is closed for what came in on it.
+/// Invalid client input, which closes the connection.
 #[derive(Debug, thiserror::Error)]
 pub enum Refused {
-    /// It is no request.
+    /// The frame or request header is malformed.
     #[error(transparent)]
     Frame(FrameError),
-    /// It is what clients of another protocol begin with.
+    /// The first bytes belong to another protocol.
     #[error("it begins as {0}")]
     Other(&'static str),
     /// The body is malformed.
     #[error(transparent)]
     Body(#[from] MessageError),
-    /// It is a request that brokers do not serve, or not in this version.
+    /// The API or version is not supported.
     #[error("{api:?} version {version} is not served")]
     NotServed {
         /// The API.
@@ -34,7 +34,7 @@ impl From<FrameError> for Refused {
     fn from(error: FrameError) -> Refused {
         match error {
             FrameError::Length { length, .. } => match &length.to_be_bytes() {
-                // A record of type alert or handshake, in any version of TLS.
+                // A TLS alert or handshake record, in any version.
                 [0x15 | 0x16, 0x03, ..] => Refused::Other(
                     "TLS, which this port does not speak: let the client set security.protocol to PLAINTEXT (or SASL_PLAINTEXT)",
                 ),
@@ -46,15 +46,15 @@ impl From<FrameError> for Refused {
     }
 }
 
-/// A request from a whole frame.
+/// Decodes a request sent to the broker listener.
 ///
-/// As in Kafka's socket server, a version of ApiVersions that we do not know is a request all the same, which the broker
-/// answers with what it knows (KIP-511); every other request that is not served ends the connection.
+/// As in Kafka, an unknown ApiVersions version is accepted, so that the broker can reply with the versions it
+/// supports (KIP-511). Any other unsupported request closes the connection.
 pub fn request(frame: Bytes) -> Result<Request, Refused> {
     read_request(frame, Some(Listener::Broker))
 }
 
-/// The same, of a frame to a certain listener, or to one of which only the node knows what it serves.
+/// Like [`request`], for any listener. With `None`, the node itself must check that it serves the API.
 pub fn read_request(mut frame: Bytes, listener: Option<Listener>) -> Result<Request, Refused> {
     let header = decode_request_header(&mut frame)?;
     let (api, version) = (header.api, header.version);
@@ -77,7 +77,7 @@ pub fn read_request(mut frame: Bytes, listener: Option<Listener>) -> Result<Requ
     })
 }
 
-/// Whether the request gets a response. Produce with `acks=0` does not.
+/// Returns false for Produce with `acks=0`, the only request without a response.
 pub fn is_answered(request: &Request) -> bool {
     !matches!(&*request.body, RequestKind::Produce(produce) if produce.acks == 0)
 }
@@ -106,7 +106,7 @@ mod tests {
 
     #[test]
     fn what_is_not_served_is_refused() {
-        // CreateDelegationToken is not spoken, Vote not on this listener, Metadata 99 and Produce 2 not at all.
+        // Unsupported: CreateDelegationToken, Vote on this listener, Metadata v99 and Produce v2.
         for (api, version) in [(38, 3), (52, 2), (3, 99), (0, 2)] {
             let refused = request(frame(api, version, &[0xff, 0xff, 0]));
             assert!(matches!(refused, Err(Refused::NotServed { .. })), "{api} {version}: {refused:?}");

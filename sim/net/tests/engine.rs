@@ -1,4 +1,4 @@
-//! Nodes on sockets: what arrives, what does not, and what a fault does to it.
+//! Tests message delivery and faults on the socket engines.
 
 use trial_faults::{Fault, Hosts, Leadership, Links, ResolvedFault};
 use trial_net::engine::{Driver, Tcp, Turmoil};
@@ -9,10 +9,11 @@ use trial_wire::messages::{DeleteGroupsRequest, DeleteGroupsResponse, GroupId};
 use trial_wire::{RequestKind, ResponseKind, StrBytes};
 use trial_world::{Engine, FaultError, HostId, HostSpec, Ignore, MachineProfile, RunEnd, WorldConfig};
 
-/// A client sends requests to `server` at its times and at every signal, a server answers them. Both note what they get.
+/// A test node that logs its inputs. As a client it sends to `server` on a schedule and on every signal; as a
+/// server it responds.
 #[derive(Clone)]
 struct Probe {
-    /// When to send how many bytes, in milliseconds.
+    /// Requests to send, as (time in milliseconds, size in bytes).
     script: Vec<(u64, usize)>,
     next: usize,
     conn: Option<ConnId>,
@@ -248,7 +249,7 @@ fn what_an_engine_cannot_do_is_refused() {
     assert!(tcp.refuses::<Hosts>(&Fault::Pause(server())).is_none());
 }
 
-/// Runs until the client has got this, as long as it takes: real time is what the machine makes of it.
+/// Runs until the client has logged `what`. Polls, because real timing depends on the machine.
 fn wait_for(engine: &mut Driver<Probe, Tcp>, what: &str) {
     for _ in 0..1_000 {
         let until = engine.now() + Span::from_millis(20);

@@ -1,4 +1,4 @@
-//! Where brokers are, in the words of those outside.
+//! Rewrites simulated broker addresses in responses to the real addresses that clients connect to.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -7,14 +7,14 @@ use trial_wire::{ResponseKind, StrBytes};
 
 use crate::peers::Doors;
 
-/// The real addresses of brokers, by what they call themselves.
+/// Maps each broker's simulated host and port to its real address.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Advertised {
     addresses: BTreeMap<(StrBytes, u16), (StrBytes, u16)>,
 }
 
 impl Advertised {
-    /// Each broker is at the address of the same place in `addresses`.
+    /// `addresses` holds one real address per broker, in broker order.
     pub(crate) fn new(doors: &Doors, addresses: &[SocketAddr]) -> Advertised {
         let mut known = BTreeMap::new();
         for (broker, address) in doors.brokers.iter().zip(addresses) {
@@ -26,7 +26,7 @@ impl Advertised {
         Advertised { addresses: known }
     }
 
-    /// Replaces brokers' names for themselves by their real addresses, in every response that tells them to clients.
+    /// Replaces any simulated broker addresses in a response with the real ones.
     pub(crate) fn translate(&self, body: &mut ResponseKind) {
         match body {
             ResponseKind::Metadata(metadata) => {

@@ -1,10 +1,10 @@
-//! Real time, as the cluster is to have it.
+//! Paces virtual time against the real clock.
 
 use std::time::{Duration, Instant};
 
 use trial_node::{Span, Time};
 
-/// How many virtual seconds a real second has, in thousandths.
+/// Virtual milliseconds per real second.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TimeScale(pub u32);
 
@@ -14,28 +14,28 @@ impl Default for TimeScale {
     }
 }
 
-/// How far virtual time goes in one go, so that clients are heard in between.
+/// Largest single advance of virtual time, so that client requests are handled in between.
 const STEP_MAX: Span = Span::from_millis(10);
-/// How far virtual time may lag behind. What is more is given up: a cluster that cannot keep pace, or whose process was
-/// stopped, goes on from where it was instead of seeing a jump in which everything times out.
+/// Maximum lag behind real time. Any more is dropped: a slow or suspended cluster resumes where it was,
+/// instead of jumping ahead and firing every timeout.
 const LAG_MAX: Span = Span::from_millis(100);
 
-/// A virtual clock slaved to the real one.
+/// A virtual clock that follows the real one.
 #[derive(Debug)]
 pub(crate) struct Clock {
     scale: TimeScale,
-    /// These two were the same instant.
+    /// The real instant that corresponds to `time`.
     real: Instant,
     time: Time,
 }
 
 impl Clock {
-    /// It is `time` now.
+    /// Starts the clock at `time`.
     pub(crate) fn new(time: Time, scale: TimeScale) -> Clock {
         Clock { scale, real: Instant::now(), time }
     }
 
-    /// How far a cluster should go now that is at `at` and has its next event at `next`.
+    /// Returns the time to advance to, given the cluster's current time and its next event.
     pub(crate) fn target(&mut self, at: Time, next: Option<Time>) -> Time {
         let elapsed = self.real.elapsed().as_nanos() * u128::from(self.scale.0) / 1000;
         let now = self.time + Span(u64::try_from(elapsed).unwrap_or(u64::MAX));
@@ -46,7 +46,7 @@ impl Clock {
         target
     }
 
-    /// How long until it is `time`.
+    /// Returns the real time left until virtual `time`.
     pub(crate) fn wait(&self, time: Time) -> Duration {
         let ahead = u128::from(time.since(self.time).0) * 1000 / u128::from(self.scale.0.max(1));
         let ahead = Duration::from_nanos(u64::try_from(ahead).unwrap_or(u64::MAX));
@@ -54,8 +54,8 @@ impl Clock {
     }
 }
 
-/// How far to go if it should be `now`, and whether the clock is to be set back to that. Time in which nothing happens does
-/// not count as lag, however long it was slept through.
+/// Returns the time to advance to, and whether the clock must be set back to it. Idle time never counts as
+/// lag.
 fn pace(now: Time, at: Time, next: Option<Time>) -> (Time, bool) {
     let due = next.unwrap_or(now).max(at);
     let target = now.min(due + STEP_MAX).max(at);

@@ -1,4 +1,4 @@
-//! What a server needs of the cluster behind it.
+//! Interface between the server and the simulated cluster behind it.
 
 use bytes::Bytes;
 use trial_node::{ConnId, Endpoint, Input, Request, Time};
@@ -7,52 +7,52 @@ use trial_wire::message::MessageError;
 use crate::order::Order;
 use crate::session::Checkpoint;
 
-/// A cluster in virtual time, in which outside clients can take part.
+/// A cluster that runs in virtual time and accepts external clients.
 pub trait Cluster {
-    /// Why it cannot go on.
+    /// A fatal simulation error.
     type Error;
 
-    /// The instant that it is at.
+    /// The current virtual time.
     fn now(&self) -> Time;
 
-    /// When something happens next unless somebody outside does something before.
+    /// Time of the next scheduled event.
     fn next_event(&self) -> Option<Time>;
 
-    /// Runs up to and including an instant.
+    /// Runs up to and including `until`.
     ///
     /// # Errors
-    /// The cluster cannot go on.
+    /// The simulation cannot continue.
     fn run_until(&mut self, until: Time) -> Result<(), Self::Error>;
 
-    /// An outside client connects; `None` if it cannot even try.
+    /// Opens a connection for an external client. Returns `None` if the clients' host is down.
     fn connect(&mut self, to: &Endpoint) -> Option<ConnId>;
 
-    /// An outside client sends a request on a connection that it asked for, which need not stand yet. Dropped if the
-    /// connection has gone. `frame` is what the request was read from, for whoever writes it down.
+    /// Sends a client's request. The connection may still be connecting; if it is closed, the request is
+    /// dropped. `frame` holds the original bytes, for recording.
     ///
     /// # Errors
-    /// The request's version cannot express it.
+    /// The request cannot be encoded in its version.
     fn request(&mut self, conn: ConnId, request: Request, frame: Bytes) -> Result<(), MessageError>;
 
-    /// An outside client closes a connection.
+    /// Closes a client's connection.
     fn close(&mut self, conn: ConnId);
 
-    /// How many bytes an outside client has sent on a connection that the broker has not taken yet.
+    /// Bytes sent on a connection that the broker has not read yet.
     fn unread(&self, conn: ConnId) -> u64;
 
-    /// Takes out what has arrived at outside clients ([`Input::Connected`], [`Input::Response`], [`Input::Closed`]), in the
-    /// order of arrival.
+    /// Drains the inputs for external clients in arrival order: [`Input::Connected`], [`Input::Response`] and
+    /// [`Input::Closed`].
     fn arrivals(&mut self) -> Vec<Input>;
 
-    /// Carries out an operator's order, and tells in JSON what was done.
+    /// Executes an operator command and returns the result as JSON.
     ///
     /// # Errors
-    /// Why it was not: then nothing has happened.
+    /// The reason the command was rejected. The cluster is unchanged.
     fn order(&mut self, order: &Order) -> Result<String, String>;
 
-    /// What an operator wants to see, in JSON.
+    /// The cluster state as JSON, for the control API.
     fn state(&self) -> String;
 
-    /// The checkpoint of the trace hash with this index, from 0, if the cluster has come to it.
+    /// The trace hash checkpoint at a zero-based index, if the run has reached it.
     fn checkpoint(&self, index: usize) -> Option<Checkpoint>;
 }

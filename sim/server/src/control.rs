@@ -1,14 +1,14 @@
-//! The operator's line: a local HTTP port that shows the cluster and takes orders, in JSON.
+//! The control API: a local HTTP/JSON endpoint for inspecting the cluster and injecting faults.
 //!
-//! | request | does |
+//! | request | effect |
 //! |---|---|
-//! | `GET /state` | shows the cluster as it is now |
+//! | `GET /state` | returns the current cluster state |
 //! | `POST /fault` | injects the fault in the body: a scenario's `[[fault]]` as JSON, without `at` |
-//! | `DELETE /fault/ID` | heals the fault of that id |
-//! | `POST /heal` | heals every fault that is in force |
-//! | `POST /stop` | ends the session, as an interrupt does |
+//! | `DELETE /fault/ID` | heals one fault |
+//! | `POST /heal` | heals all active faults |
+//! | `POST /stop` | ends the session, like Ctrl-C |
 //!
-//! It listens on the loopback interface only, and takes nothing from web pages: those send an `Origin`.
+//! The API listens on loopback only. To keep web pages out, it rejects requests with an `Origin` header.
 
 use std::convert::Infallible;
 use std::net::SocketAddr;
@@ -30,17 +30,16 @@ use crate::order::{FaultId, Order};
 use crate::server::ACCEPT_AGAIN;
 use crate::socket::Event;
 
-/// A fault is a few hundred bytes.
+/// Maximum body size. A typical fault is a few hundred bytes.
 const BODY_MAX: usize = 64 << 10;
-/// Who does not send a whole request in this time is not served.
+/// Timeout for reading a request's headers, and again for its body.
 const SLOW: Duration = Duration::from_secs(10);
 
-/// Whether an address is this machine's own.
 pub(crate) fn is_local(address: &SocketAddr) -> bool {
     address.ip().is_loopback()
 }
 
-/// Serves operators until the task is aborted.
+/// Serves the control API until the task is aborted.
 pub(crate) async fn attend(listener: TcpListener, events: Sender<Event>) {
     loop {
         let Ok((stream, _)) = listener.accept().await else {
@@ -52,13 +51,13 @@ pub(crate) async fn attend(listener: TcpListener, events: Sender<Event>) {
             let service = service_fn(|request| answer(request, &events));
             let mut http = hyper::server::conn::http1::Builder::new();
             http.timer(TokioTimer::new()).header_read_timeout(SLOW);
-            // A client that breaks off has its reasons.
+            // A client that disconnects early is not an error.
             drop(http.serve_connection(TokioIo::new(stream), service).await);
         });
     }
 }
 
-/// What an operator wants.
+/// A parsed control API request.
 enum Wish {
     Look,
     Order(Order),
@@ -80,7 +79,7 @@ async fn answer(
     Ok(json(status, body))
 }
 
-/// Has the owner of the cluster do it; `None` if there is none any more.
+/// Forwards a request to the cluster thread. Returns `None` if that thread has stopped serving.
 async fn carry_out(wish: Wish, events: &Sender<Event>) -> Option<Result<String, String>> {
     match wish {
         Wish::Look => {
@@ -100,11 +99,11 @@ async fn carry_out(wish: Wish, events: &Sender<Event>) -> Option<Result<String, 
     }
 }
 
-/// A request that makes no sense.
+/// An invalid HTTP request.
 struct Nonsense {
     status: StatusCode,
     what: String,
-    /// The method that the path takes, if it was another.
+    /// Value of the `Allow` header, if the method was wrong.
     allowed: Option<&'static str>,
 }
 
@@ -127,7 +126,7 @@ impl Nonsense {
     }
 }
 
-/// What a request asks for.
+/// Validates and routes an HTTP request.
 async fn wish(request: Request<Incoming>) -> Result<Wish, Nonsense> {
     if request.headers().contains_key(ORIGIN) {
         return Err(Nonsense::new(StatusCode::FORBIDDEN, "web pages have no say here"));

@@ -1,4 +1,4 @@
-//! How much a listener takes.
+//! Connection and request size limits for broker listeners.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -6,35 +6,35 @@ use std::sync::Arc;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// What each broker's listener takes.
+/// Limits for each broker's listener.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// `max.connections`: whoever is above it waits to be accepted until somebody goes.
+    /// `max.connections`: further clients wait to be accepted until a connection closes.
     pub connections: usize,
-    /// `max.connections.per.ip`: whoever is above it is accepted and closed.
+    /// `max.connections.per.ip`: further connections are accepted and closed immediately.
     pub connections_per_ip: usize,
-    /// `sasl.server.max.receive.size`: the largest request before a client has logged in, in bytes, if it has to. SCRAM
-    /// has to succeed in both its steps.
+    /// `sasl.server.max.receive.size`: maximum request size in bytes until authentication completes (both
+    /// steps, for SCRAM). `None` if authentication is not required.
     pub before_login: Option<usize>,
 }
 
 impl Limits {
-    /// None.
+    /// No limits.
     pub const NONE: Limits =
         Limits { connections: usize::MAX, connections_per_ip: usize::MAX, before_login: None };
 }
 
-/// So many addresses are remembered before those are forgotten from which there is no connection any more.
+/// Number of tracked addresses at which those without connections are evicted.
 const ADDRESSES: usize = 1000;
 
-/// A connection's place at its broker's listener; free again once this is dropped.
+/// Counts a connection against its listener's limits until dropped.
 #[derive(Debug)]
 pub(crate) struct Seat {
     _of_broker: OwnedSemaphorePermit,
     _of_address: OwnedSemaphorePermit,
 }
 
-/// The places at one broker's listener.
+/// Enforces the connection limits of one listener.
 #[derive(Debug)]
 pub(crate) struct Seats {
     limits: Limits,
@@ -48,19 +48,19 @@ impl Seats {
         Seats { limits, of_broker, of_addresses: BTreeMap::new() }
     }
 
-    /// Waits until somebody may be let in.
+    /// Waits until the listener is below `max.connections`.
     pub(crate) async fn one(&self) -> OwnedSemaphorePermit {
         self.of_broker.clone().acquire_owned().await.expect("it is never closed")
     }
 
-    /// The place of somebody from an address.
+    /// Admits a connection from the given address.
     ///
     /// # Errors
-    /// Why that address gets no more.
+    /// The address has reached `max.connections.per.ip`.
     pub(crate) fn take(&mut self, of_broker: OwnedSemaphorePermit, from: IpAddr) -> Result<Seat, String> {
         let most = self.limits.connections_per_ip;
         if self.of_addresses.len() >= ADDRESSES {
-            // Each place that is taken refers to its address's.
+            // Each live permit holds a reference to its address's semaphore.
             self.of_addresses.retain(|_, places| Arc::strong_count(places) > 1);
         }
         let places = self.of_addresses.entry(from).or_insert_with(|| Arc::new(semaphore(most)));

@@ -1,19 +1,19 @@
-//! What an operator asks of a cluster while it is served.
+//! Commands an operator can send to a running cluster.
 
-/// A fault that was injected by hand or that comes from the scenario, as [`crate::Cluster::state`] names it.
+/// Identifies a manual or scheduled fault, as listed by [`crate::Cluster::state`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FaultId(pub u64);
 
-/// Something that an operator wants done to a cluster now.
+/// An operator command, executed immediately.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Order {
     /// Inject a fault: JSON in the form of a scenario's `[[fault]]`, without `at`.
     Fault(String),
-    /// Heal a fault that is in force.
+    /// Heal one active fault.
     Heal(FaultId),
-    /// Heal every fault that is in force.
+    /// Heal all active faults.
     HealAll,
-    /// Heal the faults that were injected by hand, and inject them no more: nobody is there any more who would. A server's owner
-    /// says so at the end.
+    /// Heal all manually injected faults and cancel their repeats. Sent when the session ends, since no
+    /// operator is left to heal them.
     CallOff,
 }

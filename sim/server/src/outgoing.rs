@@ -1,4 +1,4 @@
-//! Responses on their way to a socket.
+//! Buffers encoded responses until they are written to a socket.
 
 use std::collections::VecDeque;
 use std::io::IoSlice;
@@ -8,20 +8,20 @@ use trial_node::Response;
 use trial_wire::frame::encode_response_frame_around;
 use trial_wire::message::MessageError;
 
-/// How much memory is kept for the next responses.
+/// Maximum buffer capacity kept for reuse.
 const KEPT_MAX: usize = 2 << 20;
 
-/// Frames of responses. Large records are not copied into them but shared with the logs that they come from.
+/// Encoded response frames. Large records are shared with the log instead of being copied.
 #[derive(Debug, Default)]
 pub(crate) struct Outgoing {
     frames: BytesMut,
-    /// Records, and where in `frames` they belong.
+    /// Uncopied records, each with its position in `frames`.
     apart: Vec<(usize, Bytes)>,
     len: usize,
 }
 
 impl Outgoing {
-    /// How many bytes there are to be written.
+    /// Number of bytes waiting to be written.
     pub(crate) fn len(&self) -> usize {
         self.len
     }
@@ -36,7 +36,7 @@ impl Outgoing {
         Ok(())
     }
 
-    /// Takes out everything, to be written.
+    /// Drains the buffer for writing.
     pub(crate) fn take(&mut self) -> Pieces {
         let mut frames = self.frames.split().freeze();
         let mut pieces = VecDeque::with_capacity(2 * self.apart.len() + 1);
@@ -52,9 +52,9 @@ impl Outgoing {
         Pieces { pieces, remaining: std::mem::take(&mut self.len) }
     }
 
-    /// Gives memory back that a few large responses took, after what was taken out has been written.
+    /// Frees the buffer if large responses have grown it. Call after the drained data has been written.
     pub(crate) fn shrink(&mut self) {
-        // Only then it is known how much there is: until then the memory belongs to what was taken out as well.
+        // Reclaim the allocation from the drained pieces; until then `capacity` does not include it.
         self.frames.reserve(1);
         if self.frames.capacity() > KEPT_MAX {
             self.frames = BytesMut::new();
@@ -62,10 +62,10 @@ impl Outgoing {
     }
 }
 
-/// What is written, one piece after the other.
+/// A sequence of buffers for a vectored write.
 #[derive(Debug)]
 pub(crate) struct Pieces {
-    /// None is empty.
+    /// Never contains an empty piece.
     pieces: VecDeque<Bytes>,
     remaining: usize,
 }

@@ -1,4 +1,4 @@
-//! The sockets that stand, and what each is owed.
+//! Maps client sockets to simulated connections and tracks their outstanding requests.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -12,65 +12,65 @@ use crate::socket::{Event, Link, PeerId, Queued};
 use crate::tally::Tally;
 use trial_net::edge::is_answered;
 
-/// How many bytes may wait for a broker on a connection before its client is held back, where no response says that a
-/// request is done.
+/// Unread bytes at the broker above which an `acks=0` client gets backpressure. Such requests have no
+/// response to signal completion.
 const UNREAD_MAX: u64 = 1 << 20;
 
 #[derive(Debug)]
 struct Peer {
     conn: ConnId,
     link: Link,
-    /// What the requests cost that are going to be answered, in their order.
+    /// Budget held by each request awaiting a response, in order.
     owed: VecDeque<u32>,
-    /// What those cost that are not.
+    /// Budget held by each request that gets no response.
     silent: VecDeque<u32>,
-    /// How many of the next responses are not the client's: they answer what was sent in its name.
+    /// Number of upcoming responses to drop, because we sent their requests on the client's behalf.
     unasked: usize,
 }
 
-/// Where clients of each broker come in, within the cluster.
+/// The simulated listeners that external clients are connected to.
 #[derive(Clone, Debug)]
 pub struct Doors {
-    /// The brokers' listeners for clients, by the names that the brokers tell.
+    /// Each broker's advertised client endpoint.
     pub brokers: Vec<Endpoint>,
-    /// Other ports by which brokers tell where they are.
+    /// Other ports that brokers advertise.
     pub other_ports: Vec<u16>,
-    /// Where somebody is known by the subject of a certificate, if clients are known at all.
+    /// Login for clients with a TLS certificate, if the cluster identifies clients.
     pub certified: Option<Certified>,
-    /// How much each broker's listener takes.
+    /// Limits for each broker's listener.
     pub limits: Limits,
 }
 
-/// The way in for those who have shown a certificate.
+/// Passes the subject of a client's TLS certificate to the broker.
 #[derive(Clone, Copy, Debug)]
 pub struct Certified {
-    /// The port.
+    /// The broker port that trusts the subject it is given.
     pub port: u16,
-    /// What to say there first, of the certificate's subject. The two responses are not the client's.
+    /// Builds the two login requests for a subject. Their responses are not forwarded to the client.
     pub login: fn(&str) -> [Request; 2],
 }
 
 impl Doors {
-    /// Those of brokers whose clients all come in the same way.
+    /// Uses one listener per broker, with no limits and no certificate login.
     pub fn open(brokers: Vec<Endpoint>) -> Doors {
         Doors { brokers, other_ports: Vec::new(), certified: None, limits: Limits::NONE }
     }
 }
 
-/// Every socket and its connection within the cluster.
+/// All client sockets and their simulated connections.
 #[derive(Debug, Default)]
 pub(crate) struct Peers {
     peers: BTreeMap<PeerId, Peer>,
     by_conn: BTreeMap<ConnId, PeerId>,
-    /// Those with requests that get no response.
+    /// Peers with outstanding `acks=0` requests.
     silent: Vec<PeerId>,
-    /// The places in the queue of the requests that the cluster has got since it last ran.
+    /// Queue permits of the requests submitted since the cluster last ran.
     queued: Vec<Queued>,
     pub(crate) tally: Tally,
 }
 
 impl Peers {
-    /// Lets what happened at a socket happen within the cluster. False if the server is to end.
+    /// Applies a socket event to the cluster. Returns false if the server should stop.
     pub(crate) fn take(&mut self, event: Event, doors: &Doors, cluster: &mut impl Cluster) -> bool {
         match event {
             Event::Opened { peer, broker, subject, link } => {
@@ -106,7 +106,7 @@ impl Peers {
                 }
                 self.close(peer, cluster);
             }
-            // Who has gone does not want an answer any more.
+            // The HTTP client may have disconnected.
             Event::Look { answer } => drop(answer.send(cluster.state())),
             Event::Order { order, answer } => drop(answer.send(cluster.order(&order))),
             Event::Stop => return false,
@@ -114,7 +114,7 @@ impl Peers {
         true
     }
 
-    /// Says who a client is, in its name.
+    /// Logs in on the client's behalf.
     fn introduce(&mut self, id: PeerId, requests: [Request; 2], cluster: &mut impl Cluster) {
         let Some(peer) = self.peers.get_mut(&id) else { return };
         for request in requests {
@@ -146,7 +146,7 @@ impl Peers {
         }
     }
 
-    /// Hands out what arrived from the cluster, which has run.
+    /// Forwards responses and disconnects to the sockets after the cluster has run.
     pub(crate) fn deliver(&mut self, cluster: &mut impl Cluster) {
         self.queued.clear();
         for input in cluster.arrivals() {
@@ -189,7 +189,6 @@ impl Peers {
         }
     }
 
-    /// Closes everything.
     pub(crate) fn close_all(&mut self, cluster: &mut impl Cluster) {
         while let Some((&id, _)) = self.peers.first_key_value() {
             self.close(id, cluster);

@@ -1,4 +1,4 @@
-//! The listeners, and the loop that owns the cluster.
+//! Accepts client connections and runs the main loop that drives the cluster.
 
 use std::io;
 use std::net::{SocketAddr, TcpListener as StdListener};
@@ -22,48 +22,47 @@ use crate::socket::{Event, Manner, PeerId, attend, queue, tell};
 use crate::tally::Tally;
 use crate::tls::Tls;
 
-/// An event that is nearer than this is not slept for: a sleep takes longer.
+/// Shorter waits are polled, because a sleep would overshoot.
 const NEAR: Duration = Duration::from_micros(100);
-/// The longest sleep.
 const SLEEP_MAX: Duration = Duration::from_secs(1);
-/// How many events from sockets are taken before the cluster gets to run.
+/// Maximum number of socket events handled before the cluster runs again.
 const EVENTS_AT_ONCE: usize = 1000;
-/// How long a listener waits after it could not accept, for want of file descriptors as a rule.
+/// Retry delay after a failed accept, which usually means file descriptors ran out.
 pub(crate) const ACCEPT_AGAIN: Duration = Duration::from_millis(100);
-/// What a shell reports for a program that was interrupted (SIGINT).
+/// The conventional exit code for SIGINT.
 const INTERRUPTED: i32 = 128 + 2;
 
-/// A server cannot listen.
+/// A failure to start the server.
 #[derive(Debug, thiserror::Error)]
 pub enum ListenError {
-    /// Clients cannot be told to connect to no address in particular.
+    /// A wildcard address cannot be advertised to clients.
     #[error("{0}: brokers tell clients their address, so it has to be a particular one, as 127.0.0.1")]
     Unspecified(SocketAddr),
-    /// There are not so many ports above the first.
+    /// The brokers' port range would exceed 65535.
     #[error("{first}: {brokers} brokers need as many ports, and there are not so many from there to 65535")]
     Ports {
         /// The first address.
         first: SocketAddr,
-        /// How many brokers there are.
+        /// Number of brokers.
         brokers: usize,
     },
-    /// The operating system refuses.
+    /// Binding a port failed.
     #[error("cannot listen on {address}: {error}")]
     Bind {
         /// The address.
         address: SocketAddr,
-        /// Why.
+        /// The underlying error.
         error: io::Error,
     },
-    /// Whoever reaches the operator's line can break the cluster.
+    /// The control API must be on loopback, because anyone who can reach it can break the cluster.
     #[error("{0}: the operator's line can only be on this machine's own addresses, as 127.0.0.1:8088")]
     NotLocal(SocketAddr),
-    /// The operating system gives no thread or no event queue.
+    /// The async runtime or a listener could not be set up.
     #[error("cannot start: {0}")]
     Start(io::Error),
 }
 
-/// Listeners for the brokers of a cluster.
+/// Serves a simulated cluster over TCP, with one listener per broker.
 #[derive(Debug)]
 pub struct Server {
     runtime: Runtime,
@@ -75,20 +74,20 @@ pub struct Server {
     to_owner: Sender<Event>,
 }
 
-/// Ends a server from another thread.
+/// A handle for stopping a server from another thread.
 #[derive(Clone, Debug)]
 pub struct Stop(Sender<Event>);
 
 impl Stop {
-    /// Ends it. Nothing happens if it has ended.
+    /// Stops the server, if it is still running.
     pub fn stop(&self) {
         drop(self.0.send(Event::Stop));
     }
 }
 
 impl Server {
-    /// Listens for each of the brokers: the first at `first`, each further one at the next port; all at free ports if that
-    /// of the first is 0.
+    /// Binds one listener per broker, on consecutive ports starting at `first`. Port 0 picks a free port for
+    /// each.
     ///
     /// # Errors
     /// [`ListenError`].
@@ -116,23 +115,23 @@ impl Server {
         Ok(Server { runtime, doors, tls: None, addresses, listeners, events, to_owner })
     }
 
-    /// Where it listens, a broker each.
+    /// The listener addresses, one per broker.
     pub fn addresses(&self) -> &[SocketAddr] {
         &self.addresses
     }
 
-    /// Something to end it with.
+    /// Returns a handle that stops the server.
     pub fn stop(&self) -> Stop {
         Stop(self.to_owner.clone())
     }
 
-    /// Speaks TLS with clients, and nothing else.
+    /// Requires TLS on all broker listeners.
     pub fn speak_tls(&mut self, tls: Tls) {
         self.tls = Some(tls);
     }
 
-    /// Listens for operators as well (see the table in the documentation of `control`), and returns where. They are heard
-    /// from now on, and answered once the server runs.
+    /// Starts the control API (see the `control` module) and returns its address. Requests are accepted
+    /// immediately and answered once the server runs.
     ///
     /// # Errors
     /// [`ListenError`].
@@ -146,11 +145,11 @@ impl Server {
         Ok(bound)
     }
 
-    /// Ends it when the process gets SIGINT or SIGTERM. One that comes when it has been asked to end, or has ended, ends the
+    /// Stops the server on SIGINT or SIGTERM. A second signal, or one after the server has stopped, exits the
     /// process.
     ///
     /// # Errors
-    /// The operating system does not allow it.
+    /// The signal handlers cannot be installed.
     pub fn stop_on_signals(&self) -> io::Result<()> {
         let _inside = self.runtime.enter();
         let asked = Arc::new(AtomicBool::new(false));
@@ -167,16 +166,16 @@ impl Server {
         Ok(())
     }
 
-    /// Serves the cluster, its clock slaved to the real one from now on, until it is stopped; then closes every connection.
+    /// Serves the cluster, paced by the real clock, until stopped. Then closes all connections.
     ///
     /// # Errors
-    /// The cluster cannot go on.
+    /// The simulation cannot continue.
     pub fn run<C: Cluster>(&mut self, cluster: &mut C, scale: TimeScale) -> Result<Tally, C::Error> {
         let accepting = self.accept();
         let mut peers = Peers::default();
         let end = self.serve(cluster, scale, &mut peers);
         accepting.iter().for_each(JoinHandle::abort);
-        // Whoever still wants something is told at once that nobody is there.
+        // Drop the receiver so that remaining senders fail immediately.
         self.events = mpsc::channel().1;
         end?;
         peers.close_all(cluster);
@@ -196,7 +195,7 @@ impl Server {
             let wait = cluster.next_event().map_or(SLEEP_MAX, |at| clock.wait(at));
             let Some(event) = self.next(wait) else { continue };
             cluster.run_until(clock.target(cluster.now(), cluster.next_event()))?;
-            // What has arrived by now came before the event, as it will in a replay.
+            // Deliver arrivals before handling the event, to match the order in a replay.
             peers.deliver(cluster);
             for event in std::iter::once(event).chain(self.events.try_iter().take(EVENTS_AT_ONCE)) {
                 if !peers.take(event, &self.doors, cluster) {
@@ -206,7 +205,7 @@ impl Server {
         }
     }
 
-    /// The next event from a socket, if one comes in time.
+    /// Waits up to `wait` for the next socket event.
     fn next(&self, wait: Duration) -> Option<Event> {
         if wait < NEAR {
             return self.events.try_recv().ok();
@@ -218,7 +217,7 @@ impl Server {
         }
     }
 
-    /// Begins to accept connections.
+    /// Spawns an accept loop for each listener.
     fn accept(&mut self) -> Vec<JoinHandle<()>> {
         let advertised = Arc::new(Advertised::new(&self.doors, &self.addresses));
         let limits = self.doors.limits;

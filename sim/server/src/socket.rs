@@ -1,4 +1,4 @@
-//! One socket: a task that reads requests off it, and one that writes responses to it.
+//! Serves one client socket, with one task reading requests and another writing responses.
 
 use std::io;
 use std::sync::Arc;
@@ -25,58 +25,60 @@ use trial_net::edge::{self, Refused};
 
 /// `socket.request.max.bytes`: the largest request, in bytes.
 pub(crate) const REQUEST_MAX: usize = 100 << 20;
-/// How many bytes of requests a connection may have in progress; what is more stays in the socket, and TCP holds the client
-/// back. One request of the largest size fits.
+/// Per-connection budget for in-flight requests, in bytes. Beyond this, reading stops and TCP applies
+/// backpressure. Large enough for one request of the maximum size.
 const IN_PROGRESS_MAX: u32 = 128 << 20;
-/// A small request counts as much as this: its response may be large.
+/// Minimum charge per request, since a small request may have a large response.
 const COST_MIN: u32 = 1 << 20;
-/// `fetch.max.bytes`, as it is by default: what a broker puts into a response at most, in bytes. A client that asks again and
-/// again and takes nothing would have as many of them waiting for it.
+/// The broker's default `fetch.max.bytes`. Fetches are charged for their response, because a client that
+/// never reads would otherwise pile up responses of this size.
 const FETCH_MAX: usize = 55 << 20;
-/// What is read from a byte takes no more memory than so many: an empty name of one byte is a string of 32, an entry of three a
-/// structure of a hundred, and a list that grows has room for twice as much. Records are not read, and take what they are.
+/// Upper bound on decoded bytes per wire byte. A 1-byte empty name becomes a 32-byte string, a 3-byte entry
+/// becomes a 100-byte struct, and a growing `Vec` may double that. Records are not decoded, so they do not
+/// expand.
 const READ_FROM_BYTE: usize = 128;
-/// How much memory all requests together may take that the cluster has not got yet (Kafka: `queued.max.request.bytes`). A
-/// request that takes more waits until it is alone.
+/// Memory limit for all requests queued for the cluster (Kafka's `queued.max.request.bytes`). A larger
+/// request waits until the queue is empty.
 const QUEUED_MAX: u32 = 512 << 20;
-/// `connections.max.idle.ms`: a client that sends nothing, or takes nothing, for so long is gone.
+/// `connections.max.idle.ms`: a client that stops sending or reading for this long is disconnected.
 const IDLE_MAX: Duration = Duration::from_secs(600);
-/// How much is read at once.
+/// Read buffer size.
 const READ: usize = 64 << 10;
-/// How much is set apart for a large request before more of it is there: a Produce request of the largest usual size fits.
+/// Cap on the initial allocation for a large request. Fits any typical Produce request.
 const AT_ONCE: usize = 2 << 20;
-/// How much is gathered before it is written.
+/// Responses are batched up to this size before writing.
 const WRITE: usize = 64 << 10;
 
-/// Names a socket; never used twice.
+/// Identifies a client socket. Never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct PeerId(pub(crate) u64);
 
-/// A request's place among those that the cluster has not got yet: free again once this is dropped.
+/// A request's share of the queue memory, released on drop.
 pub(crate) type Queued = OwnedSemaphorePermit;
 
-/// What sockets tell the owner of the cluster.
+/// A message to the cluster thread.
 #[derive(Debug)]
 pub(crate) enum Event {
-    /// Somebody connected to a broker's listener; with the subject of a certificate, if one was shown.
+    /// A client connected. `subject` comes from its TLS certificate, if any.
     Opened { peer: PeerId, broker: usize, subject: Option<String>, link: Link },
-    /// Somebody connected who does not speak as the listener does, or is too many.
+    /// A connection failed the TLS handshake or exceeded a limit.
     Refused { why: String },
-    /// A request came, in this frame.
+    /// A request arrived.
     Request { peer: PeerId, request: Request, frame: Bytes, cost: u32, queued: Queued },
-    /// A response cannot be told to its client, whose connection is closed.
+    /// A response could not be encoded, so its connection was closed.
     Unsent { why: String },
-    /// The socket is gone, or good for nothing any more.
+    /// The socket closed or became unusable.
     Closed { peer: PeerId, refused: Option<String> },
-    /// An operator wants to see the cluster.
+    /// The control API requested the cluster state.
     Look { answer: oneshot::Sender<String> },
-    /// An operator wants something done.
+    /// The control API sent a command.
     Order { order: Order, answer: oneshot::Sender<Result<String, String>> },
-    /// Somebody wants the server to end.
+    /// The server should stop.
     Stop,
 }
 
-/// The owner's end of a socket. Dropping it closes the socket once all responses are written.
+/// The cluster thread's handle to a socket. Dropping it closes the socket after pending responses are
+/// written.
 #[derive(Debug)]
 pub(crate) struct Link {
     responses: tasks::UnboundedSender<(Response, u32)>,
@@ -84,36 +86,37 @@ pub(crate) struct Link {
     login: Arc<Login>,
 }
 
-/// How far a client has logged in. What is told here has happened in this order: who chooses a mechanism was read before it is
-/// answered.
+/// Tracks a client's SASL progress. Updates are naturally ordered, because the handshake is read before any
+/// response is sent.
 #[derive(Debug)]
 struct Login {
-    /// How many steps have to succeed still, or [`Login::UNCHOSEN`].
+    /// Authentication steps remaining, or [`Login::UNCHOSEN`].
     steps_left: AtomicU8,
 }
 
 impl Login {
-    /// No mechanism is chosen yet.
+    /// No mechanism has been chosen yet.
     const UNCHOSEN: u8 = u8::MAX;
 
     fn new(has_to: bool) -> Login {
         Login { steps_left: AtomicU8::new(if has_to { Login::UNCHOSEN } else { 0 }) }
     }
 
-    /// The client chooses a mechanism. Only the first choice counts: whoever chooses again before it has logged in is refused.
+    /// Records the chosen mechanism. Only the first choice counts; the broker rejects a second handshake
+    /// during login.
     fn choose(&self, mechanism: &str) {
-        // SCRAM proves something by its second step only.
+        // SCRAM only proves the client's identity in its second step.
         let steps = if mechanism.starts_with("SCRAM-") { 2 } else { 1 };
         self.update(|left| (left == Login::UNCHOSEN).then_some(steps));
     }
 
-    /// A step has succeeded.
+    /// Records a successful authentication step.
     fn step(&self) {
         self.update(|left| if left == Login::UNCHOSEN { None } else { left.checked_sub(1) });
     }
 
     fn update(&self, to: impl Fn(u8) -> Option<u8>) {
-        // What is not changed stays as it is.
+        // `Err` only means that the value was left unchanged.
         self.steps_left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, to).ok();
     }
 
@@ -123,7 +126,8 @@ impl Login {
 }
 
 impl Link {
-    /// Sends the response to a request of this cost. A socket that has gone takes nothing.
+    /// Queues a response. Its request's `cost` is released once it is written, or now if the socket has
+    /// closed.
     pub(crate) fn respond(&self, response: Response, cost: u32) {
         if matches!(&*response.body, ResponseKind::SaslAuthenticate(login) if login.error_code == 0) {
             self.login.step();
@@ -133,38 +137,37 @@ impl Link {
         }
     }
 
-    /// A request of this cost is done without a response.
+    /// Releases a request's budget without sending a response.
     pub(crate) fn done(&self, cost: u32) {
         self.budget.add_permits(cost as usize);
     }
 }
 
-/// How listeners speak.
+/// Settings and state shared by all listeners.
 #[derive(Clone, Debug)]
 pub(crate) struct Manner {
-    /// What brokers are called outside.
+    /// The brokers' real addresses.
     pub(crate) advertised: Arc<Advertised>,
-    /// TLS, if they speak it.
     pub(crate) tls: Option<Tls>,
-    /// The memory for requests that the cluster has not got yet.
+    /// Memory budget for requests queued for the cluster.
     pub(crate) queue: Arc<Semaphore>,
     /// [`Limits::before_login`](crate::Limits::before_login).
     pub(crate) before_login: Option<usize>,
 }
 
-/// The memory that a server has for requests on their way to the cluster.
+/// Creates the server-wide memory budget for queued requests.
 pub(crate) fn queue() -> Arc<Semaphore> {
     Arc::new(Semaphore::new(QUEUED_MAX as usize))
 }
 
-/// Takes care of a socket until it ends. `broker` is whose listener it came in on.
+/// Serves a socket accepted on `broker`'s listener, starting with the TLS handshake if configured.
 pub(crate) fn attend(
     stream: TcpStream,
     (peer, broker, seat): (PeerId, usize, Seat),
     manner: Manner,
     events: mpsc::Sender<Event>,
 ) {
-    // Without it the kernel waits 40 ms for more to send; a socket that cannot be told is gone already.
+    // Nagle's algorithm would add 40 ms of delay. This only fails if the socket is already closed.
     if stream.set_nodelay(true).is_err() {
         return;
     }
@@ -177,7 +180,7 @@ pub(crate) fn attend(
                 open(tokio::io::split(stream), (peer, broker, subject), seat, manner, events);
             }
             Err((why, stream)) => {
-                // The client hears of it once it is counted.
+                // Count the rejection before the client sees the socket close.
                 tell(&events, Event::Refused { why });
                 drop(stream);
             }
@@ -185,7 +188,7 @@ pub(crate) fn attend(
     });
 }
 
-/// Lets a client in: tells the owner, and begins to read and to write.
+/// Registers the client with the cluster thread and spawns its reader and writer.
 fn open(
     (reading, writing): (impl AsyncRead + Unpin + Send + 'static, impl AsyncWrite + Unpin + Send + 'static),
     (peer, broker, subject): (PeerId, usize, Option<String>),
@@ -207,7 +210,7 @@ fn open(
         before_login: before_login.unwrap_or(REQUEST_MAX),
     };
     let link = Link { responses, budget: budget.clone(), login };
-    // If the owner has gone there is nobody to serve.
+    // The server may already have stopped.
     if events.send(Event::Opened { peer, broker, subject, link }).is_err() {
         return;
     }
@@ -217,9 +220,9 @@ fn open(
         tell(&incoming.events, Event::Closed { peer, refused });
     });
     tokio::spawn(async move {
-        // In any case the socket is done.
+        // The socket is closed however this ends.
         match write(writing, taken, &advertised, &budget).await {
-            // The owner has dropped its link, or the client takes nothing any more.
+            // The cluster thread dropped its handle, or the client stopped reading.
             Ok(()) | Err(Unwritten::Socket) => {}
             Err(Unwritten::Response(error)) => tell(&events, Event::Unsent { why: error.to_string() }),
         }
@@ -229,27 +232,27 @@ fn open(
     });
 }
 
-/// Tells the owner, if there is one still.
+/// Sends an event to the cluster thread, if it is still serving.
 pub(crate) fn tell(events: &mpsc::Sender<Event>, event: Event) {
     drop(events.send(event));
 }
 
-/// What a socket's reader goes by.
+/// State of a socket's reader task.
 struct Incoming {
     peer: PeerId,
     events: mpsc::Sender<Event>,
     budget: Arc<Semaphore>,
     queue: Arc<Semaphore>,
     login: Arc<Login>,
-    /// The largest request until the client has logged in, in bytes.
+    /// Maximum request size before authentication, in bytes.
     before_login: usize,
 }
 
 impl Incoming {
-    /// Reads requests until the socket ends.
+    /// Reads requests until the socket closes.
     async fn read(&self, mut socket: impl AsyncRead + Unpin) -> Result<(), Refused> {
         let mut received = BytesMut::with_capacity(READ);
-        // How much more memory the last request takes than was expected: the next one waits for that as well.
+        // Memory the previous request used beyond its estimate, charged to the next request.
         let mut unpaid = 0;
         loop {
             while let Some(frame) = split(&mut received, self.largest())? {
@@ -257,7 +260,8 @@ impl Incoming {
                 let cost = within(expected.saturating_add(unpaid), COST_MIN, IN_PROGRESS_MAX);
                 let Ok(permits) = self.budget.acquire_many(cost).await else { return Ok(()) };
                 permits.forget();
-                // Last, so that nobody holds a place in the queue who waits for his own client to take responses.
+                // Acquire this last, so that a connection blocked on a slow client does not hold shared queue
+                // space.
                 let place = self.queue.clone().acquire_many_owned(within(expected, 1, QUEUED_MAX)).await;
                 let Ok(queued) = place else { return Ok(()) };
                 let request = edge::request(frame.clone())?;
@@ -278,21 +282,21 @@ impl Incoming {
         }
     }
 
-    /// The largest request, in bytes.
+    /// The current request size limit, in bytes.
     fn largest(&self) -> usize {
         if self.login.is_done() { REQUEST_MAX } else { self.before_login }
     }
 }
 
-/// How much memory a request will take, in bytes: the most that is possible, but of Produce, which is records as a rule, as much
-/// as the frame.
+/// Estimates a request's memory use before decoding, in bytes. Assumes the worst case, except for Produce,
+/// which is mostly records.
 fn expected(frame: &[u8]) -> usize {
     let is_produce =
         frame.first_chunk().is_some_and(|api| i16::from_be_bytes(*api) == ApiKey::Produce as i16);
     if is_produce { frame.len() } else { frame.len().saturating_mul(READ_FROM_BYTE) }
 }
 
-/// How much memory a request that was read takes at most, in bytes, and the response to it.
+/// Upper bound on the memory used by a decoded request and its response, in bytes.
 fn at_most(frame: &[u8], request: &Request) -> usize {
     match &*request.body {
         RequestKind::Produce(produce) => {
@@ -309,17 +313,17 @@ fn at_most(frame: &[u8], request: &Request) -> usize {
     }
 }
 
-/// A number of permits for so many bytes, within limits.
+/// Converts a size to a clamped number of permits.
 fn within(bytes: usize, least: u32, most: u32) -> u32 {
     u32::try_from(bytes).unwrap_or(u32::MAX).clamp(least, most)
 }
 
-/// Sees to it that there is room for more. What was read is kept alive by the logs that it went into, so that room that is not used
-/// is lost for long: small frames fill a buffer together, a large one gets memory of just its size.
+/// Reserves space for the next read. Logs keep references into these buffers, so spare capacity is wasted for
+/// a long time. Small frames therefore share a buffer, and a large frame gets one of its exact size.
 fn make_room(received: &mut BytesMut) {
     let frame = received.first_chunk().map_or(0, |length| 4 + u32::from_be_bytes(*length) as usize);
     let wanted = if frame > READ {
-        // What is only promised does not take all the memory that there is.
+        // Grow as data arrives, so that a length prefix alone cannot exhaust memory.
         frame.min(AT_ONCE.max(2 * received.len()))
     } else if received.capacity() - received.len() < READ / 8 {
         received.len() + READ
@@ -333,16 +337,16 @@ fn make_room(received: &mut BytesMut) {
     }
 }
 
-/// Why no more responses are written.
+/// The reason the writer stopped early.
 #[derive(Debug)]
 enum Unwritten {
-    /// Nobody takes them.
+    /// A write failed or timed out.
     Socket,
-    /// One cannot be encoded.
+    /// A response could not be encoded.
     Response(MessageError),
 }
 
-/// Writes responses until there are no more, or nobody takes them.
+/// Writes responses until the channel closes or a write fails.
 async fn write(
     mut socket: impl AsyncWrite + Unpin,
     mut responses: tasks::UnboundedReceiver<(Response, u32)>,
@@ -363,7 +367,7 @@ async fn write(
             paid += cost as usize;
         }
         let mut pieces = out.take();
-        // TLS holds back what the socket did not take at once, and nobody would send it before the next response.
+        // Without a flush, TLS could buffer the tail until the next response.
         let written = async {
             socket.write_all_buf(&mut pieces).await?;
             socket.flush().await
@@ -376,7 +380,7 @@ async fn write(
     taken(socket.shutdown()).await
 }
 
-/// Waits until the client has taken what is written, for as long as one may take nothing.
+/// Awaits a write, subject to the idle timeout.
 async fn taken(written: impl Future<Output = io::Result<()>>) -> Result<(), Unwritten> {
     match timeout(IDLE_MAX, written).await {
         Ok(Ok(())) => Ok(()),
@@ -403,7 +407,7 @@ mod tests {
         Incoming { peer, events, budget, queue, login, before_login: 0 }
     }
 
-    /// A client's end of a connection.
+    /// Opens a connection and returns the client's end.
     async fn opened(before_login: Option<usize>, events: mpsc::Sender<Event>) -> tokio::io::DuplexStream {
         let (client, socket) = tokio::io::duplex(1 << 10);
         let manner = Manner { advertised: Arc::default(), tls: None, queue: queue(), before_login };
@@ -435,7 +439,7 @@ mod tests {
         let auth = SaslAuthenticateRequest::default().with_auth_bytes(Bytes::from(vec![0; 1000]));
         let (length, before, after) = of(2, &RequestKind::SaslAuthenticate(auth));
         assert_eq!((before, after), (128 * length, 128 * length));
-        // Records as they are, and what is around them.
+        // Records count at their own size; only the surrounding fields expand.
         let (length, before, after) = of(9, &records(1, 1 << 20));
         assert_eq!((before, after), (length, (1 << 20) + 128 * (length - (1 << 20))));
         assert!(after < before + 8192, "{after}");
@@ -582,7 +586,7 @@ mod tests {
                     link.respond(Response { correlation_id: 1, api_version: 2, body }, COST_MIN);
                 }
                 for bytes in [&small, &large] {
-                    // The second may find nobody who takes all of it.
+                    // The server may close the socket during the second write.
                     drop(client.write_all(bytes).await);
                 }
                 drop(client);
@@ -603,7 +607,7 @@ mod tests {
             (&["PLAIN"], &[], false),
             (&["PLAIN"], &[58], false),
             (&["PLAIN"], &[0], true),
-            // The first step of SCRAM says who it is, the second proves it.
+            // SCRAM's first step names the user; the second proves their identity.
             (&["SCRAM-SHA-256"], &[0], false),
             (&["SCRAM-SHA-512"], &[0, 58], false),
             (&["SCRAM-SHA-512"], &[0, 0], true),
@@ -632,7 +636,7 @@ mod tests {
             assert!((room..room + READ).contains(&received.capacity()), "{}", received.capacity());
             assert_eq!(received[..], length);
         }
-        // What has come is doubled.
+        // The buffer grows to twice the data received.
         let length = u32::try_from(REQUEST_MAX).expect("it fits").to_be_bytes();
         let mut received = BytesMut::from(&length[..]);
         received.resize(3 << 20, 0);

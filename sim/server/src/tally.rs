@@ -1,34 +1,34 @@
-//! What came in from outside.
+//! Counts the server's connections, requests and errors.
 
 use std::collections::BTreeMap;
 
-/// Counts over a server's life.
+/// Totals over a server's lifetime.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Tally {
-    /// Connections that were accepted.
+    /// Connections accepted.
     pub connections: u64,
-    /// Requests that went into the cluster.
+    /// Requests forwarded to the cluster.
     pub requests: u64,
-    /// Responses that came back.
+    /// Responses returned to clients.
     pub responses: u64,
-    /// Why connections were closed on which something came in that is no request that we serve, and how many.
+    /// Connections closed for invalid input or an exceeded limit, by reason.
     pub refused: BTreeMap<String, u64>,
-    /// Why responses could not be told to clients, whose connections were closed, and how many.
+    /// Connections closed because a response could not be encoded, by reason.
     pub unsent: BTreeMap<String, u64>,
-    /// Connections that the cluster refused or ended.
+    /// Connections refused or closed by the cluster.
     pub ended: u64,
 }
 
-/// Reasons that are kept apart; hostile clients have any number of them.
+/// Cap on distinct reasons, since a hostile client could generate any number.
 const REASONS_MAX: usize = 100;
 
 impl Tally {
-    /// A connection is closed for what came in on it.
+    /// Counts a rejected connection.
     pub(crate) fn refuse(&mut self, why: String) {
         count(&mut self.refused, why);
     }
 
-    /// A connection is closed for a response that cannot be encoded.
+    /// Counts a response that could not be encoded.
     pub(crate) fn not_sent(&mut self, why: String) {
         count(&mut self.unsent, why);
     }

@@ -1,4 +1,4 @@
-//! TLS on the real listeners. It ends here: the cluster sees requests, and is told the subject of a client's certificate.
+//! Terminates TLS for the server. The cluster only sees the requests and the client certificate's subject.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -17,37 +17,37 @@ use tokio_rustls::server::TlsStream;
 use x509_cert::Certificate;
 use x509_cert::der::Decode;
 
-/// How long a handshake may take.
+/// Handshake timeout.
 const HANDSHAKE_MAX: Duration = Duration::from_secs(10);
 
-/// TLS that cannot be offered.
+/// An invalid TLS configuration.
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
-    /// A file is not what it should be.
+    /// A file is unreadable or invalid.
     #[error("{path}: {what}", path = path.display())]
     File {
         /// The file.
         path: PathBuf,
-        /// What is wrong with it.
+        /// The problem.
         what: String,
     },
-    /// The key is another certificate's.
+    /// The key does not match the certificate.
     #[error("{key}: it is not the key of the certificate in {cert}", key = key.display(), cert = cert.display())]
     OtherKey {
-        /// The file of the key.
+        /// The key file.
         key: PathBuf,
-        /// The file of the certificate.
+        /// The certificate file.
         cert: PathBuf,
     },
-    /// Certificate and key are of a kind that is not supported.
+    /// The certificate or key type is not supported.
     #[error("certificate and key: {0}")]
     Config(#[from] rustls::Error),
-    /// The authority's certificates cannot be used.
+    /// The client CA certificates are invalid.
     #[error("certificates of client authorities: {0}")]
     Authority(#[from] VerifierBuilderError),
 }
 
-/// What a listener needs to speak TLS 1.2 and 1.3.
+/// Server configuration for TLS 1.2 and 1.3.
 #[derive(Clone)]
 pub struct Tls(TlsAcceptor);
 
@@ -58,8 +58,8 @@ impl std::fmt::Debug for Tls {
 }
 
 impl Tls {
-    /// A listener with this certificate (its chain, in PEM) and key. With `client_ca` every client must show a certificate that
-    /// one of those in this file has signed (`ssl.client.auth=required`).
+    /// Loads a PEM certificate chain and key. If `client_ca` is set, clients must present a certificate
+    /// signed by a CA in that file (`ssl.client.auth=required`).
     ///
     /// # Errors
     /// [`TlsError`].
@@ -96,8 +96,9 @@ impl Tls {
         Ok(Tls(TlsAcceptor::from(Arc::new(config))))
     }
 
-    /// Shakes hands; returns the subject of the client's certificate, as in `CN=alice,O=example`, if it has shown one. A socket
-    /// that is refused is still open, if it is known by then.
+    /// Performs the handshake and returns the client certificate's subject, if any (e.g.
+    /// `CN=alice,O=example`). On failure, returns the open socket where possible, so that the caller decides
+    /// when to close it.
     pub(crate) async fn accept(
         &self,
         stream: TcpStream,
@@ -120,7 +121,7 @@ impl Tls {
     }
 }
 
-/// Why a handshake has failed, with what the client's operator can do about it.
+/// Explains a failed handshake and how to fix the client.
 fn refusal(error: &io::Error) -> String {
     use rustls::AlertDescription::{BadCertificate, CertificateUnknown, UnknownCA};
     let known = error.get_ref().and_then(|error| error.downcast_ref::<rustls::Error>());

@@ -1,22 +1,22 @@
-//! Wall clocks, the only clocks that can be wrong.
+//! Simulates wall clock skew and drift. Monotonic time is never affected.
 
 use trial_node::{Now, Time};
 
-/// A wall clock that may be wrong.
+/// A host's wall clock, which faults can skew.
 #[derive(Clone, Copy, Debug)]
 pub struct WallClock {
-    /// What a right one shows at instant zero, in nanoseconds since the Unix epoch.
+    /// True time at the start of the run, in nanoseconds since the Unix epoch.
     start_ns: i64,
-    /// How far off it was at `since`, in nanoseconds.
+    /// Clock error at `since`, in nanoseconds.
     offset_ns: i64,
     ppm: i64,
     since: Time,
-    /// How many faults make it wrong.
+    /// Number of active skew faults.
     skews: u32,
 }
 
 impl WallClock {
-    /// A right one. It shows `start_ms`, in milliseconds since the Unix epoch, at instant zero.
+    /// Creates an accurate clock that starts at `start_ms`, in milliseconds since the Unix epoch.
     pub fn new(start_ms: i64) -> WallClock {
         WallClock { start_ns: start_ms * 1_000_000, offset_ns: 0, ppm: 0, since: Time::ZERO, skews: 0 }
     }
@@ -29,14 +29,14 @@ impl WallClock {
         self.offset_ns + drift as i64
     }
 
-    /// Both clocks at that instant.
+    /// Returns the monotonic and wall clock readings at `now`.
     #[inline]
     pub fn now(&self, now: Time) -> Now {
         let wall_ns = self.start_ns + now.0 as i64 + self.offset_at(now);
         Now { mono: now, wall_ms: wall_ns.div_euclid(1_000_000) }
     }
 
-    /// From `now` on it is so many nanoseconds further off, and runs so much faster; on top of other skews.
+    /// Adds an offset and a drift rate from `now` on, on top of any existing skew.
     pub fn skew(&mut self, now: Time, offset_ns: i64, ppm: i32) {
         self.offset_ns = self.offset_at(now) + offset_ns;
         self.since = now;
@@ -44,7 +44,7 @@ impl WallClock {
         self.skews += 1;
     }
 
-    /// Ends one skew; with the last one, the clock is right.
+    /// Removes one skew. Removing the last one resets the clock to the true time.
     pub fn unskew(&mut self, now: Time, offset_ns: i64, ppm: i32) {
         self.skews = self.skews.saturating_sub(1);
         if self.skews == 0 {

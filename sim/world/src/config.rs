@@ -1,133 +1,134 @@
-//! What a world is made of: the run's settings, machines, links.
+//! Simulator configuration: run settings, machine profiles and link profiles.
 
 use trial_node::Span;
 
-/// How messages travel.
+/// The form in which messages are delivered.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Wire {
-    /// The receiver gets what the sender sent; its encoding only gives hash and size.
+    /// Pass the typed message directly. Its encoding is only used for the hash and size.
     #[default]
     Typed,
-    /// The receiver gets what it decodes from the sender's encoding. Slower; must give the same trace hash.
+    /// Encode and decode every message. Slower, and must give the same trace hash.
     Bytes,
 }
 
 /// The settings of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WorldConfig {
-    /// All randomness comes from it.
+    /// The source of all randomness.
     pub seed: u64,
-    /// How messages travel.
+    /// The form in which messages are delivered.
     pub wire: Wire,
-    /// Milliseconds since the Unix epoch at the start of the run, on a right wall clock.
+    /// True wall time at the start of the run, in milliseconds since the Unix epoch.
     pub wall_start_ms: i64,
-    /// A checkpoint of the trace hash is kept every so many events; 0 keeps none.
+    /// Number of events between trace hash checkpoints; 0 disables them.
     pub checkpoint_every: u64,
-    /// What every link between two hosts is like, unless [`crate::World::set_link`] says otherwise.
+    /// The default link profile. Override it per link with [`crate::World::set_link`].
     pub link: LinkProfile,
-    /// How long a message travels from a host to itself.
+    /// Latency from a host to itself.
     pub loopback: Span,
-    /// How many bytes one connection may have under way or unread at its receiver, in each direction: socket buffers and
-    /// TCP's window. A single larger message still goes, alone.
+    /// Maximum bytes in flight or unread per connection and direction. Models socket buffers and the TCP
+    /// window. A larger message is sent on its own.
     pub window_bytes: u32,
 }
 
-/// How long a message travels, without the time for its bytes.
+/// One-way latency distribution, excluding transfer time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Latency {
-    /// Always the same.
+    /// A fixed latency.
     Constant(Span),
-    /// Anything from `low` to `high`, both included, all alike.
+    /// Uniform between `low` and `high`, inclusive.
     Uniform {
-        /// The shortest.
+        /// The minimum.
         low: Span,
-        /// The longest.
+        /// The maximum.
         high: Span,
     },
-    /// Mostly near `median`, rarely much longer, as on a shared network: log-normal with σ = 0.5, cut at 0.1 % on either
-    /// side, from a table of integers. The mean is 1.14 × the median, p90 1.9 ×, p99 3.5 ×, the longest 4.7 ×.
+    /// Log-normal with σ = 0.5, as on a shared network. Sampled from an integer table, with 0.1% cut from
+    /// each tail. Relative to the median, the mean is 1.14×, p90 1.9×, p99 3.5× and the maximum 4.7×.
     LongTail {
-        /// Half of all messages are faster.
+        /// The median latency.
         median: Span,
     },
 }
 
-/// One direction of a link.
+/// Latency and bandwidth for one direction of a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LinkProfile {
-    /// How long a message travels.
+    /// One-way latency.
     pub latency: Latency,
-    /// Bytes per second that it carries; 0 means without limit.
+    /// Bandwidth in bytes per second; 0 means unlimited.
     pub bytes_per_s: u64,
 }
 
-/// What a machine costs. The default costs nothing: every step takes no time.
+/// A machine's performance model. By default, steps take no time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct MachineProfile {
-    /// Bytes per second into the machine's network card; 0 means without limit.
+    /// Inbound NIC bandwidth in bytes per second; 0 means unlimited.
     pub nic_in_bytes_per_s: u64,
-    /// Bytes per second out of it; 0 means without limit.
+    /// Outbound NIC bandwidth in bytes per second; 0 means unlimited.
     pub nic_out_bytes_per_s: u64,
-    /// Its disk.
+    /// Disk costs.
     pub disk: DiskProfile,
-    /// Its processor.
+    /// CPU costs.
     pub cpu: CpuProfile,
 }
 
-/// What a disk costs. Rates are in bytes per second; 0 means no cost.
+/// A disk's performance model. Rates are in bytes per second; 0 means unlimited.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct DiskProfile {
-    /// Each operation, synced or not: the system call.
+    /// System call overhead per operation.
     pub operation: Span,
-    /// Copying into the page cache.
+    /// Rate of writes to the page cache.
     pub write_bytes_per_s: u64,
-    /// Reading.
+    /// Rate of reads.
     pub read_bytes_per_s: u64,
-    /// An fsync, whatever it moves.
+    /// Fixed cost per fsync.
     pub sync_latency: Span,
-    /// What the device writes: an fsync waits for the bytes that it has to move, and for those before it.
+    /// Device write rate. An fsync waits for its own bytes and any queued ahead of them.
     pub device_bytes_per_s: u64,
-    /// The kernel writes back what was written as fast as the device can, and lets nobody get further ahead of it than this
-    /// (Linux: `dirty_ratio`). Zero: nobody waits for the device but an fsync.
+    /// Maximum write-back backlog before writers are throttled (Linux `dirty_ratio`). If set, the kernel
+    /// writes back continuously at device speed. If zero, only fsync waits for the device.
     pub ahead_max: Span,
 }
 
-/// What a node's thread needs for its messages.
+/// CPU time a node spends on messages.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CpuProfile {
-    /// For each request or response that it takes in.
+    /// Cost per message received.
     pub per_message_in: Span,
-    /// For each request or response that it sends.
+    /// Cost per message sent.
     pub per_message_out: Span,
-    /// For each KiB taken in or sent, in nanoseconds.
+    /// Nanoseconds per KiB received or sent.
     pub ns_per_kib: u64,
-    /// For each KiB of produced record batches, in addition, by codec: none, gzip, snappy, lz4, zstd; in nanoseconds.
-    /// Charged to the producer, which compresses, and to the broker, which validates.
+    /// Extra nanoseconds per KiB of produced batches, by codec: none, gzip, snappy, lz4, zstd. Charged to the
+    /// producer for compression and to the broker for validation.
     pub codec_ns_per_kib: [u64; 5],
 }
 
-/// A machine and what runs on it.
+/// Describes a machine and the node it runs.
 #[derive(Clone, Debug)]
 pub struct HostSpec<C> {
-    /// Its name in the network; each once.
+    /// A unique host name.
     pub name: String,
-    /// The ports that its node accepts connections on.
+    /// Ports the node listens on.
     pub ports: Vec<u16>,
-    /// What it costs.
+    /// The machine's performance model.
     pub profile: MachineProfile,
-    /// What its node is opened with, at each start.
+    /// The config passed to the node on each start.
     pub config: C,
 }
 
 impl Default for LinkProfile {
-    /// 100 µs each way, without limit.
+    /// 100 µs each way, with unlimited bandwidth.
     fn default() -> Self {
         LinkProfile { latency: Latency::Constant(Span::from_micros(100)), bytes_per_s: 0 }
     }
 }
 
 impl WorldConfig {
-    /// Typed messages, links of 100 µs, a checkpoint every 65,536 events, the first of January 2025.
+    /// Defaults: typed messages, 100 µs links, a checkpoint every 65,536 events, and a start date of 1
+    /// January 2025.
     pub fn new(seed: u64) -> WorldConfig {
         WorldConfig {
             seed,

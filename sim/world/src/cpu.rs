@@ -1,15 +1,15 @@
-//! What a node's thread needs for a message.
+//! Computes the CPU cost of sending and receiving messages.
 
 use trial_node::{Effect, Input, Message, Span};
 use trial_wire::RequestKind;
 
 use crate::config::CpuProfile;
 
-/// Where a record batch (format v2) keeps the low byte of its attributes; its last three bits are the codec.
+/// Offset of the low attributes byte in a v2 record batch. Its lowest three bits are the codec.
 const ATTRIBUTES: usize = 22;
 
 impl CpuProfile {
-    /// What taking an input of so many bytes costs.
+    /// CPU time to handle an input of the given size.
     pub(crate) fn input(&self, input: &Input, bytes: u32) -> Span {
         match input {
             Input::Request { request, .. } => {
@@ -20,7 +20,7 @@ impl CpuProfile {
         }
     }
 
-    /// What an effect costs whose message, if it is one, has so many bytes.
+    /// CPU time for an effect. `bytes` is the size of its message, if any.
     pub(crate) fn effect(&self, effect: &Effect, bytes: u32) -> Span {
         match effect {
             Effect::Send { message: Message::Request(request), .. } => {

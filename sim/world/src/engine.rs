@@ -1,4 +1,4 @@
-//! What whoever carries out a scenario needs of the engine that it runs on.
+//! Interface between the scenario runner and an engine.
 
 use trial_disk::SimDisk;
 use trial_faults::{Commands, Fault, ResolvedFault};
@@ -12,60 +12,60 @@ use crate::observer::Observer;
 use crate::trace::{Checkpoint, EventRecord};
 use crate::world::{Counters, HostId, RunEnd, World};
 
-/// Hosts with nodes and disks, a network between them, time, and faults.
+/// Runs nodes, providing their disks, network, time and faults.
 ///
-/// [`World`] models all of it; other engines put the same nodes on sockets. Whatever the engine, an observer sees the same
-/// steps and fates of hosts, and cannot influence them.
+/// [`World`] simulates all of these; other engines run the same nodes over sockets. On every engine, an
+/// observer sees the same kinds of steps and lifecycle events and cannot influence them.
 pub trait Engine<N: Node> {
-    /// As the command line and reports name it.
+    /// The engine's name on the command line and in reports.
     const NAME: &'static str;
-    /// Whether it models what machines and links cost: bandwidth, disks, processors, latencies below a millisecond. If not,
-    /// every machine is for nothing, and how long a request takes says nothing.
+    /// True if the engine models bandwidth, disk, CPU and sub-millisecond latency. Otherwise machine profiles
+    /// are ignored and request latencies are not meaningful.
     const MODELS_COSTS: bool;
 
-    /// Why it cannot carry out a fault, if it cannot; whatever hosts it strikes.
+    /// Returns the reason if this engine cannot inject the fault, regardless of its targets.
     fn refuses<T>(&self, fault: &Fault<T>) -> Option<&'static str>;
 
-    /// As [`World::add_host`].
+    /// See [`World::add_host`].
     fn add_host(&mut self, spec: HostSpec<N::Config>) -> HostId;
 
-    /// As [`World::start`].
+    /// See [`World::start`].
     fn start(&mut self, host: HostId, observer: &mut impl Observer<N>);
 
-    /// As [`World::run_until`].
+    /// See [`World::run_until`].
     ///
     /// # Errors
-    /// [`WorldError`]: the run cannot go on.
+    /// [`WorldError`]; the run cannot continue.
     fn run_until(&mut self, until: Time, observer: &mut impl Observer<N>) -> Result<RunEnd, WorldError>;
 
-    /// As [`World::apply`].
+    /// See [`World::apply`].
     ///
     /// # Errors
-    /// [`FaultError`]; nothing has happened then.
+    /// [`FaultError`]; the fault was not applied.
     fn apply(&mut self, fault: &ResolvedFault, observer: &mut impl Observer<N>) -> Result<(), FaultError>;
 
-    /// As [`World::heal`].
+    /// See [`World::heal`].
     ///
     /// # Errors
-    /// [`FaultError`]; nothing has happened then.
+    /// [`FaultError`]; nothing was healed.
     fn heal(&mut self, fault: &ResolvedFault, observer: &mut impl Observer<N>) -> Result<(), FaultError>;
 
-    /// The instant that the run is at.
+    /// The current time.
     fn now(&self) -> Time;
 
-    /// Both clocks of a host.
+    /// A host's monotonic and wall clock readings.
     fn clocks(&self, host: HostId) -> Now;
 
-    /// How many hosts there are; their ids are all the numbers below.
+    /// Number of hosts. Their ids are `0..host_count()`.
     fn host_count(&self) -> usize;
 
-    /// The host of that name.
+    /// Looks up a host by name.
     fn find(&self, name: &str) -> Option<HostId>;
 
     /// A host's name.
     fn name(&self, host: HostId) -> &str;
 
-    /// Whether somebody else acts in the place of the host's node.
+    /// Returns true if the host is driven externally instead of by a node.
     fn is_outside(&self, _host: HostId) -> bool {
         false
     }
@@ -73,27 +73,28 @@ pub trait Engine<N: Node> {
     /// A host's node, running or paused.
     fn node(&self, host: HostId) -> Option<&N>;
 
-    /// A host's node and disk, to read its log by the views' methods. Costs the node nothing.
+    /// A host's node and disk, for inspecting its logs through the views. These reads are not charged to the
+    /// node.
     fn node_and_disk(&mut self, host: HostId) -> (Option<&N>, &mut SimDisk);
 
-    /// What a host's machine has done so far, and what it can do; `None` if the engine does not model machines.
+    /// A host's resource usage and machine profile; `None` if the engine does not model machines.
     fn work(&self, _host: HostId) -> Option<(Work, MachineProfile)> {
         None
     }
 
-    /// What the run has cost so far.
+    /// Totals for the run so far.
     fn counters(&self) -> Counters;
 
-    /// The trace hash now.
+    /// The current trace hash.
     fn hash(&self) -> u128;
 
     /// The checkpoints of the trace hash so far.
     fn checkpoints(&self) -> &[Checkpoint];
 
-    /// As [`World::record_events`].
+    /// See [`World::record_events`].
     fn record_events(&mut self, first: u64, last: u64);
 
-    /// What was recorded.
+    /// The events captured by [`Engine::record_events`].
     fn recorded(&self) -> &[EventRecord];
 }
 

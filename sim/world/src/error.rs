@@ -1,55 +1,55 @@
-//! Why a run cannot go on.
+//! Fatal errors that end a run.
 
 use trial_node::Time;
 use trial_wire::ApiKey;
 
-/// A bug in a node, or in what carries its messages, that ends the run: no peer, disk or user can cause it.
+/// A bug in a node or engine that ends the run. No peer, disk or user can cause one.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum WorldError {
-    /// A node sent a message that its version cannot express, or (on the wire of bytes) that does not decode again.
+    /// A node sent a message that cannot be encoded in its version or, in bytes mode, decoded again.
     #[error("{at} {host}: sent a message that is not one of {api:?} version {version}: {what}")]
     BadMessage {
-        /// When.
+        /// Time of the error.
         at: Time,
-        /// Who.
+        /// The sending host.
         host: String,
         /// The API.
         api: ApiKey,
         /// The version.
         version: i16,
-        /// What is wrong with it.
+        /// The codec error.
         what: String,
     },
     /// A node sent a request on a connection that it accepted, or a response on one that it opened.
     #[error("{at} {host}: sent a {what} on the wrong end of connection {conn}")]
     WrongEnd {
-        /// When.
+        /// Time of the error.
         at: Time,
-        /// Who.
+        /// The sending host.
         host: String,
-        /// The node's name of the connection.
+        /// The node's connection id.
         conn: u64,
         /// "request" or "response".
         what: &'static str,
     },
-    /// Sockets that carry the nodes' messages did what no fault explains.
+    /// A socket error that no injected fault explains.
     #[error("{at} {host}: {what}")]
     Sockets {
-        /// When.
+        /// Time of the error.
         at: Time,
-        /// Where.
+        /// The affected host.
         host: String,
-        /// What happened.
+        /// The error message.
         what: String,
     },
-    /// Nodes kept the world busy without any time passing.
+    /// Nodes kept taking steps without time advancing.
     #[error("{at} {host}: {steps} steps without time passing")]
     Livelock {
-        /// When.
+        /// The time at which the run got stuck.
         at: Time,
-        /// Who stepped last.
+        /// The host that took the last step.
         host: String,
-        /// How many steps.
+        /// Number of steps at that instant.
         steps: u64,
     },
 }

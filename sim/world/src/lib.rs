@@ -1,14 +1,16 @@
-//! The deterministic world: virtual time, a network, machines and the nodes on them.
+//! The deterministic simulator: runs nodes on simulated machines and a simulated network, in virtual time.
 //!
-//! How to use it:
-//! 1. [`World::new`] with a [`WorldConfig`]; [`World::add_host`] for each machine; [`World::set_link`] where links differ;
-//! 2. [`World::start`] the hosts;
-//! 3. [`World::run_until`] an instant, with an [`Observer`] that sees every step; between two calls [`World::apply`] and
-//!    [`World::heal`] faults, look at nodes, or [`Clone`] the world to come back to this instant.
+//! 1. Create a world with [`World::new`] and a [`WorldConfig`]. Add machines with [`World::add_host`], and
+//!    override individual links with [`World::set_link`].
+//! 2. Start each host with [`World::start`].
+//! 3. Advance time with [`World::run_until`], passing an [`Observer`] that sees every step. Between calls you
+//!    can inject and heal faults ([`World::apply`], [`World::heal`]), inspect nodes, or [`Clone`] the world
+//!    as a snapshot.
 //!
-//! Who is not a node can take part by way of [`World::add_outside`].
+//! External clients join through [`World::add_outside`].
 //!
-//! Same binary, configuration, seed and calls: the same [`World::hash`]. An observer cannot influence it.
+//! The same binary, configuration, seed and calls always give the same [`World::hash`]. Observers cannot
+//! affect it.
 
 mod clock;
 mod config;

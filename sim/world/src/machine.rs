@@ -1,4 +1,4 @@
-//! A machine: power, process, clock, what waits for its node, and what its node's steps cost.
+//! A simulated machine: its power and process state, clock, input queue and disk timing.
 
 use std::collections::VecDeque;
 
@@ -10,7 +10,7 @@ use crate::config::{CpuProfile, DiskProfile, MachineProfile};
 use crate::net::{ConnTable, Nic};
 use crate::world::HostState;
 
-/// How long so many bytes take, rounded up; nothing if the rate has no limit.
+/// Time to transfer `bytes`, rounded up. Zero if the rate is unlimited.
 pub(crate) fn transfer_time(bytes: u64, bytes_per_s: u64) -> Span {
     if bytes_per_s == 0 {
         return Span::ZERO;
@@ -21,20 +21,20 @@ pub(crate) fn transfer_time(bytes: u64, bytes_per_s: u64) -> Span {
     }
 }
 
-/// What a machine has done so far, as far as its profile makes it cost something.
+/// A machine's cumulative resource usage. Only covers resources that its profile models.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Work {
-    /// How long its processor was busy.
+    /// CPU busy time.
     pub cpu: Span,
-    /// How long its disk was busy.
+    /// Disk busy time.
     pub disk: Span,
-    /// Bytes that its network card took in, if that has a limit.
+    /// Bytes received, if inbound bandwidth is limited.
     pub bytes_in: u64,
-    /// Bytes that its network card sent, if that has a limit.
+    /// Bytes sent, if outbound bandwidth is limited.
     pub bytes_out: u64,
 }
 
-/// An input that waits for its node. The epoch tells whether its connection is still the same.
+/// An input queued for a node. The epoch detects a connection slot that has since been reused.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Pending {
     Message { place: u32, serial: u64, bytes: u32, pipe: u32, epoch: u32 },
@@ -44,43 +44,43 @@ pub(crate) enum Pending {
     Signal(Signal),
 }
 
-/// What a node's thread is doing.
+/// The state of a node's thread.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Busy {
-    /// It waits for an input.
+    /// Idle, waiting for input.
     No,
-    /// It pays for a step; the effects wait.
+    /// Running a step. Its effects are deferred until its CPU and disk time has elapsed.
     Paying,
-    /// It waits for an fsync that is stalled, and for so long after that.
+    /// Blocked on a stalled fsync. Holds the time the step needs once the stall ends.
     Stalled(Span),
-    /// It has paid while it was paused; the effects wait for the end of the pause.
+    /// The step finished during a pause. Its effects are applied on resume.
     Paid,
 }
 
-/// What faults hold a machine down by. Each counts, so that faults may overlap.
+/// Counts the active faults on a machine, so that faults can overlap.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Holds {
     pub(crate) down: u32,
     pub(crate) off: u32,
     pub(crate) paused: u32,
     pub(crate) stalled: u32,
-    /// Factors by which its disk is slower.
+    /// Active disk slowdown factors.
     pub(crate) slow: Vec<u32>,
 }
 
-/// A machine without its node.
+/// All state of a host except its node.
 #[derive(Clone, Debug)]
 pub(crate) struct Machine {
     pub(crate) name: String,
     pub(crate) ports: Vec<u16>,
     pub(crate) profile: MachineProfile,
-    /// Whether its processor costs anything.
+    /// True if the profile has CPU costs.
     pub(crate) computes: bool,
     pub(crate) state: HostState,
-    /// Its node is outside of the world.
+    /// True if the host is driven externally.
     pub(crate) outside: bool,
     pub(crate) holds: Holds,
-    /// A restart has asked the process to stop, and it has not yet.
+    /// The process is shutting down for a restart.
     pub(crate) terminating: bool,
     /// Start the node as soon as it has halted.
     pub(crate) restarts: bool,
@@ -88,7 +88,7 @@ pub(crate) struct Machine {
 
     pub(crate) disk: SimDisk,
     device_free_at: Time,
-    /// Whether the kernel is going to write back dirty pages.
+    /// True if a write-back is scheduled.
     pub(crate) writes_back: bool,
     pub(crate) disk_epoch: u32,
 
@@ -98,21 +98,21 @@ pub(crate) struct Machine {
     pub(crate) last_conn: u64,
 
     pub(crate) inbox: VecDeque<Pending>,
-    /// When the timer event that is scheduled comes.
+    /// Time of the scheduled timer event.
     pub(crate) timer_at: Option<Time>,
     pub(crate) timer_epoch: u32,
-    /// The time-out may be due: ask the node before its next input.
+    /// The timer fired, so check the node's timeout before its next input.
     pub(crate) timer_fired: bool,
     pub(crate) busy: Busy,
     pub(crate) step_epoch: u32,
-    /// Effects of a step that is not paid yet, and the sizes of their messages.
+    /// Deferred effects of the running step, and their message sizes.
     pub(crate) unpaid: Vec<Effect>,
     pub(crate) unpaid_sizes: Vec<u32>,
 
     pub(crate) node_rng: Rng,
     pub(crate) net_rng: Rng,
     pub(crate) disk_rng: Rng,
-    /// Where faults of the disk strike.
+    /// Picks the locations of disk faults.
     pub(crate) fault_rng: Rng,
 }
 
@@ -170,12 +170,12 @@ impl Machine {
         matches!(self.state, HostState::Running | HostState::Paused)
     }
 
-    /// Whether its node can take an input now.
+    /// Returns true if the node can handle an input now.
     pub(crate) fn is_ready(&self) -> bool {
         self.state == HostState::Running && self.busy == Busy::No
     }
 
-    /// Whether the use of its disk can cost anything.
+    /// Returns true if disk operations can take time.
     pub(crate) fn is_metered(&self) -> bool {
         self.profile.disk != DiskProfile::default() || self.holds.stalled > 0
     }
@@ -184,7 +184,8 @@ impl Machine {
         self.holds.slow.iter().fold(1, |all, one| all.saturating_mul(u64::from(*one)))
     }
 
-    /// What a step's use of the disk costs, from `now` on; the device is busy for its part of it.
+    /// Returns the duration of a step's disk operations starting at `now`, and reserves the device for its
+    /// share.
     pub(crate) fn disk_cost(&mut self, now: Time, usage: &DiskUsage) -> Span {
         let (disk, slowness) = (self.profile.disk, self.slowness());
         let copied = disk.operation.times(u64::from(usage.operations))
@@ -209,18 +210,18 @@ impl Machine {
         self.device_free_at.since(now)
     }
 
-    /// The kernel writes back dirty pages: the device is busy for so long.
+    /// Writes back dirty pages and keeps the device busy for the duration.
     pub(crate) fn write_back(&mut self, now: Time) {
         let bytes = self.disk.write_back();
         if self.profile.disk.ahead_max > Span::ZERO {
-            // The device has been at it since they were written.
+            // The device time was already charged when the pages were written.
             return;
         }
         let span = transfer_time(bytes, self.profile.disk.device_bytes_per_s).times(self.slowness());
         self.device_free_at = self.device_free_at.max(now) + span;
     }
 
-    /// The timer event; whether it is the one that counts.
+    /// Handles a timer event. Returns false if it is stale.
     pub(crate) fn on_timer(&mut self, epoch: u32) -> bool {
         if self.timer_epoch != epoch {
             return false;
@@ -230,7 +231,7 @@ impl Machine {
         true
     }
 
-    /// Forgets all that the process was doing, but not what waits in its inbox.
+    /// Clears all process state except the inbox.
     pub(crate) fn forget_process(&mut self) {
         self.unpaid.clear();
         self.unpaid_sizes.clear();
@@ -243,7 +244,7 @@ impl Machine {
         self.disk.crash_process();
     }
 
-    /// What a stopped machine's device still had to do is no longer anybody's concern.
+    /// Discards the device's backlog after a power loss.
     pub(crate) fn device_is_idle(&mut self) {
         self.device_free_at = Time::ZERO;
     }

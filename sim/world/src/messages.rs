@@ -1,19 +1,18 @@
-//! Messages under way, each in its place until it is delivered.
+//! Stores in-flight messages until they are delivered.
 
 use trial_node::{ConnId, Effect, Input, Message};
 
-/// A vector of messages whose free places are used again, the last freed first. A message is kept as the input of its
-/// receiver, but the connection's name in it is still the sender's. Messages are large: they are moved once on the way in
-/// and once on the way out.
+/// A slab of messages that reuses the most recently freed slot first. Each is stored as the receiver's input,
+/// but still has the sender's connection id. Messages are large, so they are moved only once in and once out.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Messages {
-    /// A free place holds a time-out.
+    /// Free slots hold `Input::Timeout`.
     places: Vec<Input>,
     free: Vec<u32>,
 }
 
 impl Messages {
-    /// Takes the message out of a [`Effect::Send`], which is left as something else.
+    /// Moves the message out of an [`Effect::Send`], leaving a placeholder. Returns its slot.
     #[inline]
     pub(crate) fn insert(&mut self, send: &mut Effect) -> u32 {
         let place = self.free.pop().unwrap_or_else(|| {
@@ -32,7 +31,6 @@ impl Messages {
         &mut self.places[place as usize]
     }
 
-    /// Takes a message out.
     #[inline]
     pub(crate) fn remove(&mut self, place: u32) -> Input {
         debug_assert_ne!(self.places[place as usize], Input::Timeout, "a place is freed once");

@@ -1,4 +1,4 @@
-//! Who watches: checkers, timelines, metrics.
+//! The interface through which checkers, timelines and metrics observe a run.
 
 use std::fmt;
 use std::ops::ControlFlow;
@@ -9,72 +9,73 @@ use trial_wire::ApiKey;
 
 use crate::world::HostId;
 
-/// Sees every step of every node, and every host's fate. Cannot change the run, except to end it.
+/// Receives every node step and host lifecycle event. An observer can stop a run but cannot change it.
 pub trait Observer<N: Node> {
-    /// A node took an input. Breaking ends [`crate::World::run_until`] after this step.
+    /// Called after a node handles an input. Return `Break` to end [`crate::World::run_until`] after this
+    /// step.
     fn step(&mut self, step: Step<'_, N>) -> ControlFlow<()>;
 
-    /// Something happened to a host. A start that succeeded is also a step, with [`StepInput::Open`], just
-    /// before; a node that halts in that step is only said to have halted.
+    /// Called when a host changes state. A successful start is preceded by a [`StepInput::Open`] step. If the
+    /// node halts in that step, only the halt is reported.
     fn lifecycle(&mut self, at: Time, host: HostId, event: &Lifecycle);
 }
 
-/// One call of a node.
+/// A single call into a node.
 pub struct Step<'a, N> {
-    /// The instant of the call.
+    /// Time of the call.
     pub at: Time,
-    /// When its effects leave the machine: `at` unless the machine's disk or processor costs time. If the machine dies
-    /// before, they never leave it. While an fsync is stalled it is not known: [`Time::MAX`].
+    /// Time at which the effects apply: `at` plus any CPU and disk time. They are lost if the machine dies
+    /// first. [`Time::MAX`] while an fsync is stalled.
     pub done: Time,
-    /// Where.
+    /// The node's host.
     pub host: HostId,
-    /// What the node took.
+    /// The input it handled.
     pub input: StepInput,
-    /// What it wants done.
+    /// The effects it produced.
     pub effects: &'a [Effect],
     /// The node after the call.
     pub node: &'a N,
-    /// Its disk, for the views' methods; reading it costs the node nothing. Not to be written.
+    /// The node's disk, for use with the views. Reads are not charged to the node. Do not write to it.
     pub disk: &'a mut SimDisk,
 }
 
-/// What a node took: [`trial_node::Input`] without the messages' bodies.
+/// A summary of a [`trial_node::Input`], without message bodies.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum StepInput {
-    /// It was opened.
+    /// The node started.
     Open,
-    /// Its time-out.
+    /// The node's timeout fired.
     Timeout,
-    /// A connection that it asked for stands.
+    /// An outbound connection was established.
     Connected(ConnId),
-    /// Somebody connected.
+    /// An inbound connection was accepted on this port.
     Accepted(ConnId, u16),
-    /// A connection is gone.
+    /// A connection closed.
     Closed(ConnId, CloseReason),
-    /// A request came.
+    /// A request arrived.
     Request(ConnId, ApiKey),
-    /// A response came.
+    /// A response arrived.
     Response(ConnId, ApiKey),
-    /// The operator's wish.
+    /// The operator sent a signal.
     Signal(Signal),
 }
 
-/// What happened to a host.
+/// A change in a host's state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Lifecycle {
-    /// Its node was opened and runs.
+    /// The node started.
     Started,
-    /// Its node could not be opened: the host stays down.
+    /// The node failed to start, so the host stays down.
     OpenFailed(OpenError),
-    /// Its process was killed.
+    /// The process was killed.
     Killed,
-    /// It lost power.
+    /// The machine lost power.
     PoweredOff,
-    /// Its process was paused.
+    /// The process was paused.
     Paused,
-    /// Its process goes on.
+    /// The process was resumed.
     Resumed,
-    /// Its node stopped by itself.
+    /// The node stopped itself.
     Halted(HaltReason),
 }
 
@@ -92,7 +93,7 @@ impl fmt::Display for Lifecycle {
     }
 }
 
-/// An observer that does not look.
+/// An observer that ignores everything.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Ignore;
 

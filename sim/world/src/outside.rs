@@ -1,9 +1,9 @@
-//! Hosts whose node is outside of the world: real clients, or whoever drives the world, act in its place.
+//! Lets external code, such as real clients, act as a host in the simulation.
 //!
-//! Such a host has a place in the network like any other: what it sends takes the links' time, partitions hold it back, the
-//! death of a peer resets its connections. What it does ([`World::outside_connect`], [`World::outside_request`],
-//! [`World::outside_close`]) goes into the trace hash as a node's effects do, and what arrives at it ([`World::arrivals`])
-//! as a node's inputs do. The same calls at the same instants give the same run.
+//! An *outside host* has no node, but uses the network like any other host: it sees latency, partitions and
+//! connection resets. Its actions ([`World::outside_connect`], [`World::outside_request`],
+//! [`World::outside_close`]) and inputs ([`World::arrivals`]) are part of the trace hash. The same calls at
+//! the same times produce the same run.
 
 use trial_node::{CloseReason, ConnId, Effect, Endpoint, Input, Message, Node, Request, Time};
 use trial_wire::message::MessageError;
@@ -15,23 +15,23 @@ use crate::step::{hash_message, hash_notice};
 use crate::trace::Kind;
 use crate::world::{HostId, HostState, World};
 
-/// What arrived at an outside host: [`Input::Connected`], [`Input::Response`] or [`Input::Closed`].
+/// An input for an outside host: [`Input::Connected`], [`Input::Response`] or [`Input::Closed`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Arrival {
-    /// When.
+    /// The arrival time.
     pub at: Time,
-    /// Where.
+    /// The receiving host.
     pub host: HostId,
-    /// What.
+    /// The input.
     pub input: Input,
 }
 
 impl<N: Node> World<N> {
-    /// Adds a machine whose node is outside; it runs at once. Nobody can connect to it. A fault that kills it, or cuts its
-    /// power, closes its connections and keeps it from making new ones; one that pauses it holds back what arrives.
+    /// Adds and starts an outside host, which accepts no connections. A kill or power loss closes its
+    /// connections and blocks new ones; a pause delays its arrivals.
     ///
     /// # Panics
-    /// When the name is taken.
+    /// If the name is already in use.
     pub fn add_outside(&mut self, name: &str) -> HostId {
         let (seed, wall_start_ms) = (self.config.seed, self.config.wall_start_ms);
         let mut machine =
@@ -41,12 +41,12 @@ impl<N: Node> World<N> {
         self.add_machine(machine, None)
     }
 
-    /// Whether the host's node is outside.
+    /// Returns true for an outside host.
     pub fn is_outside(&self, host: HostId) -> bool {
         self.sim.machines[host.0 as usize].outside
     }
 
-    /// An outside host asks for a connection. `None` if it is down.
+    /// Opens a connection from an outside host. Returns `None` if the host is down.
     pub fn outside_connect(&mut self, host: HostId, to: &Endpoint) -> Option<ConnId> {
         let machine = self.outside_mut(host);
         if !machine.has_process() {
@@ -59,11 +59,11 @@ impl<N: Node> World<N> {
         Some(conn)
     }
 
-    /// An outside host sends a request on a connection that it asked for; it need not stand yet. Dropped if the connection
-    /// has gone.
+    /// Sends a request from an outside host. The connection may still be connecting; if it is closed, the
+    /// request is dropped.
     ///
     /// # Errors
-    /// [`MessageError`] when the version cannot express the request; nothing has happened then.
+    /// [`MessageError`] if the request cannot be encoded in its version. The world is unchanged.
     pub fn outside_request(
         &mut self,
         host: HostId,
@@ -81,7 +81,7 @@ impl<N: Node> World<N> {
         Ok(())
     }
 
-    /// An outside host closes a connection. What it sent before may still arrive.
+    /// Closes an outside host's connection. Data already sent may still arrive.
     pub fn outside_close(&mut self, host: HostId, conn: ConnId) {
         if self.outside_mut(host).conns.get(conn).is_some() {
             self.note(host, &Effect::Close { conn });
@@ -89,7 +89,7 @@ impl<N: Node> World<N> {
         }
     }
 
-    /// How many bytes an outside host has sent on a connection that the other end has not taken yet; 0 if it has gone.
+    /// Bytes an outside host has sent that the peer has not read yet; 0 if the connection is closed.
     pub fn outside_unread(&self, host: HostId, conn: ConnId) -> u64 {
         let Some(pipe) = self.sim.machines[host.0 as usize].conns.get(conn) else { return 0 };
         let (conn, end) = self.sim.net.pipe(pipe);
@@ -98,22 +98,22 @@ impl<N: Node> World<N> {
         waiting + u64::from(pipe.in_window)
     }
 
-    /// Takes out what has arrived at outside hosts, in the order of arrival.
+    /// Drains the inputs for outside hosts, in arrival order.
     pub fn arrivals(&mut self) -> Vec<Arrival> {
         std::mem::take(&mut self.arrived)
     }
 
-    /// When something happens next, if nobody outside does anything before.
+    /// Time of the next scheduled event.
     pub fn next_event(&self) -> Option<Time> {
         self.sim.queue.next_at()
     }
 
-    /// An input is there for an outside host.
+    /// Queues an input for an outside host.
     pub(crate) fn arrive(&mut self, host: u32, input: Input) {
         self.arrived.push(Arrival { at: self.sim.now, host: HostId(host), input });
     }
 
-    /// The process of an outside host ends: its connections are gone, and whoever stands for it is told.
+    /// Reports all open connections as reset when an outside host goes down.
     pub(crate) fn end_outside(&mut self, host: u32) {
         let now = self.sim.now;
         for id in self.sim.machines[host as usize].conns.ids() {

@@ -1,39 +1,39 @@
-//! The event queue: integer nanoseconds, ties broken by the order of scheduling.
+//! The event queue, ordered by time in nanoseconds, then by insertion order.
 
 use std::cmp::Ordering;
 use std::collections::BinaryHeap;
 
 use trial_node::Time;
 
-/// Something that happens at an instant. Small and `Copy`: messages wait elsewhere. An `epoch` that is no longer that of
-/// what it names makes the event void, so that nothing ever has to be taken out of the queue.
+/// A scheduled event. Messages are stored elsewhere to keep this small and `Copy`. Events are never removed
+/// early; one with an outdated `epoch` is ignored when it fires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Event {
-    /// A host's node wants its time-out, as far as we knew when it was scheduled.
+    /// A node's timeout may be due.
     Timer { host: u32, epoch: u32 },
-    /// The cost of a host's step is paid.
+    /// A step's CPU and disk time has elapsed.
     StepDone { host: u32, epoch: u32 },
-    /// A host is to be started.
+    /// A host starts.
     Start { host: u32 },
     /// A host's kernel writes back dirty pages.
     WriteBack { host: u32, epoch: u32 },
-    /// A host's network card has sent what it was sending.
+    /// A NIC finishes sending a chunk.
     NicDone { host: u32, epoch: u32 },
-    /// The oldest segment on the way through a pipe arrives.
+    /// A pipe's oldest in-flight segment arrives.
     Arrive { pipe: u32, epoch: u32 },
-    /// A host's network card has taken in the oldest segment of a pipe that arrived.
+    /// A NIC finishes receiving a pipe's oldest segment.
     Received { pipe: u32, epoch: u32 },
-    /// A pipe's retransmission timer.
+    /// A pipe's retransmission timer fires.
     Retransmit { pipe: u32, epoch: u32 },
-    /// A pipe's sender learns that the receiver has read something.
+    /// A window update reaches a pipe's sender.
     WindowOpen { pipe: u32, epoch: u32 },
-    /// A connection request arrives.
+    /// A SYN reaches the server.
     Syn { conn: u32, epoch: u32 },
-    /// A connection request was not answered in time.
+    /// A SYN times out.
     SynTimeout { conn: u32, epoch: u32 },
-    /// A connection request's answer arrives.
+    /// A SYN-ACK reaches the client.
     SynAck { conn: u32, epoch: u32 },
-    /// A connection request is refused.
+    /// A refusal reaches the client.
     Refused { conn: u32, epoch: u32 },
     /// A reset arrives at one end of a connection.
     Reset { conn: u32, end: u8, epoch: u32 },
@@ -67,13 +67,13 @@ impl PartialOrd for Scheduled {
 }
 
 impl Ord for Scheduled {
-    /// The earliest is the greatest, as the heap wants it.
+    /// Reversed, because `BinaryHeap` is a max-heap.
     fn cmp(&self, other: &Self) -> Ordering {
         other.key().cmp(&self.key())
     }
 }
 
-/// What is going to happen, the earliest first.
+/// Pending events, earliest first.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct EventQueue {
     heap: BinaryHeap<Scheduled>,
@@ -87,12 +87,12 @@ impl EventQueue {
         self.heap.push(Scheduled { at, sequence: self.sequence, event });
     }
 
-    /// When the next event happens. A void one counts too.
+    /// Time of the next event, even if it is stale.
     pub(crate) fn next_at(&self) -> Option<Time> {
         self.heap.peek().map(|scheduled| scheduled.at)
     }
 
-    /// The next event, if it happens up to and including `until`.
+    /// Pops the next event if it is due at or before `until`.
     pub(crate) fn pop_until(&mut self, until: Time) -> Option<(Time, Event)> {
         if self.heap.peek()?.at > until {
             return None;

@@ -1,4 +1,4 @@
-//! Everything in a world but its nodes: time, events, machines, network, trace.
+//! All simulator state except the nodes: time, events, machines, network and trace.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use crate::queue::{Event, EventQueue};
 use crate::trace::TraceHash;
 use crate::world::Counters;
 
-/// How old dirty pages grow before the kernel writes them back (Linux, `dirty_expire_centisecs`).
+/// Age at which dirty pages are written back (Linux `dirty_expire_centisecs`).
 const WRITE_BACK_AFTER: Span = Span::from_secs(30);
 
 #[derive(Clone, Debug)]
@@ -25,7 +25,7 @@ pub(crate) struct Sim {
     pub(crate) counters: Counters,
     pub(crate) loopback: Span,
     pub(crate) window_bytes: u32,
-    /// How many messages were sent; each has its number.
+    /// Number of messages sent, used to assign serial numbers.
     pub(crate) sent: u64,
 }
 
@@ -49,7 +49,7 @@ impl Sim {
         self.names.get(name).copied()
     }
 
-    /// If the kernel has dirty pages and no plan to write them back, it makes one.
+    /// Schedules a write-back if there are dirty pages and none is pending.
     pub(crate) fn plan_write_back(&mut self, host: u32) {
         let machine = &mut self.machines[host as usize];
         if !machine.writes_back && machine.disk.dirty_bytes() > 0 {
@@ -70,7 +70,7 @@ impl Sim {
         }
     }
 
-    /// A machine loses power.
+    /// Cuts a machine's power.
     pub(crate) fn switch_off(&mut self, host: u32) {
         let machine = &mut self.machines[host as usize];
         machine.disk.lose_power(&mut machine.disk_rng);
@@ -88,7 +88,7 @@ impl Sim {
         }
     }
 
-    /// Throws away what waits for a node that is gone.
+    /// Drops the inputs queued for a dead node.
     pub(crate) fn empty_inbox(&mut self, host: u32) {
         for pending in self.machines[host as usize].inbox.drain(..) {
             if let Pending::Message { place, .. } = pending {

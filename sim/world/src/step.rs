@@ -1,4 +1,5 @@
-//! One step: an input goes into a node, its effects come out, are hashed, shown to the observer, paid for and carried out.
+//! Runs one node step: delivers an input, hashes the effects and calls the observer. The effects are applied
+//! once the step's CPU and disk time has elapsed.
 
 use std::ops::ControlFlow;
 
@@ -21,11 +22,11 @@ use crate::sim::Sim;
 use crate::trace::{Kind, TraceHash, put_history, put_measure, put_text};
 use crate::world::{HostId, HostState, World};
 
-/// So many steps at one instant are no coincidence.
+/// More steps than this at one instant count as a livelock.
 const STEPS_PER_INSTANT_MAX: u64 = 1_000_000;
 
 impl<N: Node> World<N> {
-    /// Gives a host's node what waits for it, as long as it takes it.
+    /// Delivers queued inputs to a node for as long as it is ready.
     pub(crate) fn wake(&mut self, host: u32, observer: &mut impl Observer<N>) {
         let h = host as usize;
         while self.sim.machines[h].is_ready() {
@@ -61,7 +62,7 @@ impl<N: Node> World<N> {
         }
     }
 
-    /// Takes what is not a message, if it still means something, and hashes it.
+    /// Hashes a connection event or signal and converts it to an input. Returns `None` if it is stale.
     fn take_notice(&mut self, host: u32, pending: Pending) -> Option<(Input, StepInput)> {
         let sim = &mut self.sim;
         let (input, summary, kind, a, b) = match pending {
@@ -116,7 +117,7 @@ impl<N: Node> World<N> {
             return self.arrive(host, input);
         }
         if machine.is_metered() {
-            // What observers read is not the node's.
+            // Do not charge the node for observers' reads.
             machine.disk.take_usage();
         }
         let cpu = if machine.computes { machine.profile.cpu.input(&input, bytes) } else { Span::ZERO };
@@ -132,7 +133,7 @@ impl<N: Node> World<N> {
         self.settle(host, summary, cpu, observer);
     }
 
-    /// What follows a node's call: count it, hash its effects, show it, pay for it, carry it out.
+    /// Finishes a step: hashes its effects, calls the observer, then applies or defers them.
     pub(crate) fn settle(
         &mut self,
         host: u32,
@@ -183,7 +184,7 @@ impl<N: Node> World<N> {
         }
     }
 
-    /// What the step that just was costs, and whether it waits for a stalled fsync first.
+    /// Returns the step's duration, and whether it must first wait for a stalled fsync.
     fn step_cost(&mut self, host: u32, cpu_in: Span) -> (Span, bool) {
         let usage = self.sim.machines[host as usize].disk.take_usage();
         if usage.bytes_written > 0 {
@@ -204,8 +205,8 @@ impl<N: Node> World<N> {
         (cost, machine.holds.stalled > 0 && usage.syncs > 0)
     }
 
-    /// Hashes each effect of the step and notes the sizes of messages. On the wire of bytes, each message becomes what its
-    /// receiver decodes.
+    /// Hashes the step's effects and records message sizes. With [`Wire::Bytes`], also replaces each message
+    /// with its decoded copy.
     fn hash_effects(&mut self, host: u32) -> Result<(), WorldError> {
         let Sim { now, trace, machines, .. } = &mut self.sim;
         let (now, wire) = (*now, self.config.wire);
@@ -228,7 +229,7 @@ impl<N: Node> World<N> {
         Ok(())
     }
 
-    /// The cost of a step is paid.
+    /// Completes a step once its time has elapsed.
     pub(crate) fn on_step_done(
         &mut self,
         host: u32,
@@ -247,7 +248,7 @@ impl<N: Node> World<N> {
         Some(host)
     }
 
-    /// Carries out the effects that were waiting for their step to be paid.
+    /// Applies the deferred effects of a completed step.
     pub(crate) fn carry_out_paid(&mut self, host: u32, observer: &mut impl Observer<N>) {
         let machine = &mut self.sim.machines[host as usize];
         machine.busy = Busy::No;
@@ -256,7 +257,7 @@ impl<N: Node> World<N> {
         self.carry_out(host, observer);
     }
 
-    /// Carries out the effects of a step, in order.
+    /// Applies a step's effects in order.
     fn carry_out(&mut self, host: u32, observer: &mut impl Observer<N>) {
         let mut effects = std::mem::take(&mut self.effects);
         let mut halted = None;
@@ -292,8 +293,7 @@ impl<N: Node> World<N> {
         }
     }
 
-    /// Sees to it that the node gets its next time-out. One event per host is enough: if it comes too early, it is
-    /// scheduled again then.
+    /// Schedules the node's next timeout. One event per host is enough: if it fires early, it is rescheduled.
     pub(crate) fn arm_timer(&mut self, host: u32) {
         let Some(node) = &self.nodes[host as usize] else { return };
         let Some(wanted) = node.poll_timeout() else { return };
@@ -307,8 +307,8 @@ impl<N: Node> World<N> {
     }
 }
 
-/// The version that a request's body is in. Clients newer than us ask for our versions in a version of ApiVersions that we
-/// cannot know, and all that can be said of their question is what version 0 says (KIP-511).
+/// The version to encode a request body in. An unknown ApiVersions version from a newer client is treated as
+/// version 0 (KIP-511).
 fn body_version(api: ApiKey, version: i16) -> i16 {
     let known = api != ApiKey::ApiVersions || lookup(api).is_some_and(|api| api.supports(version));
     if known { version } else { 0 }
@@ -321,8 +321,8 @@ fn bad_message(at: Time, host: &str, error: MessageError) -> WorldError {
 }
 
 impl Sim {
-    /// Gives the message in `place` the receiver's name of its connection, and hashes its delivery; `None` if nobody wants
-    /// it any more.
+    /// Sets the receiver's connection id on a message and hashes its delivery. Returns `None` if the
+    /// connection has closed.
     fn address(&mut self, place: u32, serial: u64, bytes: u32, pipe: u32, epoch: u32) -> Option<StepInput> {
         let (conn, sender) = self.net.pipe(pipe);
         let end = conn.ends[1 - sender];
@@ -348,7 +348,7 @@ impl Sim {
     }
 }
 
-/// Hashes a message as its encoding; returns its size on the wire.
+/// Hashes a message's encoding and returns its size on the wire.
 pub(crate) fn hash_message(
     trace: &mut TraceHash,
     now: Time,
@@ -395,10 +395,10 @@ pub(crate) fn hash_message(
     Ok(u32::try_from(size).unwrap_or(u32::MAX))
 }
 
-/// Hashes an effect that is not a message.
+/// Hashes any effect other than a message.
 ///
 /// # Panics
-/// When it is one.
+/// If the effect is [`Effect::Send`].
 pub fn hash_notice(trace: &mut TraceHash, now: Time, host: u32, effect: &Effect) {
     match effect {
         Effect::Send { .. } => unreachable!("messages are hashed by hash_message"),

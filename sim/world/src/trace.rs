@@ -1,5 +1,5 @@
-//! The trace hash: a rolling digest of everything that happens, with checkpoints, so that two runs can be compared and
-//! the first differing event named.
+//! The trace hash: a rolling digest of every event in a run. Its checkpoints help locate the first event at
+//! which two runs diverge.
 
 use std::fmt::{self, Write as _};
 
@@ -11,39 +11,39 @@ use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 /// The trace hash after an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Checkpoint {
-    /// How many events were hashed.
+    /// Number of events hashed.
     pub event: u64,
-    /// When the last of them happened.
+    /// Time of the last event.
     pub at: Time,
-    /// The hash after it.
+    /// The hash at that point.
     pub hash: u128,
 }
 
-/// Where two runs differ, as far as their checkpoints tell.
+/// The range of events in which two runs diverge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Divergence {
-    /// The number of events after which both were still equal; 0 for the start.
+    /// Event count at the last matching checkpoint, or 0 if there is none.
     pub equal_until: u64,
-    /// The number of events after which they differ, if a checkpoint says so; `None` if one run has just no more.
+    /// Event count at the first differing checkpoint; `None` if one run just ended earlier.
     pub differ_at: Option<u64>,
 }
 
-/// One event of a recording.
+/// A recorded event.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EventRecord {
     /// The event's number, from 1.
     pub event: u64,
-    /// When it happened.
+    /// Time of the event.
     pub at: Time,
     /// The host's name.
     pub host: String,
-    /// The event in full, for people.
+    /// A full, human-readable description.
     pub what: String,
     /// The trace hash after it.
     pub hash: u128,
 }
 
-/// Finds the first stretch between two checkpoints in which two runs differ; `None` if all checkpoints are equal.
+/// Finds the first checkpoint interval in which two runs differ. Returns `None` if all checkpoints match.
 pub fn diff_checkpoints(left: &[Checkpoint], right: &[Checkpoint]) -> Option<Divergence> {
     let equal = left.iter().zip(right).take_while(|(l, r)| l == r).count();
     if equal == left.len() && equal == right.len() {
@@ -54,7 +54,7 @@ pub fn diff_checkpoints(left: &[Checkpoint], right: &[Checkpoint]) -> Option<Div
     Some(Divergence { equal_until, differ_at })
 }
 
-/// Finds the first event that differs between two recordings of the same stretch.
+/// Finds the first differing event in two recordings of the same range.
 pub fn diff_events<'a>(
     left: &'a [EventRecord],
     right: &'a [EventRecord],
@@ -66,7 +66,7 @@ pub fn diff_events<'a>(
     Some((left.get(equal), right.get(equal)))
 }
 
-/// What kind of event goes into the hash; the numbers are part of it.
+/// The type of a hashed event. The discriminants are part of the hash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 #[allow(missing_docs, reason = "as in Input, Effect and Fault")]
@@ -92,10 +92,10 @@ pub enum Kind {
     Measure,
 }
 
-/// The head of each hashed event: the hash before, the instant, who, what, and two numbers that say more.
+/// Size of an event's header: previous hash, time, host, kind and two kind-specific numbers.
 const HEAD: usize = 48;
 
-/// The rolling digest, for whatever engine.
+/// The rolling digest, shared by all engines.
 #[derive(Clone, Debug)]
 pub struct TraceHash {
     hash: u128,
@@ -106,12 +106,12 @@ pub struct TraceHash {
     recorded: Vec<EventRecord>,
     /// Holds one event's bytes while it is hashed.
     scratch: BytesMut,
-    /// What belongs into the scratch buffer at positions, in ascending order, and is hashed where it is.
+    /// Buffers hashed without copying, each with its position in `scratch`, in ascending order.
     apart: Vec<(usize, Bytes)>,
 }
 
 impl TraceHash {
-    /// The digest of a run in which nothing has happened, with a checkpoint every so many events; 0 keeps none.
+    /// Creates a digest with a checkpoint every `checkpoint_every` events; 0 disables checkpoints.
     pub fn new(seed: u64, checkpoint_every: u64) -> TraceHash {
         TraceHash {
             hash: u128::from(seed),
@@ -136,13 +136,13 @@ impl TraceHash {
         head
     }
 
-    /// Hashes an event that two numbers describe.
+    /// Hashes an event that has no body.
     pub fn event(&mut self, at: Time, host: u32, kind: Kind, a: u64, b: u64) {
         let head = self.head(at, host, kind, a, b);
         self.roll(at, xxh3_128(&head));
     }
 
-    /// Begins an event that has a body; the caller appends it to what this returns and calls [`TraceHash::finish`].
+    /// Starts an event with a body. Append the body to the returned buffer, then call [`TraceHash::finish`].
     pub fn begin(&mut self, at: Time, host: u32, kind: Kind, a: u64, b: u64) -> &mut BytesMut {
         let head = self.head(at, host, kind, a, b);
         self.scratch.clear();
@@ -150,8 +150,8 @@ impl TraceHash {
         &mut self.scratch
     }
 
-    /// As [`TraceHash::begin`], with room for what need not be copied: each belongs at a position in the buffer, in ascending order.
-    /// The hash is the same as if it had been copied.
+    /// Like [`TraceHash::begin`], but also returns a list for data to hash without copying. Each entry gives
+    /// its position in the buffer, in ascending order. The hash is the same as if the data were copied there.
     pub fn begin_around(
         &mut self,
         at: Time,
@@ -164,7 +164,7 @@ impl TraceHash {
         (&mut self.scratch, &mut self.apart)
     }
 
-    /// Hashes the event that [`TraceHash::begin`] began.
+    /// Hashes the event started by [`TraceHash::begin`].
     pub fn finish(&mut self, at: Time) {
         let hash = match self.apart.is_empty() {
             true => xxh3_128(&self.scratch),
@@ -197,7 +197,7 @@ impl TraceHash {
         self.hash
     }
 
-    /// How many events there were.
+    /// Number of events hashed.
     pub fn events(&self) -> u64 {
         self.events
     }
@@ -207,23 +207,23 @@ impl TraceHash {
         &self.checkpoints
     }
 
-    /// Keeps a record of every event with a number from `first` to `last`.
+    /// Enables recording for events `first..=last`.
     pub fn record_events(&mut self, first: u64, last: u64) {
         self.record = Some((first, last));
         self.recorded.clear();
     }
 
-    /// What was recorded.
+    /// The recorded events.
     pub fn recorded(&self) -> &[EventRecord] {
         &self.recorded
     }
 
-    /// Whether the event that was hashed last is to be recorded.
+    /// Returns true if the latest event is in the recording range.
     pub fn records(&self) -> bool {
         self.record.is_some_and(|(first, last)| (first..=last).contains(&self.events))
     }
 
-    /// Records the event that was hashed last.
+    /// Records the latest event.
     #[cold]
     pub fn record(&mut self, at: Time, host: &str, what: String) {
         let record = EventRecord { event: self.events, at, host: host.to_owned(), what, hash: self.hash };
@@ -231,12 +231,12 @@ impl TraceHash {
     }
 }
 
-/// Appends what something looks like to people.
+/// Appends a value's `Display` text.
 pub fn put_text(out: &mut BytesMut, what: &impl fmt::Display) {
     write!(out, "{what}").expect("a buffer grows");
 }
 
-/// Appends what a workload did and saw.
+/// Encodes a client history event for hashing.
 pub(crate) fn put_history(out: &mut BytesMut, event: &ClientEvent) {
     let put_tp = |out: &mut Fields<'_>, tp: &TopicPartition| {
         out.put_slice(tp.topic.as_bytes());
@@ -276,7 +276,7 @@ pub(crate) fn put_history(out: &mut BytesMut, event: &ClientEvent) {
             put_tp(fields, tp);
             fields.put_i64(base_offset.0);
         }
-        // The partition is in the `ClientError` before it.
+        // The partition was already hashed with the preceding `ClientError`.
         ClientEvent::SendFailed { producer, sequences, tp: _, error, ambiguous } => {
             fields.put_u8(3);
             put_sequences(fields, *producer, sequences);
@@ -289,7 +289,7 @@ pub(crate) fn put_history(out: &mut BytesMut, event: &ClientEvent) {
             put_tp(fields, tp);
             for PolledRecord { offset, id } in records {
                 fields.put_i64(offset.0);
-                // No record without an identity looks like one with it.
+                // The flag keeps records with and without an id distinct.
                 fields.put_u8(u8::from(id.is_some()));
                 if let Some(id) = id {
                     fields.put(id.to_bytes());
@@ -309,7 +309,7 @@ pub(crate) fn put_history(out: &mut BytesMut, event: &ClientEvent) {
             fields.put(first.to_be_bytes());
             fields.put(count.to_be_bytes());
         }
-        // Rare enough to be hashed as people read them.
+        // These are rare enough to hash as `Debug` text.
         ClientEvent::Transaction(event) => {
             fields.put_u8(7);
             fields.put_slice(format!("{event:?}").as_bytes());
@@ -321,7 +321,7 @@ pub(crate) fn put_history(out: &mut BytesMut, event: &ClientEvent) {
     }
 }
 
-/// Appends what became of a batch whose load is measured.
+/// Encodes a benchmark measurement for hashing.
 pub(crate) fn put_measure(out: &mut BytesMut, measure: &Measure) {
     let fields = &mut Fields::new(out);
     let put_tp = |fields: &mut Fields<'_>, tp: &TopicPartition| {
@@ -389,7 +389,7 @@ mod tests {
         apart.push((out.len(), Bytes::from_static(b"three")));
         around.finish(Time(3));
         assert_eq!(around.hash(), copied.hash());
-        // Nothing is left for the next one.
+        // No state leaks into the next event.
         copied.event(Time(4), 1, Kind::Timeout, 0, 0);
         around.begin(Time(4), 1, Kind::Timeout, 0, 0);
         around.finish(Time(4));

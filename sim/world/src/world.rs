@@ -1,4 +1,4 @@
-//! The world itself: hosts, events, time.
+//! The [`World`] type and its event loop.
 
 use trial_disk::SimDisk;
 use trial_node::{Effect, Node, Now, Time};
@@ -13,72 +13,72 @@ use crate::queue::Event;
 use crate::sim::Sim;
 use crate::trace::{Checkpoint, EventRecord};
 
-/// A host, numbered from 0 in the order in which hosts were added.
+/// Identifies a host. Hosts are numbered from 0 in the order they were added.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct HostId(pub u32);
 
-/// What a host is doing.
+/// A host's power and process state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum HostState {
-    /// Its node runs.
+    /// The node is running.
     Running,
-    /// Its node's process is stopped (SIGSTOP); its kernel works.
+    /// The process is stopped (SIGSTOP), but the kernel is running.
     Paused,
     /// No process; the kernel refuses connections.
     Down,
-    /// No power: silent.
+    /// Powered off; the host does not respond at all.
     Off,
 }
 
-/// What a run has cost so far.
+/// Running totals for a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counters {
-    /// Inputs and effects that went into the trace hash.
+    /// Inputs and effects hashed.
     pub events: u64,
-    /// Calls of nodes.
+    /// Calls into nodes.
     pub steps: u64,
-    /// Messages that were delivered: requests and responses.
+    /// Requests and responses delivered.
     pub messages: u64,
-    /// Responses that were delivered.
+    /// Responses delivered.
     pub rpcs: u64,
-    /// Bytes of all messages that were sent, their headers included.
+    /// Bytes sent, including headers.
     pub bytes: u64,
 }
 
-/// Why [`World::run_until`] returned.
+/// The reason [`World::run_until`] returned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RunEnd {
-    /// The instant has come.
+    /// The requested time was reached.
     Reached,
-    /// The observer broke off.
+    /// The observer asked to stop.
     Stopped,
 }
 
-/// Hosts, what is under way between them, and the time.
+/// A simulation of hosts and the network between them, in virtual time.
 ///
-/// A clone is a snapshot: both go on from here, the same way if the same is done to both.
+/// Cloning takes a snapshot: given the same calls, both copies behave identically.
 #[derive(Clone)]
 pub struct World<N: Node> {
     pub(crate) config: WorldConfig,
     pub(crate) sim: Sim,
     pub(crate) nodes: Vec<Option<N>>,
-    /// `None` for a host whose node is outside.
+    /// `None` for outside hosts.
     pub(crate) configs: Vec<Option<N::Config>>,
-    /// The effects of the step that is being taken, and the sizes of their messages. Empty between two steps.
+    /// The current step's effects and message sizes. Empty between steps.
     pub(crate) effects: Vec<Effect>,
     pub(crate) sizes: Vec<u32>,
-    /// What has arrived at outside hosts and was not taken out yet.
+    /// Inputs for outside hosts that have not been drained yet.
     pub(crate) arrived: Vec<Arrival>,
-    /// A node's bug, until somebody is told.
+    /// The fatal error for `run_until` to return.
     pub(crate) failed: Option<WorldError>,
-    /// The observer broke off; this host may have more to do at this instant.
+    /// The host at which the observer stopped the run. It may have more inputs at this instant.
     pub(crate) stopped_at: Option<u32>,
-    /// When the last step was, and how many there were at that instant.
+    /// Time of the last step and the number of steps at that instant, to detect livelock.
     pub(crate) last_step: (Time, u64),
 }
 
 impl<N: Node> World<N> {
-    /// An empty world at instant zero.
+    /// Creates an empty world at time zero.
     pub fn new(config: WorldConfig) -> World<N> {
         World {
             sim: Sim::new(&config),
@@ -94,10 +94,10 @@ impl<N: Node> World<N> {
         }
     }
 
-    /// Adds a machine with an empty disk, switched on, its node not started.
+    /// Adds a powered-on machine with an empty disk, without starting its node.
     ///
     /// # Panics
-    /// When the name is taken.
+    /// If the name is already in use.
     pub fn add_host(&mut self, spec: HostSpec<N::Config>) -> HostId {
         let HostSpec { name, ports, profile, config } = spec;
         let machine = Machine::new(self.config.seed, name, ports, profile, self.config.wall_start_ms);
@@ -119,21 +119,21 @@ impl<N: Node> World<N> {
         HostId(id)
     }
 
-    /// Says what the link from one host to another is like, in that direction.
+    /// Sets the profile for one direction of a link.
     pub fn set_link(&mut self, from: HostId, to: HostId, profile: LinkProfile) {
         self.sim.net.links[from.0 as usize][to.0 as usize].set_profile(profile);
     }
 
-    /// Opens the host's node at that instant, unless it runs by then.
+    /// Schedules the host's node to start at `at`, unless it is already running by then.
     pub fn start_at(&mut self, host: HostId, at: Time) {
         self.sim.queue.schedule(at.max(self.sim.now), Event::Start { host: host.0 });
     }
 
-    /// Runs everything that happens up to and including `until`; it is then `until`. If the observer broke off it is the
-    /// instant of the step that it saw last, and the next call goes on from there.
+    /// Processes all events up to and including `until`, and advances the clock to it. If the observer stops
+    /// the run, the clock stays at the last step and the next call resumes there.
     ///
     /// # Errors
-    /// [`WorldError`]: a node has a bug. The world cannot go on.
+    /// [`WorldError`] if a node has a bug. The run cannot continue.
     pub fn run_until(&mut self, until: Time, observer: &mut impl Observer<N>) -> Result<RunEnd, WorldError> {
         if let Some(host) = self.stopped_at.take() {
             self.wake(host, observer);
@@ -156,7 +156,7 @@ impl<N: Node> World<N> {
         }
     }
 
-    /// Lets an event happen; returns the host that may have an input to take now.
+    /// Handles an event. Returns the host that may now have an input ready.
     fn happen(&mut self, event: Event, observer: &mut impl Observer<N>) -> Option<u32> {
         let sim = &mut self.sim;
         match event {
@@ -192,22 +192,22 @@ impl<N: Node> World<N> {
         }
     }
 
-    /// The instant that the world is at.
+    /// The current virtual time.
     pub fn now(&self) -> Time {
         self.sim.now
     }
 
-    /// Both clocks of a host.
+    /// A host's monotonic and wall clock readings.
     pub fn clocks(&self, host: HostId) -> Now {
         self.machine(host).clock.now(self.sim.now)
     }
 
-    /// How many hosts there are; their ids are all the numbers below.
+    /// Number of hosts. Their ids are `0..host_count()`.
     pub fn host_count(&self) -> usize {
         self.nodes.len()
     }
 
-    /// The host of that name.
+    /// Looks up a host by name.
     pub fn find(&self, name: &str) -> Option<HostId> {
         self.sim.find(name).map(HostId)
     }
@@ -217,7 +217,7 @@ impl<N: Node> World<N> {
         &self.machine(host).name
     }
 
-    /// What a host is doing.
+    /// A host's power and process state.
     pub fn state(&self, host: HostId) -> HostState {
         self.machine(host).state
     }
@@ -227,38 +227,39 @@ impl<N: Node> World<N> {
         self.nodes[host.0 as usize].as_ref()
     }
 
-    /// A host's node and disk, to read its log by the views' methods. Costs the node nothing.
+    /// A host's node and disk, for inspecting its logs through the views. These reads are not charged to the
+    /// node.
     pub fn node_and_disk(&mut self, host: HostId) -> (Option<&N>, &mut SimDisk) {
         let host = host.0 as usize;
         (self.nodes[host].as_ref(), &mut self.sim.machines[host].disk)
     }
 
-    /// Replaces a machine's disk, before its node is started for the first time.
+    /// Replaces a machine's disk. Call before its node first starts.
     pub fn set_disk(&mut self, host: HostId, disk: SimDisk) {
         self.sim.machines[host.0 as usize].disk = disk;
     }
 
-    /// Replaces what the node is opened with at the next start.
+    /// Replaces the node's config, effective at its next start.
     pub fn set_config(&mut self, host: HostId, config: N::Config) {
         self.configs[host.0 as usize] = Some(config);
     }
 
-    /// What the run has cost so far.
+    /// Totals for the run so far.
     pub fn counters(&self) -> Counters {
         Counters { events: self.sim.trace.events(), ..self.sim.counters }
     }
 
-    /// What a host's machine has done so far.
+    /// A host's resource usage so far.
     pub fn work(&self, host: HostId) -> Work {
         self.machine(host).work
     }
 
-    /// What a host's machine is like.
+    /// A host's machine profile.
     pub fn profile(&self, host: HostId) -> MachineProfile {
         self.machine(host).profile
     }
 
-    /// The trace hash now.
+    /// The current trace hash.
     pub fn hash(&self) -> u128 {
         self.sim.trace.hash()
     }
@@ -268,12 +269,12 @@ impl<N: Node> World<N> {
         self.sim.trace.checkpoints()
     }
 
-    /// Keeps a record of every event with a number from `first` to `last`, to name the first one that differs.
+    /// Enables recording for events `first..=last`, to find where two runs diverge.
     pub fn record_events(&mut self, first: u64, last: u64) {
         self.sim.trace.record_events(first, last);
     }
 
-    /// What was recorded.
+    /// The events captured by [`World::record_events`].
     pub fn recorded(&self) -> &[EventRecord] {
         self.sim.trace.recorded()
     }

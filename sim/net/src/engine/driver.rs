@@ -1,4 +1,4 @@
-//! The driver: owns the nodes, gives them what kernels have brought and their time-outs, and carries out what they want.
+//! The driver owns the nodes, feeds them socket events and timeouts, and applies their effects.
 
 use std::collections::BTreeMap;
 
@@ -17,11 +17,11 @@ use super::host::{Host, Waiting};
 use super::kernel::{Event, SocketId, SocketIds};
 use super::links::Links;
 
-/// How often the operating system writes back what was in the page cache at the time before (Linux,
-/// `dirty_expire_centisecs`).
+/// Interval between page cache write-backs (Linux `dirty_expire_centisecs`). Each flushes the data that was
+/// already dirty at the previous one.
 const WRITE_BACK_EVERY: Span = Span::from_secs(30);
 
-/// Nodes on a [`Fabric`]'s sockets.
+/// An engine that runs nodes on a [`Fabric`]'s sockets.
 pub struct Driver<N: Node, F> {
     pub(super) config: WorldConfig,
     pub(super) fabric: F,
@@ -33,20 +33,20 @@ pub struct Driver<N: Node, F> {
     pub(super) links: Links,
     pub(super) trace: TraceHash,
     pub(super) counters: Counters,
-    /// The effects of the step that is being taken, and the frames of its messages. Empty between two steps.
+    /// The current step's effects and encoded messages. Empty between steps.
     pub(super) effects: Vec<Effect>,
     pub(super) frames: Frames,
-    /// What ends the run, until somebody is told.
+    /// The fatal error for `run_until` to return.
     pub(super) failed: Option<WorldError>,
-    /// The observer broke off.
+    /// The observer asked to stop.
     pub(super) stopped: bool,
-    /// How many steps there were at this instant.
+    /// Steps taken at the current instant, to detect livelock.
     pub(super) steps_now: u64,
 }
 
 impl<N: Node, F: Fabric> Driver<N, F> {
-    /// No hosts, at the instant that `fabric` is at. Of `config`, the seed, the wall clock's start and the checkpoints count
-    /// here.
+    /// Creates a driver with no hosts, at the fabric's current time. Uses only the seed, wall clock start and
+    /// checkpoint interval from `config`.
     pub fn new(config: &WorldConfig, fabric: F) -> Driver<N, F> {
         let (sender, events) = unbounded_channel();
         Driver {
@@ -68,12 +68,12 @@ impl<N: Node, F: Fabric> Driver<N, F> {
         }
     }
 
-    /// What carries the hosts.
+    /// The underlying fabric.
     pub fn fabric(&self) -> &F {
         &self.fabric
     }
 
-    /// Sorts what kernels have told, to whom it concerns.
+    /// Queues a kernel event for its host.
     fn take_in(&mut self, event: Event) {
         let (host, waiting) = match event {
             Event::Accepted { host, process, port, socket } => {
@@ -86,26 +86,26 @@ impl<N: Node, F: Fabric> Driver<N, F> {
             Event::Broken { host, what } => return self.fail(host, what),
         };
         let h = &mut self.hosts[host as usize];
-        // What was meant for a process that is gone goes with it, and who has connected to it is told.
+        // Events for a dead process are dropped, which also closes any socket it had just accepted.
         if h.has_process() {
             h.waiting.push_back(waiting);
         }
     }
 
-    /// The other end of a connection has sent what is no message: the node is told that the connection is gone, if the run goes
-    /// on.
+    /// Handles undecodable data from a peer. Depending on the fabric, this resets the connection or fails the
+    /// run.
     pub(super) fn garbled(&mut self, host: u32, socket: SocketId, what: String) {
         let h = &mut self.hosts[host as usize];
-        // A connection that the node has closed itself is nobody's concern any more.
+        // Ignore connections that the node has already closed.
         let Some(end) = h.ends.name(socket).and_then(|conn| h.ends.get_mut(conn)) else { return };
         match self.fabric.garbled(end.to.as_ref(), what) {
-            // What came after it means nothing.
+            // Jump the queue, so that later frames are discarded.
             Ok(()) => h.waiting.push_front(Waiting::Closed { socket, reason: CloseReason::Reset }),
             Err(what) => self.fail(host, what),
         }
     }
 
-    /// An event that two numbers describe.
+    /// Hashes or counts an event that has no body.
     pub(super) fn event(&mut self, host: u32, kind: Kind, a: u64, b: u64) {
         if F::HASHES {
             self.trace.event(self.now, host, kind, a, b);
@@ -114,13 +114,13 @@ impl<N: Node, F: Fabric> Driver<N, F> {
         }
     }
 
-    /// The sockets have done what they must not do.
+    /// Fails the run with an unexpected socket error.
     pub(super) fn fail(&mut self, host: u32, what: String) {
         let host = self.hosts[host as usize].name.clone();
         self.failed.get_or_insert(WorldError::Sockets { at: self.now, host, what });
     }
 
-    /// Lets all nodes take what there is for them now.
+    /// Delivers pending inputs to all nodes.
     fn step_all(&mut self, observer: &mut impl Observer<N>) {
         for host in 0..self.hosts.len() as u32 {
             let h = &self.hosts[host as usize];
@@ -136,7 +136,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
         }
     }
 
-    /// When a node wants its next time-out, if any does.
+    /// The earliest timeout of any running node.
     fn next_timeout(&self) -> Option<Time> {
         let running = self.hosts.iter().filter(|host| host.is_ready());
         running.filter_map(|host| host.node.as_ref()?.poll_timeout()).min()

@@ -1,4 +1,4 @@
-//! What carries hosts: kernels with sockets, links between them, and time.
+//! Interface between the driver and the network it runs on: sockets, links and time.
 
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
 use trial_faults::Fault;
@@ -7,55 +7,54 @@ use trial_node::{Endpoint, Time};
 use super::kernel::{Call, Event, SocketIds};
 use super::links::Link;
 
-/// What a kernel needs to reach the driver.
+/// A kernel's handle to the driver.
 #[derive(Clone, Debug)]
 pub struct ToDriver {
-    /// Where it tells what has happened.
+    /// Channel for socket events.
     pub events: UnboundedSender<Event>,
-    /// Where it gets its sockets' numbers from.
+    /// Shared socket id allocator.
     pub ids: SocketIds,
 }
 
-/// Carries hosts, which are numbered from 0 in the order in which they came.
+/// Provides sockets, links and time for a set of hosts, numbered from 0 in the order they were added.
 pub trait Fabric {
-    /// As [`trial_world::Engine::NAME`].
+    /// See [`trial_world::Engine::NAME`].
     const NAME: &'static str;
-    /// Whether a run on it keeps a trace hash. Without one, neither messages nor notices are hashed, and there are no records
-    /// of events.
+    /// If false, the run keeps no trace hash and records no events.
     const HASHES: bool = true;
-    /// Whether each input is given the time at which the node takes it, and not that at which the sockets had their turn.
+    /// If true, the clock is read for each input, instead of once per socket poll.
     const TIMES_INPUTS: bool = false;
 
-    /// Why it cannot do what a fault asks of the network or of power, if it cannot.
+    /// Returns the reason if this fabric cannot inject a network or power fault.
     fn refuses<T>(fault: &Fault<T>) -> Option<&'static str>;
 
-    /// How much time has passed.
+    /// Time since the start of the run.
     fn now(&self) -> Time;
 
-    /// Adds a host and switches it on.
+    /// Adds a host and powers it on.
     fn add_host(&mut self, name: &str, to_driver: ToDriver) -> UnboundedSender<Call>;
 
-    /// Switches a host off: everything that its kernel knew is gone, and nobody is told if the fabric can help it. The caller
-    /// cuts its links, as long as it is off.
+    /// Powers a host off and drops its kernel state, without notifying peers if possible. The caller keeps
+    /// its links cut while it is off.
     fn switch_off(&mut self, host: u32);
 
-    /// Switches it on again.
+    /// Powers a host back on.
     fn switch_on(&mut self, host: u32, to_driver: ToDriver) -> UnboundedSender<Call>;
 
-    /// Says what the link between two hosts is like from now on, `a` being the smaller.
+    /// Updates the link between two hosts. Requires `a < b`.
     fn set_link(&mut self, a: u32, b: u32, link: Link);
 
-    /// Lets kernels work and time pass: a little, not further than `until` if it can help it. Gives the first event, or leaves
-    /// all to be taken from `events`.
+    /// Polls the kernels and advances time a little, if possible not past `until`. May return the first
+    /// event; all others stay in `events`.
     ///
     /// # Errors
-    /// What is wrong, if nothing more can happen.
+    /// The fabric has failed and the run cannot continue.
     fn pass(&mut self, until: Time, events: &mut UnboundedReceiver<Event>) -> Result<Option<Event>, String>;
 
-    /// A peer has sent what is no message. If nothing else is said, the connection is closed.
+    /// Reports undecodable data from a peer. On `Ok`, the driver closes the connection.
     ///
     /// # Errors
-    /// What is wrong, if peers are nodes of the same run: one of them has a bug.
+    /// By default peers are nodes of the same run, so bad data is a bug and fails the run.
     fn garbled(&mut self, peer: Option<&Endpoint>, what: String) -> Result<(), String> {
         Err(match peer {
             Some(peer) => format!("{peer}: {what}"),

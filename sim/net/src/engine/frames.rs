@@ -1,4 +1,4 @@
-//! The frames of a step, on their way to sockets.
+//! Buffers a step's encoded messages until they are handed to their sockets.
 
 use std::collections::VecDeque;
 
@@ -7,22 +7,22 @@ use trial_node::{Message, Request, Response};
 use trial_wire::frame::{encode_request_frame, encode_request_frame_around, encode_response_frame};
 use trial_wire::message::MessageError;
 
-/// How much memory is taken at once for what is between large records.
+/// Allocation size for everything in a frame except large records.
 const BUFFER: usize = 64 << 10;
 
-/// Encoded messages that were not sent yet, in their order.
+/// A queue of encoded messages waiting to be sent.
 #[derive(Debug, Default)]
 pub(super) struct Frames {
     buffer: BytesMut,
-    /// Records, and where in the buffer they belong.
+    /// Uncopied records, each with its position in `buffer`.
     apart: Vec<(usize, Bytes)>,
     pieces: VecDeque<Bytes>,
-    /// How many pieces each frame has.
+    /// Number of pieces in each frame.
     counts: VecDeque<usize>,
 }
 
 impl Frames {
-    /// Encodes a message into a frame of one piece, and returns it.
+    /// Encodes a message as one contiguous frame and returns it.
     pub fn put_whole(&mut self, message: &Message) -> Result<&Bytes, MessageError> {
         let mut frame = BytesMut::new();
         match message {
@@ -38,10 +38,10 @@ impl Frames {
         Ok(self.pieces.back().expect("it was just put there"))
     }
 
-    /// Encodes a request into a frame whose large records are not copied. Returns how many bytes it has.
+    /// Encodes a request without copying large records. Returns the frame size.
     pub fn put_around(&mut self, request: &Request) -> Result<usize, MessageError> {
         if self.buffer.capacity() == 0 {
-            // From now on the buffer takes as much each time that it is used up.
+            // `BytesMut` reuses its initial capacity for later allocations.
             self.buffer = BytesMut::with_capacity(BUFFER);
         }
         let Request { correlation_id, api_version, client_id, body } = request;
@@ -62,13 +62,12 @@ impl Frames {
         Ok(bytes)
     }
 
-    /// Takes out the first frame, in pieces.
+    /// Removes the first frame and returns its pieces.
     pub fn take(&mut self) -> impl Iterator<Item = Bytes> {
         let count = self.counts.pop_front().expect("each message has a frame");
         self.pieces.drain(..count)
     }
 
-    /// Forgets all frames.
     pub fn clear(&mut self) {
         self.pieces.clear();
         self.counts.clear();

@@ -1,4 +1,4 @@
-//! A host as the driver has it: node, disk, clock, and what its connections are called.
+//! Per-host driver state: node, disk, clock and connections.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -11,7 +11,7 @@ use trial_world::{HostSpec, HostState, WallClock, WorldConfig};
 
 use super::kernel::{Call, Socket, SocketId};
 
-/// What waits for a node.
+/// An input queued for a node.
 #[derive(Debug)]
 pub(super) enum Waiting {
     Accepted { process: u32, port: u16, socket: Socket },
@@ -25,14 +25,13 @@ pub(super) enum Waiting {
 #[derive(Debug)]
 pub(super) struct End {
     pub(super) socket: Socket,
-    /// Where this end has connected to; `None` if it accepted.
+    /// The remote endpoint; `None` for an accepted connection.
     pub(super) to: Option<Endpoint>,
-    /// What this end has asked and waits for the answer to; answers come in the order of the questions. `None` if this end
-    /// accepted.
+    /// Requests awaiting a response, in order; `None` for an accepted connection.
     pub(super) asked: Option<VecDeque<Question>>,
 }
 
-/// A request that gets an answer.
+/// A request awaiting its response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Question {
     pub(super) correlation_id: i32,
@@ -53,7 +52,7 @@ impl Ends {
         self.ends.insert(conn, end);
     }
 
-    /// The node's name of a socket, if it still has it.
+    /// The node's connection id for a socket, if it is still open.
     pub(super) fn name(&self, socket: SocketId) -> Option<ConnId> {
         self.names.get(&socket).copied()
     }
@@ -62,21 +61,21 @@ impl Ends {
         self.ends.get_mut(&conn)
     }
 
-    /// Closes one.
+    /// Closes a connection.
     pub(super) fn remove(&mut self, conn: ConnId) {
         if let Some(end) = self.ends.remove(&conn) {
             self.names.remove(&end.socket.id);
         }
     }
 
-    /// Closes all.
+    /// Closes all connections.
     pub(super) fn clear(&mut self) {
         self.ends.clear();
         self.names.clear();
     }
 }
 
-/// What faults hold a host down by. Each counts, so that faults may overlap.
+/// Counts the active faults on a host, so that faults can overlap.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Holds {
     pub(super) down: u32,
@@ -91,15 +90,15 @@ pub(super) struct Host<N: Node> {
     pub(super) node: Option<N>,
     pub(super) state: HostState,
     pub(super) holds: Holds,
-    /// A restart has asked the process to stop, and it has not yet.
+    /// The process is shutting down for a restart.
     pub(super) terminating: bool,
     /// Start the node as soon as it has halted.
     pub(super) restarts: bool,
-    /// How many processes there were.
+    /// Process generation, incremented on each start.
     pub(super) process: u32,
     pub(super) clock: WallClock,
     pub(super) disk: SimDisk,
-    /// When the operating system writes back what has been in the page cache for long.
+    /// Time of the next page cache write-back.
     pub(super) write_back_at: Time,
     pub(super) kernel: UnboundedSender<Call>,
     pub(super) ends: Ends,
@@ -107,7 +106,7 @@ pub(super) struct Host<N: Node> {
     pub(super) waiting: VecDeque<Waiting>,
     pub(super) node_rng: Rng,
     pub(super) disk_rng: Rng,
-    /// Where faults of the disk strike.
+    /// Picks the locations of disk faults.
     pub(super) fault_rng: Rng,
 }
 
@@ -117,7 +116,7 @@ impl<N: Node> Host<N> {
         spec: HostSpec<N::Config>,
         kernel: UnboundedSender<Call>,
     ) -> Host<N> {
-        // The names of the streams are the world's: the same seed loads the cluster in the same way.
+        // Use the same stream names as `World`, so that a seed generates the same load on every engine.
         let stream = |what: &str| Rng::named(config.seed, &format!("host/{}/{what}", spec.name));
         let (node_rng, disk_rng, fault_rng) = (stream("node"), stream("disk"), stream("disk/faults"));
         Host {
@@ -147,7 +146,7 @@ impl<N: Node> Host<N> {
         matches!(self.state, HostState::Running | HostState::Paused)
     }
 
-    /// Asks the kernel for something. One that is switched off does nothing.
+    /// Sends a call to the kernel. Ignored if the host is powered off.
     pub(super) fn call(&self, call: Call) {
         drop(self.kernel.send(call));
     }

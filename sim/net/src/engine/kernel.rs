@@ -1,4 +1,4 @@
-//! The asynchronous part of a host: what its operating system does for the node's process.
+//! Async socket I/O for one host, standing in for its operating system.
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
@@ -15,42 +15,42 @@ use tokio::task::JoinSet;
 use trial_node::{CloseReason, Endpoint};
 use trial_wire::frame::{self, FRAME_MAX};
 
-/// How many bytes of frames one end of a connection may have brought that its node has not taken. What is more stays in the
-/// socket, and the sender is held back. A single larger frame still comes, alone.
+/// Maximum bytes received on a connection but not yet consumed by the node. Beyond this, reading stops and
+/// the sender sees backpressure. A larger frame is admitted on its own.
 const WINDOW: u32 = 1 << 20;
-/// How many pieces are written at once, at most.
+/// Maximum number of buffers per vectored write.
 const PIECES: usize = 64;
-/// How much is read at once, unless it is known that more is to come.
+/// Read size, unless a larger frame is known to be arriving.
 const READ: usize = 64 << 10;
-/// How much memory a frame gets at first, however long it says that it is.
+/// Cap on a frame's initial allocation, whatever length it claims.
 const TRUSTED: usize = 1 << 20;
-/// How long a listener waits after it could not accept.
+/// Retry delay after a failed accept.
 const ACCEPT_AGAIN: Duration = Duration::from_millis(100);
 
 /// The sockets of one host.
 pub trait Stack: 'static {
-    /// Takes connections on a port.
+    /// A listening socket.
     type Listener: 'static;
-    /// Both directions of a connection. Dropping it ends the connection.
+    /// A connected socket, closed on drop.
     type Stream: AsyncRead + AsyncWrite + Unpin + 'static;
-    /// What is written at once, at most; `None` if a socket takes what it can.
+    /// Maximum size of a single write; `None` for no limit.
     const SEGMENT: Option<usize> = None;
 
     /// Listens on a port of this host.
     async fn listen(&self, port: u16) -> io::Result<Self::Listener>;
-    /// Waits for somebody to connect.
+    /// Accepts the next connection.
     async fn accept(listener: &Self::Listener) -> io::Result<Self::Stream>;
     /// Connects to a port of a host.
     async fn connect(&self, to: &Endpoint) -> io::Result<Self::Stream>;
-    /// A connection that this host has made was lost in reading.
+    /// Called when a read fails on an outbound connection.
     fn lost(&self, _to: &Endpoint, _error: &io::Error) {}
 }
 
-/// One end of a connection. No two of a run have the same.
+/// Identifies one end of a connection. Unique within a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SocketId(u64);
 
-/// Gives out numbers of sockets.
+/// Allocates socket ids.
 #[derive(Clone, Debug, Default)]
 pub struct SocketIds(Rc<Cell<u64>>);
 
@@ -61,7 +61,7 @@ impl SocketIds {
     }
 }
 
-/// The driver's hold on one end of a connection. Dropping it closes that end once everything is written.
+/// The driver's handle to a socket. Dropping it closes the socket after pending writes finish.
 #[derive(Debug)]
 pub struct Socket {
     pub(super) id: SocketId,
@@ -69,7 +69,7 @@ pub struct Socket {
     window: Arc<Semaphore>,
 }
 
-/// The kernel's hold on the same.
+/// The kernel's counterpart to [`Socket`].
 #[derive(Debug)]
 pub struct SocketEnd {
     id: SocketId,
@@ -84,53 +84,53 @@ impl Socket {
         (Socket { id, pieces, window: window.clone() }, SocketEnd { id, pieces: taken, window })
     }
 
-    /// Sends a frame, or the next piece of one. What is sent on a connection that is gone is lost.
+    /// Queues a frame or part of one. The data is dropped if the connection has closed.
     pub(super) fn send(&self, piece: Bytes) {
         drop(self.pieces.send(piece));
     }
 
-    /// The node has taken a frame of so many bytes.
+    /// Frees window space after the node consumes a frame.
     pub(super) fn taken(&self, bytes: usize) {
         self.window.add_permits(cost(bytes) as usize);
     }
 }
 
-/// How much of the window a frame takes.
+/// Window space used by a frame.
 fn cost(bytes: usize) -> u32 {
     u32::try_from(bytes).unwrap_or(u32::MAX).clamp(1, WINDOW)
 }
 
-/// What the driver asks of a kernel.
+/// A request from the driver to a kernel.
 #[derive(Debug)]
 pub enum Call {
-    /// The host's process, of this number, listens on a port.
+    /// Listen on a port for the given process generation.
     Listen { process: u32, port: u16 },
-    /// It connects.
+    /// Open a connection.
     Connect { socket: SocketEnd, to: Endpoint },
-    /// It ends in an orderly way: what it has sent is still written.
+    /// The process exited cleanly; pending writes still complete.
     Exit,
-    /// It dies: its sockets are gone.
+    /// The process was killed; its sockets close immediately.
     Kill,
 }
 
-/// What kernels tell the driver.
+/// A notification from a kernel to the driver.
 #[derive(Debug)]
 pub enum Event {
-    /// Somebody connected to a process.
+    /// An inbound connection was accepted.
     Accepted { host: u32, process: u32, port: u16, socket: Socket },
-    /// A connection that was asked for stands.
+    /// An outbound connection was established.
     Connected { host: u32, socket: SocketId },
-    /// A frame came, without its length.
+    /// A frame arrived. Excludes the length prefix.
     Frame { host: u32, socket: SocketId, frame: Bytes },
-    /// A connection is gone, or could not be made.
+    /// A connection closed or failed to connect.
     Closed { host: u32, socket: SocketId, reason: CloseReason },
-    /// The other end of a connection has sent what is no frame. The connection is closed.
+    /// The peer sent an invalid frame, which closes the connection.
     Garbled { host: u32, socket: SocketId, what: String },
-    /// Something is wrong that no fault explains.
+    /// An error that no injected fault explains.
     Broken { host: u32, what: String },
 }
 
-/// The kernel of a host that is switched on.
+/// The kernel of a powered-on host.
 pub struct Kernel<S> {
     pub(crate) host: u32,
     pub(crate) stack: S,
@@ -138,7 +138,7 @@ pub struct Kernel<S> {
     pub(crate) ids: SocketIds,
 }
 
-/// What the tasks of one host share.
+/// State shared by one host's tasks.
 struct Running<S> {
     kernel: Kernel<S>,
     listening: RefCell<JoinSet<()>>,
@@ -146,7 +146,7 @@ struct Running<S> {
 }
 
 impl<S: Stack> Kernel<S> {
-    /// Does what it is asked for until the host is switched off.
+    /// Handles calls until the host is powered off.
     pub(crate) async fn run(self, mut calls: UnboundedReceiver<Call>) {
         let running =
             Rc::new(Running { kernel: self, listening: RefCell::default(), connected: RefCell::default() });
@@ -164,7 +164,7 @@ impl<S: Stack> Kernel<S> {
     }
 }
 
-/// Ends tasks; their sockets are closed then.
+/// Aborts tasks and waits until their sockets are closed.
 async fn end(tasks: &RefCell<JoinSet<()>>) {
     let mut tasks = tasks.take();
     tasks.shutdown().await;
@@ -172,7 +172,7 @@ async fn end(tasks: &RefCell<JoinSet<()>>) {
 
 impl<S: Stack> Running<S> {
     fn tell(&self, event: Event) {
-        // If the driver has gone, nobody wants to know.
+        // The driver may already have been dropped.
         drop(self.kernel.events.send(event));
     }
 
@@ -200,7 +200,7 @@ impl<S: Stack> Running<S> {
         });
     }
 
-    /// Takes care of one end of a connection until it is over; connects first if there is no stream yet.
+    /// Spawns a task to serve a connection, connecting first if there is no stream yet.
     fn spawn(running: &Rc<Self>, stream: Option<S::Stream>, end: SocketEnd, to: Option<Endpoint>) {
         let of_task = running.clone();
         let mut tasks = running.connected.borrow_mut();
@@ -245,7 +245,7 @@ impl<S: Stack> Running<S> {
                 Err(what) => Event::Garbled { host, socket: id, what },
             });
         });
-        // Where nobody takes anything any more the reader comes to its end as well, and tells.
+        // If a write fails, the reader also sees the disconnect and reports it.
         let written = match S::SEGMENT {
             Some(segment) => write_segments(writing, pieces, segment).await,
             None => write(writing, pieces).await,
@@ -255,7 +255,7 @@ impl<S: Stack> Running<S> {
         }
     }
 
-    /// Reads frames until the connection ends; says why it did.
+    /// Reads frames until the connection closes, and returns the reason.
     async fn read(
         &self,
         mut stream: ReadHalf<S::Stream>,
@@ -273,7 +273,7 @@ impl<S: Stack> Running<S> {
                 permits.forget();
                 self.tell(Event::Frame { host: self.kernel.host, socket, frame });
             }
-            // What was read is kept alive by the logs that it went into: a buffer is filled before the next one is taken.
+            // Logs keep references into this buffer, so fill it before allocating another.
             let room = received.capacity() - received.len();
             let missing = missing(&received);
             if missing > READ && missing > room {
@@ -295,13 +295,13 @@ impl<S: Stack> Running<S> {
     }
 }
 
-/// How much of the frame that has begun to come is still to come.
+/// Bytes still needed to complete the current frame.
 fn missing(received: &BytesMut) -> usize {
     let length = received.first_chunk().map_or(0, |length| u32::from_be_bytes(*length) as usize + 4);
     length.saturating_sub(received.len())
 }
 
-/// Writes pieces from where they are until there are no more, or nobody takes them.
+/// Writes pieces without copying them, until the channel closes or a write fails.
 async fn write<T: AsyncRead + AsyncWrite>(
     mut stream: WriteHalf<T>,
     mut pieces: UnboundedReceiver<Bytes>,
@@ -323,13 +323,13 @@ async fn write<T: AsyncRead + AsyncWrite>(
             }
             advance(&mut waiting, written);
         }
-        // TLS may have kept the end of it.
+        // TLS may still be buffering the tail.
         stream.flush().await?;
     }
     stream.shutdown().await
 }
 
-/// Drops what was written.
+/// Drops the bytes that have been written.
 fn advance(waiting: &mut VecDeque<Bytes>, mut written: usize) {
     while let Some(piece) = waiting.front_mut() {
         if written < piece.len() {
@@ -340,7 +340,7 @@ fn advance(waiting: &mut VecDeque<Bytes>, mut written: usize) {
     }
 }
 
-/// As [`write`], in segments of a certain size.
+/// Like [`write`], in segments of at most `size` bytes.
 async fn write_segments<T: AsyncRead + AsyncWrite>(
     mut stream: WriteHalf<T>,
     mut pieces: UnboundedReceiver<Bytes>,
@@ -391,14 +391,15 @@ mod tests {
         }
     }
 
-    /// Lets all tasks go on until none can.
+    /// Yields until all tasks are blocked.
     async fn idle() {
         for _ in 0..10_000 {
             yield_now().await;
         }
     }
 
-    /// A kernel that connects to somebody: the other end, what the kernel tells, its socket, and what keeps it running.
+    /// Starts a kernel with one outbound connection. Returns the peer's stream, the events, the socket and
+    /// the sender that keeps the kernel alive.
     fn connected() -> (DuplexStream, UnboundedReceiver<Event>, Socket, UnboundedSender<Call>) {
         let (near, far) = duplex(1 << 10);
         let (events, told) = unbounded_channel();
@@ -442,7 +443,7 @@ mod tests {
         LocalSet::new().block_on(&runtime, async {
             let (far, mut told, socket, _calls) = connected();
             idle().await;
-            // The writer has its turn first, and fails.
+            // The writer runs first and fails.
             socket.send(Bytes::from_static(b"too late"));
             drop(far);
             idle().await;

@@ -1,26 +1,26 @@
-//! What faults make of the links between hosts.
+//! Tracks the faults that are active on links between hosts.
 
 use trial_node::Span;
 
-/// A link between two hosts, as faults have left it.
+/// The combined effect of all faults on a link.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Link {
-    /// Nothing gets through from the host with the smaller number to the other, and the other way.
+    /// Blocked directions: lower host id to higher, then the reverse.
     pub cut: [bool; 2],
-    /// How much longer everything takes, at least.
+    /// Minimum added latency.
     pub delay: Span,
-    /// Up to how much more than that.
+    /// Maximum random latency on top of `delay`.
     pub jitter: Span,
 }
 
 impl Link {
-    /// Whether nothing gets through in a direction.
+    /// Returns true if either direction is blocked.
     pub fn is_cut(self) -> bool {
         self.cut[0] || self.cut[1]
     }
 }
 
-/// What faults do to one link. They count, so that they may overlap.
+/// The active faults on one link. They may overlap.
 #[derive(Clone, Debug, Default)]
 struct Strain {
     cuts: [u32; 2],
@@ -40,30 +40,30 @@ impl Strain {
 /// Every link between two different hosts.
 #[derive(Clone, Debug, Default)]
 pub struct Links {
-    /// By the larger host, then by the smaller.
+    /// Indexed by the higher host id, then the lower.
     strains: Vec<Vec<Strain>>,
 }
 
 impl Links {
-    /// One host more.
+    /// Adds the links for a new host.
     pub fn add_host(&mut self) {
         self.strains.push(vec![Strain::default(); self.strains.len()]);
     }
 
-    /// Cuts a direction once more, or once less. Gives the link, the smaller host first, and what it is like now.
+    /// Adds or removes a cut in one direction. Returns both hosts, lower id first, and the new link state.
     pub fn cut(&mut self, from: u32, to: u32, more: bool) -> (u32, u32, Link) {
         let cuts = &mut self.strain(from, to).cuts[usize::from(from > to)];
         *cuts = if more { *cuts + 1 } else { cuts.saturating_sub(1) };
         self.link(from, to)
     }
 
-    /// Delays both directions. Gives the same as [`Links::cut`].
+    /// Adds a delay in both directions. Returns the same as [`Links::cut`].
     pub fn delay(&mut self, a: u32, b: u32, delay: Span, jitter: Span) -> (u32, u32, Link) {
         self.strain(a, b).delays.push((delay, jitter));
         self.link(a, b)
     }
 
-    /// Ends a delay. Gives the same as [`Links::cut`].
+    /// Removes a delay. Returns the same as [`Links::cut`].
     pub fn end_delay(&mut self, a: u32, b: u32, delay: Span, jitter: Span) -> (u32, u32, Link) {
         let delays = &mut self.strain(a, b).delays;
         if let Some(index) = delays.iter().position(|d| *d == (delay, jitter)) {

@@ -1,16 +1,16 @@
-//! The nodes of a scenario on sockets: every message between them is encoded, framed, carried by a stream that may cut it
-//! anywhere, and decoded at its other end.
+//! Runs a scenario's nodes over sockets. Every message is encoded, sent over a byte stream that may split it
+//! anywhere, and decoded by the receiver.
 //!
-//! [`Driver`] is a [`trial_world::Engine`], generic over what its sockets are made of:
-//! - [`Turmoil`]: simulated sockets in virtual time, a tick of a millisecond at a time; the same seed is the same run;
-//! - [`Tcp`]: sockets of this machine's loopback interface, in real time; no run can be repeated;
-//! - [`Remote`](crate::remote::Remote): connections to a cluster that runs elsewhere, in real time.
+//! [`Driver`] implements [`trial_world::Engine`] on one of three fabrics:
+//! - [`Turmoil`]: simulated sockets in virtual time, with 1 ms ticks. Deterministic for a given seed.
+//! - [`Tcp`]: loopback sockets in real time. Not reproducible.
+//! - [`Remote`](crate::remote::Remote): connections to an external cluster, in real time.
 //!
-//! A host has two parts. Its *kernel* is asynchronous: it listens, connects, reads frames and writes them. Its node, its disk
-//! and its clock belong to the driver, which is not: it hands what kernels have brought to the nodes, one input at a time, lets
-//! the observer look, and carries out the effects. So nodes need no lock, and the observer sees every step.
+//! Each host has an async *kernel* that listens, connects, and reads and writes frames. The synchronous
+//! driver owns the nodes, disks and clocks. It delivers one input at a time, calls the observer, then applies
+//! the effects. Nodes therefore need no locks, and the observer sees every step.
 //!
-//! Disks cost nothing here: what a node does to its disk takes no time, and its effects leave at once.
+//! Disk latency is not modeled: disk operations are instant and effects apply immediately.
 
 mod driver;
 pub(crate) mod fabric;

@@ -1,4 +1,4 @@
-//! One step: an input goes into a node, its effects are encoded, hashed, shown to the observer, and carried out.
+//! Runs one node step: delivers an input, then encodes, hashes, reports and applies the effects.
 
 use std::collections::VecDeque;
 use std::ops::ControlFlow;
@@ -15,18 +15,18 @@ use super::host::{End, Host, Question, Waiting};
 use super::kernel::{Call, Socket};
 use crate::edge;
 
-/// So many steps at one instant are no coincidence.
+/// More steps than this at one instant count as a livelock.
 const STEPS_PER_INSTANT_MAX: u64 = 1_000_000;
 
 impl<N: Node> Host<N> {
-    /// Whether its node can take an input now.
+    /// Returns true if the node can handle an input now.
     pub(super) fn is_ready(&self) -> bool {
         self.state == HostState::Running
     }
 }
 
 impl<N: Node, F: Fabric> Driver<N, F> {
-    /// Gives a host's node what there is for it.
+    /// Delivers a node's due timeouts and queued inputs.
     pub(super) fn wake(&mut self, host: u32, observer: &mut impl Observer<N>) {
         while self.failed.is_none() && !self.stopped && self.hosts[host as usize].is_ready() {
             if F::TIMES_INPUTS {
@@ -46,7 +46,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
         }
     }
 
-    /// What a node takes of what has waited for it, if it still means something.
+    /// Converts a queued event to a node input. Returns `None` if it is stale or undecodable.
     fn input(&mut self, host: u32, waiting: Waiting) -> Option<(Input, StepInput)> {
         let h = &mut self.hosts[host as usize];
         let (input, summary, kind, a, b) = match waiting {
@@ -54,7 +54,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
                 (Input::Signal(signal), StepInput::Signal(signal), Kind::Signal, signal as u64, 0)
             }
             Waiting::Accepted { process, port, socket } => {
-                // A process that is gone may have accepted it.
+                // Ignore connections accepted by an earlier process.
                 if process != h.process {
                     return None;
                 }
@@ -118,7 +118,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
         self.settle(host, summary, observer);
     }
 
-    /// What follows a node's call: count it, encode and hash its effects, show it, carry it out.
+    /// Finishes a step: encodes and hashes its effects, calls the observer, then applies them.
     pub(super) fn settle(&mut self, host: u32, input: StepInput, observer: &mut impl Observer<N>) {
         self.counters.steps += 1;
         self.steps_now += 1;
@@ -149,7 +149,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
         self.carry_out(host, observer);
     }
 
-    /// Makes a frame of each message of the step, and hashes each effect.
+    /// Encodes the step's messages and hashes each effect.
     fn encode(&mut self, host: u32) -> Result<(), WorldError> {
         let name = &self.hosts[host as usize].name;
         if !F::HASHES {
@@ -189,7 +189,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
         Ok(())
     }
 
-    /// Carries out the effects of a step, in order.
+    /// Applies a step's effects in order.
     fn carry_out(&mut self, host: u32, observer: &mut impl Observer<N>) {
         let mut effects = std::mem::take(&mut self.effects);
         let mut frames = std::mem::take(&mut self.frames);
@@ -235,7 +235,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
     }
 }
 
-/// The request as a question, if it gets an answer.
+/// Returns the in-flight entry for a request, unless it gets no response.
 fn question(request: &Request) -> Option<Question> {
     let Request { correlation_id, api_version, body, .. } = request;
     edge::is_answered(request).then(|| Question {
@@ -245,7 +245,7 @@ fn question(request: &Request) -> Option<Question> {
     })
 }
 
-/// The message in a frame that came to this end.
+/// Decodes a frame: a request on an accepted connection, otherwise a response.
 fn decoded(conn: ConnId, end: &mut End, frame: Bytes) -> Result<(Input, StepInput), String> {
     let Some(asked) = &mut end.asked else {
         let request = edge::read_request(frame, None).map_err(|refused| refused.to_string())?;

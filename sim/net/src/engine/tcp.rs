@@ -1,7 +1,7 @@
-//! Sockets of this machine's loopback interface, in real time.
+//! A fabric of real loopback sockets, running in real time.
 //!
-//! Hosts have names and fixed ports; each of their listeners has a free port of 127.0.0.1, and a book knows which. Who
-//! connects to a listener that is not in it is refused.
+//! Nodes address each other by host name and fixed port. Each listener binds a free port on 127.0.0.1, and an
+//! address book maps one to the other. Connections to unlisted endpoints are refused.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -22,19 +22,19 @@ use super::fabric::{Fabric, ToDriver};
 use super::kernel::{Call, Event, Kernel, Stack};
 use super::links::Link;
 
-/// Hosts on loopback sockets.
+/// Runs hosts on loopback sockets.
 pub struct Tcp {
-    // Before the runtime: what its tasks hold needs that to be dropped.
+    // Declared before the runtime, which must still exist when the tasks are dropped.
     tasks: LocalSet,
     runtime: Runtime,
     began: Instant,
     names: Vec<String>,
-    /// Each host's kernel, as long as the host is on.
+    /// Each host's kernel; `None` while powered off.
     kernels: Vec<Option<UnboundedSender<Call>>>,
     book: Book,
 }
 
-/// Where listeners are, by their hosts' names and ports.
+/// Maps simulated endpoints to real listener addresses.
 type Book = Rc<RefCell<BTreeMap<Endpoint, SocketAddr>>>;
 
 /// The sockets of one host.
@@ -43,7 +43,7 @@ pub struct Sockets {
     book: Book,
 }
 
-/// A listener that is in the book as long as it exists.
+/// A listener that removes itself from the address book on drop.
 pub struct Listener {
     listener: TcpListener,
     at: Endpoint,
@@ -53,7 +53,7 @@ pub struct Listener {
 impl Drop for Listener {
     fn drop(&mut self) {
         let mut book = self.book.borrow_mut();
-        // The host's next process may listen already.
+        // A restarted process may already have replaced the entry.
         if book.get(&self.at).copied() == self.listener.local_addr().ok() {
             book.remove(&self.at);
         }
@@ -86,10 +86,10 @@ impl Stack for Sockets {
 }
 
 impl Tcp {
-    /// No hosts; time begins now.
+    /// Creates a fabric with no hosts and starts its clock.
     ///
     /// # Errors
-    /// The operating system gives no event queue.
+    /// The async runtime cannot be created.
     pub fn new() -> io::Result<Tcp> {
         Ok(Tcp {
             tasks: LocalSet::new(),
@@ -134,10 +134,10 @@ impl Fabric for Tcp {
         calls
     }
 
-    /// Nobody can make a loopback socket silent: its peers are told that it is closed, as when a process is killed.
+    /// A loopback socket cannot go silent, so peers see it close, as after a kill.
     fn switch_off(&mut self, host: u32) {
         if let Some(calls) = self.kernels[host as usize].take() {
-            // A kernel whose calls have ended has ended itself.
+            // The kernel may already have exited.
             drop(calls.send(Call::Kill));
         }
     }
@@ -149,13 +149,13 @@ impl Fabric for Tcp {
     }
 
     fn set_link(&mut self, _a: u32, _b: u32, _link: Link) {
-        // Of all that touches links, only the loss of power is not refused; and there the sockets have gone.
+        // Link faults are rejected. Only power loss gets here, and it has already closed the sockets.
     }
 
     fn pass(&mut self, until: Time, events: &mut UnboundedReceiver<Event>) -> Result<Option<Event>, String> {
         let wait = Duration::from_nanos(until.since(self.now()).0);
         let next = self.tasks.run_until(async {
-            // Sockets get their turn even if there are events already.
+            // Poll the sockets even if events are already queued.
             yield_now().await;
             timeout(wait, events.recv()).await.ok().flatten()
         });

@@ -1,9 +1,11 @@
-//! Simulated sockets: turmoil's.
+//! A fabric of simulated sockets, built on turmoil.
 //!
-//! What a partition keeps back arrives once it has healed, as TCP's retransmissions see to: so it is turmoil's `hold`, not its
-//! `partition`, which would lose it while both ends believe that the connection stands. A hold always has both directions; of
-//! one that is meant for one direction only, the other's messages are handed on by us, tick by tick. A host without power is
-//! crashed and all its links are held: who has sent it something learns, when it is on again, that it knows no such connection.
+//! Real TCP retransmits, so data blocked by a partition arrives after it heals. We model this with turmoil's
+//! `hold`; its `partition` would silently drop data on a live connection. A hold blocks both directions, so
+//! for a one-way partition we deliver the open direction manually on each tick.
+//!
+//! Power loss crashes the host and holds all its links. Peers that sent it data get a reset once it is back
+//! on.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -23,32 +25,32 @@ use super::fabric::{Fabric, ToDriver};
 use super::kernel::{Call, Event, Kernel, Stack};
 use super::links::Link;
 
-/// A tick.
 const TICK: Duration = Duration::from_millis(1);
-/// How many segments a connection may have under way in each direction, and how many connections a listener may have waiting:
-/// those that were held by a partition come all at once, and turmoil panics if there are more. The end of a connection that comes
-/// behind as many unread segments is not seen (turmoil 0.7 looks again only when more comes): as if the peer had gone silently, which
-/// its time-outs find.
+/// Limit on in-flight segments per direction, and on a listener's backlog. Connections held by a partition
+/// all arrive at once, and turmoil panics above this limit.
+///
+/// Turmoil 0.7 misses a close queued behind this many unread segments, because it only checks again when more
+/// data arrives. The node then sees a silent peer and times out.
 const CAPACITY: usize = 1024;
-/// Ports that connections come from. One that is refused, or given up, keeps its port.
+/// Source ports. A refused or abandoned connection never releases its port.
 const EPHEMERAL_PORTS: std::ops::RangeInclusive<u16> = 10_000..=65_535;
 
-/// Hosts on simulated sockets.
+/// Runs hosts on simulated sockets.
 pub struct Turmoil {
     sim: Sim<'static>,
     names: Vec<String>,
     addresses: Vec<IpAddr>,
-    /// What the next start of each host's kernel takes.
+    /// Startup state for each host's next boot.
     boots: Vec<Rc<RefCell<Option<Boot>>>>,
-    /// The links that faults have touched.
+    /// Links that have been affected by faults.
     links: BTreeMap<(u32, u32), Link>,
     latency: (Span, Span),
 }
 
-/// What a kernel starts with.
+/// A kernel and its call channel, ready to start.
 type Boot = (Kernel<Sockets>, UnboundedReceiver<Call>);
 
-/// The sockets of the host that runs.
+/// The sockets of the currently running turmoil host.
 pub struct Sockets;
 
 impl Stack for Sockets {
@@ -70,7 +72,7 @@ impl Stack for Sockets {
 }
 
 impl Turmoil {
-    /// An empty network, whose links have the latency that `config` says.
+    /// Creates an empty network with the link latency from `config`.
     pub fn new(config: &WorldConfig) -> Turmoil {
         let latency = match config.link.latency {
             Latency::Constant(span) => (span, Span::ZERO),
@@ -97,7 +99,7 @@ impl Turmoil {
         }
     }
 
-    /// Makes ready what the kernel's next start takes.
+    /// Prepares a kernel for the host's next boot.
     fn boot(&self, host: u32, to_driver: ToDriver) -> UnboundedSender<Call> {
         let (calls, taken) = unbounded_channel();
         let kernel = Kernel { host, stack: Sockets, events: to_driver.events, ids: to_driver.ids };
@@ -109,7 +111,7 @@ impl Turmoil {
         (&self.names[a as usize], &self.names[b as usize])
     }
 
-    /// Hands on what travels in the open direction of links that are cut in the other.
+    /// Delivers held messages in the open direction of one-way partitions.
     fn deliver_one_way(&mut self) {
         let open: Vec<(IpAddr, IpAddr)> = self
             .links
@@ -172,8 +174,8 @@ impl Fabric for Turmoil {
         let others = (0..self.names.len() as u32).filter(|other| *other != host).collect::<Vec<_>>();
         for &other in &others {
             let (off, on) = self.pair(host, other);
-            // What is under way to it waits for its kernel, which will know nothing of it; what it has sent is lost, and so are
-            // the farewells of the sockets that go down with it.
+            // Hold inbound data for the next kernel, which will not know the connection. Drop outbound data,
+            // including the close notifications caused by the crash.
             self.sim.hold(off, on);
             self.sim.partition_oneway(off, on);
         }

@@ -1,22 +1,22 @@
-//! Waking up in time. Tokio's timers round up to the next millisecond, which would be seen in every latency that counts from when a
-//! record was intended.
+//! A sub-millisecond timer. Tokio's timers round up to the next millisecond, which would inflate every
+//! latency measured from a record's intended send time.
 
 use std::io;
 use std::time::Duration;
 
 use trial_node::Time;
 
-/// Rings at instants of a fabric's time.
+/// A timer backed by `timerfd`.
 #[cfg(target_os = "linux")]
 pub(super) struct Alarm {
     timer: tokio::io::unix::AsyncFd<std::os::fd::OwnedFd>,
-    /// When it is set to ring.
+    /// The deadline currently armed.
     set: Option<Time>,
 }
 
 #[cfg(target_os = "linux")]
 impl Alarm {
-    /// Needs a runtime around it.
+    /// Must be called inside a Tokio runtime.
     #[allow(
         deprecated,
         reason = "it is unsound for what gives out another file than before; this owns one file"
@@ -28,12 +28,12 @@ impl Alarm {
         Ok(Alarm { timer: tokio::io::unix::AsyncFd::new(timer)?, set: None })
     }
 
-    /// Waits until it is `at`, which is in `wait`.
+    /// Sleeps until `at`, which is `wait` from now.
     pub async fn ring(&mut self, at: Time, wait: Duration) -> io::Result<()> {
         use rustix::time::{Itimerspec, TimerfdTimerFlags, Timespec, timerfd_settime};
         if self.set != Some(at) {
             let zero = Timespec { tv_sec: 0, tv_nsec: 0 };
-            // A run whose end is far away is woken before, which does no harm.
+            // Waking early from a very distant deadline is harmless.
             let tv_sec = i64::try_from(wait.as_secs()).unwrap_or(i64::MAX).min(1 << 30);
             let it_value = Timespec { tv_sec, tv_nsec: wait.subsec_nanos().into() };
             timerfd_settime(
@@ -44,25 +44,25 @@ impl Alarm {
             self.set = Some(at);
         }
         let mut rung = self.timer.readable().await?;
-        // To set it again takes the ringing back as well: nobody has to read how often it was.
+        // Re-arming resets the expiration count, so there is no need to read it.
         rung.clear_ready();
         self.set = None;
         Ok(())
     }
 }
 
-/// Rings at instants of a fabric's time, up to a millisecond late.
+/// A portable fallback that fires up to a millisecond late.
 #[cfg(not(target_os = "linux"))]
 pub(super) struct Alarm;
 
 #[cfg(not(target_os = "linux"))]
 impl Alarm {
-    /// Needs a runtime around it.
+    /// Must be called inside a Tokio runtime.
     pub fn new() -> io::Result<Alarm> {
         Ok(Alarm)
     }
 
-    /// Waits until it is `at`, which is in `wait`.
+    /// Sleeps until `at`, which is `wait` from now.
     pub async fn ring(&mut self, _at: Time, wait: Duration) -> io::Result<()> {
         tokio::time::sleep(wait).await;
         Ok(())

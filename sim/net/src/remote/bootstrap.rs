@@ -1,16 +1,17 @@
-//! Bootstrap lists as people write them.
+//! Parses bootstrap server lists.
 
 use trial_node::Endpoint;
 use trial_wire::StrBytes;
 
-/// Kafka's usual port.
+/// Kafka's default port.
 const PORT: u16 = 9092;
 
-/// Reads a list of brokers: `host`, `host:port`, `[::1]:9092`, with or without a scheme or a listener's name before it
-/// (`kafka://`, `PLAINTEXT://`), separated by commas, semicolons or blanks. Without a port it is 9092.
+/// Parses broker addresses separated by commas, semicolons or whitespace. Accepts `host`, `host:port` and
+/// `[::1]:9092`, optionally prefixed with a scheme or listener name (`kafka://`, `PLAINTEXT://`). The port
+/// defaults to 9092.
 ///
 /// # Errors
-/// Which part is no address, and how one is written.
+/// A message that names the invalid address and the expected format.
 pub fn bootstrap(list: &str) -> Result<Vec<Endpoint>, String> {
     let parts = list.split(|c: char| c == ',' || c == ';' || c.is_whitespace());
     let parts = parts.map(|part| part.trim_matches(['"', '\'', '\u{feff}'])).filter(|part| !part.is_empty());

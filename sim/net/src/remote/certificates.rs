@@ -1,4 +1,4 @@
-//! The properties that name certificates and keys.
+//! Loads the certificates and keys configured by `ssl.*` properties.
 
 use std::path::Path;
 
@@ -8,26 +8,26 @@ use super::properties::{Entry, Malformed};
 use super::security::{Reader, at};
 use super::store::{self, Identity, Passwords, StoreError};
 
-/// What is read of a file, at most: no store of certificates is as large.
+/// File size limit, far above any real certificate store.
 const FILE_MAX: u64 = 64 << 20;
 
-/// Whom a client trusts.
+/// Truststore settings.
 pub(super) struct Trust {
-    /// Certificates in the property itself.
+    /// Inline PEM certificates.
     inside: Option<Entry>,
     location: Option<Entry>,
     password: Option<Entry>,
 }
 
 impl Trust {
-    /// Takes its properties.
+    /// Consumes the truststore properties.
     pub fn take(reader: &mut Reader) -> Trust {
         let inside = reader.take(&["ssl.truststore.certificates", "ssl.ca.pem"]);
         let location = reader.take(&["ssl.truststore.location", "ssl.ca.location"]);
         Trust { inside, location, password: reader.take(&["ssl.truststore.password"]) }
     }
 
-    /// Reads what they name.
+    /// Loads the trusted certificates.
     pub fn open(&self) -> Result<Vec<CertificateDer<'static>>, Malformed> {
         let password = self.password.as_ref().map(|entry| entry.value.as_str());
         let to_check = to_check("ssl.truststore.password", self.password.as_ref());
@@ -37,7 +37,7 @@ impl Trust {
             return store::authorities(entry.value.as_bytes(), None)
                 .map_err(|error| refused(entry, None, &error, to_check));
         }
-        // librdkafka's word for the authorities of the system.
+        // In librdkafka, `probe` selects the system CA certificates.
         let Some(entry) = self.location.as_ref().filter(|entry| entry.value != "probe") else {
             return system_authorities();
         };
@@ -65,7 +65,7 @@ impl Trust {
     }
 }
 
-/// What to check if a password does not open a store.
+/// Names the password property for an error message, and points out trailing whitespace.
 fn to_check(name: &str, given: Option<&Entry>) -> String {
     match given.is_some_and(|entry| entry.value.ends_with([' ', '\t'])) {
         true => format!("{name}, which ends with a blank"),
@@ -83,18 +83,18 @@ fn system_authorities() -> Result<Vec<CertificateDer<'static>>, Malformed> {
     Ok(found.certs)
 }
 
-/// Who a client is to TLS.
+/// Keystore settings for the client certificate.
 pub(super) struct IdentitySettings {
-    /// A store, or certificates.
+    /// A keystore or certificate chain.
     pub entry: Entry,
-    /// The key, if it is apart.
+    /// The private key, if configured separately.
     key: Option<Entry>,
     password: Option<Entry>,
     key_password: Option<Entry>,
 }
 
 impl IdentitySettings {
-    /// Takes its properties, if there are any.
+    /// Consumes the keystore properties, if any.
     pub fn take(reader: &mut Reader) -> Option<IdentitySettings> {
         let inside = reader.take(&["ssl.keystore.certificate.chain", "ssl.certificate.pem"]);
         let inside_key = reader.take(&["ssl.keystore.key", "ssl.key.pem"]);
@@ -114,7 +114,7 @@ impl IdentitySettings {
         Some(IdentitySettings { entry, key, password, key_password })
     }
 
-    /// Reads what they name.
+    /// Loads the certificate chain and private key.
     pub fn open(&self) -> Result<Identity, Malformed> {
         let value = |entry: &Option<Entry>| entry.as_ref().map(|entry| entry.value.clone());
         let (store, key) = (value(&self.password), value(&self.key_password));
@@ -149,7 +149,7 @@ impl IdentitySettings {
     }
 }
 
-/// What a property names or is: a file's contents, or its own.
+/// Returns the file contents for a `.location` property, otherwise the value itself.
 fn contents(entry: &Entry) -> Result<(Vec<u8>, Option<&Path>), Malformed> {
     if !entry.key.ends_with(".location") {
         return Ok((entry.value.as_bytes().to_vec(), None));
@@ -158,7 +158,7 @@ fn contents(entry: &Entry) -> Result<(Vec<u8>, Option<&Path>), Malformed> {
     Ok((read(path).map_err(|what| at(entry, what))?, Some(path)))
 }
 
-/// What is wrong with a store; `passwords` are the names of the properties that open it and its key.
+/// Formats a store error. `passwords` names the store and key password properties.
 fn refused(entry: &Entry, file: Option<&Path>, error: &StoreError, passwords: [&str; 2]) -> Malformed {
     let name = file.map_or_else(String::new, |file| format!("{}: ", file.display()));
     let [store, key] = passwords;
@@ -186,7 +186,7 @@ pub(super) fn read(path: &Path) -> Result<Vec<u8>, String> {
 fn unreadable(path: &Path, error: &std::io::Error) -> String {
     let name = path.display().to_string();
     let hint = match error.kind() {
-        // As it is read, the backslashes of a Windows path are gone.
+        // Unescaping has removed the backslashes from a Windows path.
         std::io::ErrorKind::NotFound if name.get(1..2) == Some(":") && !name.contains(['/', '\\']) => {
             "; in a properties file each backslash of a path is written twice"
         }

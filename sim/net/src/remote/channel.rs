@@ -1,4 +1,4 @@
-//! One connection to a broker on which somebody asks and waits, and what is wrong with a port that does not answer.
+//! A request/response connection to one broker. If connecting fails, probes the port to find out why.
 
 use std::io;
 use std::time::Duration;
@@ -20,40 +20,39 @@ use super::error::{Obstacle, of_tls};
 use super::security::{Login, Security};
 use super::tls::ClientTls;
 
-/// How long anything may take until a broker takes requests: a connection, a handshake, an answer.
+/// Timeout for each setup step: connect, TLS handshake and first response.
 pub(super) const PATIENCE: Duration = Duration::from_secs(5);
-/// The same, where only the reason for an error is looked for.
+/// Timeout for diagnostic probes.
 const PROBE: Duration = Duration::from_secs(2);
-/// How long a request may take.
+/// Request timeout.
 const REQUEST_MAX: Duration = Duration::from_secs(40);
-/// How this client calls itself.
 const CLIENT_ID: &str = "trial";
 
-/// Why an answer did not come.
+/// The reason a request got no valid response.
 #[derive(Debug)]
 enum NoAnswer {
-    /// The peer has closed the connection.
+    /// The peer closed the connection.
     Closed,
-    /// Nothing came in time.
+    /// The request timed out.
     Silent(Duration),
-    /// This began to come instead.
+    /// The peer sent these bytes instead of a frame.
     Garbled(Bytes),
-    /// It came, and means nothing.
+    /// The message could not be encoded or decoded.
     Malformed(String),
     Io(io::Error),
 }
 
-/// A connection to a broker that takes requests.
+/// A broker connection that is ready for requests.
 pub(super) struct Channel {
     stream: Stream,
     received: BytesMut,
     correlation_id: i32,
-    /// What the broker has told of itself.
+    /// The APIs and features the broker supports.
     pub about: ApiVersionsResponse,
 }
 
 impl Channel {
-    /// Connects and logs in. Afterwards the broker takes requests.
+    /// Connects and authenticates.
     pub async fn open(to: &Endpoint, security: &Security) -> Result<Channel, Obstacle> {
         let stream = reach(to, PATIENCE).await?;
         let tls = security.tls.as_ref();
@@ -82,7 +81,8 @@ impl Channel {
         match &security.login {
             Some(login) => channel.log_in(login).await?,
             None => {
-                // Who has to log in may ask for versions, and for nothing else.
+                // ApiVersions is allowed before authentication, so use Metadata to detect whether SASL is
+                // required.
                 let nothing = MetadataRequest::default().with_topics(Some(vec![]));
                 let answer = channel.ask(&nothing.into()).await;
                 if answer.is_err()
@@ -96,7 +96,7 @@ impl Channel {
         Ok(channel)
     }
 
-    /// Asks who is there.
+    /// Performs the ApiVersions exchange.
     async fn begin(stream: Stream, patience: Duration) -> Result<Channel, NoAnswer> {
         let about = ApiVersionsResponse::default();
         let mut channel = Channel { stream, received: BytesMut::new(), correlation_id: 0, about };
@@ -105,7 +105,7 @@ impl Channel {
             .with_client_software_version(StrBytes::from_static_str(env!("CARGO_PKG_VERSION")));
         let version = api::latest(ApiKey::ApiVersions);
         let mut answer = channel.exchange(version, &request.into(), patience).await;
-        // Whoever does not know this version answers in the first one, which the newest one's reader need not understand (KIP-511).
+        // An older broker replies in version 0, which may not decode as the latest version (KIP-511).
         let is_old = match &answer {
             Ok(ResponseKind::ApiVersions(about)) => about.error_code == ErrorCode::UnsupportedVersion.code(),
             Err(NoAnswer::Malformed(_)) => true,
@@ -121,11 +121,11 @@ impl Channel {
         Ok(channel)
     }
 
-    /// The newest version of an API that both sides speak.
+    /// The highest version of an API that both sides support.
     pub fn version(&self, key: ApiKey) -> Result<i16, Obstacle> {
         let theirs = self.about.api_keys.iter().find(|theirs| theirs.api_key == key as i16);
         let ours = api::lookup(key).expect("only such are asked for").versions;
-        // From the next version on these name topics by id.
+        // Version 10 and later identify topics by id.
         let newest = if matches!(key, ApiKey::OffsetCommit | ApiKey::OffsetFetch) { 9 } else { ours.max };
         let version = theirs.map(|theirs| (theirs.min_version, theirs.max_version.min(newest)));
         match version {
@@ -136,7 +136,7 @@ impl Channel {
         }
     }
 
-    /// Sends a request in the newest version and waits for its answer.
+    /// Sends a request in the highest common version and waits for the response.
     pub async fn ask(&mut self, body: &RequestKind) -> Result<ResponseKind, Obstacle> {
         let version = self.version(request_api(body))?;
         self.exchange(version, body, REQUEST_MAX).await.map_err(|why| why.obstacle(None))
@@ -210,7 +210,7 @@ impl Channel {
             let answer = match self.ask(&request.into()).await {
                 Ok(ResponseKind::SaslAuthenticate(answer)) => answer,
                 Ok(_) => unreachable!("an answer is of the API that was asked"),
-                // Brokers may end the connection of whoever they refuse.
+                // A broker may reject a login by closing the connection.
                 Err(Obstacle::NotKafka(_)) => return Err(refused("")),
                 Err(other) => return Err(other),
             };
@@ -243,7 +243,7 @@ impl NoAnswer {
     }
 }
 
-/// What somebody speaks who does not speak Kafka's protocol.
+/// Guesses the protocol of a non-Kafka peer from its first bytes.
 fn describe(bytes: &[u8]) -> String {
     let known = [(&b"HTTP/"[..], "HTTP"), (b"SSH-", "SSH"), (b"AMQP", "AMQP"), (b"-ERR", "Redis's protocol")];
     if let Some((_, name)) = known.iter().find(|(begin, _)| bytes.starts_with(begin)) {
@@ -256,10 +256,10 @@ fn describe(bytes: &[u8]) -> String {
     }
 }
 
-/// Whether a port that did not answer plain text answers TLS.
+/// Checks whether a port that failed in plaintext expects TLS.
 async fn speaks_tls(to: &Endpoint, instead: &NoAnswer) -> bool {
     match instead {
-        // An alert of TLS, in any version.
+        // A TLS alert, in any version.
         NoAnswer::Garbled(bytes) if bytes.starts_with(&[0x15, 3]) => return true,
         NoAnswer::Garbled(_) | NoAnswer::Malformed(_) => return false,
         NoAnswer::Closed | NoAnswer::Silent(_) | NoAnswer::Io(_) => {}
@@ -268,18 +268,18 @@ async fn speaks_tls(to: &Endpoint, instead: &NoAnswer) -> bool {
     let tls = ClientTls::trusting_anybody();
     match timeout(PROBE, secure(to, stream, Some(&tls))).await {
         Ok(Ok(_)) => true,
-        // It has something to say in TLS, if only that it does not want to.
+        // Even a failed handshake shows that the port uses TLS.
         Ok(Err(Obstacle::ClientCertificate(_) | Obstacle::Tls(_) | Obstacle::Certificate(_))) => true,
         _ => false,
     }
 }
 
-/// The mechanisms by which one can log in at a port, if one has to.
+/// Returns the port's SASL mechanisms, or `None` if it does not use SASL.
 async fn mechanisms(to: &Endpoint, tls: Option<&ClientTls>) -> Option<Vec<String>> {
     let stream = reach(to, PROBE).await.ok()?;
     let stream = timeout(PROBE, secure(to, stream, tls)).await.ok()?.ok()?;
     let mut channel = Channel::begin(stream, PROBE).await.ok()?;
-    // No such mechanism: the answer names those that there are.
+    // Requesting an unknown mechanism makes the broker list the enabled ones.
     let request = SaslHandshakeRequest::default().with_mechanism(StrBytes::from_static_str("NONE"));
     match channel.ask(&request.into()).await.ok()? {
         ResponseKind::SaslHandshake(answer) if answer.error_code != ErrorCode::IllegalSaslState.code() => {

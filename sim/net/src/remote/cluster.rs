@@ -1,4 +1,4 @@
-//! A first look at a cluster, and what a good guest needs there.
+//! A blocking admin client for inspecting an external cluster and managing a run's topics and groups.
 
 use std::collections::BTreeMap;
 
@@ -9,55 +9,55 @@ use super::security::Security;
 use super::software::Software;
 use trial_node::Endpoint;
 
-/// What a cluster says of itself.
+/// A snapshot of cluster metadata.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClusterLook {
-    /// Its id; empty if it has none.
+    /// The cluster id; empty if there is none.
     pub cluster_id: String,
-    /// What it runs.
+    /// The inferred Kafka release.
     pub software: Software,
-    /// Its brokers, by id. Each can be reached from here.
+    /// The brokers, sorted by id. All are reachable.
     pub brokers: Vec<BrokerLook>,
-    /// The topics that this client may see, by name.
+    /// The topics visible to this client, sorted by name.
     pub topics: Vec<TopicLook>,
 }
 
-/// A broker.
+/// Metadata for one broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BrokerLook {
-    /// Its id.
+    /// The broker id.
     pub id: i32,
-    /// Where clients connect to.
+    /// The advertised address.
     pub endpoint: Endpoint,
     /// `broker.rack`.
     pub rack: Option<String>,
 }
 
-/// A topic.
+/// Metadata for one topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TopicLook {
-    /// Its name.
+    /// The topic name.
     pub name: String,
-    /// How many partitions it has.
+    /// Number of partitions.
     pub partitions: u32,
-    /// How many replicas its first partition has.
+    /// Replication factor of the first partition.
     pub replicas: u32,
-    /// How many of its partitions have no leader now.
+    /// Number of partitions without a leader.
     pub leaderless: u32,
-    /// It is one of the cluster's own, as `__consumer_offsets`.
+    /// True for internal topics such as `__consumer_offsets`.
     pub internal: bool,
 }
 
 /// A topic to create.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NewTopic {
-    /// Its name.
+    /// The topic name.
     pub name: String,
-    /// How many partitions; −1 for the cluster's `num.partitions`.
+    /// Number of partitions; −1 uses the cluster's `num.partitions`.
     pub partitions: i32,
-    /// How many replicas each; −1 for the cluster's `default.replication.factor`.
+    /// Replicas per partition; −1 uses the cluster's `default.replication.factor`.
     pub replication_factor: i16,
-    /// Topic configs, as Kafka names them.
+    /// Topic configs, by Kafka name.
     pub configs: BTreeMap<String, String>,
 }
 
@@ -66,17 +66,17 @@ pub struct NewTopic {
 pub struct LogDir {
     /// The broker's id.
     pub broker: i32,
-    /// Its path there.
+    /// The path on the broker.
     pub path: String,
-    /// The size of its volume in bytes; `None` before Kafka 3.3 (KIP-827).
+    /// Volume size in bytes; `None` before Kafka 3.3 (KIP-827).
     pub total: Option<u64>,
-    /// How much of that is free; `None` as well.
+    /// Free bytes on the volume; `None` before Kafka 3.3.
     pub usable: Option<u64>,
-    /// What the replicas in it take, of the topics that this client may see.
+    /// Bytes used by replicas of the topics visible to this client.
     pub used: u64,
 }
 
-/// Looks at a cluster: whether it can be used from here, and what it is. An answer or an error comes within seconds.
+/// Checks that a cluster is reachable and returns its metadata. Succeeds or fails within seconds.
 ///
 /// # Errors
 /// [`ClusterError`].
@@ -84,7 +84,7 @@ pub fn look(bootstrap: &[Endpoint], security: &Security) -> Result<ClusterLook, 
     Ok(ClusterAdmin::connect(bootstrap, security)?.look)
 }
 
-/// Connections to a cluster for what is done before and after a load. Every method blocks until it has an answer.
+/// An admin client for setup and cleanup around a run. All methods block.
 pub struct ClusterAdmin {
     look: ClusterLook,
     pub(super) connections: Connections,
@@ -92,22 +92,23 @@ pub struct ClusterAdmin {
 }
 
 impl ClusterAdmin {
-    /// Connects to a cluster and looks at it.
+    /// Connects to a cluster and fetches its metadata.
     ///
     /// # Errors
-    /// [`ClusterError`]: no broker of the list can be used, or one that the cluster names cannot be reached from here.
+    /// [`ClusterError`] if no bootstrap broker is usable, or an advertised broker is unreachable.
     pub fn connect(bootstrap: &[Endpoint], security: &Security) -> Result<ClusterAdmin, ClusterError> {
         let runtime = Reactor::new().map_err(|error| ClusterError::Io(error.to_string()))?;
         let (look, connections) = runtime.block_on(Connections::open(bootstrap, security))?;
         Ok(ClusterAdmin { look, connections, runtime })
     }
 
-    /// What the cluster was like when this connected.
+    /// The metadata fetched on connect.
     pub fn look(&self) -> &ClusterLook {
         &self.look
     }
 
-    /// Creates topics and waits until all their partitions have leaders. If one cannot be created there is none of them.
+    /// Creates topics and waits until every partition has a leader. If one topic fails, the others are
+    /// deleted.
     ///
     /// # Errors
     /// [`ClusterError`].
@@ -115,15 +116,15 @@ impl ClusterAdmin {
         self.runtime.block_on(self.connections.create_topics(topics))
     }
 
-    /// Deletes topics. One that does not exist is no error.
+    /// Deletes topics, ignoring any that do not exist.
     ///
     /// # Errors
-    /// [`ClusterError`], after all others have been deleted.
+    /// The first [`ClusterError`]. The other topics are still deleted.
     pub fn delete_topics(&mut self, names: &[String]) -> Result<(), ClusterError> {
         self.runtime.block_on(self.connections.delete_topics(names))
     }
 
-    /// The names of all groups that this client may see, in order.
+    /// Lists the groups visible to this client, sorted by name.
     ///
     /// # Errors
     /// [`ClusterError`].
@@ -131,15 +132,15 @@ impl ClusterAdmin {
         self.runtime.block_on(self.connections.groups())
     }
 
-    /// Deletes groups with their offsets. Members that are left are removed; a group that does not exist is no error.
+    /// Deletes groups and their offsets, removing any remaining members. Ignores unknown groups.
     ///
     /// # Errors
-    /// [`ClusterError`], after all others have been deleted.
+    /// The first [`ClusterError`]. The other groups are still deleted.
     pub fn delete_groups(&mut self, names: &[String]) -> Result<(), ClusterError> {
         self.runtime.block_on(self.connections.delete_groups(names))
     }
 
-    /// The log directories of all brokers, but for those that are offline.
+    /// Lists the online log directories of all brokers.
     ///
     /// # Errors
     /// [`ClusterError`].

@@ -1,4 +1,4 @@
-//! Configs of topics that a guest did not make.
+//! Reads the configs of existing topics on an external cluster.
 
 use std::collections::BTreeMap;
 
@@ -10,11 +10,11 @@ use super::cluster::ClusterAdmin;
 use super::connections::{Connections, answer};
 use super::error::ClusterError;
 
-/// The type of a resource that is a topic.
+/// The DescribeConfigs resource type for topics.
 const TOPIC: i8 = 2;
 
 impl ClusterAdmin {
-    /// All configs of a topic, as they are in effect, by Kafka's names.
+    /// Returns a topic's effective configs, by Kafka name.
     ///
     /// # Errors
     /// [`ClusterError`].

@@ -1,4 +1,4 @@
-//! Connecting to a broker: its name's addresses, TCP, TLS.
+//! Connects to a broker: DNS lookup, TCP connect and TLS handshake.
 
 use std::io::{self, ErrorKind, IoSlice};
 use std::ops::Deref;
@@ -16,7 +16,7 @@ use trial_node::Endpoint;
 use super::error::{Obstacle, of_tls};
 use super::tls::ClientTls;
 
-/// A runtime for one thread. Other than tokio's it does not wait at its end for names that are still being looked up.
+/// A single-threaded Tokio runtime that does not wait for pending DNS lookups when dropped.
 pub(super) struct Reactor(Option<Runtime>);
 
 impl Reactor {
@@ -44,16 +44,16 @@ impl Drop for Reactor {
 /// A connection to a broker.
 #[derive(Debug)]
 pub enum Stream {
-    /// As it is.
+    /// Plaintext TCP.
     Plain(TcpStream),
-    /// Within TLS.
+    /// TLS over TCP.
     Tls(Box<TlsStream<TcpStream>>),
 }
 
-/// Connects to a broker within `patience`, TLS included.
+/// Connects to a broker. The time limit includes the TLS handshake.
 ///
 /// # Errors
-/// The obstacle.
+/// The reason the connection failed.
 pub(super) async fn connect(
     to: &Endpoint,
     tls: Option<&ClientTls>,
@@ -63,7 +63,7 @@ pub(super) async fn connect(
     timeout(patience, set_up).await.unwrap_or(Err(Obstacle::Silent(patience)))
 }
 
-/// Shakes hands on a connection that stands, if there is to be TLS.
+/// Performs the TLS handshake, if TLS is configured.
 pub(super) async fn secure(
     to: &Endpoint,
     stream: TcpStream,
@@ -76,14 +76,14 @@ pub(super) async fn secure(
     }
 }
 
-/// Makes a TCP connection to one of the addresses that the host's name has, in their order.
+/// Resolves the host and tries each address in order.
 pub(super) async fn reach(to: &Endpoint, patience: Duration) -> Result<TcpStream, Obstacle> {
     let addresses = match timeout(patience, lookup_host((to.host.as_str(), to.port))).await {
         Ok(Ok(addresses)) => addresses.collect::<Vec<_>>(),
         Ok(Err(error)) => return Err(Obstacle::UnknownHost(error.to_string())),
         Err(_) => return Err(Obstacle::UnknownHost("the name server does not answer".to_owned())),
     };
-    // One address that is silent must not use up the others' time.
+    // Split the timeout so that one unresponsive address cannot use all of it.
     let each = patience / addresses.len().max(1) as u32;
     let mut obstacle = Obstacle::UnknownHost("it has none".to_owned());
     for address in addresses {

@@ -1,4 +1,4 @@
-//! A guest's connections to a cluster.
+//! The admin client's pool of broker connections.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,12 +14,12 @@ use super::error::{ClusterError, ConnectError};
 use super::security::Security;
 use super::software::Software;
 
-/// How long a cluster may take to carry out a change: until topics have leaders, or until a group is empty.
+/// Timeout for a change to take effect, such as new topics getting leaders or a group becoming empty.
 pub(super) const CHANGE_MAX: Duration = Duration::from_secs(30);
-/// How long to wait before the cluster is asked again.
+/// Delay between polls.
 pub(super) const AGAIN: Duration = Duration::from_millis(100);
 
-/// The answer of the API that was asked.
+/// Unwraps a response as the expected API.
 macro_rules! answer {
     ($answer:expr, $api:ident) => {
         match $answer {
@@ -30,7 +30,7 @@ macro_rules! answer {
 }
 pub(super) use answer;
 
-/// A name in an answer; empty if there is none.
+/// Converts a nullable string, mapping null to empty.
 pub(super) fn text(name: Option<&StrBytes>) -> String {
     name.map(|name| name.to_string()).unwrap_or_default()
 }
@@ -87,7 +87,7 @@ impl Connections {
         }
     }
 
-    /// Asks a broker, on a new connection if the old one has gone.
+    /// Sends a request to a broker, reconnecting if necessary.
     pub async fn ask(
         &mut self,
         broker: i32,
@@ -114,17 +114,17 @@ impl Connections {
         Ok(answer)
     }
 
-    /// Whether a broker that was asked for something before speaks an API.
+    /// Returns true if the broker is connected and supports the API.
     pub fn speaks(&self, broker: i32, api: ApiKey) -> bool {
         self.open.get(&broker).is_some_and(|channel| channel.version(api).is_ok())
     }
 
-    /// The version in which a broker that was asked for something before is asked; 0 if that is not known.
+    /// The API version negotiated with a connected broker, or 0 if unknown.
     pub fn version(&self, broker: i32, api: ApiKey) -> i16 {
         self.open.get(&broker).and_then(|channel| channel.version(api).ok()).unwrap_or(0)
     }
 
-    /// An error of the cluster, with what can be done about it.
+    /// Converts a Kafka error code to an error with a suggested fix.
     pub fn refused(&self, what: String, code: i16, message: Option<&str>) -> ClusterError {
         let code = ErrorCode::try_from_code(code);
         let why =
@@ -138,7 +138,7 @@ impl Connections {
         for broker in self.brokers.keys().copied().collect::<Vec<_>>() {
             let request = DescribeLogDirsRequest::default().with_topics(None);
             let answer = answer!(self.ask(broker, what, &request.into()).await?, DescribeLogDirs);
-            // Before version 3 who may not know is told that there are none.
+            // Before version 3, an unauthorized client just gets an empty list.
             let nothing = answer.results.is_empty().then_some(ErrorCode::ClusterAuthorizationFailed.code());
             if let Some(code) = Some(answer.error_code).filter(|code| *code != 0).or(nothing) {
                 return Err(self.refused(what.to_owned(), code, None));
@@ -160,8 +160,8 @@ impl Connections {
     }
 }
 
-/// A connection to the first broker of the list that can be used, and where that is. All are called at once, so that one that is
-/// silent costs no time.
+/// Tries all bootstrap brokers concurrently and returns the first to connect, so that an unresponsive one
+/// causes no delay.
 async fn first_of(bootstrap: &[Endpoint], security: &Security) -> Result<(Endpoint, Channel), ClusterError> {
     let mut tasks = JoinSet::new();
     for (at, to) in bootstrap.iter().cloned().enumerate() {
@@ -199,7 +199,7 @@ fn looked(metadata: &MetadataResponse, software: Software) -> ClusterLook {
     ClusterLook { cluster_id: text(metadata.cluster_id.as_ref()), software, brokers, topics }
 }
 
-/// What an error means, and what can be done.
+/// Explains a Kafka error and suggests a fix.
 fn why(code: Option<ErrorCode>, message: Option<&str>, security: &Security, brokers: usize) -> String {
     let user = match &security.login {
         Some(login) => format!("User:{}", login.username),

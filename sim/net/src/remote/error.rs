@@ -1,5 +1,5 @@
-//! What stands between a client and a cluster, in words for whoever runs the load. Each error prints as one line that names the cause
-//! and the way out.
+//! Errors from connecting to or administering an external cluster. Each prints as one line with the cause and
+//! a suggested fix.
 
 use std::fmt;
 use std::io;
@@ -12,79 +12,79 @@ use trial_wire::ErrorCode;
 
 use super::trust::{Untrusted, date};
 
-/// A connection that could not be made or was given up.
+/// A failed or lost connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConnectError {
-    /// The broker, as the bootstrap list or the cluster names it.
+    /// The broker's bootstrap or advertised address.
     pub to: Endpoint,
-    /// What was in the way.
+    /// The cause.
     pub obstacle: Obstacle,
 }
 
-/// What was in the way of a connection.
+/// The cause of a connection failure.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Obstacle {
-    /// The name has no address.
+    /// The host name does not resolve.
     UnknownHost(String),
-    /// Nothing listens there.
+    /// Nothing is listening on the port.
     Refused,
-    /// Nobody answers.
+    /// The connection timed out.
     Silent(Duration),
-    /// The operating system has another reason.
+    /// Any other I/O error.
     Io(String),
-    /// The port speaks TLS, and the client does not.
+    /// The port requires TLS, but the client uses plaintext.
     WantsTls,
-    /// The client speaks TLS, and the port does not.
+    /// The client uses TLS, but the port is plaintext.
     NoTls,
-    /// The broker's certificate is not accepted.
+    /// The broker's certificate failed verification.
     Certificate(String),
-    /// The broker does not accept the client's certificate, or misses one.
+    /// The client certificate is missing or was rejected.
     ClientCertificate(String),
-    /// Something else is wrong with TLS.
+    /// Any other TLS error.
     Tls(String),
-    /// The broker lets nobody in who does not log in. Says with which mechanisms, if that is known.
+    /// The broker requires SASL. Holds the enabled mechanisms, if known.
     WantsLogin(Vec<String>),
-    /// The broker knows no logins, and the client wants to log in.
+    /// The client uses SASL, but the port does not.
     NoLogin,
-    /// The mechanism is not enabled; these are.
+    /// The SASL mechanism is disabled. Holds the requested mechanism and the enabled ones.
     Mechanism(String, Vec<String>),
-    /// The broker does not let this user in, and why.
+    /// Authentication failed. Holds the user name and the reason.
     Login(String, String),
-    /// Whoever listens there does not speak Kafka's protocol.
+    /// The peer does not speak the Kafka protocol.
     NotKafka(String),
-    /// It is a broker that is too old, or too new.
+    /// The broker supports no compatible API version.
     Version(String),
 }
 
-/// The cluster cannot be used, or has refused what was asked of it.
+/// The cluster is unreachable or rejected an operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ClusterError {
-    /// None of the bootstrap list's brokers can be used.
+    /// No bootstrap broker is usable.
     Unreachable(Vec<ConnectError>),
-    /// A broker can be reached, but not under the name that it tells its clients.
+    /// Bootstrapping succeeded, but a broker's advertised address is unreachable.
     Advertised {
-        /// Its id.
+        /// The broker id.
         broker: i32,
-        /// What happens there.
+        /// The connection failure.
         error: ConnectError,
     },
-    /// A connection was lost in the middle of something.
+    /// A connection was lost during an operation.
     Lost {
-        /// What was asked, as in `create topic orders`.
+        /// The operation, e.g. `create topic orders`.
         what: String,
-        /// Where, and why.
+        /// The connection failure.
         error: ConnectError,
     },
-    /// The cluster has answered with an error.
+    /// The cluster returned an error.
     Refused {
-        /// What was asked, as in `create topic orders`.
+        /// The operation, e.g. `create topic orders`.
         what: String,
-        /// Kafka's error; `None` if this version of Trial does not know it.
+        /// The Kafka error code, if known.
         code: Option<ErrorCode>,
-        /// What the broker says, or what its error means, and what can be done.
+        /// An explanation, with the broker's message and a suggested fix where available.
         why: String,
     },
-    /// The operating system gives no sockets.
+    /// The async runtime cannot be created.
     Io(String),
 }
 
@@ -158,7 +158,7 @@ impl fmt::Display for ClusterError {
         match self {
             ClusterError::Unreachable(errors) => match &errors[..] {
                 [one] => one.fmt(f),
-                // The same everywhere is one cause.
+                // Report a shared cause only once.
                 [first, rest @ ..] if rest.iter().all(|error| error.obstacle == first.obstacle) => {
                     let others: Vec<String> = rest.iter().map(|error| error.to.to_string()).collect();
                     write!(f, "{first} (the same on {})", others.join(", "))
@@ -180,7 +180,7 @@ impl fmt::Display for ClusterError {
     }
 }
 
-/// What an error of TLS means to a client that shows a certificate, or none; `None` if the peer may not speak TLS at all.
+/// Classifies a TLS error. Returns `None` if the peer might not be using TLS at all.
 pub(super) fn of_tls(error: &io::Error, shows_certificate: bool) -> Option<Obstacle> {
     let Some(known) = error.get_ref().and_then(|error| error.downcast_ref::<rustls::Error>()) else {
         return match error.kind() {
@@ -196,11 +196,11 @@ pub(super) fn of_tls(error: &io::Error, shows_certificate: bool) -> Option<Obsta
     })
 }
 
-/// What a broker's alert means for its client.
+/// Explains a TLS alert from the broker.
 fn alerted(alert: AlertDescription, shows_certificate: bool) -> Obstacle {
     use AlertDescription as Alert;
     match alert {
-        // Java calls a certificate bad that is not there.
+        // Java reports a missing certificate as a bad one.
         Alert::CertificateRequired | Alert::BadCertificate if !shows_certificate => Obstacle::ClientCertificate(
             "the broker wants a client certificate; add ssl.keystore.location and ssl.keystore.password".to_owned(),
         ),
@@ -225,7 +225,7 @@ fn alerted(alert: AlertDescription, shows_certificate: bool) -> Obstacle {
     }
 }
 
-/// What is wrong with a broker's certificate, and what can be done.
+/// Explains why the broker's certificate was rejected, and suggests a fix.
 fn certificate(error: &CertificateError) -> String {
     match error {
         CertificateError::ExpiredContext { not_after, .. } => {
@@ -259,7 +259,7 @@ fn certificate(error: &CertificateError) -> String {
     }
 }
 
-/// A name as rustls presents it, `DnsName("kafka-1")`, without what is around it.
+/// Extracts the name from rustls's format, e.g. `DnsName("kafka-1")`.
 fn plain(name: &str) -> String {
     let inner = name.split_once('(').map_or(name, |(_, rest)| rest.trim_end_matches(')'));
     inner.trim_matches('"').to_owned()

@@ -1,4 +1,4 @@
-//! Clients of a cluster that runs elsewhere, in real time.
+//! A fabric that connects Trial's clients to an external cluster, in real time.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -21,28 +21,28 @@ use crate::engine::fabric::{Fabric, ToDriver};
 use crate::engine::kernel::{Call, Event, Kernel, Stack};
 use crate::engine::links::Link;
 
-/// How long it may take until a connection stands, TLS included: Kafka's `socket.connection.setup.timeout.ms`.
+/// Connect timeout, including TLS (Kafka's `socket.connection.setup.timeout.ms`).
 const SETUP_MAX: Duration = Duration::from_secs(10);
-/// How many errors are kept; of more, the first are forgotten.
+/// Number of recent errors to keep.
 const ERRORS_MAX: usize = 100;
 
-/// Carries hosts that only connect: clients of a cluster at real addresses, over TCP or TLS, in real time.
+/// Runs client hosts against a real cluster over TCP or TLS, in real time. Hosts cannot listen.
 ///
-/// Nothing is hashed, since no run against a real cluster can be repeated. A `Remote` belongs to one thread; a load on several
-/// cores needs one for each.
+/// Such runs are not reproducible, so nothing is hashed. A `Remote` is single-threaded; create one per core
+/// to use several.
 pub struct Remote {
-    // Both before the runtime: what they hold needs that to be dropped.
+    // Both are declared before the runtime, which must still exist when they are dropped.
     tasks: LocalSet,
     alarm: Alarm,
     runtime: Reactor,
     began: Instant,
     tls: Option<ClientTls>,
     errors: Errors,
-    /// Each host's kernel, as long as the host is on.
+    /// Each host's kernel; `None` while powered off.
     kernels: Vec<Option<UnboundedSender<Call>>>,
 }
 
-/// What went wrong with connections, the latest last.
+/// Recent connection errors, oldest first.
 type Errors = Rc<RefCell<VecDeque<ConnectError>>>;
 
 fn note(errors: &Errors, to: Endpoint, obstacle: Obstacle) {
@@ -82,7 +82,7 @@ impl Stack for Sockets {
         })
     }
 
-    /// In TLS 1.3 a broker says only now what it thinks of this client's certificate.
+    /// In TLS 1.3, a rejected client certificate only shows up on the first read.
     fn lost(&self, to: &Endpoint, error: &io::Error) {
         let Some(tls) = &self.tls else { return };
         if let Some(obstacle) = of_tls(error, tls.shows_certificate()) {
@@ -92,10 +92,10 @@ impl Stack for Sockets {
 }
 
 impl Remote {
-    /// No hosts; time begins now. Every connection is within TLS if `tls` says how.
+    /// Creates a fabric with no hosts and starts its clock. If `tls` is set, all connections use it.
     ///
     /// # Errors
-    /// The operating system gives no event queue.
+    /// The async runtime or timer cannot be created.
     pub fn new(tls: Option<ClientTls>) -> io::Result<Remote> {
         let runtime = Reactor::new()?;
         let alarm = {
@@ -113,12 +113,12 @@ impl Remote {
         })
     }
 
-    /// What went wrong with connections since this was last taken, at most the last hundred errors.
+    /// The connection errors since the last [`Remote::take_errors`], up to the latest 100.
     pub fn errors(&self) -> Vec<ConnectError> {
         self.errors.borrow().iter().cloned().collect()
     }
 
-    /// The same, and forgets it.
+    /// Returns and clears the recent connection errors.
     pub fn take_errors(&self) -> Vec<ConnectError> {
         self.errors.take().into()
     }
@@ -156,10 +156,10 @@ impl Fabric for Remote {
         calls
     }
 
-    /// The cluster is told that the host's connections are closed, as when a process is killed.
+    /// The cluster sees the host's connections close, as after a kill.
     fn switch_off(&mut self, host: u32) {
         if let Some(calls) = self.kernels[host as usize].take() {
-            // A kernel whose calls have ended has ended itself.
+            // The kernel may already have exited.
             drop(calls.send(Call::Kill));
         }
     }
@@ -171,14 +171,14 @@ impl Fabric for Remote {
     }
 
     fn set_link(&mut self, _a: u32, _b: u32, _link: Link) {
-        // There are no links between clients, and those to the cluster are not ours.
+        // Clients do not talk to each other, and we do not control their links to the cluster.
     }
 
     fn pass(&mut self, until: Time, events: &mut UnboundedReceiver<Event>) -> Result<Option<Event>, String> {
         let wait = Duration::from_nanos(until.since(self.now()).0);
         let next = self.tasks.run_until(async {
             if wait.is_zero() {
-                // Sockets get their turn even if the nodes have no time to lose.
+                // Poll the sockets even if a node's timeout is already due.
                 yield_now().await;
                 return Ok(None);
             }

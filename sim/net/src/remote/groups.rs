@@ -1,4 +1,4 @@
-//! Groups of a guest: found and deleted.
+//! Lists and deletes consumer groups on an external cluster.
 
 use tokio::time::{Instant, sleep};
 use trial_wire::messages::leave_group_request::MemberIdentity;
@@ -11,7 +11,7 @@ use trial_wire::{ApiKey, ErrorCode, StrBytes};
 use super::connections::{AGAIN, CHANGE_MAX, Connections, answer};
 use super::error::ClusterError;
 
-/// The epoch of a member that leaves (KIP-848).
+/// The member epoch that signals leaving the group (KIP-848).
 const LEAVES: i32 = -1;
 
 impl Connections {
@@ -30,7 +30,7 @@ impl Connections {
     }
 
     pub async fn delete_groups(&mut self, names: &[String]) -> Result<(), ClusterError> {
-        // To ask who is responsible for a group would make the cluster's own topic for offsets, if it has none yet.
+        // List first: FindCoordinator would create `__consumer_offsets` if it does not exist yet.
         let known = self.groups().await?;
         let mut result = Ok(());
         for name in names.iter().filter(|name| known.contains(name)) {
@@ -64,11 +64,11 @@ impl Connections {
         }
     }
 
-    /// Who is responsible for a group: an error, or a broker.
+    /// Finds a group's coordinator. Returns the error code and broker id.
     pub async fn coordinator(&mut self, what: &str, group: &GroupId) -> Result<(i16, i32), ClusterError> {
         let any = self.controller;
         let request = FindCoordinatorRequest::default().with_key_type(0);
-        // From version 4 on several can be asked for at once.
+        // Version 4 and later take a batch of keys.
         let request = match self.version(any, ApiKey::FindCoordinator) {
             4.. => request.with_coordinator_keys(vec![group.0.clone()]),
             _ => request.with_key(group.0.clone()),
@@ -80,7 +80,7 @@ impl Connections {
         })
     }
 
-    /// Removes the members that a process has left behind which has ended without a word.
+    /// Removes members whose process exited without leaving the group.
     async fn remove_members(
         &mut self,
         coordinator: i32,
@@ -106,7 +106,7 @@ impl Connections {
         }
         Ok(())
     }
-    /// Removes those of the protocol of KIP-848, who leave with a last heartbeat.
+    /// Removes KIP-848 members by sending their leave heartbeat.
     async fn remove_heartbeating(
         &mut self,
         coordinator: i32,

@@ -1,10 +1,10 @@
-//! A Kafka cluster at an address.
+//! Access to an external Kafka cluster.
 //!
-//! - [`Remote`]: the fabric that lets Trial's clients work against it, with [`Driver`](crate::engine::Driver);
-//! - [`bootstrap`] and [`ClientProperties`]: what people already have to say where their cluster is, and who they are;
-//! - [`look`]: whether the cluster can be used, and what it is, within seconds;
-//! - [`ClusterAdmin`]: what a good guest needs: topics of its own, which go again, and how much room there is;
-//! - [`ClusterError`], [`ConnectError`]: what is in the way, in words for whoever runs the load.
+//! - [`Remote`] is the fabric on which a [`Driver`](crate::engine::Driver) runs Trial's clients against it.
+//! - [`bootstrap`] and [`ClientProperties`] parse standard Kafka connection settings.
+//! - [`look`] quickly checks that the cluster is reachable and describes it.
+//! - [`ClusterAdmin`] creates and cleans up topics, and reports free disk space.
+//! - [`ClusterError`] and [`ConnectError`] explain failures to the user.
 
 mod alarm;
 mod bootstrap;

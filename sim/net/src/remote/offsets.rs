@@ -1,4 +1,4 @@
-//! Offsets of a guest's topics and groups: where logs end, and what groups have committed.
+//! Reads end offsets, and reads and commits group offsets, on an external cluster.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,27 +16,27 @@ use super::cluster::ClusterAdmin;
 use super::connections::{Connections, answer, text};
 use super::error::ClusterError;
 
-/// The timestamp that asks for a log's end.
+/// The ListOffsets timestamp for the latest offset.
 const LATEST: i64 = -1;
-/// The version of OffsetFetch that asks for several groups at once.
+/// The first OffsetFetch version that batches groups.
 const SEVERAL_GROUPS: i16 = 8;
 
 /// Offsets by partition.
 type Offsets = BTreeMap<TopicPartition, Offset>;
 
 impl ClusterAdmin {
-    /// Up to where consumers can read each partition of these topics, open transactions included: the high watermark.
+    /// Returns the high watermark of each partition of these topics, which includes open transactions.
     ///
     /// # Errors
-    /// [`ClusterError`], also if a partition has no leader now.
+    /// [`ClusterError`], including when a partition has no leader.
     pub fn end_offsets(&mut self, topics: &[String]) -> Result<Offsets, ClusterError> {
         self.runtime.block_on(self.connections.end_offsets(topics))
     }
 
-    /// What a group has committed. Offsets that an open transaction is about to replace are waited for.
+    /// Returns a group's committed offsets, requiring stable offsets if the broker supports that.
     ///
     /// # Errors
-    /// [`ClusterError`].
+    /// [`ClusterError`], including when an open transaction has pending offsets.
     pub fn committed_offsets(&mut self, group: &str) -> Result<Offsets, ClusterError> {
         self.runtime.block_on(self.connections.committed_offsets(group))
     }
@@ -143,7 +143,7 @@ impl Connections {
         let mut codes = vec![answer.error_code];
         let mut take = |name: &TopicName, partition, offset, code| {
             codes.push(code);
-            // −1 says that nothing is committed.
+            // −1 means no committed offset.
             if offset >= 0 {
                 committed.insert(TopicPartition { topic: name.clone(), partition }, Offset(offset));
             }
@@ -201,10 +201,10 @@ impl Connections {
     }
 }
 
-/// A cluster's first group has to wait for its coordinator: so often is asked again, and after how long.
+/// Retry count and delay while the coordinator starts up, as it must for a cluster's first group.
 const SETTLES: (u32, Duration) = (100, Duration::from_millis(100));
 
-/// Whether a group's coordinator is only about to be there.
+/// Returns true if the coordinator is not ready yet.
 fn is_settling(error: &ClusterError) -> bool {
     use ErrorCode::{CoordinatorLoadInProgress, CoordinatorNotAvailable, NotCoordinator};
     let codes = [CoordinatorLoadInProgress, CoordinatorNotAvailable, NotCoordinator];

@@ -1,25 +1,24 @@
-//! The text of a `.properties` file, as `java.util.Properties` reads it.
+//! Parses `.properties` files with the syntax of `java.util.Properties`.
 //!
-//! Java takes the bytes for Latin-1. Editors save them otherwise too, so a byte order mark counts, and text that is valid UTF-8 is
-//! read as such.
+//! Java assumes Latin-1. Editors often save other encodings, so this parser also honors a byte order mark and
+//! detects UTF-8.
 
-/// One line with a key, or several that a backslash joins.
+/// One property, which may span several continued lines.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Entry {
-    /// The first line's number, from 1.
+    /// The line it starts on, counting from 1.
     pub line: usize,
     pub key: String,
     pub value: String,
 }
 
-/// What is wrong with the text, and in which line.
+/// A parse error and its line number.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Malformed {
     pub line: usize,
     pub what: String,
 }
 
-/// Reads a whole file.
 pub(super) fn parse(bytes: &[u8]) -> Result<Vec<Entry>, Malformed> {
     let text = decode(bytes)?;
     let mut lines = natural_lines(&text).zip(1..);
@@ -42,7 +41,7 @@ pub(super) fn parse(bytes: &[u8]) -> Result<Vec<Entry>, Malformed> {
     Ok(entries)
 }
 
-/// What Java skips around keys.
+/// The whitespace that Java skips around keys.
 const BLANKS: [char; 3] = [' ', '\t', '\x0c'];
 
 fn decode(bytes: &[u8]) -> Result<String, Malformed> {
@@ -58,7 +57,7 @@ fn decode(bytes: &[u8]) -> Result<String, Malformed> {
         [0xef, 0xbb, 0xbf, rest @ ..] => Ok(narrow(rest)),
         [0xff, 0xfe, rest @ ..] => wide(u16::from_le_bytes, rest),
         [0xfe, 0xff, rest @ ..] => wide(u16::from_be_bytes, rest),
-        // The first character of such a file is one of ASCII.
+        // UTF-16 without a byte order mark: assume the first character is ASCII.
         [1..=0x7f, 0, ..] => wide(u16::from_le_bytes, bytes),
         [0, 1..=0x7f, ..] => wide(u16::from_be_bytes, bytes),
         _ => Ok(narrow(bytes)),
@@ -72,7 +71,7 @@ fn narrow(bytes: &[u8]) -> String {
     }
 }
 
-/// Lines that end with LF, CR or both.
+/// Splits on LF, CR or CRLF.
 fn natural_lines(text: &str) -> impl Iterator<Item = &str> {
     let mut rest = Some(text);
     std::iter::from_fn(move || {
@@ -87,13 +86,13 @@ fn natural_lines(text: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-/// Whether it ends with a backslash that no other one escapes.
+/// Returns true if the line ends with an unescaped backslash.
 fn is_continued(line: &str) -> bool {
     let backslashes = line.bytes().rev().take_while(|byte| *byte == b'\\').count();
     backslashes % 2 == 1
 }
 
-/// Key and value: between them are blanks, an equals sign or a colon, or one of these among blanks.
+/// Splits key from value. The separator is whitespace, or `=` or `:` with optional whitespace around it.
 fn split(line: &str) -> (&str, &str) {
     let mut escaped = false;
     let end = line.find(|c: char| {
@@ -126,7 +125,7 @@ fn unescape(text: &str) -> Result<String, String> {
     Ok(out)
 }
 
-/// The character of `\uXXXX`, which takes two of these outside the basic plane.
+/// Decodes a `\uXXXX` escape, or two of them for a surrogate pair.
 fn unicode(chars: &mut std::str::Chars<'_>) -> Result<char, String> {
     let wrong = || {
         "\\u is followed by four hexadecimal digits, as in \\u00fc; write \\\\u for a backslash and a u"
@@ -164,7 +163,7 @@ mod tests {
         (line, key.to_owned(), value.to_owned())
     }
 
-    /// The cases of the documentation of `java.util.Properties.load`, and what it leaves open as Java 21 does it.
+    /// Examples from the `java.util.Properties.load` docs. Unspecified cases follow Java 21.
     #[test]
     fn keys_and_values_are_separated_as_in_java() {
         let text = "Truth = Beauty\n Truth:Beauty\nTruth\t\t\t:Beauty\n\n# no = 1\n ! no = 2\n\

@@ -1,4 +1,5 @@
-//! The client properties that people already have (`--command-config`), in Kafka's and in librdkafka's spelling.
+//! Reads security settings from a client properties file (`--command-config`). Accepts both Java and
+//! librdkafka property names.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -13,14 +14,14 @@ use super::properties::{self, Entry, Malformed};
 use super::tls::{ClientTls, Suites, Versions};
 use super::trust::Checked;
 
-/// How a client's connections are secured, and who it logs in as. The default is neither: `PLAINTEXT`.
+/// A client's TLS and SASL settings. Defaults to `PLAINTEXT`.
 #[derive(Clone, Debug, Default)]
 pub struct Security {
     pub(super) tls: Option<ClientTls>,
     pub(super) login: Option<Login>,
 }
 
-/// Who a client logs in as.
+/// SASL credentials.
 #[derive(Clone, PartialEq, Eq)]
 pub(super) struct Login {
     pub mechanism: SaslMechanism,
@@ -35,12 +36,12 @@ impl fmt::Debug for Login {
 }
 
 impl Security {
-    /// For [`Remote::new`](super::Remote::new): TLS is the fabric's.
+    /// The TLS settings to pass to [`Remote::new`](super::Remote::new).
     pub fn tls(&self) -> Option<ClientTls> {
         self.tls.clone()
     }
 
-    /// `security.protocol` in Kafka's words.
+    /// The value of `security.protocol`.
     pub fn protocol(&self) -> &'static str {
         match (&self.login, &self.tls) {
             (None, None) => "PLAINTEXT",
@@ -50,7 +51,7 @@ impl Security {
         }
     }
 
-    /// What Trial's clients have to be told to log in, to be added to the configs of each. They know nothing of TLS.
+    /// The SASL configs to add to each of Trial's clients. TLS is omitted because the fabric handles it.
     pub fn client_configs(&self) -> BTreeMap<String, String> {
         let Some(Login { mechanism, username, password }) = &self.login else { return BTreeMap::new() };
         let module = if *mechanism == SaslMechanism::Plain { "Plain" } else { "Scram" };
@@ -69,31 +70,31 @@ impl Security {
 /// A client's properties file.
 #[derive(Clone, Debug, Default)]
 pub struct ClientProperties {
-    /// What it says of security.
+    /// TLS and SASL settings.
     pub security: Security,
-    /// `bootstrap.servers`, if it has that.
+    /// `bootstrap.servers`, if set.
     pub bootstrap: Option<Vec<Endpoint>>,
-    /// Everything else, by name: what producers and consumers are told.
+    /// All other properties, to be passed to producers and consumers.
     pub rest: BTreeMap<String, Property>,
 }
 
 /// A property that this module does not use.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Property {
-    /// Its value.
+    /// The value.
     pub value: String,
-    /// Its line in the file, from 1.
+    /// The line number, counting from 1.
     pub line: usize,
 }
 
-/// A properties file that cannot be used. Prints as file, line, what is wrong, and what to do.
+/// An invalid properties file. Displays as `file:line: message`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PropertiesError {
     /// The file.
     pub file: PathBuf,
-    /// The line, from 1, if it is about one.
+    /// The line number, counting from 1, if the error has one.
     pub line: Option<usize>,
-    /// What is wrong, and what to do.
+    /// The problem and a suggested fix.
     pub what: String,
 }
 
@@ -110,7 +111,7 @@ impl fmt::Display for PropertiesError {
 }
 
 impl ClientProperties {
-    /// Reads a file, and the stores that it names.
+    /// Reads a properties file and the stores it refers to.
     ///
     /// # Errors
     /// [`PropertiesError`].
@@ -119,7 +120,7 @@ impl ClientProperties {
         ClientProperties::parse(file, &read(file).map_err(whole)?)
     }
 
-    /// Reads what a file has in it, and the stores that it names. `file` is for error messages.
+    /// Parses properties and reads the stores they refer to. `file` is only used in error messages.
     ///
     /// # Errors
     /// [`PropertiesError`].
@@ -132,10 +133,10 @@ impl ClientProperties {
     }
 }
 
-/// The beginnings of names that this module answers for.
+/// Property prefixes that this module handles.
 const OURS: [&str; 4] = ["security.", "ssl.", "sasl.", "enable.ssl."];
 
-/// What is read here, for whoever has mistyped it.
+/// Known properties, for spelling suggestions.
 const KNOWN: [&str; 29] = [
     "enable.ssl.certificate.verification",
     "sasl.jaas.config",
@@ -168,7 +169,7 @@ const KNOWN: [&str; 29] = [
     "security.providers",
 ];
 
-/// What has a meaning only inside a Java process, or only for mechanisms that are refused: it changes nothing here.
+/// Ignored prefixes, which only matter to a JVM or to unsupported mechanisms.
 const WITHOUT_EFFECT: [&str; 16] = [
     "sasl.kerberos.",
     "sasl.login.connect.",
@@ -188,7 +189,7 @@ const WITHOUT_EFFECT: [&str; 16] = [
     "ssl.client.auth",
 ];
 
-/// Properties that are taken out one by one.
+/// The properties that have not been consumed yet.
 pub(super) struct Reader(BTreeMap<String, Entry>);
 
 pub(super) fn at(entry: &Entry, what: impl fmt::Display) -> Malformed {
@@ -197,18 +198,18 @@ pub(super) fn at(entry: &Entry, what: impl fmt::Display) -> Malformed {
 
 impl Reader {
     fn parse(bytes: &[u8]) -> Result<Reader, Malformed> {
-        // As in Java the last one counts.
+        // As in Java, the last duplicate wins.
         let entries = properties::parse(bytes)?.into_iter();
         let entries =
             entries.map(|entry| match entry.key.starts_with("ssl.") && entry.key.ends_with(".password") {
-                // As in Java, a blank at the end belongs to such a password.
+                // As in Java, trailing whitespace is part of these passwords.
                 true => entry,
                 false => Entry { value: entry.value.trim_end().to_owned(), ..entry },
             });
         Ok(Reader(entries.map(|entry| (entry.key.clone(), entry)).collect()))
     }
 
-    /// The property that has one of these names, unless it is empty.
+    /// Removes all the given aliases and returns the first non-empty one.
     pub fn take(&mut self, names: &[&str]) -> Option<Entry> {
         let taken: Vec<Entry> = names.iter().filter_map(|name| self.0.remove(*name)).collect();
         taken.into_iter().find(|entry| !entry.value.is_empty())
@@ -247,7 +248,7 @@ impl Reader {
         Ok(ClientProperties { security: Security { tls, login }, bootstrap, rest })
     }
 
-    /// Whether connections are within TLS, and whether clients log in.
+    /// Parses `security.protocol` into (uses TLS, uses SASL).
     fn protocol(&mut self) -> Result<(bool, bool), Malformed> {
         let Some(entry) = self.take(&["security.protocol"]) else { return Ok((false, false)) };
         match entry.value.to_ascii_uppercase().as_str() {
@@ -299,7 +300,7 @@ impl Reader {
         let versions = self.take(&["ssl.enabled.protocols"]);
         let suites = self.take(&["ssl.cipher.suites"]);
         let verifies = self.take(&["enable.ssl.certificate.verification"]);
-        // Empty means that names are not checked, which `take` cannot tell from a name that is not there.
+        // An empty value disables host name verification, but `take` would treat it as unset.
         let names = self.0.remove("ssl.endpoint.identification.algorithm");
         if !wanted {
             return Ok(None);

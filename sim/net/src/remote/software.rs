@@ -1,11 +1,11 @@
-//! Which Kafka a cluster runs, as far as it tells.
+//! Infers a cluster's Kafka release from its ApiVersions response.
 
 use std::fmt;
 
 use trial_wire::ApiKey;
 use trial_wire::messages::ApiVersionsResponse;
 
-/// The newest level of `metadata.version` that each release supports, from 3.3 on.
+/// The highest `metadata.version` level of each release since 3.3.
 const LEVELS: [(i16, &str); 12] = [
     (7, "3.3"),
     (8, "3.4"),
@@ -21,7 +21,7 @@ const LEVELS: [(i16, &str); 12] = [
     (33, "4.4"),
 ];
 
-/// APIs, and the releases that first had them, the newest first.
+/// APIs and the releases that introduced them, newest first.
 const APIS: [(ApiKey, &str); 8] = [
     (ApiKey::DescribeTransactions, "3.0"),
     (ApiKey::DescribeCluster, "2.8"),
@@ -33,21 +33,21 @@ const APIS: [(ApiKey, &str); 8] = [
     (ApiKey::DeleteGroups, "1.1"),
 ];
 
-/// What a broker runs. Brokers do not say it: it follows from the features and APIs that they support, so that other software
-/// counts as the release of Apache Kafka that it is like.
+/// A broker's Kafka release. Brokers do not report this, so it is inferred from their features and APIs.
+/// Other implementations appear as the Apache Kafka release they resemble.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Software {
-    /// The release of Apache Kafka, as in `4.1`; `None` before 1.1.
+    /// The Apache Kafka release, e.g. `4.1`; `None` before 1.1.
     pub release: Option<&'static str>,
-    /// It may be a newer one.
+    /// True if `release` is only a lower bound.
     pub or_newer: bool,
-    /// Its metadata are in ZooKeeper.
+    /// True if the cluster uses ZooKeeper.
     pub zookeeper: bool,
 }
 
 impl Software {
     pub(super) fn of(about: &ApiVersionsResponse) -> Software {
-        // In ZooKeeper there is no level that all brokers have agreed on.
+        // ZooKeeper clusters have no finalized `metadata.version`.
         let zookeeper =
             !about.finalized_features.iter().any(|feature| feature.name.as_str() == "metadata.version");
         let level =

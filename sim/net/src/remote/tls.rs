@@ -1,4 +1,4 @@
-//! TLS towards a cluster.
+//! Client-side TLS for connections to an external cluster.
 
 use std::fmt;
 use std::io;
@@ -28,7 +28,7 @@ impl Default for Versions {
 }
 
 impl Versions {
-    /// Reads a list of versions; older ones than 1.2 are passed over.
+    /// Parses a list of versions, ignoring those older than 1.2.
     pub fn parse(list: &str) -> Result<Versions, String> {
         let mut versions = Vec::new();
         for name in list.split(',').map(str::trim).filter(|name| !name.is_empty()) {
@@ -56,7 +56,7 @@ impl Default for Suites {
 }
 
 impl Suites {
-    /// Reads a list of suites, as Java names them; those that are not supported are passed over.
+    /// Parses a list of Java cipher suite names, ignoring unsupported ones.
     pub fn parse(list: &str) -> Result<Suites, String> {
         let name = |suite: &SupportedCipherSuite| format!("{:?}", suite.suite()).replace("TLS13_", "TLS_");
         let wanted: Vec<&str> = list.split([',', ':']).map(str::trim).collect();
@@ -71,7 +71,7 @@ impl Suites {
     }
 }
 
-/// What a client needs to speak TLS with brokers.
+/// TLS configuration for connecting to brokers.
 #[derive(Clone)]
 pub struct ClientTls {
     connector: TlsConnector,
@@ -85,7 +85,7 @@ impl fmt::Debug for ClientTls {
 }
 
 impl ClientTls {
-    /// Trusts what `authorities` have signed, and shows `identity` to brokers that ask for it.
+    /// Trusts certificates signed by `authorities`, and presents `identity` if the broker asks for one.
     pub(super) fn new(
         authorities: Vec<CertificateDer<'static>>,
         checked: Checked,
@@ -118,18 +118,18 @@ impl ClientTls {
         Ok(ClientTls { connector: TlsConnector::from(Arc::new(config)), shows_certificate })
     }
 
-    /// For a look at who is there, with nothing to hide.
+    /// Disables verification. Only for probes, which send no secrets.
     pub(super) fn trusting_anybody() -> ClientTls {
         ClientTls::new(vec![], Checked::Nothing, None, &Versions::default(), &Suites::default())
             .expect("the defaults fit together")
     }
 
-    /// Whether brokers that ask for a certificate get one.
+    /// Returns true if a client certificate is configured.
     pub(super) fn shows_certificate(&self) -> bool {
         self.shows_certificate
     }
 
-    /// Shakes hands with the host of this name or address.
+    /// Performs the handshake. `host` is a name or an IP address.
     pub(super) async fn connect(&self, host: &str, stream: TcpStream) -> io::Result<TlsStream<TcpStream>> {
         let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
         self.connector.connect(name, stream).await

@@ -1,4 +1,4 @@
-//! Topics of a guest: created, waited for, and deleted.
+//! Creates and deletes topics on an external cluster.
 
 use tokio::time::{Instant, sleep};
 use trial_wire::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
@@ -54,7 +54,7 @@ impl Connections {
         Ok(())
     }
 
-    /// The first of these topics that not all brokers serve yet.
+    /// Returns the first topic that some broker reports as missing or lacking a leader.
     async fn without_leader(&mut self, names: &[String]) -> Result<Option<String>, ClusterError> {
         let topics =
             names.iter().map(|name| MetadataRequestTopic::default().with_name(Some(topic_name(name))));
@@ -82,7 +82,7 @@ impl Connections {
         }
         let names = names.iter().map(|name| topic_name(name));
         let request = DeleteTopicsRequest::default().with_timeout_ms(CHANGE_MAX.as_millis() as i32);
-        // From version 6 on topics can also be named by their ids.
+        // Version 6 moved the names to a new field that also allows topic ids.
         let request = match self.version(self.controller, ApiKey::DeleteTopics) {
             6.. => request
                 .with_topics(names.map(|name| DeleteTopicState::default().with_name(Some(name))).collect()),

@@ -1,8 +1,12 @@
-//! Whether a broker is who it should be, as Java's clients decide it.
+//! Verifies broker certificates the way Java clients do.
 //!
-//! `webpki` refuses certificates that clusters have and Java's clients accept: those that are in the truststore themselves, those of
-//! version 1, as recipes with `openssl x509 -req` make them, those that may sign others, as `openssl req -x509` makes them, and those
-//! that name their host only as common name. These are checked here; everything else is `webpki`'s.
+//! Real clusters use certificates that Java accepts but `webpki` rejects:
+//! - certificates that are themselves in the truststore;
+//! - X.509 v1 certificates, from `openssl x509 -req`;
+//! - CA certificates used as server certificates, from `openssl req -x509`;
+//! - certificates with the host name only in the common name.
+//!
+//! This module handles those cases and delegates the rest to `webpki`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,28 +28,26 @@ use x509_cert::ext::pkix::{BasicConstraints, SubjectAltName};
 use x509_cert::spki::{AlgorithmIdentifier, SubjectPublicKeyInfo};
 use x509_cert::{Certificate, Version};
 
-/// The type of a common name.
 const COMMON_NAME: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.5.4.3");
 
-/// How many certificates may be between a broker's and an authority's.
+/// Maximum number of intermediate certificates.
 const CHAIN_MAX: u32 = 8;
 
-/// Nobody who is trusted has signed a certificate.
+/// A certificate is not signed by a trusted CA.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{issuer:?} is not trusted")]
 pub(super) struct Untrusted {
-    /// Who has.
     pub issuer: String,
 }
 
-/// How much of a broker's certificate counts.
+/// The checks to run on a broker's certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Checked {
-    /// Who has signed it, and for which host.
+    /// Verify the chain and the host name.
     All,
-    /// Who has signed it: an empty `ssl.endpoint.identification.algorithm`.
+    /// Verify only the chain (empty `ssl.endpoint.identification.algorithm`).
     Signer,
-    /// Nothing: `enable.ssl.certificate.verification=false` of librdkafka.
+    /// Verify nothing (librdkafka's `enable.ssl.certificate.verification=false`).
     Nothing,
 }
 
@@ -59,14 +61,14 @@ pub(super) struct Verifier {
 }
 
 impl Verifier {
-    /// Trusts `authorities`, and what they have signed.
+    /// Trusts `authorities` and any certificate they have signed.
     pub fn new(
         authorities: Vec<CertificateDer<'static>>,
         checked: Checked,
         algorithms: WebPkiSupportedAlgorithms,
     ) -> Verifier {
         let mut roots = RootCertStore::empty();
-        // One that cannot be read can still be the broker's own.
+        // A certificate that is unusable as a root may still match the broker's exactly.
         roots.add_parsable_certificates(authorities.iter().cloned());
         Verifier { authorities, roots, checked, algorithms }
     }
@@ -89,7 +91,7 @@ impl Verifier {
         verify_server_cert_signed_by_trust_anchor(&certificate, &self.roots, between, now, algorithms)
     }
 
-    /// Checks who has signed a certificate that `webpki` does not take for a broker's, and who has signed that one's, and so on.
+    /// Walks the chain of a certificate that `webpki` rejects as a server certificate.
     fn check_by_hand(
         &self,
         certificate: &Certificate,
@@ -121,7 +123,7 @@ impl Verifier {
         Some(verifies(by.subject_public_key_info(), algorithms, &content, signature))
     }
 
-    /// Checks a signature of the handshake by the key of a certificate that `webpki` does not read.
+    /// Verifies a handshake signature for a certificate that `webpki` cannot parse.
     fn check_handshake(
         &self,
         message: &[u8],
@@ -193,7 +195,7 @@ impl ServerCertVerifier for Verifier {
     }
 }
 
-/// Whether it may sign others.
+/// Returns true for a CA certificate.
 fn is_authority(certificate: &Certificate) -> bool {
     let constraints = certificate.tbs_certificate().get_extension::<BasicConstraints>();
     constraints.is_ok_and(|found| found.is_some_and(|(_, constraints)| constraints.ca))
@@ -203,7 +205,7 @@ fn parsed(certificate: &CertificateDer<'_>) -> Result<Certificate, Error> {
     Certificate::from_der(certificate).map_err(|_| CertificateError::BadEncoding.into())
 }
 
-/// Whether an algorithm is the one that `webpki` writes without its outermost length.
+/// Compares an algorithm with a `webpki` id, which omits the outer DER tag and length.
 fn is(algorithm: &AlgorithmIdentifier<Any>, id: &[u8]) -> bool {
     let Ok(der) = algorithm.to_der() else { return false };
     Any::from_der(&der).is_ok_and(|any| any.value() == id)
@@ -233,8 +235,8 @@ fn check_time(certificate: &Certificate, time: UnixTime) -> Result<(), Error> {
     Ok(())
 }
 
-/// Whether a certificate is for a host. If no alternative name is of the host's kind, the common name counts, as in Java; but not for
-/// addresses.
+/// Verifies the host name. As in Java, DNS names fall back to the common name if the certificate has no DNS
+/// alternative names; IP addresses do not.
 fn check_name(certificate: &CertificateDer<'_>, host: &ServerName<'_>) -> Result<(), Error> {
     let read = parsed(certificate)?;
     let names = read.tbs_certificate().get_extension::<SubjectAltName>().ok().flatten();
@@ -262,7 +264,7 @@ fn common_name(certificate: &Certificate) -> Option<String> {
     std::str::from_utf8(value).ok().map(str::to_owned)
 }
 
-/// Whether a name, of which the first part may be a star, is a host's.
+/// Matches a host against a name whose first label may be a wildcard.
 fn covers(name: &str, host: &str) -> bool {
     let host = host.trim_end_matches('.');
     match (name.strip_prefix("*."), host.split_once('.')) {
@@ -271,7 +273,7 @@ fn covers(name: &str, host: &str) -> bool {
     }
 }
 
-/// When a certificate ends, or begins, for people.
+/// Formats a validity date for error messages.
 pub(super) fn date(time: UnixTime) -> String {
     let time = Duration::from_secs(time.as_secs());
     x509_cert::der::DateTime::from_unix_duration(time)

@@ -1,79 +1,79 @@
-//! One entry of a session, in bytes.
+//! Session file entries and their binary encoding.
 
 use bytes::{Buf, BufMut, Bytes};
 use trial_node::{ConnId, Time};
 
 use crate::order::{FaultId, Order};
 
-/// One entry of a session.
+/// An entry in a session file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Entry {
-    /// What the cluster is made of, as its maker wrote it.
+    /// The cluster description, supplied by the caller.
     Header(String),
     /// A client connected.
     Connect {
-        /// When.
+        /// The virtual time.
         at: Time,
-        /// The connection's id within the cluster.
+        /// The simulated connection id.
         conn: ConnId,
-        /// To which broker, from 0.
+        /// The zero-based broker index.
         broker: u32,
-        /// To which port of it.
+        /// The broker's simulated port.
         port: u16,
     },
     /// A client sent a request.
     Request {
-        /// When.
+        /// The virtual time.
         at: Time,
-        /// On which connection.
+        /// The connection.
         conn: ConnId,
-        /// The frame without its length.
+        /// The frame, without its length prefix.
         frame: Bytes,
     },
-    /// A client closed a connection, or its socket was gone.
+    /// A client closed or lost its connection.
     Close {
-        /// When.
+        /// The virtual time.
         at: Time,
         /// The connection.
         conn: ConnId,
     },
-    /// An order was carried out.
+    /// An operator command was executed.
     Order {
-        /// When.
+        /// The virtual time.
         at: Time,
-        /// What.
+        /// The command.
         order: Order,
     },
-    /// What the trace hash was.
+    /// A trace hash checkpoint.
     Checkpoint(Checkpoint),
-    /// No client is there any more.
+    /// The server stopped and disconnected all clients.
     End {
-        /// When.
+        /// The virtual time.
         at: Time,
     },
-    /// What came of the run.
+    /// The result of the run.
     Outcome(Outcome),
 }
 
-/// The trace hash after so many events.
+/// The trace hash after a given number of events.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Checkpoint {
-    /// How many events were hashed.
+    /// Number of events hashed.
     pub event: u64,
-    /// When the last of them happened.
+    /// Time of the last event.
     pub at: Time,
     /// The hash.
     pub hash: u128,
 }
 
-/// What came of a run.
+/// The result of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Outcome {
-    /// How many events were hashed.
+    /// Number of events hashed.
     pub events: u64,
-    /// The trace hash at the end.
+    /// The final trace hash.
     pub hash: u128,
-    /// Whether every invariant and expectation held.
+    /// True if every invariant and expectation held.
     pub passed: bool,
 }
 
@@ -92,7 +92,7 @@ const HEAL_ALL: u8 = 3;
 const CALL_OFF: u8 = 4;
 
 impl Entry {
-    /// When it happened, if it is something that happened to the cluster.
+    /// The time at which the entry applies to the cluster; `None` for bookkeeping entries.
     pub fn at(&self) -> Option<Time> {
         match self {
             Entry::Connect { at, .. }
@@ -104,7 +104,8 @@ impl Entry {
         }
     }
 
-    /// Appends the payload to `out`, without the frame of a request: that is returned, and belongs behind it.
+    /// Appends the payload to `out`. A request's frame is returned instead of copied, and must be written
+    /// next.
     pub(super) fn encode(self, out: &mut Vec<u8>) -> Bytes {
         match self {
             Entry::Header(text) => {
@@ -165,7 +166,7 @@ impl Entry {
         Bytes::new()
     }
 
-    /// The entry that a payload is; `None` if it is none.
+    /// Decodes a payload. Returns `None` if it is malformed.
     pub(super) fn decode(mut payload: Bytes) -> Option<Entry> {
         let entry = Entry::decode_fields(&mut payload).ok()??;
         payload.is_empty().then_some(entry)

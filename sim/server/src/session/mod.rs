@@ -1,25 +1,27 @@
-//! A session of outside clients as a file: everything that came in from outside, and when, so that it can be run again
-//! without any client.
+//! Records every external input to a cluster, with its time, so that a session can be replayed without
+//! clients.
 //!
-//! - [`Journal`] writes such a file, [`Recorded`] is a cluster that writes down what is done to it;
-//! - [`Session`] reads one, [`replay`] does to another cluster what it says.
+//! - To record, wrap the cluster in [`Recorded`], which writes to a [`Journal`].
+//! - To replay, open the file as a [`Session`] and call [`replay`] on a new cluster.
 //!
-//! The file is the eight bytes `TRIALSES`, a version (four bytes, [`VERSION`]), and entries. An entry is the length of its
-//! payload and the payload's CRC-32C, four bytes each, and the payload: a byte that says what it is, and its fields. All
-//! numbers are big-endian. Instants are virtual nanoseconds, eight bytes; connections have the cluster's own ids.
+//! # File format
 //!
-//! | byte | what | fields |
+//! The file starts with the 8 bytes `TRIALSES` and a 4-byte [`VERSION`], followed by entries. Each entry has
+//! a 4-byte payload length, the payload's 4-byte CRC-32C, and the payload: a type byte and its fields.
+//! Numbers are big-endian. Times are 8-byte virtual nanoseconds. Connections use the cluster's 8-byte ids.
+//!
+//! | type | entry | fields (size in bytes) |
 //! |---|---|---|
-//! | 1 | the header: always the first entry, and only that | JSON, for whoever makes the cluster |
-//! | 2 | a client connected | instant, connection (8 bytes), which broker from 0 (4), which port of it (2) |
-//! | 3 | a request | instant, connection, the frame without its length (rest) |
-//! | 4 | a client closed its connection | instant, connection |
-//! | 5 | an order was carried out | instant, 1 and a fault's JSON, or 2 and an id (8 bytes), or 3 (heal all), or 4 (call off) |
-//! | 6 | a checkpoint of the trace hash | number of the event (8), instant, hash (16) |
-//! | 7 | all clients are gone, what is left of the run follows | instant |
-//! | 8 | what came of it | number of events (8), trace hash (16), 1 if all held, else 0 |
+//! | 1 | header; appears once, first | JSON that describes the cluster |
+//! | 2 | client connected | time, connection, zero-based broker index (4), port (2) |
+//! | 3 | request | time, connection, frame without its length prefix (rest) |
+//! | 4 | client disconnected | time, connection |
+//! | 5 | operator command | time, then 1 + fault JSON, 2 + id to heal (8), 3 (heal all) or 4 (cancel manual faults) |
+//! | 6 | trace hash checkpoint | event number (8), time, hash (16) |
+//! | 7 | end of input; the run continues without clients | time |
+//! | 8 | outcome | event count (8), trace hash (16), 1 if passed or 0 if failed |
 //!
-//! A file whose last entries are missing, because the process died, is a session that ended there.
+//! If the recording process died, the session ends at the last complete entry.
 
 mod entry;
 mod reader;
@@ -35,7 +37,7 @@ pub use recorded::{RecordError, Recorded};
 pub use replay::{Ending, ReplayError, Replayed, replay};
 pub use writer::Journal;
 
-/// How a session's file begins.
+/// The first bytes of a session file.
 const MAGIC: &[u8; 8] = b"TRIALSES";
-/// The version of the format.
+/// The file format version.
 pub const VERSION: u32 = 1;

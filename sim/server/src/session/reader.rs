@@ -1,4 +1,4 @@
-//! Reading a session's file.
+//! Reads and validates session files.
 
 use std::io::{self, Read};
 
@@ -8,48 +8,48 @@ use super::entry::Entry;
 use super::{MAGIC, VERSION};
 use crate::socket::REQUEST_MAX;
 
-/// The largest payload: a request of the largest size, and what is said of it.
+/// Maximum payload size: the largest request plus its entry fields.
 const PAYLOAD_MAX: usize = REQUEST_MAX + 64;
 
-/// A session's file that cannot be read.
+/// A failure to read a session file.
 #[derive(Debug, thiserror::Error)]
 pub enum SessionError {
-    /// The operating system says no.
+    /// An I/O error.
     #[error(transparent)]
     Read(#[from] io::Error),
-    /// It is something else.
+    /// The file is not a session file.
     #[error("this is no recorded session: it does not begin with \"TRIALSES\"")]
     NoSession,
-    /// It was written by another version of this program.
+    /// The format version is not supported.
     #[error("this session has version {found} of the format, and only version {VERSION} can be read")]
     Version {
-        /// The version.
+        /// The file's version.
         found: u32,
     },
-    /// An entry is not what was written.
+    /// An entry is corrupt or truncated.
     #[error("damaged at byte {offset}: {what}")]
     Damaged {
-        /// Where the entry begins.
+        /// Byte offset of the entry.
         offset: u64,
-        /// What is wrong with it.
+        /// The problem.
         what: &'static str,
     },
 }
 
-/// A session's file, entry by entry.
+/// Reads a session file one entry at a time.
 #[derive(Debug)]
 pub struct Session<R> {
     input: R,
-    /// How much has been read.
+    /// Bytes read so far.
     offset: u64,
     header: String,
 }
 
 impl<R: Read> Session<R> {
-    /// Reads a file up to its header.
+    /// Checks the format and reads the header.
     ///
     /// # Errors
-    /// [`SessionError`]: there is nothing to replay.
+    /// [`SessionError`]; nothing can be replayed.
     pub fn open(mut input: R) -> Result<Session<R>, SessionError> {
         let mut start = Vec::new();
         (&mut input).take((MAGIC.len() + 4) as u64).read_to_end(&mut start)?;
@@ -72,20 +72,20 @@ impl<R: Read> Session<R> {
         Ok(session)
     }
 
-    /// What the cluster is made of.
+    /// The cluster description.
     pub fn header(&self) -> &str {
         &self.header
     }
 
-    /// How many bytes have been read.
+    /// Bytes read so far.
     pub fn offset(&self) -> u64 {
         self.offset
     }
 
-    /// The next entry; `None` at the end of the file.
+    /// Reads the next entry, or `None` at the end of the file.
     ///
     /// # Errors
-    /// [`SessionError::Damaged`], [`SessionError::Read`]; nothing behind it can be read.
+    /// [`SessionError::Damaged`] or [`SessionError::Read`]. The rest of the file is then unreadable.
     #[allow(clippy::should_implement_trait, reason = "it can fail, and is done then")]
     pub fn next(&mut self) -> Result<Option<Entry>, SessionError> {
         let offset = self.offset;
@@ -117,7 +117,7 @@ impl<R: Read> Session<R> {
         }
     }
 
-    /// Reads so many bytes, or fewer at the end of the file. No memory is set apart for more than there is.
+    /// Reads up to `length` bytes. Does not preallocate, since the length may be corrupt.
     fn take(&mut self, length: usize) -> io::Result<Vec<u8>> {
         let mut bytes = Vec::new();
         (&mut self.input).take(length as u64).read_to_end(&mut bytes)?;

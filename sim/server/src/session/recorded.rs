@@ -1,4 +1,4 @@
-//! A cluster that writes down what is done to it.
+//! A cluster wrapper that records all external inputs.
 
 use std::fmt;
 
@@ -11,12 +11,12 @@ use super::writer::Journal;
 use crate::cluster::Cluster;
 use crate::order::Order;
 
-/// Why a recorded cluster cannot go on.
+/// A fatal error while recording.
 #[derive(Debug)]
 pub enum RecordError<E> {
-    /// The cluster cannot.
+    /// The wrapped cluster failed.
     Cluster(E),
-    /// The journal cannot be written any more; [`Journal::close`] says why.
+    /// A journal write failed; [`Journal::close`] returns the cause.
     Journal,
 }
 
@@ -31,30 +31,30 @@ impl<E: fmt::Display> fmt::Display for RecordError<E> {
 
 impl<E: std::error::Error> std::error::Error for RecordError<E> {}
 
-/// A cluster, and the journal of what is done to it from outside.
+/// Wraps a cluster and writes its external inputs to a journal.
 #[derive(Debug)]
 pub struct Recorded<C> {
     cluster: C,
     journal: Journal,
-    /// The brokers' names, in their order.
+    /// Broker endpoints, in index order.
     brokers: Vec<Endpoint>,
-    /// What was done since the cluster last ran.
+    /// Entries buffered since the cluster last ran.
     entries: Vec<Entry>,
-    /// How many checkpoints are in the journal.
+    /// Number of checkpoints recorded so far.
     checkpoints: usize,
 }
 
 impl<C: Cluster> Recorded<C> {
-    /// Records from here on what is done to `cluster`.
+    /// Starts recording inputs to `cluster`.
     pub fn new(cluster: C, journal: Journal, brokers: Vec<Endpoint>) -> Recorded<C> {
         Recorded { cluster, journal, brokers, entries: Vec::new(), checkpoints: 0 }
     }
 
-    /// Ends the record of what clients did. The outcome is still to be put into the journal.
+    /// Stops recording inputs. The caller must still write the outcome to the journal.
     pub fn end(mut self) -> (C, Journal) {
         self.note_checkpoints();
         self.entries.push(Entry::End { at: self.cluster.now() });
-        // If it cannot be written, closing the journal says so.
+        // A write error is reported when the journal is closed.
         let _written = self.journal.put(self.entries);
         (self.cluster, self.journal)
     }

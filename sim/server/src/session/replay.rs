@@ -1,4 +1,4 @@
-//! Doing to a cluster what a session says.
+//! Replays a recorded session against a new cluster.
 
 use std::io::Read;
 
@@ -9,35 +9,35 @@ use super::reader::{Session, SessionError};
 use crate::cluster::Cluster;
 use trial_net::edge;
 
-/// A session that was done to a cluster.
+/// The result of a replay.
 #[derive(Debug)]
 pub struct Replayed {
-    /// How many inputs there were.
+    /// Number of inputs replayed.
     pub inputs: u64,
-    /// How the file ends.
+    /// The way the file ended.
     pub ending: Ending,
-    /// The checkpoints of the recorded run, as far as the file has them.
+    /// The checkpoints found in the file.
     pub checkpoints: Vec<Checkpoint>,
 }
 
-/// How a session's file ends.
+/// The way a session file ends.
 #[derive(Debug)]
 pub enum Ending {
-    /// With what came of the run.
+    /// The file is complete and includes the outcome.
     Whole(Outcome),
-    /// Before that: the process died, or the run could not be carried to its end.
+    /// The outcome is missing: the process died or the run could not finish.
     Early,
-    /// With something that cannot be read.
+    /// The file has an unreadable entry.
     Damaged(SessionError),
 }
 
-/// A session that could not be done to a cluster.
+/// A failure to replay a session.
 #[derive(Debug, thiserror::Error)]
 pub enum ReplayError<E> {
-    /// The cluster cannot go on.
+    /// The cluster failed.
     #[error(transparent)]
     Cluster(E),
-    /// The cluster is not at all as it was when the session was recorded.
+    /// The replay diverged so far that an input could not be applied.
     #[error(
         "the runs part at {at} at the latest, with input {input}: {what}; {}",
         match checkpoint {
@@ -48,18 +48,18 @@ pub enum ReplayError<E> {
         }
     )]
     Parted {
-        /// When.
+        /// Time of the input.
         at: Time,
-        /// The number of the input, from 1.
+        /// The input's number, counting from 1.
         input: u64,
-        /// What is different.
+        /// The mismatch.
         what: String,
-        /// The first checkpoint of the record that is another in this run.
+        /// The first recorded checkpoint that differs from the replay.
         checkpoint: Option<Checkpoint>,
     },
 }
 
-/// The first checkpoint of the record that is another in this run, as far as this run has come.
+/// Finds the first recorded checkpoint that differs from the replay so far.
 fn first_difference(recorded: &[Checkpoint], cluster: &impl Cluster) -> Option<Checkpoint> {
     let differs = |(index, recorded): &(usize, &Checkpoint)| {
         cluster.checkpoint(*index).is_some_and(|found| found != **recorded)
@@ -67,8 +67,8 @@ fn first_difference(recorded: &[Checkpoint], cluster: &impl Cluster) -> Option<C
     recorded.iter().enumerate().find(differs).map(|(_, recorded)| *recorded)
 }
 
-/// Does to a cluster what was done to it in a session, up to the end of the session or of what can be read of it. `brokers`
-/// are their names, in their order.
+/// Applies a session's inputs to a cluster, up to the end of the file or the first corrupt entry. `brokers`
+/// lists the endpoints in index order.
 ///
 /// # Errors
 /// [`ReplayError`].
@@ -101,7 +101,7 @@ pub fn replay<R: Read, C: Cluster>(
         if let Some(at) = entry.at() {
             cluster.run_until(at).map_err(ReplayError::Cluster)?;
         }
-        // Nobody is there to take it.
+        // Discard responses; a replay has no clients.
         cluster.arrivals();
         match entry {
             Entry::Checkpoint(checkpoint) => checkpoints.push(checkpoint),
@@ -119,7 +119,7 @@ pub fn replay<R: Read, C: Cluster>(
     Ok(Replayed { inputs, ending, checkpoints })
 }
 
-/// Does to a cluster what one input does; says what is different if it cannot be done as it was.
+/// Applies one input. Fails if the cluster does not accept it as it did in the recording.
 fn put_in(input: Entry, cluster: &mut impl Cluster, brokers: &[Endpoint]) -> Result<(), String> {
     match input {
         Entry::Connect { conn, broker, port, .. } => {

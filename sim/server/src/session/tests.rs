@@ -36,7 +36,7 @@ fn entry() -> impl Strategy<Value = Entry> {
     ]
 }
 
-/// A file with these entries, and where each of them begins.
+/// Builds a session file. Also returns each entry's offset.
 fn file(header: &str, entries: &[Entry]) -> (Vec<u8>, Vec<usize>) {
     let mut out = [&MAGIC[..], &VERSION.to_be_bytes()].concat();
     let mut starts = Vec::new();
@@ -47,7 +47,7 @@ fn file(header: &str, entries: &[Entry]) -> (Vec<u8>, Vec<usize>) {
     (out, starts)
 }
 
-/// What can be read, and why no more can be.
+/// Returns the readable entries and the error that stopped reading, if any.
 fn read(bytes: &[u8]) -> (Vec<Entry>, Option<SessionError>) {
     let mut session = match Session::open(bytes) {
         Ok(session) => session,
@@ -122,7 +122,7 @@ fn what_is_no_session_is_told_apart() {
         "this session has version 9 of the format, and only version 1 can be read"
     );
     assert_eq!(error(b"TRIALSES\0\0\0\x01"), "damaged at byte 12: the file ends before its header");
-    // A length without end takes no memory.
+    // A huge length must not cause an allocation.
     assert_eq!(
         error(b"TRIALSES\0\0\0\x01\xff\xff\xff\xff\0\0\0\0"),
         "damaged at byte 12: the entry's length is impossible"

@@ -1,4 +1,4 @@
-//! Writing a session down, on a thread of its own.
+//! Writes session files on a background thread.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
@@ -9,25 +9,24 @@ use std::thread::JoinHandle;
 use super::entry::Entry;
 use super::{MAGIC, VERSION};
 
-/// How many batches of entries may wait to be written. Whoever is faster than the disk waits for it.
+/// Maximum number of queued batches. The caller blocks if the disk falls further behind.
 const WAITING_MAX: usize = 64;
-/// How much is gathered before it is written.
+/// Write buffer size.
 const BUFFER: usize = 256 << 10;
 
-/// Writes a session's file as the session goes on: what was put into it is with the operating system as soon as nothing more
-/// waits.
+/// Appends entries to a session file, flushing to the OS whenever its queue is empty.
 #[derive(Debug)]
 pub struct Journal {
-    /// `None` once it ends.
+    /// `None` once closed.
     entries: Option<SyncSender<Vec<Entry>>>,
     writing: Option<JoinHandle<io::Result<()>>>,
 }
 
 impl Journal {
-    /// Begins a file, which is emptied if it is there already. `header` says what the cluster is made of.
+    /// Creates or truncates the file and writes `header`, which describes the cluster.
     ///
     /// # Errors
-    /// What the operating system says.
+    /// Any I/O error.
     #[allow(
         clippy::disallowed_methods,
         reason = "a driver may have threads; the cluster never sees this one"
@@ -44,16 +43,16 @@ impl Journal {
         Ok(Journal { entries: Some(entries), writing: Some(writing) })
     }
 
-    /// Puts entries into the file. False if it cannot be written any more: [`Journal::close`] says why.
+    /// Queues entries for writing. Returns false after a write error; [`Journal::close`] returns the cause.
     #[must_use]
     pub fn put(&self, entries: Vec<Entry>) -> bool {
         self.entries.as_ref().is_some_and(|journal| journal.send(entries).is_ok())
     }
 
-    /// Waits until everything is written.
+    /// Waits until all entries are written.
     ///
     /// # Errors
-    /// What the operating system said to the first write that failed; the file holds what came before.
+    /// The first write error. The file keeps everything before it.
     pub fn close(mut self) -> io::Result<()> {
         self.end()
     }
@@ -64,10 +63,10 @@ impl Journal {
     }
 }
 
-/// A session that breaks off is in the file all the same, up to its last input.
+/// Flushes the journal, so that an aborted session is recorded up to its last input.
 impl Drop for Journal {
     fn drop(&mut self) {
-        // Whoever wants to know has closed it.
+        // Callers that need the error use `close`.
         drop(self.end());
     }
 }

@@ -1,4 +1,4 @@
-//! The operator's line, spoken to in bytes.
+//! Tests the control API over raw HTTP.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};

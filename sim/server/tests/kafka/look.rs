@@ -1,4 +1,4 @@
-//! What a guest is told of a cluster, or of what is in its way.
+//! Tests cluster inspection and connection error messages.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener};
@@ -26,7 +26,7 @@ fn security(properties: &str) -> Security {
     read.expect("the properties are whole").security
 }
 
-/// What is in the way at an address.
+/// Returns the reason a connection to `to` fails.
 fn obstacle(to: SocketAddr, properties: &str) -> Obstacle {
     match look(&[at(to)], &security(properties)) {
         Err(ClusterError::Unreachable(errors)) => {
@@ -83,7 +83,7 @@ fn a_guest_sees_the_cluster_and_leaves_nothing_behind() {
 const LOGIN: &str =
     "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username=alice\nsasl.password=secret\n";
 
-/// Brokers whose clients have to log in: alice, who may do nothing that is not allowed to her.
+/// A cluster that requires SASL, in which alice is denied by default.
 fn private_cluster() -> Plain {
     let properties = [
         ("sasl.enabled.mechanisms", "PLAIN"),
@@ -124,21 +124,21 @@ fn who_is_not_let_in_is_told_why() {
     open.end();
 }
 
-/// How a broker behind TLS is made.
+/// Options for a TLS test cluster.
 #[derive(Clone, Copy, Default)]
 pub struct Made {
     pub expired: bool,
-    /// Its certificate is for this host, not for 127.0.0.1.
+    /// Issue the certificate for this host instead of 127.0.0.1.
     pub name: Option<&'static str>,
-    /// Its host is only its common name.
+    /// Put the host name only in the common name.
     pub common: bool,
-    /// Nobody else has signed it, and it could sign others.
+    /// Use a self-signed CA certificate.
     pub own: bool,
-    /// Clients have to log in; root may do everything.
+    /// Require SASL, with root as a superuser.
     pub login: bool,
 }
 
-/// A cluster behind TLS, and the file of the authority that has signed its certificate.
+/// Starts a TLS cluster. Also returns the path of its CA certificate.
 pub fn secured(folder: &Path, made: Made) -> (Running, String) {
     let key = || KeyPair::generate().expect("there is randomness");
     let mut params = CertificateParams::new(vec![]).expect("no names");
@@ -221,16 +221,16 @@ fn whoever_speaks_another_way_than_the_port_is_told() {
     plain.end();
 }
 
-/// Somebody who answers whatever comes with `answer`, and hangs up.
+/// Starts a fake server that replies with `answer` and disconnects.
 #[allow(clippy::disallowed_methods, reason = "the test needs somebody beside it")]
 fn somebody(answer: &'static [u8]) -> SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port is free");
     let address = listener.local_addr().expect("it has one");
     std::thread::spawn(move || {
-        // Until the test's process ends.
+        // Runs until the test process exits.
         for stream in listener.incoming() {
             let mut stream = stream.expect("somebody connects");
-            // Whoever hangs up first is of no interest here.
+            // Ignore clients that disconnect first.
             drop(stream.read(&mut [0; 1000]).and_then(|_| stream.write_all(answer)));
         }
     });
@@ -257,7 +257,7 @@ fn ports_that_are_no_kafka_are_told_apart() {
 
 #[test]
 fn a_broker_that_calls_itself_otherwise_is_named() {
-    // The server translates the names of its own brokers only.
+    // The server only translates addresses of brokers it has listeners for.
     let server = Running::at(Doors::open(brokers()[..2].to_vec()), |server| {
         server.run(&mut Plain::new(), TimeScale::default()).expect("the cluster goes on")
     });

@@ -1,4 +1,4 @@
-//! A cluster behind real listeners, spoken to in bytes.
+//! Tests the server with raw Kafka requests over real sockets.
 
 mod control;
 mod look;
@@ -32,7 +32,7 @@ use trial_wire::messages::{
 use trial_wire::{BatchBuilder, Batches, RequestKind, ResponseKind, StrBytes, TopicName};
 use trial_world::{HostId, HostSpec, Ignore, MachineProfile, World, WorldConfig};
 
-/// Three brokers and nobody who watches.
+/// A three-broker cluster with no observer.
 struct Plain {
     world: World<Broker>,
     outside: HostId,
@@ -43,7 +43,7 @@ impl Plain {
         Plain::with(&[], &[])
     }
 
-    /// Its brokers have these properties and users.
+    /// Creates a cluster with the given broker properties and users.
     fn with(properties: &[(&str, &str)], users: &[(&str, &str)]) -> Plain {
         let map = |pairs: &[(&str, &str)]| -> BTreeMap<String, String> {
             pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
@@ -137,7 +137,7 @@ impl Cluster for Plain {
     }
 }
 
-/// A server on a thread of its own.
+/// A server running on a background thread.
 struct Running {
     addresses: Vec<SocketAddr>,
     control: SocketAddr,
@@ -156,7 +156,7 @@ impl Running {
         })
     }
 
-    /// Writes the session into a file.
+    /// Starts a server that records its session to `file`.
     fn recorded(file: PathBuf) -> Running {
         Running::with(move |server| {
             let journal = Journal::create(&file, "{}".to_owned()).expect("the file can be written");
@@ -285,7 +285,7 @@ fn values(response: ResponseKind) -> Vec<String> {
     values
 }
 
-/// Makes a topic of one partition and connects to its leader.
+/// Creates a single-partition topic and connects to its leader.
 fn with_topic(server: &Running, topic: &str) -> Client {
     let mut client = server.client(0);
     let wanted =
@@ -345,7 +345,7 @@ fn acks_0_gets_no_response_and_pipelined_requests_are_answered_in_order() {
         i32::from_be_bytes(frame[..4].try_into().expect("a frame has a correlation id"))
     });
     assert_eq!(ids, asked);
-    // As many as fit: all five records together.
+    // All five records fit in one fetch.
     assert_eq!(values(client.ask(12, fetch("orders", 1))), ["a", "b", "c", "d", "e"]);
     server.end();
 }
@@ -354,7 +354,7 @@ fn acks_0_gets_no_response_and_pipelined_requests_are_answered_in_order() {
 fn a_newer_client_is_told_our_versions() {
     let server = Running::start();
     let mut client = server.client(1);
-    // A frame of version 4 whose version is then written over.
+    // Encode as version 4, then overwrite the version.
     let mut frame = BytesMut::new();
     let body = RequestKind::ApiVersions(ApiVersionsRequest::default());
     encode_request_frame(5, 4, "test", &body, &mut frame).expect("it can be encoded");

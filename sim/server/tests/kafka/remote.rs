@@ -1,4 +1,4 @@
-//! Trial's own clients on a cluster at an address.
+//! Tests Trial's clients against a cluster over real sockets.
 
 use std::collections::BTreeMap;
 use std::net::TcpListener;
@@ -22,7 +22,7 @@ use trial_world::{
 use super::Running;
 use super::look::{Made, secured};
 
-/// Counts what clients do; breaks off when so many records were read.
+/// Counts client events and stops the run once `wanted` records have been read.
 #[derive(Default)]
 struct Seen {
     wanted: usize,
@@ -98,7 +98,7 @@ fn groups_go_even_if_their_members_have_died() {
             driver(load(&server, &BTreeMap::new(), Some(protocol), config), &Security::default());
         let mut seen = Seen { wanted: 1, ..Seen::default() };
         assert_eq!(run(&mut driver, &mut seen, 120_000), Ok(RunEnd::Stopped));
-        // Dropped like this, the process leaves without a word.
+        // Dropping the driver kills the consumer without leaving the group.
     }
     let to = Endpoint::new("127.0.0.1", server.addresses[0].port());
     let mut admin = ClusterAdmin::connect(&[to], &Security::default()).expect("it is a cluster");
@@ -108,7 +108,7 @@ fn groups_go_even_if_their_members_have_died() {
     server.end();
 }
 
-/// A client that makes a topic, writes to it and reads it.
+/// A client that creates a topic, produces to it and consumes from it.
 fn load(
     server: &Running,
     config: &BTreeMap<String, String>,

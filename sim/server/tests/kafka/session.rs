@@ -1,4 +1,4 @@
-//! Sessions that are recorded and run again.
+//! Tests recording and replaying sessions.
 
 use std::fs;
 
@@ -7,15 +7,15 @@ use trial_server::session::{Ending, ReplayError, Replayed, Session, SessionError
 use super::control::ask;
 use super::{Plain, Running, brokers, fetch, produce, values, with_topic};
 
-/// Runs what a file holds on a new cluster.
+/// Replays a session file on a new cluster.
 fn run(bytes: &[u8]) -> (Result<Replayed, ReplayError<trial_world::WorldError>>, Plain) {
     let mut plain = Plain::new();
     let mut session = Session::open(bytes).expect("it is a session");
     (replay(&mut session, &mut plain, &brokers()), plain)
 }
 
-/// A session in which a client produces and fetches, an operator kills a broker and heals it, and one client stays until the
-/// end.
+/// Records a session: a client produces and fetches, an operator kills and heals a broker, and one client
+/// stays connected to the end.
 fn session() -> Vec<u8> {
     let folder = tempfile::tempdir().expect("a folder for the test");
     let file = folder.path().join("session");
@@ -50,7 +50,7 @@ fn a_session_runs_again_to_the_same_hash() {
 fn a_session_that_was_cut_short_runs_as_far_as_it_goes() {
     let bytes = session();
     let whole = run(&bytes).0.expect("it is the same cluster");
-    // The outcome is 34 bytes, the end before it 17.
+    // The outcome entry is 34 bytes; the end entry before it is 17.
     let (replayed, _) = run(&bytes[..bytes.len() - 34]);
     let replayed = replayed.expect("all inputs are there");
     assert!(matches!(replayed.ending, Ending::Early), "{:?}", replayed.ending);
@@ -65,7 +65,7 @@ fn a_session_that_was_cut_short_runs_as_far_as_it_goes() {
     assert!(replayed.inputs < whole.inputs);
 }
 
-/// An entry of a session's file, with its length and its checksum.
+/// Prefixes a payload with its length and checksum.
 fn entry(payload: &[u8]) -> Vec<u8> {
     let length = u32::try_from(payload.len()).expect("it fits").to_be_bytes();
     [&length[..], &crc32c::crc32c(payload).to_be_bytes(), payload].concat()

@@ -1,4 +1,4 @@
-//! Clients that speak TLS.
+//! Tests the server's TLS listeners.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -26,7 +26,7 @@ fn authority() -> Authority {
     CertifiedIssuer::self_signed(params, KeyPair::generate().expect("there is randomness")).expect("it signs")
 }
 
-/// A certificate for 127.0.0.1 in a file each, and in bytes.
+/// Issues a certificate and key for 127.0.0.1, both as files and in memory.
 fn certificate(
     authority: &Authority,
     name: &str,
@@ -43,7 +43,7 @@ fn certificate(
     (signed.der().clone(), PrivateKeyDer::try_from(key.serialize_der()).expect("it is a key"))
 }
 
-/// Who the cluster was told that a client is.
+/// Checks the subject passed to the cluster.
 fn login(subject: &str) -> [Request; 2] {
     assert_eq!(subject, "CN=alice,O=example");
     [(); 2].map(|()| Request {
@@ -63,7 +63,7 @@ fn serve(tls: Tls) -> Running {
     })
 }
 
-/// Asks for versions; `None` if the connection is closed instead.
+/// Sends ApiVersions. Returns `None` if the connection closes instead.
 fn ask(to: SocketAddr, config: ClientConfig) -> Option<i32> {
     let socket = TcpStream::connect(to).expect("the server listens");
     let name = ServerName::try_from("127.0.0.1").expect("it is an address");
@@ -113,7 +113,7 @@ fn who_has_a_certificate_is_known_and_who_has_none_is_closed() {
     assert_eq!(ask(server.addresses[0], config(&authority).with_no_client_auth()), None);
     let mut plain = server.client(0);
     plain.socket.write_all(b"\0\0\0\x08plaintxt").expect("the socket stands");
-    // What TLS has to say to that is no frame of Kafka's.
+    // The reply is a TLS alert, not a Kafka frame.
     plain.socket.read_to_end(&mut Vec::new()).expect("it is closed");
     let tally = server.end();
     assert_eq!((tally.connections, tally.requests, tally.responses), (3, 1, 1));

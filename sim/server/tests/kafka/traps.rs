@@ -1,8 +1,8 @@
-//! Bytes that clients in the wild insist on.
+//! Tests wire format quirks that real clients depend on.
 
 use super::*;
 
-/// The bytes of the response to a frame of these bytes, without the frame's length.
+/// Sends a raw request and returns the response without its length prefix.
 fn answer(client: &mut Client, api: i16, version: i16, rest: &[u8]) -> Option<Vec<u8>> {
     let header =
         [&api.to_be_bytes()[..], &version.to_be_bytes(), &7_i32.to_be_bytes(), &[0, 1, b't']].concat();
@@ -11,7 +11,7 @@ fn answer(client: &mut Client, api: i16, version: i16, rest: &[u8]) -> Option<Ve
     client.frame().map(|frame| frame.to_vec())
 }
 
-/// KIP-511: the header of version 0 and a body of version 0, whatever the client asked in, with the versions of this one API.
+/// KIP-511: the response uses a v0 header and body, and lists only the versions of ApiVersions itself.
 #[test]
 fn an_unknown_version_of_api_versions_gets_a_body_that_everybody_can_read() {
     let server = Running::start();
@@ -21,27 +21,28 @@ fn an_unknown_version_of_api_versions_gets_a_body_that_everybody_can_read() {
     server.end();
 }
 
-/// Also in the flexible versions ApiVersions keeps the old header, and Produce is on offer from version 0 on though 0 to 2 are
-/// not served (KAFKA-18659).
+/// ApiVersions keeps the v0 response header even in flexible versions. Produce is advertised from v0,
+/// although v0 to v2 are rejected (KAFKA-18659).
 #[test]
 fn api_versions_keeps_the_old_header_and_offers_old_produce() {
     let server = Running::start();
     let told = answer(&mut server.client(0), 18, 4, &[0, 2, b'x', 2, b'1', 0]).expect("it is answered");
     assert_eq!(told[..6], [0, 0, 0, 7, 0, 0], "the error follows the correlation id, no tags between them");
-    // Of the list, which is in the order of the keys: Produce, its versions, no tags.
+    // The list is sorted by API key, so Produce is first: key, versions, no tags.
     assert_eq!(told[7..14], [0, 0, 0, 0, 0, 13, 0]);
     let refused = answer(&mut server.client(0), 0, 2, &[0, 1, 0, 0, 0, 0, 0, 0, 0, 0]);
     assert_eq!(refused, None, "the connection is closed");
     server.end();
 }
 
-/// A tagged field with its default value is not written; old librdkafka takes an empty `node_endpoints` for an error.
+/// Tagged fields with default values must be omitted: old librdkafka treats an empty `node_endpoints` as an
+/// error.
 #[test]
 fn tagged_fields_are_written_only_if_they_say_something() {
     let server = Running::start();
     let mut client = with_topic(&server, "orders");
     let id = client.metadata("orders").topics[0].topic_id;
-    // Fetch 16: waits for nothing, session-less, one partition of the topic, no rack, no tags.
+    // Fetch v16: no wait, no session, one partition, no rack, no tags.
     let wants: [&[u8]; 6] = [
         &[0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0xff, 0xff, 0xff, 0xff, 2],
         id.as_bytes(),
@@ -54,7 +55,7 @@ fn tagged_fields_are_written_only_if_they_say_something() {
     // Correlation id, no tags, throttle time, error, session, one topic.
     assert_eq!(told[..16], [0, 0, 0, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 2]);
     assert_eq!(told[16..32], *id.as_bytes());
-    // No tags of the partition, the topic, the response.
+    // No tags on the partition, topic or response.
     assert_eq!(told[told.len() - 3..], [0; 3]);
     let partition = &told[33..];
     // Partition 0, no error, high watermark, last stable offset and log start 0, nothing aborted, no preferred replica, and
@@ -65,7 +66,7 @@ fn tagged_fields_are_written_only_if_they_say_something() {
     server.end();
 }
 
-/// The broker that Metadata names as the controller is one that answers, and not the voter that leads the quorum.
+/// Metadata reports a live broker as the controller, not necessarily the quorum leader.
 #[test]
 fn metadata_names_a_controller_that_lives() {
     let server = Running::start();

@@ -1,4 +1,4 @@
-//! What the network knows: connections, their two pipes, and which connection a host means by an id.
+//! Network state: connections, their two pipes (one per direction), and each host's connection table.
 
 use std::collections::VecDeque;
 
@@ -7,13 +7,13 @@ use trial_node::{CloseReason, ConnId, Time};
 use super::Link;
 use crate::messages::Messages;
 
-/// One thing that travels through a pipe, in order with the others.
+/// A unit of in-order delivery on a pipe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Segment {
     pub(crate) kind: SegmentKind,
-    /// Its size on the wire.
+    /// Size on the wire.
     pub(crate) bytes: u32,
-    /// How long its last byte is behind its first, in nanoseconds, when it travels.
+    /// Nanoseconds between the first and last byte in transit.
     pub(crate) spread_ns: u32,
 }
 
@@ -25,22 +25,22 @@ impl Segment {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SegmentKind {
-    /// The last step of setting up a connection: its end accepts.
+    /// The final ACK of the handshake, on which the server accepts.
     Accept,
-    /// A message, by its place among the messages under way.
+    /// A message, identified by its slot in [`Messages`].
     Message { place: u32, serial: u64 },
-    /// The end of the connection.
+    /// A FIN or reset.
     Close(CloseReason),
 }
 
-/// What one end of a connection has come to.
+/// The state of one end of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum EndState {
-    /// Its node does not know of it yet.
+    /// Not yet accepted.
     Pending,
-    /// Its node knows it.
+    /// In use by the node.
     Open,
-    /// Its node closed it, was told that it is closed, or died.
+    /// The node closed it, was notified of the close, or died.
     Closed,
 }
 
@@ -51,35 +51,35 @@ pub(crate) struct End {
     pub(crate) state: EndState,
 }
 
-/// How a pipe's sender stands with the other end's acknowledgements.
+/// The retransmission state of a pipe's sender.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Flow {
-    /// They come.
+    /// ACKs are arriving.
     Clear,
-    /// One has not come; the retransmission timer runs. What is new is still sent.
+    /// An ACK is missing and the retransmission timer is running. New data is still sent.
     Doubt,
-    /// The timer has expired so many times (or something is known to be lost): nothing new is sent before a
-    /// retransmission gets through.
+    /// Data was lost or the timer has expired `attempt` times. No new data is sent until a retransmission
+    /// succeeds.
     Backoff { attempt: u32 },
-    /// Given up.
+    /// The sender has given up.
     Dead,
 }
 
 /// One direction of a connection.
 #[derive(Clone, Debug)]
 pub(crate) struct Pipe {
-    /// Which generation of this pipe's events is valid.
+    /// Events with a different epoch are stale.
     pub(crate) epoch: u32,
-    /// Which retransmission timer is valid.
+    /// Epoch of the current retransmission timer.
     pub(crate) timer_epoch: u32,
     pub(crate) flow: Flow,
-    /// In the sender's socket: not sent yet, or lost.
+    /// In the sender's socket buffer: unsent, or awaiting retransmission.
     pub(crate) waiting: VecDeque<Segment>,
     /// In the sender's network card.
     pub(crate) outgoing: VecDeque<Segment>,
-    /// How much of the first of them is still to be sent.
+    /// Bytes left to send of the first outgoing segment.
     pub(crate) outgoing_left: u32,
-    /// Whether the network card has the pipe in its round.
+    /// True if the pipe is in the NIC's round-robin queue.
     pub(crate) in_round: bool,
     /// On the wire.
     pub(crate) in_flight: VecDeque<Segment>,
@@ -87,37 +87,36 @@ pub(crate) struct Pipe {
     pub(crate) incoming: VecDeque<Segment>,
     /// Sent and not yet read by the receiver's node, in bytes.
     pub(crate) in_window: u32,
-    /// Whether the sender is about to learn that the window has opened.
+    /// True if a window update is on its way to the sender.
     pub(crate) window_opens: bool,
-    /// When the last segment sent arrives: later ones arrive after it.
+    /// Arrival time of the last segment sent. Later segments cannot overtake it.
     pub(crate) last_arrival: Time,
 }
 
-/// A connection, or a free place for one.
+/// A connection slot, which may be free.
 #[derive(Clone, Debug)]
 pub(crate) struct Conn {
-    /// Which connection this is; another one in the same place has another epoch. 0 marks a free place.
+    /// Distinguishes connections that reuse this slot. 0 means the slot is free.
     pub(crate) epoch: u32,
     pub(crate) established: bool,
     /// The port of the accepting end.
     pub(crate) port: u16,
     pub(crate) syn_attempt: u32,
     pub(crate) syn_sent: Time,
-    /// 0 opened it, 1 accepts it.
+    /// End 0 connected; end 1 accepted.
     pub(crate) ends: [End; 2],
-    /// Pipe `i` carries what end `i` sends.
+    /// End `i` sends on pipe `i`.
     pub(crate) pipes: [Pipe; 2],
 }
 
 impl Conn {
-    /// Nothing is known of it any more.
+    /// Returns true once both ends are closed.
     pub(crate) fn is_over(&self) -> bool {
         self.ends.iter().all(|end| end.state == EndState::Closed)
     }
 }
 
-/// Which pipe a host's end of a connection sends on, by the id that its node knows it by. Ids grow, so a window over them
-/// is enough.
+/// Maps a node's connection ids to the pipes it sends on. Ids only increase, so a sliding window is enough.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ConnTable {
     first: u64,
@@ -134,7 +133,7 @@ impl ConnTable {
         while self.first + self.pipes.len() as u64 <= id.0 {
             self.pipes.push_back(NO_PIPE);
         }
-        // A node takes its ids before the driver hears of them, so a smaller one may come after a larger one.
+        // A node allocates ids before its effects are applied, so they can arrive out of order.
         while id.0 < self.first {
             self.first -= 1;
             self.pipes.push_front(NO_PIPE);
@@ -158,38 +157,39 @@ impl ConnTable {
         }
     }
 
-    /// The ids that are in it, in order.
+    /// All connection ids, in order.
     pub(crate) fn ids(&self) -> Vec<ConnId> {
         let pipes = (self.first..).zip(&self.pipes);
         pipes.filter(|(_, pipe)| **pipe != NO_PIPE).map(|(id, _)| ConnId(id)).collect()
     }
 
-    /// Takes out all, in the order of their ids.
+    /// Removes all connections and returns their pipes in id order.
     pub(crate) fn drain(&mut self) -> Vec<u32> {
         let pipes = std::mem::take(&mut self.pipes);
         pipes.into_iter().filter(|pipe| *pipe != NO_PIPE).collect()
     }
 }
 
-/// All connections and links, and the messages that are under way.
+/// All connections, links and in-flight messages.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Network {
     pub(crate) conns: Vec<Conn>,
     pub(crate) free: Vec<u32>,
     epochs: u32,
-    /// By sender, then by receiver.
+    /// Indexed by sender, then receiver.
     pub(crate) links: Vec<Vec<Link>>,
     pub(crate) messages: Messages,
 }
 
 impl Network {
-    /// An epoch that nothing has had.
+    /// Allocates a unique epoch.
     pub(crate) fn next_epoch(&mut self) -> u32 {
         self.epochs = self.epochs.checked_add(1).expect("a run has fewer than 2^32 connections");
         self.epochs
     }
 
-    /// A new connection from `opener`, which knows it as `id`, to a port of `acceptor`.
+    /// Allocates a connection from `opener` to a port on `acceptor`, and returns its slot. `id` is the
+    /// opener's id for it.
     pub(crate) fn open(&mut self, opener: u32, id: ConnId, acceptor: u32, port: u16) -> u32 {
         let ends = [
             End { host: opener, id, state: EndState::Open },
@@ -240,35 +240,34 @@ impl Network {
         slot
     }
 
-    /// The connection of a pipe and which of its two it is; the same as the end that sends on it.
+    /// Returns a pipe's connection and the index of its sending end.
     pub(crate) fn pipe(&self, pipe: u32) -> (&Conn, usize) {
         (&self.conns[(pipe >> 1) as usize], (pipe & 1) as usize)
     }
 
-    /// As [`Network::pipe`], to change it.
     pub(crate) fn pipe_mut(&mut self, pipe: u32) -> &mut Pipe {
         &mut self.conns[(pipe >> 1) as usize].pipes[(pipe & 1) as usize]
     }
 
-    /// The hosts that a pipe leads from and to.
+    /// Returns a pipe's sending and receiving hosts.
     pub(crate) fn hosts(&self, pipe: u32) -> (u32, u32) {
         let (conn, end) = self.pipe(pipe);
         (conn.ends[end].host, conn.ends[1 - end].host)
     }
 
-    /// Whether what `from` sends to `to` is lost on the way.
+    /// Returns true if traffic in this direction is dropped.
     pub(crate) fn is_cut(&self, from: u32, to: u32) -> bool {
         self.links[from as usize][to as usize].is_cut()
     }
 
-    /// Throws away what a segment carries.
+    /// Frees a segment's message.
     pub(crate) fn discard(&mut self, segment: Segment) {
         if let SegmentKind::Message { place, .. } = segment.kind {
             self.messages.remove(place);
         }
     }
 
-    /// Throws away what a pipe's sender has not put on the wire.
+    /// Drops all segments that have not reached the wire.
     pub(crate) fn discard_unsent(&mut self, pipe: u32) {
         while let Some(segment) = self.pipe_mut(pipe).waiting.pop_front() {
             self.discard(segment);
@@ -279,7 +278,7 @@ impl Network {
         }
     }
 
-    /// Forgets a connection that is over for both ends, with all that is still under way on it.
+    /// Frees a connection and its in-flight segments once both ends are closed.
     pub(crate) fn forget_if_over(&mut self, slot: u32) {
         let conn = &self.conns[slot as usize];
         if conn.epoch == 0 || !conn.is_over() {
@@ -293,7 +292,7 @@ impl Network {
             while let Some(segment) = self.pipe_mut(pipe).incoming.pop_front() {
                 self.discard(segment);
             }
-            // Voids its events.
+            // Invalidate its scheduled events.
             self.pipe_mut(pipe).epoch = 0;
             self.pipe_mut(pipe).timer_epoch = 0;
         }

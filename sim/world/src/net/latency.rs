@@ -1,4 +1,4 @@
-//! Drawing how long a message travels, in integers.
+//! Samples link latencies using only integer arithmetic.
 
 use trial_node::{Rng, Span};
 
@@ -13,7 +13,7 @@ const LONG_TAIL: [u64; 65] = [
 ];
 
 impl Latency {
-    /// Draws one.
+    /// Samples a latency.
     pub(crate) fn draw(self, rng: &mut Rng) -> Span {
         match self {
             Latency::Constant(span) => span,
@@ -24,14 +24,14 @@ impl Latency {
                 let step = ((draw >> 32) * steps) >> 32;
                 let within = (draw & 0xffff_ffff) >> 16;
                 let (low, high) = (LONG_TAIL[step as usize], LONG_TAIL[step as usize + 1]);
-                // In 1/2^26: 10 bits of the table and 16 of the place between its entries.
+                // Fixed point with 26 fractional bits: 10 from the table and 16 from interpolation.
                 let factor = (low << 16) + (high - low) * within;
                 Span(((u128::from(median.0) * u128::from(factor)) >> 26) as u64)
             }
         }
     }
 
-    /// The longest that it usually takes: what is later than that there and back counts as lost.
+    /// Upper bound on normal latency, used to compute the retransmission timeout.
     pub(crate) fn typical_max(self) -> Span {
         match self {
             Latency::Constant(span) => span,

@@ -1,25 +1,25 @@
-//! One direction of the link between two hosts.
+//! Models the latency, bandwidth and faults of a link between two hosts.
 
 use trial_node::{Rng, Span, Time};
 
 use crate::config::LinkProfile;
 use crate::machine::transfer_time;
 
-/// One direction of a link: its profile and what faults have made of it.
+/// One direction of a link: its profile and active faults.
 #[derive(Clone, Debug)]
 pub(crate) struct Link {
     profile: LinkProfile,
-    /// How many faults cut it.
+    /// Number of active partitions.
     pub(crate) cuts: u32,
-    /// What all delaying faults add.
+    /// Total fixed delay added by faults.
     add: Span,
-    /// What they add at most at random.
+    /// Maximum random delay added by faults.
     jitter: Span,
-    /// Bandwidths that faults limit it to.
+    /// Bandwidth limits set by faults.
     limits: Vec<u64>,
-    /// Bytes per second that are left; 0 means without limit.
+    /// Effective bandwidth; 0 means unlimited.
     bytes_per_s: u64,
-    /// When it has carried what it was given.
+    /// Time at which the link finishes its queued transfers.
     free_at: Time,
 }
 
@@ -36,7 +36,7 @@ impl Link {
         }
     }
 
-    /// Changes the profile; faults stay.
+    /// Replaces the profile, keeping active faults.
     pub(crate) fn set_profile(&mut self, profile: LinkProfile) {
         self.profile = profile;
         self.narrow();
@@ -74,18 +74,19 @@ impl Link {
         self.bytes_per_s = limits.chain(own).min().unwrap_or(0);
     }
 
-    /// How long a message travels, drawn anew.
+    /// Samples the latency for one message.
     pub(crate) fn latency(&self, rng: &mut Rng) -> Span {
         let latency = self.profile.latency.draw(rng) + self.add;
         if self.jitter > Span::ZERO { latency + Span(rng.between(0, self.jitter.0)) } else { latency }
     }
 
-    /// The longest that a message usually travels.
+    /// Upper bound on normal latency, including faults.
     pub(crate) fn typical_max(&self) -> Span {
         self.profile.latency.typical_max() + self.add + self.jitter
     }
 
-    /// Gives the link so many bytes, the first at `first`, the last at `now`; returns when the last has left it.
+    /// Queues a transfer whose bytes enter the link between `first` and `now`. Returns when the last byte
+    /// leaves.
     pub(crate) fn carry(&mut self, first: Time, now: Time, bytes: u32) -> Time {
         if self.bytes_per_s == 0 {
             return now;

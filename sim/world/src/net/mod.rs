@@ -1,4 +1,4 @@
-//! The network: TCP as an application sees it, over links that can be slow, narrow or cut.
+//! Simulates TCP as an application sees it, over links with latency, bandwidth limits and partitions.
 
 mod conn;
 mod latency;

@@ -1,5 +1,5 @@
-//! A machine's network card: out, connections take turns in pieces of 64 KiB, so that one large response does not hold
-//! up all the others; in, messages follow each other as they come.
+//! Simulates a network card with limited bandwidth. Connections take turns sending 64 KiB chunks, so one
+//! large response cannot block the others. Inbound messages are processed in arrival order.
 
 use std::collections::VecDeque;
 
@@ -10,10 +10,10 @@ use crate::machine::transfer_time;
 use crate::queue::Event;
 use crate::sim::Sim;
 
-/// What one connection may send at a time, in bytes: what a kernel hands to a network card at once (TSO).
+/// Bytes a connection may send per turn, matching TCP segmentation offload (TSO).
 const PIECE: u32 = 64 << 10;
 
-/// What a network card is sending.
+/// The chunk a NIC is currently sending.
 #[derive(Clone, Copy, Debug)]
 struct Piece {
     pipe: u32,
@@ -22,17 +22,17 @@ struct Piece {
     bytes: u32,
 }
 
-/// A network card. Without limits it is never asked.
+/// A network card. Bypassed if its bandwidth is unlimited.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Nic {
     pub(crate) out_bytes_per_s: u64,
     pub(crate) in_bytes_per_s: u64,
-    /// Pipes that have something to send, each with the epoch of its connection; the first is next.
+    /// Round-robin queue of pipes with data to send, each with its connection's epoch.
     round: VecDeque<(u32, u32)>,
     sending: Option<Piece>,
-    /// Which [`Event::NicDone`] is valid.
+    /// Epoch of the current [`Event::NicDone`].
     epoch: u32,
-    /// When it has taken in all that has arrived.
+    /// Time at which the inbound backlog clears.
     in_free_at: Time,
 }
 
@@ -41,15 +41,15 @@ impl Nic {
         Nic { out_bytes_per_s, in_bytes_per_s, ..Nic::default() }
     }
 
-    /// Power is lost: what it was sending is gone. Returns the pipes, with their connections' epochs, that still had
-    /// something to send.
+    /// Aborts the current transfer on power loss. Returns the queued pipes and their connection epochs.
     pub(crate) fn switch_off(&mut self) -> VecDeque<(u32, u32)> {
         self.epoch += 1;
         self.sending = None;
         std::mem::take(&mut self.round)
     }
 
-    /// When a message whose last byte arrives now has been taken in: at once, if the card keeps up with how it comes.
+    /// Returns when a segment whose last byte arrives `now` is fully received. There is no delay if the NIC
+    /// keeps up.
     pub(crate) fn take_in(&mut self, now: Time, segment: &Segment) -> Time {
         let first = Time(now.0.saturating_sub(u64::from(segment.spread_ns)));
         let begin = self.in_free_at.max(first);
@@ -59,7 +59,7 @@ impl Nic {
 }
 
 impl Sim {
-    /// Hands a segment to the sender's network card, which has a limit.
+    /// Queues a segment on the sender's rate-limited NIC.
     pub(crate) fn nic_send(&mut self, host: u32, pipe: u32, segment: Segment) {
         let p = self.net.pipe_mut(pipe);
         if p.outgoing.is_empty() {
@@ -76,7 +76,7 @@ impl Sim {
         }
     }
 
-    /// Begins the next piece.
+    /// Starts sending the next chunk.
     fn nic_next(&mut self, host: u32) {
         while let Some((pipe, conn_epoch)) = self.machines[host as usize].nic.round.pop_front() {
             if self.net.pipe(pipe).0.epoch != conn_epoch {
@@ -97,7 +97,7 @@ impl Sim {
         }
     }
 
-    /// A piece has left the network card.
+    /// Handles a chunk leaving the NIC.
     pub(crate) fn nic_done(&mut self, host: u32, epoch: u32) {
         let nic = &mut self.machines[host as usize].nic;
         if nic.epoch != epoch {
@@ -108,10 +108,10 @@ impl Sim {
         let pipe = piece.pipe;
         self.machines[host as usize].work.bytes_out += u64::from(piece.bytes);
         let mut departed = None;
-        // Otherwise it is another connection's by now.
+        // Skip if the connection's slot has been freed or reused.
         if self.net.pipe(pipe).0.epoch == piece.conn_epoch {
             let p = self.net.pipe_mut(pipe);
-            // Otherwise the pipe took back what it had given.
+            // Skip if the segment has since been requeued or discarded.
             if p.epoch == piece.pipe_epoch && !p.outgoing.is_empty() {
                 p.outgoing_left -= piece.bytes.min(p.outgoing_left);
                 if p.outgoing_left == 0 {

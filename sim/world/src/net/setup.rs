@@ -1,4 +1,4 @@
-//! Setting connections up: a request, its answer, and what happens when either is lost.
+//! Simulates the TCP handshake, including SYN retries, refusals and resets.
 
 use trial_node::{CloseReason, ConnId, Endpoint, Span, Time};
 
@@ -8,15 +8,14 @@ use crate::machine::Pending;
 use crate::queue::Event;
 use crate::sim::Sim;
 
-/// How often a connection request is repeated (Linux, `tcp_syn_retries`). The first answer is waited for for 1 s, each
-/// further one for twice as long: 127 s in all.
+/// Linux `tcp_syn_retries`. The timeout starts at 1 s and doubles on each retry, for 127 s in total.
 const SYN_RETRIES: u32 = 6;
 
 impl Sim {
-    /// A node asks for a connection.
+    /// Starts connecting on behalf of a node.
     pub(crate) fn connect(&mut self, host: u32, id: ConnId, to: &Endpoint) {
         let Some(acceptor) = self.find(&to.host) else {
-            // No such name. The answer takes as long as asking oneself.
+            // Unknown host: refuse after one loopback round trip.
             let slot = self.net.open(host, id, host, to.port);
             self.machines[host as usize].conns.insert(id, slot << 1);
             let at = self.now + self.loopback.times(2);
@@ -46,7 +45,7 @@ impl Sim {
         self.queue.schedule(at.max(self.now), Event::SynTimeout { conn: slot, epoch: conn.epoch });
     }
 
-    /// A connection request arrives.
+    /// Handles a SYN arriving at the server.
     pub(crate) fn on_syn(&mut self, slot: u32, epoch: u32) {
         let conn = &self.net.conns[slot as usize];
         if conn.epoch != epoch {
@@ -65,7 +64,7 @@ impl Sim {
         self.queue.schedule(at, answer);
     }
 
-    /// No answer came in time.
+    /// Retries an unanswered SYN, or gives up.
     pub(crate) fn on_syn_timeout(&mut self, slot: u32, epoch: u32) -> Option<u32> {
         let conn = &mut self.net.conns[slot as usize];
         if conn.epoch != epoch {
@@ -79,7 +78,7 @@ impl Sim {
         None
     }
 
-    /// A refusal arrives.
+    /// Handles a refusal arriving at the client.
     pub(crate) fn on_refused(&mut self, slot: u32, epoch: u32) -> Option<u32> {
         let conn = &self.net.conns[slot as usize];
         if conn.epoch != epoch {
@@ -101,7 +100,7 @@ impl Sim {
         Some(host)
     }
 
-    /// The answer arrives: the connection stands for the end that asked.
+    /// Handles a SYN-ACK, which establishes the connection on the client side.
     pub(crate) fn on_syn_ack(&mut self, slot: u32, epoch: u32) -> Option<u32> {
         let conn = &mut self.net.conns[slot as usize];
         if conn.epoch != epoch {
@@ -115,14 +114,14 @@ impl Sim {
         conn.established = true;
         let pending = Pending::Connected { conn: slot, epoch };
         self.machines[from as usize].inbox.push_back(pending);
-        // The other end accepts when this end's acknowledgement comes, ahead of all that this end sends.
+        // The server accepts on the final ACK, which must precede any data.
         let accept = Segment::new(SegmentKind::Accept, 0);
         self.net.pipe_mut(slot << 1).waiting.push_front(accept);
         self.flush(slot << 1);
         Some(from)
     }
 
-    /// The acknowledgement that completes a connection arrives at the accepting end.
+    /// Handles the final ACK arriving at the server.
     pub(crate) fn accept(&mut self, slot: u32) {
         let conn = &mut self.net.conns[slot as usize];
         let machine = &mut self.machines[conn.ends[1].host as usize];
@@ -139,7 +138,7 @@ impl Sim {
         machine.inbox.push_back(Pending::Accepted { conn: slot, epoch: conn.epoch });
     }
 
-    /// Answers a segment for which there is no connection: a reset goes to end `end`.
+    /// Sends a reset to `end`, in reply to a segment for an unknown connection.
     pub(crate) fn send_reset(&mut self, slot: u32, end: usize) {
         let conn = &self.net.conns[slot as usize];
         let (from, to, epoch) = (conn.ends[1 - end].host, conn.ends[end].host, conn.epoch);
@@ -149,7 +148,7 @@ impl Sim {
         }
     }
 
-    /// A reset arrives.
+    /// Handles an incoming reset.
     pub(crate) fn on_reset(&mut self, slot: u32, end: usize, epoch: u32) -> Option<u32> {
         let conn = &self.net.conns[slot as usize];
         if conn.epoch != epoch {

@@ -1,4 +1,4 @@
-//! Nothing is lost track of, whatever happens.
+//! Checks that no sequence of faults leaks a message or connection.
 
 use proptest::prelude::*;
 use trial_faults::{Fault, Hosts, Links, ResolvedFault};
@@ -12,7 +12,8 @@ use crate::world::{HostId, World};
 
 const HOSTS: [&str; 3] = ["a", "b", "c"];
 
-/// Connects to its peer every 300 ms, sends requests of all sizes, closes now and then; answers every other request.
+/// A test node that connects every 300 ms, sends requests of varying size and sometimes disconnects. It
+/// answers every second request.
 #[derive(Clone)]
 struct Chatter {
     peer: &'static str,
@@ -126,7 +127,7 @@ proptest! {
         for host in 0..3 {
             world.kill(HostId(host), &mut Ignore);
         }
-        // What the dead have left in their kernels is delivered or given up.
+        // Give data left by dead processes time to arrive or time out.
         world.run_until(Time(2_000_000_000_000), &mut Ignore).unwrap();
         let net = &world.sim.net;
         let left: Vec<_> = net.conns.iter().filter(|conn| conn.epoch != 0).collect();

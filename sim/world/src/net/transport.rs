@@ -1,4 +1,4 @@
-//! Carrying segments through a pipe: window, order, loss and retransmission, reset.
+//! Simulates TCP data transfer: flow control, ordering, loss, retransmission and resets.
 
 use trial_node::{CloseReason, ConnId, Span, Time};
 
@@ -8,16 +8,16 @@ use crate::machine::Pending;
 use crate::queue::Event;
 use crate::sim::Sim;
 
-/// The shortest retransmission time-out (Linux, `TCP_RTO_MIN`).
+/// Minimum retransmission timeout (Linux `TCP_RTO_MIN`).
 const RTO_MIN: Span = Span::from_millis(200);
-/// The longest (Linux, `TCP_RTO_MAX`).
+/// Maximum retransmission timeout (Linux `TCP_RTO_MAX`).
 const RTO_MAX: Span = Span::from_secs(120);
-/// How often something is retransmitted before the connection is given up (Linux, `tcp_retries2`): 924.6 s with the
-/// shortest time-out.
+/// Retransmissions before a connection times out (Linux `tcp_retries2`). Takes 924.6 s at the minimum
+/// timeout.
 const RETRIES: u32 = 15;
 
 impl Sim {
-    /// How long a message from one host to another travels, drawn anew.
+    /// Samples the one-way latency between two hosts.
     pub(crate) fn latency(&mut self, from: u32, to: u32) -> Span {
         if from == to {
             return self.loopback;
@@ -25,14 +25,14 @@ impl Sim {
         self.net.links[from as usize][to as usize].latency(&mut self.machines[from as usize].net_rng)
     }
 
-    /// A node sends the message in `place`, of so many bytes on the wire.
+    /// Sends the message stored at `place`. `bytes` is its size on the wire.
     pub(crate) fn send(&mut self, pipe: u32, place: u32, bytes: u32) {
         self.sent += 1;
         self.counters.bytes += u64::from(bytes);
         self.enqueue(pipe, Segment::new(SegmentKind::Message { place, serial: self.sent }, bytes));
     }
 
-    /// A node closes its end.
+    /// Closes a node's end of a connection.
     pub(crate) fn close(&mut self, host: u32, id: ConnId) {
         let table = &mut self.machines[host as usize].conns;
         if let Some(pipe) = table.get(id) {
@@ -41,7 +41,7 @@ impl Sim {
         }
     }
 
-    /// The end that sends on `pipe` closes, or its process ends; the other is told `reason` after all that was sent.
+    /// Closes the end that sends on `pipe`. The peer sees `reason` after all earlier data.
     pub(crate) fn close_end(&mut self, pipe: u32, reason: CloseReason) {
         let (slot, end) = (pipe >> 1, (pipe & 1) as usize);
         let conn = &mut self.net.conns[slot as usize];
@@ -55,13 +55,13 @@ impl Sim {
         }
     }
 
-    /// A process died: the kernel sends what it has put on the wire, and says that there is no more.
+    /// Closes an end whose process was killed. Data already on the wire still arrives, followed by a reset.
     pub(crate) fn kill_end(&mut self, pipe: u32) {
         self.net.discard_unsent(pipe);
         self.close_end(pipe, CloseReason::Reset);
     }
 
-    /// A machine lost power: nobody is told anything.
+    /// Closes an end after a power loss, without notifying the peer.
     pub(crate) fn silence_end(&mut self, pipe: u32) {
         self.net.discard_unsent(pipe);
         let (slot, end) = (pipe >> 1, (pipe & 1) as usize);
@@ -89,7 +89,7 @@ impl Sim {
         in_window == 0 || in_window.saturating_add(bytes) <= self.window_bytes
     }
 
-    /// Sends what waits, as far as the window allows.
+    /// Sends queued segments while the window allows.
     pub(crate) fn flush(&mut self, pipe: u32) {
         loop {
             let (conn, end) = self.net.pipe(pipe);
@@ -118,7 +118,7 @@ impl Sim {
         }
     }
 
-    /// A segment goes onto the wire; its first byte did at `first`.
+    /// Puts a segment on the wire. Its first byte left at `first`.
     pub(crate) fn depart(&mut self, pipe: u32, mut segment: Segment, first: Time) {
         let (from, to) = self.net.hosts(pipe);
         let left = match from == to {
@@ -135,7 +135,7 @@ impl Sim {
         self.queue.schedule(at, Event::Arrive { pipe, epoch });
     }
 
-    /// The oldest segment in flight arrives at the machine, or is found to be lost.
+    /// Delivers the oldest in-flight segment to the receiving machine, or marks it as lost.
     pub(crate) fn on_arrive(&mut self, pipe: u32, epoch: u32) -> Option<u32> {
         let p = self.net.pipe_mut(pipe);
         if p.epoch != epoch {
@@ -161,7 +161,7 @@ impl Sim {
         self.receive(pipe, segment)
     }
 
-    /// The receiver's network card has taken in the oldest segment that arrived.
+    /// Handles the receiver's NIC finishing its oldest inbound segment.
     pub(crate) fn on_received(&mut self, pipe: u32, epoch: u32) -> Option<u32> {
         if self.net.pipe(pipe).0.epoch != epoch {
             return None;
@@ -205,13 +205,14 @@ impl Sim {
                 wake = None;
             }
             (SegmentKind::Close(_), _) => {
-                // Of a connection whose acceptance died with the process that asked for it, nobody ever hears.
+                // If the client died before sending its final ACK, the server's node never sees the
+                // connection.
                 self.net.conns[slot as usize].ends[receiver].state = EndState::Closed;
                 wake = None;
             }
         }
         self.net.forget_if_over(slot);
-        // The data came, but its acknowledgement is lost.
+        // The data arrived, but its ACK is lost.
         if self.net.is_cut(to, from) && self.net.pipe(pipe).0.epoch == epoch {
             let p = self.net.pipe_mut(pipe);
             if p.flow == Flow::Clear {
@@ -222,7 +223,7 @@ impl Sim {
         wake
     }
 
-    /// The receiver's node has taken a message.
+    /// Frees window space after the receiving node consumes a message.
     pub(crate) fn consumed(&mut self, pipe: u32, bytes: u32) {
         let p = self.net.pipe_mut(pipe);
         p.in_window -= bytes;
@@ -236,7 +237,7 @@ impl Sim {
         self.queue.schedule(at, Event::WindowOpen { pipe, epoch });
     }
 
-    /// The sender learns of it.
+    /// Handles a window update arriving at the sender.
     pub(crate) fn on_window_open(&mut self, pipe: u32, epoch: u32) {
         let p = self.net.pipe_mut(pipe);
         if p.epoch == epoch {
@@ -245,12 +246,12 @@ impl Sim {
         }
     }
 
-    /// A segment is lost, and with it all behind it: the sender has them to send again.
+    /// Requeues a lost segment and all later ones for retransmission.
     fn lose(&mut self, pipe: u32, segment: Segment) {
         let (from, _) = self.net.hosts(pipe);
         let epoch = self.net.next_epoch();
         let p = self.net.pipe_mut(pipe);
-        // Voids the arrivals.
+        // Invalidate the scheduled arrivals.
         p.epoch = epoch;
         p.window_opens = false;
         p.outgoing_left = 0;
@@ -274,7 +275,7 @@ impl Sim {
         self.arm_retransmission(pipe, attempt);
     }
 
-    /// Starts the retransmission timer, in place of the one that may run.
+    /// Starts or restarts the retransmission timer.
     fn arm_retransmission(&mut self, pipe: u32, attempt: u32) {
         let epoch = self.net.next_epoch();
         let at = self.now + self.rto(pipe, attempt);
@@ -289,7 +290,7 @@ impl Sim {
         RTO_MIN.max(round_trip.times(2)).times(1 << attempt.min(32)).min(RTO_MAX)
     }
 
-    /// The retransmission timer expires.
+    /// Handles a retransmission timeout.
     pub(crate) fn on_retransmit(&mut self, pipe: u32, epoch: u32) -> Option<u32> {
         let (conn, sender) = self.net.pipe(pipe);
         let p = &conn.pipes[sender];
@@ -312,7 +313,7 @@ impl Sim {
             let unknown = conn.ends[1 - sender].state == EndState::Closed;
             self.net.pipe_mut(pipe).flow = Flow::Clear;
             if unknown && self.net.pipe(pipe).0.pipes[sender].waiting.is_empty() {
-                // What was in doubt is retransmitted, and nobody there knows the connection.
+                // The unacknowledged data is retransmitted to a peer that no longer knows the connection.
                 self.send_reset(pipe >> 1, sender);
             }
             self.flush(pipe);
@@ -325,7 +326,7 @@ impl Sim {
         self.give_up(pipe)
     }
 
-    /// The sender's kernel gives up on a silent receiver.
+    /// Times out a connection after its last retransmission.
     fn give_up(&mut self, pipe: u32) -> Option<u32> {
         let (slot, sender) = (pipe >> 1, (pipe & 1) as usize);
         self.net.discard_unsent(pipe);

@@ -1,4 +1,4 @@
-//! The same again, and again.
+//! Tests that runs are reproducible.
 
 use std::ops::ControlFlow;
 
@@ -10,7 +10,7 @@ use trial_world::{
 
 use crate::probe::{Config, Do, Probe, at, log, run, spec};
 
-/// Three clients, a server with a disk that costs, long-tailed links; a crash in the middle.
+/// Three clients and a server, with disk costs, long-tail latency and a crash midway.
 fn busy_world(config: WorldConfig, extra_host: bool) -> World<Probe> {
     let latency = Latency::LongTail { median: Span::from_micros(300) };
     let link = LinkProfile { latency, bytes_per_s: 50_000_000 };
@@ -130,7 +130,7 @@ fn an_observer_that_reads_everything_changes_nothing() {
     let watched_hash = finish(&mut watched, &mut nosy);
     let mut alone = busy_world(WorldConfig::new(7), false);
     assert_eq!(watched_hash, finish(&mut alone, &mut Ignore));
-    // The four first starts were not watched.
+    // The four initial starts were not observed.
     assert_eq!(nosy.steps + 4, watched.counters().steps);
     assert!(nosy.late > 100, "{}", nosy.late);
     let server = HostId(0);
@@ -138,7 +138,7 @@ fn an_observer_that_reads_everything_changes_nothing() {
     assert_eq!(nosy.lives, lives);
 }
 
-/// Breaks off at every step.
+/// Stops the run at every step.
 struct Stopper;
 
 impl Observer<Probe> for Stopper {

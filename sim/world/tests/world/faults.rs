@@ -1,4 +1,4 @@
-//! Faults carried out.
+//! Tests injecting and healing faults.
 
 use trial_faults::{Fault, Hosts, Leadership, Links, ResolvedFault};
 use trial_node::{Span, TopicPartition};
@@ -35,7 +35,7 @@ fn what_a_partition_holds_arrives_at_the_next_retransmission_after_it_heals() {
     assert_eq!(log(&world, server), ["300 accepted 9092"]);
     heal(&mut world, &partition());
     run(&mut world, 5 * SEC);
-    // Sent at 20 ms; again after 200, 400 and 800 ms: at 1,420 ms the network is whole again.
+    // Sent at 20 ms and retried after 200, 400 and 800 ms. By 1,420 ms the partition has healed.
     let came = ["1420100 request 1", "1420100 request 2", "1420100 request 3"];
     assert_eq!(log(&world, server)[1..], came);
     assert_eq!(log(&world, client).last().unwrap(), "1420200 response 3");
@@ -63,7 +63,7 @@ fn one_way_cut_stalls_both_directions() {
     let deaf = Fault::Partition(Links::Into(hosts(&["client"])));
     apply(&mut world, &deaf);
     run(&mut world, 10 * SEC);
-    // What is sent before the first acknowledgement is missed arrives; no answer does, and no connection comes about.
+    // Requests get through until the first ACK times out. Responses and new connections do not.
     assert_eq!(log(&world, server), ["300 accepted 9092", "20100 request 1", "100100 request 2"]);
     assert_eq!(log(&world, client), ["200 connected"]);
     heal(&mut world, &deaf);
@@ -126,7 +126,7 @@ fn restart_stops_in_an_orderly_way_and_starts_again() {
     run(&mut world, 30_000);
     assert_eq!(log(&world, client), ["200 connected", "10100 closed PeerClosed"]);
 
-    // A process that is too slow to stop before the fault heals starts again when it has stopped.
+    // If shutdown outlasts the fault, the process restarts as soon as it has stopped.
     world.pause(server, &mut Ignore);
     apply(&mut world, &restart);
     heal(&mut world, &restart);

@@ -1,4 +1,4 @@
-//! What a machine costs, and what dies with it.
+//! Tests CPU and disk timing, and what a crash loses.
 
 use trial_faults::{Fault, Hosts};
 use trial_node::{Disk as _, Span};
@@ -31,7 +31,7 @@ fn busy_node_answers_when_its_step_is_paid_and_takes_the_next_then() {
     let script = [(0, Do::Connect("server")), (1_000, Do::Send(1)), (1_100, Do::Send(1))];
     let (mut world, client, server) = pair_with(WorldConfig::new(1), &script, slow_sync(), syncing());
     run(&mut world, SEC);
-    // Two syncs of 0.5 ms each: file and folder.
+    // Two syncs of 0.5 ms each: file and directory.
     assert_eq!(log(&world, server)[1..], ["1100 request 1", "2100 request 2"]);
     assert_eq!(log(&world, client)[1..], ["2200 response 1", "3200 response 2"]);
 }
@@ -97,7 +97,7 @@ fn pause_holds_inputs_and_timers_and_effects() {
     // In the middle of a step.
     world.pause(server, &mut Ignore);
     run(&mut world, 50_000);
-    // The kernel still sets connections up.
+    // The kernel still completes handshakes.
     assert_eq!(log(&world, client)[1..], ["30200 connected"]);
     world.resume(server, &mut Ignore);
     run(&mut world, 60_000);

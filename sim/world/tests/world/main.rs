@@ -1,4 +1,4 @@
-//! The world seen from outside: what nodes get, when, and that it repeats.
+//! Tests the simulator's delivery, timing and determinism through its public API.
 
 mod determinism;
 mod faults;

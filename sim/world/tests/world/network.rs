@@ -1,4 +1,4 @@
-//! TCP as an application sees it.
+//! Tests simulated TCP from an application's point of view.
 
 use trial_node::{Signal, Span};
 use trial_world::{HostState, Ignore, Latency, LinkProfile, MachineProfile, WorldConfig, WorldError};
@@ -59,7 +59,7 @@ fn killed_process_resets_its_connections_and_a_machine_without_power_is_silent()
     assert_eq!(off.state(server), HostState::Off);
     run(&mut off, 900 * SEC);
     assert_eq!(log(&off, client), ["200 connected", "1200 response 1"]);
-    // The kernel gives up on the request of the first second 924.6 s after its first retransmission timer began.
+    // The request sent at 1 s times out 924.6 s after its first retransmission timer starts.
     run(&mut off, 1_000 * SEC);
     assert_eq!(log(&off, client)[2..], ["925600100 closed TimedOut"]);
 }
@@ -155,7 +155,7 @@ fn connections_share_a_network_card() {
     world.start(client, &mut Ignore);
     run(&mut world, SEC);
     let requests: Vec<String> = log(&world, server).split_off(2);
-    // The small one, and the set-up of its connection before it, wait for a piece of the large one each, not for all.
+    // The small request and its handshake each wait for only one chunk of the large request.
     assert_eq!(requests.len(), 2, "{requests:?}");
     assert!(requests[0].ends_with("request 2") && requests[0].starts_with("192"), "{requests:?}");
     assert!(requests[1].ends_with("request 1") && requests[1].starts_with("106"), "{requests:?}");
@@ -191,7 +191,7 @@ fn full_window_holds_back_the_sender_until_the_receiver_reads() {
     run(&mut world, 60_000);
     let requests = log(&world, server).split_off(1);
     let at: Vec<&str> = requests.iter().map(|line| line.split(' ').next().unwrap()).collect();
-    // Three fit; each three more come a round trip after those were read.
+    // Three fit in the window. Each further three arrive one round trip after the previous ones are read.
     let expected = ["50000"; 3].into_iter().chain(["50200"; 3]).chain(["50400"; 3]).chain(["50600"]);
     assert_eq!(at, expected.collect::<Vec<_>>());
 }

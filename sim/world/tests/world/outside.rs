@@ -1,4 +1,4 @@
-//! Hosts whose node is outside: what they do counts, and what arrives at them, like any node's.
+//! Tests that outside hosts use the network and trace hash like any other host.
 
 use bytes::Bytes;
 use trial_faults::{Fault, Hosts, Links};
@@ -27,7 +27,7 @@ fn connect(world: &mut World<Probe>, host: HostId) -> ConnId {
     world.outside_connect(host, &Endpoint::new("server", 9092)).expect("it is up")
 }
 
-/// What has arrived, as `"time what"`, the time in microseconds.
+/// Drains arrivals as `"time event"`, with the time in microseconds.
 fn arrived(world: &mut World<Probe>) -> Vec<String> {
     let arrivals = world.arrivals().into_iter().map(|arrival| {
         let what = match arrival.input {
@@ -124,7 +124,7 @@ fn the_death_of_the_server_is_told() {
     world.kill(server, &mut Ignore);
     run(&mut world, 2_000);
     assert_eq!(arrived(&mut world), ["200 connected", "1100 closed Reset"]);
-    // What comes too late is dropped.
+    // Calls on a closed connection are ignored.
     world.outside_request(outside, conn, request(1, 2, 10)).unwrap();
     world.outside_close(outside, conn);
     let refused = connect(&mut world, outside);

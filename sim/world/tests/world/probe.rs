@@ -1,4 +1,4 @@
-//! A node that does what it is told and notes what it gets.
+//! A scripted test node that logs its inputs.
 
 use bytes::Bytes;
 use trial_node::{
@@ -8,18 +8,18 @@ use trial_wire::messages::{DeleteGroupsRequest, DeleteGroupsResponse, GroupId};
 use trial_wire::{RequestKind, ResponseKind, StrBytes};
 use trial_world::{HostId, HostSpec, Ignore, MachineProfile, RunEnd, World, WorldConfig};
 
-/// One thing that a probe is told to do.
+/// An action in a probe's script.
 #[derive(Clone, Copy, Debug)]
 pub enum Do {
     /// Connect to port 9092 of that host.
     Connect(&'static str),
-    /// Send a request with so many bytes on the connection opened last.
+    /// Send a request of this size on the latest connection.
     Send(usize),
-    /// Send a request in a version that there is not.
+    /// Send a request with an invalid version.
     SendWrong,
-    /// Close the connection opened last.
+    /// Close the latest connection.
     Close,
-    /// Append so many bytes to a file; sync it if told to.
+    /// Append this many bytes to a file, and optionally sync it.
     Write(usize, bool),
     /// Stop.
     Halt,
@@ -27,11 +27,11 @@ pub enum Do {
 
 #[derive(Clone, Default)]
 pub struct Config {
-    /// What to do when, in microseconds since the start of the world.
+    /// Actions and their times, in microseconds since the start of the run.
     pub script: Vec<(u64, Do)>,
-    /// For each request, append so many bytes and sync them before answering.
+    /// Bytes to append and sync before each response.
     pub sync_per_request: Option<usize>,
-    /// Take requests without answering.
+    /// Never respond to requests.
     pub mute: bool,
 }
 
@@ -41,7 +41,7 @@ pub struct Probe {
     next: usize,
     conn: ConnId,
     correlation_id: i32,
-    /// What it got, and when in microseconds.
+    /// Inputs and their times, in microseconds.
     pub log: Vec<(u64, String)>,
     pub wall_ms: i64,
     pub drawn: u64,
@@ -61,7 +61,7 @@ impl Probe {
 
     fn send(&mut self, bytes: usize, api_version: i16, io: &mut Io<'_>) {
         self.correlation_id += 1;
-        // One byte of them says how many groups there are.
+        // One byte is used for the group count.
         let group = GroupId(StrBytes::from_string("g".repeat(bytes.saturating_sub(1))));
         let body = DeleteGroupsRequest::default().with_groups_names(vec![group]);
         let request = Request {
@@ -176,7 +176,7 @@ pub fn at(micros: u64) -> Time {
     Time::ZERO + Span::from_micros(micros)
 }
 
-/// What a host's probe has got since it was started, as `"time what"`.
+/// A probe's inputs since it started, as `"time event"`.
 pub fn log(world: &World<Probe>, host: HostId) -> Vec<String> {
     let log = &world.node(host).expect("the host runs").log;
     log.iter().map(|(at, what)| format!("{at} {what}")).collect()

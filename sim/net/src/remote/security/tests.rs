@@ -9,7 +9,7 @@ fn wrong(text: &str) -> String {
     read(text).expect_err("it cannot be used")
 }
 
-/// A file of `store/samples`.
+/// Path of a file in `store/samples`.
 fn sample(name: &str) -> String {
     format!("{}/src/remote/store/samples/{name}", env!("CARGO_MANIFEST_DIR"))
 }

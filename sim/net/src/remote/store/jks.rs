@@ -1,4 +1,4 @@
-//! Java's own key stores: a table of certificates and keys, with a checksum that a password goes into.
+//! Reads Java keystores (JKS): a list of certificates and keys, followed by a password-keyed checksum.
 
 use pkcs8::der::asn1::OctetString;
 use pkcs8::der::{Any, Decode, Reader as _, SliceReader};
@@ -12,19 +12,19 @@ const KEY: u32 = 1;
 const CERTIFICATE: u32 = 2;
 /// The length of a SHA-1 digest.
 const DIGEST: usize = 20;
-/// Goes into the checksum of each store.
+/// A fixed string that Java mixes into the checksum.
 const WHITENER: &[u8] = b"Mighty Aphrodite";
-/// How Java protects keys.
+/// OID of Java's key protection algorithm.
 const JAVA_KEY_PROTECTOR: &str = "1.3.6.1.4.1.42.2.17.1.1";
 
-/// What a store holds, the keys still encrypted.
+/// A parsed store, with its keys still encrypted.
 #[derive(Default)]
 pub(super) struct Jks {
     pub authorities: Vec<CertificateDer<'static>>,
     keys: Vec<(Vec<u8>, Vec<CertificateDer<'static>>)>,
 }
 
-/// Reads a store. Without a password, as in Java, nobody checks that it is whole.
+/// Parses a store. As in Java, the integrity check is skipped if there is no password.
 pub(super) fn read(bytes: &[u8], password: Option<&str>) -> Result<Jks, StoreError> {
     let (content, checksum) = bytes.split_last_chunk::<DIGEST>().ok_or_else(cut)?;
     if let Some(password) = password {
@@ -61,7 +61,7 @@ pub(super) fn read(bytes: &[u8], password: Option<&str>) -> Result<Jks, StoreErr
 }
 
 impl Jks {
-    /// The first key, with its certificates.
+    /// Decrypts the first key and returns it with its certificate chain.
     pub fn identity(mut self, password: Option<&str>) -> Result<Identity, StoreError> {
         if self.keys.is_empty() {
             return Err(StoreError::Empty("private key"));
@@ -72,7 +72,7 @@ impl Jks {
     }
 }
 
-/// Takes a key out of what Java's key protector has made of it: salt, the key under a stream of digests, and a checksum.
+/// Decrypts Java's protected key format: a salt, the key XORed with a SHA-1 keystream, and a checksum.
 fn decrypt(protected: &[u8], password: &[u8]) -> Result<Vec<u8>, StoreError> {
     let mut reader = SliceReader::new(protected).map_err(malformed)?;
     let (algorithm, data) = reader
@@ -99,7 +99,7 @@ fn decrypt(protected: &[u8], password: &[u8]) -> Result<Vec<u8>, StoreError> {
     if digest.as_slice() == checksum { Ok(key) } else { Err(StoreError::KeyPassword) }
 }
 
-/// A password as Java hashes it.
+/// Encodes a password as UTF-16BE, as Java does before hashing.
 fn utf16(password: &str) -> Vec<u8> {
     password.encode_utf16().flat_map(u16::to_be_bytes).collect()
 }
@@ -108,7 +108,7 @@ fn cut() -> StoreError {
     StoreError::Malformed("it is a JKS store that was cut short".to_owned())
 }
 
-/// What is left of a store.
+/// A cursor over the unread bytes of a store.
 struct Fields<'a>(&'a [u8]);
 
 impl<'a> Fields<'a> {

@@ -1,4 +1,4 @@
-//! Certificates and keys in the files that Kafka's clients take them from: JKS, PKCS#12 and PEM. Contents tell which it is.
+//! Reads certificates and keys from JKS, PKCS#12 and PEM files. The format is detected from the contents.
 
 mod jks;
 mod pem;
@@ -13,7 +13,7 @@ use sec1::EcPrivateKey;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
 use x509_cert::Certificate;
 
-/// A client's certificate, with those between it and its authority, and its key.
+/// A client's certificate chain and private key.
 pub(super) struct Identity {
     pub chain: Vec<CertificateDer<'static>>,
     pub key: PrivateKeyDer<'static>,
@@ -32,7 +32,7 @@ impl Identity {
     }
 }
 
-/// A key on an elliptic curve with its public half, if that is not in it: Java leaves it out, and `ring` wants it.
+/// Adds the public key to an EC private key that lacks it. Java omits it, but `ring` requires it.
 fn with_public_key(key: &[u8], certificate: &CertificateDer<'_>) -> Option<PrivatePkcs8KeyDer<'static>> {
     let info = PrivateKeyInfoRef::try_from(key).ok()?;
     let private = EcPrivateKey::from_der(info.private_key.as_bytes()).ok()?;
@@ -46,24 +46,24 @@ fn with_public_key(key: &[u8], certificate: &CertificateDer<'_>) -> Option<Priva
     Some(PrivatePkcs8KeyDer::from(info.to_der().ok()?))
 }
 
-/// What opens a store.
+/// The passwords for a keystore.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Passwords<'a> {
     pub store: Option<&'a str>,
-    /// The key's, if it is not the store's.
+    /// The key password, if different from the store password.
     pub key: Option<&'a str>,
 }
 
-/// A store that gives nothing.
+/// A failure to read a store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum StoreError {
-    /// It is opened by a password, which is missing or wrong.
+    /// The store password is missing or wrong.
     StorePassword,
-    /// So is its key.
+    /// The key password is missing or wrong.
     KeyPassword,
-    /// It has no certificate, or no key.
+    /// The store lacks a certificate or key.
     Empty(&'static str),
-    /// It is none, or a damaged one.
+    /// The file is corrupt or in an unknown format.
     Malformed(String),
 }
 
@@ -71,11 +71,11 @@ fn malformed(error: impl fmt::Display) -> StoreError {
     StoreError::Malformed(error.to_string())
 }
 
-/// What a file is by its first bytes.
+/// A store's file format.
 enum Kind {
     Jks,
     Pem,
-    /// One certificate as it is.
+    /// A single DER certificate.
     Der,
     Pkcs12,
 }
@@ -95,8 +95,8 @@ fn kind(bytes: &[u8]) -> Result<Kind, StoreError> {
     }
 }
 
-/// The certificates that a truststore trusts, at least one. Other than Java this takes those in a PKCS12 file too that nobody has
-/// marked as trusted, as OpenSSL writes them.
+/// Returns a truststore's certificates, at least one. Unlike Java, this also accepts PKCS12 certificates that
+/// are not marked as trusted, which is how OpenSSL writes them.
 pub(super) fn authorities(
     bytes: &[u8],
     password: Option<&str>,
@@ -114,7 +114,7 @@ pub(super) fn authorities(
     if found.is_empty() { Err(StoreError::Empty("certificate")) } else { Ok(found) }
 }
 
-/// The first key of a keystore, with its certificates.
+/// Returns a keystore's first key and its certificate chain.
 pub(super) fn identity(bytes: &[u8], passwords: Passwords<'_>) -> Result<Identity, StoreError> {
     match kind(bytes)? {
         Kind::Jks => jks::read(bytes, passwords.store)?.identity(passwords.key.or(passwords.store)),
@@ -135,7 +135,7 @@ pub(super) fn identity(bytes: &[u8], passwords: Passwords<'_>) -> Result<Identit
     }
 }
 
-/// Certificates and key that are given apart, both as PEM.
+/// Builds an identity from a separate PEM chain and PEM key.
 pub(super) fn pem_identity(chain: &[u8], key: &[u8], password: Option<&str>) -> Result<Identity, StoreError> {
     let key = pem::key(key, password)?;
     Identity::new(pem::certificates(chain)?, key)

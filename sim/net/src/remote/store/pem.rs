@@ -1,4 +1,4 @@
-//! PEM, in a file or in a property, where all of it may stand in one line.
+//! Parses PEM from a file or a property value, where it may all be on one line.
 
 use pkcs8::EncryptedPrivateKeyInfoRef;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
@@ -10,12 +10,12 @@ const BEGIN: &str = "-----BEGIN ";
 const END: &str = "-----END ";
 const ENCRYPTED: &str = "ENCRYPTED PRIVATE KEY";
 
-/// Whether there is a section of PEM in it.
+/// Returns true if the data contains a PEM header.
 pub(super) fn is_pem(bytes: &[u8]) -> bool {
     bytes.windows(BEGIN.len()).any(|window| window == BEGIN.as_bytes())
 }
 
-/// All certificates, in their order.
+/// All certificates, in order.
 pub(super) fn certificates(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>, StoreError> {
     let sections = sections(bytes);
     let certificates = sections.iter().filter(|section| section.label.ends_with("CERTIFICATE"));
@@ -37,7 +37,7 @@ pub(super) fn key(bytes: &[u8], password: Option<&str>) -> Result<PrivateKeyDer<
     if key.label != ENCRYPTED {
         return PrivateKeyDer::from_pem_slice(key.text.as_bytes()).map_err(malformed);
     }
-    // The same bytes, under a label that the reader knows.
+    // Relabel the section so that the PEM parser accepts it.
     let text = key.text.replace(ENCRYPTED, "PRIVATE KEY");
     let der = PrivatePkcs8KeyDer::from_pem_slice(text.as_bytes()).map_err(malformed)?;
     let encrypted = EncryptedPrivateKeyInfoRef::try_from(der.secret_pkcs8_der()).map_err(malformed)?;
@@ -46,15 +46,15 @@ pub(super) fn key(bytes: &[u8], password: Option<&str>) -> Result<PrivateKeyDer<
     Ok(PrivatePkcs8KeyDer::from(key.as_bytes().to_vec()).into())
 }
 
-/// One section, in lines.
+/// A PEM section with its line breaks restored.
 struct Section<'a> {
     label: &'a str,
     text: String,
 }
 
-/// The sections in a text, of which properties files may have joined the lines.
+/// Splits the data into sections, even if a properties file has joined the lines.
 fn sections(bytes: &[u8]) -> Vec<Section<'_>> {
-    // What is no text is not in a section.
+    // Skip any binary data around the sections.
     let start =
         bytes.windows(BEGIN.len()).position(|window| window == BEGIN.as_bytes()).unwrap_or(bytes.len());
     let bytes = &bytes[start..];
