@@ -1,55 +1,55 @@
-//! What can be wrong with a disk, as data.
+//! Data types that describe disk faults.
 
 use std::fmt;
 
 use trial_node::TopicPartition;
 
-/// Which part of a machine's disk a fault is about.
+/// The part of a machine's disk that a fault affects.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum DiskPart {
-    /// All of it.
+    /// The whole disk.
     #[default]
     Everything,
-    /// One of its log directories, by name.
+    /// The log directory with this name.
     LogDir(String),
-    /// The folder of a partition, in whichever log directory it is.
+    /// A partition's folder, in whichever log directory holds it.
     Partition(TopicPartition),
 }
 
-/// Any kind of file.
+/// Wildcard that matches every file.
 pub const EVERY_FILE: &str = "*";
 
-/// What is wrong with a part of a disk.
+/// A fault that can be injected into part of a disk.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DiskFault {
     /// Operations fail with EIO.
     Error(FailingOps),
-    /// It takes no more than so many bytes, all in all; `None`: not one more than it holds when the fault strikes. Appends that
-    /// do not fit write what fits, and fail with ENOSPC.
+    /// Capacity is limited to this many bytes; `None` means the space in use when the fault strikes. An
+    /// append that does not fit is partly written and fails with ENOSPC.
     Full(Option<u64>),
-    /// When power is lost, each sector of what was not synced is written or not by itself.
+    /// On power loss, each unsynced sector independently survives or is lost.
     TornWrite,
-    /// A sync says that it is done, and nothing has been written: a loss of power takes everything since the last sync before.
+    /// Syncs report success but write nothing. A power loss discards everything since the last real sync.
     LostFsync,
-    /// Bits have flipped at rest.
+    /// Bits flip in data at rest.
     BitRot {
-        /// In which kind of file: what its name ends with, behind a dot, or its whole name.
+        /// The extension or full name of the file to damage.
         file: String,
-        /// How many bits, at least 1, all in one file.
+        /// The number of bits to flip, at least 1. All are in the same file.
         bits: u32,
     },
-    /// The next write to a segment's log goes to another place of a log in the same folder: there it has replaced what was there,
-    /// and where it belongs there are zeros.
+    /// The next write to a `.log` file lands elsewhere in a `.log` file in the same folder. It overwrites the
+    /// data there and leaves zeros at the intended position.
     MisdirectedWrite,
-    /// A file is not there any more. A process that has it open has it until it dies.
+    /// A file disappears. A process that has it open can keep using it until the process dies.
     FileLost {
-        /// Which kind of file: what its name ends with, behind a dot, or its whole name. [`EVERY_FILE`] is all files at once, as
-        /// when the device was replaced.
+        /// The extension or full name of the file to lose. `*` loses all files at once, as if the device had
+        /// been replaced.
         file: String,
     },
 }
 
-/// Which operations fail.
+/// The set of disk operations that fail.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FailingOps {
     /// Opening, reading and listing.
@@ -61,11 +61,10 @@ pub struct FailingOps {
 }
 
 impl FailingOps {
-    /// Everything fails.
+    /// All operations fail.
     pub const ALL: FailingOps = FailingOps { read: true, write: true, sync: true };
 }
 
-/// A kind of operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Op {
     Read,
@@ -84,7 +83,7 @@ impl FailingOps {
 }
 
 impl DiskPart {
-    /// The folder's name; `None` if it is the whole disk.
+    /// Returns the folder name, or `None` for the whole disk.
     pub(super) fn folder(&self) -> Option<String> {
         match self {
             DiskPart::Everything => None,
@@ -93,14 +92,14 @@ impl DiskPart {
         }
     }
 
-    /// Whether what has this path, a file's or a folder's, is in it.
+    /// Returns true if `path` is `folder` or lies inside it.
     pub(super) fn has(folder: Option<&str>, path: &str) -> bool {
         folder.is_none_or(|folder| path.split('/').any(|name| name == folder))
     }
 }
 
 impl DiskFault {
-    /// Whether it is done as soon as it has happened: there is nothing to heal.
+    /// Returns true for one-off faults, which need no healing.
     pub fn is_instant(&self) -> bool {
         match self {
             DiskFault::Error(_) | DiskFault::Full(_) | DiskFault::TornWrite | DiskFault::LostFsync => false,

@@ -1,4 +1,4 @@
-//! What a disk's faults do to whoever uses it.
+//! Tests how each disk fault appears to the node that uses the disk.
 
 use bytes::Bytes;
 use trial_node::{Disk, DiskError, Rng, TopicPartition};
@@ -15,7 +15,7 @@ fn rng(seed: u64) -> Rng {
     Rng::named(seed, "faults")
 }
 
-/// A disk whose files hold so many synced bytes of 7.
+/// Creates a disk with synced files of the given lengths, filled with the byte 7.
 fn disk(files: &[(&str, usize)]) -> SimDisk {
     let mut disk = SimDisk::new();
     for (path, len) in files {
@@ -29,7 +29,7 @@ fn disk(files: &[(&str, usize)]) -> SimDisk {
     disk
 }
 
-/// What the node reads.
+/// Reads a file as the node sees it.
 fn content(disk: &mut SimDisk, path: &str) -> Bytes {
     let mut disk = disk.for_node();
     let file = disk.open(path, false).unwrap();
@@ -77,7 +77,7 @@ fn a_full_disk_takes_what_fits_and_goes_on_once_there_is_space() {
     assert_eq!(node.append(file, &chunks[..1]), Ok(()));
     node.remove("orders-1/a.log").unwrap();
     assert_eq!(node.append(file, &chunks), Ok(()));
-    // Not a byte more than there is.
+    // Cap the capacity at the space in use.
     assert!(disk.inject(&orders(), &DiskFault::Full(None), &mut rng(1)));
     assert!(matches!(disk.for_node().append(file, &chunks), Err(DiskError::Failed { .. })));
     disk.heal(&orders(), &DiskFault::Full(None));
@@ -96,7 +96,7 @@ fn what_a_lost_fsync_said_was_written_is_gone_with_the_power_unless_the_device_h
             disk.for_node().sync(file).unwrap();
         }
         disk.for_node().sync_folder("orders-0").unwrap();
-        // Nor is it the kernel's business any more.
+        // The kernel considers the data written, so write-back skips it.
         assert_eq!([disk.write_back(), disk.write_back()], [0, 0]);
         if healed {
             disk.heal(&orders(), &DiskFault::LostFsync);
@@ -168,7 +168,7 @@ fn rot_flips_bits_of_what_is_on_the_device_and_has_to_be_read_from_it() {
     assert_eq!((disk.is_cached(file, 99), disk.is_cached(file, 100)), (false, true));
     let nothing = DiskFault::BitRot { file: "timeindex".to_owned(), bits: 1 };
     assert!(!disk.inject(&orders(), &nothing, &mut rng(1)));
-    // After a loss of power, everything comes from the device.
+    // After a power loss, nothing is cached.
     let other = disk.open("orders-1/a.log", false).unwrap();
     assert!(disk.is_cached(other, 0));
     disk.lose_power(&mut rng(1));
@@ -229,7 +229,7 @@ fn a_lost_file_stays_with_who_has_it_open_and_is_gone_for_all_others() {
     disk.append(open, &[Bytes::from_static(b"x")]).unwrap();
     disk.sync(open).unwrap();
     assert_eq!(disk.read(open, 0, 101).unwrap().len(), 101);
-    // Its place is taken by another while it is still open.
+    // A new file takes the name while the lost one is still open.
     let new = disk.open("orders-0/a.log", true).unwrap();
     assert_eq!((disk.len(new), disk.len(open)), (0, 101));
     disk.crash_process();

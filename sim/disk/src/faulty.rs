@@ -1,6 +1,6 @@
-//! A simulated disk as the node's process sees it: with what is wrong with it.
+//! Injects faults into a simulated disk and applies them to the node's operations.
 //!
-//! Observers look past the faults: they are given the [`SimDisk`] itself, in which everything is as it was written.
+//! Observers bypass the faults. They use the [`SimDisk`] directly and see the data exactly as it was written.
 
 use bytes::Bytes;
 use trial_node::{Disk, DiskError, FileId, Rng};
@@ -8,14 +8,14 @@ use trial_node::{Disk, DiskError, FileId, Rng};
 use super::fault::{DiskFault, DiskPart, EVERY_FILE, Op};
 use super::sim::SimDisk;
 
-/// Bytes of a sector: what a device writes wholly or not at all.
+/// Sector size in bytes. A device writes each sector atomically.
 pub(super) const SECTOR: u64 = 512;
 
-/// What is wrong with a disk.
+/// The faults currently affecting a disk.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Faults {
     in_force: Vec<InForce>,
-    /// Writes that are going to be misdirected: in which folder, and the number that decides where to.
+    /// Pending misdirected writes: the affected folder, and a random number that picks the destination.
     misdirected: Vec<(Option<String>, u64)>,
 }
 
@@ -23,9 +23,9 @@ pub(super) struct Faults {
 struct InForce {
     part: DiskPart,
     fault: DiskFault,
-    /// The part's folder.
+    /// The affected folder, or `None` for the whole disk.
     folder: Option<String>,
-    /// What a full disk holds at most.
+    /// The capacity in bytes, for a `Full` fault.
     capacity: u64,
 }
 
@@ -43,13 +43,13 @@ impl Faults {
         self.in_force.iter().filter(here)
     }
 
-    /// The folders whose unsynced sectors are torn one by one.
+    /// Returns the folders with an active torn-write fault.
     pub(super) fn torn(&self) -> impl Iterator<Item = Option<&str>> {
         let torn = self.in_force.iter().filter(|one| one.fault == DiskFault::TornWrite);
         torn.map(|one| one.folder.as_deref())
     }
 
-    /// Whether a sync of what has this path is a lie.
+    /// Returns true if syncs of `path` are silently dropped.
     pub(super) fn loses_sync(&self, path: &str) -> bool {
         self.of(path, |fault| *fault == DiskFault::LostFsync).next().is_some()
     }
@@ -68,13 +68,13 @@ fn failed(path: &str, what: &str) -> DiskError {
 }
 
 impl SimDisk {
-    /// The disk as its node is to see it.
+    /// Returns the node's view of the disk, with faults applied.
     pub fn for_node(&mut self) -> NodeDisk<'_> {
         NodeDisk { disk: self }
     }
 
-    /// Something goes wrong with a part of the disk, now; `rng` decides where in it. Returns whether there was anything that it
-    /// could happen to.
+    /// Injects a fault into part of the disk; `rng` picks the exact location. Returns false if there was no
+    /// file for the fault to affect.
     pub fn inject(&mut self, part: &DiskPart, fault: &DiskFault, rng: &mut Rng) -> bool {
         let folder = part.folder();
         match fault {
@@ -108,14 +108,15 @@ impl SimDisk {
         }
     }
 
-    /// What [`SimDisk::inject`] did is over.
+    /// Ends a fault started by [`SimDisk::inject`].
     pub fn heal(&mut self, part: &DiskPart, fault: &DiskFault) {
         let faults = self.faults_mut();
         if let Some(i) = faults.in_force.iter().position(|one| one.part == *part && one.fault == *fault) {
             faults.in_force.remove(i);
         }
         if *fault == DiskFault::LostFsync {
-            // The device writes at last what it said it had written, but for what loses syncs still for another reason.
+            // The device finally writes the data it acknowledged, except where another fault still drops
+            // syncs.
             self.settle_lost_syncs();
         }
         if self.faults().is_some_and(Faults::is_none) {
@@ -138,7 +139,7 @@ impl SimDisk {
     }
 }
 
-/// The disk as its node sees it.
+/// A node's view of a [`SimDisk`], with faults applied.
 #[derive(Debug)]
 pub struct NodeDisk<'a> {
     disk: &'a mut SimDisk,
@@ -177,7 +178,7 @@ impl NodeDisk<'_> {
         self.disk.append(file, chunks)
     }
 
-    /// Writes the chunks to another place of a log in the same folder.
+    /// Writes the chunks to the wrong position, in any `.log` file in the same folder.
     fn misdirect(&mut self, file: FileId, path: &str, chunks: &[Bytes], place: u64) -> Result<(), DiskError> {
         let written = chunks.concat();
         let end = self.disk.len(file);

@@ -1,4 +1,4 @@
-//! A disk on a real file system.
+//! A `Disk` backed by a real file system.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, IoSlice, Read, Seek, SeekFrom, Write};
@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use bytes::{Bytes, BytesMut};
 use trial_node::{Disk, DiskError, FileId};
 
-/// A data folder on a real file system. Paths with `..`, absolute paths and empty names are refused, so nothing outside
-/// the folder is touched.
+/// A data folder on a real file system. Rejects absolute paths, `..` and empty names, so nothing outside the
+/// folder is touched.
 #[derive(Debug)]
 pub struct FileDisk {
     root: PathBuf,
@@ -23,10 +23,10 @@ struct OpenFile {
 }
 
 impl FileDisk {
-    /// The data folder `root`, which is created if it is missing.
+    /// Opens the data folder `root`, creating it if needed.
     ///
     /// # Errors
-    /// What the operating system says.
+    /// Fails if the folder cannot be created.
     pub fn new(root: impl Into<PathBuf>) -> io::Result<FileDisk> {
         let root = root.into();
         fs::create_dir_all(&root)?;
@@ -38,15 +38,15 @@ impl FileDisk {
         &self.root
     }
 
-    /// Forgets all open files, as the death of a process does.
+    /// Closes all open files, as if the process had died.
     pub fn close_all(&mut self) {
         self.open.clear();
     }
 
-    /// The paths of all files, sorted.
+    /// Returns the paths of all files, sorted.
     ///
     /// # Errors
-    /// What the operating system says.
+    /// Fails if a folder cannot be listed.
     pub fn files(&mut self) -> Result<Vec<String>, DiskError> {
         let (mut files, mut folders) = (Vec::new(), vec![String::new()]);
         while let Some(folder) = folders.pop() {
@@ -60,18 +60,18 @@ impl FileDisk {
         Ok(files)
     }
 
-    /// Makes a folder, and those that it is in.
+    /// Creates a folder and any missing parents.
     pub(super) fn make_folder(&mut self, path: &str) -> Result<(), DiskError> {
         fs::create_dir_all(self.resolve(path)?).map_err(error(path))
     }
 
-    /// Puts other bytes where a file has some.
+    /// Overwrites part of a file in place.
     pub(super) fn overwrite(&mut self, path: &str, position: u64, bytes: &[u8]) -> Result<(), DiskError> {
         let mut file = OpenOptions::new().write(true).open(self.resolve(path)?).map_err(error(path))?;
         file.seek(SeekFrom::Start(position)).and_then(|_| file.write_all(bytes)).map_err(error(path))
     }
 
-    /// Whether what is there is a folder; `None` if nothing is.
+    /// Returns whether `path` is a folder, or `None` if it does not exist.
     pub(super) fn is_folder(&self, path: &str) -> Result<Option<bool>, DiskError> {
         match fs::symlink_metadata(self.resolve(path)?) {
             Ok(metadata) => Ok(Some(metadata.is_dir())),
@@ -112,7 +112,8 @@ fn error(path: &str) -> impl FnOnce(io::Error) -> DiskError {
     }
 }
 
-/// Writes the chunks one after the other, a few at a time in one call: a batch comes as its header and the rest.
+/// Writes the chunks in order. Uses vectored writes because a batch arrives as separate header and body
+/// chunks.
 fn write_all(file: &mut File, chunks: &[Bytes]) -> io::Result<()> {
     const AT_ONCE: usize = 16;
     for chunks in chunks.chunks(AT_ONCE) {

@@ -1,4 +1,4 @@
-//! A real folder that holds what a simulated disk holds.
+//! Mirrors a simulated disk to a real folder.
 
 use std::collections::BTreeMap;
 
@@ -7,16 +7,16 @@ use trial_node::{Disk, DiskError, FileId};
 
 use super::file::FileDisk;
 
-/// A file on its way to the place of another. No node calls one of its own so.
+/// Temporary file used to replace another file atomically. Nodes never use this name.
 const REWRITTEN: &str = ".rewritten";
 
-/// The folder, if there is one: every write goes there as well. A copy of a disk has none: it is a snapshot, and the folder
-/// stays with the disk that goes on.
+/// An optional real folder that receives every write. A cloned disk is only a snapshot, so the folder stays
+/// with the original.
 #[derive(Debug, Default)]
 pub(super) struct Mirror {
     folder: Option<FileDisk>,
-    /// What went wrong first. From then on the folder is not what the disk is, so it is left as it is, and everything fails:
-    /// what were written behind a gap would be garbage to the next process.
+    /// The first error. After it the folder is out of sync with the disk, so every operation fails without
+    /// touching it. Data written after a gap would be garbage to the next process.
     error: Option<DiskError>,
 }
 
@@ -31,7 +31,7 @@ impl Mirror {
         Mirror { folder: Some(folder), error: None }
     }
 
-    /// Removes what a process has left that died while it rewrote the folder.
+    /// Removes the temporary file left by a process that died during a rewrite.
     pub(super) fn tidy(folder: &mut FileDisk) -> Result<(), DiskError> {
         match folder.remove(REWRITTEN) {
             Err(DiskError::NotFound { .. }) => Ok(()),
@@ -39,7 +39,7 @@ impl Mirror {
         }
     }
 
-    /// Does in the folder what is done to the disk.
+    /// Applies a disk operation to the folder, if there is one.
     #[inline]
     pub(super) fn also<T: Default>(
         &mut self,
@@ -66,16 +66,14 @@ impl Mirror {
         }
     }
 
-    /// Whether there is a folder.
     pub(super) fn is_there(&self) -> bool {
         self.folder.is_some()
     }
 
-    /// Makes the folder hold these files, and folders, which have no content and come before what is in them, and nothing else. If
-    /// it cannot, the next that is done to it fails.
+    /// Makes the folder match `contents` exactly. Entries without content are folders and must precede their
+    /// children. If the rewrite fails, the next operation returns the error.
     ///
-    /// Whenever this breaks off, the folder holds each of the files as it was before or as it is to be: nothing that was synced
-    /// is lost.
+    /// An interrupted rewrite leaves each file in either its old or its new state, so no synced data is lost.
     pub(super) fn rewrite(&mut self, contents: &[(String, Option<Bytes>)]) {
         let written = self.also(|folder| {
             for (path, content) in contents {
@@ -91,12 +89,12 @@ impl Mirror {
             remove_others(folder, contents)?;
             sync_folders(folder, contents)
         });
-        // It is kept for who comes next.
+        // The next operation reports any error.
         drop(written);
     }
 }
 
-/// Makes a file hold this.
+/// Atomically replaces a file's content, unless it already matches.
 fn rewrite_file(folder: &mut FileDisk, path: &str, content: &Bytes) -> Result<(), DiskError> {
     if folder.is_folder(path)?.is_some() {
         let file = folder.open(path, false)?;
@@ -117,7 +115,7 @@ fn rewrite_file(folder: &mut FileDisk, path: &str, content: &Bytes) -> Result<()
     folder.rename(REWRITTEN, path)
 }
 
-/// Removes what is not among these.
+/// Removes every file and folder not listed in `contents`.
 fn remove_others(folder: &mut FileDisk, contents: &[(String, Option<Bytes>)]) -> Result<(), DiskError> {
     let wanted: BTreeMap<&str, bool> =
         contents.iter().map(|(path, content)| (path.as_str(), content.is_none())).collect();

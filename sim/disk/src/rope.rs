@@ -1,4 +1,4 @@
-//! A file's content as shared chunks.
+//! Stores a simulated file's content as a list of reference-counted chunks.
 
 use std::ops::Range;
 
@@ -6,14 +6,14 @@ use bytes::{Bytes, BytesMut};
 
 use super::spares::Spares;
 
-/// Chunks of this size together, in bytes, are not joined for good: only who catches up reads so much at once, seldom another one
-/// the same, and a joined copy beside the chunks that others share costs memory.
+/// A read merges chunks permanently only up to this total size, in bytes. Larger reads come from readers that
+/// are catching up and are rarely repeated, so a merged copy of shared chunks would waste memory.
 const JOINED_MAX: u64 = 16 * 1024;
 
-/// A read of so many bytes is long: memory for it is worth to be used again.
+/// Reads of at least this many bytes use a pooled buffer.
 const LONG: u64 = 256 * 1024;
 
-/// Bytes in chunks that share memory with what was appended.
+/// A byte sequence whose chunks share memory with the appended buffers.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Rope {
     chunks: Vec<Chunk>,
@@ -44,8 +44,8 @@ impl Rope {
         }
     }
 
-    /// Appends what is written at once. A write in pieces that is too long for its readers to join is joined now: else each of
-    /// them copies it, and all memory that it came in with is kept.
+    /// Appends the pieces of one write. If they are too large for a reader to merge, they are merged now.
+    /// Otherwise every reader would copy them, and the buffers they arrived in would never be freed.
     pub(super) fn write(&mut self, pieces: &[Bytes]) {
         let len: usize = pieces.iter().map(Bytes::len).sum();
         if pieces.len() == 1 || len as u64 <= JOINED_MAX {
@@ -56,12 +56,12 @@ impl Rope {
         self.push(joined.freeze());
     }
 
-    /// The chunk that holds `position`.
+    /// Returns the index of the chunk that holds `position`.
     fn find(&self, position: u64) -> usize {
         self.chunks.partition_point(|chunk| chunk.start <= position).saturating_sub(1)
     }
 
-    /// As [`Rope::find`], for a reader whose last chunk was `cursor`: most readers go on from where they were.
+    /// Like [`Rope::find`], but tries the reader's last chunk, `cursor`, first. Most reads are sequential.
     #[inline]
     fn find_from(&self, cursor: &mut usize, position: u64) -> usize {
         let holds = |place: usize| {
@@ -73,21 +73,21 @@ impl Rope {
         *cursor
     }
 
-    /// How many bytes from `position` on are in one chunk; 0 beyond the end.
+    /// Returns the number of bytes from `position` to the end of its chunk, or 0 past the end of the rope.
     pub(super) fn shared_from(&self, position: u64) -> u64 {
         self.chunks.get(self.find(position)).map_or(0, |chunk| chunk.end().saturating_sub(position))
     }
 
-    /// `len` bytes at `position`, which must be there. A read across chunks joins them for good, so that the next reader of
-    /// the same bytes (another replica, then the consumers) shares one allocation.
+    /// Reads `len` bytes at `position`, which must be in range. A read that spans small chunks merges them
+    /// permanently, so later readers (other replicas, then consumers) share one allocation.
     pub(super) fn read(&mut self, position: u64, len: u64) -> Bytes {
         let mut cursor = self.chunks.len();
         let read = self.read_within(&mut cursor, position, len);
         read.unwrap_or_else(|| self.read_across(position, len, &mut Spares::default()))
     }
 
-    /// As [`Rope::read`], if the bytes are in one chunk. `cursor` is the reader's place: any number at first, then what the last
-    /// read left there.
+    /// Like [`Rope::read`], but returns `None` if the bytes span chunks. `cursor` caches the reader's chunk
+    /// between calls and may start at any value.
     pub(super) fn read_within(&self, cursor: &mut usize, position: u64, len: u64) -> Option<Bytes> {
         if len == 0 {
             return Some(Bytes::new());
@@ -96,7 +96,7 @@ impl Rope {
         Some(chunk.slice(range))
     }
 
-    /// As [`Rope::read_within`], without a reference to what holds the bytes.
+    /// Like [`Rope::read_within`], but borrows the bytes instead of bumping a reference count.
     pub(super) fn peek_within(&self, cursor: &mut usize, position: u64, len: u64) -> Option<&[u8]> {
         let (chunk, range) = self.within(cursor, position, len)?;
         Some(&chunk[range])
@@ -110,13 +110,13 @@ impl Rope {
         (position + len <= chunk.end()).then_some((&chunk.bytes, from..from + len as usize))
     }
 
-    /// As [`Rope::read`], if the bytes are not in one chunk. A long read is put together in memory of `spares`.
+    /// Like [`Rope::read`], for bytes that span chunks. Long reads take their buffer from `spares`.
     pub(super) fn read_across(&mut self, position: u64, len: u64, spares: &mut Spares) -> Bytes {
         let first = self.find(position);
         let last = self.find(position + len - 1);
         let start = self.chunks[first].start;
         let touched = self.chunks[last].end() - start;
-        // A few bytes on the border of two large chunks are not worth copying both.
+        // Don't merge two large chunks just to read a few bytes at their boundary.
         if touched > 4 * len || touched > JOINED_MAX {
             let long = len >= LONG;
             let mut out = match long {
@@ -142,7 +142,7 @@ impl Rope {
         out
     }
 
-    /// Cuts everything from `len` on off and returns it.
+    /// Truncates the rope to `len` bytes and returns the rest.
     pub(super) fn split_off(&mut self, len: u64) -> Rope {
         let mut tail = Rope::default();
         if len >= self.len {

@@ -1,8 +1,8 @@
-//! A disk in memory that knows what is only in the page cache.
+//! An in-memory disk that tracks which data is durable and which is only in the page cache.
 //!
-//! Files and folders are nodes in a table. A file keeps its content and how much of it is durable; a folder keeps its
-//! names twice, as they are and as they are durable, with the operations between the two in order. Losing power keeps a
-//! prefix of each folder's operations, and of each file's unsynced bytes all, none or a part.
+//! Files and folders are nodes in a table. A file stores its content and its durable length. A folder stores
+//! its current entries, its durable entries, and the pending operations that separate the two. A power loss
+//! keeps a prefix of each folder's pending operations, and all, some or none of each file's unsynced bytes.
 
 mod damage;
 
@@ -18,41 +18,41 @@ use super::mirror::Mirror;
 use super::rope::Rope;
 use super::spares::Spares;
 
-/// What the node has asked of its disk since [`SimDisk::take_usage`] was last called, for the world to charge.
+/// Disk activity since the last [`SimDisk::take_usage`]. The world uses it to charge for I/O.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct DiskUsage {
     /// Bytes read.
     pub bytes_read: u64,
-    /// Bytes appended; they went to the page cache.
+    /// Bytes appended to the page cache.
     pub bytes_written: u64,
-    /// Calls of `sync` and `sync_folder`.
+    /// Calls to `sync` and `sync_folder`.
     pub syncs: u32,
-    /// Bytes that those syncs had to move from the page cache to the device.
+    /// Bytes those syncs flushed from the page cache to the device.
     pub bytes_synced: u64,
-    /// All operations, reads, writes and syncs included.
+    /// Total operations, including reads, writes and syncs.
     pub operations: u32,
 }
 
-/// One machine's disk. Survives the node's process; cheap to clone (content is shared until one side changes it).
+/// One machine's simulated disk, which outlives the node's process. Cloning is cheap because content is
+/// copy-on-write.
 #[derive(Clone, Debug)]
 pub struct SimDisk {
-    /// Slots; a freed one is used again. Node 0 is the data folder.
+    /// Freed slots are reused. Node 0 is the data folder.
     nodes: Vec<Option<Node>>,
     free: Vec<u32>,
-    /// Open files by id. Ids are not used twice before the process dies, so that a stale one is noticed.
+    /// Open files by id. Ids are not reused within a process, so stale ids are detected.
     handles: Vec<Option<Handle>>,
     /// The nodes whose `dirty` flag is set, for the flusher.
     dirty: Vec<u32>,
     dirty_bytes: u64,
     usage: DiskUsage,
-    /// Where everything is written to as well.
+    /// An optional real folder that also receives every write.
     mirror: Mirror,
-    /// What is wrong with it, if anything is.
     faults: Option<Box<Faults>>,
-    /// Lost files that a process has open. They go with it.
+    /// Lost files that are still open. They are freed when the process dies.
     lost: Vec<u32>,
     spares: Spares,
-    /// Whether the device has changed any file.
+    /// True once a fault has corrupted any file.
     damaged: bool,
 }
 
@@ -63,7 +63,7 @@ struct Handle {
     node: u32,
     /// The file in the mirror, if there is one.
     mirrored: MirroredFile,
-    /// The chunk of the file that was read last.
+    /// Index of the most recently read chunk.
     cursor: usize,
     /// For error messages.
     path: Arc<str>,
@@ -81,7 +81,7 @@ impl Default for MirroredFile {
 
 #[derive(Clone, Debug)]
 struct Node {
-    /// Whether the node is in `SimDisk::dirty`.
+    /// True if the node is listed in `SimDisk::dirty`.
     dirty: bool,
     kind: Kind,
 }
@@ -95,17 +95,18 @@ enum Kind {
 #[derive(Clone, Debug, Default)]
 struct File {
     content: Rope,
-    /// So many bytes of `content` are durable.
+    /// Length of the durable prefix of `content`.
     synced: u64,
-    /// What the device still holds behind `synced` because a truncation has not been synced.
+    /// Old data still on the device past `synced`, left by an unsynced truncation.
     stale: Rope,
-    /// How long the file was when the flusher last came by; `None` if it has not since the last sync or truncation.
+    /// The file's length at the last write-back pass. `None` if there has been no pass since the last sync or
+    /// truncation.
     aged: Option<u64>,
-    /// Bytes that the device has changed, by position. `content` is as it was written.
+    /// Corrupted bytes, by position. `content` keeps the original data.
     damage: BTreeMap<u64, u8>,
-    /// What lies before is not in the page cache any more, or was there before the machine was switched on.
+    /// Data before this position is not in the page cache: it was evicted, or written before the last boot.
     cold_to: u64,
-    /// How much a device has said that it had written, and had not.
+    /// The length the device falsely reported as synced.
     unsynced_by_device: Option<u64>,
 }
 
@@ -113,11 +114,11 @@ struct File {
 struct Folder {
     names: BTreeMap<String, u32>,
     durable: BTreeMap<String, u32>,
-    /// What leads from `durable` to `names`, in order.
+    /// The operations that turn `durable` into `names`, in order.
     pending: Vec<NameOp>,
-    /// So many of `pending` were there when the flusher last came by.
+    /// The length of `pending` at the last write-back pass.
     aged: usize,
-    /// Whether a device has said that it had written them, and had not.
+    /// True if the device falsely reported the pending operations as synced.
     unsynced_by_device: bool,
 }
 
@@ -129,7 +130,7 @@ enum NameOp {
 }
 
 impl NameOp {
-    /// Applies the operation; returns the node whose name it took away.
+    /// Applies the operation and returns the node it unlinked, if any.
     fn apply(&self, names: &mut BTreeMap<String, u32>) -> Option<u32> {
         match self {
             NameOp::Set(name, node) => names.insert(name.clone(), *node),
@@ -174,7 +175,7 @@ impl File {
         }
     }
 
-    /// Decides what the device holds when the power has gone.
+    /// Decides which data survives a power loss.
     fn lose_power(&mut self, rng: &mut Rng, torn: bool) {
         const PAGE: u64 = 4096;
         if self.unsynced_by_device.is_some() {
@@ -196,16 +197,16 @@ impl File {
         if unsynced > 0 {
             let mut lost = self.content.split_off(self.synced);
             match rng.below(5) {
-                // All lost.
+                // Everything is lost.
                 0 => {}
-                // All there.
+                // Everything survives.
                 1 => self.content.extend(lost),
-                // The length was written in part, and so was the content.
+                // A prefix survives.
                 2 => {
                     lost.split_off(rng.below(unsynced + 1));
                     self.content.extend(lost);
                 }
-                // A part of it, then what the device held in those blocks before.
+                // A prefix survives, followed by whatever those blocks held before.
                 3 => {
                     let kept = rng.below(unsynced + 1);
                     lost.split_off(kept);
@@ -217,7 +218,7 @@ impl File {
                     }
                     self.content.push(garbage.freeze());
                 }
-                // The whole length, but pages of it were never written.
+                // The full length survives, but some pages were never written.
                 _ => {
                     let lost = lost.read(0, unsynced);
                     let mut torn = lost.try_into_mut().unwrap_or_else(|shared| BytesMut::from(&shared[..]));
@@ -235,7 +236,7 @@ impl File {
 }
 
 impl Folder {
-    /// Makes the first `n` pending operations durable; returns the nodes that nothing names any more.
+    /// Makes the first `n` pending operations durable and returns the nodes that are no longer linked.
     fn commit(&mut self, n: usize) -> Vec<u32> {
         let mut unnamed = Vec::new();
         let ops: Vec<NameOp> = self.pending.drain(..n).collect();
@@ -261,7 +262,7 @@ impl Default for SimDisk {
 }
 
 impl SimDisk {
-    /// An empty disk.
+    /// Creates an empty disk.
     pub fn new() -> SimDisk {
         SimDisk {
             nodes: vec![Some(Node { dirty: false, kind: Kind::Folder(Arc::default()) })],
@@ -278,11 +279,11 @@ impl SimDisk {
         }
     }
 
-    /// A disk with what is in a real folder. From now on everything that is written to the disk is written there as well,
-    /// and a sync of it is one there. A copy of the disk has no folder.
+    /// Loads a disk from a real folder and mirrors all later writes and syncs to that folder. Clones of the
+    /// disk are not mirrored.
     ///
     /// # Errors
-    /// The folder cannot be read.
+    /// Fails if the folder cannot be read.
     pub fn mirrored(mut folder: FileDisk) -> Result<SimDisk, DiskError> {
         let mut disk = SimDisk::new();
         Mirror::tidy(&mut folder)?;
@@ -304,7 +305,7 @@ impl SimDisk {
         Ok(disk)
     }
 
-    /// Makes all names durable.
+    /// Makes all folder entries durable.
     fn sync_everything(&mut self) {
         for id in 0..self.nodes.len() as u32 {
             if self.nodes[id as usize].is_some() && self.is_folder(id) {
@@ -319,7 +320,7 @@ impl SimDisk {
         self.dirty.clear();
     }
 
-    /// Every file with its path and content, and every folder with its path.
+    /// Lists every path with its content; folders have `None`.
     fn contents(&self) -> Vec<(String, Option<Bytes>)> {
         let (mut all, mut folders) = (Vec::new(), vec![(String::new(), 0)]);
         while let Some((prefix, folder)) = folders.pop() {
@@ -340,7 +341,7 @@ impl SimDisk {
         all
     }
 
-    /// The node's process died: its open files are forgotten; everything that it wrote is kept.
+    /// Simulates a process crash: open files are closed, but all written data is kept.
     pub fn crash_process(&mut self) {
         self.handles.clear();
         self.mirror.close_all();
@@ -348,8 +349,8 @@ impl SimDisk {
         self.release(lost);
     }
 
-    /// The machine lost power: open files are forgotten, and of what was not synced each file and each folder keeps all,
-    /// nothing or a part, as `rng` decides.
+    /// Simulates a power loss. Open files are closed, and `rng` decides whether each file and folder keeps
+    /// all, some or none of its unsynced changes.
     pub fn lose_power(&mut self, rng: &mut Rng) {
         self.handles.clear();
         self.lost.clear();
@@ -361,7 +362,7 @@ impl SimDisk {
                 Kind::File(file) if file.is_dirty() => {
                     let file = Arc::make_mut(file);
                     file.lose_power(rng, torn.contains(&id));
-                    // What is written there from now on is as it is written.
+                    // Drop damage past the new end so that it does not affect later writes.
                     file.damage.split_off(&file.content.len());
                 }
                 Kind::Folder(folder) if !folder.pending.is_empty() => {
@@ -390,8 +391,9 @@ impl SimDisk {
         }
     }
 
-    /// The kernel's flusher: makes durable whatever was already dirty when this was last called, and returns how many
-    /// bytes that moved to the device. Called every 30 s it makes data durable 30 to 60 s after it was written.
+    /// Simulates one pass of the kernel's flusher: persists everything that was already dirty at the previous
+    /// pass and returns the number of bytes written. With a pass every 30 s, data becomes durable after 30 to
+    /// 60 s.
     pub fn write_back(&mut self) -> u64 {
         let before = self.dirty_bytes;
         let mut still = Vec::new();
@@ -430,12 +432,12 @@ impl SimDisk {
         before - self.dirty_bytes
     }
 
-    /// How many bytes are in the page cache only.
+    /// Returns the number of bytes that exist only in the page cache.
     pub fn dirty_bytes(&self) -> u64 {
         self.dirty_bytes
     }
 
-    /// What was asked of the disk since the last call.
+    /// Returns the disk activity since the last call.
     pub fn take_usage(&mut self) -> DiskUsage {
         std::mem::take(&mut self.usage)
     }
@@ -456,7 +458,6 @@ impl SimDisk {
         matches!(self.nodes[id as usize].as_ref().expect("named nodes exist").kind, Kind::Folder(_))
     }
 
-    /// The open file, to be read.
     fn file(&self, file: FileId) -> &File {
         match &self.nodes[self.handle(file).node as usize].as_ref().expect("open files exist").kind {
             Kind::File(file) => file,
@@ -464,7 +465,7 @@ impl SimDisk {
         }
     }
 
-    /// The open file, to be changed. A reader joins chunks, so it needs this too.
+    /// Reads need mutable access too, because they may merge chunks.
     fn file_mut(&mut self, file: FileId) -> &mut File {
         let node = self.handle(file).node;
         match &mut self.nodes[node as usize].as_mut().expect("open files exist").kind {
@@ -473,7 +474,7 @@ impl SimDisk {
         }
     }
 
-    /// The content of an open file, to be read at `position`, and the reader's cursor.
+    /// Bounds-checks a read and records its usage. Returns the file's content and the reader's cursor.
     #[inline]
     fn content_for(
         &mut self,
@@ -520,7 +521,7 @@ impl SimDisk {
         }
     }
 
-    /// Changes the names in a folder; durable once it is synced.
+    /// Changes a folder's entries. The change becomes durable when the folder is synced.
     fn change(&mut self, folder: u32, op: NameOp) {
         match &mut self.nodes[folder as usize].as_mut().expect("named nodes exist").kind {
             Kind::Folder(inner) => {
@@ -546,7 +547,7 @@ impl SimDisk {
         }
     }
 
-    /// Frees nodes, with what is in them.
+    /// Frees nodes recursively.
     fn release(&mut self, mut ids: Vec<u32>) {
         while let Some(id) = ids.pop() {
             let Some(node) = self.nodes[id as usize].take() else { continue };
@@ -564,7 +565,7 @@ impl SimDisk {
         }
     }
 
-    /// Frees every node that no name leads to.
+    /// Frees all unreachable nodes.
     fn sweep(&mut self) {
         let mut reached = vec![false; self.nodes.len()];
         let mut stack = vec![0u32];
@@ -592,7 +593,7 @@ impl SimDisk {
         Some(id)
     }
 
-    /// The folder that `path` is in, and the last part of it.
+    /// Returns the parent folder and the last component of `path`.
     fn parent<'p>(&self, path: &'p str) -> Option<(u32, &'p str)> {
         let (folder, name) = path.rsplit_once('/').unwrap_or(("", path));
         let id = self.lookup(folder)?;
@@ -615,7 +616,7 @@ impl SimDisk {
         Ok(id)
     }
 
-    /// Takes the names of everything in a folder away, as removing it recursively does.
+    /// Recursively unlinks everything in a folder.
     fn clear_folder(&mut self, id: u32) {
         let children: Vec<(String, u32)> =
             self.folder(id).names.iter().map(|(name, child)| (name.clone(), *child)).collect();
@@ -760,8 +761,8 @@ impl Disk for SimDisk {
         if source == target {
             self.change(source, NameOp::Rename(from_name.to_owned(), to_name.to_owned()));
         } else {
-            // Each folder keeps its own journal, so a move between two could lose the file in both. No journalling file
-            // system does that, and nobody here moves files: it is simply durable.
+            // Each folder has its own journal, so a move between folders could lose the file in both. No
+            // journalling file system does that, and nodes never move files, so the move is durable at once.
             self.change(target, NameOp::Set(to_name.to_owned(), node));
             self.commit_folder(target);
             self.change(source, NameOp::Clear(from_name.to_owned()));

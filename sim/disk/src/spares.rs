@@ -1,16 +1,16 @@
-//! Memory for reads that put chunks together, used again once its readers are done: memory that is new to a machine takes many times
-//! as long to come by as it takes to fill it.
+//! A pool of buffers for reads that span several chunks. Buffers are reused because faulting in fresh memory
+//! takes many times longer than filling it.
 
 use std::collections::VecDeque;
 
 use bytes::{Bytes, BytesMut};
 
-/// So many reads are remembered, the newest.
+/// The maximum number of buffers kept. The oldest is dropped first.
 const READS: usize = 8;
-/// And so many bytes of them: what one reader after the other gets, not what a disk holds.
+/// The maximum total capacity in bytes, sized for a few consecutive reads rather than a whole disk.
 const BYTES: usize = 16 << 20;
 
-/// Reads that were handed out, each with how much room it has.
+/// Buffers handed out to readers, each with its capacity.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Spares {
     reads: VecDeque<(usize, Bytes)>,
@@ -18,7 +18,7 @@ pub(super) struct Spares {
 }
 
 impl Spares {
-    /// Room for `len` bytes: what a reader has given back, if there is something that is not much too large.
+    /// Returns a buffer for `len` bytes, reusing a released one if it is at most twice that size.
     pub(super) fn take(&mut self, len: usize) -> BytesMut {
         let fits = |(room, read): &(usize, Bytes)| (len..=2 * len).contains(room) && read.is_unique();
         if let Some(place) = self.reads.iter().position(fits)
@@ -33,7 +33,7 @@ impl Spares {
         BytesMut::with_capacity(len)
     }
 
-    /// Hands out what was read into memory from [`Spares::take`].
+    /// Freezes a buffer from [`Spares::take`] and tracks it for reuse.
     pub(super) fn lend(&mut self, read: BytesMut) -> Bytes {
         let room = read.capacity();
         let read = read.freeze();

@@ -1,4 +1,4 @@
-//! What every disk does, and what only the simulated one does.
+//! Tests the `Disk` contract on both implementations, and `SimDisk`'s crash and mirroring behaviour.
 
 use bytes::Bytes;
 use trial_node::{Disk, DiskError, Rng};
@@ -90,7 +90,7 @@ fn a_real_disk_stays_in_its_folder() {
     assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 1);
 }
 
-/// What a file holds after power losses with many seeds.
+/// Returns a file's content after a power loss, for each of many seeds.
 fn outcomes(disk: &SimDisk, path: &str) -> Vec<Option<Vec<u8>>> {
     (0..200)
         .map(|seed| {
@@ -275,7 +275,7 @@ fn a_mirrored_disk_is_found_again_in_its_folder() {
     disk.rename("a/old", "a/new").unwrap();
     disk.open("b/c/d", true).unwrap();
     disk.remove("b").unwrap();
-    // A copy has no folder.
+    // A clone is not mirrored.
     let mut copy = disk.clone();
     copy.append(log, &[Bytes::from_static(b"only in the copy")]).unwrap();
     disk.crash_process();
@@ -285,7 +285,7 @@ fn a_mirrored_disk_is_found_again_in_its_folder() {
     assert_eq!(content(&mut again, "a/0.log"), "abcde");
     assert_eq!((again.dirty_bytes(), again.take_usage().bytes_written), (0, 0));
 
-    // What power loss leaves is what the folder holds.
+    // The folder holds exactly what survives a power loss.
     let log = again.open("a/0.log", false).unwrap();
     again.append(log, &[Bytes::from(vec![b'x'; 100_000])]).unwrap();
     again.open("a/unsynced", true).unwrap();
@@ -318,7 +318,7 @@ fn once_the_mirror_has_failed_nothing_more_is_written_to_it() {
     let mut disk = SimDisk::mirrored(FileDisk::new(folder.path()).unwrap()).unwrap();
     let log = disk.open("0.log", true).unwrap();
     disk.append(log, &[Bytes::from_static(b"ab")]).unwrap();
-    // Something else has made a file where a folder is to be.
+    // Another program created a file where a folder is needed.
     std::fs::write(folder.path().join("taken"), "").unwrap();
     let failed = disk.open("taken/0.log", true).unwrap_err();
     assert_eq!(disk.append(log, &[Bytes::from_static(b"cd")]), Err(failed.clone()));
@@ -327,7 +327,7 @@ fn once_the_mirror_has_failed_nothing_more_is_written_to_it() {
     assert_eq!(std::fs::read(folder.path().join("0.log")).unwrap(), b"ab");
 }
 
-/// A disk in this folder with a file of which a part is synced, in a folder whose new name is not.
+/// Creates a mirrored disk with a partly synced file, inside a folder whose rename is unsynced.
 fn half_synced(folder: &std::path::Path) -> SimDisk {
     let mut disk = SimDisk::mirrored(FileDisk::new(folder).unwrap()).unwrap();
     assert!(disk.list("").unwrap().is_empty());
@@ -345,10 +345,10 @@ fn half_synced(folder: &std::path::Path) -> SimDisk {
 #[test]
 fn a_rewrite_of_the_mirror_that_breaks_off_loses_nothing() {
     let folder = tempfile::tempdir().unwrap();
-    // A process died while it rewrote the folder.
+    // A process died while rewriting the folder.
     std::fs::write(folder.path().join(".rewritten"), "half").unwrap();
     let mut disk = half_synced(folder.path());
-    // Nothing can be written beside the files.
+    // Make it impossible to create the temporary file.
     std::fs::create_dir(folder.path().join(".rewritten")).unwrap();
     disk.lose_power(&mut Rng::named(3, "power"));
     assert!(disk.open("c", true).is_err());

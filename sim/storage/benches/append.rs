@@ -1,5 +1,5 @@
-//! What one append and one read at the tail cost, on both disks. Files are in memory where there is `/dev/shm`: what a device
-//! takes is not the log's.
+//! Benchmarks log appends and tail reads on `SimDisk` and `FileDisk`. Files go to `/dev/shm` if it exists, to
+//! keep device latency out of the results.
 
 use std::fs::File;
 use std::hint::black_box;
@@ -26,7 +26,7 @@ fn open(disk: &mut dyn Disk) -> UnifiedLog {
 
 fn append(disk: &mut dyn Disk, log: &mut UnifiedLog, batch: &Batch) {
     log.append_as_leader(disk, batch, LeaderEpoch(0), AppendOrigin::Client, 0).expect("the disk works");
-    // A real run does not keep gigabytes either.
+    // Cap the log size. A real run does not keep gigabytes either.
     if log.size() > 256 << 20 {
         log.truncate_fully_and_start_at(disk, log.log_end_offset()).expect("the disk works");
     }
@@ -59,7 +59,7 @@ fn on_both_disks(
     group.finish();
 }
 
-/// What the operating system takes of an append to a file: the same bytes, written and nothing else.
+/// Baseline that writes the same bytes straight to a file, to show the operating system's share of an append.
 fn write_alone(path: &Path, bytes: &[u8]) -> impl FnMut(&mut Bencher<'_>) {
     let mut file = File::create(path).expect("the folder is there");
     let mut len = 0;

@@ -1,11 +1,11 @@
-//! Kafka's checkpoint files: a version, a count, and so many lines of words.
+//! Kafka's checkpoint file format: a version line, an entry count, then one line per entry.
 
 use std::fmt::Write;
 
-/// The only version there is.
+/// The only version of the format.
 const VERSION: &str = "0";
 
-/// Writes a checkpoint of `lines`.
+/// Encodes `lines` as a checkpoint file.
 pub(crate) fn encode(lines: impl Iterator<Item = impl std::fmt::Display>) -> String {
     let mut body = String::new();
     let mut count = 0;
@@ -16,7 +16,7 @@ pub(crate) fn encode(lines: impl Iterator<Item = impl std::fmt::Display>) -> Str
     format!("{VERSION}\n{count}\n{body}")
 }
 
-/// Reads a checkpoint; each line must be what `parse` makes of it.
+/// Decodes a checkpoint file, calling `parse` on each entry.
 pub(crate) fn decode<T>(bytes: &[u8], mut parse: impl FnMut(&str) -> Option<T>) -> Result<Vec<T>, String> {
     let text = std::str::from_utf8(bytes).map_err(|_| "not text".to_owned())?;
     let mut lines = text.lines();

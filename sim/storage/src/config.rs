@@ -1,66 +1,71 @@
-//! What a topic's configuration says about its logs.
+//! Log settings, derived from the topic's configuration.
 
 use trial_node::Offset;
 use trial_wire::Compression;
 
-/// Which instant a record's timestamp is (`message.timestamp.type`, KIP-32).
+/// The source of a record's timestamp (`message.timestamp.type`, KIP-32).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum TimestampType {
-    /// The producer's.
+    /// The producer sets the timestamp.
     #[default]
     CreateTime,
-    /// The instant at which the leader appended it; the leader writes it over the producer's.
+    /// The leader overwrites the producer's timestamp with the time of the append.
     LogAppendTime,
 }
 
-/// The configuration of one log. The names are those of Kafka's topic and broker configs; the defaults are Kafka's
-/// too.
+/// The configuration of one log. Names and defaults match Kafka's topic and broker configs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LogConfig {
     /// `segment.bytes`: a segment that would grow beyond this is rolled. At most `i32::MAX`.
     pub segment_bytes: u32,
     /// `segment.ms`: a segment is rolled when its first record is older than this, in milliseconds.
     pub segment_ms: i64,
-    /// `segment.jitter.ms`: a segment may be rolled up to so many milliseconds earlier.
+    /// `segment.jitter.ms`: a segment may roll up to this many milliseconds early.
     pub segment_jitter_ms: i64,
     /// `segment.index.bytes`: a segment is rolled when one of its indexes has reached this size.
     pub segment_index_bytes: u32,
-    /// `index.interval.bytes`: an index entry is made after so many bytes of log.
+    /// `index.interval.bytes`: the number of log bytes between index entries.
     pub index_interval_bytes: u32,
     /// `max.message.bytes`: the largest record batch that a client may append.
     pub max_message_bytes: u32,
-    /// `flush.messages`: the log is flushed when so many records are not.
+    /// `flush.messages`: the number of unflushed records that triggers a flush.
     pub flush_messages: i64,
     /// `message.timestamp.type`.
     pub message_timestamp_type: TimestampType,
     /// `message.timestamp.before.max.ms`: how far a record's timestamp may be behind the leader's clock, in milliseconds.
     pub message_timestamp_before_max_ms: i64,
-    /// `message.timestamp.after.max.ms`: how far it may be ahead, in milliseconds.
+    /// `message.timestamp.after.max.ms`: how far a record's timestamp may be ahead of the leader's clock, in
+    /// milliseconds.
     pub message_timestamp_after_max_ms: i64,
-    /// `compression.type`, with the level of the codec: what the leader compresses anew with; `None` (`producer`) keeps
-    /// what the producer sent.
+    /// `compression.type`: the codec and level the leader recompresses with. `None` (`producer`) keeps the
+    /// producer's compression.
     pub compression: Option<(Compression, i32)>,
-    /// Whether `cleanup.policy` has `compact` in it.
+    /// True if `cleanup.policy` includes `compact`.
     pub compact: bool,
-    /// Whether `cleanup.policy` has `delete` in it.
+    /// True if `cleanup.policy` includes `delete`.
     pub delete: bool,
-    /// `retention.ms`: a segment whose records are all older than this, in milliseconds, may go; −1 for never.
+    /// `retention.ms`: a segment may be deleted once all its records are older than this many milliseconds.
+    /// −1 means no limit.
     pub retention_ms: i64,
-    /// `retention.bytes`: the oldest segments go while the others have at least so many bytes; −1 for never.
+    /// `retention.bytes`: the oldest segments are deleted as long as at least this many bytes remain. −1
+    /// means no limit.
     pub retention_bytes: i64,
-    /// `file.delete.delay.ms`: how long a deleted segment's files stay under another name, in milliseconds.
+    /// `file.delete.delay.ms`: the delay between renaming a deleted segment's files and removing them, in
+    /// milliseconds.
     pub file_delete_delay_ms: i64,
     /// `min.cleanable.dirty.ratio`, in millionths.
     pub min_cleanable_dirty_ratio: u32,
-    /// `min.compaction.lag.ms`: a record stays uncompacted for at least so long, in milliseconds.
+    /// `min.compaction.lag.ms`: the minimum time a record stays uncompacted, in milliseconds.
     pub min_compaction_lag_ms: i64,
-    /// `max.compaction.lag.ms`: and at most for so long.
+    /// `max.compaction.lag.ms`: the maximum time a record stays uncompacted, in milliseconds.
     pub max_compaction_lag_ms: i64,
-    /// `delete.retention.ms`: how long tombstones and markers stay once a cleaning could have removed them, in milliseconds.
+    /// `delete.retention.ms`: how long tombstones and markers are kept after the cleaner first finds them
+    /// removable, in milliseconds.
     pub delete_retention_ms: i64,
-    /// `transaction.partition.verification.enable`: whether who begins a transaction here must have been verified (KIP-890).
+    /// `transaction.partition.verification.enable`: a producer must be verified before it starts a
+    /// transaction on this partition (KIP-890).
     pub transaction_partition_verification: bool,
-    /// `producer.id.expiration.ms`: producers that wrote nothing for so long, in milliseconds, are forgotten.
+    /// `producer.id.expiration.ms`: a producer's state expires after this many milliseconds without a write.
     pub producer_id_expiration_ms: i64,
 }
 
@@ -94,9 +99,11 @@ impl Default for LogConfig {
 }
 
 impl LogConfig {
-    /// How many milliseconds of records the segment that begins at `base_offset` may span: `segment.ms`, or less if
-    /// `max.compaction.lag.ms` has to be kept, less its share of `segment.jitter.ms`. That share depends on nothing but
-    /// the offset, so that all replicas of a partition begin segments alike.
+    /// Returns the maximum time span of the segment at `base_offset`, in milliseconds.
+    ///
+    /// This is `segment.ms`, capped by `max.compaction.lag.ms` for compacted logs, minus up to
+    /// `segment.jitter.ms`. The jitter depends only on the offset, so all replicas of a partition roll at the
+    /// same points.
     pub(crate) fn max_segment_ms(&self, base_offset: Offset) -> i64 {
         let span =
             if self.compact { self.segment_ms.min(self.max_compaction_lag_ms) } else { self.segment_ms };

@@ -1,7 +1,7 @@
-//! Log files as text, as `kafka-dump-log` prints them: ours and Apache Kafka's.
+//! Prints Trial's and Apache Kafka's log files in the format of `kafka-dump-log`.
 //!
-//! A [`Dump`] is given one file after the other; what it finds wrong in them on the way is told at the end, apart from the
-//! text, as that tool does.
+//! Pass files to a [`Dump`] one at a time. Like Kafka's tool, it collects the problems it finds so that they
+//! can be reported separately at the end.
 
 mod index;
 mod log;
@@ -16,39 +16,39 @@ use bytes::Bytes;
 
 pub use text::Optional;
 
-/// What is printed of data files.
+/// Options that control the level of detail.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct DumpOptions {
-    /// Every record, with its key and value as text (`--print-data-log`).
+    /// Print every record with its key and value (`--print-data-log`).
     pub print_data: bool,
-    /// Every record, without them (`--deep-iteration`).
+    /// Print every record without its key and value (`--deep-iteration`).
     pub deep: bool,
-    /// With `print_data`: key and value only (`--skip-record-metadata`).
+    /// With `print_data`, print only keys and values (`--skip-record-metadata`).
     pub skip_record_metadata: bool,
-    /// Nothing of index files but what is wrong with them (`--verify-index-only`).
+    /// Verify index files without printing their entries (`--verify-index-only`).
     pub verify_index_only: bool,
 }
 
-/// A file was not dumped.
+/// An error while dumping a file.
 #[derive(Debug, thiserror::Error)]
 pub enum DumpError {
-    /// A file could not be read, or the text not be written.
+    /// Reading a file or writing the output failed.
     #[error(transparent)]
     Io(#[from] io::Error),
-    /// The name is not that of a file which can be dumped.
+    /// The file name does not match any supported file type.
     #[error("{path}: {what}")]
     Name {
         /// The file.
         path: String,
-        /// What is wrong.
+        /// A description of the problem.
         what: String,
     },
-    /// The file is not what its name says.
+    /// The content is not valid for the file type.
     #[error("{path}: {what}")]
     Invalid {
         /// The file.
         path: String,
-        /// What is wrong.
+        /// A description of the problem.
         what: String,
     },
 }
@@ -57,15 +57,15 @@ pub enum DumpError {
 #[derive(Debug, Default)]
 pub struct Dump {
     options: DumpOptions,
-    /// What is wrong, by a heading, in the order of the headings.
+    /// Problems found so far, grouped and sorted by heading.
     problems: BTreeMap<String, Vec<String>>,
 }
 
-/// One file that is being dumped.
+/// The file being dumped.
 struct Dumped<'a> {
-    /// As the user wrote it.
+    /// The path as the user typed it.
     path: &'a str,
-    /// Without the folder.
+    /// The file name without its folder.
     name: &'a str,
     content: Bytes,
 }
@@ -79,7 +79,7 @@ impl Dumped<'_> {
         DumpError::Name { path: self.path.to_owned(), what: what.to_owned() }
     }
 
-    /// The offset that the name begins with.
+    /// Parses the base offset from the file name.
     fn base_offset(&self) -> Result<i64, DumpError> {
         let digits = self.name.split('.').next().unwrap_or_default();
         digits.parse().map_err(|_| self.misnamed("the name does not begin with an offset"))
@@ -93,16 +93,16 @@ impl Dumped<'_> {
 }
 
 impl Dump {
-    /// One that prints what `options` want.
+    /// Creates a dumper with the given options.
     pub fn new(options: DumpOptions) -> Dump {
         Dump { options, problems: BTreeMap::new() }
     }
 
-    /// Prints a file. What it is, its name says. `load` reads a whole file: this one, and those of the same segment that an
-    /// index is compared with.
+    /// Prints a file, detecting its type from its name. `load` reads a whole file. It is called for `path`
+    /// and, for an index, for the segment files to check it against.
     ///
     /// # Errors
-    /// [`DumpError`].
+    /// See [`DumpError`].
     pub fn file(
         &mut self,
         path: &str,
@@ -135,7 +135,7 @@ impl Dump {
         }
     }
 
-    /// What is wrong with the files: headings, and lines below each.
+    /// Returns the problems found, as headings with their detail lines.
     pub fn problems(&self) -> impl Iterator<Item = (&str, &[String])> {
         self.problems.iter().map(|(heading, lines)| (heading.as_str(), lines.as_slice()))
     }

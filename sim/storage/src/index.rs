@@ -1,30 +1,32 @@
-//! The indexes of a segment: from offset to position, and from timestamp to offset. (That of aborted transactions is in
-//! [`crate::txn_index`].)
+//! A segment's offset index (offset to position) and time index (timestamp to offset). For the aborted
+//! transaction index, see [`crate::txn_index`].
 //!
-//! Entries live in memory and are written to the index's file when the segment is rolled or closed: until then the segment
-//! is at or after the recovery point, so that recovery after a crash reads the log and builds the indexes anew anyway.
+//! Entries stay in memory until the segment is rolled or closed. Until then the segment is at or after the
+//! recovery point, so crash recovery rebuilds its indexes anyway.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use trial_node::{Disk, DiskError};
 
-/// An entry with a fixed size in the file, big-endian.
+/// A fixed-size, big-endian index entry.
 pub(crate) trait Entry: Copy {
     const SIZE: usize;
     fn encode(&self, out: &mut BytesMut);
-    /// `None` if the entry is of a format that is not known.
+    /// Returns `None` for an unknown format version.
     fn decode(bytes: &[u8]) -> Option<Self>;
-    /// Whether `self` may stand right after `previous`.
+    /// Returns true if `self` may directly follow `previous`.
     fn follows(&self, previous: &Self) -> bool;
 }
 
-/// `*.index`: the batch whose last record is `relative_offset` after the segment's base offset begins at `position`.
+/// An `*.index` entry: the batch ending at `relative_offset` (from the segment's base offset) starts at
+/// `position`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct OffsetEntry {
     pub(crate) relative_offset: u32,
     pub(crate) position: u32,
 }
 
-/// `*.timeindex`: no record up to `relative_offset` after the segment's base offset has a timestamp above `timestamp`.
+/// A `*.timeindex` entry: `timestamp` is the largest timestamp up to `relative_offset` (from the segment's
+/// base offset).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct TimeEntry {
     pub(crate) timestamp: i64,
@@ -69,11 +71,11 @@ impl Entry for TimeEntry {
     }
 }
 
-/// An index, and how much of it its file holds.
+/// An in-memory index that tracks how many of its entries are on disk.
 #[derive(Clone, Debug)]
 pub(crate) struct Index<E> {
     entries: Vec<E>,
-    /// So many entries are in the file, which may hold others after them.
+    /// The number of entries written to the file. Stale entries may follow them there.
     persisted: usize,
 }
 
@@ -84,7 +86,7 @@ impl<E> Default for Index<E> {
 }
 
 impl<E: Entry> Index<E> {
-    /// Reads the index's file. An error says what is wrong with it.
+    /// Loads the index file. The inner error explains why the file is unusable.
     pub(crate) fn load(disk: &mut dyn Disk, path: &str) -> Result<Result<Index<E>, String>, DiskError> {
         let Some(bytes) = crate::whole_file::read(disk, path)? else { return Ok(Err("missing".to_owned())) };
         if bytes.len() % E::SIZE != 0 {
@@ -99,7 +101,7 @@ impl<E: Entry> Index<E> {
         Ok(Ok(Index { entries, persisted }))
     }
 
-    /// Brings the index's file up to date.
+    /// Brings the index file up to date.
     pub(crate) fn persist(&mut self, disk: &mut dyn Disk, path: &str) -> Result<(), DiskError> {
         let file = disk.open(path, true)?;
         let result = self.persist_to(disk, file);
@@ -107,7 +109,7 @@ impl<E: Entry> Index<E> {
         result
     }
 
-    /// Writes the index's file anew, atomically and durably.
+    /// Rewrites the index file atomically and durably.
     pub(crate) fn replace(&mut self, disk: &mut dyn Disk, path: &str) -> Result<(), DiskError> {
         crate::whole_file::replace(disk, path, encode(&self.entries))?;
         self.persisted = self.entries.len();
@@ -117,7 +119,7 @@ impl<E: Entry> Index<E> {
     fn persist_to(&mut self, disk: &mut dyn Disk, file: trial_node::FileId) -> Result<(), DiskError> {
         let held = (self.persisted * E::SIZE) as u64;
         if disk.len(file) < held {
-            // Somebody else's doing; write it all again.
+            // Something else shortened the file, so rewrite all of it.
             self.persisted = 0;
             return self.persist_to(disk, file);
         }
@@ -148,14 +150,14 @@ impl<E: Entry> Index<E> {
         self.entries.len() >= max_bytes as usize / E::SIZE
     }
 
-    /// Appends an entry unless it would not follow the last one.
+    /// Appends an entry unless it is out of order.
     pub(crate) fn maybe_append(&mut self, entry: E) {
         if self.last().is_none_or(|last| entry.follows(last)) {
             self.entries.push(entry);
         }
     }
 
-    /// Drops the entries for which `stays` no longer holds; they are at the end.
+    /// Keeps the leading entries for which `stays` is true and drops the rest.
     pub(crate) fn truncate(&mut self, stays: impl FnMut(&E) -> bool) {
         let len = self.entries.partition_point(stays);
         self.entries.truncate(len);
@@ -172,20 +174,21 @@ fn encode<E: Entry>(entries: &[E]) -> Bytes {
 }
 
 impl Index<OffsetEntry> {
-    /// The last entry not beyond the offset: where to begin to look for the batch that holds it.
+    /// Returns the last entry at or below the offset, which is where the scan for its batch starts.
     pub(crate) fn floor(&self, relative_offset: u32) -> Option<OffsetEntry> {
         let n = self.entries.partition_point(|entry| entry.relative_offset <= relative_offset);
         n.checked_sub(1).map(|i| self.entries[i])
     }
 
-    /// Where to begin to look for the batch that holds the offset.
+    /// Returns the file position from which to scan for the offset.
     pub(crate) fn lookup(&self, relative_offset: u32) -> u32 {
         self.floor(relative_offset).map_or(0, |entry| entry.position)
     }
 }
 
 impl Index<TimeEntry> {
-    /// The offset before which no record has a timestamp of at least `timestamp`.
+    /// Returns the relative offset from which to scan for `timestamp`. All earlier records have smaller
+    /// timestamps.
     pub(crate) fn lookup(&self, timestamp: i64) -> u32 {
         let n = self.entries.partition_point(|entry| entry.timestamp < timestamp);
         n.checked_sub(1).map_or(0, |i| self.entries[i].relative_offset)

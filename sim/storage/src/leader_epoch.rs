@@ -1,4 +1,4 @@
-//! Which leader epoch began at which offset (KIP-101), kept in `leader-epoch-checkpoint`.
+//! Tracks the start offset of each leader epoch (KIP-101) and stores it in `leader-epoch-checkpoint`.
 
 use bytes::Bytes;
 use trial_node::{Disk, DiskError, LeaderEpoch, Offset};
@@ -14,14 +14,14 @@ pub(crate) struct EpochEntry {
     pub(crate) start_offset: Offset,
 }
 
-/// The epochs of a log, rising, as are their start offsets.
+/// A log's leader epochs. Both epochs and start offsets are strictly increasing.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct LeaderEpochCache {
     entries: Vec<EpochEntry>,
 }
 
 impl LeaderEpochCache {
-    /// What the checkpoint in `folder` says. An error says why it cannot be used.
+    /// Loads the checkpoint in `folder`. The inner error explains why the file is unusable.
     pub(crate) fn load(
         disk: &mut dyn Disk,
         folder: &str,
@@ -32,7 +32,7 @@ impl LeaderEpochCache {
         Ok(LeaderEpochCache::decode(&bytes))
     }
 
-    /// What a checkpoint says. An error says why it cannot be used.
+    /// Decodes a checkpoint, or explains why it is unusable.
     pub(crate) fn decode(bytes: &[u8]) -> Result<LeaderEpochCache, String> {
         checkpoint::decode(bytes, |line| {
             let (epoch, start_offset) = line.split_once(' ')?;
@@ -57,7 +57,7 @@ impl LeaderEpochCache {
         &self.entries
     }
 
-    /// Writes the checkpoint, atomically and durably: it is never behind the log.
+    /// Writes the checkpoint atomically and durably, so that it never lags behind the log.
     pub(crate) fn save(&self, disk: &mut dyn Disk, folder: &str) -> Result<(), DiskError> {
         let text = checkpoint::encode(
             self.entries.iter().map(|entry| format!("{} {}", entry.epoch, entry.start_offset)),
@@ -73,10 +73,11 @@ impl LeaderEpochCache {
         self.entries.last().map(|entry| entry.epoch)
     }
 
-    /// Notes that `epoch` goes on or begins at `start_offset`, the log's end; returns whether that was news.
+    /// Records that `epoch` starts or continues at `start_offset`, the log end offset. Returns true if the
+    /// cache changed.
     ///
-    /// An epoch that began at or after `start_offset` got no records, so it gives way: its leader lost its office before it
-    /// appended anything.
+    /// Drops any epoch that starts at or after `start_offset`: its leader was replaced before it appended
+    /// anything.
     pub(crate) fn assign(&mut self, epoch: LeaderEpoch, start_offset: Offset) -> bool {
         match self.entries.last() {
             Some(last) if last.epoch == epoch && last.start_offset <= start_offset => return false,
@@ -86,7 +87,8 @@ impl LeaderEpochCache {
         if self.latest() == Some(epoch) {
             return true;
         }
-        // Epochs never go back in a log; should a leader send such batches all the same, the newer entries are wrong.
+        // Epochs never decrease within a log. If a leader sends an older epoch anyway, the newer entries are
+        // wrong.
         while self.latest().is_some_and(|latest| latest >= epoch) {
             self.entries.pop();
         }
@@ -94,15 +96,15 @@ impl LeaderEpochCache {
         true
     }
 
-    /// Drops the epochs that begin at or after `end_offset`; returns whether there were any.
+    /// Drops the epochs that start at or after `end_offset`. Returns true if there were any.
     pub(crate) fn truncate_from_end(&mut self, end_offset: Offset) -> bool {
         let before = self.entries.len();
         self.entries.truncate(self.entries.partition_point(|entry| entry.start_offset < end_offset));
         self.entries.len() < before
     }
 
-    /// Drops the epochs that end at or before `start_offset` and lets the one that holds it begin there; returns whether
-    /// anything changed.
+    /// Drops the epochs that end at or before `start_offset`, and moves the start of the epoch containing it
+    /// up to that offset. Returns true if the cache changed.
     pub(crate) fn truncate_from_start(&mut self, start_offset: Offset) -> bool {
         let n = self.entries.partition_point(|entry| entry.start_offset <= start_offset);
         let Some(holding) = n.checked_sub(1) else { return false };

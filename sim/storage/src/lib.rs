@@ -1,12 +1,11 @@
-//! The partition log.
+//! Stores partition logs on disk, using Kafka's file names and formats.
 //!
-//! - [`UnifiedLog`]: one partition's log: rolling segments with offset and time indexes, leader epochs, the state of
-//!   idempotent and transactional producers; append, read, truncate, recover; the index of aborted transactions; compaction;
-//! - [`log_dir`]: the files of a data folder that are not a partition's: `meta.properties`, offset checkpoints, the
-//!   clean-shutdown marker; listing and deleting partitions;
-//! - [`dump`]: log files as text.
-//!
-//! Every file has Kafka's name and Kafka's format.
+//! - [`UnifiedLog`]: one partition's log. It appends to, reads, truncates, recovers and compacts rolling
+//!   segments. It also maintains leader epochs, producer state, and the offset, time and aborted transaction
+//!   indexes.
+//! - [`log_dir`]: manages `meta.properties`, offset checkpoints and the clean-shutdown marker, and lists and
+//!   deletes partitions.
+//! - [`dump`]: prints log files as text.
 
 mod checkpoint;
 pub mod config;

@@ -1,7 +1,7 @@
-//! The files of a log directory that belong to no partition, and the partitions in it.
+//! Manages a log directory: its metadata and checkpoint files, and its partition folders.
 //!
-//! A log directory is named by its path within the node's disk: `""` is the disk's root, which is all that a broker with one
-//! directory has. A broker with several (JBOD, KIP-112) has one folder each.
+//! A log directory is identified by its path on the node's disk. A broker with a single directory uses the
+//! root, `""`. A broker with several (JBOD, KIP-112) uses one folder for each.
 
 use std::collections::BTreeMap;
 
@@ -13,14 +13,14 @@ use trial_wire::Uuid;
 use crate::segment::{Check, LogSegment};
 use crate::{checkpoint, uuid_text, whole_file};
 
-/// The file that says whose log directory it is in.
+/// The file that identifies the cluster and node that own a log directory.
 pub const META_PROPERTIES: &str = "meta.properties";
 const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
 pub(crate) const PARTITION_METADATA: &str = "partition.metadata";
-/// What the name of a folder ends with that is being deleted.
+/// The suffix of a partition folder that is being deleted.
 const DELETED: &str = "-delete";
 
-/// What `meta.properties` (KIP-631, version 1) says: whose log directory this is.
+/// The content of `meta.properties` (KIP-631, version 1), which identifies a log directory's owner.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MetaProperties {
     /// `cluster.id`.
@@ -31,17 +31,18 @@ pub struct MetaProperties {
     pub directory_id: Uuid,
 }
 
-/// Offsets per partition, keyed by topic name and partition index, as a checkpoint file holds them.
+/// The content of a checkpoint file: offsets keyed by topic name and partition index.
 pub type OffsetCheckpoint = BTreeMap<(String, i32), Offset>;
 
 /// One of the offset checkpoint files of a log directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CheckpointFile {
-    /// `recovery-point-offset-checkpoint`: everything below is on the device.
+    /// `recovery-point-offset-checkpoint`: the offset up to which each log is durable.
     RecoveryPoint,
     /// `replication-offset-checkpoint`: the high watermarks.
     HighWatermark,
-    /// `log-start-offset-checkpoint`: where logs begin that begin in the middle of their first segment.
+    /// `log-start-offset-checkpoint`: the start offsets of logs that start partway through their first
+    /// segment.
     LogStartOffset,
     /// `cleaner-offset-checkpoint`: how far logs have been compacted.
     Cleaner,
@@ -71,10 +72,10 @@ pub struct PartitionFolder {
     pub topic_id: Option<Uuid>,
 }
 
-/// Reads `meta.properties`; `None` in a log directory that was never formatted.
+/// Reads `meta.properties`. Returns `None` if the log directory was never formatted.
 ///
 /// # Errors
-/// [`OpenError::Corrupt`] if it is not one, or its version is not 1.
+/// [`OpenError::Corrupt`] if the file is malformed or its version is not 1.
 pub fn read_meta_properties(disk: &mut dyn Disk, dir: &str) -> Result<Option<MetaProperties>, OpenError> {
     let path = path_in(dir, META_PROPERTIES);
     let Some(bytes) = whole_file::read(disk, &path)? else { return Ok(None) };
@@ -99,10 +100,10 @@ pub fn read_meta_properties(disk: &mut dyn Disk, dir: &str) -> Result<Option<Met
     }))
 }
 
-/// Writes `meta.properties`, atomically and durably.
+/// Writes `meta.properties` atomically and durably.
 ///
 /// # Errors
-/// What the disk says.
+/// Fails on a disk error.
 pub fn write_meta_properties(disk: &mut dyn Disk, dir: &str, meta: &MetaProperties) -> Result<(), DiskError> {
     let text = format!(
         "#\ncluster.id={}\ndirectory.id={}\nnode.id={}\nversion=1\n",
@@ -111,15 +112,15 @@ pub fn write_meta_properties(disk: &mut dyn Disk, dir: &str, meta: &MetaProperti
         meta.node_id
     );
     whole_file::replace(disk, &path_in(dir, META_PROPERTIES), Bytes::from(text))?;
-    // The directory itself may have come into being just now.
+    // The directory itself may have just been created.
     if dir.is_empty() { Ok(()) } else { disk.sync_folder(whole_file::split(dir).0) }
 }
 
-/// Reads an offset checkpoint; empty if there is no such file or it does not parse (its content is only ever a hint of how
-/// far one need not look).
+/// Reads an offset checkpoint. A missing or malformed file reads as empty, because checkpoints are only hints
+/// that save work.
 ///
 /// # Errors
-/// What the disk says.
+/// Fails on a disk error.
 pub fn read_checkpoint(
     disk: &mut dyn Disk,
     dir: &str,
@@ -137,10 +138,10 @@ pub fn read_checkpoint(
     Ok(entries.unwrap_or_default().into_iter().collect())
 }
 
-/// Writes an offset checkpoint, atomically and durably. `entries` gives topic, partition and offset of each partition.
+/// Writes an offset checkpoint of `(topic, partition, offset)` entries, atomically and durably.
 ///
 /// # Errors
-/// What the disk says.
+/// Fails on a disk error.
 pub fn write_checkpoint<'a>(
     disk: &mut dyn Disk,
     dir: &str,
@@ -152,11 +153,11 @@ pub fn write_checkpoint<'a>(
     whole_file::replace(disk, &path_in(dir, file.name()), Bytes::from(text))
 }
 
-/// What is in a file of this path, or in a folder, is not to be believed: the next start checks the partition's log from its
-/// beginning, for it has no recovery point any more. Does nothing if the path is not in a partition's folder.
+/// Clears the recovery point of the partition that contains `path`, so that the next start verifies its whole
+/// log. Does nothing if `path` does not belong to a partition.
 ///
 /// # Errors
-/// What the disk says.
+/// Fails on a disk error.
 pub fn distrust(disk: &mut dyn Disk, dir: &str, path: &str) -> Result<(), DiskError> {
     let Some(key) = path.rsplit('/').find_map(partition_of) else { return Ok(()) };
     let mut recovery_points = read_checkpoint(disk, dir, CheckpointFile::RecoveryPoint)?;
@@ -166,28 +167,32 @@ pub fn distrust(disk: &mut dyn Disk, dir: &str, path: &str) -> Result<(), DiskEr
     write_checkpoint(disk, dir, CheckpointFile::RecoveryPoint, entries)
 }
 
-/// The topic and the partition whose folder has this name.
+/// Parses a folder name into a topic and partition.
 fn partition_of(name: &str) -> Option<(String, i32)> {
     let (topic, partition) = name.rsplit_once('-')?;
     let partition = partition.parse::<i32>().ok().filter(|partition| *partition >= 0)?;
     (!topic.is_empty()).then(|| (topic.to_owned(), partition))
 }
 
-/// Marks that the broker has closed all its logs in order (`.kafka_cleanshutdown`, KIP-966): the last step of a shutdown.
+/// Writes `.kafka_cleanshutdown` to record that all logs were closed cleanly (KIP-966). This is the last step
+/// of a shutdown.
 ///
 /// # Errors
-/// What the disk says.
+/// Fails on a disk error.
 pub fn write_clean_shutdown(disk: &mut dyn Disk, dir: &str, broker_epoch: i64) -> Result<(), DiskError> {
     let text = format!("{{\"version\":0,\"brokerEpoch\":{broker_epoch}}}");
     whole_file::replace(disk, &path_in(dir, CLEAN_SHUTDOWN), Bytes::from(text))
 }
 
-/// Removes the marker, durably, and says whether it was there and with which broker epoch (−1 if it did not say): the first
-/// step of a start. It does not count if a log has lost a segment since, whose index is still there, or ends before its recovery
-/// point, or is not there at all: then the replicas must not be taken for what they were.
+/// Durably removes the clean-shutdown marker and returns its broker epoch (−1 if it has none). This is the
+/// first step of startup.
+///
+/// Returns `None` if there is no marker, or if data has been lost since the shutdown: a log is missing, ends
+/// before its recovery point, or has an index without a segment. The replicas must then not be treated as
+/// complete.
 ///
 /// # Errors
-/// What the disk says.
+/// Fails on a disk error.
 pub fn take_clean_shutdown(disk: &mut dyn Disk, dir: &str) -> Result<Option<i64>, DiskError> {
     let path = path_in(dir, CLEAN_SHUTDOWN);
     let Some(bytes) = whole_file::read(disk, &path)? else { return Ok(None) };
@@ -201,7 +206,7 @@ pub fn take_clean_shutdown(disk: &mut dyn Disk, dir: &str) -> Result<Option<i64>
     Ok(if lost { None } else { Some(epoch.unwrap_or(-1)) })
 }
 
-/// Whether there are indexes without their segments.
+/// Returns true if any index has no segment.
 fn has_lost_segments(disk: &mut dyn Disk, dir: &str) -> Result<bool, DiskError> {
     for name in disk.list(dir)? {
         if partition_of(&name).is_some() {
@@ -218,7 +223,7 @@ fn has_lost_segments(disk: &mut dyn Disk, dir: &str) -> Result<bool, DiskError> 
     Ok(false)
 }
 
-/// Whether there are logs that end before their recovery points, which an orderly shutdown puts at their ends.
+/// Returns true if any log ends before its recovery point. A clean shutdown leaves the two equal.
 fn has_lost_ends(disk: &mut dyn Disk, dir: &str) -> Result<bool, DiskError> {
     for ((topic, partition), recovery_point) in read_checkpoint(disk, dir, CheckpointFile::RecoveryPoint)? {
         let folder = partition_folder(dir, &topic, partition);
@@ -229,7 +234,7 @@ fn has_lost_ends(disk: &mut dyn Disk, dir: &str) -> Result<bool, DiskError> {
     Ok(false)
 }
 
-/// Whether the log in a folder ends at `offset` or after it.
+/// Returns true if the log in `folder` ends at or after `offset`.
 fn reaches(disk: &mut dyn Disk, folder: &str, offset: Offset) -> Result<bool, DiskError> {
     let names = disk.list(folder)?;
     let base = |name: &String| name.strip_suffix(".log")?.parse().ok().map(Offset);
@@ -238,7 +243,7 @@ fn reaches(disk: &mut dyn Disk, folder: &str, offset: Offset) -> Result<bool, Di
         return Ok(true);
     }
     let mut segment = LogSegment::open_file(disk, folder, last, 0)?;
-    // Nothing is added to the indexes, which nobody keeps.
+    // The indexes are discarded, so use an interval that adds no entries.
     if segment.load_indexes(disk, folder, u32::MAX)?.is_err() {
         segment.rebuild(disk, Check::Headers, None, u32::MAX)?;
     }
@@ -252,11 +257,11 @@ pub fn partition_folder(dir: &str, topic: &str, partition: i32) -> String {
     path_in(dir, &format!("{topic}-{partition}"))
 }
 
-/// The partitions in a log directory, sorted by folder name. Removes folders whose deletion a crash interrupted.
-/// `__cluster_metadata-0` is among them.
+/// Lists the partitions in a log directory, including `__cluster_metadata-0`, sorted by folder name. Finishes
+/// any deletion that a crash interrupted.
 ///
 /// # Errors
-/// What the disk says; [`OpenError::Corrupt`] if a `partition.metadata` cannot be read.
+/// Fails on a disk error, or with [`OpenError::Corrupt`] if a `partition.metadata` file is invalid.
 pub fn list_partitions(disk: &mut dyn Disk, dir: &str) -> Result<Vec<PartitionFolder>, OpenError> {
     let mut partitions = Vec::new();
     for name in disk.list(dir)? {
@@ -272,19 +277,19 @@ pub fn list_partitions(disk: &mut dyn Disk, dir: &str) -> Result<Vec<PartitionFo
     Ok(partitions)
 }
 
-/// Deletes a partition's folder: renames it, so that it is gone at once even if a crash interrupts the rest, then removes
-/// it. The partition's [`crate::UnifiedLog`] must have been abandoned or closed.
+/// Deletes a partition's folder. It is renamed first, so the partition is gone even if a crash interrupts the
+/// removal. The partition's [`crate::UnifiedLog`] must already be closed or abandoned.
 ///
 /// # Errors
-/// What the disk says.
+/// Fails on a disk error.
 pub fn delete_partition(disk: &mut dyn Disk, folder: &str) -> Result<(), DiskError> {
-    // A topic of the same name may be created, and deleted, before the next start: the id keeps the names apart.
+    // The topic id keeps the name unique if the topic is recreated and deleted again before the next start.
     let id = match read_partition_metadata(disk, folder) {
         Ok(Some(topic_id)) => topic_id,
         Ok(None) | Err(OpenError::Corrupt { .. } | OpenError::Config { .. }) => Uuid::nil(),
         Err(OpenError::Disk(error)) => return Err(error),
     };
-    // File systems allow 255 bytes, and a topic's name may have 249.
+    // File names are limited to 255 bytes, and a topic name can take 249.
     let (dir, name) = whole_file::split(folder);
     let kept = name.len().min(255 - 33 - DELETED.len());
     let deleted = path_in(dir, &format!("{}.{}{DELETED}", &name[..kept], id.simple()));
@@ -293,7 +298,7 @@ pub fn delete_partition(disk: &mut dyn Disk, folder: &str) -> Result<(), DiskErr
     disk.remove(&deleted)
 }
 
-/// The topic's id in a partition's folder.
+/// Reads the topic id from a partition's folder.
 pub(crate) fn read_partition_metadata(disk: &mut dyn Disk, folder: &str) -> Result<Option<Uuid>, OpenError> {
     let path = format!("{folder}/{PARTITION_METADATA}");
     let Some(bytes) = whole_file::read(disk, &path)? else { return Ok(None) };

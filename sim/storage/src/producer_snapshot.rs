@@ -1,4 +1,5 @@
-//! `<offset>.snapshot`: the state of all producers before an offset, in Kafka's format (ProducerSnapshot, version 1).
+//! Reads and writes `<offset>.snapshot` files, which hold producer state up to that offset. The format is
+//! Kafka's ProducerSnapshot, version 1.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use trial_node::{Offset, ProducerEpoch, ProducerId};
@@ -7,7 +8,7 @@ use trial_wire::primitive::{ReadError, Reader};
 use crate::producer_state::{BatchMetadata, ProducerStateEntry};
 
 const VERSION: i16 = 1;
-/// The CRC-32C stands after the version and covers everything after itself.
+/// The CRC-32C follows the version and covers the rest of the file.
 const CRC_AT: usize = 2;
 const COVERED_FROM: usize = 6;
 const ENTRY_LEN: usize = 46;
@@ -35,7 +36,7 @@ pub(crate) fn encode<'a>(
     out.freeze()
 }
 
-/// Reads a snapshot. An error says why it cannot be used.
+/// Decodes a snapshot, or explains why it is unusable.
 pub(crate) fn decode(bytes: &[u8]) -> Result<Vec<(ProducerId, ProducerStateEntry)>, String> {
     let mut reader = Reader::new(bytes);
     let version = reader.i16().map_err(describe)?;

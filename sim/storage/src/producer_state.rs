@@ -1,4 +1,4 @@
-//! What a log remembers of idempotent and transactional producers (KIP-98).
+//! Tracks the epochs, sequence numbers and open transactions of a log's producers (KIP-98).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,10 +12,10 @@ use crate::txn_index::AbortedTxn;
 use crate::verification::{VerificationGuard, Verifications};
 use crate::{producer_snapshot, whole_file};
 
-/// How many batches of a producer are remembered; a producer may have as many in flight.
+/// The number of batches cached per producer, which matches its maximum number in flight.
 const RETAINED_BATCHES: usize = 5;
 
-/// The largest control record that is worth decoding.
+/// The maximum decompressed size of a control batch, in bytes.
 const CONTROL_BATCH_LIMIT: usize = 1 << 20;
 
 /// One batch that a producer appended.
@@ -23,7 +23,7 @@ const CONTROL_BATCH_LIMIT: usize = 1 << 20;
 pub(crate) struct BatchMetadata {
     pub(crate) last_sequence: i32,
     pub(crate) last_offset: Offset,
-    /// The last record's offset (and sequence number) less the first's.
+    /// The last offset minus the first. Sequence numbers have the same delta.
     pub(crate) offset_delta: i32,
     pub(crate) timestamp: i64,
 }
@@ -48,18 +48,18 @@ impl BatchMetadata {
     }
 }
 
-/// One producer.
+/// The state of one producer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ProducerStateEntry {
     pub(crate) epoch: ProducerEpoch,
-    /// The last of them in this epoch, oldest first.
+    /// The latest batches in this epoch, oldest first.
     batches: [BatchMetadata; RETAINED_BATCHES],
     batch_count: usize,
     /// The epoch of the transaction coordinator that wrote the last marker; −1 if none did.
     pub(crate) coordinator_epoch: i32,
-    /// The largest timestamp in the last batch, ms since the epoch.
+    /// The largest timestamp in the last batch, in ms since the Unix epoch.
     pub(crate) last_timestamp: i64,
-    /// Where the open transaction began.
+    /// The first offset of the open transaction.
     pub(crate) current_txn_first_offset: Option<Offset>,
 }
 
@@ -109,23 +109,24 @@ impl ProducerStateEntry {
     }
 }
 
-/// How a control batch ends a transaction.
+/// A decoded transaction marker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct EndTxn {
     coordinator_epoch: i32,
     commit: bool,
 }
 
-/// All producers of one log.
+/// The state of all producers in one log.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ProducerStateManager {
     producers: BTreeMap<ProducerId, ProducerStateEntry>,
     /// Open transactions by their first offset.
     ongoing_txns: BTreeSet<Offset>,
-    /// The markers of ended transactions by the transactions' first offsets, until the high watermark passes the markers.
+    /// Maps the first offset of each ended transaction to its marker, until the high watermark passes the
+    /// marker.
     unreplicated_txns: BTreeMap<Offset, Offset>,
     verifications: Verifications,
-    /// The state is that before this offset.
+    /// The state reflects all batches below this offset.
     map_end_offset: Offset,
     /// The offsets of the snapshot files.
     snapshots: BTreeSet<Offset>,
@@ -136,7 +137,7 @@ fn snapshot_path(folder: &str, offset: Offset) -> String {
 }
 
 impl ProducerStateManager {
-    /// A manager that knows of the snapshot files at `snapshots` but has read none.
+    /// Creates a manager for the snapshot files at the given offsets, without loading any.
     pub(crate) fn new(snapshots: BTreeSet<Offset>) -> ProducerStateManager {
         ProducerStateManager { snapshots, ..ProducerStateManager::default() }
     }
@@ -145,7 +146,7 @@ impl ProducerStateManager {
         self.map_end_offset
     }
 
-    /// The state is that before `offset`: what lies between holds no batch.
+    /// Marks the state as current up to `offset`. There must be no batches in between.
     pub(crate) fn set_map_end_offset(&mut self, offset: Offset) {
         self.map_end_offset = offset;
     }
@@ -158,14 +159,14 @@ impl ProducerStateManager {
         &self.producers
     }
 
-    /// Whether the producer has a transaction open in this epoch.
+    /// Returns true if the producer has an open transaction in this epoch.
     pub(crate) fn has_ongoing_transaction(&self, producer_id: ProducerId, epoch: ProducerEpoch) -> bool {
         self.producers
             .get(&producer_id)
             .is_some_and(|entry| entry.current_txn_first_offset.is_some() && entry.epoch == epoch)
     }
 
-    /// Begins the verification of a producer that is about to begin a transaction; `None` if it is open already.
+    /// Starts verifying a producer's new transaction. Returns `None` if the transaction is already open.
     pub(crate) fn begin_verification(
         &mut self,
         producer_id: ProducerId,
@@ -186,10 +187,11 @@ impl ProducerStateManager {
         self.verifications.confirm(producer_id, epoch, guard);
     }
 
-    /// Checks a client's or a coordinator's data batch, without change. `Some` if it is a client's that has been appended
-    /// before. `verification`: whether a transaction that begins must have been verified.
+    /// Validates a data batch from a client or coordinator. Returns the original if a client's batch is a
+    /// duplicate. With `verification`, a new transaction must have been verified.
     ///
-    /// A producer that is not known may begin with any sequence number: what it wrote may have been deleted (KAFKA-7190).
+    /// An unknown producer may start at any sequence number, because its earlier records may have been
+    /// deleted (KAFKA-7190).
     pub(crate) fn check(
         &self,
         header: &Header,
@@ -240,7 +242,7 @@ impl ProducerStateManager {
         Ok(None)
     }
 
-    /// A producer that wanted to begin a transaction with a lower sequence number must do that first.
+    /// Rejects a batch that would overtake one with a lower sequence that is still being verified.
     fn check_verified_sequence(&self, header: &Header) -> Result<(), AppendError> {
         let producer_id = ProducerId(header.producer_id);
         let sequence = header.base_sequence;
@@ -252,14 +254,15 @@ impl ProducerStateManager {
         }
     }
 
-    /// Checks a transaction marker that a coordinator wants to be appended, without change. `transaction_version`: that of
-    /// the protocol by which the transaction was ended.
+    /// Validates a coordinator's transaction marker. `transaction_version` is the protocol version used to
+    /// end the transaction.
     pub(crate) fn check_marker(&self, marker: &Batch, transaction_version: i8) -> Result<(), AppendError> {
         let header = marker.header();
         let producer_id = ProducerId(header.producer_id);
         let epoch = ProducerEpoch(header.producer_epoch);
         let Some(entry) = self.producers.get(&producer_id) else { return Ok(()) };
-        // A transaction of the marker's own epoch is one that began after the marker's (KIP-1228).
+        // In version 2, an open transaction with the marker's epoch started after the one that the marker
+        // ends (KIP-1228).
         let late =
             transaction_version >= 2 && epoch == entry.epoch && entry.current_txn_first_offset.is_some();
         if epoch < entry.epoch || late {
@@ -276,8 +279,8 @@ impl ProducerStateManager {
         Ok(())
     }
 
-    /// Notes a batch that was appended, wherever it came from. A control batch must be given whole. Returns the transaction
-    /// that it aborts, if it does.
+    /// Applies an appended batch of any origin and returns the transaction it aborts, if any. For a control
+    /// batch, `control` must hold the full batch.
     pub(crate) fn update(&mut self, header: &Header, control: Option<&Batch>) -> Option<AbortedTxn> {
         self.map_end_offset = Offset(header.next_offset());
         if header.producer_id < 0 {
@@ -289,7 +292,7 @@ impl ProducerStateManager {
         }
         let end = match control {
             None => None,
-            // Compaction may have left an empty batch, and a newer Kafka a control record that we do not know.
+            // Skip batches emptied by compaction, and unknown control records from a newer Kafka.
             Some(control) => Some(end_txn(control)?),
         };
         let epoch = ProducerEpoch(header.producer_epoch);
@@ -314,7 +317,7 @@ impl ProducerStateManager {
         (!end.commit).then_some(AbortedTxn { producer_id, first_offset, last_offset, last_stable_offset })
     }
 
-    /// Calls `each` with every open transaction, by producer id.
+    /// Calls `each` for every open transaction, in producer id order.
     pub(crate) fn open_transactions(&self, each: &mut dyn FnMut(OpenTransactionView)) {
         if self.ongoing_txns.is_empty() {
             return;
@@ -327,7 +330,7 @@ impl ProducerStateManager {
         }
     }
 
-    /// Calls `each` with every producer that is known, by id.
+    /// Calls `each` for every known producer, in id order.
     pub(crate) fn describe(&self, each: &mut dyn FnMut(ProducerDescription)) {
         for (producer_id, entry) in &self.producers {
             each(ProducerDescription {
@@ -342,8 +345,8 @@ impl ProducerStateManager {
         }
     }
 
-    /// Forgets producers without an open transaction whose last batch is `expiration_ms` old, and verifications that were
-    /// asked for then (KIP-854).
+    /// Removes producers that have been idle for `expiration_ms` and have no open transaction, along with
+    /// verifications of the same age (KIP-854).
     pub(crate) fn remove_expired(&mut self, now_ms: i64, expiration_ms: i64) {
         let oldest = now_ms.saturating_sub(expiration_ms);
         self.producers
@@ -351,7 +354,8 @@ impl ProducerStateManager {
         self.verifications.expire(oldest);
     }
 
-    /// The first offset whose transaction is open, or ended by a marker that is not replicated.
+    /// Returns the first offset of the earliest transaction that is open or whose marker is not replicated
+    /// yet.
     pub(crate) fn first_unstable_offset(&self) -> Option<Offset> {
         let ongoing = self.ongoing_txns.first();
         let unreplicated = self.unreplicated_txns.first_key_value().map(|(first, _)| first);
@@ -364,7 +368,7 @@ impl ProducerStateManager {
         }
     }
 
-    /// Writes a snapshot of the state, unless there is one.
+    /// Writes a snapshot, unless one already exists at this offset.
     pub(crate) fn take_snapshot(&mut self, disk: &mut dyn Disk, folder: &str) -> Result<(), DiskError> {
         if self.map_end_offset > Offset::ZERO && self.snapshots.insert(self.map_end_offset) {
             let content: Bytes = producer_snapshot::encode(self.producers.iter());
@@ -382,10 +386,12 @@ impl ProducerStateManager {
         synced
     }
 
-    /// Goes back to the state of the newest usable snapshot that is after `log_start_offset` and not after `replay_from`, nor
-    /// after `log_end_offset`, or to the empty state at the log's start; [`ProducerStateManager::map_end_offset`] then says from where the log must
-    /// be replayed. Snapshots before the log's start or after its end and unusable ones are removed, durably, since records other than those
-    /// that they speak of may soon stand there. Returns the paths of unusable ones, with the reasons.
+    /// Loads the latest usable snapshot above `log_start_offset` and at or below both `replay_from` and
+    /// `log_end_offset`. Without one, resets to an empty state at the log start offset. The caller must then
+    /// replay the log from [`ProducerStateManager::map_end_offset`].
+    ///
+    /// Unusable and out-of-range snapshots are durably removed, since their offsets may soon hold different
+    /// records. Returns the paths of the unusable ones, each with a reason.
     pub(crate) fn truncate_and_reload(
         &mut self,
         disk: &mut dyn Disk,
@@ -422,7 +428,7 @@ impl ProducerStateManager {
         Ok(unusable)
     }
 
-    /// Forgets everything; the log starts and ends at `offset`.
+    /// Clears all state and snapshots, for an empty log at `offset`.
     pub(crate) fn truncate_fully_and_start_at(
         &mut self,
         disk: &mut dyn Disk,
@@ -435,7 +441,7 @@ impl ProducerStateManager {
         Ok(())
     }
 
-    /// Removes the snapshots before `offset`. The state in memory keeps the producers that are in them only.
+    /// Removes the snapshots below `offset`. Their producers stay in memory.
     pub(crate) fn delete_snapshots_before(
         &mut self,
         disk: &mut dyn Disk,
@@ -446,7 +452,7 @@ impl ProducerStateManager {
         self.remove_snapshots(disk, folder, &old)
     }
 
-    /// Removes the snapshots that lie at none of the given offsets (those of a close, once the log has grown).
+    /// Removes the snapshots that `keep` rejects, such as one from a shutdown after which the log has grown.
     pub(crate) fn retain_snapshots(
         &mut self,
         disk: &mut dyn Disk,
@@ -473,7 +479,7 @@ impl ProducerStateManager {
     }
 }
 
-/// How the control batch ends a transaction, if it does.
+/// Decodes the batch's transaction marker, if it has one.
 fn end_txn(batch: &Batch) -> Option<EndTxn> {
     let records = batch.records(CONTROL_BATCH_LIMIT).ok()?;
     let record = records.first()?;

@@ -1,4 +1,4 @@
-//! One file of a log, with its two indexes.
+//! A log segment: one data file with its offset, time and aborted transaction indexes.
 
 use bytes::Bytes;
 use trial_node::{Disk, DiskError, FileId, LeaderEpoch, Offset};
@@ -12,7 +12,7 @@ use crate::log::ReadError;
 use crate::txn_index::AbortedTxn;
 use crate::whole_file;
 
-/// A segment. The last one of a log is the active one, which grows.
+/// A log segment. Only the last one, the active segment, receives appends.
 #[derive(Clone, Debug)]
 pub(crate) struct LogSegment {
     base_offset: Offset,
@@ -22,35 +22,36 @@ pub(crate) struct LogSegment {
     offset_index: Index<OffsetEntry>,
     time_index: Index<TimeEntry>,
     txn_index: Index<AbortedTxn>,
-    /// Whether there may be a `.txnindex` file: only aborted transactions need one.
+    /// True if a `.txnindex` file may exist. Only segments with aborted transactions need one.
     has_txn_index_file: bool,
-    /// Whether the index of aborted transactions must be built from the log before it is used.
+    /// True if the aborted transaction index must be rebuilt from the log before use.
     txn_index_lost: bool,
-    /// Bytes of log since the batch of the last index entry, that batch included.
+    /// Bytes appended since the start of the last indexed batch.
     bytes_since_index_entry: u32,
     /// The largest timestamp, and the last offset of the batch that has it; `None` in an empty segment.
     max_timestamp: Option<(i64, Offset)>,
     /// The largest timestamp of the first batch: `segment.ms` counts from it.
     first_timestamp: Option<i64>,
-    /// When the segment was created or opened, ms since the epoch: what `segment.ms` counts from if no timestamp is known.
+    /// The time the segment was created or opened, in ms since the Unix epoch. `segment.ms` counts from here
+    /// if the records have no timestamps.
     created_ms: i64,
-    /// Whether the index files hold all entries, durably.
+    /// True if all index entries have been written and synced.
     indexes_durable: bool,
 }
 
-/// What the names of files end with that are to go.
+/// The suffix of files that are waiting to be removed.
 pub(crate) const DELETED: &str = ".deleted";
 
-/// How closely a scan looks.
+/// The level of verification in a scan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Check {
     /// Headers only.
     Headers,
-    /// Checksums too.
+    /// Headers and checksums.
     Content,
 }
 
-/// Where a scan met bytes that are not a batch.
+/// An invalid batch found by a scan.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct BadBatch {
     pub(crate) position: u32,
@@ -63,7 +64,7 @@ pub(crate) fn path(folder: &str, base_offset: Offset, suffix: &str) -> String {
 }
 
 impl LogSegment {
-    /// A new, empty segment.
+    /// Creates an empty segment.
     pub(crate) fn create(
         disk: &mut dyn Disk,
         folder: &str,
@@ -77,7 +78,7 @@ impl LogSegment {
         Ok(LogSegment { size: 0, has_txn_index_file: false, ..segment })
     }
 
-    /// A segment whose file is there, with nothing known about its content yet.
+    /// Opens a segment's file without reading its content.
     pub(crate) fn open_file(
         disk: &mut dyn Disk,
         folder: &str,
@@ -112,7 +113,7 @@ impl LogSegment {
         self.base_offset
     }
 
-    /// The offset after the last record's; the base offset if there is none.
+    /// The offset after the last record, or the base offset if the segment is empty.
     pub(crate) fn next_offset(&self) -> Offset {
         self.next_offset
     }
@@ -133,17 +134,18 @@ impl LogSegment {
         self.max_timestamp
     }
 
-    /// The largest timestamp of its records, ms since the epoch; of one that has none, when it was created or opened.
+    /// The largest record timestamp, in ms since the Unix epoch. Falls back to the time the segment was
+    /// created or opened.
     pub(crate) fn largest_timestamp(&self) -> i64 {
         self.max_timestamp.map(|(max, _)| max).filter(|max| *max >= 0).unwrap_or(self.created_ms)
     }
 
-    /// The largest timestamp of its first batch, ms since the epoch; `None` if it has none.
+    /// The largest timestamp in the first batch, if any, in ms since the Unix epoch.
     pub(crate) fn first_timestamp(&self) -> Option<i64> {
         self.first_timestamp
     }
 
-    /// Whether a batch must go to a new segment rather than to this one.
+    /// Returns true if the log must roll before appending `batch`.
     pub(crate) fn must_roll(
         &self,
         config: &LogConfig,
@@ -165,7 +167,7 @@ impl LogSegment {
             || self.is_out_of_reach(last_offset)
     }
 
-    /// Whether `last_offset` is too far from the base offset for the indexes.
+    /// Returns true if `last_offset` would overflow the relative offsets in the indexes.
     fn is_out_of_reach(&self, last_offset: Offset) -> bool {
         last_offset - self.base_offset > i64::from(i32::MAX)
     }
@@ -174,12 +176,13 @@ impl LogSegment {
         u32::try_from(offset - self.base_offset).expect("a log rolls before an offset is out of reach")
     }
 
-    /// Appends the chunks of one or more batches, whose headers are given to [`LogSegment::note`] afterwards.
+    /// Writes the chunks of one or more batches. The caller must also pass each header to
+    /// [`LogSegment::note`].
     pub(crate) fn append(&self, disk: &mut dyn Disk, chunks: &[Bytes]) -> Result<(), DiskError> {
         disk.append(self.file, chunks)
     }
 
-    /// Takes a batch that was appended at the segment's end into account.
+    /// Updates the size and indexes for an appended batch.
     pub(crate) fn note(&mut self, header: &Header, index_interval_bytes: u32) {
         let position = self.size;
         let size = u32::try_from(header.size).expect("a segment has at most 2^31 - 1 bytes");
@@ -208,14 +211,14 @@ impl LogSegment {
         }
     }
 
-    /// The header of the batch at `position`, of which at least the header must be there.
+    /// Reads the batch header at `position`. The rest of the batch may be missing.
     pub(crate) fn header_at(&self, disk: &mut dyn Disk, position: u32) -> Result<Header, ReadError> {
         let mut bytes = [0; HEADER_LEN];
         disk.read_into(self.file, position.into(), &mut bytes)?;
         Ok(Batch::peek(&bytes)?)
     }
 
-    /// The whole batch at `position`. Its checksum is looked at if `check` says so, and if it comes from the device.
+    /// Reads the batch at `position`. Verifies its checksum if `check` asks for it or the data is not cached.
     pub(crate) fn batch_at(
         &self,
         disk: &mut dyn Disk,
@@ -230,7 +233,7 @@ impl LogSegment {
         })
     }
 
-    /// The first batch that ends at or after `offset`, and its position; `None` if all end before.
+    /// Finds the position and header of the first batch that ends at or after `offset`.
     pub(crate) fn find(
         &self,
         disk: &mut dyn Disk,
@@ -265,8 +268,9 @@ impl LogSegment {
         Ok(None)
     }
 
-    /// Checks what a read has given of the batches at `position`, the first of which begins at `from` or later: their checksums,
-    /// and that each is where it belongs by the batches around it and by its leader epoch, which no checksum covers.
+    /// Verifies batches read at `position`, which must start at or after offset `from`. Besides checksums,
+    /// this checks offsets against neighbouring batches and the leader epoch, because the checksum covers
+    /// neither.
     pub(crate) fn verify(
         &self,
         disk: &mut dyn Disk,
@@ -297,14 +301,14 @@ impl LogSegment {
         Ok(())
     }
 
-    /// Where to begin to look for the first record with a timestamp of at least `timestamp`; [`LogSegment::max_timestamp`]
-    /// says whether there is one.
+    /// Returns the position from which to scan for the first record at or after `timestamp`. Use
+    /// [`LogSegment::max_timestamp`] to check that such a record exists.
     pub(crate) fn start_for_timestamp(&self, timestamp: i64) -> u32 {
         self.offset_index.lookup(self.time_index.lookup(timestamp))
     }
 
-    /// Reads all batches from the start, rebuilding the indexes, up to the end or the first bad batch. One whose leader epoch, which no
-    /// checksum covers, is not that of `epochs` is bad, too.
+    /// Rebuilds the indexes by scanning the segment, stopping at the first bad batch. A batch is also bad if
+    /// its leader epoch, which the checksum does not cover, disagrees with `epochs`.
     pub(crate) fn rebuild(
         &mut self,
         disk: &mut dyn Disk,
@@ -323,8 +327,8 @@ impl LogSegment {
         self.scan(disk, 0, check, epochs, index_interval_bytes)
     }
 
-    /// Loads the indexes and reads the headers behind the last entry. An error says why the indexes cannot be used;
-    /// [`LogSegment::rebuild`] is then needed.
+    /// Loads the indexes and scans the headers after the last entry. The inner error explains why the indexes
+    /// are unusable; call [`LogSegment::rebuild`] in that case.
     pub(crate) fn load_indexes(
         &mut self,
         disk: &mut dyn Disk,
@@ -366,8 +370,8 @@ impl LogSegment {
         Ok(Ok(()))
     }
 
-    /// Loads the index of aborted transactions of a segment that was flushed. An error says why it cannot be used: it must
-    /// then be built from the log.
+    /// Loads the aborted transaction index of a flushed segment. The inner error explains why it must be
+    /// rebuilt from the log.
     pub(crate) fn load_txn_index(
         &mut self,
         disk: &mut dyn Disk,
@@ -386,7 +390,7 @@ impl LogSegment {
             Ok(index) if index.entries().iter().any(out_of_range) => "it does not fit the log".to_owned(),
             Ok(index) => {
                 self.txn_index = index;
-                // The log may have been cut by recovery.
+                // Recovery may have truncated the log.
                 self.txn_index.truncate(|txn| txn.last_offset < self.next_offset);
                 return Ok(Ok(()));
             }
@@ -400,19 +404,19 @@ impl LogSegment {
         &self.txn_index
     }
 
-    /// Whether the index of aborted transactions must be built from the log.
+    /// Returns true if the aborted transaction index must be rebuilt from the log.
     pub(crate) fn txn_index_lost(&self) -> bool {
         self.txn_index_lost
     }
 
-    /// Takes an aborted transaction into account whose marker is in this segment.
+    /// Indexes an aborted transaction whose marker is in this segment.
     pub(crate) fn note_aborted(&mut self, txn: AbortedTxn) {
         self.txn_index.maybe_append(txn);
         self.indexes_durable = false;
     }
 
-    /// The index of aborted transactions has been built from the log. That of a sealed segment is written, atomically: no
-    /// later recovery could tell that a part of it is missing.
+    /// Marks the aborted transaction index as rebuilt, and writes it if the segment is sealed. The write is
+    /// atomic, because a later recovery could not detect a partial file.
     pub(crate) fn restore_txn_index(
         &mut self,
         disk: &mut dyn Disk,
@@ -440,7 +444,7 @@ impl LogSegment {
         Ok(())
     }
 
-    /// Whether the last entry of the offset index does not fit the log.
+    /// Checks the last offset index entry against the log and describes any mismatch.
     fn index_mismatch(&self, disk: &mut dyn Disk) -> Result<Option<String>, DiskError> {
         let Some(last) = self.offset_index.last() else { return Ok(None) };
         if u64::from(last.position) + HEADER_LEN as u64 > u64::from(self.size) {
@@ -456,7 +460,7 @@ impl LogSegment {
         }
     }
 
-    /// Reads the headers from the batch of the last index entry on.
+    /// Scans the headers from the last indexed batch to the end.
     fn scan_tail(
         &mut self,
         disk: &mut dyn Disk,
@@ -476,7 +480,8 @@ impl LogSegment {
         self.scan(disk, from, Check::Headers, None, index_interval_bytes)
     }
 
-    /// Takes every batch from `position` on into account, up to the end or the first bad one, where `size` then ends.
+    /// Indexes every batch starting at position `from`. Stops at the first bad batch and leaves `size` at its
+    /// position.
     fn scan(
         &mut self,
         disk: &mut dyn Disk,
@@ -513,7 +518,7 @@ impl LogSegment {
                 return Ok(Some(BadBatch { position, what }));
             }
             if check == Check::Content {
-                // Copied and not shared: who shares a batch touches what counts the sharers, too.
+                // Copy instead of sharing, to avoid touching each batch's reference count.
                 content.resize(header.size, 0);
                 disk.read_into(self.file, position.into(), &mut content)?;
                 if let Err(error) = header.check_crc(&content, 0) {
@@ -530,14 +535,15 @@ impl LogSegment {
         Ok(None)
     }
 
-    /// Cuts the file at `position`, where a batch begins, durably. The indexes must be right up to there.
+    /// Durably truncates the file at `position`, a batch boundary. The indexes must be valid up to that
+    /// point.
     pub(crate) fn cut(&mut self, disk: &mut dyn Disk, position: u32) -> Result<(), DiskError> {
         disk.truncate(self.file, position.into())?;
         disk.sync(self.file)
     }
 
-    /// Cuts the segment before the batch that ends at or after `offset`, durably. Returns whether there was one, and where
-    /// it began.
+    /// Durably truncates the segment before the first batch that ends at or after `offset`. Returns that
+    /// batch's base offset, if there was one.
     pub(crate) fn truncate_to(
         &mut self,
         disk: &mut dyn Disk,
@@ -550,7 +556,7 @@ impl LogSegment {
         self.offset_index.truncate(|entry| entry.position < position);
         self.time_index.truncate(|entry| entry.relative_offset < relative);
         self.txn_index.truncate(|txn| txn.last_offset.0 < header.base_offset);
-        // The entry that sealing added may stand behind the last regular one; it is right all the same.
+        // The time entry added by sealing may remain after the last regular entry. It is still valid.
         self.indexes_durable = false;
         self.first_timestamp = self.first_timestamp.filter(|_| position > 0);
         let bad = self.scan_tail(disk, index_interval_bytes)?;
@@ -558,7 +564,7 @@ impl LogSegment {
         Ok(Some(Offset(header.base_offset)))
     }
 
-    /// Writes the index files: the segment becomes inactive or is closed.
+    /// Writes the index files when the segment is rolled or closed.
     pub(crate) fn seal(&mut self, disk: &mut dyn Disk, folder: &str) -> Result<(), DiskError> {
         self.append_time_entry();
         self.persist_indexes(disk, folder)
@@ -568,7 +574,7 @@ impl LogSegment {
         self.indexes_durable = false;
         self.offset_index.persist(disk, &path(folder, self.base_offset, "index"))?;
         self.time_index.persist(disk, &path(folder, self.base_offset, "timeindex"))?;
-        // One that is lost will be written once it is built.
+        // A lost index is written once it has been rebuilt.
         if self.txn_index_lost {
             return Ok(());
         }
@@ -604,7 +610,7 @@ impl LogSegment {
         disk.close(self.file);
     }
 
-    /// The offset after the last record in a log file that is whole but not a segment yet.
+    /// Returns the end offset of a complete log file that is not installed as a segment yet.
     pub(crate) fn end_of_file(disk: &mut dyn Disk, path: &str, base: Offset) -> Result<Offset, DiskError> {
         let file = disk.open(path, false)?;
         let (len, mut position, mut end) = (disk.len(file), 0, base);
@@ -618,7 +624,7 @@ impl LogSegment {
         Ok(end)
     }
 
-    /// Removes the index files, of which the log file is about to be replaced.
+    /// Removes the index files of a segment whose log file is about to be replaced.
     pub(crate) fn remove_indexes(disk: &mut dyn Disk, folder: &str, base: Offset) -> Result<(), DiskError> {
         for suffix in ["index", "timeindex", "txnindex"] {
             match disk.remove(&path(folder, base, suffix)) {
@@ -641,7 +647,7 @@ impl LogSegment {
         Ok(())
     }
 
-    /// Takes the segment's files out of the log, under names that say so, which are added to `retired`; durable once the
+    /// Renames the segment's files to `*.deleted` and adds the new paths to `retired`. Durable once the
     /// folder is synced.
     pub(crate) fn retire(
         self,
@@ -662,14 +668,14 @@ impl LogSegment {
         Ok(())
     }
 
-    /// What the names of its files end with, that of the log last.
+    /// Returns the suffixes of the segment's files, with `log` last.
     fn suffixes(&self) -> impl Iterator<Item = &'static str> + use<> {
         let txn_index = (self.has_txn_index_file || !self.txn_index.is_empty()).then_some("txnindex");
         ["index", "timeindex"].into_iter().chain(txn_index).chain(["log"])
     }
 }
 
-/// Why the indexes of a segment cannot be used.
+/// The reason a segment's indexes are unusable.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct BadIndex {
     pub(crate) path: String,
@@ -680,7 +686,7 @@ fn misplaced(position: u32, what: &'static str) -> ReadError {
     ReadError::Corrupt(BatchError::Field { position: position as usize, what })
 }
 
-/// Tells bytes that are no batch from a disk that fails.
+/// Turns corruption into a [`BadBatch`] and passes disk errors through.
 pub(crate) fn bad_batch(position: u32, error: ReadError) -> Result<BadBatch, DiskError> {
     match error {
         ReadError::Disk(error) => Err(error),

@@ -1,4 +1,5 @@
-//! `*.txnindex`: the aborted transactions of a segment, which readers of committed data must leave out (KIP-98).
+//! A segment's aborted transaction index (`*.txnindex`). `read_committed` consumers rely on it to skip
+//! aborted records (KIP-98).
 
 use bytes::{BufMut, BytesMut};
 use trial_node::view::AbortedTransactionView;
@@ -8,15 +9,15 @@ use crate::index::{Entry, Index};
 
 const VERSION: i16 = 0;
 
-/// An aborted transaction, in the segment that holds its marker.
+/// An aborted transaction, indexed in the segment that holds its marker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct AbortedTxn {
     pub(crate) producer_id: ProducerId,
-    /// Its first record's offset.
+    /// The offset of the first record.
     pub(crate) first_offset: Offset,
-    /// Its marker's offset.
+    /// The offset of the abort marker.
     pub(crate) last_offset: Offset,
-    /// What was stable once the marker was there: no transaction that ends later has records before it.
+    /// The last stable offset after the marker. Transactions that end later have no records below it.
     pub(crate) last_stable_offset: Offset,
 }
 
@@ -48,8 +49,8 @@ impl Entry for AbortedTxn {
 }
 
 impl Index<AbortedTxn> {
-    /// Calls `each` with every transaction that has records, its marker included, from `from` up to, not including, `to`.
-    /// Returns whether later segments can hold no more of them.
+    /// Calls `each` for every transaction that overlaps `from..to`, counting its marker. Returns true if
+    /// later segments cannot contain any more.
     pub(crate) fn collect(
         &self,
         from: Offset,
@@ -115,7 +116,7 @@ mod tests {
     #[test]
     fn a_reader_is_told_the_transactions_that_reach_into_its_range() {
         let mut index = Index::default();
-        // Producer 1 aborts 0..=5 while 2, which began at 3, goes on to 9.
+        // Producer 1 aborts 0..=5, overlapping producer 2's 3..=9.
         for aborted in [txn(1, 0, 5, 3), txn(2, 3, 9, 10), txn(3, 12, 15, 16)] {
             index.maybe_append(aborted);
         }

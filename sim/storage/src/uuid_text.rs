@@ -1,4 +1,4 @@
-//! Kafka's text form of an id: URL-safe base64 without padding, 22 characters.
+//! Converts UUIDs to and from Kafka's text format: 22 characters of URL-safe base64 without padding.
 
 use trial_wire::Uuid;
 
@@ -35,7 +35,7 @@ pub(crate) fn decode(text: &str) -> Option<Uuid> {
 mod tests {
     use super::*;
 
-    /// The ids are Kafka's own: `Uuid.METADATA_TOPIC_ID` is `AAAAAAAAAAAAAAAAAAAAAQ`.
+    /// Uses Kafka's own constants: `Uuid.METADATA_TOPIC_ID` is `AAAAAAAAAAAAAAAAAAAAAQ`.
     #[test]
     fn text_is_kafkas() {
         for (id, text) in [

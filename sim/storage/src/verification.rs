@@ -1,11 +1,11 @@
-//! Producers whose transaction is being verified (KIP-890).
+//! Tracks producers whose transactions are being verified with the coordinator (KIP-890).
 
 use std::collections::BTreeMap;
 
 use trial_node::{ProducerEpoch, ProducerId};
 
-/// Names one verification of a producer in one log. Not used twice while the log is open: what the coordinator said before a
-/// transaction ended must not let the next one begin.
+/// Identifies one verification of a producer in one log. Guards are never reused while the log is open, so a
+/// late response for one transaction cannot verify the next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct VerificationGuard(u64);
 
@@ -13,17 +13,18 @@ pub struct VerificationGuard(u64);
 #[derive(Clone, Debug)]
 struct Verification {
     guard: VerificationGuard,
-    /// Whether the coordinator has confirmed the transaction.
+    /// True once the coordinator has confirmed the transaction.
     verified: bool,
-    /// The lowest sequence number that the producer wanted to begin with, in `epoch`: a higher one must not be written before
-    /// it, or the lower one would be out of order for good.
+    /// The lowest sequence the producer has tried to start with in `epoch`. Appending a higher one first
+    /// would leave this batch permanently out of order.
     lowest_sequence: i32,
     epoch: ProducerEpoch,
-    /// When it was asked for, ms since the epoch.
+    /// The time verification started, in ms since the Unix epoch.
     since_ms: i64,
 }
 
-/// All verifications of one log. Not kept on disk: who is in the middle of one when the broker stops has to ask again.
+/// The pending verifications of one log. They are not persisted, so producers are verified again after a
+/// restart.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Verifications {
     by_producer: BTreeMap<ProducerId, Verification>,
@@ -31,8 +32,8 @@ pub(crate) struct Verifications {
 }
 
 impl Verifications {
-    /// A producer wants to begin a transaction with a batch of this sequence number. Who is being verified goes on with the
-    /// same guard.
+    /// Starts verifying a transaction that begins at `sequence`. A producer that is already being verified
+    /// keeps its guard.
     pub(crate) fn begin(
         &mut self,
         producer_id: ProducerId,
@@ -54,7 +55,7 @@ impl Verifications {
         if epoch > entry.epoch {
             entry.epoch = epoch;
             entry.lowest_sequence = sequence;
-            // What was confirmed was confirmed for the epoch before.
+            // Any confirmation applied to the previous epoch.
             entry.verified = false;
         } else if epoch == entry.epoch {
             entry.lowest_sequence = entry.lowest_sequence.min(sequence);
@@ -62,7 +63,7 @@ impl Verifications {
         entry.guard
     }
 
-    /// The coordinator has confirmed the transaction of this epoch, unless it has ended since.
+    /// Marks the transaction as verified, unless the guard or epoch is stale.
     pub(crate) fn confirm(
         &mut self,
         producer_id: ProducerId,
@@ -81,17 +82,18 @@ impl Verifications {
         self.by_producer.get(&producer_id).is_some_and(|entry| entry.verified && entry.epoch == epoch)
     }
 
-    /// The lowest sequence number that the producer wanted to begin with; `None` if it is not being verified.
+    /// Returns the lowest sequence the producer has tried to start with, or `None` if it is not being
+    /// verified.
     pub(crate) fn lowest_sequence(&self, producer_id: ProducerId) -> Option<i32> {
         self.by_producer.get(&producer_id).map(|entry| entry.lowest_sequence)
     }
 
-    /// A transaction has begun or ended.
+    /// Clears the producer's verification when a transaction starts or ends.
     pub(crate) fn end(&mut self, producer_id: ProducerId) {
         self.by_producer.remove(&producer_id);
     }
 
-    /// Forgets those that were asked for before `since_ms`.
+    /// Drops verifications started at or before `since_ms`.
     pub(crate) fn expire(&mut self, since_ms: i64) {
         self.by_producer.retain(|_, entry| entry.since_ms > since_ms);
     }

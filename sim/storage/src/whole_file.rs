@@ -1,9 +1,9 @@
-//! Small files that are read and replaced as a whole.
+//! Reads and replaces small files, such as checkpoints, in one piece.
 
 use bytes::Bytes;
 use trial_node::{Disk, DiskError};
 
-/// Reads a file; `None` if there is none.
+/// Reads a file, or returns `None` if it does not exist.
 pub(crate) fn read(disk: &mut dyn Disk, path: &str) -> Result<Option<Bytes>, DiskError> {
     let file = match disk.open(path, false) {
         Ok(file) => file,
@@ -15,7 +15,6 @@ pub(crate) fn read(disk: &mut dyn Disk, path: &str) -> Result<Option<Bytes>, Dis
     content.map(Some)
 }
 
-/// Whether there is such a file.
 pub(crate) fn exists(disk: &mut dyn Disk, path: &str) -> Result<bool, DiskError> {
     match disk.open(path, false) {
         Ok(file) => disk.close(file),
@@ -25,7 +24,7 @@ pub(crate) fn exists(disk: &mut dyn Disk, path: &str) -> Result<bool, DiskError>
     Ok(true)
 }
 
-/// Replaces a file, atomically and durably: whatever happens, its name leads to the old content or to the new one.
+/// Replaces a file atomically and durably. After any crash it has either the old or the new content.
 pub(crate) fn replace(disk: &mut dyn Disk, path: &str, content: Bytes) -> Result<(), DiskError> {
     let temporary = format!("{path}.tmp");
     let file = disk.open(&temporary, true)?;
@@ -40,7 +39,7 @@ pub(crate) fn replace(disk: &mut dyn Disk, path: &str, content: Bytes) -> Result
     disk.sync_folder(split(path).0)
 }
 
-/// Writes a file anew, neither atomically nor durably: for content that carries its own checksum and can be lost.
+/// Overwrites a file, neither atomically nor durably. Use this for checksummed content that is safe to lose.
 pub(crate) fn write(disk: &mut dyn Disk, path: &str, content: Bytes) -> Result<(), DiskError> {
     let file = disk.open(path, true)?;
     let written = disk.truncate(file, 0).and_then(|()| disk.append(file, &[content]));
@@ -48,7 +47,7 @@ pub(crate) fn write(disk: &mut dyn Disk, path: &str, content: Bytes) -> Result<(
     written
 }
 
-/// The folder that `path` is in, and its name there.
+/// Splits `path` into its folder and file name.
 pub(crate) fn split(path: &str) -> (&str, &str) {
     path.rsplit_once('/').unwrap_or(("", path))
 }

@@ -1,4 +1,4 @@
-//! What appending takes of the heap: something for a batch, nothing for a record.
+//! Checks that appends allocate per batch, not per record.
 
 use trial_disk::{FileDisk, SimDisk};
 use trial_node::{Disk, LeaderEpoch};
@@ -7,7 +7,7 @@ use trial_wire::{Batch, BatchBuilder, Compression};
 
 const BATCHES: u64 = 200;
 
-/// A batch of so many records that has 16 KiB, whatever their number.
+/// Builds a 16 KiB batch with the given number of records.
 fn batch(records: usize) -> Batch {
     let mut builder = BatchBuilder::new(Compression::None);
     let value = vec![b'x'; (16 << 10) / records - 12];
@@ -17,7 +17,7 @@ fn batch(records: usize) -> Batch {
     builder.build()
 }
 
-/// How many allocations the appends of so many batches take.
+/// Counts the allocations made by repeatedly appending `batch`.
 fn allocations(disk: &mut dyn Disk, folder: &str, batch: &Batch) -> u64 {
     let (mut log, _) = UnifiedLog::open(disk, folder, LogOpen::new(LogConfig::default()), 0).unwrap();
     let mut append = |batch: &Batch| {

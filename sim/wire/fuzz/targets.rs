@@ -1,7 +1,7 @@
-//! What the fuzz targets do with their bytes. `sim/wire/tests/corpus.rs` runs the same on the corpus.
+//! The fuzz targets. `sim/wire/tests/corpus.rs` also runs them on the corpus.
 //!
-//! A target must return, whatever the bytes: no panic, no abort, and memory within bounds. What can be decoded must come out
-//! the same when it is encoded and decoded again.
+//! For any input, a target must return without panicking, aborting or using unbounded memory. Anything that
+//! decodes must survive an encode/decode round trip.
 
 use std::fmt::Debug;
 
@@ -9,13 +9,13 @@ use bytes::{Bytes, BytesMut};
 use trial_wire::message::{decode_request, decode_response, encode_request, encode_response};
 use trial_wire::{ApiKey, Batch, Batches, Compression, ControlRecord, frame};
 
-/// What a frame may be large and records may expand to, in bytes. Small, so that a fuzzer comes across it.
+/// The size limit for frames and decompressed records, in bytes. Kept small so that the fuzzer reaches it.
 pub const LIMIT: usize = 64 << 10;
 
-/// What is fuzzed: it takes any bytes and returns.
+/// A fuzz target, which must accept arbitrary bytes.
 pub type Target = fn(&[u8]);
 
-/// Every target by its name, which is also its corpus's.
+/// All targets, by the name they share with their corpus.
 pub const TARGETS: &[(&str, Target)] = &[
     ("frame", frame),
     ("request", request),
@@ -25,7 +25,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("codec", codec),
 ];
 
-/// What a client sends: frames with requests, one after the other.
+/// Fuzzes a stream of request frames from a client.
 pub fn frame(data: &[u8]) {
     let mut received = BytesMut::from(data);
     while let Ok(Some(frame)) = frame::split(&mut received, LIMIT) {
@@ -46,7 +46,7 @@ pub fn frame(data: &[u8]) {
     }
 }
 
-/// A request's body after its API and version.
+/// Fuzzes a request body, prefixed with its API key and version.
 pub fn request(data: &[u8]) {
     let Some((api, version, body)) = api_and_version(data) else { return };
     let Ok(request) = decode_request(api, version, body) else { return };
@@ -55,7 +55,7 @@ pub fn request(data: &[u8]) {
     assert_same(&decode_request(api, version, encoded.freeze()).expect("we wrote it"), &request);
 }
 
-/// A response's body after its API and version.
+/// Fuzzes a response body, prefixed with its API key and version.
 pub fn response(data: &[u8]) {
     let Some((api, version, body)) = api_and_version(data) else { return };
     let Ok(response) = decode_response(api, version, body) else { return };
@@ -64,7 +64,7 @@ pub fn response(data: &[u8]) {
     assert_same(&decode_response(api, version, encoded.freeze()).expect("we wrote it"), &response);
 }
 
-/// Equal, but that a quota which is no number equals itself.
+/// Asserts equality, treating a NaN quota as equal to itself.
 fn assert_same<T: PartialEq + Debug>(a: &T, b: &T) {
     assert!(a == b || format!("{a:?}") == format!("{b:?}"), "{a:?} is not {b:?}");
 }
@@ -76,7 +76,7 @@ fn api_and_version(data: &[u8]) -> Option<(ApiKey, i16, Bytes)> {
     Some((api, i16::from_be_bytes(*version), Bytes::copy_from_slice(body)))
 }
 
-/// Batches, one after the other, and their records, whether or not the checksums are right.
+/// Fuzzes a sequence of batches and their records, with or without valid checksums.
 pub fn batch(data: &[u8]) {
     let bytes = Bytes::copy_from_slice(data);
     let good = Batches::new(bytes.clone()).filter(Result::is_ok).count();
@@ -105,18 +105,18 @@ fn records(batch: &Batch) {
     }
 }
 
-/// A control record: its key in four bytes, its value in the rest.
+/// Fuzzes a control record: a four-byte key followed by the value.
 pub fn control(data: &[u8]) {
     let (key, value) = data.split_at(data.len().min(4));
     let Ok(record) = ControlRecord::decode(key, Some(value)) else { return };
-    // A newer version than ours is read, but cannot be written.
+    // Newer versions can be read but not written.
     if value[..2] == [0, 0] {
         let again = ControlRecord::decode(&record.kind().key(), Some(&record.value()));
         assert_eq!(again, Ok(record));
     }
 }
 
-/// A codec's number and what is to be decompressed.
+/// Fuzzes decompression. The first byte selects the codec.
 pub fn codec(data: &[u8]) {
     let Some((id, input)) = data.split_first() else { return };
     let Some(codec) = Compression::from_id(*id) else { return };

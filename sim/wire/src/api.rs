@@ -1,30 +1,30 @@
-//! Which APIs we speak, in which versions, on which listener.
+//! The table of supported APIs, with their versions and listeners.
 
 use kafka_protocol::messages::ApiKey;
 use kafka_protocol::protocol::VersionRange;
 
-/// Who serves an API.
+/// The listeners that serve an API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Listener {
-    /// Brokers, on the client and inter-broker listener.
+    /// The broker's client and inter-broker listeners.
     Broker,
-    /// Controllers, on the quorum's listener.
+    /// The controller listener.
     Controller,
-    /// Both.
+    /// Both broker and controller listeners.
     Both,
 }
 
-/// One line of the API table.
+/// One entry in the API table.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Api {
     /// The API.
     pub key: ApiKey,
-    /// The versions that we speak.
+    /// The supported versions.
     pub versions: VersionRange,
-    /// The versions that ApiVersions names. Wider than `versions` where old clients would draw the wrong conclusion from
-    /// the truth.
+    /// The versions listed in ApiVersions responses. Wider than `versions` where the true range would mislead
+    /// old clients.
     pub advertised: VersionRange,
-    /// Who serves it.
+    /// The listeners that serve this API.
     pub listener: Listener,
 }
 
@@ -38,20 +38,20 @@ impl Api {
         Api { advertised: VersionRange { min, max: self.advertised.max }, ..self }
     }
 
-    /// Whether we speak this version.
+    /// Returns true if `version` is supported.
     pub fn supports(&self, version: i16) -> bool {
         self.versions.min <= version && version <= self.versions.max
     }
 
-    /// Whether this listener serves it.
+    /// Returns true if `listener` serves this API.
     pub fn served_on(&self, listener: Listener) -> bool {
         self.listener == Listener::Both || self.listener == listener
     }
 }
 
-/// Every API that we speak, in the order of the keys.
+/// All supported APIs, sorted by key.
 pub const APIS: &[Api] = &[
-    // KAFKA-18659: old librdkafka stops compressing when 0 is not on offer.
+    // KAFKA-18659: old librdkafka stops compressing unless version 0 is advertised.
     api(ApiKey::Produce, 3, 13, Listener::Broker).advertised_from(0),
     api(ApiKey::Fetch, 4, 18, Listener::Both),
     api(ApiKey::ListOffsets, 1, 10, Listener::Broker),
@@ -117,9 +117,9 @@ pub const APIS: &[Api] = &[
     api(ApiKey::DescribeTopicPartitions, 0, 0, Listener::Broker),
 ];
 
-/// One more than the largest key there is.
+/// The largest API key plus one.
 const KEYS: usize = 93;
-/// For each key the index of its line; `None` for those that we do not speak.
+/// Maps each key to its index in `APIS`, or `None` if it is unsupported.
 const INDEX: [Option<u8>; KEYS] = {
     let mut index = [None; KEYS];
     let mut i = 0;
@@ -130,12 +130,12 @@ const INDEX: [Option<u8>; KEYS] = {
     index
 };
 
-/// The line of `key`.
+/// Returns the table entry for `key`.
 pub fn lookup(key: ApiKey) -> Option<&'static Api> {
     INDEX[key as usize].map(|i| &APIS[usize::from(i)])
 }
 
-/// The newest version that we speak; what our own nodes use among themselves.
+/// Returns the latest supported version, which Trial's nodes use with each other.
 ///
 /// # Panics
 /// If the API is not in the table.
@@ -170,7 +170,8 @@ mod tests {
         assert!(!produce.supports(2) && produce.supports(3) && produce.supports(13) && !produce.supports(14));
     }
 
-    /// What librdkafka, the Java client, its command-line tools and the Python clients ask for.
+    /// Covers the versions used by librdkafka, the Java client and its command-line tools, and the Python
+    /// clients.
     #[test]
     fn stock_clients_find_what_they_need() {
         let wanted: &[(i16, i16, i16)] = &[

@@ -26,12 +26,12 @@ pub use template::Template;
 
 /// The length of a batch's header in bytes.
 pub const HEADER_LEN: usize = 61;
-/// What `batch_length` does not count: the base offset and itself.
+/// The size of the base offset and length fields, which `batch_length` excludes.
 pub const LOG_OVERHEAD: usize = 12;
-/// The format's version, the only one that is supported.
+/// The only supported record format version.
 pub const MAGIC: i8 = 2;
 
-/// Where the header's fields begin.
+/// Byte offsets of the header fields.
 mod at {
     pub const BATCH_LENGTH: usize = 8;
     pub const PARTITION_LEADER_EPOCH: usize = 12;
@@ -47,7 +47,7 @@ mod at {
     pub const RECORD_COUNT: usize = 57;
 }
 
-/// What the attributes' bits mean.
+/// Bit masks for the attributes field.
 mod attribute {
     pub const CODEC: i16 = 0x07;
     pub const LOG_APPEND_TIME: i16 = 0x08;
@@ -56,92 +56,93 @@ mod attribute {
     pub const DELETE_HORIZON: i16 = 0x40;
 }
 
-/// What the records of one batch may expand to, in bytes, where nothing smaller is known: what a request may bring that is not
-/// compressed at all, so that compression opens no way to take more memory. Kafka has no such limit.
+/// The default limit on a batch's decompressed size, in bytes. It equals the maximum frame size, so a
+/// compressed request cannot use more memory than an uncompressed one. Kafka has no such limit.
 pub const RECORDS_MAX: usize = crate::frame::FRAME_MAX;
 
-/// Batches smaller than this, in bytes, are copied when they get their offset: cheaper than a second chunk.
+/// Batches below this many bytes are copied when their offset is assigned, which is cheaper than a second
+/// chunk.
 const COPIED_BELOW: usize = 4096;
 
-/// Bytes are not a batch that we accept.
+/// An error while parsing a record batch.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum BatchError {
-    /// Fewer bytes than the header, or than the header's length field says.
+    /// The input is shorter than a header, or than the header's length field.
     #[error("batch at byte {position} needs {needed} bytes, {available} are there")]
     Truncated {
-        /// Where the batch begins in the bytes given.
+        /// The batch's position in the input.
         position: usize,
-        /// How many bytes it needs.
+        /// The number of bytes needed.
         needed: usize,
-        /// How many there are.
+        /// The number of bytes available.
         available: usize,
     },
     /// The length field is too small or negative.
     #[error("batch at byte {position} has the impossible length {length}")]
     Length {
-        /// Where the batch begins in the bytes given.
+        /// The batch's position in the input.
         position: usize,
         /// The length field's value.
         length: i32,
     },
-    /// Not format version 2.
+    /// The record format version is not 2.
     #[error("batch at byte {position} has magic {magic}, only 2 is supported")]
     Magic {
-        /// Where the batch begins in the bytes given.
+        /// The batch's position in the input.
         position: usize,
         /// The magic byte.
         magic: i8,
     },
-    /// The checksum does not fit the content.
+    /// The checksum does not match the content.
     #[error("batch at byte {position} has CRC-32C {stored:#010x}, its content has {computed:#010x}")]
     Crc {
-        /// Where the batch begins in the bytes given.
+        /// The batch's position in the input.
         position: usize,
         /// The checksum in the header.
         stored: u32,
-        /// The content's.
+        /// The checksum computed from the content.
         computed: u32,
     },
-    /// A header field makes no sense with the others (record count, offset delta, codec).
+    /// A header field, such as the record count, offset delta or codec, is invalid or inconsistent.
     #[error("batch at byte {position}: {what}")]
     Field {
-        /// Where the batch begins in the bytes given.
+        /// The batch's position in the input.
         position: usize,
-        /// What is wrong.
+        /// A description of the problem.
         what: &'static str,
     },
-    /// A record in it makes no sense.
+    /// A record is malformed.
     #[error("record {index}: {what}")]
     Record {
         /// The record's index in its batch.
         index: usize,
-        /// What is wrong.
+        /// A description of the problem.
         what: &'static str,
     },
-    /// Its records do not decompress.
+    /// The records cannot be decompressed.
     #[error(transparent)]
     Codec(#[from] CodecError),
 }
 
-/// The header of a batch, read once.
+/// A parsed batch header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Header {
     /// The first record's offset.
     pub base_offset: i64,
     /// The whole batch's size in bytes, header included (the length field + 12).
     pub size: usize,
-    /// The epoch of the leader that appended it; −1 as a producer sends it.
+    /// The epoch of the leader that appended the batch. Producers send −1.
     pub partition_leader_epoch: i32,
     /// CRC-32C of everything from the attributes on.
     pub crc: u32,
     /// Codec, timestamp type, transactional, control.
     pub attributes: i16,
-    /// The last record's offset less the base offset.
+    /// The last record's offset minus the base offset.
     pub last_offset_delta: i32,
-    /// What the records' timestamps are relative to, ms since the epoch: the first one's, or [`Header::delete_horizon_ms`]
-    /// if there is one; −1 unknown.
+    /// The base for timestamp deltas, in ms since the Unix epoch, or −1 if unknown. This is
+    /// [`Header::delete_horizon_ms`] if set, and otherwise the first record's timestamp.
     pub base_timestamp: i64,
-    /// The largest timestamp, ms since the epoch; −1 unknown.
+    /// The largest timestamp, in ms since the Unix epoch, or −1 if unknown.
     pub max_timestamp: i64,
     /// −1 if not idempotent.
     pub producer_id: i64,
@@ -149,7 +150,7 @@ pub struct Header {
     pub producer_epoch: i16,
     /// −1 if not idempotent.
     pub base_sequence: i32,
-    /// How many records it holds.
+    /// The number of records.
     pub record_count: i32,
 }
 
@@ -160,7 +161,7 @@ pub struct Batch {
     header: Header,
 }
 
-/// Walks the batches in the bytes of a Produce request, a Fetch response or a log segment.
+/// Iterates over the batches in a Produce request, a Fetch response or a log segment.
 #[derive(Clone, Debug)]
 pub struct Batches {
     rest: Bytes,
@@ -168,7 +169,7 @@ pub struct Batches {
 }
 
 impl Header {
-    /// Reads and checks the header at the start of `bytes`, which begin at `position` of what the caller looks at.
+    /// Parses and validates the header at the start of `bytes`. `position` is only used in errors.
     fn read(bytes: &[u8], position: usize) -> Result<Header, BatchError> {
         let Some(raw) = bytes.first_chunk::<HEADER_LEN>() else {
             return Err(BatchError::Truncated { position, needed: HEADER_LEN, available: bytes.len() });
@@ -202,7 +203,7 @@ impl Header {
         }
     }
 
-    /// As [`Header::read`], of a batch that must be there as a whole.
+    /// Like [`Header::read`], but requires the complete batch.
     fn read_whole(bytes: &[u8], position: usize, check_crc: bool) -> Result<Header, BatchError> {
         let header = Header::read(bytes, position)?;
         let Some(whole) = bytes.get(..header.size) else {
@@ -214,8 +215,7 @@ impl Header {
         Ok(header)
     }
 
-    /// Checks the whole batch, of which this is the header and which begins at `position` of what the caller looks at, against its
-    /// checksum.
+    /// Verifies the complete batch against this header's checksum. `position` is only used in errors.
     ///
     /// # Errors
     /// [`BatchError::Crc`].
@@ -228,7 +228,8 @@ impl Header {
         Ok(())
     }
 
-    /// What makes no sense whoever wrote it. (Compaction leaves batches with fewer records than offsets, even none.)
+    /// Describes the first field that is invalid for any writer. Compaction can leave fewer records than
+    /// offsets, or none, so that is allowed.
     fn nonsense(&self) -> Option<&'static str> {
         if codec(self.attributes).is_none() {
             return Some("its codec is unknown");
@@ -246,11 +247,11 @@ impl Header {
         None
     }
 
-    /// Checks what a broker demands of a batch that a producer sends (KIP-98): records without gaps, no control batch, and
-    /// an epoch and a sequence if there is a producer id.
+    /// Checks the rules for a producer's batch (KIP-98): consecutive offsets, no control records, and an
+    /// epoch and sequence if it has a producer id.
     ///
     /// # Errors
-    /// What is wrong, in words.
+    /// Returns a description of the broken rule.
     pub fn is_well_formed_produce(&self) -> Result<(), &'static str> {
         if self.record_count < 1 {
             return Err("the batch holds no records");
@@ -285,7 +286,7 @@ impl Header {
         self.base_offset + i64::from(self.last_offset_delta)
     }
 
-    /// The offset after the last record's.
+    /// The offset after the last record.
     pub fn next_offset(&self) -> i64 {
         self.last_offset() + 1
     }
@@ -295,28 +296,28 @@ impl Header {
         sequence(self.base_sequence, self.last_offset_delta)
     }
 
-    /// Whether a transaction wrote it.
+    /// Returns true if the batch is part of a transaction.
     pub fn is_transactional(&self) -> bool {
         self.attributes & attribute::TRANSACTIONAL != 0
     }
 
-    /// Whether it holds control records.
+    /// Returns true if the batch holds control records.
     pub fn is_control(&self) -> bool {
         self.attributes & attribute::CONTROL != 0
     }
 
-    /// Whether its timestamps are LogAppendTime.
+    /// Returns true if the timestamp type is LogAppendTime.
     pub fn is_log_append_time(&self) -> bool {
         self.attributes & attribute::LOG_APPEND_TIME != 0
     }
 
-    /// From when on compaction may remove its tombstones, or if it is a marker, itself (KIP-534), ms since the epoch; `None` as
-    /// long as no cleaning has set it.
+    /// The time after which compaction may remove the batch's tombstones or marker, in ms since the Unix
+    /// epoch (KIP-534). `None` until the cleaner sets it.
     pub fn delete_horizon_ms(&self) -> Option<i64> {
         (self.attributes & attribute::DELETE_HORIZON != 0).then_some(self.base_timestamp)
     }
 
-    /// Its codec.
+    /// The compression codec.
     pub fn compression(&self) -> Compression {
         codec(self.attributes).expect("it was checked when the header was read")
     }
@@ -336,19 +337,19 @@ fn sequence(base: i32, delta: i32) -> i32 {
 }
 
 impl Batch {
-    /// Checks length, magic, header fields and CRC of the batch at the start of `bytes`; bytes after it are left out of the
-    /// view.
+    /// Parses the batch at the start of `bytes`, checking its length, magic, header fields and CRC. Trailing
+    /// bytes are ignored.
     ///
     /// # Errors
-    /// [`BatchError`].
+    /// See [`BatchError`].
     pub fn parse(bytes: Bytes) -> Result<Batch, BatchError> {
         Batch::read(bytes, 0, true)
     }
 
-    /// As [`Batch::parse`] but does not compute the CRC: for bytes that were checked when they came in.
+    /// Like [`Batch::parse`], but skips the CRC. Use this for data that has already been verified.
     ///
     /// # Errors
-    /// [`BatchError`].
+    /// See [`BatchError`].
     pub fn parse_trusted(bytes: Bytes) -> Result<Batch, BatchError> {
         Batch::read(bytes, 0, false)
     }
@@ -361,20 +362,20 @@ impl Batch {
         Ok(Batch { bytes, header })
     }
 
-    /// Reads the header at the start of `bytes`, which must hold the whole batch, and checks its CRC; `position` is where they
-    /// begin in what the caller looks at.
+    /// Verifies the complete batch at the start of `bytes`, including its CRC, and returns the header.
+    /// `position` is only used in errors.
     ///
     /// # Errors
-    /// [`BatchError`].
+    /// See [`BatchError`].
     pub fn check(bytes: &[u8], position: usize) -> Result<Header, BatchError> {
         Header::read_whole(bytes, position, true)
     }
 
-    /// Reads the header at the start of `bytes` (at least [`HEADER_LEN`] of them; the records need not be there), checking
-    /// the fields but not the CRC.
+    /// Parses the header at the start of `bytes`, checking its fields but not the CRC. Needs only
+    /// [`HEADER_LEN`] bytes.
     ///
     /// # Errors
-    /// [`BatchError`].
+    /// See [`BatchError`].
     #[inline]
     pub fn peek(bytes: &[u8]) -> Result<Header, BatchError> {
         Header::read(bytes, 0)
@@ -390,9 +391,9 @@ impl Batch {
         &self.bytes
     }
 
-    /// The batch with another base offset and leader epoch (neither is under the CRC), as the chunks to write one after the
-    /// other: small batches are copied into one chunk and the second is empty; large ones get a new header and share their
-    /// records.
+    /// Sets the base offset and leader epoch, which the CRC does not cover. Returns the new header and two
+    /// chunks to write in order. A small batch is copied into the first chunk; a large one gets a new header
+    /// chunk and shares its records.
     pub fn assigned(&self, base_offset: i64, partition_leader_epoch: i32) -> (Header, [Bytes; 2]) {
         let header = Header { base_offset, partition_leader_epoch, ..self.header };
         let (copied, shared) = if self.bytes.len() < COPIED_BELOW {
@@ -406,7 +407,7 @@ impl Batch {
         (header, [Bytes::from(first), shared])
     }
 
-    /// The records, decompressed (to at most `limit` bytes) but not yet decoded.
+    /// Decompresses the records, up to `limit` bytes, without decoding them.
     ///
     /// # Errors
     /// [`BatchError::Codec`].
@@ -414,10 +415,11 @@ impl Batch {
         Records::open(&self.header, self.bytes.slice(HEADER_LEN..), limit)
     }
 
-    /// Calls `each` with every record, in order, without an allocation per record; decompresses at most `limit` bytes.
+    /// Calls `each` for every record in order, without allocating per record. Decompresses at most `limit`
+    /// bytes.
     ///
     /// # Errors
-    /// [`BatchError`]; the records before the bad one have been seen then.
+    /// See [`BatchError`]. Records before the invalid one have already been passed to `each`.
     pub fn for_each_record(
         &self,
         limit: usize,
@@ -439,18 +441,18 @@ impl Batch {
 }
 
 impl Batches {
-    /// The batches in `bytes`, one after the other. A torn last batch ends the walk as an error.
+    /// Iterates over the batches in `bytes`. A partial batch at the end yields an error.
     pub fn new(bytes: Bytes) -> Batches {
         Batches { rest: bytes, position: 0 }
     }
 
-    /// Where the next batch begins in the bytes given: how many bytes of whole, good batches were seen.
+    /// Returns the position of the next batch, which is the number of valid bytes read so far.
     pub fn position(&self) -> usize {
         self.position
     }
 
-    /// As the iterator, but leaves out the CRC check, and ends quietly at an incomplete last batch, as a Fetch response may
-    /// have.
+    /// Like `next`, but skips the CRC check and ignores a partial batch at the end, which a Fetch response
+    /// may contain.
     pub fn next_trusted(&mut self) -> Option<Result<Batch, BatchError>> {
         match self.step(false) {
             Some(Err(BatchError::Truncated { .. })) => None,
@@ -467,7 +469,7 @@ impl Batches {
                 self.position += header.size;
                 Ok(Batch { bytes: take_first(&mut self.rest, header.size), header })
             }
-            // Nothing after a bad batch can be found.
+            // There is no way to locate the batch after a bad one.
             Err(error) => {
                 self.rest = Bytes::new();
                 Err(error)
@@ -477,7 +479,7 @@ impl Batches {
     }
 }
 
-/// Takes the first `len` bytes; all of them need no second reference.
+/// Splits off the first `len` bytes, without bumping the reference count if that is all of them.
 fn take_first(bytes: &mut Bytes, len: usize) -> Bytes {
     if bytes.len() == len { std::mem::take(bytes) } else { bytes.split_to(len) }
 }

@@ -1,4 +1,4 @@
-//! The compression codecs of record batches.
+//! Compression codecs for record batches.
 
 mod gzip;
 mod lz4_frame;
@@ -9,14 +9,14 @@ use std::io::{self, Read};
 
 use bytes::Bytes;
 
-/// What the output of a decompression begins with, in bytes.
+/// The initial size of the decompression buffer, in bytes.
 const FIRST_ALLOCATION: usize = 4096;
 
-/// How a batch's records are compressed; the number is the one in the batch's attributes.
+/// A compression codec. The discriminant is its id in the batch attributes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(u8)]
 pub enum Compression {
-    /// Not at all.
+    /// No compression.
     #[default]
     None = 0,
     /// gzip (RFC 1952).
@@ -29,18 +29,18 @@ pub enum Compression {
     Zstd = 4,
 }
 
-/// Bytes could not be decompressed.
+/// An error while decompressing.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CodecError {
-    /// They are not what the codec writes.
+    /// The input is not valid for the codec.
     #[error("{codec:?}: {what}")]
     Corrupt {
         /// The codec.
         codec: Compression,
-        /// What the codec said.
+        /// The codec's error message.
         what: String,
     },
-    /// They expand to more than the caller allows.
+    /// The output would exceed the caller's limit.
     #[error("{codec:?}: expands to more than {limit} bytes")]
     TooLarge {
         /// The codec.
@@ -51,7 +51,7 @@ pub enum CodecError {
 }
 
 impl Compression {
-    /// The codec with this number in a batch's attributes.
+    /// Looks up a codec by its id in the batch attributes.
     pub fn from_id(id: u8) -> Option<Compression> {
         Some(match id {
             0 => Compression::None,
@@ -63,7 +63,7 @@ impl Compression {
         })
     }
 
-    /// The codec that `compression.type` names.
+    /// Parses a `compression.type` value.
     pub fn from_name(name: &str) -> Option<Compression> {
         Some(match name {
             "none" | "uncompressed" => Compression::None,
@@ -75,7 +75,7 @@ impl Compression {
         })
     }
 
-    /// The name that `compression.type` gives it.
+    /// Returns the codec's `compression.type` name.
     pub fn name(self) -> &'static str {
         match self {
             Compression::None => "none",
@@ -86,7 +86,7 @@ impl Compression {
         }
     }
 
-    /// The level that Kafka's clients and brokers use if nobody chooses another (KIP-390); 0 for codecs without levels.
+    /// Returns Kafka's default level (KIP-390), or 0 for codecs without levels.
     pub const fn default_level(self) -> i32 {
         match self {
             Compression::None | Compression::Snappy => 0,
@@ -101,8 +101,11 @@ impl Compression {
         self.compress_at(self.default_level(), input, out);
     }
 
-    /// As [`Compression::compress`], at a level: gzip −1 (the codec's own) to 9, LZ4 1 to 17 (9 is the fast mode, all others
-    /// the thorough one), zstd up to 22. One that the codec does not have is the nearest that it has.
+    /// Like [`Compression::compress`], with an explicit level. Out-of-range levels are clamped.
+    ///
+    /// - gzip: −1 (the library default) to 9.
+    /// - LZ4: 1 to 17. Level 9 uses the fast compressor, and all others use high compression.
+    /// - zstd: up to 22.
     pub fn compress_at(self, level: i32, input: &[u8], out: &mut Vec<u8>) {
         match self {
             Compression::None => out.extend_from_slice(input),
@@ -113,11 +116,13 @@ impl Compression {
         }
     }
 
-    /// The decompressed form of `input`, shared if there is nothing to do.
+    /// Decompresses `input`. Uncompressed input is shared, not copied.
+    ///
+    /// The output buffer grows only as data is decoded, and never beyond `limit` bytes. The codec's own state
+    /// is extra: at most 4 MiB for LZ4, and the larger of `limit` and 8 MiB for zstd.
     ///
     /// # Errors
-    /// [`CodecError`]; the output never takes more than `limit` bytes of memory, and grows only as far as the input really
-    /// expands. (A codec's own state comes on top: at most 4 MiB for LZ4; for zstd the larger of `limit` and 8 MiB.)
+    /// See [`CodecError`].
     pub fn decompress(self, input: &Bytes, limit: usize) -> Result<Bytes, CodecError> {
         let slice: &[u8] = input;
         match self {
@@ -133,7 +138,7 @@ impl Compression {
         CodecError::Corrupt { codec: self, what: what.to_string() }
     }
 
-    /// Reads `reader` to its end into memory that doubles up to `limit`.
+    /// Reads `reader` to the end, doubling the buffer as needed up to `limit`.
     fn drain(self, reader: &mut impl Read, input_len: usize, limit: usize) -> Result<Bytes, CodecError> {
         let mut output = Vec::new();
         let mut filled = 0;
@@ -161,7 +166,7 @@ impl Compression {
     }
 }
 
-/// Makes room for `more` bytes by doubling, but not beyond `limit`, which leaves room for them.
+/// Reserves `more` bytes, doubling the capacity up to `limit`. The bytes must fit within `limit`.
 fn make_room(output: &mut Vec<u8>, more: usize, limit: usize) {
     let length = output.len();
     if output.capacity() - length < more {
@@ -178,12 +183,12 @@ fn read(reader: &mut impl Read, into: &mut [u8]) -> io::Result<usize> {
     }
 }
 
-/// A codec at one of its levels (KIP-390).
+/// A codec with a compression level (KIP-390).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CodecLevel {
     /// The codec.
     pub codec: Compression,
-    /// As [`Compression::compress_at`] takes it.
+    /// The level; see [`Compression::compress_at`].
     pub level: i32,
 }
 

@@ -1,5 +1,5 @@
-//! Control records: what the log's own machinery writes between the data (transaction markers, KRaft's leader changes and
-//! snapshot frames). Keys are KIP-98's: version and type, two bytes each.
+//! Encodes and decodes control records, such as transaction markers, KRaft leader changes, and snapshot
+//! headers and footers. A control record's key is a two-byte version followed by a two-byte type (KIP-98).
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use kafka_protocol::messages::{
@@ -13,7 +13,7 @@ use crate::codec::Compression;
 use crate::message::shape::check_control;
 use crate::primitive::Reader;
 
-/// What a control record is about; the number is the one in its key.
+/// The type of a control record. The discriminant is the type id in its key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(i16)]
 pub enum ControlType {
@@ -52,30 +52,30 @@ pub enum ControlRecord {
     KRaftVoters(VotersRecord),
 }
 
-/// A record of a control batch is not one that we know.
+/// An error while decoding a control record.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ControlError {
-    /// Its key is too short, or has a negative version.
+    /// The key is too short or has a negative version.
     #[error("the key of a control record is malformed")]
     Key,
-    /// Its type is from the future. Readers skip such records.
+    /// The type is unknown and may come from a newer Kafka. Readers skip such records.
     #[error("control records of type {0} are unknown")]
     UnknownType(i16),
-    /// Its value is missing, or not what its type demands.
+    /// The value is missing or invalid for the type.
     #[error("the value of a control record of type {kind:?}: {what}")]
     Value {
         /// The type.
         kind: ControlType,
-        /// What is wrong.
+        /// A description of the problem.
         what: String,
     },
 }
 
 impl ControlType {
-    /// The type that a control record's key names.
+    /// Parses the type from a control record's key.
     ///
     /// # Errors
-    /// [`ControlError::Key`], [`ControlError::UnknownType`].
+    /// [`ControlError::Key`] or [`ControlError::UnknownType`].
     pub fn of_key(key: &[u8]) -> Result<ControlType, ControlError> {
         let mut reader = Reader::new(key);
         let (Ok(0..), Ok(id)) = (reader.i16(), reader.i16()) else {
@@ -101,7 +101,7 @@ impl ControlType {
 }
 
 impl ControlRecord {
-    /// Its type.
+    /// Returns the record's type.
     pub fn kind(&self) -> ControlType {
         match self {
             ControlRecord::Abort(_) => ControlType::Abort,
@@ -114,15 +114,15 @@ impl ControlRecord {
         }
     }
 
-    /// Its value as the log holds it. The `version` fields of the messages choose their encoding.
+    /// Encodes the record's value, using the message's own `version` field.
     ///
     /// # Panics
-    /// If the message has a version that does not exist: we wrote it.
+    /// If that version does not exist, which is a bug in the caller.
     pub fn value(&self) -> Bytes {
         let mut out = BytesMut::new();
         match self {
             ControlRecord::Abort(marker) | ControlRecord::Commit(marker) => {
-                // The one message without a field for its version has it before it.
+                // This is the only message without a version field, so write the version first.
                 out.put_i16(0);
                 marker.encode(&mut out, 0)
             }
@@ -136,10 +136,10 @@ impl ControlRecord {
         out.freeze()
     }
 
-    /// Reads a control record. Values of newer versions are read as far as the newest version that we know goes.
+    /// Decodes a control record. Newer versions are read as the latest known version.
     ///
     /// # Errors
-    /// [`ControlError`].
+    /// See [`ControlError`].
     pub fn decode(key: &[u8], value: Option<&[u8]>) -> Result<ControlRecord, ControlError> {
         let kind = ControlType::of_key(key)?;
         let failed = |what: String| ControlError::Value { kind, what };
@@ -176,7 +176,8 @@ impl ControlRecord {
         batch.push(timestamp, Some(&self.kind().key()), Some(&self.value()), &[]);
     }
 
-    /// A control batch with this record alone, as every control record of the log comes. `timestamp` in ms since the epoch.
+    /// Wraps the record in a control batch of its own, as the log stores it. `timestamp` is in ms since the
+    /// Unix epoch.
     pub fn batch(&self, base_offset: i64, leader_epoch: i32, timestamp: i64) -> Batch {
         let mut batch = BatchBuilder::new(Compression::None);
         batch.base_offset(base_offset).leader_epoch(leader_epoch).control();
@@ -190,7 +191,7 @@ fn marker(kind: ControlType, mut bytes: Bytes) -> Result<EndTxnMarker, String> {
     message(kind, bytes, 0)
 }
 
-/// A value that claims more than it holds must not reach the decoder, which takes memory on its word.
+/// Validates lengths before decoding, because the decoder allocates whatever they claim.
 fn message<M: Decodable>(kind: ControlType, mut bytes: Bytes, version: i16) -> Result<M, String> {
     check_control(kind, version, &bytes).map_err(|error| error.to_string())?;
     M::decode(&mut bytes, version).map_err(|error| format!("{error:#}"))
@@ -253,7 +254,7 @@ mod tests {
         assert_eq!(abort.value(), &[0, 0, 0, 0, 0, 7][..]);
     }
 
-    /// The known hole: four billion voters in a few bytes.
+    /// A known attack: a few bytes that claim four billion voters.
     #[test]
     fn counts_of_voters_that_lie_are_errors() {
         let lie = |prefix: &[u8]| [prefix, &[0xff, 0xff, 0xff, 0xff, 0x0f]].concat();

@@ -1,12 +1,12 @@
-//! Many small fields into a buffer.
+//! A buffered writer for encoding many small fields.
 
 use bytes::BytesMut;
 
-/// How many bytes are collected: mostly enough for a message without its records.
+/// The staging buffer's size in bytes. Enough for most messages without their records.
 const ROOM: usize = 96;
 
-/// Gathers small fields and appends them to a buffer, the last of them when it is dropped: one call of `BytesMut` costs more than to copy
-/// several fields.
+/// Stages small fields and appends them to a `BytesMut` in bulk, because one `BytesMut` call costs more than
+/// copying several fields. Flushes on drop.
 #[derive(Debug)]
 pub struct Fields<'a> {
     out: &'a mut BytesMut,
@@ -15,17 +15,17 @@ pub struct Fields<'a> {
 }
 
 impl<'a> Fields<'a> {
-    /// Appends to `out`.
+    /// Creates a writer that appends to `out`.
     pub fn new(out: &'a mut BytesMut) -> Fields<'a> {
         Fields { out, bytes: [0; ROOM], len: 0 }
     }
 
-    /// How many bytes the buffer has with what was appended.
+    /// Returns the output length, including staged bytes.
     pub fn position(&self) -> usize {
         self.out.len() + self.len
     }
 
-    /// Appends few bytes.
+    /// Appends a small fixed-size value.
     #[inline]
     pub fn put<const N: usize>(&mut self, value: [u8; N]) {
         const { assert!(N <= ROOM, "they have room") };
@@ -60,7 +60,7 @@ impl<'a> Fields<'a> {
         self.put(value.to_be_bytes());
     }
 
-    /// Appends bytes as they are.
+    /// Appends raw bytes.
     #[inline]
     pub fn put_slice(&mut self, bytes: &[u8]) {
         if bytes.len() > ROOM - self.len {

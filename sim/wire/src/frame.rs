@@ -1,5 +1,5 @@
-//! Frames: what a socket carries. Each is a length of four bytes, a header and a body; which header belongs to which API and
-//! version is KIP-482's.
+//! Encodes and decodes the frames sent over sockets. A frame is a four-byte length, a header and a body. The
+//! header format depends on the API and version (KIP-482).
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use kafka_protocol::messages::{ApiKey, RequestKind, ResponseKind};
@@ -11,24 +11,24 @@ use crate::message::{
 };
 use crate::primitive::{ReadError, Reader};
 
-/// What a frame may be large, in bytes, unless a listener is told otherwise: Kafka's default of `socket.request.max.bytes`.
+/// The default maximum frame size, in bytes. Matches Kafka's `socket.request.max.bytes`.
 pub const FRAME_MAX: usize = 100 << 20;
 
-/// Bytes from a socket are not a frame that we understand.
+/// An error while decoding a frame.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
     /// The length field is negative, or more than the receiver accepts.
     #[error("a frame of {length} bytes is not between 0 and {max}")]
     Length {
-        /// What the length field says.
+        /// The value of the length field.
         length: i32,
-        /// What the receiver accepts.
+        /// The receiver's maximum frame size.
         max: usize,
     },
     /// The header is malformed.
     #[error("the frame's header: {0}")]
     Header(#[from] ReadError),
-    /// No such API.
+    /// The API key is unknown.
     #[error("there is no API with the key {0}")]
     UnknownApi(i16),
     /// The body is malformed.
@@ -41,20 +41,22 @@ pub enum FrameError {
 pub struct RequestHeader {
     /// The API.
     pub api: ApiKey,
-    /// The version, which may be one that nobody knows yet.
+    /// The API version, which may be unsupported.
     pub version: i16,
     /// Chosen by the client, echoed by the response.
     pub correlation_id: i32,
-    /// The client's self-chosen name.
+    /// The client's `client.id`.
     pub client_id: Option<StrBytes>,
 }
 
-/// Takes one whole frame, without its length field, from the front of what a socket has brought; `None` if more must come.
-/// No memory is set apart for what a length promises: what is `received` grows only by what has come, and the caller need not
-/// receive more than `max` and four bytes before it asks again.
+/// Splits one frame off the front of `received` and strips its length field. Returns `None` if the frame is
+/// incomplete.
+///
+/// This never allocates based on the length field. The caller needs to buffer at most `max + 4` bytes between
+/// calls.
 ///
 /// # Errors
-/// [`FrameError::Length`]; the connection is then good for nothing any more.
+/// [`FrameError::Length`], after which the connection is unusable.
 pub fn split(received: &mut BytesMut, max: usize) -> Result<Option<Bytes>, FrameError> {
     let Some(length) = received.first_chunk() else {
         return Ok(None);
@@ -89,21 +91,21 @@ pub fn decode_request_header(frame: &mut Bytes) -> Result<RequestHeader, FrameEr
     Ok(RequestHeader { api, version, correlation_id, client_id })
 }
 
-/// Reads a request's whole frame. Records share its memory.
+/// Decodes a complete request frame without copying its records.
 ///
 /// # Errors
-/// [`FrameError`].
+/// See [`FrameError`].
 pub fn decode_request_frame(mut frame: Bytes) -> Result<(RequestHeader, RequestKind), FrameError> {
     let header = decode_request_header(&mut frame)?;
     let body = decode_request(header.api, header.version, frame)?;
     Ok((header, body))
 }
 
-/// Reads the response to a request of `api` and `version` from its whole frame: the correlation id and the body, whose
-/// records share its memory.
+/// Decodes a complete response frame for a request of `api` and `version`, without copying its records.
+/// Returns the correlation id and the body.
 ///
 /// # Errors
-/// [`FrameError`].
+/// See [`FrameError`].
 pub fn decode_response_frame(
     api: ApiKey,
     version: i16,
@@ -118,10 +120,10 @@ pub fn decode_response_frame(
     Ok((correlation_id, decode_response(api, version, frame)?))
 }
 
-/// Appends a request's frame, its length field included.
+/// Appends a request frame, including its length field.
 ///
 /// # Errors
-/// [`MessageError`]; `out` is then as it was.
+/// See [`MessageError`]. `out` is left unchanged.
 pub fn encode_request_frame(
     correlation_id: i32,
     version: i16,
@@ -134,11 +136,11 @@ pub fn encode_request_frame(
     })
 }
 
-/// As [`encode_request_frame`], around the records of a large Produce request: they go to `apart`, in their order, each with the
-/// position in `out` at which it belongs.
+/// Like [`encode_request_frame`], but does not copy large record sets in a Produce request. They are pushed
+/// to `apart` in order, each with its position in `out`.
 ///
 /// # Errors
-/// [`MessageError`]; `out` and `apart` are then as they were.
+/// See [`MessageError`]. `out` and `apart` are left unchanged.
 pub fn encode_request_frame_around(
     correlation_id: i32,
     version: i16,
@@ -187,10 +189,10 @@ fn request_frame(
     })
 }
 
-/// Appends a response's frame, its length field included.
+/// Appends a response frame, including its length field.
 ///
 /// # Errors
-/// [`MessageError`]; `out` is then as it was.
+/// See [`MessageError`]. `out` is left unchanged.
 pub fn encode_response_frame(
     correlation_id: i32,
     version: i16,
@@ -200,11 +202,11 @@ pub fn encode_response_frame(
     response_frame(correlation_id, version, body, out, |out| encode_response(body, version, out).map(|()| 0))
 }
 
-/// As [`encode_response_frame`], around the records of a large Fetch response: they go to `apart`, in their order, each with the
-/// position in `out` at which it belongs.
+/// Like [`encode_response_frame`], but does not copy large record sets in a Fetch response. They are pushed
+/// to `apart` in order, each with its position in `out`.
 ///
 /// # Errors
-/// [`MessageError`]; `out` and `apart` are then as they were.
+/// See [`MessageError`]. `out` and `apart` are left unchanged.
 pub fn encode_response_frame_around(
     correlation_id: i32,
     version: i16,
@@ -240,7 +242,8 @@ fn response_frame(
     })
 }
 
-/// Puts the length before what `content` appends; it returns how many bytes belong to it besides.
+/// Prefixes the output of `content` with its length. `content` returns the number of frame bytes it kept
+/// outside `out`.
 fn framed(
     api: ApiKey,
     version: i16,
@@ -286,7 +289,7 @@ mod tests {
         assert_eq!(header_of(b""), truncated(0, 2, 0));
         assert_eq!(header_of(b"\0\x03"), truncated(2, 2, 0));
         assert_eq!(header_of(b"\x7f\xff\0\0"), Err(FrameError::UnknownApi(0x7fff)));
-        // A client id of 32767 bytes, and one of −2.
+        // Client id lengths of 32767 and −2.
         assert_eq!(header_of(b"\0\x03\0\0\0\0\0\x01\x7f\xff"), truncated(10, 0x7fff, 0));
         assert_eq!(
             header_of(b"\0\x03\0\0\0\0\0\x01\xff\xfe"),

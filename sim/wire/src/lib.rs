@@ -1,13 +1,14 @@
-//! Kafka's wire protocol as the rest of the project uses it.
+//! The Kafka wire protocol.
 //!
-//! - [`messages`]: the typed requests and responses (from `kafka-protocol`, which no other crate touches);
-//! - [`message`]: encode and decode one message's body;
-//! - [`frame`]: what sockets carry: bodies with their headers and lengths;
-//! - [`batch`]: a zero-copy view of a RecordBatch v2, and the builder of one;
-//! - [`control`]: the records of control batches;
-//! - [`codec`]: the compression codecs;
-//! - [`primitive`]: the protocol's integers, strings and arrays, for other formats built of them;
-//! - [`api`]: which APIs and versions we speak.
+//! - [`messages`]: request and response types, re-exported from `kafka-protocol`. No other crate uses that
+//!   library directly.
+//! - [`message`]: encodes and decodes message bodies.
+//! - [`frame`]: adds the headers and length prefixes used on sockets.
+//! - [`batch`]: a zero-copy view and a builder for RecordBatch v2.
+//! - [`control`]: control records.
+//! - [`codec`]: compression codecs.
+//! - [`primitive`]: the protocol's integers, strings and arrays, for use in other formats.
+//! - [`api`]: the supported APIs and versions.
 
 pub mod api;
 pub mod batch;

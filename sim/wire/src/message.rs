@@ -1,4 +1,4 @@
-//! One message's bytes: bodies for the trace hash and the wire check, frames for sockets.
+//! Encodes and decodes request and response bodies, for socket frames, the trace hash and the wire check.
 
 mod around;
 mod around_produce;
@@ -21,16 +21,16 @@ pub struct MessageError {
     pub api: ApiKey,
     /// The version.
     pub version: i16,
-    /// What went wrong.
+    /// A description of the problem.
     pub what: String,
 }
 
-/// How much is reserved ahead of an encoding, in bytes: most messages fit, and the buffer then never grows on the way.
+/// Bytes reserved before encoding. Most messages fit without growing the buffer.
 const RESERVE: usize = 256;
 
 macro_rules! apis {
     ($($api:ident),* $(,)?) => {
-        /// Which API a request belongs to.
+        /// Returns a request's API key.
         #[inline]
         pub fn request_api(body: &RequestKind) -> ApiKey {
             match body {
@@ -39,7 +39,7 @@ macro_rules! apis {
             }
         }
 
-        /// Which API a response belongs to.
+        /// Returns a response's API key.
         #[inline]
         pub fn response_api(body: &ResponseKind) -> ApiKey {
             match body {
@@ -72,8 +72,8 @@ apis! {
 
 macro_rules! throttled {
     ($($api:ident),* $(,)?) => {
-        /// For how long a response makes its client wait before it sends anything else on the connection, in milliseconds
-        /// (KIP-219); 0 also for those few APIs that never make clients wait.
+        /// Returns how long the client must wait before sending again on the connection, in milliseconds
+        /// (KIP-219). Always 0 for the few APIs that are never throttled.
         #[inline]
         pub fn throttle_time_ms(body: &ResponseKind) -> i32 {
             match body {
@@ -106,11 +106,11 @@ pub fn encode_request(body: &RequestKind, version: i16, out: &mut BytesMut) -> R
     body.encode(out, version).map_err(|error| failed(request_api(body), version, &error))
 }
 
-/// As [`encode_request`], around the records of a large Produce request: they go to `apart`, in their order, each with the position in
-/// `out` at which it belongs.
+/// Like [`encode_request`], but does not copy large record sets in a Produce request. They are pushed to
+/// `apart` in order, each with its position in `out`.
 ///
 /// # Errors
-/// As [`encode_request`].
+/// See [`encode_request`].
 pub fn encode_request_around(
     body: &RequestKind,
     version: i16,
@@ -126,7 +126,7 @@ pub fn encode_request_around(
 /// Appends a response's body in `version` to `out`.
 ///
 /// # Errors
-/// As [`encode_request`].
+/// See [`encode_request`].
 pub fn encode_response(body: &ResponseKind, version: i16, out: &mut BytesMut) -> Result<(), MessageError> {
     out.reserve(RESERVE);
     if plain::response(body, version, out) {
@@ -135,11 +135,11 @@ pub fn encode_response(body: &ResponseKind, version: i16, out: &mut BytesMut) ->
     body.encode(out, version).map_err(|error| failed(response_api(body), version, &error))
 }
 
-/// As [`encode_response`], around the records of a large Fetch response: they go to `apart`, in their order, each with the position in
-/// `out` at which it belongs.
+/// Like [`encode_response`], but does not copy large record sets in a Fetch response. They are pushed to
+/// `apart` in order, each with its position in `out`.
 ///
 /// # Errors
-/// As [`encode_request`].
+/// See [`encode_request`].
 pub fn encode_response_around(
     body: &ResponseKind,
     version: i16,
@@ -149,13 +149,14 @@ pub fn encode_response_around(
     if around::response(body, version, out, apart) { Ok(()) } else { encode_response(body, version, out) }
 }
 
-/// Reads a request's body. Records share the memory of `bytes`. Hostile bytes are an error and take no more memory than in
-/// proportion to their number; so are APIs and versions that [`APIS`](crate::api::APIS) does not have, whatever their bytes.
-/// What follows the body is ignored, as brokers of Kafka ignore it: librdkafka (2.16) asks for all topics with a count of four
-/// bytes where one is due.
+/// Decodes a request body without copying its records. Memory use is proportional to the input size, even for
+/// hostile input.
+///
+/// Trailing bytes are ignored, as in Kafka. librdkafka 2.16 relies on this: it requests all topics with a
+/// four-byte count where one byte is expected.
 ///
 /// # Errors
-/// [`MessageError`].
+/// [`MessageError`] if the body is malformed, or its API or version is not in [`APIS`](crate::api::APIS).
 pub fn decode_request(api: ApiKey, version: i16, mut bytes: Bytes) -> Result<RequestKind, MessageError> {
     spoken(api, version)?;
     shape::check_request(api, version, &bytes).map_err(|error| failed(api, version, &error))?;
@@ -165,10 +166,10 @@ pub fn decode_request(api: ApiKey, version: i16, mut bytes: Bytes) -> Result<Req
     }
 }
 
-/// As [`decode_request`], for a response: who answers may be as hostile as who asks. Nothing may follow the body.
+/// Like [`decode_request`], but for a response, which is equally untrusted. Trailing bytes are an error.
 ///
 /// # Errors
-/// [`MessageError`].
+/// See [`MessageError`].
 pub fn decode_response(api: ApiKey, version: i16, mut bytes: Bytes) -> Result<ResponseKind, MessageError> {
     spoken(api, version)?;
     shape::check_response(api, version, &bytes).map_err(|error| failed(api, version, &error))?;
@@ -178,7 +179,7 @@ pub fn decode_response(api: ApiKey, version: i16, mut bytes: Bytes) -> Result<Re
     Ok(body)
 }
 
-/// What is not in the table has no shape, and so must not reach the decoder.
+/// Rejects unsupported APIs and versions. They have no shape to validate, so they must not reach the decoder.
 fn spoken(api: ApiKey, version: i16) -> Result<(), MessageError> {
     match lookup(api) {
         Some(line) if line.supports(version) => Ok(()),
@@ -198,7 +199,7 @@ fn ended(api: ApiKey, version: i16, rest: &Bytes) -> Result<(), MessageError> {
     Err(MessageError { api, version, what: format!("{} bytes follow the body", rest.len()) })
 }
 
-/// What the header of a request adds to its body on the wire, in bytes, the frame's length field included.
+/// Returns the size of a request's header and length field, in bytes.
 #[inline]
 pub fn request_overhead(api: ApiKey, version: i16, client_id: &str) -> usize {
     let tagged_fields = usize::from(api.request_header_version(version) >= 2);
@@ -206,7 +207,7 @@ pub fn request_overhead(api: ApiKey, version: i16, client_id: &str) -> usize {
     4 + 2 + 2 + 4 + 2 + client_id.len() + tagged_fields
 }
 
-/// What the header of a response adds to its body on the wire, in bytes, the frame's length field included.
+/// Returns the size of a response's header and length field, in bytes.
 #[inline]
 pub fn response_overhead(api: ApiKey, version: i16) -> usize {
     let tagged_fields = usize::from(api.response_header_version(version) >= 1);

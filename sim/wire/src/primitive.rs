@@ -1,47 +1,47 @@
-//! The primitive types of Kafka's protocol, for what is not a request or a response: records, metadata records, headers of
-//! frames. Reading never panics and never allocates on the word of a length field.
+//! Reads and writes Kafka's primitive types, for use in records, metadata records and frame headers. Reading
+//! never panics and never allocates based on a length field.
 
 use uuid::Uuid;
 
-/// Bytes are not what they should be.
+/// An error while reading a primitive value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
-    /// They end before the value does.
+    /// The input ends in the middle of a value.
     #[error("{needed} bytes are needed at byte {position}, {available} are there")]
     Truncated {
-        /// Where the value begins.
+        /// The value's position.
         position: usize,
-        /// How many bytes it needs.
+        /// The number of bytes needed.
         needed: usize,
-        /// How many there are.
+        /// The number of bytes available.
         available: usize,
     },
-    /// A variable-length integer goes on for too long.
+    /// A variable-length integer is too long for its type.
     #[error("the variable-length integer at byte {position} is too long")]
     Varint {
-        /// Where it begins.
+        /// The integer's position.
         position: usize,
     },
-    /// A length or a count is negative where it must not be, or larger than what follows can hold.
+    /// A length or count is negative where that is not allowed, or exceeds the remaining input.
     #[error("the length {length} at byte {position} is impossible")]
     Length {
-        /// Where it begins.
+        /// The length field's position.
         position: usize,
-        /// What it says; −1 is null.
+        /// The length field's value; −1 means null.
         length: i64,
     },
     /// A string is not UTF-8.
     #[error("the string at byte {position} is not UTF-8")]
     Utf8 {
-        /// Where its characters begin.
+        /// The position of the string's content.
         position: usize,
     },
-    /// There is more than the value.
+    /// Unexpected bytes follow the value.
     #[error("{count} bytes too many at byte {position}")]
     Trailing {
-        /// Where they begin.
+        /// The position of the first extra byte.
         position: usize,
-        /// How many.
+        /// The number of extra bytes.
         count: usize,
     },
 }
@@ -54,22 +54,22 @@ pub struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    /// Starts at the front of `bytes`.
+    /// Creates a reader at the start of `bytes`.
     pub fn new(bytes: &'a [u8]) -> Reader<'a> {
         Reader { bytes, position: 0 }
     }
 
-    /// How many bytes have been read.
+    /// Returns the number of bytes read.
     pub fn position(&self) -> usize {
         self.position
     }
 
-    /// How many bytes are left.
+    /// Returns the number of bytes left.
     pub fn remaining(&self) -> usize {
         self.bytes.len() - self.position
     }
 
-    /// Whether everything has been read.
+    /// Returns true if all input has been read.
     pub fn is_empty(&self) -> bool {
         self.remaining() == 0
     }
@@ -85,7 +85,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// The next `len` bytes.
+    /// Reads the next `len` bytes.
     ///
     /// # Errors
     /// [`ReadError::Truncated`].
@@ -104,7 +104,7 @@ impl<'a> Reader<'a> {
         Ok(*self.bytes(N)?.first_chunk().expect("so many were read"))
     }
 
-    /// A BOOLEAN: any byte but 0 is true.
+    /// Reads a BOOLEAN: any byte but 0 is true.
     ///
     /// # Errors
     /// [`ReadError::Truncated`].
@@ -112,7 +112,7 @@ impl<'a> Reader<'a> {
         Ok(self.i8()? != 0)
     }
 
-    /// An INT8.
+    /// Reads an INT8.
     ///
     /// # Errors
     /// [`ReadError::Truncated`].
@@ -121,7 +121,7 @@ impl<'a> Reader<'a> {
         self.array().map(i8::from_be_bytes)
     }
 
-    /// An INT16.
+    /// Reads an INT16.
     ///
     /// # Errors
     /// [`ReadError::Truncated`].
@@ -129,7 +129,7 @@ impl<'a> Reader<'a> {
         self.array().map(i16::from_be_bytes)
     }
 
-    /// A UINT16.
+    /// Reads a UINT16.
     ///
     /// # Errors
     /// [`ReadError::Truncated`].
@@ -137,7 +137,7 @@ impl<'a> Reader<'a> {
         self.array().map(u16::from_be_bytes)
     }
 
-    /// An INT32.
+    /// Reads an INT32.
     ///
     /// # Errors
     /// [`ReadError::Truncated`].
@@ -145,7 +145,7 @@ impl<'a> Reader<'a> {
         self.array().map(i32::from_be_bytes)
     }
 
-    /// A UINT32.
+    /// Reads a UINT32.
     ///
     /// # Errors
     /// [`ReadError::Truncated`].
@@ -153,7 +153,7 @@ impl<'a> Reader<'a> {
         self.array().map(u32::from_be_bytes)
     }
 
-    /// An INT64.
+    /// Reads an INT64.
     ///
     /// # Errors
     /// [`ReadError::Truncated`].
@@ -161,7 +161,7 @@ impl<'a> Reader<'a> {
         self.array().map(i64::from_be_bytes)
     }
 
-    /// A UUID.
+    /// Reads a UUID.
     ///
     /// # Errors
     /// [`ReadError::Truncated`].
@@ -171,7 +171,7 @@ impl<'a> Reader<'a> {
 
     #[inline]
     fn variable(&mut self, bits: u32) -> Result<u64, ReadError> {
-        // Nearly all are short: lengths and deltas.
+        // Fast path: most lengths and deltas fit in one byte.
         if let Some(&byte @ ..0x80) = self.bytes.get(self.position) {
             self.position += 1;
             return Ok(byte.into());
@@ -182,7 +182,7 @@ impl<'a> Reader<'a> {
         loop {
             let byte = self.array::<1>()?[0];
             let part = u64::from(byte & 0x7f);
-            // The last byte may only bring the bits that are still missing.
+            // The last byte must not overflow the type.
             if shift + 7 > bits && part >> (bits - shift) != 0 {
                 return Err(ReadError::Varint { position: start });
             }
@@ -197,7 +197,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// An UNSIGNED_VARINT.
+    /// Reads an UNSIGNED_VARINT.
     ///
     /// # Errors
     /// [`ReadError::Truncated`], [`ReadError::Varint`].
@@ -206,7 +206,7 @@ impl<'a> Reader<'a> {
         Ok(u32::try_from(self.variable(32)?).expect("it has 32 bits"))
     }
 
-    /// A VARINT: zigzag.
+    /// Reads a zigzag-encoded VARINT.
     ///
     /// # Errors
     /// [`ReadError::Truncated`], [`ReadError::Varint`].
@@ -216,7 +216,7 @@ impl<'a> Reader<'a> {
         Ok((raw >> 1).cast_signed() ^ -(raw & 1).cast_signed())
     }
 
-    /// A VARLONG: zigzag.
+    /// Reads a zigzag-encoded VARLONG.
     ///
     /// # Errors
     /// [`ReadError::Truncated`], [`ReadError::Varint`].
@@ -226,10 +226,10 @@ impl<'a> Reader<'a> {
         Ok((raw >> 1).cast_signed() ^ -(raw & 1).cast_signed())
     }
 
-    /// Bytes with their length as a VARINT before them, as a record has its key and value; null is −1.
+    /// Reads bytes with a VARINT length prefix, as used for record keys and values. A length of −1 is null.
     ///
     /// # Errors
-    /// [`ReadError`].
+    /// See [`ReadError`].
     #[inline]
     pub fn varint_bytes(&mut self) -> Result<Option<&'a [u8]>, ReadError> {
         let position = self.position;
@@ -243,7 +243,7 @@ impl<'a> Reader<'a> {
         self.bytes(length).map(Some)
     }
 
-    /// COMPACT_NULLABLE_BYTES.
+    /// Reads COMPACT_NULLABLE_BYTES.
     ///
     /// # Errors
     /// [`ReadError`].
@@ -254,7 +254,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// COMPACT_BYTES.
+    /// Reads COMPACT_BYTES.
     ///
     /// # Errors
     /// [`ReadError`].
@@ -267,7 +267,7 @@ impl<'a> Reader<'a> {
         std::str::from_utf8(bytes).map_err(|_| ReadError::Utf8 { position: self.position - bytes.len() })
     }
 
-    /// A COMPACT_NULLABLE_STRING.
+    /// Reads a COMPACT_NULLABLE_STRING.
     ///
     /// # Errors
     /// [`ReadError`].
@@ -278,7 +278,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// A COMPACT_STRING.
+    /// Reads a COMPACT_STRING.
     ///
     /// # Errors
     /// [`ReadError`].
@@ -287,7 +287,7 @@ impl<'a> Reader<'a> {
         self.utf8(bytes)
     }
 
-    /// A NULLABLE_STRING: its length is an INT16, null is −1.
+    /// Reads a NULLABLE_STRING: its length is an INT16, null is −1.
     ///
     /// # Errors
     /// [`ReadError`].
@@ -304,11 +304,11 @@ impl<'a> Reader<'a> {
         self.utf8(bytes).map(Some)
     }
 
-    /// The count before the elements of a nullable COMPACT_ARRAY. Each element takes a byte or more, so that a count larger
-    /// than what is left is refused: capacity may be taken on its word.
+    /// Reads the element count of a nullable COMPACT_ARRAY. Every element takes at least one byte, so a count
+    /// above the remaining input is rejected. That makes the result safe to use as a capacity.
     ///
     /// # Errors
-    /// [`ReadError`].
+    /// See [`ReadError`].
     pub fn compact_nullable_array_len(&mut self) -> Result<Option<usize>, ReadError> {
         let position = self.position;
         match self.uvarint()? {
@@ -320,19 +320,19 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// The count before the elements of a COMPACT_ARRAY, likewise.
+    /// Like [`Reader::compact_nullable_array_len`], but rejects null.
     ///
     /// # Errors
-    /// [`ReadError`].
+    /// See [`ReadError`].
     pub fn compact_array_len(&mut self) -> Result<usize, ReadError> {
         let position = self.position;
         self.compact_nullable_array_len()?.ok_or(ReadError::Length { position, length: -1 })
     }
 
-    /// A section of tagged fields (KIP-482): calls `each` with every tag and a reader of just its value.
+    /// Reads a tagged field section (KIP-482), calling `each` with every tag and a reader for its value.
     ///
     /// # Errors
-    /// [`ReadError`], also `each`'s.
+    /// Fails if the section is malformed or `each` fails.
     pub fn tagged_fields(
         &mut self,
         mut each: impl FnMut(u32, Reader<'a>) -> Result<(), ReadError>,
@@ -365,13 +365,13 @@ pub fn put_uvarint(out: &mut Vec<u8>, value: u32) {
     put_variable(out, value.into());
 }
 
-/// Appends a VARINT: zigzag.
+/// Appends a zigzag-encoded VARINT.
 #[inline]
 pub fn put_varint(out: &mut Vec<u8>, value: i32) {
     put_variable(out, zigzag(value.into()));
 }
 
-/// Appends a VARLONG: zigzag.
+/// Appends a zigzag-encoded VARLONG.
 #[inline]
 pub fn put_varlong(out: &mut Vec<u8>, value: i64) {
     put_variable(out, zigzag(value));
@@ -391,7 +391,7 @@ fn zigzag(value: i64) -> u64 {
     ((value << 1) ^ (value >> 63)).cast_unsigned()
 }
 
-/// How many bytes a VARINT or VARLONG takes.
+/// Returns the encoded size of a VARINT or VARLONG, in bytes.
 #[inline]
 pub fn varint_len(value: i64) -> usize {
     match 64 - (zigzag(value) | 1).leading_zeros() {
@@ -421,12 +421,12 @@ pub fn put_compact_string(out: &mut Vec<u8>, value: Option<&str>) {
     put_compact_bytes(out, value.map(str::as_bytes));
 }
 
-/// Appends the count before a COMPACT_ARRAY's elements. (Null is `put_uvarint(out, 0)`.)
+/// Appends the element count of a COMPACT_ARRAY. For null, use `put_uvarint(out, 0)`.
 pub fn put_compact_array_len(out: &mut Vec<u8>, len: usize) {
     put_uvarint(out, u32::try_from(len + 1).expect("what we write is far below 4 GiB"));
 }
 
-/// Appends bytes with their length as a VARINT before them, as a record has its key and value; null is −1.
+/// Appends bytes with a VARINT length prefix, as used for record keys and values. Null has length −1.
 #[inline]
 pub fn put_varint_bytes(out: &mut Vec<u8>, value: Option<&[u8]>) {
     match value {

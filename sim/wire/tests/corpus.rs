@@ -1,4 +1,4 @@
-//! Runs every file of the corpus through what the fuzz targets do, and counts the memory that it takes.
+//! Runs the fuzz targets on every corpus file and checks their memory use.
 
 use std::fs;
 use std::io::Write;
@@ -17,9 +17,9 @@ use trial_wire::{BatchBuilder, Compression, ControlRecord, RequestKind, StrBytes
 #[path = "../fuzz/targets.rs"]
 mod targets;
 
-/// What a target may take of memory for each byte of its input: messages are decoded twice to be compared.
+/// The memory a target may use per input byte. Messages are decoded twice for comparison.
 const EXPANSION_MAX: usize = 300;
-/// And whatever the size of its input: what records may expand to, several times, and what codecs keep.
+/// A fixed allowance for codec state and several copies of the decompressed records.
 const CONSTANT_MAX: usize = 16 * targets::LIMIT;
 
 const CODECS: [Compression; 5] =
@@ -29,7 +29,7 @@ fn corpus(target: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("corpus").join(target)
 }
 
-/// Every file of a target's corpus: its name and content, by name.
+/// Returns the name and content of every file in a target's corpus, sorted by name.
 fn files(target: &str) -> Vec<(String, Vec<u8>)> {
     let mut files: Vec<_> = fs::read_dir(corpus(target))
         .unwrap()
@@ -42,7 +42,7 @@ fn files(target: &str) -> Vec<(String, Vec<u8>)> {
     files
 }
 
-/// Runs a target; fails if that takes more memory than is allowed.
+/// Runs a target and asserts that memory use stays within bounds.
 fn run_frugally(target: targets::Target, name: &str, data: &[u8]) {
     let info = allocation_counter::measure(|| target(data));
     let allowed = EXPANSION_MAX * data.len() + CONSTANT_MAX;
@@ -60,7 +60,7 @@ fn every_file_is_refused_or_read_frugally() {
     }
 }
 
-/// A small fuzzer for where there is none: a few thousand changed files, the same in every run.
+/// A small stand-in for a real fuzzer: tries a few thousand deterministic mutations of the corpus.
 #[test]
 fn changed_files_are_refused_or_read_frugally() {
     const INTERESTING: [&[u8]; 6] = [
@@ -73,7 +73,7 @@ fn changed_files_are_refused_or_read_frugally() {
     ];
     let mut state = 1u64;
     let mut random = |below: usize| {
-        // The generator of Knuth's MMIX; its upper bits are good enough to choose places.
+        // Knuth's MMIX generator. Its upper bits are random enough to pick positions.
         state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         usize::try_from(state >> 33).unwrap() % below
     };
@@ -105,7 +105,7 @@ fn every_api_has_seeds() {
     }
 }
 
-/// Fails if a file of the corpus is missing or old, once it is written, so that it is looked at and committed.
+/// Writes a missing or stale corpus file and then fails, so that the file gets reviewed and committed.
 fn write(target: &str, name: &str, data: &[u8]) {
     fs::create_dir_all(corpus(target)).unwrap();
     let file = corpus(target).join(name);
@@ -115,7 +115,7 @@ fn write(target: &str, name: &str, data: &[u8]) {
     }
 }
 
-/// The seeds that are no bodies, and the known holes.
+/// Covers the seeds other than message bodies, and inputs for known attacks.
 #[test]
 fn the_seeds_are_in_the_corpus() {
     write_frames();
@@ -128,7 +128,7 @@ fn the_seeds_are_in_the_corpus() {
     write("request", "hole-produce-count", b"\0\0\0\x03\xff\xff\xff\xff\0\0\0\0\x7f\xff\xff\xff");
     write("response", "hole-metadata-count", b"\0\x03\0\x01\x7f\xff\xff\xff");
     write("response", "hole-fetch-compact-count", b"\0\x01\0\x0d\0\0\0\0\0\0\0\0\0\0\xff\xff\xff\xff\x0f");
-    // A tag of 2³² − 1, which an encoder would forget, though it counts it.
+    // A tag of 2³² − 1, which the encoder would count but not write.
     write("response", "hole-negative-tag", b"\0\x0c\0\x04\0\0\0\0\0\0\x01\xff\xff\xff\xff\x0f\0");
     // An API that has no shape here.
     write("request", "hole-unspoken-api", b"\0\x1d\0\x01\0\0\xff\xff\xff\xff\x7f\xff\xff\xff");
@@ -212,7 +212,7 @@ fn write_compressed() {
         write("codec", codec.name(), &seed);
         if codec != Compression::None {
             let mut bomb = vec![number];
-            // What expands most is small in the repository even if it expands to 64 MiB.
+            // Zstd compresses well enough that even a 64 MiB bomb is a small file.
             let zeros = if codec == Compression::Zstd { 64 << 20 } else { 4 * targets::LIMIT };
             codec.compress(&vec![0; zeros], &mut bomb);
             write("codec", &format!("hole-bomb-{}", codec.name()), &bomb);

@@ -1,4 +1,4 @@
-//! What faults do to what a simulated disk holds.
+//! Damages the content of a simulated disk: torn writes, corrupted bytes, lost files and lost syncs.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use crate::rope::Rope;
 use trial_node::path_in;
 
 impl File {
-    /// Each sector of what was not synced is on the device or not by itself, up to where the length was written.
+    /// Keeps a random prefix of the unsynced data, and zeroes each of its sectors at random.
     pub(super) fn tear(&mut self, rng: &mut Rng) {
         let unsynced = self.dirty_bytes();
         let mut torn = self.content.split_off(self.synced);
@@ -29,7 +29,7 @@ impl File {
         self.content.push(torn.freeze());
     }
 
-    /// The device puts other bytes where some are. All of the file has to come from the device again.
+    /// Corrupts bytes on the device and evicts the whole file from the page cache.
     fn overwrite(&mut self, position: u64, bytes: &[u8]) {
         self.damage.extend((position..).zip(bytes.iter().copied()));
         self.cold_to = self.content.len();
@@ -37,7 +37,7 @@ impl File {
 }
 
 impl SimDisk {
-    /// The path that an open file was opened with.
+    /// Returns the path the file was opened with.
     pub(crate) fn path(&self, file: FileId) -> &str {
         &self.handle(file).path
     }
@@ -62,7 +62,7 @@ impl SimDisk {
         }
     }
 
-    /// The paths of all files in a folder, wherever it is, or on the whole disk.
+    /// Lists all files under any folder with this name, or on the whole disk for `None`.
     pub(super) fn files_in(&self, folder: Option<&str>) -> Vec<(String, u32)> {
         let (mut files, mut folders) = (Vec::new(), vec![(String::new(), 0)]);
         while let Some((prefix, inside)) = folders.pop() {
@@ -79,13 +79,13 @@ impl SimDisk {
         files
     }
 
-    /// How many bytes the files in a folder have.
+    /// Returns the total size of the files in a folder, in bytes.
     pub(crate) fn used(&self, folder: Option<&str>) -> u64 {
         self.files_in(folder).iter().filter_map(|(path, _)| Some(self.file_at(path)?.content.len())).sum()
     }
 
-    /// The files in a folder that are called `name` or end with it behind a dot ([`EVERY_FILE`] for all), and of which `wanted` takes as much as is synced;
-    /// sorted.
+    /// Lists, in order, the files in a folder whose name or extension is `name` ([`EVERY_FILE`] matches all)
+    /// and whose synced length satisfies `wanted`.
     pub(crate) fn files_called(
         &self,
         folder: Option<&str>,
@@ -102,7 +102,7 @@ impl SimDisk {
         files.filter(|path| called(path) && wanted(self.synced_len(path))).collect()
     }
 
-    /// How much of a file is on the device.
+    /// Returns the length of a file's durable prefix.
     pub(crate) fn synced_len(&self, path: &str) -> u64 {
         self.file_at(path).map_or(0, |file| file.synced)
     }
@@ -111,23 +111,23 @@ impl SimDisk {
         self.file_at(path).map_or(0, |file| file.content.len())
     }
 
-    /// A byte of a file as the device has it, which must be there.
+    /// Returns the byte the device holds at `position`, which must exist.
     pub(crate) fn peek(&self, path: &str, position: u64) -> u8 {
         let file = self.file_at(path).expect("the caller has found it");
         let written = || file.content.clone().read(position, 1)[0];
         file.damage.get(&position).copied().unwrap_or_else(written)
     }
 
-    /// The device puts other bytes where a file has some. Who looks past the faults still sees what was written.
+    /// Corrupts bytes on the device. Observers, which bypass faults, still see the original data.
     pub(crate) fn overwrite(&mut self, path: &str, position: u64, bytes: &[u8]) {
         let written = self.mirror.also(|folder| folder.overwrite(path, position, bytes));
-        // It is kept for who comes next.
+        // The mirror reports any error on its next operation.
         drop(written);
         self.damaged = true;
         self.change_file(path, |file| file.overwrite(position, bytes));
     }
 
-    /// What was read at `position` of an open file, as the device has it.
+    /// Applies device corruption to `bytes`, which were read at `position`.
     #[inline]
     pub(crate) fn as_on_device(&self, file: FileId, position: u64, bytes: Bytes) -> Bytes {
         if !self.damaged || self.damage_at(file, position, bytes.len()).next().is_none() {
@@ -138,7 +138,7 @@ impl SimDisk {
         changed.freeze()
     }
 
-    /// As [`SimDisk::as_on_device`], in place.
+    /// Like [`SimDisk::as_on_device`], but in place.
     #[inline]
     pub(crate) fn damage_into(&self, file: FileId, position: u64, out: &mut [u8]) {
         if self.damaged {
@@ -158,10 +158,10 @@ impl SimDisk {
         }
     }
 
-    /// Takes a file's name away for good. Who has it open keeps it.
+    /// Permanently unlinks a file. Open handles remain valid.
     pub(crate) fn lose_file(&mut self, path: &str) {
         let removed = self.mirror.also(|folder| folder.remove(path));
-        // It is kept for who comes next.
+        // The mirror reports any error on its next operation.
         drop(removed);
         let (folder, name) = self.parent(path).expect("the caller has found it");
         let id = self.folder(folder).names[name];
@@ -181,7 +181,7 @@ impl SimDisk {
         }
     }
 
-    /// The device says that what leads to a folder's names is written, and it is not.
+    /// Records that the device acknowledged a folder sync without performing it.
     pub(super) fn lose_folder_sync(&mut self, id: u32) {
         if let Kind::Folder(folder) = &mut self.nodes[id as usize].as_mut().expect("named nodes exist").kind
             && !folder.pending.is_empty()
@@ -190,7 +190,7 @@ impl SimDisk {
         }
     }
 
-    /// The device writes what it had said that it had written, except where it loses syncs still.
+    /// Persists data the device falsely acknowledged, except where syncs are still being dropped.
     pub(crate) fn settle_lost_syncs(&mut self) {
         let lost = self.nodes_that_lose_syncs();
         for id in (0..self.nodes.len() as u32).filter(|id| !lost.contains(id)) {
@@ -208,7 +208,8 @@ impl SimDisk {
         }
     }
 
-    /// The files and folders whose syncs are lies. What has no name any more is not among them: no loss of power leaves it.
+    /// Returns the files and folders whose syncs are dropped. Skips unlinked nodes, which never survive a
+    /// power loss.
     fn nodes_that_lose_syncs(&self) -> BTreeSet<u32> {
         let mut lost = BTreeSet::new();
         let Some(faults) = self.faults() else { return lost };
@@ -225,13 +226,13 @@ impl SimDisk {
         lost
     }
 
-    /// The nodes whose unsynced sectors a loss of power tears one by one.
+    /// Returns the nodes affected by a torn-write fault.
     pub(super) fn torn_nodes(&self) -> BTreeSet<u32> {
         let folders = self.faults.iter().flat_map(|faults| faults.torn());
         folders.flat_map(|folder| self.files_in(folder)).map(|(_, id)| id).collect()
     }
 
-    /// The page cache is empty: what files hold comes from the device.
+    /// Empties the page cache, so that existing data must be read from the device.
     pub(super) fn drop_cache(&mut self) {
         for node in self.nodes.iter_mut().flatten() {
             if let Kind::File(file) = &mut node.kind

@@ -1,4 +1,4 @@
-//! Indexes, snapshots of producers, leader epochs.
+//! Dumps indexes, producer snapshots and leader epoch checkpoints.
 
 use std::io::Write;
 
@@ -15,20 +15,20 @@ use crate::leader_epoch::LeaderEpochCache;
 use crate::producer_snapshot;
 use crate::txn_index::AbortedTxn;
 
-/// The entries of an index. Kafka's index of an active segment is longer than its entries, and zero behind them: an entry of
-/// the segment's first offset ends it unless it is the first.
+/// Decodes the entries of an index. Kafka pads an active segment's index with zeros, so any entry after the
+/// first with relative offset 0 marks the end.
 fn sparse<E: Entry>(content: &Bytes, is_zero: impl Fn(&E) -> bool) -> Vec<E> {
     let entries = content.chunks_exact(E::SIZE).map_while(E::decode);
     entries.enumerate().take_while(|(i, entry)| *i == 0 || !is_zero(entry)).map(|(_, entry)| entry).collect()
 }
 
-/// Where to begin to look for an offset.
+/// Returns the file position from which to scan for an offset.
 fn lookup(offsets: &[OffsetEntry], relative_offset: u32) -> usize {
     let n = offsets.partition_point(|entry| entry.relative_offset <= relative_offset);
     n.checked_sub(1).map_or(0, |i| offsets[i].position as usize)
 }
 
-/// The first batch from `position` on that ends at or after `offset`.
+/// Scans from `position` for the first batch that ends at or after `offset`.
 fn batch_ending_at_or_after(log: &Bytes, mut position: usize, offset: i64) -> Option<Batch> {
     while let Some(Ok(batch)) = batch_at(log, position) {
         if batch.header().last_offset() >= offset {
@@ -43,7 +43,7 @@ fn largest_timestamp(batch: &Batch) -> i64 {
     let mut largest = -1;
     match batch.for_each_record(RECORDS_MAX, |record| largest = largest.max(record.timestamp)) {
         Ok(()) => largest,
-        // What cannot be read has no timestamp that the index could have.
+        // An unreadable batch has no timestamp to match the index.
         Err(_) => -1,
     }
 }
@@ -162,7 +162,7 @@ pub(super) fn producers(file: &Dumped<'_>, out: &mut dyn Write) -> Result<(), Du
     Ok(())
 }
 
-/// Kafka's tool has no form for these; they are lines of words as the others.
+/// Kafka's tool cannot print this file, so the output follows the style of the other types.
 pub(super) fn leader_epochs(file: &Dumped<'_>, out: &mut dyn Write) -> Result<(), DumpError> {
     let epochs = LeaderEpochCache::decode(&file.content).map_err(|what| file.invalid(what))?;
     let mut line = |epoch: LeaderEpoch, start: Offset| writeln!(out, "epoch: {epoch} startOffset: {start}");

@@ -1,4 +1,4 @@
-//! Segments, and snapshots of the quorum's state, which are batches like them.
+//! Dumps log segments and KRaft snapshots, which both consist of record batches.
 
 use std::io::Write;
 
@@ -9,8 +9,8 @@ use trial_wire::{Batch, ControlError, ControlRecord, Header, RecordRef};
 use super::text::{self, Optional};
 use super::{Dump, DumpError, DumpOptions, Dumped};
 
-/// The first of the batches in `content` from `position` on that is there as a whole; `None` if there is none, and an error in
-/// words if what is there is not a batch.
+/// Parses the batch at `position`. Returns `None` if it is missing or incomplete, and an error message if it
+/// is malformed.
 pub(super) fn batch_at(content: &Bytes, position: usize) -> Option<Result<Batch, String>> {
     let rest = content.get(position..)?;
     if rest.len() < HEADER_LEN {
@@ -133,7 +133,7 @@ fn record_line(
 ) -> Result<(), DumpError> {
     let size = |bytes: Option<&[u8]>| bytes.map_or(-1, |bytes| bytes.len() as i64);
     let shown = options.print_data && !header.is_control();
-    // As the tool does it: without its metadata, a record without a key does not begin with the bar.
+    // Match Kafka's tool: with metadata skipped, a record without a key has no leading `|`.
     if !options.skip_record_metadata || (shown && record.key.is_some()) {
         write!(out, "|")?;
     }

@@ -10,7 +10,8 @@ use trial_disk::SimDisk;
 
 const NOW: i64 = 1_700_000_000_000;
 
-/// The files of a log with a compressed batch, an aborted transaction and two segments, closed in order.
+/// Returns the files of a cleanly closed log with a compressed batch, an aborted transaction and two
+/// segments.
 fn files() -> BTreeMap<String, Bytes> {
     let mut disk = SimDisk::new();
     let config = LogConfig { index_interval_bytes: 0, ..LogConfig::default() };
@@ -134,7 +135,7 @@ fn indexes_and_the_rest_are_printed_and_checked() {
         epochs,
         "Dumping t-0/leader-epoch-checkpoint\nepoch: 4 startOffset: 0\nepoch: 5 startOffset: 4\n"
     );
-    // Damage.
+    // Corrupt the files.
     let damage = |files: &mut BTreeMap<String, Bytes>, suffix: &str, change: &dyn Fn(&mut Vec<u8>)| {
         let content = files.get_mut(&format!("t-0/00000000000000000{suffix}")).unwrap();
         let mut bytes = content.to_vec();

@@ -1,4 +1,4 @@
-//! How Kafka's tool writes values.
+//! Formats values the way `kafka-dump-log` does.
 
 use std::fmt;
 
@@ -6,7 +6,7 @@ use trial_wire::ControlRecord;
 
 use crate::uuid_text;
 
-/// A number that may be missing, as Java's `OptionalLong` prints it.
+/// An optional number, printed like Java's `OptionalLong`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Optional(pub Option<i64>);
 
@@ -19,7 +19,7 @@ impl fmt::Display for Optional {
     }
 }
 
-/// What a control record says; it follows the record's other fields.
+/// Formats a control record's payload, which is printed after the record's other fields.
 pub(super) fn control(record: &ControlRecord) -> String {
     match record {
         ControlRecord::Abort(end) => {

@@ -1,4 +1,4 @@
-//! Appending, as a leader and as a follower.
+//! Appends batches to the log on leaders and followers.
 
 use bytes::{Bytes, BytesMut};
 use trial_node::{Disk, LeaderEpoch, Offset};
@@ -10,11 +10,11 @@ use crate::config::TimestampType;
 use crate::producer_state::BatchMetadata;
 
 impl UnifiedLog {
-    /// Appends a client's, a coordinator's or the quorum leader's batch, which must come from [`Batch::parse`] or a builder: gives it the
-    /// next offsets and the leader epoch. `now_ms` is the wall clock.
+    /// Appends a batch from a client, a coordinator or the Raft leader, assigning its offsets and leader
+    /// epoch. The batch must come from [`Batch::parse`] or a builder. `now_ms` is wall-clock time.
     ///
     /// # Errors
-    /// [`AppendError`].
+    /// See [`AppendError`].
     pub fn append_as_leader(
         &mut self,
         disk: &mut dyn Disk,
@@ -74,7 +74,8 @@ impl UnifiedLog {
         })
     }
 
-    /// Checks a batch against what is known of its producer. `Some` if it is one of the producer's last five.
+    /// Validates a batch against its producer's state. Returns the original if it duplicates one of the
+    /// producer's last five batches.
     fn check_producer(
         &self,
         batch: &Batch,
@@ -92,11 +93,11 @@ impl UnifiedLog {
         }
     }
 
-    /// Appends batches as a leader sent them, checking CRC and order. A batch that is cut off at the end is left out.
-    /// `None` if there was no whole batch. `now_ms` is the wall clock.
+    /// Appends batches fetched from the leader, after checking their CRCs and order. Ignores a trailing
+    /// partial batch, and returns `None` if no batch is complete. `now_ms` is wall-clock time.
     ///
     /// # Errors
-    /// [`AppendError`]; nothing was appended.
+    /// See [`AppendError`]. Nothing is appended on error.
     pub fn append_as_follower(
         &mut self,
         disk: &mut dyn Disk,
@@ -132,7 +133,8 @@ impl UnifiedLog {
         }))
     }
 
-    /// The first and the last offset of the batches and the length of the whole ones; `None` if there is none.
+    /// Validates the complete batches and returns their first offset, last offset and total size, or `None`
+    /// if there are none.
     fn check_fetched(&self, records: &[u8]) -> Result<Option<(Offset, Offset, usize)>, AppendError> {
         let mut expected = self.log_end_offset;
         let mut first = None;
@@ -159,7 +161,8 @@ impl UnifiedLog {
         Ok(first.map(|first| (first, expected + -1, position)))
     }
 
-    /// Takes a batch at the end of the active segment into account. A control batch must be given whole.
+    /// Updates in-memory state for a batch appended to the active segment. For a control batch, `control`
+    /// must hold the full batch.
     fn note_appended(&mut self, header: &Header, control: Option<&Batch>) {
         let interval = self.config.index_interval_bytes;
         let active = self.active_mut();
@@ -188,7 +191,8 @@ impl UnifiedLog {
     }
 }
 
-/// The batch with offset, epoch and LogAppendTime, as the chunks to write one after the other.
+/// Sets the batch's base offset, leader epoch and LogAppendTime. Returns the new header and the chunks to
+/// write.
 fn stamped(
     batch: &Batch,
     base_offset: Offset,

@@ -1,17 +1,22 @@
-//! Compaction (`cleanup.policy=compact`): of each key only the last record is kept.
+//! Log compaction (`cleanup.policy=compact`), which keeps only the latest record for each key.
 //!
-//! Whole segments below the last stable offset are read twice: once to learn the last offset of each key since the last
-//! cleaning, once to write anew what is still the last of its key. Records of aborted transactions go. The first cleaning that
-//! leaves a tombstone, or a marker of a transaction without records, writes into its batch from when on it may go: its delete
-//! horizon (KIP-534). A batch keeps its offsets, and the last one of a segment stays even if it is empty, so that the log has
-//! no holes between its segments; the last one of a producer stays, so that its sequence and its epoch go on. That is the last
-//! one of those that are looked at: what follows may yet be lost in a power failure, or cut off.
+//! The cleaner makes two passes over the segments that are entirely below the last stable offset. The first
+//! finds the latest offset of each key written since the previous cleaning. The second rewrites the segments
+//! without superseded or aborted records. The first time the cleaner keeps a tombstone, or a marker whose
+//! transaction has no records left, it stamps the batch with a delete horizon, after which it can be removed
+//! (KIP-534).
 //!
-//! What is held in memory is bounded: of keys there is a digest and an offset each, and when there is no room for more, what
-//! follows is left for the next time; segments are written one after the other.
+//! Batches keep their offsets. Two kinds of batch are kept even when empty:
+//! - The last batch of a segment, so that there are no gaps between segments.
+//! - The last batch of a producer, to preserve its sequence and epoch. Only batches in the cleaned range
+//!   count, because later ones may still be truncated or lost in a power failure.
 //!
-//! Crashes: the new segment is written as `.log.cleaned` and made durable; its renaming to `.log.swap` decides; then the old
-//! segments' files go, and the new one takes its name. [`finish_interrupted`] does the rest after a crash.
+//! Memory use is bounded. The key map holds one digest and one offset per key; once it is full, the rest of
+//! the log waits for the next cleaning. Segments are rewritten one at a time.
+//!
+//! For crash safety, the new segment is written as `.log.cleaned` and synced. Renaming it to `.log.swap` is
+//! the commit point. The old segments are then deleted and the new one gets its final name. After a crash,
+//! [`finish_interrupted`] completes these steps.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Range, RangeInclusive};
@@ -28,28 +33,28 @@ use crate::producer_state::ProducerStateManager;
 use crate::segment::{self, Check, LogSegment};
 use crate::txn_index::AbortedTxn;
 
-/// The most that the records of one batch may decompress to, in bytes.
+/// The maximum decompressed size of one batch, in bytes.
 const DECOMPRESSED_BATCH_LIMIT: usize = 256 << 20;
 
-/// All of a log, in the unit of `min.cleanable.dirty.ratio`.
+/// A ratio of 1.0 in millionths, the unit of `min.cleanable.dirty.ratio`.
 const RATIO_ONE: u128 = 1_000_000;
 
-/// What one cleaning did.
+/// The result of one cleaning.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Cleaned {
-    /// The size of the segments that were looked at, in bytes.
+    /// The size of the cleaned segments before compaction, in bytes.
     pub before: u64,
-    /// Their size now.
+    /// Their size after compaction, in bytes.
     pub after: u64,
 }
 
-/// Why a log was not compacted.
+/// An error while compacting a log.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CleanError {
-    /// Something in it cannot be read. It stays as it is, and is left alone from now on.
+    /// The log contains unreadable data. The cleaner leaves it unchanged and skips the log from now on.
     #[error("{what}")]
     Uncleanable {
-        /// What is wrong.
+        /// A description of the problem.
         what: String,
     },
     /// The disk failed.
@@ -57,33 +62,33 @@ pub enum CleanError {
     Disk(#[from] DiskError),
 }
 
-/// What must be known to decide on a batch.
+/// The state the cleaner needs to decide which batches and records to keep.
 struct Decisions {
-    /// Where it ends that is looked at.
+    /// The exclusive end of the range being cleaned.
     end: Offset,
-    /// The last offset of each key in the dirty part, by the key's digest.
+    /// The latest offset of each key in the dirty range, by key digest.
     last_of_key: BTreeMap<u128, i64>,
-    /// First offset and marker of the aborted transactions.
+    /// The first offset and marker offset of each aborted transaction.
     aborted: BTreeMap<ProducerId, Vec<(Offset, Offset)>>,
     now_ms: i64,
-    /// The delete horizon of what may go from now on.
+    /// The delete horizon for tombstones and markers that become removable in this cleaning.
     delete_horizon_ms: i64,
-    /// What the log's batches up to `end` tell of the producers that it remembers.
+    /// The last batches below `end` of each producer the log still tracks.
     producers: BTreeMap<ProducerId, LastOfProducer>,
-    /// Producers with records that stay, of a transaction whose marker has not come yet.
+    /// Producers with retained records in a transaction whose marker the cleaner has not reached yet.
     in_transaction: BTreeSet<ProducerId>,
 }
 
-/// Which batches of a producer tell its state.
+/// Identifies the batches needed to rebuild a producer's state.
 struct LastOfProducer {
     epoch: ProducerEpoch,
-    /// The last offset of its last batch of records in this epoch.
+    /// The last offset of the last data batch in this epoch.
     records: Option<Offset>,
-    /// The offset of its last marker in this epoch.
+    /// The offset of the last marker in this epoch.
     marker: Option<Offset>,
 }
 
-/// The new content of some segments.
+/// The compacted content that replaces a group of segments.
 #[derive(Default)]
 struct Group {
     chunks: Vec<Bytes>,
@@ -91,8 +96,8 @@ struct Group {
 }
 
 impl UnifiedLog {
-    /// Whether the log is compacted, and enough of what could be has grown since the last time
-    /// (`min.cleanable.dirty.ratio`), or some of it long enough ago (`max.compaction.lag.ms`). `now_ms` is the wall clock.
+    /// Returns true if this is a compacted log whose dirty range exceeds `min.cleanable.dirty.ratio` or has
+    /// records older than `max.compaction.lag.ms`. `now_ms` is wall-clock time.
     pub fn is_cleaning_due(&self, now_ms: i64) -> bool {
         if !self.config.compact || self.segments.len() == 1 || self.uncleanable {
             return false;
@@ -109,18 +114,18 @@ impl UnifiedLog {
         !dirty.is_empty() && (size(dirty) * RATIO_ONE > size(cleanable) * ratio || dirty.iter().any(lags))
     }
 
-    /// Everything below has been compacted.
+    /// Returns the offset up to which the log has been compacted.
     pub fn cleaned_to(&self) -> Offset {
         self.cleaned_to
     }
 
-    /// Takes over how far the log had been compacted when its entry in `cleaner-offset-checkpoint` was written.
+    /// Restores the cleaner's position from `cleaner-offset-checkpoint`.
     pub fn set_cleaned_to(&mut self, offset: Offset) {
         self.cleaned_to = offset.min(self.active().base_offset());
     }
 
-    /// How many segments, from the first on, are wholly below the last stable offset, and if they have grown since the last
-    /// cleaning, as old as `min.compaction.lag.ms` wants; never the active one.
+    /// Counts the leading segments that can be cleaned. They must be inactive, entirely below the last stable
+    /// offset and, if dirty, at least `min.compaction.lag.ms` old.
     fn cleanable_segments(&self, now_ms: i64) -> usize {
         let stable = self.last_stable_offset();
         let newest = now_ms.saturating_sub(self.config.min_compaction_lag_ms);
@@ -133,11 +138,11 @@ impl UnifiedLog {
         self.segments[..self.segments.len() - 1].iter().take_while(may_be).count()
     }
 
-    /// Compacts what can be, as far as no more than `keys_max` keys of the dirty part have to be known at once (one batch
-    /// may have more). `now_ms` is the wall clock.
+    /// Compacts as much of the log as a map of `keys_max` dirty keys allows. A single batch may exceed that
+    /// limit. `now_ms` is wall-clock time.
     ///
     /// # Errors
-    /// [`CleanError`]
+    /// See [`CleanError`].
     pub fn clean(
         &mut self,
         disk: &mut dyn Disk,
@@ -148,17 +153,17 @@ impl UnifiedLog {
         if count == 0 {
             return Ok(Cleaned::default());
         }
-        // What goes must not be gone before what it gives way to is durable, and the markers that decide on it.
+        // A record may only be removed once the newer record or the marker that made it obsolete is durable.
         self.flush(disk)?;
         let decisions = self.decide(disk, count, now_ms, keys_max);
         let mut decisions = decisions.map_err(|error| self.uncleanable(error))?;
         count = self.segments[..count].partition_point(|segment| segment.base_offset() < decisions.end);
         let size = |segments: &[LogSegment]| segments.iter().map(|s| u64::from(s.size())).sum::<u64>();
         let before = size(&self.segments[..count]);
-        // Builds the indexes of aborted transactions as recovery would.
+        // Rebuilds the aborted transaction indexes the same way recovery does.
         let mut replayed = ProducerStateManager::default();
-        // From the first to the last: the index of aborted transactions that stands with a marker must not lose what still has
-        // records in a segment before.
+        // Clean oldest first: the index in a marker's segment must list an aborted transaction for as long as
+        // an earlier segment still has its records.
         let mut first = 0;
         while first < count {
             let last = last_of_group(&self.segments[..count], first, &self.config);
@@ -186,7 +191,7 @@ impl UnifiedLog {
         }
     }
 
-    /// What some segments become, if that is another than they are.
+    /// Compacts a group of segments in memory. Returns `None` if nothing would change.
     fn cleaned_group(
         &self,
         disk: &mut dyn Disk,
@@ -202,7 +207,7 @@ impl UnifiedLog {
             let mut position = 0;
             while position < segment.size() {
                 let header = segment.header_at(disk, position)?;
-                // A new checksum must not make right what has gone bad.
+                // Verify the CRC first, or rewriting would give corrupt data a valid checksum.
                 let batch = segment.batch_at(disk, position, &header, Check::Content)?;
                 position += header.size as u32;
                 let ends_group = i == last && position == segment.size();
@@ -218,7 +223,8 @@ impl UnifiedLog {
         Ok((!same).then_some(group))
     }
 
-    /// Reads the first `count` segments for what they say of producers, and their dirty part for what it says of each key.
+    /// Scans the first `count` segments for producer state, and their dirty range for the latest offset of
+    /// each key.
     fn decide(
         &self,
         disk: &mut dyn Disk,
@@ -265,7 +271,7 @@ impl UnifiedLog {
         Ok(decisions)
     }
 
-    /// Puts a cleaned segment in the place of those that it was made of.
+    /// Replaces a group of segments with the cleaned segment.
     fn swap(
         &mut self,
         disk: &mut dyn Disk,
@@ -293,7 +299,7 @@ impl UnifiedLog {
                 old.delete(disk, &self.folder)?;
             }
         }
-        // What the new segment stands for must not come back once it has its name.
+        // Make the deletions durable before the rename, so that the old segments cannot reappear.
         disk.sync_folder(&self.folder)?;
         disk.rename(&swap, &path)?;
         let mut segment = LogSegment::open_file(disk, &self.folder, base, now_ms)?;
@@ -312,7 +318,7 @@ impl UnifiedLog {
 }
 
 impl Decisions {
-    /// Takes a batch's keys into account; `false` if there is no room for them.
+    /// Adds a batch's keys to the key map. Returns false if they do not fit.
     fn learn(&mut self, keys: &[(u128, i64)], keys_max: usize) -> bool {
         let new = keys.iter().filter(|(key, _)| !self.last_of_key.contains_key(key)).count();
         if !self.last_of_key.is_empty() && self.last_of_key.len() + new > keys_max {
@@ -323,7 +329,7 @@ impl Decisions {
     }
 
     fn note_producer(&mut self, header: &Header) {
-        // A control batch that an earlier cleaning has emptied tells nothing.
+        // A control batch emptied by an earlier cleaning carries no state.
         if header.is_control() && header.record_count == 0 {
             return;
         }
@@ -346,7 +352,8 @@ impl Decisions {
                 .is_some_and(|txns| txns.iter().any(|(first, last)| (*first..*last).contains(&offset)))
     }
 
-    /// What stays of a batch; `None` if it goes. `must_stay`: then it stays at least without records.
+    /// Returns the retained part of a batch, or `None` to drop it. With `must_stay`, the batch is kept even
+    /// if empty.
     fn clean(&mut self, batch: &Batch, must_stay: bool) -> Result<Option<Batch>, ReadError> {
         let header = batch.header();
         if header.base_offset >= self.end.0 {
@@ -391,8 +398,8 @@ impl Decisions {
         Ok(Some(kept))
     }
 
-    /// Whether the producer's sequence goes on after this batch, or if it has written nothing in its epoch, whether this is a
-    /// marker that tells the epoch.
+    /// Returns true if the batch carries its producer's last sequence. If the producer has written no data in
+    /// its current epoch, returns true for the marker that carries the epoch.
     fn is_last_of_producer(&self, header: &Header) -> bool {
         let Some(last) = self.producers.get(&ProducerId(header.producer_id)) else { return false };
         let offset = Some(Offset(header.last_offset()));
@@ -403,7 +410,7 @@ impl Decisions {
     }
 }
 
-/// The last segment of those from `first` on that one segment can take the place of.
+/// Returns the index of the last segment that can be merged into one segment starting at `first`.
 fn last_of_group(segments: &[LogSegment], first: usize, config: &LogConfig) -> usize {
     let mut size = u64::from(segments[first].size());
     let mut last = first;
@@ -418,11 +425,11 @@ fn last_of_group(segments: &[LogSegment], first: usize, config: &LogConfig) -> u
     last
 }
 
-/// Does what a cleaning had still to do when the process ended: forgets what was not complete, and puts what was in its
-/// place. Says what it has done.
+/// Recovers from a crash during cleaning: deletes incomplete `.cleaned` files and installs `.swap` files.
+/// Returns the repairs made.
 ///
 /// # Errors
-/// What the disk says.
+/// Fails on a disk error.
 pub(super) fn finish_interrupted(disk: &mut dyn Disk, folder: &str) -> Result<Vec<Repair>, DiskError> {
     let mut repairs = Vec::new();
     let names = disk.list(folder)?;

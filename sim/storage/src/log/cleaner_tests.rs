@@ -1,4 +1,5 @@
-//! Compaction against a model: whatever is cleaned and whenever it crashes, the last committed value of each key stays.
+//! Tests compaction against a model. The last committed value of each key must survive any sequence of
+//! cleanings and crashes.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +19,8 @@ const DAY: i64 = 24 * 3_600_000;
 /// A step of a test.
 #[derive(Clone, Debug)]
 enum Op {
-    /// Keys and values (odd ones are tombstones) of one batch; of a transaction if there is a producer.
+    /// Appends one batch of keys and values. Odd values are tombstones. The batch is transactional if it has
+    /// a producer.
     Append {
         producer: Option<u8>,
         records: Vec<(u8, u8)>,
@@ -28,7 +30,7 @@ enum Op {
         commit: bool,
     },
     Commit,
-    /// Cleans, some hours after the last time; the disk may stop after a few changes, by a kill or a power loss.
+    /// Advances the clock and cleans. A kill or power loss may stop the disk after a few writes.
     Clean {
         hours: u8,
         stop: Option<(u8, Option<u64>)>,
@@ -72,7 +74,7 @@ struct Run {
 #[derive(Debug, PartialEq)]
 struct Meaning {
     bounds: (Offset, Offset, Offset, Offset),
-    /// What readers of committed data know in the end.
+    /// The final value of each key for a `read_committed` consumer.
     values: BTreeMap<Vec<u8>, Vec<u8>>,
     open: Vec<OpenTransactionView>,
     /// Epoch and last sequence number of each producer.
@@ -115,7 +117,7 @@ impl Run {
             });
             if record.offset < stable && !record.control && !gone {
                 let key = record.key.expect("all have keys").to_vec();
-                // A tombstone says the same as no record.
+                // A tombstone is equivalent to no record.
                 match record.value {
                     Some(value) => drop(values.insert(key, value.to_vec())),
                     None => drop(values.remove(&key)),
@@ -162,7 +164,7 @@ impl Run {
             Op::Commit => drop(self.log.update_high_watermark(self.log.log_end_offset())),
             Op::Clean { hours, stop } => {
                 self.now += i64::from(*hours) * 3_600_000;
-                // A power loss must lose nothing but what cleaning is about.
+                // Flush first, so that a power loss affects only the cleaner's writes.
                 self.log.flush(&mut self.disk).unwrap();
                 let before = self.meaning();
                 let disk = &mut Stopping { inner: &mut self.disk, left: stop.map(|(after, _)| after) };
@@ -178,7 +180,7 @@ impl Run {
                     }
                 }
                 assert_eq!(self.meaning(), before);
-                // What is rebuilt from the files is the same.
+                // Recovery rebuilds the same state from the files.
                 self.disk.crash_process();
                 self.reopen(false);
                 assert_eq!(self.meaning(), before);
@@ -240,7 +242,7 @@ fn a_cleaned_log_is_smaller_and_not_due_again() {
     assert!(run.log.size() < size / 2 && !run.log.is_cleaning_due(NOW));
     let read = run.log.read(&mut run.disk, Offset(0), 1 << 20, run.log.log_end_offset(), true).unwrap();
     assert!(!read.records.is_empty());
-    // What has become small fits into fewer segments the next time.
+    // The next cleaning merges the shrunken segments.
     run.log.clean(&mut run.disk, NOW, usize::MAX).unwrap();
     assert!(run.log.segment_count() < segments / 2);
     let names = run.disk.list("t-0").unwrap();
@@ -252,7 +254,8 @@ fn a_cleaned_log_is_smaller_and_not_due_again() {
 fn tombstones_and_markers_go_at_their_delete_horizon_but_not_what_tells_an_epoch() {
     let mut run = Run::new();
     let tombstone = |key| vec![(key, 1)];
-    // Producer 1 goes on after its first transaction; of producer 2 only the epoch is known after its marker.
+    // Producer 1 keeps writing after its first transaction. Producer 2 has only an epoch left after its
+    // marker.
     run.step(&Op::Append { producer: Some(1), records: tombstone(1) });
     run.step(&Op::End { producer: 1, commit: true });
     run.step(&Op::Append { producer: Some(2), records: tombstone(2) });
@@ -315,7 +318,7 @@ fn where_epochs_began_is_known_even_if_their_first_records_are_gone() {
     let at = run.log.log_end_offset();
     assert_eq!((before[0], before[4]), (Some((LeaderEpoch(0), Offset(13))), Some((LeaderEpoch(4), at))));
     run.disk.crash_process();
-    // All of it is replayed.
+    // Replay the whole log.
     let options = LogOpen { clean_shutdown: false, ..LogOpen::new(config()) };
     run.log = UnifiedLog::open(&mut run.disk, "t-0", options, NOW).unwrap().0;
     let after: Vec<_> = ends(&run);
@@ -355,7 +358,7 @@ fn a_cleaning_waits_for_the_lags_and_the_ratio() {
     assert!(!due(1_000_000, i64::MAX, NOW));
     assert!(!due(1_000_000, DAY, NOW + DAY));
     assert!(due(1_000_000, DAY, NOW + DAY + 1));
-    // How far it was cleaned is written down.
+    // The cleaner's position has to be restored from a checkpoint.
     run.log.clean(&mut run.disk, NOW, usize::MAX).unwrap();
     let to = run.log.cleaned_to();
     run.reopen(false);

@@ -1,4 +1,4 @@
-//! What a log does about a device that does not keep what was written.
+//! Tests how the log detects and recovers from corrupted or lost data on disk.
 
 use bytes::Bytes;
 use trial_node::{Disk, DiskError, LeaderEpoch, Offset, Rng, TopicPartition};
@@ -27,7 +27,7 @@ fn open(disk: &mut SimDisk, options: LogOpen) -> (UnifiedLog, RecoveryReport) {
     UnifiedLog::open(&mut disk.for_node(), FOLDER, options, 0).unwrap()
 }
 
-/// A log of several segments and leader epochs, all of it flushed.
+/// Creates a fully flushed log with several segments and leader epochs.
 fn log() -> (SimDisk, UnifiedLog) {
     let mut disk = SimDisk::new();
     let (mut log, _) = open(&mut disk, LogOpen::new(config()));
@@ -50,7 +50,7 @@ fn read(log: &UnifiedLog, disk: &mut SimDisk, from: i64, max_bytes: usize) -> Re
     log.read(&mut disk.for_node(), Offset(from), max_bytes, end, true).map(|data| data.records)
 }
 
-/// Whether the log ends before what had been flushed, and recovery says so.
+/// Returns true if recovery reported losing flushed data.
 fn lost_flushed(report: &RecoveryReport) -> bool {
     report.repairs.iter().any(|repair| repair.what.contains("flushed up to"))
 }
@@ -118,8 +118,8 @@ fn what_is_in_the_page_cache_is_believed_and_what_came_from_the_device_is_not() 
     }
 }
 
-/// The next start has no recovery point for the log ([`crate::log_dir::distrust`]): it is cut before what is bad, and what is
-/// left is good.
+/// After [`crate::log_dir::distrust`], the log has no recovery point. The next start truncates it at the
+/// corruption and leaves only valid data.
 #[test]
 fn a_log_that_is_not_believed_is_cut_before_what_has_rotted() {
     let (good, log) = log();
@@ -236,7 +236,7 @@ fn a_hole_before_a_batch_of_a_wrong_leader_epoch_is_found() {
     let len = disk.len(file);
     let whole = disk.read(file, 0, len).unwrap().to_vec();
     let size = whole.len() / 5;
-    // Offset 1 is missing, and the batch at offset 3 is of another leader epoch.
+    // Remove offset 1 and change the leader epoch of the batch at offset 3.
     let mut damaged = [&whole[..size], &whole[2 * size..]].concat();
     damaged[2 * size + 15] = 9;
     disk.truncate(file, 0).unwrap();

@@ -1,4 +1,4 @@
-//! One partition's log.
+//! [`UnifiedLog`], the log of one partition, with its result and error types.
 
 mod append;
 mod cleaner;
@@ -33,55 +33,56 @@ pub use cleaner::{CleanError, Cleaned};
 pub use recovery::{LogOpen, RecoveryReport, Repair};
 pub use validate::{RecordError, RecordFault};
 
-/// Who asks a leader to append; decides what is checked.
+/// The source of a leader append, which determines how the batch is validated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AppendOrigin {
-    /// A client's Produce request: everything is checked.
+    /// A client's Produce request. The batch is fully validated.
     Client,
-    /// A coordinator on this broker: its batches have no sequence numbers, and are not limited in size by what clients may
-    /// send.
+    /// A coordinator on this broker. Its batches have no sequence numbers and skip record validation, but
+    /// `max.message.bytes` still applies.
     Coordinator,
-    /// A transaction coordinator that ends a transaction: the batch is a marker.
+    /// A transaction coordinator writing a commit or abort marker.
     Marker {
-        /// The version of the protocol that the transaction was ended with (KIP-890, KIP-1228); 0 if it is not known.
+        /// The protocol version used to end the transaction (KIP-890, KIP-1228), or 0 if unknown.
         transaction_version: i8,
     },
     /// The leader of the metadata quorum: control batches are allowed.
     RaftLeader,
 }
 
-/// What an append did.
+/// The result of an append.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AppendInfo {
     /// The first record's offset.
     pub first_offset: Offset,
     /// The last record's offset.
     pub last_offset: Offset,
-    /// The timestamp that the leader gave the records, ms since the epoch; −1 with CreateTime.
+    /// The timestamp the leader assigned, in ms since the Unix epoch, or −1 with CreateTime.
     pub log_append_time_ms: i64,
     /// The log's first offset.
     pub log_start_offset: Offset,
-    /// Whether the batch was one of the producer's last five and nothing was appended; the offsets are the original's.
+    /// True if the batch duplicated one of the producer's last five. Nothing was appended, and the offsets
+    /// are those of the original.
     pub duplicate: bool,
 }
 
-/// A batch was not appended; the log is unchanged (after [`AppendError::Disk`] it must be reopened).
+/// An error while appending. The log is unchanged, but must be reopened after [`AppendError::Disk`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AppendError {
-    /// The bytes are not batches.
+    /// The data is not a valid record batch.
     #[error(transparent)]
     Batch(#[from] BatchError),
-    /// A batch that only brokers may write, or whose offsets are not 0, 1, 2, ....
+    /// The batch is of a kind that only brokers may write, or its offsets are not consecutive from 0.
     #[error("{what}")]
     InvalidRecord {
-        /// What is wrong.
+        /// A description of the problem.
         what: &'static str,
     },
-    /// Some of its records are refused, and so is the whole (INVALID_TIMESTAMP if all are for that, else INVALID_RECORD;
-    /// KIP-467).
+    /// Some records are invalid, so the whole batch is rejected (KIP-467). Maps to INVALID_TIMESTAMP if all
+    /// errors are about timestamps, and to INVALID_RECORD otherwise.
     #[error("{} of the batch's records are refused", errors.len())]
     Records {
-        /// Which, and why; in the order of the records.
+        /// One error per invalid record, in record order.
         errors: Vec<RecordError>,
     },
     /// Larger than `max.message.bytes` (MESSAGE_TOO_LARGE).
@@ -105,9 +106,9 @@ pub enum AppendError {
     InvalidProducerEpoch {
         /// The producer.
         producer_id: ProducerId,
-        /// The batch's.
+        /// The batch's producer epoch.
         epoch: ProducerEpoch,
-        /// The newest seen.
+        /// The latest epoch seen for this producer.
         current: ProducerEpoch,
     },
     /// The batch does not continue the producer's sequence.
@@ -115,33 +116,34 @@ pub enum AppendError {
     OutOfOrderSequence {
         /// The producer.
         producer_id: ProducerId,
-        /// The batch's first.
+        /// The batch's first sequence number.
         sequence: i32,
-        /// The last appended; −1 if none in this producer epoch.
+        /// The last sequence number appended in this producer epoch, or −1 if none.
         last_sequence: i32,
     },
-    /// The producer wrote outside the transaction that it has open, or in one that has not begun (INVALID_TXN_STATE).
+    /// The producer wrote outside its open transaction, or to a transaction that has not started
+    /// (INVALID_TXN_STATE).
     #[error("producer {producer_id}: the batch does not belong to the transaction that is open, or none is")]
     InvalidTxnState {
         /// The producer.
         producer_id: ProducerId,
     },
-    /// Another coordinator has ended the producer's transactions since (TRANSACTION_COORDINATOR_FENCED).
+    /// A newer coordinator has already written a marker for this producer (TRANSACTION_COORDINATOR_FENCED).
     #[error("producer {producer_id}: coordinator epoch {coordinator_epoch} is older than {current}")]
     TransactionCoordinatorFenced {
         /// The producer.
         producer_id: ProducerId,
-        /// The marker's.
+        /// The marker's coordinator epoch.
         coordinator_epoch: i32,
-        /// The newest seen.
+        /// The latest coordinator epoch seen.
         current: i32,
     },
-    /// A follower was given batches that do not go on where its log ends, or that are not in order.
+    /// A follower received batches that overlap its log or are out of order.
     #[error("batch at offset {offset}, expected {expected} or later")]
     UnexpectedOffset {
-        /// The batch's.
+        /// The batch's base offset.
         offset: Offset,
-        /// The lowest possible.
+        /// The lowest acceptable offset.
         expected: Offset,
     },
     /// The disk failed.
@@ -149,20 +151,20 @@ pub enum AppendError {
     Disk(#[from] DiskError),
 }
 
-/// A read gave nothing.
+/// An error while reading the log.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
     /// The log has no such offset (OFFSET_OUT_OF_RANGE).
     #[error("offset {offset} is not in {log_start_offset}..={log_end_offset}")]
     OffsetOutOfRange {
-        /// The offset asked for.
+        /// The requested offset.
         offset: Offset,
-        /// The log's first.
+        /// The log start offset.
         log_start_offset: Offset,
-        /// The log's end.
+        /// The log end offset.
         log_end_offset: Offset,
     },
-    /// The log's files do not hold what they held when they were opened.
+    /// The log's files were corrupted after they were opened.
     #[error(transparent)]
     Corrupt(#[from] BatchError),
     /// The disk failed.
@@ -170,59 +172,60 @@ pub enum ReadError {
     Disk(#[from] DiskError),
 }
 
-/// What a read gave.
+/// The result of a read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FetchData {
-    /// Whole batches; the first may begin before the offset asked for.
+    /// Complete batches. The first may start before the requested offset.
     pub records: Bytes,
-    /// The offset after the last record in them; the offset asked for if there are none.
+    /// The offset after the last record returned, or the requested offset if there are no records.
     pub next_offset: Offset,
 }
 
 /// A record found by its timestamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TimestampAndOffset {
-    /// Its timestamp, ms since the epoch.
+    /// The record's timestamp, in ms since the Unix epoch.
     pub timestamp: i64,
-    /// Its offset.
+    /// The record's offset.
     pub offset: Offset,
     /// The epoch of the leader that appended it.
     pub leader_epoch: LeaderEpoch,
 }
 
-/// What a log knows of a producer.
+/// A producer's state in one log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ProducerDescription {
     /// The producer.
     pub producer_id: ProducerId,
-    /// Its newest epoch.
+    /// The producer's latest epoch.
     pub producer_epoch: ProducerEpoch,
     /// The last sequence number in this epoch; −1 if there is none.
     pub last_sequence: i32,
-    /// The last offset of its last batch that is remembered; -1 if there is none.
+    /// The last offset of the producer's latest cached batch, or −1 if none.
     pub last_offset: Offset,
-    /// The timestamp of its last batch or marker, ms since the epoch.
+    /// The timestamp of the last batch or marker, in ms since the Unix epoch.
     pub last_timestamp: i64,
-    /// The epoch of the coordinator that wrote its last marker; −1 if none did.
+    /// The coordinator epoch of the last marker, or −1 if none.
     pub coordinator_epoch: i32,
-    /// Where its open transaction began.
+    /// The first offset of the producer's open transaction.
     pub current_txn_first_offset: Option<Offset>,
 }
 
-/// One partition's log. How to drive it:
-/// - [`UnifiedLog::open`] creates it or recovers it from its folder;
-/// - a leader calls [`UnifiedLog::append_as_leader`], a follower [`UnifiedLog::append_as_follower`];
-/// - whoever replicates it moves the high watermark;
-/// - [`UnifiedLog::flush`] now and then, and [`UnifiedLog::close`] at the end of an orderly shutdown.
+/// The log of one partition.
 ///
-/// Files stay open; every call is given the disk they are open on. After any [`DiskError`] the log in memory may differ
-/// from the files, and must be dropped and opened again.
+/// - [`UnifiedLog::open`] creates the log or recovers it from its folder.
+/// - Leaders call [`UnifiedLog::append_as_leader`] and followers call [`UnifiedLog::append_as_follower`].
+/// - The replication layer moves the high watermark.
+/// - Call [`UnifiedLog::flush`] periodically, and [`UnifiedLog::close`] on a clean shutdown.
+///
+/// Files stay open, so every call must pass the same disk. After any [`DiskError`], the in-memory state may
+/// not match the files; drop the log and reopen it.
 #[derive(Clone, Debug)]
 pub struct UnifiedLog {
     folder: String,
     config: LogConfig,
     topic_id: Option<Uuid>,
-    /// By base offset; never empty. The last one is the active one.
+    /// Sorted by base offset and never empty. The last segment is the active one.
     segments: Vec<LogSegment>,
     log_start_offset: Offset,
     log_end_offset: Offset,
@@ -230,23 +233,24 @@ pub struct UnifiedLog {
     recovery_point: Offset,
     epochs: LeaderEpochCache,
     producers: ProducerStateManager,
-    /// The last batches of the active segment, one after the other up to its end: where replicas and consumers that keep
-    /// up read. Only their places are kept; what is read always comes from the file.
+    /// Positions of the most recent batches in the active segment, where caught-up replicas and consumers
+    /// read. The data itself always comes from the file.
     tail: VecDeque<TailBatch>,
     truncations: u64,
-    /// Everything below has been compacted.
+    /// The offset up to which the log has been compacted.
     cleaned_to: Offset,
-    /// Whether compaction met something that it cannot read.
+    /// True if the cleaner hit unreadable data.
     uncleanable: bool,
-    /// The files of deleted segments, and when they may go, ms since the epoch. Whoever opens the log again removes them.
+    /// Files of deleted segments, with the time they may be removed (ms since the Unix epoch). Reopening the
+    /// log also removes them.
     retired: VecDeque<(i64, String)>,
-    /// Whether files were created in the folder since it was last synced.
+    /// True if files were created in the folder since it was last synced.
     names_dirty: bool,
-    /// Whether the folder itself may not be durable yet.
+    /// True if the folder itself may not be durable yet.
     folder_dirty: bool,
 }
 
-/// Where a recent batch is.
+/// The location of a recent batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct TailBatch {
     base_offset: Offset,
@@ -255,15 +259,15 @@ struct TailBatch {
     size: u32,
 }
 
-/// How many batches [`UnifiedLog`] keeps the places of.
+/// The number of recent batch positions that [`UnifiedLog`] caches.
 const TAIL_BATCHES: usize = 64;
 
 impl UnifiedLog {
-    /// Flushes everything, writes a producer snapshot and closes the files: after this the log opens again without
-    /// recovery.
+    /// Flushes everything, writes a producer snapshot and closes the files. The log can then be reopened
+    /// without recovery.
     ///
     /// # Errors
-    /// What the disk says.
+    /// Fails on a disk error.
     pub fn close(mut self, disk: &mut dyn Disk) -> Result<(), DiskError> {
         let folder = &self.folder;
         let active = self.segments.last_mut().expect("a log has a segment");
@@ -277,7 +281,7 @@ impl UnifiedLog {
         Ok(())
     }
 
-    /// Forgets the open files without writing anything: the log is about to be deleted.
+    /// Closes the files without writing anything, for a log that is about to be deleted.
     pub fn abandon(self, disk: &mut dyn Disk) {
         for segment in self.segments {
             segment.close(disk);
@@ -299,15 +303,15 @@ impl UnifiedLog {
         self.config = config;
     }
 
-    /// The topic's id, if `partition.metadata` gave one.
+    /// The topic id from `partition.metadata`, if any.
     pub fn topic_id(&self) -> Option<Uuid> {
         self.topic_id
     }
 
-    /// Writes the topic's id to `partition.metadata`, durably. Does nothing if it is there.
+    /// Durably writes the topic id to `partition.metadata`, unless it is already there.
     ///
     /// # Errors
-    /// What the disk says.
+    /// Fails on a disk error.
     pub fn assign_topic_id(&mut self, disk: &mut dyn Disk, topic_id: Uuid) -> Result<(), DiskError> {
         if self.topic_id != Some(topic_id) {
             log_dir::write_partition_metadata(disk, &self.folder, topic_id)?;
@@ -328,12 +332,13 @@ impl UnifiedLog {
         self.log_end_offset
     }
 
-    /// Everything below is committed, as far as this replica knows.
+    /// The offset below which this replica knows all records are committed.
     pub fn high_watermark(&self) -> Offset {
         self.high_watermark
     }
 
-    /// Everything below is committed, and its transactions are over with markers that are committed, too (KIP-98).
+    /// The offset below which all records are committed and every transaction has a committed marker
+    /// (KIP-98).
     #[inline]
     pub fn last_stable_offset(&self) -> Offset {
         self.producers.first_unstable_offset().map_or(self.high_watermark, |unstable| {
@@ -341,12 +346,13 @@ impl UnifiedLog {
         })
     }
 
-    /// Everything below is on the device. Goes back only in [`UnifiedLog::open`] and when the log is truncated.
+    /// The offset below which all records are durable. Decreases only in [`UnifiedLog::open`] and on
+    /// truncation.
     pub fn recovery_point(&self) -> Offset {
         self.recovery_point
     }
 
-    /// How many times the log was cut at its end since it was created in memory (1 if recovery lost anything).
+    /// The number of truncations since the log was opened. Starts at 1 if recovery discarded any data.
     pub fn truncations(&self) -> u64 {
         self.truncations
     }
@@ -356,13 +362,13 @@ impl UnifiedLog {
         self.segments.iter().map(|segment| u64::from(segment.size())).sum()
     }
 
-    /// How many segments it has.
+    /// The number of segments.
     pub fn segment_count(&self) -> usize {
         self.segments.len()
     }
 
-    /// Sets the high watermark, forwards or backwards, to the nearest offset that the log has (a follower learns it from its
-    /// leader); returns it.
+    /// Sets the high watermark, clamped to the log's range, and returns the new value. It may move backwards.
+    /// Followers call this with the leader's value.
     #[inline]
     pub fn update_high_watermark(&mut self, high_watermark: Offset) -> Offset {
         self.high_watermark = high_watermark.clamp(self.log_start_offset, self.log_end_offset);
@@ -370,8 +376,8 @@ impl UnifiedLog {
         self.high_watermark
     }
 
-    /// Moves the high watermark forwards (a leader's computation); returns the old one if it moved. The new one must not be
-    /// beyond the log's end.
+    /// Advances the high watermark on a leader and returns the old value if it moved. The new value must not
+    /// exceed the log end offset.
     #[inline]
     pub fn maybe_increment_high_watermark(&mut self, high_watermark: Offset) -> Option<Offset> {
         assert!(
@@ -387,25 +393,25 @@ impl UnifiedLog {
         Some(old)
     }
 
-    /// The newest leader epoch that has records (or was assigned a start).
+    /// The latest leader epoch that has records or an assigned start offset.
     pub fn latest_epoch(&self) -> Option<LeaderEpoch> {
         self.epochs.latest()
     }
 
-    /// The epoch of the leader that appended the record at `offset`, or would have; `None` before the first known epoch.
+    /// Returns the leader epoch that covers `offset`, or `None` if the offset precedes the first known epoch.
     pub fn epoch_for_offset(&self, offset: Offset) -> Option<LeaderEpoch> {
         self.epochs.epoch_for_offset(offset)
     }
 
-    /// Notes, durably, that records from the log's end on are of `epoch` (a new leader does this before it appends).
+    /// Durably records that `epoch` starts at the log end offset. A new leader calls this before appending.
     ///
     /// # Errors
-    /// What the disk says.
+    /// Fails on a disk error.
     pub fn assign_epoch_start(&mut self, disk: &mut dyn Disk, epoch: LeaderEpoch) -> Result<(), DiskError> {
         self.assign_epoch(disk, epoch, self.log_end_offset)
     }
 
-    /// The checkpoint is written before the records are, so that it is never behind the log.
+    /// Saves the checkpoint before the records are written, so that it never lags behind the log.
     fn assign_epoch(
         &mut self,
         disk: &mut dyn Disk,
@@ -418,9 +424,10 @@ impl UnifiedLog {
         Ok(())
     }
 
-    /// The largest epoch not above `epoch` that the log knows, and where it ends (KIP-101, KIP-279): the log's end for the
-    /// latest epoch; `epoch` itself and the first known epoch's start if the log knows only later ones; `None` if it knows
-    /// none that is as new.
+    /// Returns the largest known epoch at or below `epoch`, with its end offset (KIP-101, KIP-279).
+    ///
+    /// The latest epoch ends at the log end offset. If all known epochs are newer, returns `epoch` with the
+    /// start offset of the first one. If all are older, returns `None`.
     #[inline]
     pub fn end_offset_for_epoch(&self, epoch: LeaderEpoch) -> Option<(LeaderEpoch, Offset)> {
         self.epochs.end_offset_for(epoch, self.log_end_offset)
@@ -429,7 +436,7 @@ impl UnifiedLog {
     /// Makes the whole log durable and moves the recovery point to its end.
     ///
     /// # Errors
-    /// What the disk says.
+    /// Fails on a disk error.
     pub fn flush(&mut self, disk: &mut dyn Disk) -> Result<(), DiskError> {
         self.flush_rolled(disk)?;
         if self.recovery_point < self.log_end_offset {
@@ -440,11 +447,11 @@ impl UnifiedLog {
         Ok(())
     }
 
-    /// Makes all segments but the active one durable; whether there was anything to do. Kafka does this in the background
-    /// after a roll.
+    /// Flushes all segments except the active one, as Kafka does in the background after a roll. Returns true
+    /// if any needed flushing.
     ///
     /// # Errors
-    /// What the disk says.
+    /// Fails on a disk error.
     pub fn flush_rolled(&mut self, disk: &mut dyn Disk) -> Result<bool, DiskError> {
         let active_base = self.active().base_offset();
         if self.recovery_point >= active_base {
@@ -462,10 +469,10 @@ impl UnifiedLog {
         Ok(true)
     }
 
-    /// Starts a new segment at the log's end, unless the active one is empty.
+    /// Starts a new segment at the log end offset, unless the active segment is empty.
     ///
     /// # Errors
-    /// What the disk says.
+    /// Fails on a disk error.
     pub fn roll(&mut self, disk: &mut dyn Disk, now_ms: i64) -> Result<(), DiskError> {
         let end = self.log_end_offset;
         let folder = &self.folder;
@@ -475,7 +482,7 @@ impl UnifiedLog {
         }
         active.seal(disk, folder)?;
         if self.recovery_point == end {
-            // Below the recovery point indexes are trusted, and the next flush will not look at this segment.
+            // Indexes below the recovery point are trusted, and the next flush will skip this segment.
             active.sync_indexes(disk, folder)?;
         }
         self.producers.take_snapshot(disk, folder)?;
@@ -493,7 +500,7 @@ impl UnifiedLog {
         self.segments.last_mut().expect("a log has a segment")
     }
 
-    /// Makes the names of the log's files durable.
+    /// Syncs the folder entries of the log's files.
     fn sync_names(&mut self, disk: &mut dyn Disk) -> Result<(), DiskError> {
         if self.names_dirty {
             disk.sync_folder(&self.folder)?;

@@ -1,5 +1,5 @@
-//! The log against a model: random operations, cleanings among them, with kills and power losses between any two operations of
-//! the disk.
+//! Tests the log against a model. Runs random operations, including compaction, and injects kills and power
+//! losses between any two disk operations.
 
 mod cleaning;
 mod disks;
@@ -21,35 +21,35 @@ use model::{LIMIT, Model, Transaction, key, last_of_each, transactions, values, 
 
 const NOW: i64 = 1_700_000_000_000;
 
-/// A step of a test. Numbers are taken modulo what is possible.
+/// One step of a test. Numbers wrap around to fit the valid range.
 #[derive(Clone, Debug)]
 enum Op {
-    /// A leader appends one batch, of a producer or of none.
+    /// A leader appends one batch, with or without a producer id.
     Lead {
         producer: Option<u8>,
         records: u8,
         large: bool,
     },
-    /// A leader is given a producer's last batch again.
+    /// A producer resends its last batch to the leader.
     Resend {
         producer: u8,
     },
-    /// A follower is sent batches; some are a producer's, some open or end transactions.
+    /// A follower appends batches. Some have a producer id, and some start or end transactions.
     Follow {
         batches: Vec<(Option<u8>, u8)>,
         end_txn: bool,
     },
-    /// A coordinator ends a producer's transaction, or more: begins its next epoch (KIP-890).
+    /// A coordinator ends a producer's transaction, and optionally bumps its epoch (KIP-890).
     Mark {
         producer: u8,
         commit: bool,
         bump: bool,
     },
-    /// What is committed grows.
+    /// Advances the high watermark.
     HighWatermark {
         to: u16,
     },
-    /// The leader epoch grows.
+    /// Bumps the leader epoch.
     NewEpoch {
         assign: bool,
     },
@@ -58,7 +58,7 @@ enum Op {
         max_bytes: u16,
         bound: u16,
     },
-    /// Rarely where the log has been cleaned, as after an unclean election.
+    /// Occasionally truncates into the compacted range, as after an unclean election.
     Truncate {
         to: u16,
         where_cleaned: bool,
@@ -66,17 +66,17 @@ enum Op {
     StartAnew {
         ahead: u8,
     },
-    /// To the middle of a batch, as DeleteRecords may, or between two.
+    /// Moves the log start offset to a batch boundary or, as DeleteRecords can, into a batch.
     AdvanceStart {
         to: u16,
         within: bool,
     },
-    /// Old segments go, so that at least so much stays.
+    /// Deletes old segments while at least `bytes` remain.
     Retain {
         bytes: u16,
     },
-    /// Some hours after the last time; before it all may become committed, and another segment may be begun. There may be room
-    /// for a few keys only.
+    /// Advances the clock and cleans, optionally committing everything and rolling first. `keys` limits the
+    /// size of the key map.
     Clean {
         hours: u8,
         keys: Option<u8>,
@@ -88,19 +88,20 @@ enum Op {
     FlushRolled,
     /// The broker writes its checkpoints.
     Checkpoint,
-    /// The kernel's flusher comes by.
+    /// The kernel's flusher runs.
     WriteBack,
     CleanRestart,
 }
 
-/// How a test goes on after the disk was told to stop.
+/// The kind of crash that follows once the disk stops.
 #[derive(Clone, Copy, Debug)]
 enum Crash {
     Kill,
     PowerLoss(u64),
 }
 
-/// An operation, and whether a crash comes before its `n`th change of the disk (or right after it, if it makes fewer).
+/// An operation with an optional crash. The crash comes before the `n`th disk write, or after the operation
+/// if it writes less.
 type Step = (Op, Option<(u8, Crash)>);
 
 fn op() -> impl Strategy<Value = Op> {
@@ -143,20 +144,20 @@ struct Run<D> {
     disk: D,
     log: UnifiedLog,
     model: Model,
-    /// When the last cleaning was, ms since the epoch.
+    /// The time of the last cleaning, in ms since the Unix epoch.
     now: i64,
     power_was_lost: bool,
 }
 
-/// What the log may hold after a crash in the middle of an operation.
+/// The states the log may be in after a crash during an operation.
 struct Possible {
-    /// The batches that are in it if nothing is lost.
+    /// The log's content if nothing is lost.
     longest: Model,
-    /// A kill loses nothing before this.
+    /// A kill loses nothing below this offset.
     at_least: Offset,
-    /// Or the log may have started anew here.
+    /// The log may instead have been reset to start at this offset.
     anew: Option<Offset>,
-    /// Or some of it may have been cleaned.
+    /// The log may instead be partly compacted.
     cleaning: Option<Cleaning>,
 }
 
@@ -171,7 +172,7 @@ fn config() -> LogConfig {
         segment_bytes: 4000,
         index_interval_bytes: 250,
         flush_messages: 60,
-        // The timestamps are old.
+        // The test's timestamps are old, so disable expiry.
         producer_id_expiration_ms: i64::MAX,
         retention_ms: -1,
         compact: true,
@@ -191,7 +192,7 @@ impl<D: TestDisk> Run<D> {
         let result = self.apply(op, crash.map(|(after, _)| after));
         if let Some((_, crash)) = crash {
             let possible = match result {
-                // The operation was over.
+                // The operation completed.
                 Ok(()) => *Possible::new(&self.model, self.model.end()),
                 Err(possible) => *possible,
             };
@@ -203,7 +204,7 @@ impl<D: TestDisk> Run<D> {
         self.check();
     }
 
-    /// Does the operation to the log and the model. If the disk stops, says what the log may hold.
+    /// Applies the operation to both the log and the model. If the disk stops, returns the possible outcomes.
     fn apply(&mut self, op: &Op, stop_after: Option<u8>) -> Result<(), Box<Possible>> {
         let before = self.model.clone();
         let unchanged = || Possible::new(&before, before.end());
@@ -250,7 +251,7 @@ impl<D: TestDisk> Run<D> {
                 for (producer, records) in batches {
                     let sender = producer.map(|producer| next_of(&known, producer));
                     let mut builder = match producer {
-                        // Not all that was written before a topic became compacted has keys.
+                        // Records written before a topic became compacted may have no key.
                         None if *records == 3 => {
                             let mut builder = BatchBuilder::new(Compression::None);
                             builder.push(1000, None, Some(b"no key"), &[]);
@@ -301,7 +302,8 @@ impl<D: TestDisk> Run<D> {
                 if *assign {
                     log.assign_epoch_start(disk, model.epoch).map_err(|_| unchanged())?;
                     assert_eq!(log.latest_epoch(), Some(model.epoch));
-                    // It is forgotten until it has records, so that replaying the batches tells the epochs.
+                    // Drop the epoch until it has records, so that the model can derive epochs from batches
+                    // alone.
                     log.truncate_to(disk, model.end()).map_err(|_| unchanged())?;
                 }
             }
@@ -312,7 +314,7 @@ impl<D: TestDisk> Run<D> {
                 let data = log.read(disk, from, usize::from(*max_bytes), bound, true).unwrap();
                 let expected = expected_read(model, from, usize::from(*max_bytes), bound);
                 let read: Vec<Batch> = Batches::new(data.records).map(|batch| batch.unwrap()).collect();
-                // A read ends with its segment, and a later one begins there.
+                // A read stops at the end of a segment, and the next read continues from there.
                 assert!(expected.starts_with(&read) && (expected.is_empty() || !read.is_empty()));
                 let next = read.last().map_or(from, |batch| Offset(batch.header().next_offset()));
                 assert_eq!(data.next_offset, next);
@@ -321,7 +323,8 @@ impl<D: TestDisk> Run<D> {
                 let lowest = if *where_cleaned { model.start } else { model.start.max(model.cleaned) };
                 let to = lowest + i64::from(*to) % (model.end() - lowest + 1);
                 model.cut(to);
-                // What was deleted stays deleted, even if the batch that is cut goes back to before the log's start.
+                // Deleted records stay deleted, even if the truncated batch begins below the log start
+                // offset.
                 let anew = (model.end() < before.start).then_some(before.start);
                 if let Some(at) = anew {
                     *model = Model::new(at, model.epoch);
@@ -346,7 +349,7 @@ impl<D: TestDisk> Run<D> {
                     to = ends.filter(|end| *end <= to).last().unwrap_or(model.start);
                 }
                 log.update_high_watermark(model.end());
-                // What is before the start must be flushed, or a power loss could end the log before it.
+                // Flush first, or a power loss could leave the log ending below its start offset.
                 log.flush(disk).map_err(|_| unchanged())?;
                 model.flushed = model.end();
                 model.start = model.start.max(to);
@@ -358,13 +361,13 @@ impl<D: TestDisk> Run<D> {
             }
             Op::Retain { bytes } => {
                 log.set_config(LogConfig { retention_bytes: i64::from(*bytes), ..config() });
-                // What ends before the start goes whatever its size.
+                // Segments below the log start offset are deleted regardless of size.
                 log.delete_old_segments(disk, NOW).map_err(|_| unchanged())?;
                 let size = log.size();
                 let result =
                     log.enforce_retention(disk, NOW).and_then(|_| log.delete_old_segments(disk, NOW));
                 log.set_config(config());
-                // The broker writes down where it starts before anything is deleted.
+                // The broker checkpoints the log start offset before deleting anything.
                 model.start = log.log_start_offset();
                 if result.is_err() {
                     return Err(Possible::new(model, model.end()));
@@ -373,8 +376,8 @@ impl<D: TestDisk> Run<D> {
             }
             Op::Clean { hours, keys, commit, roll } => {
                 if model.ghost.take().is_some() {
-                    // What a truncation has cut off stays so: to be undone after a cleaning is not for a model. The flusher
-                    // writes what was dirty when it last came.
+                    // Make the truncation durable, because the model cannot undo it after a cleaning. This
+                    // takes two passes: the flusher only writes data that was dirty at its previous pass.
                     self.disk.write_back();
                     self.disk.write_back();
                 }
@@ -419,7 +422,7 @@ impl<D: TestDisk> Run<D> {
             Op::CleanRestart => {
                 log.clone().close(disk).map_err(|_| unchanged())?;
                 let mut repairs = self.open(true);
-                // One that was never synced may be found only now, and is not needed.
+                // A damaged snapshot that was never synced may only be noticed now. It is not needed.
                 repairs.retain(|repair| !(self.power_was_lost && repair.path.ends_with(".snapshot")));
                 assert_eq!(repairs, []);
             }
@@ -442,7 +445,7 @@ impl<D: TestDisk> Run<D> {
         report.repairs
     }
 
-    /// The log has been cleaned, or some of it: the model takes over what it holds, if that may be.
+    /// Checks that a full or partial cleaning was valid, then copies the log's content into the model.
     fn note_cleaned(&mut self, cleaning: Cleaning) {
         let Run { disk, log, model, .. } = self;
         let visible = model.batches.partition_point(|batch| batch.header().next_offset() <= model.start.0);
@@ -468,10 +471,10 @@ impl<D: TestDisk> Run<D> {
         self.model.start = possible.longest.start;
         self.open(false);
         let end = self.log.log_end_offset();
-        // What is before the log's start need not have been flushed before it went.
+        // Records below the log start offset may have been deleted without being flushed.
         let lost_before_start =
             matches!(crash, Crash::PowerLoss(_)) && end == possible.longest.start && end > flushed;
-        // Or all segments are gone, and the one that is to follow them has not come.
+        // Or all segments were deleted and their replacement was not created yet.
         let anew = possible.anew.is_some_and(|at| end == at || end == possible.longest.start);
         if (anew || lost_before_start) && self.log.size() == 0 {
             let ghost = self.model.ghost.take();
@@ -508,12 +511,12 @@ impl<D: TestDisk> Run<D> {
                 self.note_cleaned(cleaning);
             }
         }
-        // The broker writes the checkpoint anew when recovery has pulled it back.
+        // The broker rewrites the checkpoint when recovery lowers the recovery point.
         self.model.recovery_checkpoint = self.log.recovery_point().min(self.model.recovery_checkpoint);
         self.model.flushed = self.log.recovery_point();
     }
 
-    /// Compares everything that can be seen of the log with the model.
+    /// Compares all observable log state with the model.
     fn check(&mut self) {
         let Run { disk, log, model, .. } = self;
         assert_eq!((log.log_start_offset(), log.log_end_offset()), (model.start, model.end()));
@@ -529,7 +532,7 @@ impl<D: TestDisk> Run<D> {
         let names = disk.list("t-0").unwrap();
         let left = |name: &&String| name.ends_with(".cleaned") || name.ends_with(".swap");
         assert_eq!(names.iter().find(left), None, "what a cleaning has left");
-        // Of an empty log the last epoch may or may not be known.
+        // An empty log may or may not remember its last epoch.
         if model.start < model.end() {
             assert_eq!(log.epochs, model.epochs());
         }
@@ -561,7 +564,7 @@ impl<D: TestDisk> Run<D> {
     }
 }
 
-/// Compares the index of aborted transactions and the last stable offset with what the batches tell.
+/// Checks the aborted transaction index and the last stable offset against the batches.
 fn check_transactions(log: &UnifiedLog, all: &[Transaction]) {
     let high_watermark = log.high_watermark();
     let unstable = |(_, _, end): &&Transaction| end.is_none_or(|(marker, _)| marker >= high_watermark.0);
@@ -582,8 +585,8 @@ fn check_transactions(log: &UnifiedLog, all: &[Transaction]) {
             })
             .collect();
         expected.sort_by_key(|txn| txn.2);
-        // Cleaning leaves an aborted transaction in the index as long as its marker's segment stays as it is. What it covers
-        // may be gone, in part or all of it.
+        // An aborted transaction stays in the index until the cleaner rewrites its marker's segment. Some or
+        // all of its records may already be gone.
         for (producer, first, last) in &found {
             let other = |txn: &&Transaction| {
                 let end = txn.2.map_or(i64::MAX, |(marker, _)| marker);
@@ -598,7 +601,7 @@ fn check_transactions(log: &UnifiedLog, all: &[Transaction]) {
     }
 }
 
-/// A producer with its epoch and its next sequence number, as far as the log knows it.
+/// Returns the producer with its epoch and next sequence number according to the log.
 fn next_of(known: &ProducerStateManager, producer: u8) -> (u8, ProducerEpoch, i32) {
     match last_of_each(known).get(&ProducerId(producer.into())) {
         None => (producer, ProducerEpoch(0), 0),
@@ -634,7 +637,7 @@ fn expected_read(model: &Model, from: Offset, max_bytes: usize, bound: Offset) -
         .collect()
 }
 
-/// The same cases every time; to look for more, change the seed and the number of cases.
+/// Runs the same cases every time. To explore further, change the seed and the number of cases.
 fn cases(cases: u32) -> ProptestConfig {
     let rng_seed = proptest::test_runner::RngSeed::Fixed(1);
     ProptestConfig { cases, rng_seed, failure_persistence: None, ..ProptestConfig::default() }
@@ -666,8 +669,8 @@ proptest! {
     }
 }
 
-/// A log of several segments with all that a cleaning has to do with: keys that come again, tombstones, transactions of each
-/// kind, and some of it cleaned before.
+/// Builds a multi-segment log that exercises the whole cleaner: repeated keys, tombstones, every kind of
+/// transaction, and an already compacted range.
 fn to_be_cleaned() -> Run<SimDisk> {
     let mut run = Run::new(SimDisk::new());
     for round in 0..6u8 {
@@ -678,7 +681,7 @@ fn to_be_cleaned() -> Run<SimDisk> {
         run.step(&(Op::Mark { producer: 3, commit: round % 3 == 1, bump: false }, None));
         run.step(&(Op::Lead { producer: Some(1), records: 4, large: false }, None));
         if round > 3 {
-            // So that one segment takes the place of several.
+            // Create small segments for the cleaner to merge.
             run.step(&(Op::Roll, None));
         }
         if round < 3 {
@@ -703,7 +706,7 @@ fn a_cleaning_may_be_interrupted_at_any_operation_of_the_disk() {
         for crash in [Crash::Kill].into_iter().chain((0..6).map(Crash::PowerLoss)) {
             let mut run = run.clone();
             run.step(&(clean.clone(), Some((after, crash))));
-            // What was interrupted is done the next time.
+            // The next cleaning finishes the interrupted work.
             run.step(&(clean.clone(), None));
             run.step(&(Op::CleanRestart, None));
         }

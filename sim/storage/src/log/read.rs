@@ -1,4 +1,4 @@
-//! Reading: by offset, by timestamp, and header by header.
+//! Reads the log by offset or timestamp, and iterates over batch headers.
 
 use bytes::Bytes;
 use trial_node::view::BatchView;
@@ -8,10 +8,10 @@ use trial_wire::{Batch, BatchError, Batches, Header};
 use super::{FetchData, ReadError, TimestampAndOffset, UnifiedLog};
 use crate::segment::{Check, LogSegment};
 
-/// The most that the records of one batch may decompress to when a timestamp is looked for.
+/// The maximum decompressed size of one batch during a timestamp lookup, in bytes.
 const DECOMPRESSED_BATCH_LIMIT: usize = 256 << 20;
 
-/// What a reader asks for; see [`UnifiedLog::read`].
+/// The parameters of [`UnifiedLog::read`].
 #[derive(Clone, Copy)]
 struct Wanted {
     from: Offset,
@@ -22,12 +22,15 @@ struct Wanted {
 }
 
 impl UnifiedLog {
-    /// Reads whole batches from the one that holds `from` on, at most `max_bytes` of them, none that ends beyond `bound` (the
-    /// high watermark for consumers, the log's end for replicas), all from one segment. With `min_one` the first batch comes
-    /// even if it alone is larger. Nothing if `from` is `bound` or beyond.
+    /// Reads up to `max_bytes` of complete batches from one segment, starting with the batch that contains
+    /// `from`.
+    ///
+    /// No batch extends past `bound`, which is the high watermark for consumers and the log end offset for
+    /// replicas. The result is empty if `from >= bound`. With `min_one`, the first batch is returned even if
+    /// it exceeds `max_bytes`.
     ///
     /// # Errors
-    /// [`ReadError`].
+    /// See [`ReadError`].
     pub fn read(
         &self,
         disk: &mut dyn Disk,
@@ -39,11 +42,10 @@ impl UnifiedLog {
         self.read_enough(disk, from, max_bytes, max_bytes, bound, min_one)
     }
 
-    /// As [`UnifiedLog::read`], but with `enough` bytes, or more, it may be content: it is if those are there without a copy, and what
-    /// follows is not.
+    /// Like [`UnifiedLog::read`], but may stop once it has `enough` bytes if that avoids a copy.
     ///
     /// # Errors
-    /// [`ReadError`].
+    /// See [`ReadError`].
     pub fn read_enough(
         &self,
         disk: &mut dyn Disk,
@@ -72,7 +74,7 @@ impl UnifiedLog {
         read.map_err(|error| self.blame(error))
     }
 
-    /// What comes from the device is checked before anybody is given it; what is in the page cache is as it was appended.
+    /// Verifies data read from the device before it is served. Data in the page cache is trusted.
     fn check(
         &self,
         disk: &mut dyn Disk,
@@ -88,7 +90,7 @@ impl UnifiedLog {
         segment.verify(disk, position, records, Offset(from), epoch_for)
     }
 
-    /// What was a batch when it was appended, and is none any more, is the device's fault.
+    /// Reports a corrupt batch as a disk error, since the batch was valid when it was appended.
     fn blame(&self, error: ReadError) -> ReadError {
         match error {
             ReadError::Corrupt(BatchError::Record { .. } | BatchError::Codec(_))
@@ -97,7 +99,7 @@ impl UnifiedLog {
         }
     }
 
-    /// The place in the tail of the batch that holds `offset`; `None` if it is before the tail.
+    /// Returns the index in `tail` of the batch that contains `offset`, or `None` if the batch is older.
     fn tail_from(&self, offset: Offset) -> Option<usize> {
         if self.tail.front()?.base_offset > offset {
             return None;
@@ -123,7 +125,8 @@ impl UnifiedLog {
         Ok(FetchData { records, next_offset })
     }
 
-    /// How many bytes those batches from `first` on take that a reader gets at most, and the offset after them.
+    /// Returns the total size of the tail batches from `first` that fit the read's limits, and the offset
+    /// after them.
     fn tail_batches(&self, first: usize, wanted: Wanted) -> (usize, Offset) {
         let (mut len, mut next_offset) = (0, wanted.from);
         for batch in self.tail.range(first..) {
@@ -143,7 +146,7 @@ impl UnifiedLog {
         for segment in &self.segments[self.segment_of(from)..] {
             let Some((position, header)) = segment.find(disk, from)? else { continue };
             if header.next_offset() > bound.0 || (header.size > max_bytes && !min_one) {
-                // A header that lies would make its readers wait for ever.
+                // Verify the batch anyway: a corrupt header would leave readers waiting forever.
                 let batch = segment.batch_at(disk, position, &header, Check::Headers)?;
                 self.check(disk, segment, position, batch.bytes(), header.base_offset)?;
                 return Ok(nothing);
@@ -168,15 +171,15 @@ impl UnifiedLog {
         Ok(nothing)
     }
 
-    /// The last segment that begins at or before `offset`, or the first.
+    /// Returns the index of the last segment that starts at or before `offset`, or 0 if there is none.
     pub(super) fn segment_of(&self, offset: Offset) -> usize {
         self.segments.partition_point(|segment| segment.base_offset() <= offset).saturating_sub(1)
     }
 
-    /// Calls `each` with every batch that ends at or after `from`, in order, reading the headers from the files.
+    /// Calls `each` in order for every batch that ends at or after `from`. Headers are read from the files.
     ///
     /// # Errors
-    /// What the disk says.
+    /// Fails on a disk error.
     pub fn batches(
         &self,
         disk: &mut dyn Disk,
@@ -199,8 +202,8 @@ impl UnifiedLog {
         walked.map_err(|error| self.unreadable(error))
     }
 
-    /// Calls `each` with the header of every batch that ends at or after `from`, in order, and with a way to get the whole
-    /// batch.
+    /// Calls `each` in order for every batch that ends at or after `from`, passing its header and a closure
+    /// that loads the full batch.
     pub(super) fn for_each_header(
         &self,
         disk: &mut dyn Disk,
@@ -218,10 +221,11 @@ impl UnifiedLog {
         Ok(())
     }
 
-    /// The first record, at or after the log's start, whose timestamp is at least `timestamp` (ms since the epoch).
+    /// Finds the first record at or after the log start offset whose timestamp is at least `timestamp` (ms
+    /// since the Unix epoch).
     ///
     /// # Errors
-    /// [`ReadError`].
+    /// See [`ReadError`].
     pub fn offset_for_timestamp(
         &self,
         disk: &mut dyn Disk,
@@ -249,10 +253,10 @@ impl UnifiedLog {
         Ok(None)
     }
 
-    /// The record with the largest timestamp (KIP-734); the first of them.
+    /// Finds the first record with the largest timestamp (KIP-734).
     ///
     /// # Errors
-    /// [`ReadError`].
+    /// See [`ReadError`].
     pub fn offset_of_max_timestamp(
         &self,
         disk: &mut dyn Disk,
@@ -264,7 +268,7 @@ impl UnifiedLog {
         let of_others = others.iter().filter_map(of).max();
         let Some(max) = of_others.max(of(first)) else { return Ok(None) };
         match self.offset_for_timestamp(disk, max)? {
-            // It was that of a deleted record.
+            // The largest timestamp belonged to a deleted record.
             None => match of_others.max(self.max_timestamp_from_start(disk, first)?) {
                 Some(max) => self.offset_for_timestamp(disk, max),
                 None => Ok(None),
@@ -273,7 +277,7 @@ impl UnifiedLog {
         }
     }
 
-    /// The largest timestamp of the records of a segment that are not before the log's start.
+    /// Returns the largest timestamp in a segment, ignoring records below the log start offset.
     fn max_timestamp_from_start(
         &self,
         disk: &mut dyn Disk,
@@ -301,7 +305,8 @@ impl UnifiedLog {
         Ok(max)
     }
 
-    /// The first record of a batch, at or after the log's start, whose timestamp is at least `timestamp`.
+    /// Finds the first record in a batch whose timestamp is at least `timestamp`, ignoring records below the
+    /// log start offset.
     fn record_in(
         &self,
         disk: &mut dyn Disk,

@@ -1,4 +1,4 @@
-//! Opening a log: what a crash has left is repaired.
+//! Opens a log and repairs any damage left by a crash.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -11,23 +11,23 @@ use crate::log_dir;
 use crate::producer_state::ProducerStateManager;
 use crate::segment::{self, BadBatch, Check, LogSegment};
 
-/// What is known about a log before its folder is read.
+/// The configuration and checkpointed state needed to open a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LogOpen {
-    /// Its configuration.
+    /// The log's configuration.
     pub config: LogConfig,
-    /// Whether it was closed in order; if not, everything from the recovery point on is checked.
+    /// True if the log was closed cleanly. Otherwise everything from the recovery point on is verified.
     pub clean_shutdown: bool,
-    /// Its entry in `recovery-point-offset-checkpoint`, or 0.
+    /// The log's entry in `recovery-point-offset-checkpoint`, or 0.
     pub recovery_point: Offset,
-    /// Its entry in `log-start-offset-checkpoint`, or 0.
+    /// The log's entry in `log-start-offset-checkpoint`, or 0.
     pub log_start_offset: Offset,
-    /// Its entry in `replication-offset-checkpoint`, or 0.
+    /// The log's entry in `replication-offset-checkpoint`, or 0.
     pub high_watermark: Offset,
 }
 
 impl LogOpen {
-    /// What is known about a log that has never been opened.
+    /// Returns the options for a new log.
     pub fn new(config: LogConfig) -> LogOpen {
         LogOpen {
             config,
@@ -39,23 +39,23 @@ impl LogOpen {
     }
 }
 
-/// One thing that recovery had to repair.
+/// One repair made during recovery.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Repair {
     /// The file, relative to the data folder.
     pub path: String,
-    /// What was wrong and what was done.
+    /// A description of the problem and the fix.
     pub what: String,
 }
 
-/// What recovery found.
+/// The outcome of log recovery.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RecoveryReport {
-    /// In the order in which it was found; empty if all was well.
+    /// The repairs in the order they were made. Empty if the log was intact.
     pub repairs: Vec<Repair>,
-    /// Whether bytes that a log held are gone.
+    /// True if recovery discarded log data.
     lost: bool,
-    /// Whether the first segments are lost: an index is there of one before those that are.
+    /// True if the oldest segments are missing, as shown by an orphaned index before the first segment.
     pub lost_front: bool,
 }
 
@@ -66,16 +66,15 @@ impl RecoveryReport {
 }
 
 impl UnifiedLog {
-    /// Opens the log in `folder`, creating it if there is none, and repairs what a crash has left. `now_ms` is the wall
-    /// clock.
+    /// Opens or creates the log in `folder` and repairs any crash damage. `now_ms` is wall-clock time.
     ///
-    /// What was not closed in order is checked from the segment of the recovery point on: batches by their checksums, and
-    /// segments by the holes between them. The log is cut at the first bad byte, and what follows is deleted. Should the
-    /// recovery point have to go back for that, its checkpoint must be written before anything is appended.
+    /// After an unclean shutdown, recovery verifies batch checksums and looks for gaps between segments,
+    /// starting with the segment that contains the recovery point. It truncates the log at the first invalid
+    /// byte. If that lowers the recovery point, the caller must checkpoint it before appending.
     ///
     /// # Errors
-    /// What the disk says, and [`OpenError::Corrupt`] if `partition.metadata` cannot be read. Whatever else a file holds is
-    /// repaired, and the report says how.
+    /// Fails on a disk error, or with [`OpenError::Corrupt`] if `partition.metadata` is invalid. Damage to
+    /// any other file is repaired and listed in the report.
     pub fn open(
         disk: &mut dyn Disk,
         folder: &str,
@@ -95,7 +94,7 @@ impl UnifiedLog {
         let end = segments.last().map_or(Offset::ZERO, LogSegment::next_offset);
         let mut lost = report.lost;
         if !segments.is_empty() && end < options.log_start_offset {
-            // The checkpoint of the log's start is durable, but the records before it were never flushed.
+            // The log start offset was checkpointed, but the records before it were never flushed.
             report.note(
                 folder,
                 format!("ends at {end}, before its start {}: all segments deleted", options.log_start_offset),
@@ -136,8 +135,9 @@ impl UnifiedLog {
             folder_dirty: names.is_empty() || !options.clean_shutdown,
         };
         if log_end_offset < options.recovery_point {
-            // No crash does that, a device does. A broker that was not closed in order is not taken for one that has what is
-            // committed anyway, and of one that was closed in order `take_clean_shutdown` has looked for it.
+            // Only a faulty device loses flushed data. Reporting it is enough: after an unclean shutdown the
+            // broker is not assumed to have all committed data, and after a clean one `take_clean_shutdown`
+            // has already checked for this.
             let what = format!("ends at {log_end_offset}, flushed up to {}", options.recovery_point);
             report.note(folder, what);
         }
@@ -146,8 +146,8 @@ impl UnifiedLog {
         Ok((log, report))
     }
 
-    /// The checkpoint is never behind the log, but after a crash it may be ahead of it. What has been checked tells the
-    /// epochs itself.
+    /// Recovers the leader epoch cache. The checkpoint never lags behind the log, but may be ahead of it
+    /// after a crash, so epochs in the recovered range are rebuilt from the batches.
     fn recover_epochs(
         &mut self,
         disk: &mut dyn Disk,
@@ -178,7 +178,7 @@ impl UnifiedLog {
         let mut next_offset = replay_from;
         self.for_each_header(disk, replay_from, |header, _| {
             if next_offset.0 < header.base_offset {
-                // Compaction has left a gap: where in it an epoch began only the checkpoint knows.
+                // Compaction left a gap. Only the checkpoint knows where epochs started within it.
                 let gap = next_offset.0..=header.base_offset;
                 let in_gap = |entry: &&EpochEntry| {
                     gap.contains(&entry.start_offset.0) && entry.epoch.0 <= header.partition_leader_epoch
@@ -208,7 +208,7 @@ impl UnifiedLog {
         report: &mut RecoveryReport,
     ) -> Result<(), OpenError> {
         if !clean_shutdown && let Some(lost) = self.first_lost_txn_index() {
-            // What is checked is replayed, too. Snapshots behind that are not synced, and not used.
+            // Recovered segments are also replayed. Later snapshots were not synced, so discard them.
             self.producers.retain_snapshots(disk, &self.folder, |offset| offset <= lost)?;
         }
         let unusable = self.reload_producers(disk).map_err(|error| self.damaged(error))?;
@@ -232,8 +232,8 @@ impl UnifiedLog {
         Ok(())
     }
 
-    /// Rebuilds the producers' state from the newest usable snapshot and the records after it, and with it the indexes of
-    /// aborted transactions that are lost. Returns the unusable snapshots, with the reasons.
+    /// Rebuilds producer state from the latest usable snapshot and the records after it. Also rebuilds any
+    /// lost aborted transaction indexes. Returns the unusable snapshots, each with a reason.
     pub(super) fn reload_producers(
         &mut self,
         disk: &mut dyn Disk,
@@ -241,7 +241,7 @@ impl UnifiedLog {
         let (start, end) = (self.log_start_offset, self.log_end_offset);
         let replay_from = self.first_lost_txn_index().unwrap_or(end);
         let mut unusable = self.producers.truncate_and_reload(disk, &self.folder, start, end, replay_from)?;
-        // A snapshot does not tell of transactions that ended before it with markers that are not committed yet.
+        // A snapshot omits ended transactions, even if their markers are not committed yet.
         let (high_watermark, loaded) = (self.high_watermark, self.producers.map_end_offset());
         if high_watermark < loaded
             && !self.producers.producers().is_empty()
@@ -259,7 +259,7 @@ impl UnifiedLog {
         let mut producers = std::mem::take(&mut self.producers);
         let mut aborted = Vec::new();
         let replayed = self.for_each_header(disk, producers.map_end_offset(), |header, batch| {
-            // A snapshot may stand in the middle of nothing but between two batches.
+            // Snapshots always fall on batch boundaries.
             if header.is_control() && header.producer_id >= 0 {
                 aborted.extend(producers.update(header, Some(&batch()?)));
             } else {
@@ -280,12 +280,12 @@ impl UnifiedLog {
         Ok(unusable)
     }
 
-    /// The base offset of the first segment whose index of aborted transactions must be built from the log.
+    /// Returns the base offset of the first segment whose aborted transaction index must be rebuilt.
     fn first_lost_txn_index(&self) -> Option<Offset> {
         self.segments.iter().find(|segment| segment.txn_index_lost()).map(LogSegment::base_offset)
     }
 
-    /// Whether there are transaction markers from `from` up to, not including, `to`.
+    /// Returns true if `from..to` contains a transaction marker.
     fn has_markers(&self, disk: &mut dyn Disk, from: Offset, to: Offset) -> Result<bool, ReadError> {
         let mut found = false;
         self.for_each_header(disk, from, |header, _| {
@@ -295,7 +295,7 @@ impl UnifiedLog {
         Ok(found)
     }
 
-    /// Those that are lost have been built from the log.
+    /// Saves the aborted transaction indexes that were rebuilt from the log.
     fn restore_txn_indexes(&mut self, disk: &mut dyn Disk) -> Result<(), DiskError> {
         let active = self.segments.len() - 1;
         for (i, segment) in self.segments.iter_mut().enumerate() {
@@ -314,12 +314,12 @@ impl UnifiedLog {
     }
 }
 
-/// The first segment that is not wholly below the recovery point, or the active one.
+/// Returns the index of the first segment not entirely below the recovery point, or else the active segment.
 fn first_unflushed(segments: &[LogSegment], recovery_point: Offset) -> usize {
     segments.partition_point(|segment| segment.base_offset() <= recovery_point).saturating_sub(1)
 }
 
-/// The offset that a file's name begins with, if it has this suffix.
+/// Parses the offset from a file name with the given suffix.
 pub(super) fn offset_of(name: &str, suffix: &str) -> Option<Offset> {
     let digits = name.strip_suffix(suffix)?.strip_suffix('.')?;
     let all_digits = digits.len() == 20 && digits.bytes().all(|byte| byte.is_ascii_digit());
@@ -330,13 +330,13 @@ fn snapshot_offsets(names: &[String]) -> BTreeSet<Offset> {
     names.iter().filter_map(|name| offset_of(name, "snapshot")).collect()
 }
 
-/// Reads a log's segments.
+/// Loads and recovers a log's segments.
 struct Loader<'a> {
     disk: &'a mut dyn Disk,
     folder: &'a str,
     options: &'a LogOpen,
     now_ms: i64,
-    /// What the checkpoint says, if it can be read.
+    /// The leader epoch checkpoint, if it is readable.
     epochs: Result<LeaderEpochCache, String>,
     report: &'a mut RecoveryReport,
 }
@@ -365,7 +365,8 @@ impl Loader<'_> {
             } else {
                 self.recover(&mut segments[i], next_base)?
             };
-            // A lost suffix need not leave torn bytes behind: then only the gap to the next segment shows it.
+            // A segment can lose its tail at a batch boundary. Then only the gap before the next segment
+            // reveals the loss.
             let end = segments[i].next_offset();
             let gap = segments.get(i + 1).is_some_and(|next| next.base_offset() != end);
             if i + 1 < count && (!intact || gap) {
@@ -376,7 +377,7 @@ impl Loader<'_> {
         Ok(segments)
     }
 
-    /// Removes what interrupted operations have left.
+    /// Removes files left by interrupted operations.
     fn remove_strays(&mut self, names: &[String], bases: &BTreeSet<Offset>) -> Result<(), DiskError> {
         let mut removed = false;
         let first_index = names.iter().filter_map(|name| offset_of(name, "index")).min();
@@ -404,7 +405,8 @@ impl Loader<'_> {
         if removed { self.disk.sync_folder(self.folder) } else { Ok(()) }
     }
 
-    /// A segment that was flushed: its content is trusted if its indexes are good. Returns whether the log goes on after it.
+    /// Loads a flushed segment, trusting its content if its indexes are valid. Returns true if the segment is
+    /// intact.
     fn load_flushed(
         &mut self,
         segment: &mut LogSegment,
@@ -424,11 +426,12 @@ impl Loader<'_> {
         Ok(intact)
     }
 
-    /// A segment that may hold anything; `next_base` is where the next one begins. Returns whether it was good up to its end.
+    /// Verifies a segment and truncates it at the first bad batch. `next_base` is the next segment's base
+    /// offset. Returns true if the segment was intact.
     fn recover(&mut self, segment: &mut LogSegment, next_base: Option<Offset>) -> Result<bool, DiskError> {
         let interval = self.options.config.index_interval_bytes;
         let held = self.disk.len(segment.file());
-        // The checkpoint is never behind the log.
+        // The epoch checkpoint never lags behind the log.
         let epochs = self.epochs.as_ref().ok();
         let mut bad = segment.rebuild(self.disk, Check::Content, epochs, interval)?;
         if let Some(misplaced) = self.misplaced_before(segment, bad.as_ref(), next_base)? {
@@ -450,9 +453,11 @@ impl Loader<'_> {
         Ok(bad.is_none())
     }
 
-    /// A write that has landed in the wrong place may be made of good batches, behind a gap in offsets, with what is left of other
-    /// batches behind them, or the next segment's offsets. Only compaction leaves gaps: of a log that is compacted no longer, more may go
-    /// than is bad.
+    /// Finds the start of a misdirected write. Such a write can look like valid batches after an offset gap,
+    /// followed by fragments of other batches or overlapping the next segment.
+    ///
+    /// Only compaction leaves legitimate gaps, so a log that used to be compacted may be truncated further
+    /// than necessary.
     fn misplaced_before(
         &mut self,
         segment: &LogSegment,
@@ -479,7 +484,7 @@ impl Loader<'_> {
         Ok(gap)
     }
 
-    /// Deletes every segment after `segments[i]`: what follows a hole is not the log.
+    /// Deletes every segment after `segments[i]`, because a log cannot continue past a hole.
     fn delete_following(&mut self, segments: &mut Vec<LogSegment>, i: usize) -> Result<(), DiskError> {
         let end = segments[i].next_offset();
         for segment in segments.drain(i + 1..).rev() {

@@ -1,17 +1,19 @@
-//! Which segments are too old or too many (`cleanup.policy=delete`).
+//! Deletes old segments to enforce time and size retention (`cleanup.policy=delete`).
 
 use trial_node::{Disk, DiskError, Offset};
 
 use super::UnifiedLog;
 
 impl UnifiedLog {
-    /// Moves the log's start forwards past the segments that `retention.bytes` and `retention.ms` have no room for, as far as
-    /// they are committed; returns whether it moved. Even the active segment may be among them: then another is begun.
-    /// The files stay until [`UnifiedLog::delete_old_segments`], so that where the log now starts can be written down before:
-    /// otherwise a power loss could bring some of them back and others not. `now_ms` is the wall clock.
+    /// Advances the log start offset past committed segments that exceed `retention.bytes` or `retention.ms`,
+    /// and returns true if it moved. Rolls the active segment if it has expired too. `now_ms` is wall-clock
+    /// time.
+    ///
+    /// The files remain until [`UnifiedLog::delete_old_segments`], so that the caller can checkpoint the new
+    /// start offset first. Otherwise a power loss could bring back some of them but not others.
     ///
     /// # Errors
-    /// What the disk says.
+    /// Fails on a disk error.
     pub fn enforce_retention(&mut self, disk: &mut dyn Disk, now_ms: i64) -> Result<bool, DiskError> {
         let Some(start) = self.retention_start(now_ms) else { return Ok(false) };
         if start > self.active().base_offset() {
@@ -20,11 +22,11 @@ impl UnifiedLog {
         self.advance_log_start_offset(disk, start)
     }
 
-    /// Takes the segments that end at or before the log's start out of it, except the active one; their files go when
-    /// `file.delete.delay.ms` is over, with the first call after that. `now_ms` is the wall clock.
+    /// Deletes inactive segments that end at or before the log start offset. Their files are renamed now, and
+    /// removed by the first call after `file.delete.delay.ms`. `now_ms` is wall-clock time.
     ///
     /// # Errors
-    /// What the disk says.
+    /// Fails on a disk error.
     pub fn delete_old_segments(&mut self, disk: &mut dyn Disk, now_ms: i64) -> Result<(), DiskError> {
         let count = self.segment_of(self.log_start_offset);
         if count > 0 {
@@ -41,8 +43,7 @@ impl UnifiedLog {
         }
         while let Some((_, file)) = self.retired.pop_front_if(|(due, _)| *due <= now_ms) {
             match disk.remove(&file) {
-                // Of two segments that began at the same offset, one after the other, the later one's file took the place of
-                // the earlier one's.
+                // If two deleted segments had the same base offset, the later file replaced the earlier one.
                 Ok(()) | Err(DiskError::NotFound { .. }) => {}
                 Err(error) => return Err(error),
             }
@@ -50,17 +51,18 @@ impl UnifiedLog {
         Ok(())
     }
 
-    /// Whether the log starts behind its first segment's start: only then a checkpoint has to tell where.
+    /// Returns true if the log start offset is above the first segment's base offset. Only then does it need
+    /// a checkpoint.
     pub fn starts_within_a_segment(&self) -> bool {
         self.log_start_offset > self.segments[0].base_offset()
     }
 
-    /// Where the log should start; `None` if nothing has to go.
+    /// Returns the log start offset that retention requires, or `None` if nothing has expired.
     fn retention_start(&self, now_ms: i64) -> Option<Offset> {
         if !self.config.delete {
             return None;
         }
-        // What ends before the start is as good as gone.
+        // Segments below the log start offset already count as deleted.
         let gone = self.segments[1..].partition_point(|next| next.base_offset() <= self.log_start_offset);
         let mut kept = gone;
         let may_go = |i: usize| self.segments[i].size() > 0 && self.segment_end(i) <= self.high_watermark;
@@ -84,7 +86,7 @@ impl UnifiedLog {
         (kept > gone).then(|| self.segment_end(kept - 1))
     }
 
-    /// Where the next segment begins, or would.
+    /// Returns the next segment's base offset, or the log end offset for the active segment.
     fn segment_end(&self, i: usize) -> Offset {
         self.segments.get(i + 1).map_or(self.log_end_offset, |next| next.base_offset())
     }

@@ -1,4 +1,4 @@
-//! Directed tests: one situation each.
+//! Unit tests for appending, reading, truncating and recovering a log.
 
 mod retention;
 mod validation;
@@ -69,7 +69,7 @@ impl Fixture {
         out
     }
 
-    /// Opens the log again as after a kill with this recovery point, or a clean shutdown.
+    /// Reopens the log after a kill with the given recovery point, or after a clean shutdown for `None`.
     fn reopen(&mut self, recovery_point: Option<i64>) -> Vec<Repair> {
         self.disk.crash_process();
         let options = LogOpen {
@@ -254,7 +254,7 @@ fn idempotent_producers_are_held_to_their_sequence() {
     for i in 0..7 {
         f.append(&from_producer(1, 0, i * 2, 2), 0).unwrap();
     }
-    // The last five batches are known as duplicates, with their original offsets.
+    // The last five batches are detected as duplicates and return their original offsets.
     for i in 2..7 {
         let info = f.append(&from_producer(1, 0, i * 2, 2), 0).unwrap();
         assert!(info.duplicate);
@@ -265,7 +265,7 @@ fn idempotent_producers_are_held_to_their_sequence() {
         |sequence| Err(AppendError::OutOfOrderSequence { producer_id, sequence, last_sequence: 13 });
     assert_eq!(f.append(&from_producer(1, 0, 0, 2), 0), refused(0));
     assert_eq!(f.append(&from_producer(1, 0, 15, 2), 0), refused(15));
-    // The same first number with another count is no duplicate.
+    // The same base sequence with a different record count is not a duplicate.
     assert_eq!(f.append(&from_producer(1, 0, 12, 1), 0), refused(12));
     assert_eq!(f.log.log_end_offset(), Offset(14));
 
@@ -276,7 +276,7 @@ fn idempotent_producers_are_held_to_their_sequence() {
     let (epoch, current) = (ProducerEpoch(0), ProducerEpoch(1));
     let refused = AppendError::InvalidProducerEpoch { producer_id, epoch, current };
     assert_eq!(f.append(&from_producer(1, 0, 14, 1), 0), Err(refused));
-    // A producer whose records are gone may go on where it was.
+    // A producer whose records were deleted may resume at any sequence.
     assert!(!f.append(&from_producer(2, 3, 99, 1), 0).unwrap().duplicate);
 }
 
@@ -317,7 +317,7 @@ fn log_append_time_is_written_over_the_producers() {
     assert_eq!(f.log.offset_for_timestamp(&mut f.disk, NOW + 1).unwrap(), None);
 }
 
-/// A batch of one record of a transaction.
+/// Builds a transactional batch with one record.
 fn transactional(id: i64, epoch: i16, sequence: i32) -> Batch {
     let mut builder = BatchBuilder::new(Compression::None);
     builder.push(NOW, None, Some(b"x"), &[]);
@@ -335,7 +335,7 @@ fn marker(id: i64, epoch: i16, commit: bool, coordinator_epoch: i32) -> Batch {
 }
 
 impl Fixture {
-    /// The coordinator confirms that the producer's transaction may begin here.
+    /// Completes transaction verification for the producer.
     fn verify(&mut self, id: i64, epoch: i16, sequence: i32) {
         let (id, epoch) = (ProducerId(id), ProducerEpoch(epoch));
         let guard = self.log.begin_verification(id, epoch, sequence, NOW).unwrap();
@@ -539,7 +539,7 @@ fn truncation_cuts_records_epochs_producers_and_the_high_watermark() {
     let before = f.batches(0);
     assert!(!f.log.truncate_to(&mut f.disk, Offset(60)).unwrap());
     assert_eq!(f.log.truncations(), 0);
-    // In the middle of the batch 24..=26.
+    // Truncate in the middle of batch 24..=26.
     assert!(f.log.truncate_to(&mut f.disk, Offset(25)).unwrap());
     assert_eq!(f.log.truncations(), 1);
     assert_eq!(

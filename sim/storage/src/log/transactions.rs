@@ -1,4 +1,4 @@
-//! Transactions in a log: verification before they begin, what is open, what was aborted.
+//! Transaction support in the log: producer verification and queries for open and aborted transactions.
 
 use trial_node::view::{AbortedTransactionView, LogRecordView, OpenTransactionView};
 use trial_node::{Disk, DiskError, LeaderEpoch, Offset, ProducerEpoch, ProducerId};
@@ -6,12 +6,13 @@ use trial_node::{Disk, DiskError, LeaderEpoch, Offset, ProducerEpoch, ProducerId
 use super::{ProducerDescription, UnifiedLog};
 use crate::verification::VerificationGuard;
 
-/// The most that the records of one batch may decompress to when an observer reads them, in bytes.
+/// The maximum decompressed size of a batch that an observer reads, in bytes.
 const DECOMPRESSED_BATCH_LIMIT: usize = 256 << 20;
 
 impl UnifiedLog {
-    /// A producer is about to begin a transaction here with a batch of this sequence number (−1: none): unless it is open
-    /// already, gives the guard under which its coordinator is asked about it (KIP-890). `now_ms` is the wall clock.
+    /// Starts verifying a producer that wants to begin a transaction at `sequence` (−1 for none; KIP-890).
+    /// Returns a guard to hold while asking the coordinator, or `None` if the transaction is already open.
+    /// `now_ms` is wall-clock time.
     pub fn begin_verification(
         &mut self,
         producer_id: ProducerId,
@@ -22,8 +23,8 @@ impl UnifiedLog {
         self.producers.begin_verification(producer_id, epoch, sequence, now_ms)
     }
 
-    /// The coordinator has confirmed the transaction: unless one of the producer's was begun or ended here since, it may
-    /// begin.
+    /// Records that the coordinator verified the transaction. Has no effect if the producer has started or
+    /// ended a transaction in this log since `guard` was issued.
     pub fn confirm_verification(
         &mut self,
         producer_id: ProducerId,
@@ -33,24 +34,23 @@ impl UnifiedLog {
         self.producers.confirm_verification(producer_id, epoch, guard);
     }
 
-    /// Calls `each` with every transaction that is open, by producer id.
+    /// Calls `each` for every open transaction, in producer id order.
     pub fn open_transactions(&self, each: &mut dyn FnMut(OpenTransactionView)) {
         self.producers.open_transactions(each);
     }
 
-    /// Calls `each` with every producer that the log remembers, by id.
+    /// Calls `each` for every known producer, in id order.
     pub fn producers(&self, each: &mut dyn FnMut(ProducerDescription)) {
         self.producers.describe(each);
     }
 
-    /// Forgets producers that wrote nothing for as long as the configuration says, except in open transactions. `now_ms` is
-    /// the wall clock.
+    /// Removes producers that have been idle for `producer.id.expiration.ms` and have no open transaction.
+    /// `now_ms` is wall-clock time.
     pub fn remove_expired_producers(&mut self, now_ms: i64) {
         self.producers.remove_expired(now_ms, self.config.producer_id_expiration_ms);
     }
 
-    /// Calls `each` with every aborted transaction that has records from `from` up to, not including, `to`, in the order of
-    /// their markers.
+    /// Calls `each` for every aborted transaction that overlaps `from..to`, in marker order.
     pub fn aborted_transactions(
         &self,
         from: Offset,
@@ -64,10 +64,10 @@ impl UnifiedLog {
         }
     }
 
-    /// Calls `each` with every record from `from` on, in order, control records included.
+    /// Calls `each` in order for every record at or after `from`, including control records.
     ///
     /// # Errors
-    /// What the disk says; [`DiskError::Failed`] if a batch cannot be decoded.
+    /// Fails on a disk error, or with [`DiskError::Corrupt`] if a batch cannot be decoded.
     pub fn records(
         &self,
         disk: &mut dyn Disk,

@@ -1,7 +1,8 @@
-//! Cutting a log at its end and at its start.
+//! Truncates the end of a log and advances its start offset.
 //!
-//! The order of the steps matters, since a crash may come between any two: snapshots of producers and segments go, last
-//! first, before the segment that holds the cut is cut, and everything is durable before anything is appended again.
+//! A crash can happen between any two steps, so their order matters. Later producer snapshots and segments
+//! are deleted first, newest segment first. Only then is the segment containing the new end truncated. All of
+//! this is durable before the next append.
 
 use trial_node::{Disk, DiskError, Offset};
 
@@ -9,18 +10,21 @@ use super::{ReadError, UnifiedLog};
 use crate::segment::LogSegment;
 
 impl UnifiedLog {
-    /// Cuts the log so that it ends at `offset`, or before the batch or the gap that holds `offset`; durable when it returns. Returns
-    /// whether anything was cut. The high watermark is pulled back to the log's end if need be, and so is the recovery point:
-    /// its checkpoint must be written before anything is appended, or else recovery will trust what it should check.
+    /// Durably truncates the log to `offset`, or to the start of the batch or gap that contains it. Returns
+    /// true if anything was removed.
+    ///
+    /// The high watermark and recovery point are capped at the new end. The caller must checkpoint the
+    /// recovery point before appending, or recovery will trust data that it should verify.
     ///
     /// # Errors
-    /// What the disk says.
+    /// Fails on a disk error.
     pub fn truncate_to(&mut self, disk: &mut dyn Disk, offset: Offset) -> Result<bool, DiskError> {
         if offset < self.segments[0].base_offset() {
             self.truncate_fully_and_start_at(disk, offset)?;
             return Ok(true);
         }
-        // Even if no record goes: a leader that never appended may have left the start of its epoch at the log's end.
+        // Truncate epochs even if no records are removed: a leader that never appended may have left an epoch
+        // that starts at the log end offset.
         let epochs_changed = self.epochs.truncate_from_end(offset);
         if offset >= self.log_end_offset {
             if epochs_changed {
@@ -31,7 +35,8 @@ impl UnifiedLog {
         let start = self.log_start_offset;
         self.truncate_records(disk, offset).map_err(|error| self.unreadable(error))?;
         if self.log_end_offset < start && start <= offset {
-            // The batch or the gap that held the cut holds the log's start as well: what was deleted must not come back.
+            // The truncated batch or gap also contains the log start offset. Deleted records must not
+            // reappear.
             self.truncate_fully_and_start_at(disk, start)?;
             return Ok(true);
         }
@@ -52,7 +57,8 @@ impl UnifiedLog {
         self.tail.clear();
         let interval = self.config.index_interval_bytes;
         self.active_mut().truncate_to(disk, offset, interval)?;
-        // Not where it was cut, should compaction have left a gap there: the next segment would begin behind a hole.
+        // This can be below `offset` if compaction left a gap. Using `offset` would leave a hole before the
+        // next segment.
         self.log_end_offset = self.active().next_offset();
         self.log_start_offset = self.log_start_offset.min(self.log_end_offset);
         self.recovery_point = self.recovery_point.min(self.log_end_offset);
@@ -60,7 +66,7 @@ impl UnifiedLog {
         self.update_high_watermark(self.high_watermark);
         self.truncations += 1;
         if self.producers.producers().is_empty() {
-            // Nobody was there to be forgotten, so the log need not be read.
+            // There is no producer state to roll back, so skip the replay.
             self.producers.set_map_end_offset(self.log_end_offset);
         } else {
             self.reload_producers(disk)?;
@@ -68,11 +74,11 @@ impl UnifiedLog {
         Ok(())
     }
 
-    /// Drops everything; the log starts and ends at `offset`, and the high watermark and the recovery point are there. For the
-    /// checkpoint of the latter the same holds as with [`UnifiedLog::truncate_to`].
+    /// Deletes all records and sets the log start offset, log end offset, high watermark and recovery point
+    /// to `offset`. As with [`UnifiedLog::truncate_to`], the caller must checkpoint the recovery point.
     ///
     /// # Errors
-    /// What the disk says.
+    /// Fails on a disk error.
     pub fn truncate_fully_and_start_at(
         &mut self,
         disk: &mut dyn Disk,
@@ -98,11 +104,12 @@ impl UnifiedLog {
         Ok(())
     }
 
-    /// Moves the log's start forwards to `offset`, at most to the high watermark (DeleteRecords, retention, snapshots);
-    /// returns whether it moved. Segments stay until [`UnifiedLog::delete_segments_before`].
+    /// Advances the log start offset to `offset`, capped at the high watermark, and returns true if it moved.
+    /// Used by DeleteRecords, retention and snapshots. Segments remain until
+    /// [`UnifiedLog::delete_segments_before`].
     ///
     /// # Errors
-    /// What the disk says.
+    /// Fails on a disk error.
     pub fn advance_log_start_offset(
         &mut self,
         disk: &mut dyn Disk,
@@ -119,11 +126,11 @@ impl UnifiedLog {
         Ok(true)
     }
 
-    /// Deletes the segments that end at or before `offset` and before the log's start, never the active one; returns how
-    /// many.
+    /// Deletes inactive segments that end at or before both `offset` and the log start offset. Returns the
+    /// number deleted.
     ///
     /// # Errors
-    /// What the disk says.
+    /// Fails on a disk error.
     pub fn delete_segments_before(
         &mut self,
         disk: &mut dyn Disk,
@@ -144,7 +151,8 @@ impl UnifiedLog {
         Ok(count)
     }
 
-    /// A batch that was good when the log was opened is bad now: the device is to blame.
+    /// Converts a read error to a disk error. The batch was valid when the log was opened, so the device
+    /// corrupted it.
     pub(super) fn unreadable(&self, error: ReadError) -> DiskError {
         match error {
             ReadError::Disk(error @ (DiskError::NotFound { .. } | DiskError::Failed { .. })) => error,

@@ -1,4 +1,4 @@
-//! What a leader demands of the records that a client sends, beyond what the batch's header tells (`LogValidator`).
+//! Validates and recompresses client records on the leader, like Kafka's `LogValidator`.
 
 use std::fmt;
 
@@ -7,30 +7,30 @@ use trial_wire::{Batch, BatchError, Header};
 use super::AppendError;
 use crate::config::{LogConfig, TimestampType};
 
-/// The most that the records of one batch may decompress to, in bytes.
+/// The maximum decompressed size of one batch, in bytes.
 const DECOMPRESSED_BATCH_LIMIT: usize = trial_wire::batch::RECORDS_MAX;
 
-/// Why one record of a batch is refused, and the whole batch with it.
+/// An invalid record, which causes its whole batch to be rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RecordError {
     /// The record's index in its batch, from 0.
     pub index: i32,
-    /// What is wrong with it.
+    /// The reason the record is invalid.
     pub fault: RecordFault,
 }
 
-/// What is wrong with a record.
+/// The reason a record is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RecordFault {
-    /// A compacted topic's records need keys (INVALID_RECORD).
+    /// The record has no key, but the topic is compacted (INVALID_RECORD).
     NoKey,
-    /// Its timestamp is too far from the leader's clock (INVALID_TIMESTAMP, KIP-937).
+    /// The timestamp is too far from the leader's clock (INVALID_TIMESTAMP, KIP-937).
     Timestamp {
-        /// The record's, ms since the epoch.
+        /// The record's timestamp, in ms since the Unix epoch.
         timestamp: i64,
-        /// The earliest that is allowed.
+        /// The earliest allowed timestamp.
         earliest: i64,
-        /// The latest that is allowed.
+        /// The latest allowed timestamp.
         latest: i64,
     },
 }
@@ -46,7 +46,7 @@ impl fmt::Display for RecordFault {
     }
 }
 
-/// Checks a client's batch. Opens it only if the configuration, or what its header says, makes that necessary.
+/// Validates a client's batch. Decodes the records only if the configuration or the header requires it.
 pub(super) fn check_client_batch(config: &LogConfig, batch: &Batch, now_ms: i64) -> Result<(), AppendError> {
     let header = batch.header();
     header.is_well_formed_produce().map_err(|what| AppendError::InvalidRecord { what })?;
@@ -59,7 +59,7 @@ pub(super) fn check_client_batch(config: &LogConfig, batch: &Batch, now_ms: i64)
         check_records(batch, config.compact, create_time.then_some((earliest, latest)))?;
     }
     if too_late {
-        // None of its records is: it would keep its segment from getting old.
+        // Only the header's timestamp is too late. Accepting it would stop the segment from expiring.
         return Err(AppendError::InvalidRecord { what: "its header has a timestamp that no record has" });
     }
     Ok(())
@@ -72,7 +72,7 @@ fn check_records(batch: &Batch, keyed: bool, allowed: Option<(i64, i64)>) -> Res
         if keyed && record.key.is_none() {
             errors.push(RecordError { index, fault: RecordFault::NoKey });
         } else if let Some((earliest, latest)) = allowed
-            // A record may have none.
+            // −1 means no timestamp, which is allowed.
             && record.timestamp != -1
             && !(earliest..=latest).contains(&record.timestamp)
         {
@@ -84,7 +84,7 @@ fn check_records(batch: &Batch, keyed: bool, allowed: Option<(i64, i64)>) -> Res
     if errors.is_empty() { Ok(()) } else { Err(AppendError::Records { errors }) }
 }
 
-/// The batch as `compression.type` wants it; `None` if it is so already.
+/// Recompresses the batch to match `compression.type`. Returns `None` if it already matches.
 pub(super) fn recompressed(config: &LogConfig, batch: &Batch) -> Result<Option<Batch>, BatchError> {
     let differs = |header: &Header, codec| header.compression() != codec && !header.is_control();
     match config.compression {

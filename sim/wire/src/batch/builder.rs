@@ -1,4 +1,4 @@
-//! Writing a batch.
+//! Builds record batches.
 
 use bytes::Bytes;
 
@@ -6,17 +6,17 @@ use super::{Batch, HEADER_LEN, Header, LOG_OVERHEAD, MAGIC, Template, at, attrib
 use crate::codec::{CodecLevel, Compression};
 use crate::primitive::{put_varint, put_varint_bytes, put_varlong, varint_len};
 
-/// What a record takes at most beside its key, value and headers, in bytes: length 5, attributes 1, timestamp delta 10,
-/// offset delta 5, key length 5, value length 5, header count 5.
+/// The maximum size of a record without its key, value and headers, in bytes: length 5, attributes 1,
+/// timestamp delta 10, offset delta 5, key length 5, value length 5, header count 5.
 pub const RECORD_OVERHEAD_MAX: usize = 36;
 
-/// What is set apart for a batch's records at first, in bytes: those of most batches that linger for a few milliseconds fit.
+/// The initial record capacity, in bytes. Enough for most batches that linger for a few milliseconds.
 const RECORDS_MIN: usize = 1024;
 
-/// What a codec adds at most to a few records that do not compress, in bytes.
+/// The maximum overhead a codec adds to a few incompressible records, in bytes.
 const FRAME_MAX: usize = 64;
 
-/// What a record's length takes at most, in bytes.
+/// The maximum size of a record's length prefix, in bytes.
 const LENGTH_MAX: usize = 5;
 
 /// Collects records and writes them as one batch.
@@ -30,17 +30,17 @@ pub struct BatchBuilder {
     base_timestamp: i64,
     max_timestamp: i64,
     count: i32,
-    /// Room for the header, and the records, uncompressed. Empty if there is none, if they are a template's, or once they were
-    /// taken.
+    /// Space for the header, followed by the uncompressed records. Empty if there are no records, they belong
+    /// to a template, or they have been taken.
     bytes: Vec<u8>,
     /// The batch's size, uncompressed.
     size: usize,
-    /// The records are the first of a template.
+    /// True if the records are a prefix of a template.
     from_template: bool,
 }
 
 impl BatchBuilder {
-    /// A batch that is not idempotent, whose offsets start at 0.
+    /// Creates a builder for a non-idempotent batch with base offset 0.
     pub fn new(compression: impl Into<CodecLevel>) -> BatchBuilder {
         BatchBuilder {
             compression: compression.into(),
@@ -57,14 +57,14 @@ impl BatchBuilder {
         }
     }
 
-    /// Has the builder use this memory, whatever is in it. There is no record yet.
+    /// Clears `buffer` and reuses it for this batch. Call this before adding records.
     pub fn buffer(&mut self, mut buffer: Vec<u8>) -> &mut Self {
         buffer.clear();
         self.bytes = buffer;
         self
     }
 
-    /// Sets the first record's offset (a log's own batches; producers leave it 0).
+    /// Sets the base offset, for batches written directly to a log. Producers leave it at 0.
     pub fn base_offset(&mut self, offset: i64) -> &mut Self {
         self.base_offset = offset;
         self
@@ -82,7 +82,7 @@ impl BatchBuilder {
         self
     }
 
-    /// Marks the batch as a transaction's.
+    /// Marks the batch as transactional.
     pub fn transactional(&mut self) -> &mut Self {
         self.flags |= attribute::TRANSACTIONAL;
         self
@@ -94,7 +94,7 @@ impl BatchBuilder {
         self
     }
 
-    /// Adds a record. `timestamp` in ms since the epoch.
+    /// Adds a record. `timestamp` is in ms since the Unix epoch.
     pub fn push(
         &mut self,
         timestamp: i64,
@@ -122,9 +122,12 @@ impl BatchBuilder {
         self.max_timestamp = self.max_timestamp.max(timestamp);
     }
 
-    /// Adds the next `records` records of a template: the builder holds its first ones, and no others, until
-    /// [`BatchBuilder::detach`]. `timestamp` is that of the first of them, ms since the epoch. All records are sent with the timestamp
-    /// of the batch's first one, which is the greatest, too: a broker would put right what the header says otherwise.
+    /// Adds the template's next `records` records. Until [`BatchBuilder::detach`], the builder can only hold
+    /// a prefix of that template.
+    ///
+    /// `timestamp` belongs to the first added record, in ms since the Unix epoch. All records are sent with
+    /// the batch's first timestamp. It is also the header's maximum, because a broker would correct any other
+    /// value.
     pub fn extend(&mut self, timestamp: i64, records: usize, template: &Template) {
         if self.count == 0 {
             self.observe(timestamp);
@@ -135,12 +138,12 @@ impl BatchBuilder {
         self.from_template = true;
     }
 
-    /// The timestamp of the first record, ms since the epoch; −1 if there is none.
+    /// The timestamp of the first record, in ms since the Unix epoch; −1 if there is none.
     pub fn base_timestamp(&self) -> i64 {
         self.base_timestamp
     }
 
-    /// Takes over the records of the template, so that others can follow.
+    /// Copies the records out of the template so that other records can be added.
     pub fn detach(&mut self, template: &Template) {
         if std::mem::take(&mut self.from_template) {
             self.bytes.resize(HEADER_LEN, 0);
@@ -148,12 +151,12 @@ impl BatchBuilder {
         }
     }
 
-    /// How many records were added.
+    /// Returns the number of records added.
     pub fn len(&self) -> usize {
         usize::try_from(self.count).expect("it only grows")
     }
 
-    /// Whether none was added.
+    /// Returns true if no records were added.
     pub fn is_empty(&self) -> bool {
         self.count == 0
     }
@@ -163,8 +166,8 @@ impl BatchBuilder {
         self.size
     }
 
-    /// What a record without key and headers adds to the batch, in bytes, if it is record `nth` there, counted from 0, and has a value
-    /// of so many bytes.
+    /// Returns the encoded size of the `nth` record (from 0), given a value of `value_len` bytes and no key
+    /// or headers.
     #[inline]
     pub fn value_size(&self, nth: usize, timestamp: i64, value_len: usize) -> usize {
         let delta = if self.is_empty() { 0 } else { timestamp.wrapping_sub(self.base_timestamp) };
@@ -177,7 +180,7 @@ impl BatchBuilder {
         varint_len(len(body).into()) + body
     }
 
-    /// An upper bound of what one record adds to a batch, as a producer reckons before it adds one.
+    /// Returns an upper bound on a record's encoded size. Producers check it before adding the record.
     pub fn record_size_bound(key: Option<&[u8]>, value: Option<&[u8]>, headers: &[(&[u8], &[u8])]) -> usize {
         let headers = headers.iter().map(|(name, value)| bytes_len(Some(name)) + bytes_len(Some(value)));
         RECORD_OVERHEAD_MAX
@@ -194,7 +197,7 @@ impl BatchBuilder {
         }
         let records = &self.bytes[HEADER_LEN..];
         let mut out = Vec::with_capacity(if records.len() < super::COPIED_BELOW / 2 {
-            // Copied by the log that keeps it, so that what is too much is soon free again.
+            // The log copies small batches, so the excess capacity is freed soon.
             HEADER_LEN + records.len() + FRAME_MAX
         } else {
             HEADER_LEN + records.len() / 2
@@ -204,9 +207,9 @@ impl BatchBuilder {
         finished(self.header(out.len()), out)
     }
 
-    /// As [`BatchBuilder::build`], once: the records are no longer here afterwards, which may save their copy.
+    /// Like [`BatchBuilder::build`], but moves the records out of the builder, which can save a copy.
     pub fn take(&mut self) -> Batch {
-        // Whoever keeps the batch keeps all of its memory.
+        // A batch keeps its whole buffer alive, so copy if too much of it is unused.
         let waste = self.bytes.capacity() - self.bytes.len();
         if self.compression.codec != Compression::None || waste > self.size / 8 {
             let batch = self.build();
@@ -216,13 +219,13 @@ impl BatchBuilder {
         finished(self.header(self.size), std::mem::take(&mut self.bytes))
     }
 
-    /// Gives up the memory that the builder has used.
+    /// Takes the builder's buffer for reuse.
     pub fn take_buffer(&mut self) -> Vec<u8> {
         std::mem::take(&mut self.bytes)
     }
 
-    /// As [`BatchBuilder::build`], of records that are the template's. Returns as well how many bytes were taken for it of what
-    /// [`Template::recycle`] kept.
+    /// Like [`BatchBuilder::build`], for records from a template. Also returns the number of bytes reused
+    /// from [`Template::recycle`].
     pub fn build_from(&self, template: &mut Template) -> (Batch, usize) {
         assert!(self.from_template, "the records are a template's");
         template.build(self.len(), self)
@@ -248,7 +251,7 @@ impl BatchBuilder {
     }
 }
 
-/// The batch whose records are in `bytes`, with its header and CRC.
+/// Writes the header and CRC in front of the records in `bytes`.
 fn finished(mut header: Header, mut bytes: Vec<u8>) -> Batch {
     write(&header, bytes.first_chunk_mut().expect("there is room for the header"));
     header.crc = crc32c::crc32c(&bytes[at::ATTRIBUTES..]);
@@ -257,13 +260,13 @@ fn finished(mut header: Header, mut bytes: Vec<u8>) -> Batch {
 }
 
 impl Batch {
-    /// The same batch of another producer, or at another place in its order.
+    /// Returns a copy with a different producer id, epoch and base sequence.
     pub fn renumbered(&self, id: i64, epoch: i16, base_sequence: i32) -> Batch {
         let header = Header { producer_id: id, producer_epoch: epoch, base_sequence, ..self.header };
         finished(header, self.bytes.to_vec())
     }
 
-    /// The memory of the batch, if nobody else has it.
+    /// Returns the batch's buffer for reuse, unless it is shared.
     pub fn into_buffer(self) -> Option<Vec<u8>> {
         let mut bytes = self.bytes.try_into_mut().ok()?;
         bytes.clear();
@@ -271,7 +274,6 @@ impl Batch {
     }
 }
 
-/// Appends a record.
 pub(super) fn put_record(
     out: &mut Vec<u8>,
     timestamp_delta: i64,
@@ -304,7 +306,6 @@ pub(super) fn put_record(
     }
 }
 
-/// Writes a header.
 pub(super) fn write(header: &Header, raw: &mut [u8; HEADER_LEN]) {
     let mut put = |at: usize, value: &[u8]| raw[at..][..value.len()].copy_from_slice(value);
     put(0, &header.base_offset.to_be_bytes());
@@ -322,7 +323,7 @@ pub(super) fn write(header: &Header, raw: &mut [u8; HEADER_LEN]) {
     put(at::RECORD_COUNT, &header.record_count.to_be_bytes());
 }
 
-/// How much a key, a value or a part of a header takes with its length.
+/// Returns the encoded size of a length-prefixed key, value or header field.
 fn bytes_len(value: Option<&[u8]>) -> usize {
     match value {
         None => 1,

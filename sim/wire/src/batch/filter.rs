@@ -1,4 +1,4 @@
-//! Batches made of others: with fewer records (compaction), or with another codec.
+//! Rewrites existing batches for compaction and recompression.
 
 use bytes::Bytes;
 
@@ -8,12 +8,12 @@ use crate::codec::Compression;
 use crate::primitive::{Reader, put_varint, put_varlong, varint_len};
 
 impl Batch {
-    /// The batch with only those records that `keep` wants, at their offsets: the batch goes on to stand for all the offsets
-    /// that it stood for, and keeps its producer and sequence numbers. It may end up with no record at all. Decompresses at
-    /// most `limit` bytes.
+    /// Returns a batch with only the records that `keep` accepts, which may be none. Record offsets, the
+    /// batch's offset range, the producer and the sequence numbers are preserved. Decompresses at most
+    /// `limit` bytes.
     ///
     /// # Errors
-    /// [`BatchError`].
+    /// See [`BatchError`].
     pub fn filtered(
         &self,
         limit: usize,
@@ -44,18 +44,18 @@ impl Batch {
         Ok(rewritten(header, &kept, codec, codec.default_level()))
     }
 
-    /// The batch with a delete horizon (KIP-534), which the records' timestamps are then relative to. Decompresses at most
-    /// `limit` bytes.
+    /// Returns a copy with a delete horizon (KIP-534), which becomes the base for timestamp deltas.
+    /// Decompresses at most `limit` bytes.
     ///
     /// # Errors
-    /// [`BatchError`].
+    /// See [`BatchError`].
     pub fn with_delete_horizon(&self, limit: usize, delete_horizon_ms: i64) -> Result<Batch, BatchError> {
         let records = self.open(limit)?;
         let mut moved = Vec::with_capacity(records.size());
         let mut iter = records.iter();
         let mut begin = 0;
         while let Some(record) = iter.next() {
-            // One that is out of reach, of a clock that is out of its mind, is moved.
+            // Clamp timestamps so extreme that the delta would overflow.
             let timestamp_delta = record?.timestamp.saturating_sub(delete_horizon_ms);
             let end = iter.position();
             put_with_timestamp_delta(&records.bytes()[begin..end], timestamp_delta, &mut moved);
@@ -67,19 +67,19 @@ impl Batch {
         Ok(rewritten(header, &moved, codec, codec.default_level()))
     }
 
-    /// The batch with its records compressed by another codec, at its level. Decompresses at most `limit` bytes.
+    /// Returns a copy compressed with `codec` at `level`. Decompresses at most `limit` bytes.
     ///
     /// # Errors
-    /// [`BatchError`].
+    /// See [`BatchError`].
     pub fn recompressed(&self, limit: usize, codec: Compression, level: i32) -> Result<Batch, BatchError> {
         let records = self.open(limit)?;
         Ok(rewritten(*self.header(), records.bytes(), codec, level))
     }
 }
 
-/// A batch of these records, with the other fields of `header`.
+/// Builds a batch from encoded records, taking the other fields from `header`.
 fn rewritten(header: Header, records: &[u8], codec: Compression, level: i32) -> Batch {
-    // Nothing needs no codec.
+    // An empty batch is stored uncompressed.
     let codec = if header.record_count == 0 { Compression::None } else { codec };
     let mut out = vec![0; HEADER_LEN];
     codec.compress_at(level, records, &mut out);
@@ -91,7 +91,7 @@ fn rewritten(header: Header, records: &[u8], codec: Compression, level: i32) -> 
     Batch { bytes: Bytes::from(out), header }
 }
 
-/// Writes a record, which has been decoded before, with another timestamp delta.
+/// Re-encodes an already validated record with a new timestamp delta.
 fn put_with_timestamp_delta(record: &[u8], timestamp_delta: i64, out: &mut Vec<u8>) {
     const DECODED: &str = "the record was decoded before";
     let mut reader = Reader::new(record);

@@ -1,4 +1,4 @@
-//! The records inside a batch.
+//! Decodes the records inside a batch.
 
 use bytes::Bytes;
 
@@ -15,52 +15,52 @@ pub struct Records {
 /// One record, sharing the batch's (decompressed) bytes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Record {
-    /// Its offset.
+    /// The record's offset.
     pub offset: i64,
-    /// Its timestamp, ms since the epoch.
+    /// The timestamp, in ms since the Unix epoch.
     pub timestamp: i64,
-    /// Its sequence number; −1 if the producer is not idempotent.
+    /// The sequence number, or −1 if the producer is not idempotent.
     pub sequence: i32,
-    /// Its key.
+    /// The key, if any.
     pub key: Option<Bytes>,
-    /// Its value; `None` is a tombstone.
+    /// The value, or `None` for a tombstone.
     pub value: Option<Bytes>,
-    /// Its headers, in order.
+    /// The headers, in order.
     pub headers: Vec<(Bytes, Option<Bytes>)>,
 }
 
-/// One record, borrowed.
+/// A borrowed record.
 #[derive(Clone, Copy, Debug)]
 pub struct RecordRef<'a> {
-    /// Its offset.
+    /// The record's offset.
     pub offset: i64,
-    /// Its timestamp, ms since the epoch.
+    /// The timestamp, in ms since the Unix epoch.
     pub timestamp: i64,
-    /// Its sequence number; −1 if the producer is not idempotent.
+    /// The sequence number, or −1 if the producer is not idempotent.
     pub sequence: i32,
-    /// Its key.
+    /// The key, if any.
     pub key: Option<&'a [u8]>,
-    /// Its value; `None` is a tombstone.
+    /// The value, or `None` for a tombstone.
     pub value: Option<&'a [u8]>,
-    /// Its headers, in order. They have been checked.
+    /// The headers, in order and already validated.
     pub headers: Headers<'a>,
 }
 
-/// Walks the headers of one record: names and values.
+/// Iterates over a record's header names and values.
 #[derive(Clone, Copy, Debug)]
 pub struct Headers<'a> {
     left: usize,
     reader: Reader<'a>,
 }
 
-/// Walks the records of one batch. Ends after the first error.
+/// Iterates over the records of a batch, stopping after the first error.
 #[derive(Clone, Debug)]
 pub struct RecordIter<'a> {
     header: &'a Header,
     reader: Reader<'a>,
     index: usize,
     count: usize,
-    /// The least offset delta that the next record may have.
+    /// The smallest valid offset delta for the next record.
     next_delta: i32,
 }
 
@@ -79,12 +79,12 @@ impl Records {
         self.bytes.len()
     }
 
-    /// The records as they are written.
+    /// The encoded records.
     pub(super) fn bytes(&self) -> &[u8] {
         &self.bytes
     }
 
-    /// The records, in order, borrowed.
+    /// Iterates over the records in order.
     pub fn iter(&self) -> RecordIter<'_> {
         RecordIter {
             header: &self.header,
@@ -96,7 +96,7 @@ impl Records {
         }
     }
 
-    /// The records, in order, sharing their bytes with these.
+    /// Decodes all records without copying their keys or values.
     ///
     /// # Errors
     /// [`BatchError::Record`].
@@ -132,7 +132,7 @@ impl<'a> Iterator for RecordIter<'a> {
 }
 
 impl<'a> RecordIter<'a> {
-    /// Where the record after the last one begins.
+    /// Returns the byte position of the next record.
     pub(super) fn position(&self) -> usize {
         self.reader.position()
     }
@@ -179,7 +179,7 @@ impl<'a> RecordIter<'a> {
 }
 
 impl<'a> Headers<'a> {
-    /// Checks the headers that take up all that is left in `reader`.
+    /// Validates the headers, which must fill the rest of `reader`.
     fn read(reader: &mut Reader<'a>) -> Result<Headers<'a>, &'static str> {
         let count = reader.varint().map_err(|_| "the count is cut off")?;
         let count = usize::try_from(count).map_err(|_| "the count is negative")?;

@@ -1,4 +1,4 @@
-//! Records that are encoded, checked and compressed once, and sent in many batches.
+//! Batch templates, which encode, checksum and compress records once for reuse in many batches.
 
 use bytes::{Bytes, BytesMut};
 
@@ -6,44 +6,44 @@ use super::builder::{self, put_record};
 use super::{Batch, BatchBuilder, HEADER_LEN, at};
 use crate::codec::{CodecLevel, Compression};
 
-/// How many compressed forms are kept, of different numbers of records.
+/// The maximum number of compressed prefixes to cache.
 const FORMS_MAX: usize = 16;
 
-/// Records without keys and headers as they stand in a batch of their own, for batches that hold the first so many of them; see
-/// [`BatchBuilder::extend`]. What is costly is done once for each record, and once for each number of records that is compressed.
+/// Pre-encoded records without keys or headers. A batch built from a template holds a prefix of them; see
+/// [`BatchBuilder::extend`]. Each record is encoded and checksummed once, and each prefix is compressed once.
 ///
-/// All records of a batch have its base timestamp.
+/// All records in such a batch share its base timestamp.
 #[derive(Clone, Debug)]
 pub struct Template {
     compression: CodecLevel,
-    /// Uncompressed.
+    /// The encoded, uncompressed records.
     records: Vec<u8>,
     ends: Vec<End>,
-    /// The latest are the last.
+    /// Oldest first.
     forms: Vec<Form>,
     spares: Spares,
 }
 
-/// Where a record ends.
+/// The end position of a record.
 #[derive(Clone, Copy, Debug)]
 struct End {
     at: usize,
     value_len: u32,
-    /// Of the records up to there.
+    /// The checksum of all records up to this position.
     sum: Sum,
 }
 
-/// What makes the checksum of some bytes part of the checksum of others and these.
+/// The CRC of a byte string, in a form that can be combined with the CRC of the bytes before it.
 #[derive(Clone, Copy, Debug)]
 struct Sum {
-    /// Their own checksum.
+    /// The CRC of these bytes alone.
     crc: u32,
-    /// x^(8 × length) modulo the polynomial; 0 if it was not needed yet.
+    /// x^(8 × length) modulo the polynomial, or 0 until it is first needed.
     shift: u32,
 }
 
 impl Sum {
-    /// The checksum of bytes with the checksum `crc` and these, which are `len`, after them.
+    /// Returns the combined CRC of a prefix whose checksum is `crc`, followed by these `len` bytes.
     fn after(&mut self, crc: u32, len: usize) -> u32 {
         if self.shift == 0 {
             self.shift = power(8 * len as u64);
@@ -52,7 +52,7 @@ impl Sum {
     }
 }
 
-/// The first records, compressed.
+/// A compressed prefix of the records.
 #[derive(Clone, Debug)]
 struct Form {
     records: usize,
@@ -60,7 +60,7 @@ struct Form {
     sum: Sum,
 }
 
-/// Batches that nobody has any more, with how many records they hold.
+/// Released batch buffers, each with its record count.
 #[derive(Debug, Default)]
 struct Spares(Vec<(usize, BytesMut)>);
 
@@ -71,7 +71,7 @@ impl Clone for Spares {
 }
 
 impl Template {
-    /// A template without records.
+    /// Creates an empty template.
     pub fn new(compression: impl Into<CodecLevel>) -> Template {
         let compression = compression.into();
         let (records, ends, forms, spares) = (Vec::new(), Vec::new(), Vec::new(), Spares::default());
@@ -94,18 +94,18 @@ impl Template {
         });
     }
 
-    /// How many records it has.
+    /// Returns the number of records.
     #[inline]
     pub fn len(&self) -> usize {
         self.ends.len()
     }
 
-    /// Whether it has none.
+    /// Returns true if there are no records.
     pub fn is_empty(&self) -> bool {
         self.ends.is_empty()
     }
 
-    /// How many bytes the first `records` records take, uncompressed.
+    /// Returns the uncompressed size of the first `records` records, in bytes.
     #[inline]
     pub fn size(&self, records: usize) -> usize {
         records.checked_sub(1).map_or(0, |last| self.ends[last].at)
@@ -122,8 +122,8 @@ impl Template {
         &self.records[..self.size(records)]
     }
 
-    /// Takes back a batch of `records` records, so that the next one needs no copy of them. Returns how many bytes that keeps: none if
-    /// somebody still has the batch.
+    /// Keeps a batch of `records` records for reuse, so that the next batch of that length needs no copy.
+    /// Returns the number of bytes kept, which is 0 if the batch is still shared.
     pub fn recycle(&mut self, records: usize, batch: Batch) -> usize {
         let Ok(bytes) = batch.bytes.try_into_mut() else { return 0 };
         let size = bytes.len();
@@ -131,8 +131,8 @@ impl Template {
         size
     }
 
-    /// The batch of the first `records` records with the header that `builder` would give it. With it comes how many bytes were taken
-    /// of what is kept.
+    /// Builds a batch of the first `records` records with the header from `builder`. Also returns the number
+    /// of recycled bytes used.
     pub(super) fn build(&mut self, records: usize, builder: &BatchBuilder) -> (Batch, usize) {
         let (body, sum) = if self.compression.codec == Compression::None {
             let end = &mut self.ends[records - 1];
@@ -167,7 +167,7 @@ impl Template {
         (Batch { bytes: bytes.freeze(), header }, kept)
     }
 
-    /// Where the first `records` records are, compressed.
+    /// Returns the cache index of the first `records` records, compressing them if needed.
     fn form(&mut self, records: usize) -> usize {
         self.forms.iter().position(|form| form.records == records).unwrap_or_else(|| {
             let mut bytes = Vec::new();
@@ -182,12 +182,12 @@ impl Template {
     }
 }
 
-/// The polynomial of CRC-32C, its highest power left out. As in all that follows, the lowest bit is the highest power.
+/// The CRC-32C polynomial without its highest term. Here and below, the lowest bit is the highest power.
 const POLYNOMIAL: u32 = 0x82f6_3b78;
 /// x^0.
 const ONE: u32 = 1 << 31;
 
-/// The product of two polynomials modulo CRC-32C's.
+/// Multiplies two polynomials modulo the CRC-32C polynomial.
 fn multiply(a: u32, mut b: u32) -> u32 {
     let mut product = 0;
     for power in (0..32).rev() {
@@ -231,7 +231,7 @@ mod tests {
     }
 
     proptest! {
-        /// A batch from a template is, byte by byte, what a builder makes of the same records.
+        /// A template and a plain builder produce identical bytes for the same records.
         #[test]
         fn batch_is_what_a_builder_makes(
             compression in codec(),
@@ -251,11 +251,11 @@ mod tests {
                 prop_assert_eq!(quick.uncompressed_size(), plain.uncompressed_size());
                 let (batch, _) = quick.build_from(&mut template);
                 prop_assert_eq!(&batch, &plain.build());
-                // The next one may take its place, unless it is still there.
+                // The buffer can be recycled unless it is still shared.
                 let size = batch.header().size;
                 let still = if n % 3 == 0 { Some(batch.clone()) } else { None };
                 prop_assert_eq!(template.recycle(count, batch), if still.is_some() { 0 } else { size });
-                // More records can follow, whatever they are.
+                // Arbitrary records can be added after detaching.
                 quick.detach(&template);
                 quick.push(1_070, Some(b"key"), None, &[]);
                 plain.push(1_070, Some(b"key"), None, &[]);

@@ -10,7 +10,7 @@ const LIMIT: usize = 1 << 20;
 const CODECS: [Compression; 5] =
     [Compression::None, Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd];
 
-/// A record as a test writes it.
+/// A record used as test input.
 #[derive(Clone, Debug)]
 struct Plain {
     timestamp: i64,
@@ -57,7 +57,7 @@ fn small() -> Batch {
     builder.build()
 }
 
-/// The batch with its bytes changed and its CRC made right again.
+/// Applies `change` to the batch's bytes and fixes the CRC.
 fn altered(batch: &Batch, change: impl FnOnce(&mut Vec<u8>)) -> Bytes {
     let mut raw = batch.bytes().to_vec();
     change(&mut raw);
@@ -242,7 +242,7 @@ fn malformed_records_are_refused() {
     assert_eq!(refused(1, &[1]), (0, "its length is negative"));
     assert_eq!(refused(1, &record(1, EMPTY)), (0, "its offset delta is out of order or range"));
     assert_eq!(refused(1, &record(0, &[1, 8, 0])), (0, "a field does not fit into its length"));
-    // A count of 2³¹ − 1 headers that are not there.
+    // Claims 2³¹ − 1 headers but has none.
     assert_eq!(
         refused(1, &record(0, &[1, 1, 0xfe, 0xff, 0xff, 0xff, 0x0f])),
         (0, "its headers do not fit into its length")
@@ -284,7 +284,7 @@ fn a_header_is_found_by_name() {
 }
 
 proptest! {
-    /// A batch that takes the builder's records with it is the same, and so is one that another place in the order makes anew.
+    /// `take` and `renumbered` produce the same batches as `build`.
     #[test]
     fn taken_batches_are_those_that_are_built(plains in plains(), used in prop::option::of(0usize..20_000)) {
         for compression in CODECS {
@@ -296,7 +296,7 @@ proptest! {
             prop_assert_eq!(built.renumbered(11, 2, 0), renumbered.clone());
             let taken = builder.take();
             prop_assert_eq!(&taken, &renumbered);
-            // Whatever was in its memory.
+            // A reused buffer's old content must not matter.
             let buffer = used.map(|len| vec![9; len]).or(taken.into_buffer()).expect("nobody else has it");
             let mut again = BatchBuilder::new(compression);
             again.buffer(buffer).producer(11, 2, 0);
@@ -349,10 +349,10 @@ proptest! {
         }
     }
 
-    /// The same records, written by an encoder that is not ours, are the same bytes; and ours are read by its decoder.
+    /// An independent encoder produces the same bytes, and its decoder reads ours.
     #[test]
     fn another_encoder_agrees(plains in plains()) {
-        // Its headers are a map, which cannot hold one name twice, and its keys are strings.
+        // The other encoder stores headers in a map, so it cannot handle duplicate or non-string names.
         let plains: Vec<Plain> = plains.into_iter().map(|p| Plain { headers: vec![], ..p }).collect();
         let theirs: Vec<records::Record> = plains.iter().zip(0..).map(|(p, i)| records::Record {
             transactional: true,
@@ -397,7 +397,7 @@ proptest! {
             let position = at::CRC + position.index(raw.len() - at::CRC);
             raw[position] ^= xor;
             let error = Batch::parse(Bytes::from(raw)).unwrap_err();
-            // Fields are looked at first: what they say is more useful.
+            // Fields are checked before the CRC because their errors are more useful.
             prop_assert!(matches!(error, BatchError::Crc { .. } | BatchError::Field { .. }), "{error:?}");
         }
     }

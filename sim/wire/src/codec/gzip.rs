@@ -1,4 +1,4 @@
-//! gzip (RFC 1952) as Kafka's clients write it: one member, no name, no time.
+//! The gzip codec (RFC 1952). Like Kafka's clients, it writes one member with no file name or timestamp.
 
 use std::cell::RefCell;
 
@@ -10,12 +10,12 @@ use super::{CodecError, Compression};
 
 /// Magic, deflate, no flags, no time, no extra flags, unknown operating system.
 const HEADER: [u8; 10] = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff];
-/// How much room for output is made at least before each step, in bytes.
+/// The minimum output space reserved before each step, in bytes.
 const STEP: usize = 4096;
 
 thread_local! {
-    /// Setting up a compressor means some hundred KiB of memory, which costs more than most batches. It is reset before each
-    /// use, so that nothing of one use shows in the next.
+    /// Reused because a new compressor allocates several hundred KiB, which costs more than compressing most
+    /// batches. It is reset before each use, so no state carries over.
     static DEFLATE: RefCell<Compress> = RefCell::new(Compress::new(flate2::Compression::default(), false));
 }
 
@@ -50,7 +50,7 @@ fn compress_with(deflate: &mut Compress, input: &[u8], out: &mut Vec<u8>) {
     }
 }
 
-/// The content of one or more members.
+/// Decompresses one or more gzip members.
 pub(super) fn decompress(input: &[u8], limit: usize) -> Result<Bytes, CodecError> {
     Compression::Gzip.drain(&mut MultiGzDecoder::new(input), input.len(), limit)
 }

@@ -1,5 +1,8 @@
-//! LZ4 frames. Those that Kafka's clients write (independent blocks of 64 KiB, no checksums) are put together and taken apart
-//! here, block by block, because the library's way sets up a large context for each frame; others go that way.
+//! The LZ4 codec.
+//!
+//! Kafka's clients write frames of independent 64 KiB blocks without checksums. This module encodes and
+//! decodes those block by block, because the library's frame API sets up a large context for every frame.
+//! Other frames go through the library.
 
 use std::cell::RefCell;
 
@@ -8,18 +11,18 @@ use lzzzz::{lz4, lz4_hc, lz4f};
 
 use super::{CodecError, Compression, make_room};
 
-/// Magic; version 01, independent blocks, no checksums; blocks of 64 KiB; the checksum of the last two.
+/// Magic, flags (version 01, independent blocks, no checksums), block size (64 KiB), header checksum.
 const HEADER: [u8; 7] = [0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, 0x82];
-/// What a block holds at most.
+/// The maximum uncompressed block size, in bytes.
 const BLOCK: usize = 64 * 1024;
-/// The bit of a block's length that says that the block is stored as it is.
+/// The bit in a block's length that marks it as uncompressed.
 const STORED: u32 = 1 << 31;
-/// The library's most thorough level.
+/// The library's highest compression level.
 const LEVEL_MAX: i32 = 12;
 
-/// Appends the frame of `input` to `out`.
+/// Compresses `input` as one frame and appends it to `out`.
 pub(super) fn compress(level: i32, input: &[u8], out: &mut Vec<u8>) {
-    // Kafka's clients take its default level for the fast compressor.
+    // Kafka's clients use the fast compressor at the default level.
     let thorough = (level != Compression::Lz4.default_level()).then(|| level.clamp(1, LEVEL_MAX));
     COMPRESSED.with_borrow_mut(|scratch| compress_with(scratch, thorough, input, out));
 }
@@ -31,7 +34,8 @@ fn compress_with(scratch: &mut Vec<u8>, thorough: Option<i32>, input: &[u8], out
         if scratch.len() < bound {
             scratch.resize(bound, 0);
         }
-        // Neither clears its table for each block: 16 KiB take longer than a small batch.
+        // Neither compressor clears its table per block. Clearing 16 KiB takes longer than compressing a
+        // small batch.
         let length = match thorough {
             None => lz4::compress(chunk, scratch, lz4::ACC_LEVEL_DEFAULT),
             Some(level) => lz4_hc::compress(chunk, scratch, level),
@@ -39,7 +43,7 @@ fn compress_with(scratch: &mut Vec<u8>, thorough: Option<i32>, input: &[u8], out
         let length = length.expect("the bound of the compressed size is right");
         let (content, flag) = if length < chunk.len() { (&scratch[..length], 0) } else { (chunk, STORED) };
         let length = u32::try_from(content.len()).expect("a chunk is small") | flag;
-        // Exactly what is needed: logs keep batches for long.
+        // Avoid excess capacity, because logs keep batches for a long time.
         out.reserve_exact(4 + content.len() + 4);
         out.extend_from_slice(&length.to_le_bytes());
         out.extend_from_slice(content);
@@ -47,7 +51,7 @@ fn compress_with(scratch: &mut Vec<u8>, thorough: Option<i32>, input: &[u8], out
     out.extend_from_slice(&[0; 4]);
 }
 
-/// The content of a frame.
+/// Decompresses one frame.
 pub(super) fn decompress(input: &[u8], limit: usize) -> Result<Bytes, CodecError> {
     match input.strip_prefix(&HEADER) {
         Some(blocks) => decompress_blocks(blocks, limit),
@@ -56,10 +60,10 @@ pub(super) fn decompress(input: &[u8], limit: usize) -> Result<Bytes, CodecError
 }
 
 thread_local! {
-    /// Where a block is taken apart. Kept, because clearing 64 KiB costs more than most blocks; only what was just written to it
-    /// is ever read.
+    /// Decompression buffer, reused because zeroing 64 KiB costs more than decoding most blocks. Stale
+    /// content is never read.
     static SCRATCH: RefCell<Vec<u8>> = RefCell::new(vec![0; BLOCK]);
-    /// Where a block is compressed, for the same reason.
+    /// Compression buffer, reused for the same reason.
     static COMPRESSED: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
 }
 
@@ -100,18 +104,18 @@ fn decompress_into(scratch: &mut [u8], mut rest: &[u8], limit: usize) -> Result<
 
 fn decompress_any(input: &[u8], limit: usize) -> Result<Bytes, CodecError> {
     let codec = Compression::Lz4;
-    // The library reads what is there of a frame that is cut off, and would go on with what follows a whole one.
+    // Find the frame's end ourselves: the library accepts truncated frames and reads past complete ones.
     let frame = first_frame(input).ok_or_else(|| codec.corrupt("the frame is cut off, or is none"))?;
     let mut decoder = lz4f::BufReadDecompressor::new(frame).map_err(|error| codec.corrupt(error))?;
     codec.drain(&mut decoder, input.len(), limit)
 }
 
-/// The frame that `input` begins with, if all of it is there. What is in its blocks is not looked at.
+/// Returns the frame at the start of `input` if it is complete. Does not validate block content.
 fn first_frame(input: &[u8]) -> Option<&[u8]> {
     let (&flags, mut rest) = input.strip_prefix(&HEADER[..4])?.split_first()?;
     let has = |flag: u8, size: usize| if flags & flag != 0 { size } else { 0 };
     let (block_checksum, content_checksum) = (has(0x10, 4), has(0x04, 4));
-    // Two single bytes are around the content's size and the dictionary's id.
+    // Skip the block size byte, the optional content size and dictionary id, and the header checksum.
     rest = rest.get(1 + has(0x08, 8) + has(0x01, 4) + 1..)?;
     loop {
         let (length, after) = rest.split_first_chunk()?;

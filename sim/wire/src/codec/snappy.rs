@@ -1,16 +1,17 @@
-//! Snappy in the framing of snappy-java, as Kafka's clients write it; raw snappy is read too, as some write that.
+//! The Snappy codec. Writes snappy-java framing, as Kafka's clients do, and also reads the raw Snappy that
+//! some clients send.
 
 use bytes::Bytes;
 
 use super::{CodecError, Compression, make_room};
 
-/// What snappy-java puts before its chunks: a magic, its version, and the oldest version that can read it.
+/// The snappy-java stream header: magic, version and minimum compatible version.
 pub(super) const HEADER: &[u8; 16] = b"\x82SNAPPY\0\0\0\0\x01\0\0\0\x01";
-/// How much of that tells framed snappy from raw snappy.
+/// The prefix that distinguishes framed from raw Snappy.
 const MAGIC: &[u8] = HEADER.first_chunk::<8>().expect("it is longer").as_slice();
-/// How much input goes into one chunk; snappy-java's default.
+/// Input bytes per chunk. This is snappy-java's default.
 const CHUNK: usize = 32 * 1024;
-/// No snappy stream expands by more: a copy of 64 bytes takes three.
+/// Snappy's maximum expansion ratio: a three-byte instruction copies at most 64 bytes.
 const EXPANSION_MAX: usize = 22;
 
 /// Appends the framed form of `input` to `out`.
@@ -28,7 +29,7 @@ pub(super) fn compress(input: &[u8], out: &mut Vec<u8>) {
     }
 }
 
-/// The content of framed or raw snappy.
+/// Decompresses framed or raw Snappy.
 pub(super) fn decompress(input: &[u8], limit: usize) -> Result<Bytes, CodecError> {
     let mut decoder = snap::raw::Decoder::new();
     let mut output = Vec::new();
@@ -39,7 +40,7 @@ pub(super) fn decompress(input: &[u8], limit: usize) -> Result<Bytes, CodecError
     let corrupt = |what| Compression::Snappy.corrupt(what);
     let mut rest = input;
     while !rest.is_empty() {
-        // Streams may follow one another, each with its header.
+        // Streams may be concatenated, each with its own header.
         if rest.starts_with(MAGIC) {
             let header = rest.get(..HEADER.len()).ok_or_else(|| corrupt("the header is cut off"))?;
             if header[12..] != HEADER[12..] {

@@ -15,7 +15,7 @@ fn compressed(codec: Compression, input: &[u8]) -> Vec<u8> {
     out
 }
 
-/// Bytes of which some repeat, so that codecs find something to do.
+/// Generates a mix of random and compressible input.
 fn content() -> impl Strategy<Value = Vec<u8>> {
     prop_oneof![
         prop::collection::vec(any::<u8>(), 0..300),
@@ -54,7 +54,8 @@ proptest! {
             let cut = cut.index(whole.len());
             match codec.decompress(&whole.slice(..cut), MIB) {
                 Err(CodecError::Corrupt { .. }) => {}
-                // Cut between two chunks, which snappy's framing cannot tell from the end; and an empty stream is empty.
+                // Snappy's framing cannot detect truncation between chunks, and empty input is a valid empty
+                // stream.
                 Ok(output) if *codec == Compression::Snappy || cut == 0 => {
                     prop_assert!(output.len() < input.len().max(1) && input.starts_with(&output));
                 }
@@ -78,7 +79,7 @@ proptest! {
             bytes[position] ^= xor;
             if let Ok(output) = codec.decompress(&Bytes::from(bytes), MIB) {
                 prop_assert!(output.len() <= MIB);
-                // gzip alone has a checksum of the content; ten bytes of its header tell nothing of it.
+                // Only gzip has a content checksum, and it does not cover the ten header bytes.
                 prop_assert!(codec != Compression::Gzip || position < 10 || output == input);
             }
         }
@@ -108,7 +109,8 @@ fn bombs_are_refused() {
             let refused = Err(CodecError::TooLarge { codec: *codec, limit: MIB });
             assert_eq!(codec.decompress(&bomb, MIB), refused);
         });
-        // The output, which exists twice while it grows, and gzip's state; what the C libraries take is not seen here.
+        // Allows for two copies of the output while it grows, plus gzip's state. Allocations in C libraries
+        // are not counted.
         assert!(info.bytes_max <= 3 << 20, "{codec:?}: {}", info.bytes_max);
     }
 }
@@ -153,7 +155,7 @@ fn library_frame(settings: &PreferencesBuilder, input: &[u8]) -> Vec<u8> {
     frame
 }
 
-/// Settings of the library with which it makes the frames that Kafka's clients expect.
+/// Library settings that produce the frames Kafka's clients expect.
 fn as_clients_do() -> PreferencesBuilder {
     *PreferencesBuilder::new().block_size(BlockSize::Max64KB).block_mode(BlockMode::Independent)
 }
@@ -198,7 +200,7 @@ proptest! {
         for settings in [as_clients_do(), settings] {
             let mut frame = library_frame(&settings, &input);
             let length = frame.len();
-            // What follows a frame is not part of it.
+            // Bytes after the frame are ignored.
             frame.extend_from_slice(&after);
             let frame = Bytes::from(frame);
             prop_assert_eq!(&Compression::Lz4.decompress(&frame, input.len()).unwrap()[..], &input[..]);
@@ -212,7 +214,7 @@ proptest! {
     }
 }
 
-/// A zstd frame need not say how much it holds, and frames may follow one another.
+/// A zstd frame may omit its content size, and frames may be concatenated.
 #[test]
 fn zstd_streams_are_read() {
     let mut stream = Vec::new();
@@ -248,7 +250,7 @@ fn names_and_numbers_lead_back() {
     assert_eq!(Compression::from_name("lzma"), None);
 }
 
-/// Codecs keep their contexts: a batch's bytes, and so the whole run, must not depend on what was compressed before.
+/// Codecs reuse their contexts. For runs to be deterministic, the output must not depend on earlier input.
 #[test]
 fn what_was_compressed_before_does_not_show() {
     let text = b"some text, not so very repetitive, 0123456789 ".repeat(3);

@@ -1,5 +1,5 @@
-//! Fetch responses in plain form, in all versions, encoded around their records: a response has megabytes of them, which whoever
-//! writes or hashes it takes from where they are.
+//! Encodes plain Fetch responses of any version without copying their records. A response can hold megabytes
+//! of records, so the caller writes or hashes them in place.
 
 use std::ops::RangeInclusive;
 
@@ -10,7 +10,7 @@ use kafka_protocol::messages::{FetchResponse, ResponseKind};
 use super::plain::is_plain_fetched;
 use crate::Fields;
 
-/// Records of so many bytes stay apart; fewer are copied in less time than it takes to do without.
+/// Record sets of at least this many bytes are passed by reference. Smaller ones are cheaper to copy.
 const APART: usize = 16 << 10;
 
 /// All versions.
@@ -26,8 +26,8 @@ const FLEXIBLE: i16 = 12;
 /// The first version that names topics by id (KIP-516).
 const TOPIC_ID: i16 = 13;
 
-/// Appends the body of a plain Fetch response to `out`, but for large records, which go to `apart` with the position in `out` at which
-/// they belong. False, and nothing is appended, if it is another response, or has no large records.
+/// Appends a plain Fetch response body to `out`. Large record sets go to `apart` instead, with their position
+/// in `out`. Returns false and appends nothing for other responses, or if there are no large record sets.
 pub(super) fn response(
     body: &ResponseKind,
     version: i16,
@@ -46,7 +46,7 @@ pub(super) fn response(
     fits
 }
 
-/// Whether there is nothing in it that `version` refuses or leaves out.
+/// Returns true if `version` can encode every field that is set.
 fn is_expressible(response: &FetchResponse, version: i16) -> bool {
     let partition = |p: &PartitionData| version >= PREFERRED || p.preferred_read_replica.0 == -1;
     let topic = |t: &FetchableTopicResponse| {
@@ -114,7 +114,7 @@ fn put_partition(
     put_no_tagged_fields(out, version);
 }
 
-/// The length of an array or of records.
+/// Appends the length of an array or record set.
 fn put_array(out: &mut Fields<'_>, version: i16, len: Option<usize>) {
     match len {
         None if version >= FLEXIBLE => out.put_u8(0),
@@ -161,7 +161,7 @@ mod tests {
         FetchResponse::default().with_throttle_time_ms(3).with_responses(responses)
     }
 
-    /// What [`response`] makes of it, put together.
+    /// Encodes with [`response`] and reassembles the pieces.
     fn joined(body: &ResponseKind, version: i16) -> Option<(Vec<u8>, usize)> {
         let (mut out, mut apart) = (BytesMut::from(&b"before"[..]), Vec::new());
         if !response(body, version, &mut out, &mut apart) {

@@ -1,4 +1,5 @@
-//! Produce requests in plain form, in all versions, encoded around their records: a socket takes these from where they are.
+//! Encodes plain Produce requests of any version without copying their records, which go straight to the
+//! socket.
 
 use std::ops::RangeInclusive;
 
@@ -9,7 +10,8 @@ use kafka_protocol::messages::{ProduceRequest, RequestKind};
 use super::plain::has_known_fields;
 use crate::Fields;
 
-/// Records of so many bytes stay apart; fewer are copied in less time than a socket needs for a piece more.
+/// Record sets of at least this many bytes are passed by reference. Copying a smaller one is cheaper than
+/// giving the socket an extra slice.
 const APART: usize = 4 << 10;
 
 /// All versions.
@@ -19,8 +21,8 @@ const FLEXIBLE: i16 = 9;
 /// The first version that names topics by id (KIP-516).
 const TOPIC_ID: i16 = 13;
 
-/// Appends the body of a Produce request to `out`, but for large records, which go to `apart` with the position in `out` at which they
-/// belong. False, and nothing is appended, if it is another request, or has no large records.
+/// Appends a Produce request body to `out`. Large record sets go to `apart` instead, with their position in
+/// `out`. Returns false and appends nothing for other requests, or if there are no large record sets.
 pub(super) fn request(
     body: &RequestKind,
     version: i16,
@@ -39,7 +41,7 @@ pub(super) fn request(
     fits
 }
 
-/// Whether its names have lengths that every version can express.
+/// Returns true if all strings are short enough for every version.
 fn is_expressible(request: &ProduceRequest) -> bool {
     let fits = |name: &str| i16::try_from(name.len()).is_ok();
     request.transactional_id.as_ref().is_none_or(|id| fits(id))
@@ -77,7 +79,7 @@ fn put_request(
     put_no_tagged_fields(out, version);
 }
 
-/// The length of an array or of records.
+/// Appends the length of an array or record set.
 fn put_len(out: &mut Fields<'_>, version: i16, len: Option<usize>) {
     match len {
         None if version >= FLEXIBLE => out.put_u8(0),

@@ -1,6 +1,8 @@
-//! The requests OffsetCommit and OffsetFetch in version 10, which names topics by id (KIP-848): `kafka-protocol` has the fields,
-//! and the version of the responses, but takes that of the requests for unstable. Tagged fields that we do not know are not
-//! kept.
+//! Encodes and decodes version 10 of the OffsetCommit and OffsetFetch requests, which identify topics by id
+//! (KIP-848).
+//!
+//! `kafka-protocol` has the fields and supports the responses, but treats these request versions as unstable.
+//! Unknown tagged fields are dropped.
 
 use bytes::BytesMut;
 use kafka_protocol::messages::offset_commit_request::{
@@ -13,10 +15,9 @@ use kafka_protocol::protocol::StrBytes;
 use crate::Fields;
 use crate::primitive::{ReadError, Reader};
 
-/// The version.
 const VERSION: i16 = 10;
 
-/// Reads a request's body; `None` if it is not one of these.
+/// Decodes a request body. Returns `None` for any other API or version.
 pub(super) fn decode(api: ApiKey, version: i16, bytes: &[u8]) -> Option<Result<RequestKind, ReadError>> {
     let reader = &mut Reader::new(bytes);
     match (api, version) {
@@ -26,7 +27,7 @@ pub(super) fn decode(api: ApiKey, version: i16, bytes: &[u8]) -> Option<Result<R
     }
 }
 
-/// Appends a request's body; false, and nothing is appended, if it is not one of these.
+/// Appends a request body. Returns false and appends nothing for any other API or version.
 pub(super) fn encode(body: &RequestKind, version: i16, out: &mut BytesMut) -> bool {
     match (body, version) {
         (RequestKind::OffsetCommit(request), VERSION) => put_commit(request, &mut Fields::new(out)),
@@ -36,7 +37,7 @@ pub(super) fn encode(body: &RequestKind, version: i16, out: &mut BytesMut) -> bo
     true
 }
 
-/// Reads a structure and the tagged fields behind it.
+/// Reads a structure and skips its tagged fields.
 fn structure<'a, T>(
     reader: &mut Reader<'a>,
     read: impl FnOnce(&mut Reader<'a>) -> Result<T, ReadError>,

@@ -1,6 +1,7 @@
-//! Produce and Fetch, which are nearly all messages of a run, encoded without detours in their plain form: a flexible version
-//! that names topics by id, and no tagged field but those that are usual. What is not plain is left to `kafka-protocol`, with the
-//! same bytes as the result.
+//! Fast encoders for Produce and Fetch, which make up nearly all messages in a run.
+//!
+//! They handle only *plain* messages: flexible versions that use topic ids and have no unusual tagged fields.
+//! Everything else goes to `kafka-protocol`. Both paths produce identical bytes.
 
 use bytes::{Bytes, BytesMut};
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic};
@@ -18,7 +19,7 @@ const FETCH: std::ops::RangeInclusive<i16> = 15..=18;
 /// Produce by topic id.
 const PRODUCE: std::ops::RangeInclusive<i16> = 13..=13;
 
-/// Appends the body of a plain request; false, and nothing is appended, if it is not plain.
+/// Appends a plain request body. Returns false and appends nothing if the request is not plain.
 pub(super) fn request(body: &RequestKind, version: i16, out: &mut BytesMut) -> bool {
     match body {
         RequestKind::Fetch(request) if FETCH.contains(&version) && is_plain_fetch(request) => {
@@ -32,7 +33,7 @@ pub(super) fn request(body: &RequestKind, version: i16, out: &mut BytesMut) -> b
     true
 }
 
-/// As [`request`], for a response.
+/// Like [`request`], but for a response.
 pub(super) fn response(body: &ResponseKind, version: i16, out: &mut BytesMut) -> bool {
     match body {
         ResponseKind::Fetch(response) if FETCH.contains(&version) && is_plain_fetched(response) => {
@@ -158,7 +159,7 @@ fn is_plain_produce(request: &ProduceRequest) -> bool {
     request.transactional_id.is_none() && has_known_fields(request)
 }
 
-/// Whether it has no tagged field.
+/// Returns true if the request has no tagged fields.
 pub(super) fn has_known_fields(request: &ProduceRequest) -> bool {
     let topic = |t: &TopicProduceData| {
         t.unknown_tagged_fields.is_empty()
@@ -207,7 +208,7 @@ fn produce_response(response: &ProduceResponse, out: &mut Fields<'_>) {
         out.put(*topic_id.as_bytes());
         out.put_count(partition_responses.len());
         for p in partition_responses {
-            // No errors of records, no message, no tagged field.
+            // The final three bytes encode no record errors, no message and no tagged fields.
             out.put_i32(p.index);
             out.put_i16(p.error_code);
             out.put_i64(p.base_offset);

@@ -1,8 +1,8 @@
-//! The shapes of bodies: what stands where, without what it means.
+//! Validates the layout (the *shape*) of a message body before it is decoded.
 //!
-//! kafka-protocol takes memory for an array on the word of its count, and a few bytes can claim four billion elements. So a
-//! body is first walked along its shape; only when everything that its counts and lengths claim is really there is it decoded.
-//! The walk itself takes no memory, and no more steps than there are bytes.
+//! `kafka-protocol` allocates arrays based on their declared count, and a few bytes can claim four billion
+//! elements. So each body is first walked to check that every count and length is backed by real data. The
+//! walk allocates nothing and takes at most one step per byte.
 
 mod records;
 mod requests;
@@ -15,9 +15,9 @@ use kafka_protocol::messages::ApiKey;
 use crate::control::ControlType;
 use crate::primitive::{ReadError, Reader};
 
-/// What stands at one place.
+/// The wire layout of one field.
 enum Shape {
-    /// So many bytes: integers, booleans, UUIDs.
+    /// A fixed number of bytes: integers, booleans or UUIDs.
     Fixed(usize),
     /// A string, nullable or not.
     Str,
@@ -29,17 +29,17 @@ enum Shape {
     ArrayOf(&'static Shape),
     /// A structure.
     Struct(&'static Body),
-    /// A structure that may be missing; a byte before it tells.
+    /// An optional structure, preceded by a presence byte.
     Nullable(&'static Body),
 }
 
-/// How many structures, strings and tagged fields one body may hold. Each takes as little as a byte on the wire but up to some
-/// hundred in memory, so that a frame of the largest size allowed could otherwise claim gigabytes. Arrays of numbers do not
-/// count.
+/// The maximum number of structures, strings and tagged fields in one body. Each can take one byte on the
+/// wire but hundreds in memory, so a maximum-size frame could otherwise allocate gigabytes. Arrays of numbers
+/// do not count.
 pub(super) const ELEMENTS_MAX: usize = 1 << 20;
 
-/// A structure: its fields in order, each with the first and the last version that has it, and its tagged fields, each with
-/// its tag before that.
+/// The layout of a structure. `fields` lists `(first version, last version, shape)` in wire order, and `tags`
+/// adds the tag number in front.
 pub(crate) struct Body {
     fields: &'static [(i16, i16, Shape)],
     tags: &'static [(u32, i16, i16, Shape)],
@@ -55,18 +55,17 @@ impl Body {
     }
 }
 
-/// Checks that `bytes` begin with the body of a request and hold all that it claims. The API must be one of the table.
+/// Checks that `bytes` starts with a complete request body. The API must be in the API table.
 pub(super) fn check_request(api: ApiKey, version: i16, bytes: &[u8]) -> Result<(), ReadError> {
     walked(requests::shape(api), api, version, bytes).map(|_| ())
 }
 
-/// As [`check_request`], for a response; it must be all that there is.
+/// Like [`check_request`], but for a response. Trailing bytes are an error.
 pub(super) fn check_response(api: ApiKey, version: i16, bytes: &[u8]) -> Result<(), ReadError> {
     walked(responses::shape(api), api, version, bytes)?.finish()
 }
 
-/// Checks that `bytes` begin with the value of a control record and hold all that it claims. `version` must be one that we
-/// know.
+/// Checks that `bytes` starts with a complete control record value. `version` must be supported.
 pub(crate) fn check_control(kind: ControlType, version: i16, bytes: &[u8]) -> Result<(), ReadError> {
     match records::shape(kind) {
         Some(body) => Walk::new(bytes, version, true).body(body),
@@ -74,7 +73,7 @@ pub(crate) fn check_control(kind: ControlType, version: i16, bytes: &[u8]) -> Re
     }
 }
 
-/// Walks along a shape; gives what follows.
+/// Walks a body and returns a reader for the bytes after it.
 fn walked<'a>(
     body: Option<&'static Body>,
     api: ApiKey,
@@ -82,7 +81,8 @@ fn walked<'a>(
     bytes: &'a [u8],
 ) -> Result<Reader<'a>, ReadError> {
     let body = body.expect("every API of the table has its shapes");
-    // An API's requests and responses become flexible in the same version. (ApiVersions' response header does not tell.)
+    // Requests and responses become flexible in the same version. Use the request header version, because the
+    // ApiVersions response header never changes.
     let mut walk = Walk::new(bytes, version, api.request_header_version(version) >= 2);
     walk.body(body)?;
     Ok(walk.reader)
@@ -91,9 +91,9 @@ fn walked<'a>(
 struct Walk<'a> {
     reader: Reader<'a>,
     version: i16,
-    /// Whether the version has compact lengths and tagged fields (KIP-482).
+    /// True if the version has compact lengths and tagged fields (KIP-482).
     flexible: bool,
-    /// How many elements there may still be.
+    /// The remaining element budget.
     elements: usize,
 }
 
@@ -117,7 +117,8 @@ impl<'a> Walk<'a> {
         for _ in 0..self.claimed(position, count)? {
             let position = self.reader.position();
             let tag = self.reader.uvarint()?;
-            // The decoder takes it for negative and the encoder then forgets it, though it counts it.
+            // The decoder would read this tag as negative, and the encoder would then count it but not write
+            // it.
             if i32::try_from(tag).is_err() {
                 return Err(ReadError::Varint { position });
             }
@@ -133,7 +134,7 @@ impl<'a> Walk<'a> {
                     self.reader.bytes(size)?;
                 }
             }
-            // The decoder does not look at the size of a tag that it knows.
+            // The decoder ignores the declared size of known tags, so check it here.
             if self.reader.position() - start != size {
                 return Err(ReadError::Length { position, length: i64::try_from(size).unwrap_or(i64::MAX) });
             }
@@ -170,17 +171,17 @@ impl<'a> Walk<'a> {
         self.reader.bytes(size).map(|_| ())
     }
 
-    /// The count of an array whose elements count.
+    /// Reads an array count and charges it to the element budget.
     fn elements(&mut self) -> Result<usize, ReadError> {
         let position = self.reader.position();
         let count = self.count()?;
         self.claimed(position, count)
     }
 
-    /// Takes the `count` at `position` from what is still allowed.
+    /// Charges `count`, read at `position`, to the element budget.
     fn claimed(&mut self, position: usize, count: usize) -> Result<usize, ReadError> {
         match self.elements.checked_sub(count) {
-            // Each takes a byte or more.
+            // Every element takes at least one byte.
             Some(left) if count <= self.reader.remaining() => {
                 self.elements = left;
                 Ok(count)
@@ -189,7 +190,7 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// The length of bytes or the count of an array; nothing if it is null.
+    /// Reads a byte length or array count. Null reads as 0.
     fn count(&mut self) -> Result<usize, ReadError> {
         if self.flexible {
             return self.compact();
@@ -198,7 +199,7 @@ impl<'a> Walk<'a> {
         length(position, self.reader.i32()?.into())
     }
 
-    /// The length of a string; nothing if it is null.
+    /// Reads a string length. Null reads as 0.
     fn string(&mut self) -> Result<usize, ReadError> {
         if self.flexible {
             return self.compact();
@@ -213,7 +214,7 @@ impl<'a> Walk<'a> {
     }
 }
 
-/// A length of −1 is null, which takes nothing.
+/// Converts a length to `usize`, treating −1 (null) as 0.
 fn length(position: usize, length: i64) -> Result<usize, ReadError> {
     let length = if length == -1 { 0 } else { length };
     usize::try_from(length).map_err(|_| ReadError::Length { position, length })

@@ -20,7 +20,7 @@ use crate::frame;
 
 const TOPIC: Uuid = Uuid::from_u128(0x0123_4567_89ab_cdef_0123_4567_89ab_cdef);
 
-/// Gives a macro every API of the table, each with its two messages.
+/// Invokes a macro with every supported API and its request and response types.
 macro_rules! each_api {
     ($then:ident) => {
         $then! {
@@ -301,7 +301,7 @@ fn filled_messages_round_trip_in_every_version() {
     }
 }
 
-/// Encodes a message both ways; returns whether it was plain.
+/// Compares the fast encoder with `kafka-protocol`. Returns true if the message was plain.
 fn same_request_both_ways(body: &RequestKind, version: i16) -> bool {
     let (mut ours, mut theirs) = (BytesMut::new(), BytesMut::new());
     let plain = plain::request(body, version, &mut ours);
@@ -318,7 +318,8 @@ fn same_response_both_ways(body: &ResponseKind, version: i16) -> bool {
     plain
 }
 
-/// Changes to a plain message, each by itself, after which it is another, or not plain any more.
+/// Applies each change separately to a plain message. Changes under `plain` keep it plain; those under
+/// `other` do not.
 macro_rules! changes {
     ($message:expr, $kind:path, $same:ident, $version:expr, plain: [$($plain:expr),* $(,)?], other: [$($other:expr),* $(,)?]) => {
         let message = $message;
@@ -491,7 +492,7 @@ fn bytes_after_a_request_are_ignored_and_after_a_response_an_error() {
     let mut bytes = encoded_request(&fetch_request(17), 17).to_vec();
     bytes.push(0);
     assert_eq!(decode_request(ApiKey::Fetch, 17, Bytes::from(bytes)), Ok(fetch_request(17)));
-    // What librdkafka sends: a count of four bytes, all zero, where one is due.
+    // librdkafka sends a four-byte zero count where one byte is expected.
     let metadata = decode_request(ApiKey::Metadata, 13, Bytes::from_static(&[0, 0, 0, 0, 1, 0, 0]));
     let all = MetadataRequest::default().with_topics(None).with_allow_auto_topic_creation(false);
     assert_eq!(metadata, Ok(RequestKind::Metadata(all)));
@@ -538,7 +539,7 @@ fn truncated_messages_are_errors() {
     }
 }
 
-/// The first two abort the process when they reach kafka-protocol, and so does the first response.
+/// The first two requests and the first response would abort the process if they reached `kafka-protocol`.
 #[test]
 fn counts_that_lie_are_errors() {
     let refused = |api, version, bytes: &'static [u8]| {
@@ -553,7 +554,7 @@ fn counts_that_lie_are_errors() {
         let error = decode_response(ApiKey::Metadata, version, Bytes::from_static(bytes)).unwrap_err();
         assert!(error.what.ends_with("is impossible"), "{error}");
     }
-    // A tag that is known, with a size that is not its own.
+    // A known tag with the wrong size.
     let heartbeat = [&[0; 4 + 8 + 8 + 1 + 1][..], &[1, 0, 1, 0xff, 0xff, 0xff, 0xff, 0x0f]].concat();
     assert!(decode_request(ApiKey::BrokerHeartbeat, 1, Bytes::from(heartbeat)).is_err());
 }

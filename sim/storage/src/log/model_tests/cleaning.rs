@@ -1,4 +1,4 @@
-//! What a cleaning may make of a log, and what it must.
+//! Checks that compaction removed all the records it had to, and none that it had to keep.
 
 use std::collections::BTreeMap;
 
@@ -8,22 +8,22 @@ use trial_wire::{Batch, Record};
 
 use super::model::{LIMIT, aborted, producers, transactions};
 
-/// A cleaning that was done, or begun.
+/// A completed or interrupted cleaning.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Cleaning {
-    /// It goes by what is before.
+    /// The cleaner bases its decisions only on records below this offset.
     pub(super) committed: Offset,
-    /// Nothing from here on may have been touched: neither what is not stable nor the active segment.
+    /// Nothing at or above this offset may change. That covers unstable records and the active segment.
     pub(super) bound: Offset,
-    /// How far it has come; `None` if it was interrupted.
+    /// The offset the cleaner reached, or `None` if it was interrupted.
     pub(super) done_to: Option<Offset>,
-    /// When it was, ms since the epoch.
+    /// The time of the cleaning, in ms since the Unix epoch.
     pub(super) now_ms: i64,
-    /// Whether the batches tell all of the producers, and may not tell less afterwards.
+    /// True if the batches fully determine producer state, which the cleaning must then preserve.
     pub(super) all_of_producers: bool,
 }
 
-/// Compares what the log held before with what it holds now.
+/// Compares the log's batches before and after a cleaning.
 pub(super) fn check(cleaning: Cleaning, before: &[Batch], after: &[Batch]) {
     let aborted = aborted(before);
     let kept: BTreeMap<i64, &Batch> = after.iter().map(|batch| (batch.header().base_offset, batch)).collect();
@@ -38,7 +38,7 @@ pub(super) fn check(cleaning: Cleaning, before: &[Batch], after: &[Batch]) {
         }
     };
     before.iter().filter(|batch| below(batch, cleaning.bound)).for_each(|b| of_key(b, &mut last_of_key));
-    // What is kept although it could have gone: only a complete cleaning must get rid of it.
+    // Only a completed cleaning has to remove obsolete records.
     let mut last_of_key_done = BTreeMap::new();
     let done_to = cleaning.done_to.unwrap_or(Offset(0));
     before.iter().filter(|batch| below(batch, done_to)).for_each(|b| of_key(b, &mut last_of_key_done));
@@ -96,7 +96,7 @@ pub(super) fn check(cleaning: Cleaning, before: &[Batch], after: &[Batch]) {
     }
 }
 
-/// No transaction may have lost its marker before its records.
+/// Checks that no transaction lost its marker before its records.
 fn check_transactions(before: &[Batch], after: &[Batch]) {
     let now = transactions(after);
     for (producer, first, end) in transactions(before) {

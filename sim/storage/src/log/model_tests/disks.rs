@@ -1,4 +1,4 @@
-//! Disks that stop, crash and lose power.
+//! Test disks that can stop accepting writes, crash and lose power.
 
 use bytes::Bytes;
 use trial_node::{Disk, DiskError, FileId, Rng};
@@ -6,7 +6,7 @@ use trial_node::{Disk, DiskError, FileId, Rng};
 use super::Crash;
 use trial_disk::{FileDisk, SimDisk};
 
-/// A disk that refuses every change after the first few.
+/// A disk that fails every write after the first `left`.
 pub(in crate::log) struct Stopping<'a> {
     pub(in crate::log) inner: &'a mut dyn Disk,
     pub(in crate::log) left: Option<u8>,
@@ -68,7 +68,7 @@ impl Disk for Stopping<'_> {
     }
 }
 
-/// What a test needs of a disk beyond [`Disk`].
+/// Extends [`Disk`] with crashes and write-back for tests.
 pub(super) trait TestDisk: Disk + Sized {
     fn crash(&mut self, crash: Crash);
     fn write_back(&mut self);
@@ -87,7 +87,7 @@ impl TestDisk for SimDisk {
 }
 
 impl TestDisk for FileDisk {
-    /// Real power cannot be lost here; every crash is a kill.
+    /// Power loss cannot be simulated on real files, so every crash is a kill.
     fn crash(&mut self, _: Crash) {
         *self = FileDisk::new(self.root()).unwrap();
     }

@@ -1,4 +1,4 @@
-//! What a log should hold.
+//! A reference model of a log's expected content.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,45 +9,46 @@ use trial_wire::{Batch, BatchBuilder, Compression};
 use crate::leader_epoch::LeaderEpochCache;
 use crate::producer_state::{BatchMetadata, ProducerStateEntry, ProducerStateManager};
 
-/// The most that a batch of these tests has of records, in bytes.
+/// The maximum decompressed batch size in these tests, in bytes.
 pub(super) const LIMIT: usize = 1 << 20;
 
-/// How many keys the records have.
+/// The number of distinct keys.
 const KEYS: i64 = 7;
 
-/// A transaction: its producer, its first offset, and its marker's offset and whether that commits.
+/// Producer id, first offset and, once the transaction has ended, the marker offset and commit flag.
 pub(super) type Transaction = (i64, i64, Option<(i64, bool)>);
 
-/// A producer: its epoch, its last batch, and where its open transaction began.
+/// Producer epoch, last batch, and first offset of the open transaction.
 pub(super) type Producer = (ProducerEpoch, Option<BatchMetadata>, Option<Offset>);
 
 #[derive(Clone, Debug)]
 pub(super) struct Model {
     pub(super) start: Offset,
-    /// Where the log ends that holds no batch.
+    /// The log end offset when there are no batches.
     pub(super) base: Offset,
-    /// What the log holds, byte by byte.
+    /// The log's exact content.
     pub(super) batches: Vec<Batch>,
-    /// What it would hold had it never been cleaned.
+    /// The content the log would have without compaction.
     pub(super) written: Vec<Batch>,
-    /// What was cleaned away rests on what is below.
+    /// Compaction has relied on the records below this offset.
     pub(super) cleaned: Offset,
-    /// The log was cut where it had been cleaned: what followed the records that are gone is gone as well.
+    /// True if the log was truncated into its compacted range, losing records that had superseded others.
     pub(super) cut_where_cleaned: bool,
-    /// Everything before is on the device.
+    /// The offset below which everything is durable.
     pub(super) flushed: Offset,
-    /// What the broker has written down of that.
+    /// The recovery point in the broker's checkpoint.
     pub(super) recovery_checkpoint: Offset,
-    /// What it has written down of how far the log was cleaned.
+    /// The cleaner position in the broker's checkpoint.
     pub(super) cleaner_checkpoint: Offset,
     /// The epoch of the next append.
     pub(super) epoch: LeaderEpoch,
-    /// `batches` and `written` before a truncation that a kill interrupted: a power loss may undo that truncation even later.
+    /// Copies of `batches` and `written` from before a truncation that a kill interrupted. A later power loss
+    /// may still undo that truncation.
     pub(super) ghost: Option<(Vec<Batch>, Vec<Batch>)>,
 }
 
 impl Model {
-    /// Of a log that is empty, and starts at `base`.
+    /// Models an empty log that starts at `base`.
     pub(super) fn new(base: Offset, epoch: LeaderEpoch) -> Model {
         Model {
             start: base,
@@ -73,13 +74,13 @@ impl Model {
         self.batches.push(batch);
     }
 
-    /// The log now ends at `to`, or before the batch that holds it.
+    /// Truncates to `to`, or to the start of the batch that contains it.
     pub(super) fn cut(&mut self, to: Offset) {
         let cut = |batches: &mut Vec<Batch>, to: Offset| {
             batches.truncate(batches.partition_point(|batch| batch.header().next_offset() <= to.0));
         };
         cut(&mut self.batches, to);
-        // That may be before a gap.
+        // The new end may be lower still if there was a gap.
         let end = self.end();
         cut(&mut self.written, end);
         self.cut_where_cleaned |= end < self.cleaned;
@@ -100,8 +101,8 @@ impl Model {
         cache
     }
 
-    /// Compares what a log knows of its producers with what it should know. One that was cut at its start may have forgotten
-    /// those whose last batches are gone, and one that was cut where it had been cleaned may know anything.
+    /// Checks a log's producer state against the model. The log may have forgotten producers whose last
+    /// batches are below its start offset. After truncation into the compacted range, any state is accepted.
     pub(super) fn check_producers(&self, log: &ProducerStateManager) {
         if self.cut_where_cleaned {
             return;
@@ -116,7 +117,7 @@ impl Model {
                 assert!(gone, "producer {id} is forgotten: {producer:?}");
                 continue;
             };
-            // Its marker may be there all the same.
+            // The producer's marker may still be in the log.
             assert!(
                 known_last == last || (gone && known_last.is_none()),
                 "producer {id}: {known_last:?}, {last:?}"
@@ -139,10 +140,10 @@ impl Model {
         for offset in (self.end().0..).take(records.into()) {
             let len = if large { 2500 } else { 20 };
             let value = vec![offset as u8; len];
-            // Tombstones, and keys that come again early and late.
+            // Mix in tombstones, and keys that repeat at varying distances.
             let value = (offset % 5 > 0).then_some(&value[..]);
             let key = [(offset * 31 % 11 % KEYS) as u8];
-            // Out of order, as producers' clocks are.
+            // Timestamps are out of order, because producers' clocks differ.
             builder.push(1000 + offset * 7919 % 1000, Some(&key), value, &[]);
         }
         if let Some((producer, epoch, sequence)) = producer {
@@ -155,7 +156,7 @@ impl Model {
     }
 }
 
-/// What the batches tell of each producer.
+/// Rebuilds producer state from the batches.
 pub(super) fn producers(batches: &[Batch]) -> BTreeMap<ProducerId, Producer> {
     let mut manager = ProducerStateManager::default();
     for batch in batches {
@@ -166,14 +167,14 @@ pub(super) fn producers(batches: &[Batch]) -> BTreeMap<ProducerId, Producer> {
 
 pub(super) fn last_of_each(manager: &ProducerStateManager) -> BTreeMap<ProducerId, Producer> {
     let last = |entry: &ProducerStateEntry| {
-        // Kafka's snapshots keep one timestamp per producer, which is that of its last marker if it has written one since.
+        // Kafka's snapshots keep only one timestamp per producer, and a later marker overwrites the batch's.
         let batch = entry.last_batch().map(|batch| BatchMetadata { timestamp: 0, ..*batch });
         (entry.epoch, batch, entry.current_txn_first_offset)
     };
     manager.producers().iter().map(|(id, entry)| (*id, last(entry))).collect()
 }
 
-/// The transactions that the batches tell of, in the order of their first ones.
+/// Lists the transactions in the batches, ordered by first offset.
 pub(super) fn transactions(batches: &[Batch]) -> Vec<Transaction> {
     let mut all: Vec<Transaction> = Vec::new();
     for batch in batches {
@@ -211,8 +212,8 @@ pub(super) fn aborted(batches: &[Batch]) -> BTreeSet<i64> {
     batches.iter().filter(is_aborted).map(|batch| batch.header().base_offset).collect()
 }
 
-/// What somebody knows in the end who reads committed records from `start` up to `stable`: the last value of each key.
-/// A tombstone says the same as no record, and records without keys are no matter of a compacted log.
+/// Returns the final value of each key for a `read_committed` consumer that reads `start..stable`. A
+/// tombstone removes its key, and records without keys are ignored.
 pub(super) fn values(batches: &[Batch], start: Offset, stable: Offset) -> BTreeMap<Vec<u8>, Vec<u8>> {
     let aborted = aborted(batches);
     let mut values = BTreeMap::new();

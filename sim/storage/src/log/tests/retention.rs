@@ -1,13 +1,13 @@
-//! What retention and DeleteRecords take away, and when.
+//! Tests which segments retention and DeleteRecords delete, and when.
 
 use super::*;
 
-/// The offsets at which the log's segments begin.
+/// Returns the base offsets of the log's segments.
 fn bases(f: &Fixture) -> Vec<i64> {
     f.log.segments.iter().map(|segment| segment.base_offset().0).collect()
 }
 
-/// What the broker does every now and then; `true` if the log's start moved.
+/// Runs the broker's periodic retention check. Returns true if the log start offset moved.
 fn retain(f: &mut Fixture, now_ms: i64) -> bool {
     let moved = f.log.enforce_retention(&mut f.disk, now_ms).unwrap();
     f.log.delete_old_segments(&mut f.disk, now_ms).unwrap();
@@ -44,7 +44,7 @@ fn retention_by_time_counts_from_each_segments_newest_record() {
     assert!(!retain(&mut f, newest_of_first + 500));
     assert!(retain(&mut f, newest_of_first + 501));
     assert_eq!(bases(&f)[..], all[1..]);
-    // All of it is old: the active segment goes, too, and the log goes on where it ended.
+    // Everything has expired, including the active segment. The log continues from its old end offset.
     let end = f.log.log_end_offset();
     f.append(&from_producer(1, 0, 0, 1), 0).unwrap();
     f.log.update_high_watermark(f.log.log_end_offset());
@@ -74,7 +74,7 @@ fn the_files_of_deleted_segments_stay_for_a_while() {
     assert_eq!(deleted(&mut f), segments);
     assert!(!retain(&mut f, NOW + 100));
     assert_eq!(deleted(&mut f), 0);
-    // A restart does not wait.
+    // A restart removes the files immediately.
     f.fill(20, 0);
     f.log.update_high_watermark(f.log.log_end_offset());
     assert!(retain(&mut f, NOW));
@@ -93,13 +93,13 @@ fn a_log_that_begins_anew_where_a_deleted_segment_began_keeps_no_claims_of_the_o
     assert!(retain(&mut f, NOW));
     f.log.set_cleaned_to(f.log.log_end_offset());
     assert_eq!(f.log.cleaned_to(), Offset(6));
-    // The leader, elected uncleanly, has less than this replica has deleted.
+    // An uncleanly elected leader's log ends below this replica's log start offset.
     assert!(f.log.truncate_to(&mut f.disk, Offset(0)).unwrap());
     assert_eq!(f.log.cleaned_to(), Offset(0));
     f.fill(2, 0);
     f.log.update_high_watermark(f.log.log_end_offset());
     assert!(retain(&mut f, NOW + 50));
-    // Both segments began at offset 0: there is one file less than names to be removed.
+    // Both segments started at offset 0, so the same file is queued for removal twice.
     f.log.delete_old_segments(&mut f.disk, NOW + 200).unwrap();
     assert!(f.disk.list("t-0").unwrap().iter().all(|name| !name.ends_with(".deleted")));
 }

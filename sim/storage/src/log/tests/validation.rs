@@ -1,4 +1,4 @@
-//! What a leader refuses of records, and rewrites in them.
+//! Tests record validation and recompression on append.
 
 use super::*;
 
@@ -55,14 +55,14 @@ fn batches_are_stored_in_the_topics_codec() {
     assert_eq!(stored.header().compression(), Compression::Zstd);
     assert_eq!(stored.records(10_000).unwrap(), batch.records(10_000).unwrap());
     assert!(stored.header().size < batch.header().size);
-    // What is in the right codec already is not touched.
+    // A batch that already uses the topic's codec is stored unchanged.
     let mut same = BatchBuilder::new(Compression::Zstd);
     same.push(NOW, None, Some(b"v"), &[]);
     let same = same.build();
     f.append(&same, 3).unwrap();
     let read = f.log.read(&mut f.disk, Offset(20), 10_000, Offset(21), true).unwrap();
     assert_eq!(read.records[HEADER_LEN..], same.bytes()[HEADER_LEN..]);
-    // A limit that what was sent keeps, and what would be stored does not.
+    // The batch fits the limit as sent, but not once it is decompressed.
     let uncompressed = Some((Compression::None, 0));
     f.log.set_config(LogConfig { compression: uncompressed, max_message_bytes: 500, ..config() });
     let mut large = BatchBuilder::new(Compression::Zstd);

@@ -1,4 +1,4 @@
-//! The shapes of control records' values.
+//! Wire layouts of control record values.
 
 use super::Shape::{Array, Fixed, Str, Struct};
 use super::{Body, fields};
@@ -16,7 +16,7 @@ const VOTERS_VOTER: Body =
     fields(&[(0, 0, Fixed(20)), (0, 0, Array(&VOTERS_ENDPOINT)), (0, 0, Struct(&VOTERS_FEATURE))]);
 const VOTERS: Body = fields(&[(0, 0, Fixed(2)), (0, 0, Array(&VOTERS_VOTER))]);
 
-/// The shape of the value of a control record; a transaction's marker is a number and has none.
+/// Returns the shape of a control record's value. A transaction marker is a single number and needs none.
 pub(super) fn shape(kind: ControlType) -> Option<&'static Body> {
     match kind {
         ControlType::Abort | ControlType::Commit => None,

@@ -8,12 +8,13 @@ use super::*;
 use crate::api::{APIS, Api};
 use crate::message::{decode_request, decode_response, encode_request, encode_response};
 
-/// What a decoded message may take of memory for each of its bytes. The worst are small structures with a tagged field each.
+/// The memory a decoded message may use per input byte. The worst case is small structures with one tagged
+/// field each.
 const EXPANSION_MAX: u64 = 128;
-/// And whatever its size: the error (with a backtrace, if the environment asks for that), and the counters of shared bytes.
+/// A fixed allowance for reference counts and the error, which may include a backtrace.
 const CONSTANT_MAX: u64 = 16 << 10;
 
-/// Numbers that look random and are the same for the same seed (SplitMix64).
+/// A seeded pseudo-random generator (SplitMix64).
 #[derive(Clone)]
 struct Random(u64);
 
@@ -35,18 +36,20 @@ impl Random {
     }
 }
 
-/// What a sample is filled with.
+/// The strategy for filling a sample message.
 #[derive(Clone)]
 enum Filling {
-    /// Two elements in every array, every tag that there is, and every byte a 1: the sample is then as an encoder writes it.
+    /// Two elements per array, every known tag, and every byte set to 1. The result matches an encoder's
+    /// output exactly.
     Ones,
     /// Anything that the shape allows.
     Random { random: Random, nulls: bool },
-    /// Nothing, but `count` elements in the arrays that lie within `depth` others; a tagged field in each structure if `tagged`.
+    /// Empty except for `count` elements in each array at nesting level `depth`. With `tagged`, every
+    /// structure has a tagged field.
     Full { depth: usize, count: usize, tagged: bool },
 }
 
-/// Writes what a shape demands.
+/// Generates a message body from a shape.
 struct Sample {
     out: Vec<u8>,
     version: i16,
@@ -184,7 +187,7 @@ impl Sample {
     }
 }
 
-/// Requests or responses: what the tests do with both.
+/// Lets a test cover both requests and responses.
 #[derive(Clone, Copy, Debug)]
 enum Direction {
     Request,
@@ -236,7 +239,7 @@ fn everything() -> impl Iterator<Item = (Direction, ApiKey, i16)> {
     APIS.iter().flat_map(move |api| versions(api).map(|version| (api.key, version))).flat_map(both)
 }
 
-/// Decodes; fails if that takes more memory than is allowed.
+/// Decodes a body and asserts that memory use stays within bounds.
 fn decode_frugally(direction: Direction, api: ApiKey, version: i16, bytes: Bytes) -> Option<Decoded> {
     let length = u64::try_from(bytes.len()).unwrap();
     let mut decoded = None;
@@ -249,7 +252,7 @@ fn decode_frugally(direction: Direction, api: ApiKey, version: i16, bytes: Bytes
     decoded
 }
 
-/// Equal, but that a quota which is no number equals itself.
+/// Compares messages, treating a NaN quota as equal to itself.
 fn is_same(again: &Option<Decoded>, decoded: &Decoded) -> bool {
     again.as_ref() == Some(decoded) || format!("{again:?}") == format!("{:?}", Some(decoded))
 }
@@ -268,8 +271,8 @@ fn shapes_are_those_that_kafka_protocol_reads_and_writes() {
     }
 }
 
-/// Also the walk must not take more steps than there are bytes: an element without a byte would let a count of four billion
-/// pass.
+/// The walk must take at most one step per byte. A zero-size element would let a count of four billion
+/// through.
 #[test]
 fn every_element_takes_a_byte() {
     fn check(body: &'static Body, version: i16, flexible: bool) {
@@ -299,7 +302,7 @@ fn every_element_takes_a_byte() {
     }
 }
 
-/// Puts what hostile bytes are made of somewhere into good ones.
+/// Inserts hostile byte patterns at random positions in a valid message.
 fn corrupt(bytes: &Bytes, random: &mut Random) -> Bytes {
     let mut bytes = bytes.to_vec();
     for _ in 0..=random.below(3) {
@@ -331,7 +334,7 @@ proptest! {
                 let filling = Filling::Random { random: Random(seed), nulls };
                 decode_frugally(direction, api, version, direction.sample(api, version, filling))
             };
-            // A null where there must be none is the one thing that a shape does not know.
+            // Shapes do not record which fields are nullable, so retry without nulls.
             let decoded = filled(true).or_else(|| filled(false));
             let decoded = decoded.unwrap_or_else(|| panic!("{context} is refused"));
             let encoded = decoded.encode(version);
@@ -364,7 +367,7 @@ proptest! {
     }
 }
 
-/// Many of the smallest elements, which is where the memory goes.
+/// Large arrays of tiny elements are the worst case for memory.
 #[test]
 fn full_arrays_of_the_smallest_elements_are_decoded_frugally() {
     for (direction, api, version) in everything() {
@@ -389,7 +392,7 @@ fn too_many_elements_are_refused_before_they_are_decoded() {
     assert_eq!(refused(ELEMENTS_MAX + 1), Err(ReadError::Length { position: 0, length }));
 }
 
-/// Found by fuzzing: such a tag was read as −1, and the message that had it could not be read again after it was encoded.
+/// Found by fuzzing: this tag decoded as −1, and the re-encoded message was unreadable.
 #[test]
 fn a_tag_that_is_no_positive_int32_is_refused() {
     let heartbeat = |tag: [u8; 5]| [&[0; 6][..], &[1], &tag, &[0]].concat();
@@ -417,8 +420,8 @@ fn an_api_that_we_do_not_speak_reaches_no_decoder() {
     }
 }
 
-/// The corpus has a seed of every API's oldest and newest version. One that is missing or old is written, and the test fails
-/// once, so that it is looked at and committed.
+/// The corpus needs a seed for the oldest and newest version of every API. This test writes missing or stale
+/// seeds and then fails once, so that they get reviewed and committed.
 #[test]
 fn the_seeds_of_bodies_are_in_the_corpus() {
     let mut written = Vec::new();

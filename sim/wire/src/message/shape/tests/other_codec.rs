@@ -1,4 +1,4 @@
-//! The bytes of every API and version, compared with those of a codec that somebody else made.
+//! Checks the encoding of every API and version against an independent codec.
 
 use kafka_wire::KafkaMessage;
 use kafka_wire_core::{ApiVersion, DecodeLimits};
@@ -6,8 +6,8 @@ use kafka_wire_core::{ApiVersion, DecodeLimits};
 use super::*;
 use crate::message::tests::each_api;
 
-/// `kafka-wire` is generated from Kafka's schemas on its own: what it makes of a message's bytes must be the same bytes again.
-/// Nothing if it does not know the version.
+/// Round-trips a message through `kafka-wire`, which is generated independently from Kafka's schemas and must
+/// return the same bytes. Returns `None` if it does not support the version.
 fn by_another_codec<M: KafkaMessage>(version: i16, bytes: &Bytes) -> Option<Bytes> {
     let version = ApiVersion::new(version);
     M::supports(version).then(|| {
