@@ -56,7 +56,7 @@ fn errors_come_from_the_part_and_the_operations_that_are_meant_and_end_when_heal
     assert!(disk.inject(&dir, &DiskFault::Error(FailingOps::ALL), &mut rng(1)));
     assert!(disk.for_node().read(good, 0, 1).is_err());
     assert!(disk.for_node().open("d1/new", true).is_err() && disk.for_node().open("d2/new", true).is_ok());
-    assert!(disk.read(good, 0, 1).is_ok(), "observers look past it");
+    assert!(disk.read(good, 0, 1).is_ok(), "observers bypass the fault");
     disk.heal(&dir, &DiskFault::Error(FailingOps::ALL));
     disk.heal(&orders(), &fault);
     assert_eq!(disk.for_node().append(bad, &[Bytes::from_static(b"x")]), Ok(()));
@@ -143,7 +143,7 @@ fn a_torn_write_leaves_single_sectors() {
         disk.append(file, &[Bytes::from(vec![9; 4096])]).unwrap();
         disk.lose_power(&mut rng(seed));
         let content = content(&mut disk, "orders-0/a.log");
-        assert!(content[..700].iter().all(|byte| *byte == 7), "what was synced stays");
+        assert!(content[..700].iter().all(|byte| *byte == 7), "synced data survives");
         for sector in std::iter::once(&content[700..1024.min(content.len())])
             .chain(content.get(1024..).unwrap_or_default().chunks(512))
         {

@@ -94,10 +94,7 @@ impl FileDisk {
     }
 
     fn file(&mut self, file: FileId) -> &mut OpenFile {
-        self.open
-            .get_mut(file.0 as usize)
-            .and_then(Option::as_mut)
-            .expect("a file is used between its open and its close")
+        self.open.get_mut(file.0 as usize).and_then(Option::as_mut).expect("the file must be open")
     }
 }
 
@@ -153,7 +150,7 @@ impl Disk for FileDisk {
     }
 
     fn len(&self, file: FileId) -> u64 {
-        self.open[file.0 as usize].as_ref().expect("a file is used between its open and its close").len
+        self.open[file.0 as usize].as_ref().expect("the file must be open").len
     }
 
     fn append(&mut self, file: FileId, chunks: &[Bytes]) -> Result<(), DiskError> {

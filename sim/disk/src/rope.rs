@@ -104,7 +104,7 @@ impl Rope {
 
     #[inline]
     fn within(&self, cursor: &mut usize, position: u64, len: u64) -> Option<(&Bytes, Range<usize>)> {
-        assert!(position + len <= self.len, "reads are checked against the length before");
+        assert!(position + len <= self.len, "the caller must bounds-check reads");
         let chunk = self.chunks.get(self.find_from(cursor, position))?;
         let from = position.checked_sub(chunk.start)? as usize;
         (position + len <= chunk.end()).then_some((&chunk.bytes, from..from + len as usize))

@@ -56,7 +56,7 @@ pub struct SimDisk {
     damaged: bool,
 }
 
-const NOT_OPEN: &str = "a file is used between its open and its close, by the process that opened it";
+const NOT_OPEN: &str = "the file must be open in the current process";
 
 #[derive(Clone, Debug)]
 struct Handle {
@@ -769,7 +769,7 @@ impl Disk for SimDisk {
             let Kind::Folder(folder) =
                 &mut self.nodes[source as usize].as_mut().expect("named nodes exist").kind
             else {
-                unreachable!("it has names")
+                unreachable!("a parent is always a folder")
             };
             let folder = Arc::make_mut(folder);
             let n = folder.pending.len();

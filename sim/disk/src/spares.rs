@@ -42,7 +42,7 @@ impl Spares {
             self.bytes += room;
         }
         while self.reads.len() > READS || self.bytes > BYTES {
-            let (room, _) = self.reads.pop_front().expect("what was just put in fits alone");
+            let (room, _) = self.reads.pop_front().expect("a pool over its limit is not empty");
             self.bytes -= room;
         }
         read

@@ -68,7 +68,8 @@ fn write_alone(path: &Path, bytes: &[u8]) -> impl FnMut(&mut Bencher<'_>) {
             file.write_all(black_box(bytes)).expect("there is room");
             len += bytes.len();
             if len > 256 << 20 {
-                (len, _) = (0, file.set_len(0).and_then(|()| file.rewind()).expect("it is a file"));
+                (len, _) =
+                    (0, file.set_len(0).and_then(|()| file.rewind()).expect("the file can be truncated"));
             }
         });
     }
@@ -77,7 +78,7 @@ fn write_alone(path: &Path, bytes: &[u8]) -> impl FnMut(&mut Bencher<'_>) {
 fn read_tail(disk: &mut dyn Disk, log: &mut UnifiedLog, batch: &Batch) {
     let end = log.log_end_offset();
     let from = Offset(end.0 - i64::from(batch.header().record_count));
-    black_box(log.read(disk, from, 1 << 20, end, true).expect("it is there"));
+    black_box(log.read(disk, from, 1 << 20, end, true).expect("the tail is readable"));
 }
 
 fn observe_tail(disk: &mut dyn Disk, log: &mut UnifiedLog, batch: &Batch) {

@@ -82,7 +82,7 @@ impl Dumped<'_> {
     /// Parses the base offset from the file name.
     fn base_offset(&self) -> Result<i64, DumpError> {
         let digits = self.name.split('.').next().unwrap_or_default();
-        digits.parse().map_err(|_| self.misnamed("the name does not begin with an offset"))
+        digits.parse().map_err(|_| self.misnamed("the file name must start with the segment's base offset"))
     }
 
     /// The path of another file of the same segment.
@@ -117,7 +117,7 @@ impl Dump {
             ["log", "checkpoint", "index", "timeindex", "txnindex", "snapshot", crate::leader_epoch::FILE];
         if !known.contains(&suffix) {
             return Err(file.misnamed(
-                "not a file of a log; there are *.log, *.index, *.timeindex, *.txnindex, *.snapshot, *.checkpoint and \
+                "unknown file type; expected *.log, *.index, *.timeindex, *.txnindex, *.snapshot, *.checkpoint or \
                  leader-epoch-checkpoint",
             ));
         }

@@ -173,7 +173,7 @@ impl LogSegment {
     }
 
     fn relative(&self, offset: Offset) -> u32 {
-        u32::try_from(offset - self.base_offset).expect("a log rolls before an offset is out of reach")
+        u32::try_from(offset - self.base_offset).expect("the log rolls before a relative offset can overflow")
     }
 
     /// Writes the chunks of one or more batches. The caller must also pass each header to
@@ -456,7 +456,7 @@ impl LogSegment {
             }
             Ok(_) | Err(ReadError::Corrupt(_)) => Ok(Some("its last entry does not fit the log".to_owned())),
             Err(ReadError::Disk(error)) => Err(error),
-            Err(ReadError::OffsetOutOfRange { .. }) => unreachable!("no offset was looked for"),
+            Err(ReadError::OffsetOutOfRange { .. }) => unreachable!("header reads do not look up offsets"),
         }
     }
 

@@ -36,10 +36,12 @@ pub fn frame(data: &[u8]) {
         let client_id = header.client_id.as_deref().unwrap_or("");
         let mut encoded = BytesMut::new();
         frame::encode_request_frame(header.correlation_id, header.version, client_id, &body, &mut encoded)
-            .expect("what was read can be written");
-        let again =
-            frame::split(&mut encoded, usize::MAX).expect("it is not too large").expect("it is whole");
-        let (header_again, body_again) = frame::decode_request_frame(again).expect("we wrote it");
+            .expect("a decoded message must encode");
+        let again = frame::split(&mut encoded, usize::MAX)
+            .expect("the frame is within the limit")
+            .expect("the frame is complete");
+        let (header_again, body_again) =
+            frame::decode_request_frame(again).expect("our own encoding must decode");
         assert_same(&body_again, &body);
         assert_eq!((header_again.api, header_again.version), (header.api, header.version));
         assert_eq!(header_again.correlation_id, header.correlation_id);
@@ -51,8 +53,11 @@ pub fn request(data: &[u8]) {
     let Some((api, version, body)) = api_and_version(data) else { return };
     let Ok(request) = decode_request(api, version, body) else { return };
     let mut encoded = BytesMut::new();
-    encode_request(&request, version, &mut encoded).expect("what was read can be written");
-    assert_same(&decode_request(api, version, encoded.freeze()).expect("we wrote it"), &request);
+    encode_request(&request, version, &mut encoded).expect("a decoded message must encode");
+    assert_same(
+        &decode_request(api, version, encoded.freeze()).expect("our own encoding must decode"),
+        &request,
+    );
 }
 
 /// Fuzzes a response body, prefixed with its API key and version.
@@ -60,8 +65,11 @@ pub fn response(data: &[u8]) {
     let Some((api, version, body)) = api_and_version(data) else { return };
     let Ok(response) = decode_response(api, version, body) else { return };
     let mut encoded = BytesMut::new();
-    encode_response(&response, version, &mut encoded).expect("what was read can be written");
-    assert_same(&decode_response(api, version, encoded.freeze()).expect("we wrote it"), &response);
+    encode_response(&response, version, &mut encoded).expect("a decoded message must encode");
+    assert_same(
+        &decode_response(api, version, encoded.freeze()).expect("our own encoding must decode"),
+        &response,
+    );
 }
 
 /// Asserts equality, treating a NaN quota as equal to itself.

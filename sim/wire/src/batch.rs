@@ -319,7 +319,7 @@ impl Header {
 
     /// The compression codec.
     pub fn compression(&self) -> Compression {
-        codec(self.attributes).expect("it was checked when the header was read")
+        codec(self.attributes).expect("validated when the header was parsed")
     }
 }
 

@@ -28,7 +28,7 @@ impl<'a> Fields<'a> {
     /// Appends a small fixed-size value.
     #[inline]
     pub fn put<const N: usize>(&mut self, value: [u8; N]) {
-        const { assert!(N <= ROOM, "they have room") };
+        const { assert!(N <= ROOM, "the value must fit in the staging buffer") };
         if N > ROOM - self.len {
             self.flush();
         }

@@ -18,7 +18,7 @@ pub const FRAME_MAX: usize = 100 << 20;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
     /// The length field is negative, or more than the receiver accepts.
-    #[error("a frame of {length} bytes is not between 0 and {max}")]
+    #[error("frame size {length} is outside the allowed range of 0 to {max} bytes")]
     Length {
         /// The value of the length field.
         length: i32,
@@ -26,10 +26,10 @@ pub enum FrameError {
         max: usize,
     },
     /// The header is malformed.
-    #[error("the frame's header: {0}")]
+    #[error("malformed frame header: {0}")]
     Header(#[from] ReadError),
     /// The API key is unknown.
-    #[error("there is no API with the key {0}")]
+    #[error("unknown API key {0}")]
     UnknownApi(i16),
     /// The body is malformed.
     #[error(transparent)]

@@ -183,7 +183,7 @@ pub fn decode_response(api: ApiKey, version: i16, mut bytes: Bytes) -> Result<Re
 fn spoken(api: ApiKey, version: i16) -> Result<(), MessageError> {
     match lookup(api) {
         Some(line) if line.supports(version) => Ok(()),
-        _ => Err(MessageError { api, version, what: "it is not one that we speak".to_owned() }),
+        _ => Err(MessageError { api, version, what: "unsupported API or version".to_owned() }),
     }
 }
 
@@ -196,7 +196,7 @@ fn ended(api: ApiKey, version: i16, rest: &Bytes) -> Result<(), MessageError> {
     if rest.is_empty() {
         return Ok(());
     }
-    Err(MessageError { api, version, what: format!("{} bytes follow the body", rest.len()) })
+    Err(MessageError { api, version, what: format!("{} unexpected bytes after the body", rest.len()) })
 }
 
 /// Returns the size of a request's header and length field, in bytes.

@@ -101,7 +101,7 @@ impl<'a> Reader<'a> {
 
     #[inline]
     fn array<const N: usize>(&mut self) -> Result<[u8; N], ReadError> {
-        Ok(*self.bytes(N)?.first_chunk().expect("so many were read"))
+        Ok(*self.bytes(N)?.first_chunk().expect("exactly N bytes were read"))
     }
 
     /// Reads a BOOLEAN: any byte but 0 is true.
@@ -203,7 +203,7 @@ impl<'a> Reader<'a> {
     /// [`ReadError::Truncated`], [`ReadError::Varint`].
     #[inline]
     pub fn uvarint(&mut self) -> Result<u32, ReadError> {
-        Ok(u32::try_from(self.variable(32)?).expect("it has 32 bits"))
+        Ok(u32::try_from(self.variable(32)?).expect("the value fits in 32 bits"))
     }
 
     /// Reads a zigzag-encoded VARINT.
@@ -423,7 +423,7 @@ pub fn put_compact_string(out: &mut Vec<u8>, value: Option<&str>) {
 
 /// Appends the element count of a COMPACT_ARRAY. For null, use `put_uvarint(out, 0)`.
 pub fn put_compact_array_len(out: &mut Vec<u8>, len: usize) {
-    put_uvarint(out, u32::try_from(len + 1).expect("what we write is far below 4 GiB"));
+    put_uvarint(out, u32::try_from(len + 1).expect("the length fits in a u32"));
 }
 
 /// Appends bytes with a VARINT length prefix, as used for record keys and values. Null has length −1.
@@ -441,10 +441,10 @@ pub fn put_varint_bytes(out: &mut Vec<u8>, value: Option<&[u8]>) {
 /// Appends a section of tagged fields; the tags must ascend.
 pub fn put_tagged_fields(out: &mut Vec<u8>, fields: &[(u32, &[u8])]) {
     assert!(fields.is_sorted_by(|a, b| a.0 < b.0), "tags must ascend");
-    put_uvarint(out, u32::try_from(fields.len()).expect("tags are few"));
+    put_uvarint(out, u32::try_from(fields.len()).expect("the tag count fits in a u32"));
     for (tag, value) in fields {
         put_uvarint(out, *tag);
-        put_uvarint(out, u32::try_from(value.len()).expect("what we write is far below 4 GiB"));
+        put_uvarint(out, u32::try_from(value.len()).expect("the length fits in a u32"));
         out.extend_from_slice(value);
     }
 }

@@ -113,7 +113,7 @@ impl SimDisk {
 
     /// Returns the byte the device holds at `position`, which must exist.
     pub(crate) fn peek(&self, path: &str, position: u64) -> u8 {
-        let file = self.file_at(path).expect("the caller has found it");
+        let file = self.file_at(path).expect("the caller checked that the file exists");
         let written = || file.content.clone().read(position, 1)[0];
         file.damage.get(&position).copied().unwrap_or_else(written)
     }
@@ -152,7 +152,7 @@ impl SimDisk {
     }
 
     fn change_file(&mut self, path: &str, change: impl FnOnce(&mut File)) {
-        let id = self.lookup(path).expect("the caller has found it");
+        let id = self.lookup(path).expect("the caller checked that the file exists");
         if let Kind::File(file) = &mut self.nodes[id as usize].as_mut().expect("named nodes exist").kind {
             change(Arc::make_mut(file));
         }
@@ -163,7 +163,7 @@ impl SimDisk {
         let removed = self.mirror.also(|folder| folder.remove(path));
         // The mirror reports any error on its next operation.
         drop(removed);
-        let (folder, name) = self.parent(path).expect("the caller has found it");
+        let (folder, name) = self.parent(path).expect("the caller checked that the file exists");
         let id = self.folder(folder).names[name];
         self.lost.push(id);
         if let Kind::Folder(inner) =

@@ -124,7 +124,8 @@ impl Dump {
 pub(super) fn transactions(file: &Dumped<'_>, out: &mut dyn Write) -> Result<(), DumpError> {
     for entry in file.content.chunks(AbortedTxn::SIZE) {
         let txn = (entry.len() == AbortedTxn::SIZE).then(|| AbortedTxn::decode(entry)).flatten();
-        let txn = txn.ok_or_else(|| file.invalid("an entry is cut off, or of another version"))?;
+        let txn =
+            txn.ok_or_else(|| file.invalid("an index entry is truncated or has an unsupported version"))?;
         writeln!(
             out,
             "version: 0 producerId: {} firstOffset: {} lastOffset: {} lastStableOffset: {}",

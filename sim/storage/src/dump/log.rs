@@ -40,7 +40,7 @@ impl Dump {
                     Some((offset.parse::<i64>().ok()?, epoch.parse::<i32>().ok()?))
                 });
                 let (offset, epoch) =
-                    id.ok_or_else(|| file.misnamed("the name is not <offset>-<epoch>.checkpoint"))?;
+                    id.ok_or_else(|| file.misnamed("the file name must be <offset>-<epoch>.checkpoint"))?;
                 writeln!(out, "Snapshot end offset: {offset}, epoch: {epoch}")?;
             }
         }
@@ -50,7 +50,7 @@ impl Dump {
             let batch = match batch {
                 Ok(batch) => batch,
                 Err(what) => {
-                    self.problem(format!("Not a batch in {}", file.path), format!("  {what}"));
+                    self.problem(format!("Malformed batch in {}", file.path), format!("  {what}"));
                     well = false;
                     break;
                 }
@@ -59,7 +59,7 @@ impl Dump {
             batch_line(&batch, position, valid, out)?;
             if !valid {
                 let line = format!("  position {position}, base offset {}", batch.header().base_offset);
-                self.problem(format!("Batches that are not what their checksums say in {}", file.path), line);
+                self.problem(format!("Checksum mismatches in {}", file.path), line);
             }
             if self.options.deep || self.options.print_data {
                 self.records(file, &batch, &mut last_offset, out)?;
@@ -70,8 +70,8 @@ impl Dump {
         if trailing > 0 {
             writeln!(out, "Found {trailing} invalid bytes at the end of {}", file.name)?;
             if well {
-                let line = format!("  {trailing} bytes from position {position} on");
-                self.problem(format!("No whole batch at the end of {}", file.path), line);
+                let line = format!("  {trailing} bytes starting at position {position}");
+                self.problem(format!("Incomplete batch at the end of {}", file.path), line);
             }
         }
         Ok(())

@@ -160,16 +160,13 @@ fn indexes_and_the_rest_are_printed_and_checked() {
     assert_eq!(
         dump(&files, "000.log").1,
         [
-            format!("No whole batch at the end of t-0/{LOG}"),
-            format!("  77 bytes from position {} on", first + 138)
+            format!("Incomplete batch at the end of t-0/{LOG}"),
+            format!("  77 bytes starting at position {}", first + 138)
         ]
     );
     damage(&mut files, "000.log", &|bytes| bytes[first - 1] ^= 1);
     assert_eq!(
         dump(&files, "000.log").1[..2],
-        [
-            format!("Batches that are not what their checksums say in t-0/{LOG}"),
-            "  position 0, base offset 0".to_owned()
-        ]
+        [format!("Checksum mismatches in t-0/{LOG}"), "  position 0, base offset 0".to_owned()]
     );
 }

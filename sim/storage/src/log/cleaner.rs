@@ -304,7 +304,7 @@ impl UnifiedLog {
         disk.rename(&swap, &path)?;
         let mut segment = LogSegment::open_file(disk, &self.folder, base, now_ms)?;
         let bad = segment.rebuild(disk, Check::Headers, None, self.config.index_interval_bytes)?;
-        assert!(bad.is_none(), "we have just written it: {bad:?}");
+        assert!(bad.is_none(), "the cleaned segment is invalid: {bad:?}");
         for txn in aborted {
             segment.note_aborted(txn);
         }

@@ -116,7 +116,7 @@ impl Run {
                     && (txn.first_offset..=txn.last_offset).contains(&record.offset)
             });
             if record.offset < stable && !record.control && !gone {
-                let key = record.key.expect("all have keys").to_vec();
+                let key = record.key.expect("every record has a key").to_vec();
                 // A tombstone is equivalent to no record.
                 match record.value {
                     Some(value) => drop(values.insert(key, value.to_vec())),
@@ -247,7 +247,7 @@ fn a_cleaned_log_is_smaller_and_not_due_again() {
     assert!(run.log.segment_count() < segments / 2);
     let names = run.disk.list("t-0").unwrap();
     let snapshots = names.iter().filter(|name| name.ends_with(".snapshot")).count();
-    assert!(snapshots <= run.log.segment_count(), "those of segments that are gone go with them: {names:?}");
+    assert!(snapshots <= run.log.segment_count(), "snapshots are deleted with their segments: {names:?}");
 }
 
 #[test]
@@ -295,7 +295,11 @@ fn tombstones_and_markers_go_at_their_delete_horizon_but_not_what_tells_an_epoch
     assert_eq!(early(&mut run), all);
     run.reopen(false);
     clean(&mut run, 11);
-    assert_eq!(early(&mut run), [(1, true), (3, true)], "a marker's time begins without its records");
+    assert_eq!(
+        early(&mut run),
+        [(1, true), (3, true)],
+        "a marker gets a delete horizon only once its records are gone"
+    );
     clean(&mut run, 11);
     assert_eq!(early(&mut run), [(1, true), (3, true)]);
     clean(&mut run, 12);

@@ -531,7 +531,7 @@ impl<D: TestDisk> Run<D> {
         assert_eq!(seen, expected);
         let names = disk.list("t-0").unwrap();
         let left = |name: &&String| name.ends_with(".cleaned") || name.ends_with(".swap");
-        assert_eq!(names.iter().find(left), None, "what a cleaning has left");
+        assert_eq!(names.iter().find(left), None, "the cleaner left a temporary file");
         // An empty log may or may not remember its last epoch.
         if model.start < model.end() {
             assert_eq!(log.epochs, model.epochs());

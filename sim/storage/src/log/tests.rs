@@ -412,7 +412,11 @@ fn markers_of_old_epochs_and_old_coordinators_are_refused() {
         current: ProducerEpoch(5),
     };
     assert_eq!(f.mark(&marker(1, 4, true, 0), 0), Err(epoch(4)));
-    assert_eq!(f.mark(&marker(1, 5, true, 0), 2), Err(epoch(5)), "that of the transaction before");
+    assert_eq!(
+        f.mark(&marker(1, 5, true, 0), 2),
+        Err(epoch(5)),
+        "the guard belongs to the previous transaction"
+    );
     f.mark(&marker(1, 6, false, 3), 2).unwrap();
     assert_eq!(f.mark(&marker(1, 6, false, 3), 2).unwrap().first_offset, Offset(2), "sent again");
     let fenced = AppendError::TransactionCoordinatorFenced {

@@ -102,7 +102,7 @@ impl BatchBuilder {
         value: Option<&[u8]>,
         headers: &[(&[u8], &[u8])],
     ) {
-        assert!(!self.from_template, "a template's records are detached from it before others follow");
+        assert!(!self.from_template, "call `detach` before adding records to a template batch");
         self.observe(timestamp);
         if self.bytes.is_empty() {
             self.bytes.reserve(HEADER_LEN + RECORDS_MIN);
@@ -132,7 +132,11 @@ impl BatchBuilder {
         if self.count == 0 {
             self.observe(timestamp);
         }
-        debug_assert_eq!(self.size, HEADER_LEN + template.size(self.len()), "they are the template's first");
+        debug_assert_eq!(
+            self.size,
+            HEADER_LEN + template.size(self.len()),
+            "expected a prefix of the template"
+        );
         self.count += len(records);
         self.size = HEADER_LEN + template.size(self.len());
         self.from_template = true;
@@ -153,7 +157,7 @@ impl BatchBuilder {
 
     /// Returns the number of records added.
     pub fn len(&self) -> usize {
-        usize::try_from(self.count).expect("it only grows")
+        usize::try_from(self.count).expect("the record count is never negative")
     }
 
     /// Returns true if no records were added.
@@ -191,7 +195,7 @@ impl BatchBuilder {
 
     /// Writes the batch, compressed, with its CRC. At least one record must have been added.
     pub fn build(&self) -> Batch {
-        assert!(!self.bytes.is_empty(), "a batch needs records, neither a template's nor taken ones");
+        assert!(!self.bytes.is_empty(), "the builder has no records of its own");
         if self.compression.codec == Compression::None {
             return finished(self.header(self.size), self.bytes.clone());
         }
@@ -227,7 +231,7 @@ impl BatchBuilder {
     /// Like [`BatchBuilder::build`], for records from a template. Also returns the number of bytes reused
     /// from [`Template::recycle`].
     pub fn build_from(&self, template: &mut Template) -> (Batch, usize) {
-        assert!(self.from_template, "the records are a template's");
+        assert!(self.from_template, "the records must come from a template");
         template.build(self.len(), self)
     }
 

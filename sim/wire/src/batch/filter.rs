@@ -85,7 +85,7 @@ fn rewritten(header: Header, records: &[u8], codec: Compression, level: i32) -> 
     codec.compress_at(level, records, &mut out);
     let attributes = (header.attributes & !attribute::CODEC) | i16::from(codec as u8);
     let mut header = Header { size: out.len(), crc: 0, attributes, ..header };
-    write(&header, out.first_chunk_mut().expect("it was made that long"));
+    write(&header, out.first_chunk_mut().expect("the buffer has room for the header"));
     header.crc = crc32c::crc32c(&out[at::ATTRIBUTES..]);
     out[at::CRC..at::ATTRIBUTES].copy_from_slice(&header.crc.to_be_bytes());
     Batch { bytes: Bytes::from(out), header }
@@ -100,7 +100,7 @@ fn put_with_timestamp_delta(record: &[u8], timestamp_delta: i64, out: &mut Vec<u
     reader.varlong().expect(DECODED);
     let rest = &record[reader.position()..];
     let len = 1 + varint_len(timestamp_delta) + rest.len();
-    put_varint(out, i32::try_from(len).expect("it is as long as before, but for a few bytes"));
+    put_varint(out, i32::try_from(len).expect("the record grew by only a few bytes"));
     out.push(attributes.cast_unsigned());
     put_varlong(out, timestamp_delta);
     out.extend_from_slice(rest);

@@ -90,8 +90,7 @@ impl Records {
             header: &self.header,
             reader: Reader::new(&self.bytes),
             index: 0,
-            count: usize::try_from(self.header.record_count)
-                .expect("it was checked when the header was read"),
+            count: usize::try_from(self.header.record_count).expect("validated when the header was parsed"),
             next_delta: 0,
         }
     }

@@ -297,7 +297,7 @@ proptest! {
             let taken = builder.take();
             prop_assert_eq!(&taken, &renumbered);
             // A reused buffer's old content must not matter.
-            let buffer = used.map(|len| vec![9; len]).or(taken.into_buffer()).expect("nobody else has it");
+            let buffer = used.map(|len| vec![9; len]).or(taken.into_buffer()).expect("the buffer is not shared");
             let mut again = BatchBuilder::new(compression);
             again.buffer(buffer).producer(11, 2, 0);
             for record in renumbered.records(LIMIT).unwrap() {

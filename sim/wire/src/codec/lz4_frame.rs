@@ -40,7 +40,7 @@ fn compress_with(scratch: &mut Vec<u8>, thorough: Option<i32>, input: &[u8], out
             None => lz4::compress(chunk, scratch, lz4::ACC_LEVEL_DEFAULT),
             Some(level) => lz4_hc::compress(chunk, scratch, level),
         };
-        let length = length.expect("the bound of the compressed size is right");
+        let length = length.expect("the buffer fits the worst-case compressed size");
         let (content, flag) = if length < chunk.len() { (&scratch[..length], 0) } else { (chunk, STORED) };
         let length = u32::try_from(content.len()).expect("a chunk is small") | flag;
         // Avoid excess capacity, because logs keep batches for a long time.

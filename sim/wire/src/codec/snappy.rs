@@ -8,7 +8,7 @@ use super::{CodecError, Compression, make_room};
 /// The snappy-java stream header: magic, version and minimum compatible version.
 pub(super) const HEADER: &[u8; 16] = b"\x82SNAPPY\0\0\0\0\x01\0\0\0\x01";
 /// The prefix that distinguishes framed from raw Snappy.
-const MAGIC: &[u8] = HEADER.first_chunk::<8>().expect("it is longer").as_slice();
+const MAGIC: &[u8] = HEADER.first_chunk::<8>().expect("the header contains the magic").as_slice();
 /// Input bytes per chunk. This is snappy-java's default.
 const CHUNK: usize = 32 * 1024;
 /// Snappy's maximum expansion ratio: a three-byte instruction copies at most 64 bytes.
@@ -21,8 +21,9 @@ pub(super) fn compress(input: &[u8], out: &mut Vec<u8>) {
     for chunk in input.chunks(CHUNK) {
         let start = out.len() + 4;
         out.resize(start + snap::raw::max_compress_len(chunk.len()), 0);
-        let written =
-            encoder.compress(chunk, &mut out[start..]).expect("the bound of the compressed size is right");
+        let written = encoder
+            .compress(chunk, &mut out[start..])
+            .expect("the buffer fits the worst-case compressed size");
         out.truncate(start + written);
         let length = u32::try_from(written).expect("a chunk is small");
         out[start - 4..start].copy_from_slice(&length.to_be_bytes());

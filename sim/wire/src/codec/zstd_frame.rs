@@ -28,7 +28,9 @@ pub(super) fn compress(level: i32, input: &[u8], out: &mut Vec<u8>) {
     let start = out.len();
     out.resize(start + compress_bound(input.len()), 0);
     let written = CONTEXTS.with_borrow_mut(|(context, _)| context.compress(&mut out[start..], input, level));
-    out.truncate(start + written.map_err(get_error_name).expect("the bound of the compressed size is right"));
+    out.truncate(
+        start + written.map_err(get_error_name).expect("the buffer fits the worst-case compressed size"),
+    );
 }
 
 /// Decompresses one or more frames.

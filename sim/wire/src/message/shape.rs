@@ -80,7 +80,7 @@ fn walked<'a>(
     version: i16,
     bytes: &'a [u8],
 ) -> Result<Reader<'a>, ReadError> {
-    let body = body.expect("every API of the table has its shapes");
+    let body = body.expect("every supported API has a shape");
     // Requests and responses become flexible in the same version. Use the request header version, because the
     // ApiVersions response header never changes.
     let mut walk = Walk::new(bytes, version, api.request_header_version(version) >= 2);

@@ -53,7 +53,7 @@ pub(super) fn check(cleaning: Cleaning, before: &[Batch], after: &[Batch]) {
         }
         let is_over = header.delete_horizon_ms().is_some_and(|horizon| horizon <= cleaning.now_ms);
         if header.is_control() {
-            assert!(found.is_some() || is_over, "a marker has gone before its time: {header:?}");
+            assert!(found.is_some() || is_over, "a marker was removed too early: {header:?}");
         }
         if let Some(found) = found {
             let now = found.header();
@@ -89,7 +89,7 @@ pub(super) fn check(cleaning: Cleaning, before: &[Batch], after: &[Batch]) {
             }
         }
     }
-    assert_eq!(matched, after.len(), "what was not there has come");
+    assert_eq!(matched, after.len(), "cleaning added new data");
     check_transactions(before, after);
     if cleaning.all_of_producers {
         assert_eq!(producers(after), producers(before));

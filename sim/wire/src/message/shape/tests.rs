@@ -414,7 +414,7 @@ fn an_api_that_we_do_not_speak_reaches_no_decoder() {
                 decode_response(api, version, bytes.clone()).unwrap_err(),
             ] {
                 assert_eq!((error.api, error.version), (api, version));
-                assert_eq!(error.what, "it is not one that we speak");
+                assert_eq!(error.what, "unsupported API or version");
             }
         }
     }
@@ -441,5 +441,5 @@ fn the_seeds_of_bodies_are_in_the_corpus() {
             written.push(file);
         }
     }
-    assert!(written.is_empty(), "these were missing or old, and are written now: {written:?}");
+    assert!(written.is_empty(), "wrote missing or stale seeds; review and commit them: {written:?}");
 }

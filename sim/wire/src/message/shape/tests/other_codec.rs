@@ -12,7 +12,7 @@ fn by_another_codec<M: KafkaMessage>(version: i16, bytes: &Bytes) -> Option<Byte
     let version = ApiVersion::new(version);
     M::supports(version).then(|| {
         let decoded = M::decode_from_bytes(bytes.clone(), version, DecodeLimits::default());
-        decoded.expect("we wrote it").encode_to_bytes(version).expect("it was read")
+        decoded.expect("our own encoding must decode").encode_to_bytes(version).expect("it was read")
     })
 }
 
