@@ -37,7 +37,7 @@ fn content(disk: &mut SimDisk, path: &str) -> Bytes {
 }
 
 #[test]
-fn errors_come_from_the_part_and_the_operations_that_are_meant_and_end_when_healed() {
+fn io_errors_hit_only_the_targeted_part_and_operations_until_healed() {
     let mut disk = disk(&[("d1/orders-0/a.log", 10), ("d1/orders-1/a.log", 10), ("d2/x", 10)]);
     let fault = DiskFault::Error(FailingOps { read: false, write: true, sync: true });
     assert!(disk.inject(&orders(), &fault, &mut rng(1)));
@@ -63,7 +63,7 @@ fn errors_come_from_the_part_and_the_operations_that_are_meant_and_end_when_heal
 }
 
 #[test]
-fn a_full_disk_takes_what_fits_and_goes_on_once_there_is_space() {
+fn a_full_disk_writes_partially_and_recovers_when_space_is_freed() {
     let mut disk = disk(&[("orders-0/a.log", 10), ("orders-1/a.log", 10)]);
     let full = DiskFault::Full(Some(25));
     assert!(disk.inject(&DiskPart::Everything, &full, &mut rng(1)));
@@ -86,7 +86,7 @@ fn a_full_disk_takes_what_fits_and_goes_on_once_there_is_space() {
 }
 
 #[test]
-fn what_a_lost_fsync_said_was_written_is_gone_with_the_power_unless_the_device_had_time() {
+fn power_loss_discards_data_after_a_lost_fsync_unless_healed() {
     for healed in [false, true] {
         let mut disk = disk(&[("orders-0/a.log", 10), ("orders-1/a.log", 10)]);
         disk.inject(&orders(), &DiskFault::LostFsync, &mut rng(1));
@@ -111,7 +111,7 @@ fn what_a_lost_fsync_said_was_written_is_gone_with_the_power_unless_the_device_h
 }
 
 #[test]
-fn a_device_that_keeps_losing_the_syncs_of_one_folder_settles_those_of_another() {
+fn healing_lost_fsync_in_one_folder_does_not_heal_another() {
     let mut disk = disk(&[("orders-0/a.log", 10), ("orders-1/a.log", 10)]);
     let other = DiskPart::Partition(TopicPartition::new(StrBytes::from_static_str("orders"), 1));
     for part in [&orders(), &other] {
@@ -156,7 +156,7 @@ fn a_torn_write_leaves_single_sectors() {
 }
 
 #[test]
-fn rot_flips_bits_of_what_is_on_the_device_and_has_to_be_read_from_it() {
+fn bit_rot_corrupts_synced_data_and_evicts_it_from_the_cache() {
     let mut disk = disk(&[("orders-0/a.log", 100), ("orders-0/a.index", 100), ("orders-1/a.log", 100)]);
     let file = disk.open("orders-0/a.log", false).unwrap();
     assert!(disk.is_cached(file, 0));
@@ -177,7 +177,7 @@ fn rot_flips_bits_of_what_is_on_the_device_and_has_to_be_read_from_it() {
 }
 
 #[test]
-fn a_misdirected_write_replaces_what_was_elsewhere_and_leaves_zeros() {
+fn a_misdirected_write_overwrites_other_data_and_leaves_zeros() {
     for seed in 0..10 {
         let mut disk = disk(&[("orders-0/a.log", 2000), ("orders-0/b.log", 2000)]);
         disk.inject(&orders(), &DiskFault::MisdirectedWrite, &mut rng(seed));
@@ -195,7 +195,7 @@ fn a_misdirected_write_replaces_what_was_elsewhere_and_leaves_zeros() {
 }
 
 #[test]
-fn what_takes_the_place_of_a_misdirected_write_that_the_power_took_is_as_it_is_written() {
+fn a_misdirected_write_lost_to_power_loss_does_not_damage_later_writes() {
     for seed in 0..20 {
         let mut disk = disk(&[("orders-0/a.log", 2000), ("orders-0/b.log", 2000)]);
         disk.inject(&orders(), &DiskFault::MisdirectedWrite, &mut rng(seed));
@@ -221,7 +221,7 @@ fn a_replaced_log_directory_has_no_files() {
 }
 
 #[test]
-fn a_lost_file_stays_with_who_has_it_open_and_is_gone_for_all_others() {
+fn a_lost_file_is_only_reachable_through_open_handles() {
     let mut disk = disk(&[("orders-0/a.log", 100), ("orders-0/b.index", 50)]);
     let open = disk.open("orders-0/a.log", false).unwrap();
     assert!(disk.inject(&orders(), &DiskFault::FileLost { file: "log".to_owned() }, &mut rng(1)));

@@ -14,13 +14,13 @@ pub(super) const SECTOR: u64 = 512;
 /// The faults currently affecting a disk.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Faults {
-    in_force: Vec<InForce>,
+    active_faults: Vec<ActiveFault>,
     /// Pending misdirected writes: the affected folder, and a random number that picks the destination.
     misdirected: Vec<(Option<String>, u64)>,
 }
 
 #[derive(Clone, Debug)]
-struct InForce {
+struct ActiveFault {
     part: DiskPart,
     fault: DiskFault,
     /// The affected folder, or `None` for the whole disk.
@@ -31,21 +31,21 @@ struct InForce {
 
 impl Faults {
     fn is_none(&self) -> bool {
-        self.in_force.is_empty() && self.misdirected.is_empty()
+        self.active_faults.is_empty() && self.misdirected.is_empty()
     }
 
     fn of<'a>(
         &'a self,
         path: &'a str,
         wanted: impl Fn(&DiskFault) -> bool + 'a,
-    ) -> impl Iterator<Item = &'a InForce> {
-        let here = move |one: &&InForce| wanted(&one.fault) && DiskPart::has(one.folder.as_deref(), path);
-        self.in_force.iter().filter(here)
+    ) -> impl Iterator<Item = &'a ActiveFault> {
+        let here = move |one: &&ActiveFault| wanted(&one.fault) && DiskPart::has(one.folder.as_deref(), path);
+        self.active_faults.iter().filter(here)
     }
 
     /// Returns the folders with an active torn-write fault.
     pub(super) fn torn(&self) -> impl Iterator<Item = Option<&str>> {
-        let torn = self.in_force.iter().filter(|one| one.fault == DiskFault::TornWrite);
+        let torn = self.active_faults.iter().filter(|one| one.fault == DiskFault::TornWrite);
         torn.map(|one| one.folder.as_deref())
     }
 
@@ -83,8 +83,8 @@ impl SimDisk {
                     DiskFault::Full(capacity) => capacity.unwrap_or_else(|| self.used(folder.as_deref())),
                     _ => 0,
                 };
-                let in_force = InForce { part: part.clone(), fault: fault.clone(), folder, capacity };
-                self.faults_mut().in_force.push(in_force);
+                let active = ActiveFault { part: part.clone(), fault: fault.clone(), folder, capacity };
+                self.faults_mut().active_faults.push(active);
                 true
             }
             DiskFault::MisdirectedWrite => {
@@ -94,7 +94,7 @@ impl SimDisk {
             }
             DiskFault::BitRot { file, bits } => self.rot(folder.as_deref(), file, *bits, rng),
             DiskFault::FileLost { file } => {
-                let files = self.files_called(folder.as_deref(), file, |_| true);
+                let files = self.files_matching(folder.as_deref(), file, |_| true);
                 if files.is_empty() {
                     return false;
                 }
@@ -111,8 +111,9 @@ impl SimDisk {
     /// Ends a fault started by [`SimDisk::inject`].
     pub fn heal(&mut self, part: &DiskPart, fault: &DiskFault) {
         let faults = self.faults_mut();
-        if let Some(i) = faults.in_force.iter().position(|one| one.part == *part && one.fault == *fault) {
-            faults.in_force.remove(i);
+        if let Some(i) = faults.active_faults.iter().position(|one| one.part == *part && one.fault == *fault)
+        {
+            faults.active_faults.remove(i);
         }
         if *fault == DiskFault::LostFsync {
             // The device finally writes the data it acknowledged, except where another fault still drops
@@ -125,7 +126,7 @@ impl SimDisk {
     }
 
     fn rot(&mut self, folder: Option<&str>, file: &str, bits: u32, rng: &mut Rng) -> bool {
-        let files = self.files_called(folder, file, |synced| synced > 0);
+        let files = self.files_matching(folder, file, |synced| synced > 0);
         if files.is_empty() {
             return false;
         }
@@ -186,7 +187,7 @@ impl NodeDisk<'_> {
         self.disk.overwrite(path, end, &vec![0; written.len()]);
         let (folder, _) = path.rsplit_once('/').unwrap_or(("", path));
         let name = folder.rsplit('/').next().filter(|name| !name.is_empty());
-        let logs = self.disk.files_called(name, "log", |_| true);
+        let logs = self.disk.files_matching(name, "log", |_| true);
         let Some(target) = logs.get((place % logs.len().max(1) as u64) as usize) else { return Ok(()) };
         let len = self.disk.content_len(target);
         let sectors = len.saturating_sub(written.len() as u64) / SECTOR;

@@ -3,6 +3,7 @@
 //! [`SimDisk`] lives in memory, loses unsynced data on power loss, and can be given a [`DiskFault`].
 //! [`FileDisk`] uses a real file system.
 
+mod buffer_pool;
 mod fault;
 #[cfg(test)]
 mod fault_tests;
@@ -11,7 +12,6 @@ mod file;
 mod mirror;
 mod rope;
 mod sim;
-mod spares;
 #[cfg(test)]
 mod tests;
 

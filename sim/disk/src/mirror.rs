@@ -32,7 +32,7 @@ impl Mirror {
     }
 
     /// Removes the temporary file left by a process that died during a rewrite.
-    pub(super) fn tidy(folder: &mut FileDisk) -> Result<(), DiskError> {
+    pub(super) fn remove_temp_file(folder: &mut FileDisk) -> Result<(), DiskError> {
         match folder.remove(REWRITTEN) {
             Err(DiskError::NotFound { .. }) => Ok(()),
             removed => removed,
@@ -41,7 +41,7 @@ impl Mirror {
 
     /// Applies a disk operation to the folder, if there is one.
     #[inline]
-    pub(super) fn also<T: Default>(
+    pub(super) fn apply<T: Default>(
         &mut self,
         act: impl FnOnce(&mut FileDisk) -> Result<T, DiskError>,
     ) -> Result<T, DiskError> {
@@ -66,7 +66,7 @@ impl Mirror {
         }
     }
 
-    pub(super) fn is_there(&self) -> bool {
+    pub(super) fn is_enabled(&self) -> bool {
         self.folder.is_some()
     }
 
@@ -75,7 +75,7 @@ impl Mirror {
     ///
     /// An interrupted rewrite leaves each file in either its old or its new state, so no synced data is lost.
     pub(super) fn rewrite(&mut self, contents: &[(String, Option<Bytes>)]) {
-        let written = self.also(|folder| {
+        let written = self.apply(|folder| {
             for (path, content) in contents {
                 if folder.is_folder(path)?.is_some_and(|is_folder| is_folder != content.is_none()) {
                     folder.remove(path)?;

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use bytes::{Bytes, BytesMut};
 
-use super::spares::Spares;
+use super::buffer_pool::BufferPool;
 
 /// A read merges chunks permanently only up to this total size, in bytes. Larger reads come from readers that
 /// are catching up and are rarely repeated, so a merged copy of shared chunks would waste memory.
@@ -83,7 +83,7 @@ impl Rope {
     pub(super) fn read(&mut self, position: u64, len: u64) -> Bytes {
         let mut cursor = self.chunks.len();
         let read = self.read_within(&mut cursor, position, len);
-        read.unwrap_or_else(|| self.read_across(position, len, &mut Spares::default()))
+        read.unwrap_or_else(|| self.read_across(position, len, &mut BufferPool::default()))
     }
 
     /// Like [`Rope::read`], but returns `None` if the bytes span chunks. `cursor` caches the reader's chunk
@@ -110,8 +110,8 @@ impl Rope {
         (position + len <= chunk.end()).then_some((&chunk.bytes, from..from + len as usize))
     }
 
-    /// Like [`Rope::read`], for bytes that span chunks. Long reads take their buffer from `spares`.
-    pub(super) fn read_across(&mut self, position: u64, len: u64, spares: &mut Spares) -> Bytes {
+    /// Like [`Rope::read`], for bytes that span chunks. Long reads take their buffer from `buffer_pool`.
+    pub(super) fn read_across(&mut self, position: u64, len: u64, buffer_pool: &mut BufferPool) -> Bytes {
         let first = self.find(position);
         let last = self.find(position + len - 1);
         let start = self.chunks[first].start;
@@ -120,7 +120,7 @@ impl Rope {
         if touched > 4 * len || touched > JOINED_MAX {
             let long = len >= LONG;
             let mut out = match long {
-                true => spares.take(len as usize),
+                true => buffer_pool.take(len as usize),
                 false => BytesMut::with_capacity(len as usize),
             };
             for chunk in &self.chunks[first..=last] {
@@ -128,7 +128,7 @@ impl Rope {
                 let to = (position + len - chunk.start).min(chunk.bytes.len() as u64) as usize;
                 out.extend_from_slice(&chunk.bytes[from..to]);
             }
-            return if long { spares.lend(out) } else { out.freeze() };
+            return if long { buffer_pool.lend(out) } else { out.freeze() };
         }
         let mut joined = BytesMut::with_capacity(touched as usize);
         for chunk in &self.chunks[first..=last] {
@@ -227,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_in_one_chunk_is_known() {
+    fn shared_from_returns_the_rest_of_the_chunk() {
         let rope = rope(&["abc", "de"]);
         let lens: Vec<u64> = (0..=6).map(|position| rope.shared_from(position)).collect();
         assert_eq!(lens, [3, 2, 1, 2, 1, 0, 0]);

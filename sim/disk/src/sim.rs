@@ -12,11 +12,11 @@ use std::sync::Arc;
 use bytes::{Bytes, BytesMut};
 use trial_node::{Disk, DiskError, FileId, Rng};
 
+use super::buffer_pool::BufferPool;
 use super::faulty::Faults;
 use super::file::FileDisk;
 use super::mirror::Mirror;
 use super::rope::Rope;
-use super::spares::Spares;
 
 /// Disk activity since the last [`SimDisk::take_usage`]. The world uses it to charge for I/O.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -51,7 +51,7 @@ pub struct SimDisk {
     faults: Option<Box<Faults>>,
     /// Lost files that are still open. They are freed when the process dies.
     lost: Vec<u32>,
-    spares: Spares,
+    buffer_pool: BufferPool,
     /// True once a fault has corrupted any file.
     damaged: bool,
 }
@@ -274,7 +274,7 @@ impl SimDisk {
             mirror: Mirror::default(),
             faults: None,
             lost: Vec::new(),
-            spares: Spares::default(),
+            buffer_pool: BufferPool::default(),
             damaged: false,
         }
     }
@@ -286,7 +286,7 @@ impl SimDisk {
     /// Fails if the folder cannot be read.
     pub fn mirrored(mut folder: FileDisk) -> Result<SimDisk, DiskError> {
         let mut disk = SimDisk::new();
-        Mirror::tidy(&mut folder)?;
+        Mirror::remove_temp_file(&mut folder)?;
         for path in folder.files()? {
             let from = folder.open(&path, false)?;
             let content = folder.read(from, 0, folder.len(from))?;
@@ -384,7 +384,7 @@ impl SimDisk {
         self.dirty_bytes = 0;
         self.drop_cache();
         self.sweep();
-        if self.mirror.is_there() {
+        if self.mirror.is_enabled() {
             self.mirror.close_all();
             let contents = self.contents();
             self.mirror.rewrite(&contents);
@@ -652,7 +652,7 @@ impl Disk for SimDisk {
                 node
             }
         };
-        let mirrored = self.mirror.also(|folder| folder.open(path, true).map(MirroredFile))?;
+        let mirrored = self.mirror.apply(|folder| folder.open(path, true).map(MirroredFile))?;
         self.handles.push(Some(Handle { node, mirrored, cursor: 0, path: path.into() }));
         Ok(FileId(self.handles.len() as u32 - 1))
     }
@@ -669,7 +669,7 @@ impl Disk for SimDisk {
 
     fn append(&mut self, file: FileId, chunks: &[Bytes]) -> Result<(), DiskError> {
         let Handle { node, mirrored, .. } = *self.handle(file);
-        self.mirror.also(|folder| folder.append(mirrored.0, chunks))?;
+        self.mirror.apply(|folder| folder.append(mirrored.0, chunks))?;
         let content = &mut self.file_mut(file).content;
         let before = content.len();
         content.write(chunks);
@@ -686,9 +686,9 @@ impl Disk for SimDisk {
         Ok(match content.read_within(cursor, position, len) {
             Some(bytes) => bytes,
             None => {
-                let mut spares = std::mem::take(&mut self.spares);
-                let read = self.file_mut(file).content.read_across(position, len, &mut spares);
-                self.spares = spares;
+                let mut buffer_pool = std::mem::take(&mut self.buffer_pool);
+                let read = self.file_mut(file).content.read_across(position, len, &mut buffer_pool);
+                self.buffer_pool = buffer_pool;
                 read
             }
         })
@@ -718,7 +718,7 @@ impl Disk for SimDisk {
     fn truncate(&mut self, file: FileId, len: u64) -> Result<(), DiskError> {
         assert!(len <= self.len(file), "truncating to {len}, but the file has {}", self.len(file));
         let Handle { node, mirrored, .. } = *self.handle(file);
-        self.mirror.also(|folder| folder.truncate(mirrored.0, len))?;
+        self.mirror.apply(|folder| folder.truncate(mirrored.0, len))?;
         let inner = self.file_mut(file);
         let before = inner.dirty_bytes();
         inner.truncate(len);
@@ -731,7 +731,7 @@ impl Disk for SimDisk {
 
     fn sync(&mut self, file: FileId) -> Result<(), DiskError> {
         let mirrored = self.handle(file).mirrored;
-        self.mirror.also(|folder| folder.sync(mirrored.0))?;
+        self.mirror.apply(|folder| folder.sync(mirrored.0))?;
         let lost = self.faults.as_ref().is_some_and(|faults| faults.loses_sync(self.path(file)));
         let inner = self.file_mut(file);
         let flushed = inner.dirty_bytes();
@@ -757,7 +757,7 @@ impl Disk for SimDisk {
             Some(old) if self.is_folder(*old) => return Err(failed(to, "a folder has this name")),
             Some(_) | None => {}
         }
-        self.mirror.also(|folder| folder.rename(from, to))?;
+        self.mirror.apply(|folder| folder.rename(from, to))?;
         if source == target {
             self.change(source, NameOp::Rename(from_name.to_owned(), to_name.to_owned()));
         } else {
@@ -784,7 +784,7 @@ impl Disk for SimDisk {
         self.usage.operations += 1;
         let (folder, name) = self.parent(path).ok_or_else(|| not_found(path))?;
         let node = *self.folder(folder).names.get(name).ok_or_else(|| not_found(path))?;
-        self.mirror.also(|folder| folder.remove(path))?;
+        self.mirror.apply(|folder| folder.remove(path))?;
         if self.is_folder(node) {
             self.clear_folder(node);
         }
@@ -806,7 +806,7 @@ impl Disk for SimDisk {
         self.usage.syncs += 1;
         match self.lookup(folder) {
             Some(id) if self.is_folder(id) => {
-                self.mirror.also(|mirror| mirror.sync_folder(folder))?;
+                self.mirror.apply(|mirror| mirror.sync_folder(folder))?;
                 match self.faults.as_ref().is_some_and(|faults| faults.loses_sync(folder)) {
                     true => self.lose_folder_sync(id),
                     false => self.commit_folder(id),

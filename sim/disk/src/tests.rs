@@ -25,7 +25,7 @@ fn get(disk: &mut dyn Disk, path: &str) -> Option<String> {
 }
 
 #[test]
-fn files_grow_are_read_and_are_cut() {
+fn files_support_append_read_and_truncate() {
     on_both_disks(|disk| {
         let missing = DiskError::NotFound { path: "a/b/c".into() };
         assert_eq!(disk.open("a/b/c", false), Err(missing));
@@ -112,7 +112,7 @@ fn a_dead_process_loses_nothing() {
 }
 
 #[test]
-fn power_loss_keeps_what_was_synced_and_plays_with_the_rest() {
+fn power_loss_keeps_synced_data_and_may_damage_the_rest() {
     let mut disk = SimDisk::new();
     let file = disk.open("t/a", true).unwrap();
     disk.append(file, &[Bytes::from(vec![b'a'; 5000])]).unwrap();
@@ -200,7 +200,7 @@ fn power_loss_may_bring_a_removed_folder_back_and_a_new_one_may_vanish() {
 }
 
 #[test]
-fn the_flusher_makes_durable_what_has_been_dirty_for_a_while() {
+fn write_back_persists_data_dirty_since_the_previous_pass() {
     let mut disk = SimDisk::new();
     let file = disk.open("a", true).unwrap();
     disk.append(file, &[Bytes::from_static(b"old")]).unwrap();
@@ -215,7 +215,7 @@ fn the_flusher_makes_durable_what_has_been_dirty_for_a_while() {
 }
 
 #[test]
-fn usage_counts_what_was_asked() {
+fn usage_counts_operations_and_bytes() {
     let mut disk = SimDisk::new();
     let file = disk.open("a", true).unwrap();
     disk.append(file, &[Bytes::from(vec![0; 100])]).unwrap();
@@ -231,7 +231,7 @@ fn usage_counts_what_was_asked() {
 }
 
 #[test]
-fn clones_go_their_own_ways() {
+fn clones_are_independent() {
     let mut disk = SimDisk::new();
     put(&mut disk, "a", "one");
     let mut other = disk.clone();
@@ -259,7 +259,7 @@ fn removed_nodes_are_freed() {
 }
 
 #[test]
-fn a_mirrored_disk_is_found_again_in_its_folder() {
+fn a_mirrored_disk_reloads_from_its_folder() {
     let folder = tempfile::tempdir().unwrap();
     let mirrored = || SimDisk::mirrored(FileDisk::new(folder.path()).unwrap()).unwrap();
     let content = |disk: &mut SimDisk, path: &str| {
@@ -343,7 +343,7 @@ fn half_synced(folder: &std::path::Path) -> SimDisk {
 }
 
 #[test]
-fn a_rewrite_of_the_mirror_that_breaks_off_loses_nothing() {
+fn an_interrupted_mirror_rewrite_loses_nothing() {
     let folder = tempfile::tempdir().unwrap();
     // A process died while rewriting the folder.
     std::fs::write(folder.path().join(".rewritten"), "half").unwrap();
@@ -358,7 +358,7 @@ fn a_rewrite_of_the_mirror_that_breaks_off_loses_nothing() {
 }
 
 #[test]
-fn a_rewritten_mirror_holds_what_the_disk_does() {
+fn a_rewritten_mirror_matches_the_disk() {
     let mut renamed = 0;
     for seed in 0..20 {
         let folder = tempfile::tempdir().unwrap();

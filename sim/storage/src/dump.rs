@@ -62,7 +62,7 @@ pub struct Dump {
 }
 
 /// The file being dumped.
-struct Dumped<'a> {
+struct InputFile<'a> {
     /// The path as the user typed it.
     path: &'a str,
     /// The file name without its folder.
@@ -70,7 +70,7 @@ struct Dumped<'a> {
     content: Bytes,
 }
 
-impl Dumped<'_> {
+impl InputFile<'_> {
     fn invalid(&self, what: impl ToString) -> DumpError {
         DumpError::Invalid { path: self.path.to_owned(), what: what.to_string() }
     }
@@ -111,7 +111,7 @@ impl Dump {
     ) -> Result<(), DumpError> {
         writeln!(out, "Dumping {path}")?;
         let name = path.rsplit_once('/').map_or(path, |(_, name)| name);
-        let mut file = Dumped { path, name, content: Bytes::new() };
+        let mut file = InputFile { path, name, content: Bytes::new() };
         let suffix = name.rsplit_once('.').map_or(name, |(_, suffix)| suffix);
         let known =
             ["log", "checkpoint", "index", "timeindex", "txnindex", "snapshot", crate::leader_epoch::FILE];

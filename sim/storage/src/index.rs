@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn lookup_gives_the_last_entry_not_beyond() {
+    fn lookup_returns_the_floor_entry() {
         let index = offsets(&[(9, 100), (19, 200)]);
         assert_eq!([0, 8, 9, 18, 19, 500].map(|offset| index.lookup(offset)), [0, 0, 100, 100, 200, 200]);
     }
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_is_no_index_says_why() {
+    fn an_invalid_index_file_is_rejected_with_a_reason() {
         let mut disk = SimDisk::new();
         let load = |disk: &mut SimDisk| Index::<OffsetEntry>::load(disk, "i").unwrap().unwrap_err();
         assert_eq!(load(&mut disk), "missing");

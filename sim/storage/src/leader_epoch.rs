@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn an_epoch_without_records_gives_way() {
+    fn an_epoch_without_records_is_replaced() {
         let mut cache = cache(&[(1, 0), (3, 50)]);
         assert!(cache.assign(LeaderEpoch(4), Offset(50)));
         assert_eq!(cache, super::tests::cache(&[(1, 0), (4, 50)]));

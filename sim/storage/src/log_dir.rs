@@ -341,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn meta_properties_are_kafkas() {
+    fn meta_properties_use_kafkas_format() {
         let mut disk = SimDisk::new();
         assert_eq!(read_meta_properties(&mut disk, ""), Ok(None));
         let meta = MetaProperties {
@@ -370,7 +370,7 @@ mod tests {
     }
 
     #[test]
-    fn checkpoints_are_kafkas_and_survive_a_power_loss() {
+    fn checkpoints_use_kafkas_format_and_survive_power_loss() {
         let mut disk = SimDisk::new();
         let file = CheckpointFile::HighWatermark;
         assert_eq!(read_checkpoint(&mut disk, "", file), Ok(OffsetCheckpoint::new()));
@@ -433,7 +433,7 @@ mod tests {
     }
 
     #[test]
-    fn directories_of_one_disk_keep_to_themselves() {
+    fn log_directories_on_one_disk_are_independent() {
         let mut disk = SimDisk::new();
         let meta = |id| MetaProperties {
             cluster_id: "c".to_owned(),

@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reader_is_told_the_transactions_that_reach_into_its_range() {
+    fn collect_returns_transactions_that_overlap_the_range() {
         let mut index = Index::default();
         // Producer 1 aborts 0..=5, overlapping producer 2's 3..=9.
         for aborted in [txn(1, 0, 5, 3), txn(2, 3, 9, 10), txn(3, 12, 15, 16)] {

@@ -37,7 +37,7 @@ mod tests {
 
     /// Uses Kafka's own constants: `Uuid.METADATA_TOPIC_ID` is `AAAAAAAAAAAAAAAAAAAAAQ`.
     #[test]
-    fn text_is_kafkas() {
+    fn text_matches_kafkas_format() {
         for (id, text) in [
             (0, "AAAAAAAAAAAAAAAAAAAAAA"),
             (1, "AAAAAAAAAAAAAAAAAAAAAQ"),

@@ -108,7 +108,7 @@ mod tests {
     const NEW: ProducerEpoch = ProducerEpoch(2);
 
     #[test]
-    fn an_answer_for_a_transaction_that_has_ended_confirms_nothing() {
+    fn a_confirmation_for_an_ended_transaction_is_ignored() {
         let mut verifications = Verifications::default();
         let first = verifications.begin(P, OLD, 0, 0);
         assert_eq!(verifications.begin(P, OLD, 0, 0), first, "a retry");

@@ -28,7 +28,7 @@ fn allocations(disk: &mut dyn Disk, folder: &str, batch: &Batch) -> u64 {
 }
 
 #[test]
-fn appending_allocates_nothing_for_a_record() {
+fn appending_does_not_allocate_per_record() {
     let folder = tempfile::tempdir().unwrap();
     let (mut sim, mut file) = (SimDisk::new(), FileDisk::new(folder.path()).unwrap());
     let disks: [&mut dyn Disk; 2] = [&mut sim, &mut file];

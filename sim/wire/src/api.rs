@@ -152,7 +152,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_table_is_in_order_and_within_what_can_be_encoded() {
+    fn the_table_is_sorted_and_all_versions_can_be_encoded() {
         assert!(APIS.is_sorted_by(|a, b| (a.key as i16) < (b.key as i16)));
         for api in APIS {
             assert_eq!(lookup(api.key), Some(api));
@@ -237,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn every_key_there_is_can_be_looked_up() {
+    fn every_api_key_can_be_looked_up() {
         for key in ApiKey::iter() {
             assert_eq!(lookup(key).is_some(), APIS.iter().any(|api| api.key == key));
         }

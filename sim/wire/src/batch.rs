@@ -197,7 +197,7 @@ impl Header {
             base_sequence: i32::from_be_bytes(field(raw, at::BASE_SEQUENCE)),
             record_count: i32::from_be_bytes(field(raw, at::RECORD_COUNT)),
         };
-        match header.nonsense() {
+        match header.invalid_field() {
             None => Ok(header),
             Some(what) => Err(BatchError::Field { position, what }),
         }
@@ -230,7 +230,7 @@ impl Header {
 
     /// Describes the first field that is invalid for any writer. Compaction can leave fewer records than
     /// offsets, or none, so that is allowed.
-    fn nonsense(&self) -> Option<&'static str> {
+    fn invalid_field(&self) -> Option<&'static str> {
         if codec(self.attributes).is_none() {
             return Some("its codec is unknown");
         }

@@ -256,7 +256,7 @@ mod tests {
 
     /// A known attack: a few bytes that claim four billion voters.
     #[test]
-    fn counts_of_voters_that_lie_are_errors() {
+    fn inflated_voter_counts_are_rejected() {
         let lie = |prefix: &[u8]| [prefix, &[0xff, 0xff, 0xff, 0xff, 0x0f]].concat();
         let refused =
             |kind: ControlType, value: Vec<u8>| match ControlRecord::decode(&kind.key(), Some(&value)) {
@@ -274,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_control_record_is_named() {
+    fn invalid_control_records_are_rejected_with_a_reason() {
         assert_eq!(ControlType::of_key(&[0, 0, 0]), Err(ControlError::Key));
         assert_eq!(ControlType::of_key(&[0xff, 0xff, 0, 0]), Err(ControlError::Key));
         assert_eq!(ControlType::of_key(&[0, 0, 0, 7]), Err(ControlError::UnknownType(7)));

@@ -100,7 +100,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whatever_the_lengths_nothing_is_lost_or_moved() {
+    fn fields_of_any_length_are_written_in_order() {
         let mut out = BytesMut::from(&b"before"[..]);
         let mut expected = out.to_vec();
         let mut fields = Fields::new(&mut out);

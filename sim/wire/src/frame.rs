@@ -325,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn a_promised_length_takes_no_memory() {
+    fn a_declared_length_allocates_nothing() {
         let mut received = BytesMut::from(&b"\x06\x40\0\0"[..]);
         let info = allocation_counter::measure(|| assert_eq!(split(&mut received, FRAME_MAX), Ok(None)));
         assert_eq!(info.count_total, 0);

@@ -1,10 +1,10 @@
 //! Encodes and decodes request and response bodies, for socket frames, the trace hash and the wire check.
 
-mod around;
-mod around_produce;
 mod by_topic_id;
 mod plain;
 pub(crate) mod shape;
+mod vectored_fetch;
+mod vectored_produce;
 
 use std::fmt;
 
@@ -117,7 +117,7 @@ pub fn encode_request_around(
     out: &mut BytesMut,
     apart: &mut Vec<(usize, Bytes)>,
 ) -> Result<(), MessageError> {
-    match around_produce::request(body, version, out, apart) {
+    match vectored_produce::request(body, version, out, apart) {
         true => Ok(()),
         false => encode_request(body, version, out),
     }
@@ -146,7 +146,11 @@ pub fn encode_response_around(
     out: &mut BytesMut,
     apart: &mut Vec<(usize, Bytes)>,
 ) -> Result<(), MessageError> {
-    if around::response(body, version, out, apart) { Ok(()) } else { encode_response(body, version, out) }
+    if vectored_fetch::response(body, version, out, apart) {
+        Ok(())
+    } else {
+        encode_response(body, version, out)
+    }
 }
 
 /// Decodes a request body without copying its records. Memory use is proportional to the input size, even for
@@ -158,7 +162,7 @@ pub fn encode_response_around(
 /// # Errors
 /// [`MessageError`] if the body is malformed, or its API or version is not in [`APIS`](crate::api::APIS).
 pub fn decode_request(api: ApiKey, version: i16, mut bytes: Bytes) -> Result<RequestKind, MessageError> {
-    spoken(api, version)?;
+    check_supported(api, version)?;
     shape::check_request(api, version, &bytes).map_err(|error| failed(api, version, &error))?;
     match by_topic_id::decode(api, version, &bytes) {
         Some(body) => body.map_err(|error| failed(api, version, &error)),
@@ -171,16 +175,16 @@ pub fn decode_request(api: ApiKey, version: i16, mut bytes: Bytes) -> Result<Req
 /// # Errors
 /// See [`MessageError`].
 pub fn decode_response(api: ApiKey, version: i16, mut bytes: Bytes) -> Result<ResponseKind, MessageError> {
-    spoken(api, version)?;
+    check_supported(api, version)?;
     shape::check_response(api, version, &bytes).map_err(|error| failed(api, version, &error))?;
     let body =
         ResponseKind::decode(api, &mut bytes, version).map_err(|error| failed(api, version, &error))?;
-    ended(api, version, &bytes)?;
+    check_no_trailing_bytes(api, version, &bytes)?;
     Ok(body)
 }
 
 /// Rejects unsupported APIs and versions. They have no shape to validate, so they must not reach the decoder.
-fn spoken(api: ApiKey, version: i16) -> Result<(), MessageError> {
+fn check_supported(api: ApiKey, version: i16) -> Result<(), MessageError> {
     match lookup(api) {
         Some(line) if line.supports(version) => Ok(()),
         _ => Err(MessageError { api, version, what: "unsupported API or version".to_owned() }),
@@ -192,7 +196,7 @@ fn failed(api: ApiKey, version: i16, error: &dyn fmt::Display) -> MessageError {
     MessageError { api, version, what: format!("{error:#}") }
 }
 
-fn ended(api: ApiKey, version: i16, rest: &Bytes) -> Result<(), MessageError> {
+fn check_no_trailing_bytes(api: ApiKey, version: i16, rest: &Bytes) -> Result<(), MessageError> {
     if rest.is_empty() {
         return Ok(());
     }

@@ -456,7 +456,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn varints_are_those_of_the_specification() {
+    fn varints_match_the_specification() {
         let encoded = |value| {
             let mut out = Vec::new();
             put_varint(&mut out, value);
@@ -479,7 +479,7 @@ mod tests {
     }
 
     #[test]
-    fn a_count_beyond_what_is_there_is_an_error() {
+    fn a_count_beyond_the_remaining_input_is_an_error() {
         assert_eq!(Reader::new(&[4, 1, 2, 3]).compact_array_len(), Ok(3));
         assert_eq!(
             Reader::new(&[5, 1, 2, 3]).compact_array_len(),
@@ -491,7 +491,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_written_is_read(
+        fn primitives_round_trip(
             small in any::<i32>(),
             large in any::<i64>(),
             shift in 0u32..64,

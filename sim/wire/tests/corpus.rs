@@ -43,26 +43,26 @@ fn files(target: &str) -> Vec<(String, Vec<u8>)> {
 }
 
 /// Runs a target and asserts that memory use stays within bounds.
-fn run_frugally(target: targets::Target, name: &str, data: &[u8]) {
+fn run_bounded(target: targets::Target, name: &str, data: &[u8]) {
     let info = allocation_counter::measure(|| target(data));
     let allowed = EXPANSION_MAX * data.len() + CONSTANT_MAX;
     assert!(usize::try_from(info.bytes_max).unwrap() <= allowed, "{name} takes {} bytes", info.bytes_max);
 }
 
 #[test]
-fn every_file_is_refused_or_read_frugally() {
+fn corpus_files_use_bounded_memory() {
     for (target, run) in targets::TARGETS {
         let files = files(target);
         assert!(!files.is_empty(), "{target} has no corpus");
         for (name, data) in files {
-            run_frugally(*run, &format!("{target}/{name}"), &data);
+            run_bounded(*run, &format!("{target}/{name}"), &data);
         }
     }
 }
 
 /// A small stand-in for a real fuzzer: tries a few thousand deterministic mutations of the corpus.
 #[test]
-fn changed_files_are_refused_or_read_frugally() {
+fn mutated_corpus_files_use_bounded_memory() {
     const INTERESTING: [&[u8]; 6] = [
         &[0x7f, 0xff, 0xff, 0xff],
         &[0x80, 0, 0, 0],
@@ -87,7 +87,7 @@ fn changed_files_are_refused_or_read_frugally() {
                 let end = (at + random(6)).min(data.len());
                 data.splice(at..end, INTERESTING[random(INTERESTING.len())].iter().copied());
             }
-            run_frugally(*run, &format!("{target}/{name}, changed in round {round}"), &data);
+            run_bounded(*run, &format!("{target}/{name}, changed in round {round}"), &data);
         }
     }
 }

@@ -86,7 +86,7 @@ impl SimDisk {
 
     /// Lists, in order, the files in a folder whose name or extension is `name` ([`EVERY_FILE`] matches all)
     /// and whose synced length satisfies `wanted`.
-    pub(crate) fn files_called(
+    pub(crate) fn files_matching(
         &self,
         folder: Option<&str>,
         name: &str,
@@ -120,7 +120,7 @@ impl SimDisk {
 
     /// Corrupts bytes on the device. Observers, which bypass faults, still see the original data.
     pub(crate) fn overwrite(&mut self, path: &str, position: u64, bytes: &[u8]) {
-        let written = self.mirror.also(|folder| folder.overwrite(path, position, bytes));
+        let written = self.mirror.apply(|folder| folder.overwrite(path, position, bytes));
         // The mirror reports any error on its next operation.
         drop(written);
         self.damaged = true;
@@ -160,7 +160,7 @@ impl SimDisk {
 
     /// Permanently unlinks a file. Open handles remain valid.
     pub(crate) fn lose_file(&mut self, path: &str) {
-        let removed = self.mirror.also(|folder| folder.remove(path));
+        let removed = self.mirror.apply(|folder| folder.remove(path));
         // The mirror reports any error on its next operation.
         drop(removed);
         let (folder, name) = self.parent(path).expect("the caller checked that the file exists");

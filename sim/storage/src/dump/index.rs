@@ -9,7 +9,7 @@ use trial_wire::batch::RECORDS_MAX;
 
 use super::log::batch_at;
 use super::text::Optional;
-use super::{Dump, DumpError, Dumped};
+use super::{Dump, DumpError, InputFile};
 use crate::index::{Entry, OffsetEntry, TimeEntry};
 use crate::leader_epoch::LeaderEpochCache;
 use crate::producer_snapshot;
@@ -51,7 +51,7 @@ fn largest_timestamp(batch: &Batch) -> i64 {
 impl Dump {
     pub(super) fn offset_index(
         &mut self,
-        file: &Dumped<'_>,
+        file: &InputFile<'_>,
         log: &Bytes,
         out: &mut dyn Write,
     ) -> Result<(), DumpError> {
@@ -80,7 +80,7 @@ impl Dump {
 
     pub(super) fn time_index(
         &mut self,
-        file: &Dumped<'_>,
+        file: &InputFile<'_>,
         log: &Bytes,
         offsets: &Bytes,
         out: &mut dyn Write,
@@ -121,7 +121,7 @@ impl Dump {
     }
 }
 
-pub(super) fn transactions(file: &Dumped<'_>, out: &mut dyn Write) -> Result<(), DumpError> {
+pub(super) fn transactions(file: &InputFile<'_>, out: &mut dyn Write) -> Result<(), DumpError> {
     for entry in file.content.chunks(AbortedTxn::SIZE) {
         let txn = (entry.len() == AbortedTxn::SIZE).then(|| AbortedTxn::decode(entry)).flatten();
         let txn =
@@ -135,7 +135,7 @@ pub(super) fn transactions(file: &Dumped<'_>, out: &mut dyn Write) -> Result<(),
     Ok(())
 }
 
-pub(super) fn producers(file: &Dumped<'_>, out: &mut dyn Write) -> Result<(), DumpError> {
+pub(super) fn producers(file: &InputFile<'_>, out: &mut dyn Write) -> Result<(), DumpError> {
     let entries = producer_snapshot::decode(&file.content).map_err(|what| file.invalid(what))?;
     for (producer_id, entry) in entries {
         write!(
@@ -164,7 +164,7 @@ pub(super) fn producers(file: &Dumped<'_>, out: &mut dyn Write) -> Result<(), Du
 }
 
 /// Kafka's tool cannot print this file, so the output follows the style of the other types.
-pub(super) fn leader_epochs(file: &Dumped<'_>, out: &mut dyn Write) -> Result<(), DumpError> {
+pub(super) fn leader_epochs(file: &InputFile<'_>, out: &mut dyn Write) -> Result<(), DumpError> {
     let epochs = LeaderEpochCache::decode(&file.content).map_err(|what| file.invalid(what))?;
     let mut line = |epoch: LeaderEpoch, start: Offset| writeln!(out, "epoch: {epoch} startOffset: {start}");
     epochs.entries().iter().try_for_each(|entry| line(entry.epoch, entry.start_offset))?;

@@ -7,7 +7,7 @@ use trial_wire::batch::{HEADER_LEN, RECORDS_MAX};
 use trial_wire::{Batch, ControlError, ControlRecord, Header, RecordRef};
 
 use super::text::{self, Optional};
-use super::{Dump, DumpError, DumpOptions, Dumped};
+use super::{Dump, DumpError, DumpOptions, InputFile};
 
 /// Parses the batch at `position`. Returns `None` if it is missing or incomplete, and an error message if it
 /// is malformed.
@@ -31,7 +31,7 @@ fn timestamp_type(header: &Header) -> &'static str {
 }
 
 impl Dump {
-    pub(super) fn log(&mut self, file: &Dumped<'_>, out: &mut dyn Write) -> Result<(), DumpError> {
+    pub(super) fn log(&mut self, file: &InputFile<'_>, out: &mut dyn Write) -> Result<(), DumpError> {
         match file.name.strip_suffix(".checkpoint") {
             None => writeln!(out, "Log starting offset: {}", file.base_offset()?)?,
             Some("bootstrap") => writeln!(out, "KRaft bootstrap snapshot")?,
@@ -79,7 +79,7 @@ impl Dump {
 
     fn records(
         &mut self,
-        file: &Dumped<'_>,
+        file: &InputFile<'_>,
         batch: &Batch,
         last_offset: &mut Option<i64>,
         out: &mut dyn Write,

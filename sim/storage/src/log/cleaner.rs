@@ -63,24 +63,24 @@ pub enum CleanError {
 }
 
 /// The state the cleaner needs to decide which batches and records to keep.
-struct Decisions {
+struct CleaningPlan {
     /// The exclusive end of the range being cleaned.
     end: Offset,
     /// The latest offset of each key in the dirty range, by key digest.
-    last_of_key: BTreeMap<u128, i64>,
+    offset_map: BTreeMap<u128, i64>,
     /// The first offset and marker offset of each aborted transaction.
     aborted: BTreeMap<ProducerId, Vec<(Offset, Offset)>>,
     now_ms: i64,
     /// The delete horizon for tombstones and markers that become removable in this cleaning.
     delete_horizon_ms: i64,
     /// The last batches below `end` of each producer the log still tracks.
-    producers: BTreeMap<ProducerId, LastOfProducer>,
+    producers: BTreeMap<ProducerId, LastBatches>,
     /// Producers with retained records in a transaction whose marker the cleaner has not reached yet.
     in_transaction: BTreeSet<ProducerId>,
 }
 
 /// Identifies the batches needed to rebuild a producer's state.
-struct LastOfProducer {
+struct LastBatches {
     epoch: ProducerEpoch,
     /// The last offset of the last data batch in this epoch.
     records: Option<Offset>,
@@ -90,7 +90,7 @@ struct LastOfProducer {
 
 /// The compacted content that replaces a group of segments.
 #[derive(Default)]
-struct Group {
+struct CleanedSegment {
     chunks: Vec<Bytes>,
     aborted: Vec<AbortedTxn>,
 }
@@ -155,9 +155,9 @@ impl UnifiedLog {
         }
         // A record may only be removed once the newer record or the marker that made it obsolete is durable.
         self.flush(disk)?;
-        let decisions = self.decide(disk, count, now_ms, keys_max);
-        let mut decisions = decisions.map_err(|error| self.uncleanable(error))?;
-        count = self.segments[..count].partition_point(|segment| segment.base_offset() < decisions.end);
+        let plan = self.decide(disk, count, now_ms, keys_max);
+        let mut plan = plan.map_err(|error| self.uncleanable(error))?;
+        count = self.segments[..count].partition_point(|segment| segment.base_offset() < plan.end);
         let size = |segments: &[LogSegment]| segments.iter().map(|s| u64::from(s.size())).sum::<u64>();
         let before = size(&self.segments[..count]);
         // Rebuilds the aborted transaction indexes the same way recovery does.
@@ -167,16 +167,16 @@ impl UnifiedLog {
         let mut first = 0;
         while first < count {
             let last = last_of_group(&self.segments[..count], first, &self.config);
-            let group = self.cleaned_group(disk, first..last + 1, &mut decisions, &mut replayed);
+            let group = self.cleaned_group(disk, first..last + 1, &mut plan, &mut replayed);
             if let Some(group) = group.map_err(|error| self.uncleanable(error))? {
                 self.swap(disk, first..=last, group, now_ms)?;
                 count -= last - first;
             }
             first += 1;
         }
-        self.cleaned_to = decisions.end;
+        self.cleaned_to = plan.end;
         let bases: BTreeSet<Offset> = self.segments.iter().map(LogSegment::base_offset).collect();
-        let keep = |offset| offset >= decisions.end || bases.contains(&offset);
+        let keep = |offset| offset >= plan.end || bases.contains(&offset);
         self.producers.retain_snapshots(disk, &self.folder, keep)?;
         Ok(Cleaned { before, after: size(&self.segments[..count]) })
     }
@@ -196,10 +196,10 @@ impl UnifiedLog {
         &self,
         disk: &mut dyn Disk,
         segments: Range<usize>,
-        decisions: &mut Decisions,
+        plan: &mut CleaningPlan,
         replayed: &mut ProducerStateManager,
-    ) -> Result<Option<Group>, ReadError> {
-        let mut group = Group::default();
+    ) -> Result<Option<CleanedSegment>, ReadError> {
+        let mut group = CleanedSegment::default();
         let mut same = segments.len() == 1;
         let last = segments.end - 1;
         for i in segments {
@@ -211,7 +211,7 @@ impl UnifiedLog {
                 let batch = segment.batch_at(disk, position, &header, Check::Content)?;
                 position += header.size as u32;
                 let ends_group = i == last && position == segment.size();
-                let kept = decisions.clean(&batch, ends_group)?;
+                let kept = plan.clean(&batch, ends_group)?;
                 same &= kept.as_ref() == Some(&batch);
                 if let Some(kept) = kept {
                     let control = kept.header().is_control().then_some(&kept);
@@ -231,18 +231,18 @@ impl UnifiedLog {
         count: usize,
         now_ms: i64,
         keys_max: usize,
-    ) -> Result<Decisions, ReadError> {
-        let mut decisions = Decisions {
+    ) -> Result<CleaningPlan, ReadError> {
+        let mut plan = CleaningPlan {
             end: self.segments[count - 1].next_offset(),
-            last_of_key: BTreeMap::new(),
+            offset_map: BTreeMap::new(),
             aborted: BTreeMap::new(),
             now_ms,
             delete_horizon_ms: now_ms.saturating_add(self.config.delete_retention_ms),
             producers: BTreeMap::new(),
             in_transaction: BTreeSet::new(),
         };
-        self.aborted_transactions(self.segments[0].base_offset(), decisions.end, &mut |txn| {
-            let of_producer = decisions.aborted.entry(txn.producer_id).or_default();
+        self.aborted_transactions(self.segments[0].base_offset(), plan.end, &mut |txn| {
+            let of_producer = plan.aborted.entry(txn.producer_id).or_default();
             of_producer.push((txn.first_offset, txn.last_offset));
         });
         let mut in_batch = Vec::new();
@@ -251,24 +251,24 @@ impl UnifiedLog {
             while position < segment.size() {
                 let header = segment.header_at(disk, position)?;
                 let dirty = header.next_offset() > self.cleaned_to.0;
-                if dirty && !header.is_control() && !decisions.is_aborted(&header) {
+                if dirty && !header.is_control() && !plan.is_aborted(&header) {
                     let batch = segment.batch_at(disk, position, &header, Check::Content)?;
                     in_batch.clear();
                     batch.for_each_record(DECOMPRESSED_BATCH_LIMIT, |record| {
                         in_batch.extend(record.key.map(|key| (xxh3_128(key), record.offset)));
                     })?;
-                    if !decisions.learn(&in_batch, keys_max) {
-                        decisions.end = Offset(header.base_offset);
-                        return Ok(decisions);
+                    if !plan.add_keys(&in_batch, keys_max) {
+                        plan.end = Offset(header.base_offset);
+                        return Ok(plan);
                     }
                 }
                 if self.producers.producers().contains_key(&ProducerId(header.producer_id)) {
-                    decisions.note_producer(&header);
+                    plan.note_producer(&header);
                 }
                 position += header.size as u32;
             }
         }
-        Ok(decisions)
+        Ok(plan)
     }
 
     /// Replaces a group of segments with the cleaned segment.
@@ -276,10 +276,10 @@ impl UnifiedLog {
         &mut self,
         disk: &mut dyn Disk,
         segments: RangeInclusive<usize>,
-        group: Group,
+        group: CleanedSegment,
         now_ms: i64,
     ) -> Result<(), DiskError> {
-        let Group { chunks, aborted } = group;
+        let CleanedSegment { chunks, aborted } = group;
         let first = *segments.start();
         let base = self.segments[first].base_offset();
         let path = segment::path(&self.folder, base, "log");
@@ -317,14 +317,14 @@ impl UnifiedLog {
     }
 }
 
-impl Decisions {
+impl CleaningPlan {
     /// Adds a batch's keys to the key map. Returns false if they do not fit.
-    fn learn(&mut self, keys: &[(u128, i64)], keys_max: usize) -> bool {
-        let new = keys.iter().filter(|(key, _)| !self.last_of_key.contains_key(key)).count();
-        if !self.last_of_key.is_empty() && self.last_of_key.len() + new > keys_max {
+    fn add_keys(&mut self, keys: &[(u128, i64)], keys_max: usize) -> bool {
+        let new = keys.iter().filter(|(key, _)| !self.offset_map.contains_key(key)).count();
+        if !self.offset_map.is_empty() && self.offset_map.len() + new > keys_max {
             return false;
         }
-        self.last_of_key.extend(keys.iter().copied());
+        self.offset_map.extend(keys.iter().copied());
         true
     }
 
@@ -334,7 +334,7 @@ impl Decisions {
             return;
         }
         let epoch = ProducerEpoch(header.producer_epoch);
-        let new = || LastOfProducer { epoch, records: None, marker: None };
+        let new = || LastBatches { epoch, records: None, marker: None };
         let last = self.producers.entry(ProducerId(header.producer_id)).or_insert_with(new);
         if last.epoch != epoch {
             *last = new();
@@ -378,7 +378,7 @@ impl Decisions {
         } else {
             batch.filtered(DECOMPRESSED_BATCH_LIMIT, |record| {
                 let Some(key) = record.key else { return false };
-                let is_last = self.last_of_key.get(&xxh3_128(key)).is_none_or(|last| record.offset >= *last);
+                let is_last = self.offset_map.get(&xxh3_128(key)).is_none_or(|last| record.offset >= *last);
                 let stays = is_last && !(record.value.is_none() && is_over);
                 tombstones |= stays && record.value.is_none();
                 stays

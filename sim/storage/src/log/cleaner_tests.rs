@@ -9,7 +9,7 @@ use trial_node::{Disk, LeaderEpoch, Offset, ProducerEpoch, ProducerId, Rng};
 use trial_wire::messages::EndTxnMarker;
 use trial_wire::{Batch, BatchBuilder, Compression, ControlRecord};
 
-use super::model_tests::Stopping;
+use super::model_tests::StoppingDisk;
 use super::*;
 use trial_disk::SimDisk;
 
@@ -72,7 +72,7 @@ struct Run {
 
 /// Everything that cleaning must not change.
 #[derive(Debug, PartialEq)]
-struct Meaning {
+struct VisibleState {
     bounds: (Offset, Offset, Offset, Offset),
     /// The final value of each key for a `read_committed` consumer.
     values: BTreeMap<Vec<u8>, Vec<u8>>,
@@ -103,7 +103,7 @@ impl Run {
         self.log = UnifiedLog::open(&mut self.disk, "t-0", options, NOW).unwrap().0;
     }
 
-    fn meaning(&mut self) -> Meaning {
+    fn visible_state(&mut self) -> VisibleState {
         let Run { disk, log, .. } = self;
         let stable = log.last_stable_offset();
         let mut aborted = Vec::new();
@@ -130,7 +130,7 @@ impl Run {
         let mut producers = Vec::new();
         log.producers(&mut |p| producers.push((p.producer_id, p.producer_epoch, p.last_sequence)));
         let bounds = (log.log_start_offset(), log.high_watermark(), log.log_end_offset(), stable);
-        Meaning { bounds, values, open, producers }
+        VisibleState { bounds, values, open, producers }
     }
 
     fn step(&mut self, op: &Op) {
@@ -166,8 +166,8 @@ impl Run {
                 self.now += i64::from(*hours) * 3_600_000;
                 // Flush first, so that a power loss affects only the cleaner's writes.
                 self.log.flush(&mut self.disk).unwrap();
-                let before = self.meaning();
-                let disk = &mut Stopping { inner: &mut self.disk, left: stop.map(|(after, _)| after) };
+                let before = self.visible_state();
+                let disk = &mut StoppingDisk { inner: &mut self.disk, left: stop.map(|(after, _)| after) };
                 let cleaned = self.log.clean(disk, self.now, usize::MAX);
                 match stop {
                     None => assert!(cleaned.unwrap().after <= self.log.size()),
@@ -179,21 +179,21 @@ impl Run {
                         self.reopen(false);
                     }
                 }
-                assert_eq!(self.meaning(), before);
+                assert_eq!(self.visible_state(), before);
                 // Recovery rebuilds the same state from the files.
                 self.disk.crash_process();
                 self.reopen(false);
-                assert_eq!(self.meaning(), before);
+                assert_eq!(self.visible_state(), before);
             }
             Op::Reopen { clean } => {
-                let before = self.meaning();
+                let before = self.visible_state();
                 if *clean {
                     self.log.clone().close(&mut self.disk).unwrap();
                 } else {
                     self.disk.crash_process();
                 }
                 self.reopen(*clean);
-                assert_eq!(self.meaning(), before);
+                assert_eq!(self.visible_state(), before);
             }
         }
         let mut next = self.log.log_start_offset();
@@ -217,7 +217,7 @@ proptest! {
     })]
 
     #[test]
-    fn cleaning_changes_nothing_that_readers_of_committed_data_know(
+    fn cleaning_preserves_read_committed_state(
         ops in proptest::collection::vec(op(), 1..60),
     ) {
         let mut run = Run::new();
@@ -251,7 +251,7 @@ fn a_cleaned_log_is_smaller_and_not_due_again() {
 }
 
 #[test]
-fn tombstones_and_markers_go_at_their_delete_horizon_but_not_what_tells_an_epoch() {
+fn tombstones_and_markers_expire_unless_they_carry_a_producer_epoch() {
     let mut run = Run::new();
     let tombstone = |key| vec![(key, 1)];
     // Producer 1 keeps writing after its first transaction. Producer 2 has only an epoch left after its
@@ -307,7 +307,7 @@ fn tombstones_and_markers_go_at_their_delete_horizon_but_not_what_tells_an_epoch
 }
 
 #[test]
-fn where_epochs_began_is_known_even_if_their_first_records_are_gone() {
+fn epoch_start_offsets_survive_compaction() {
     let mut run = Run::new();
     for i in 0..60u8 {
         let mut batch = BatchBuilder::new(Compression::None);
@@ -372,7 +372,7 @@ fn a_cleaning_waits_for_the_lags_and_the_ratio() {
 }
 
 #[test]
-fn what_cannot_be_read_stays_as_it_is() {
+fn an_unreadable_log_is_left_uncompacted() {
     let mut run = Run::new();
     for i in 0..40u8 {
         run.step(&Op::Append { producer: None, records: vec![(i % 4, 2 * i); 4] });

@@ -60,7 +60,7 @@ fn is_corrupt<T: std::fmt::Debug>(read: &Result<T, ReadError>) -> bool {
 }
 
 #[test]
-fn whichever_bit_has_flipped_nobody_is_given_it() {
+fn flipped_bits_are_never_served() {
     let (mut good, log) = log();
     let end = log.log_end_offset().0;
     let expected: Vec<_> = (0..end).map(|from| read(&log, &mut good, from, 400).unwrap()).collect();
@@ -85,7 +85,7 @@ fn whichever_bit_has_flipped_nobody_is_given_it() {
 }
 
 #[test]
-fn an_index_that_rots_hides_nothing() {
+fn a_corrupt_index_hides_no_records() {
     let (mut good, log) = log();
     let end = log.log_end_offset().0;
     let expected: Vec<_> = (0..end).map(|from| read(&log, &mut good, from, 400).unwrap()).collect();
@@ -106,7 +106,7 @@ fn an_index_that_rots_hides_nothing() {
 }
 
 #[test]
-fn what_is_in_the_page_cache_is_believed_and_what_came_from_the_device_is_not() {
+fn cached_data_is_trusted_and_device_reads_are_verified() {
     let (mut disk, log) = log();
     disk.lose_power(&mut Rng::named(1, "power"));
     let end = log.log_end_offset();
@@ -121,7 +121,7 @@ fn what_is_in_the_page_cache_is_believed_and_what_came_from_the_device_is_not() 
 /// After [`crate::log_dir::distrust`], the log has no recovery point. The next start truncates it at the
 /// corruption and leaves only valid data.
 #[test]
-fn a_log_that_is_not_believed_is_cut_before_what_has_rotted() {
+fn full_recovery_truncates_at_the_corruption() {
     let (good, log) = log();
     let end = log.log_end_offset();
     let mut cut = 0;
@@ -141,7 +141,7 @@ fn a_log_that_is_not_believed_is_cut_before_what_has_rotted() {
 }
 
 #[test]
-fn a_segment_that_is_lost_is_noticed_even_after_an_orderly_shutdown() {
+fn a_lost_segment_is_detected_after_a_clean_shutdown() {
     let (mut good, log) = log();
     let (end, segments) = (log.log_end_offset(), log.segment_count());
     log.close(&mut good).unwrap();
@@ -165,7 +165,7 @@ fn a_segment_that_is_lost_is_noticed_even_after_an_orderly_shutdown() {
 }
 
 #[test]
-fn an_orderly_shutdown_does_not_count_if_a_log_or_its_end_is_lost() {
+fn a_lost_log_or_tail_invalidates_a_clean_shutdown() {
     let (mut disk, log) = log();
     let end = log.log_end_offset();
     log.close(&mut disk).unwrap();
@@ -190,7 +190,7 @@ fn an_orderly_shutdown_does_not_count_if_a_log_or_its_end_is_lost() {
 }
 
 #[test]
-fn a_write_that_landed_elsewhere_is_not_believed_where_it_is() {
+fn a_misdirected_write_is_detected() {
     for seed in 0..100 {
         let (mut disk, mut log) = log();
         let good: Vec<Bytes> =

@@ -15,7 +15,7 @@ use super::*;
 use trial_disk::{FileDisk, SimDisk};
 
 use cleaning::Cleaning;
-pub(super) use disks::Stopping;
+pub(super) use disks::StoppingDisk;
 use disks::TestDisk;
 use model::{LIMIT, Model, Transaction, key, last_of_each, transactions, values, view_of};
 
@@ -63,7 +63,7 @@ enum Op {
         to: u16,
         where_cleaned: bool,
     },
-    StartAnew {
+    Reset {
         ahead: u8,
     },
     /// Moves the log start offset to a batch boundary or, as DeleteRecords can, into a batch.
@@ -119,7 +119,7 @@ fn op() -> impl Strategy<Value = Op> {
         3 => any::<(u16, u16, u16)>().prop_map(|(from, max_bytes, bound)| Op::Read { from, max_bytes, bound }),
         2 => (any::<u16>(), proptest::bool::weighted(0.1))
             .prop_map(|(to, where_cleaned)| Op::Truncate { to, where_cleaned }),
-        1 => any::<u8>().prop_map(|ahead| Op::StartAnew { ahead }),
+        1 => any::<u8>().prop_map(|ahead| Op::Reset { ahead }),
         1 => any::<(u16, bool)>().prop_map(|(to, within)| Op::AdvanceStart { to, within }),
         1 => (0u16..9000).prop_map(|bytes| Op::Retain { bytes }),
         3 => (0u8..30, proptest::option::weighted(0.3, 0u8..7), proptest::bool::weighted(0.7), any::<bool>())
@@ -150,20 +150,20 @@ struct Run<D> {
 }
 
 /// The states the log may be in after a crash during an operation.
-struct Possible {
+struct CrashOutcomes {
     /// The log's content if nothing is lost.
     longest: Model,
     /// A kill loses nothing below this offset.
     at_least: Offset,
     /// The log may instead have been reset to start at this offset.
-    anew: Option<Offset>,
+    reset_at: Option<Offset>,
     /// The log may instead be partly compacted.
     cleaning: Option<Cleaning>,
 }
 
-impl Possible {
-    fn new(longest: &Model, at_least: Offset) -> Box<Possible> {
-        Box::new(Possible { longest: longest.clone(), at_least, anew: None, cleaning: None })
+impl CrashOutcomes {
+    fn new(longest: &Model, at_least: Offset) -> Box<CrashOutcomes> {
+        Box::new(CrashOutcomes { longest: longest.clone(), at_least, reset_at: None, cleaning: None })
     }
 }
 
@@ -193,10 +193,10 @@ impl<D: TestDisk> Run<D> {
         if let Some((_, crash)) = crash {
             let possible = match result {
                 // The operation completed.
-                Ok(()) => *Possible::new(&self.model, self.model.end()),
+                Ok(()) => *CrashOutcomes::new(&self.model, self.model.end()),
                 Err(possible) => *possible,
             };
-            let truncating = matches!(op, Op::Truncate { .. } | Op::StartAnew { .. });
+            let truncating = matches!(op, Op::Truncate { .. } | Op::Reset { .. });
             self.crash(*crash, possible, truncating);
         } else {
             assert!(result.is_ok(), "the disk works");
@@ -205,12 +205,12 @@ impl<D: TestDisk> Run<D> {
     }
 
     /// Applies the operation to both the log and the model. If the disk stops, returns the possible outcomes.
-    fn apply(&mut self, op: &Op, stop_after: Option<u8>) -> Result<(), Box<Possible>> {
+    fn apply(&mut self, op: &Op, stop_after: Option<u8>) -> Result<(), Box<CrashOutcomes>> {
         let before = self.model.clone();
-        let unchanged = || Possible::new(&before, before.end());
+        let unchanged = || CrashOutcomes::new(&before, before.end());
         let log = &mut self.log;
         let model = &mut self.model;
-        let disk = &mut Stopping { inner: &mut self.disk, left: stop_after };
+        let disk = &mut StoppingDisk { inner: &mut self.disk, left: stop_after };
         match op {
             Op::Lead { producer, records, large } => {
                 let sender = producer.map(|producer| next_of(&log.producers, producer));
@@ -228,7 +228,7 @@ impl<D: TestDisk> Run<D> {
                 model.push(written);
                 match log.append_as_leader(disk, &batch, model.epoch, AppendOrigin::Client, NOW) {
                     Ok(info) => assert_eq!((info.first_offset, info.duplicate), (first_offset, false)),
-                    Err(AppendError::Disk(_)) => return Err(Possible::new(model, before.end())),
+                    Err(AppendError::Disk(_)) => return Err(CrashOutcomes::new(model, before.end())),
                     Err(error) => panic!("{error}"),
                 }
             }
@@ -275,7 +275,7 @@ impl<D: TestDisk> Run<D> {
                 }
                 match log.append_as_follower(disk, bytes.freeze(), NOW) {
                     Ok(info) => assert_eq!(info.unwrap().first_offset, before.end()),
-                    Err(AppendError::Disk(_)) => return Err(Possible::new(model, before.end())),
+                    Err(AppendError::Disk(_)) => return Err(CrashOutcomes::new(model, before.end())),
                     Err(error) => panic!("{error}"),
                 }
             }
@@ -289,7 +289,7 @@ impl<D: TestDisk> Run<D> {
                 let origin = AppendOrigin::Marker { transaction_version: if *bump { 2 } else { 0 } };
                 match log.append_as_leader(disk, &batch, model.epoch, origin, NOW) {
                     Ok(info) => assert_eq!(info.first_offset, before.end()),
-                    Err(AppendError::Disk(_)) => return Err(Possible::new(model, before.end())),
+                    Err(AppendError::Disk(_)) => return Err(CrashOutcomes::new(model, before.end())),
                     Err(error) => panic!("{error}"),
                 }
             }
@@ -325,21 +325,21 @@ impl<D: TestDisk> Run<D> {
                 model.cut(to);
                 // Deleted records stay deleted, even if the truncated batch begins below the log start
                 // offset.
-                let anew = (model.end() < before.start).then_some(before.start);
-                if let Some(at) = anew {
+                let reset_at = (model.end() < before.start).then_some(before.start);
+                if let Some(at) = reset_at {
                     *model = Model::new(at, model.epoch);
                 }
                 if log.truncate_to(disk, to).is_err() {
-                    let possible = Possible::new(&before, anew.map_or(model.end(), |_| Offset(0)));
-                    return Err(Box::new(Possible { anew, ..*possible }));
+                    let possible = CrashOutcomes::new(&before, reset_at.map_or(model.end(), |_| Offset(0)));
+                    return Err(Box::new(CrashOutcomes { reset_at, ..*possible }));
                 }
             }
-            Op::StartAnew { ahead } => {
+            Op::Reset { ahead } => {
                 let at = model.end() + i64::from(*ahead);
                 *model = Model::new(at, model.epoch);
                 if log.truncate_fully_and_start_at(disk, at).is_err() {
-                    let possible = Possible::new(&before, Offset(0));
-                    return Err(Box::new(Possible { anew: Some(at), ..*possible }));
+                    let possible = CrashOutcomes::new(&before, Offset(0));
+                    return Err(Box::new(CrashOutcomes { reset_at: Some(at), ..*possible }));
                 }
             }
             Op::AdvanceStart { to, within } => {
@@ -356,7 +356,7 @@ impl<D: TestDisk> Run<D> {
                 let result =
                     log.advance_log_start_offset(disk, to).and_then(|_| log.delete_segments_before(disk, to));
                 if result.is_err() {
-                    return Err(Possible::new(model, model.end()));
+                    return Err(CrashOutcomes::new(model, model.end()));
                 }
             }
             Op::Retain { bytes } => {
@@ -370,23 +370,23 @@ impl<D: TestDisk> Run<D> {
                 // The broker checkpoints the log start offset before deleting anything.
                 model.start = log.log_start_offset();
                 if result.is_err() {
-                    return Err(Possible::new(model, model.end()));
+                    return Err(CrashOutcomes::new(model, model.end()));
                 }
                 assert!(log.size() >= size.min(u64::from(*bytes)));
             }
             Op::Clean { hours, keys, commit, roll } => {
-                if model.ghost.take().is_some() {
+                if model.before_truncation.take().is_some() {
                     // Make the truncation durable, because the model cannot undo it after a cleaning. This
                     // takes two passes: the flusher only writes data that was dirty at its previous pass.
                     self.disk.write_back();
                     self.disk.write_back();
                 }
-                let disk = &mut Stopping { inner: &mut self.disk, left: stop_after };
+                let disk = &mut StoppingDisk { inner: &mut self.disk, left: stop_after };
                 if *commit {
                     log.update_high_watermark(model.end());
                 }
                 if *roll {
-                    log.roll(disk, NOW).map_err(|_| Possible::new(model, model.end()))?;
+                    log.roll(disk, NOW).map_err(|_| CrashOutcomes::new(model, model.end()))?;
                 }
                 self.now += i64::from(*hours) * 3_600_000;
                 let cleaning = Cleaning {
@@ -403,9 +403,9 @@ impl<D: TestDisk> Run<D> {
                         self.note_cleaned(Cleaning { done_to, ..cleaning });
                     }
                     Err(CleanError::Disk(_)) => {
-                        return Err(Box::new(Possible {
+                        return Err(Box::new(CrashOutcomes {
                             cleaning: Some(cleaning),
-                            ..*Possible::new(model, model.end())
+                            ..*CrashOutcomes::new(model, model.end())
                         }));
                     }
                     Err(error) => panic!("{error}"),
@@ -463,10 +463,10 @@ impl<D: TestDisk> Run<D> {
         }
     }
 
-    fn crash(&mut self, crash: Crash, possible: Possible, truncating: bool) {
+    fn crash(&mut self, crash: Crash, possible: CrashOutcomes, truncating: bool) {
         self.disk.crash(crash);
         self.power_was_lost |= matches!(crash, Crash::PowerLoss(_));
-        let ghost = (possible.longest.batches.clone(), possible.longest.written.clone());
+        let before_truncation = (possible.longest.batches.clone(), possible.longest.written.clone());
         let flushed = self.model.flushed;
         self.model.start = possible.longest.start;
         self.open(false);
@@ -475,10 +475,10 @@ impl<D: TestDisk> Run<D> {
         let lost_before_start =
             matches!(crash, Crash::PowerLoss(_)) && end == possible.longest.start && end > flushed;
         // Or all segments were deleted and their replacement was not created yet.
-        let anew = possible.anew.is_some_and(|at| end == at || end == possible.longest.start);
-        if (anew || lost_before_start) && self.log.size() == 0 {
-            let ghost = self.model.ghost.take();
-            self.model = Model { ghost, ..Model::new(end, self.model.epoch) };
+        let reset_at = possible.reset_at.is_some_and(|at| end == at || end == possible.longest.start);
+        if (reset_at || lost_before_start) && self.log.size() == 0 {
+            let before_truncation = self.model.before_truncation.take();
+            self.model = Model { before_truncation, ..Model::new(end, self.model.epoch) };
         } else {
             let mut model = possible.longest;
             let longest = model.end();
@@ -487,10 +487,10 @@ impl<D: TestDisk> Run<D> {
             let held =
                 seen.last().is_none_or(|last| model.batches.iter().any(|batch| view_of(batch) == *last));
             if let Crash::PowerLoss(_) = crash
-                && let Some(ghost) = model.ghost.take()
+                && let Some(before_truncation) = model.before_truncation.take()
                 && !held
             {
-                (model.batches, model.written) = ghost;
+                (model.batches, model.written) = before_truncation;
             }
             model.cut(end);
             assert_eq!(model.end(), end, "the log ends between two batches that it has held");
@@ -504,7 +504,7 @@ impl<D: TestDisk> Run<D> {
             if let Crash::Kill = crash
                 && truncating
             {
-                model.ghost = Some(ghost);
+                model.before_truncation = Some(before_truncation);
             }
             self.model = model;
             if let Some(cleaning) = possible.cleaning {
@@ -696,7 +696,7 @@ fn a_cleaning_may_be_interrupted_at_any_operation_of_the_disk() {
     let run = to_be_cleaned();
     let (hours, clean) = (30, Op::Clean { hours: 30, keys: None, commit: true, roll: true });
     let (mut disk, mut log) = (run.disk.clone(), run.log.clone());
-    let mut counting = Stopping { inner: &mut disk, left: Some(u8::MAX) };
+    let mut counting = StoppingDisk { inner: &mut disk, left: Some(u8::MAX) };
     log.update_high_watermark(log.log_end_offset());
     log.roll(&mut counting, NOW).unwrap();
     let cleaned = log.clean(&mut counting, run.now + hours * 3_600_000, usize::MAX).unwrap();

@@ -13,7 +13,7 @@ const DECOMPRESSED_BATCH_LIMIT: usize = 256 << 20;
 
 /// The parameters of [`UnifiedLog::read`].
 #[derive(Clone, Copy)]
-struct Wanted {
+struct ReadParams {
     from: Offset,
     enough: usize,
     max_bytes: usize,
@@ -66,12 +66,12 @@ impl UnifiedLog {
         if from >= bound {
             return Ok(FetchData { records: Bytes::new(), next_offset: from });
         }
-        let wanted = Wanted { from, enough, max_bytes, bound, min_one };
+        let params = ReadParams { from, enough, max_bytes, bound, min_one };
         let read = match self.tail_from(from) {
-            Some(first) => self.read_tail(disk, first, wanted),
-            None => self.read_indexed(disk, wanted),
+            Some(first) => self.read_tail(disk, first, params),
+            None => self.read_indexed(disk, params),
         };
-        read.map_err(|error| self.blame(error))
+        read.map_err(|error| self.map_corruption(error))
     }
 
     /// Verifies data read from the device before it is served. Data in the page cache is trusted.
@@ -91,7 +91,7 @@ impl UnifiedLog {
     }
 
     /// Reports a corrupt batch as a disk error, since the batch was valid when it was appended.
-    fn blame(&self, error: ReadError) -> ReadError {
+    fn map_corruption(&self, error: ReadError) -> ReadError {
         match error {
             ReadError::Corrupt(BatchError::Record { .. } | BatchError::Codec(_))
             | ReadError::OffsetOutOfRange { .. } => error,
@@ -108,16 +108,21 @@ impl UnifiedLog {
         Some(self.tail.len() - before)
     }
 
-    fn read_tail(&self, disk: &mut dyn Disk, first: usize, wanted: Wanted) -> Result<FetchData, ReadError> {
-        let (len, next_offset) = self.tail_batches(first, wanted);
+    fn read_tail(
+        &self,
+        disk: &mut dyn Disk,
+        first: usize,
+        params: ReadParams,
+    ) -> Result<FetchData, ReadError> {
+        let (len, next_offset) = self.tail_batches(first, params);
         let Some(batch) = self.tail.get(first).filter(|_| len > 0) else {
             return Ok(FetchData { records: Bytes::new(), next_offset });
         };
-        let least = wanted.enough.max(batch.size as usize).min(len) as u64;
+        let least = params.enough.max(batch.size as usize).min(len) as u64;
         let mut records = disk.read_some(self.active().file(), batch.position.into(), least, len as u64)?;
         let mut next_offset = next_offset;
         if records.len() < len {
-            let whole = self.tail_batches(first, Wanted { max_bytes: records.len(), ..wanted });
+            let whole = self.tail_batches(first, ReadParams { max_bytes: records.len(), ..params });
             records.truncate(whole.0);
             next_offset = whole.1;
         }
@@ -127,11 +132,11 @@ impl UnifiedLog {
 
     /// Returns the total size of the tail batches from `first` that fit the read's limits, and the offset
     /// after them.
-    fn tail_batches(&self, first: usize, wanted: Wanted) -> (usize, Offset) {
-        let (mut len, mut next_offset) = (0, wanted.from);
+    fn tail_batches(&self, first: usize, params: ReadParams) -> (usize, Offset) {
+        let (mut len, mut next_offset) = (0, params.from);
         for batch in self.tail.range(first..) {
-            let fits = len + batch.size as usize <= wanted.max_bytes || (wanted.min_one && len == 0);
-            if !fits || batch.next_offset > wanted.bound {
+            let fits = len + batch.size as usize <= params.max_bytes || (params.min_one && len == 0);
+            if !fits || batch.next_offset > params.bound {
                 break;
             }
             len += batch.size as usize;
@@ -140,8 +145,8 @@ impl UnifiedLog {
         (len, next_offset)
     }
 
-    fn read_indexed(&self, disk: &mut dyn Disk, wanted: Wanted) -> Result<FetchData, ReadError> {
-        let Wanted { from, enough, max_bytes, bound, min_one } = wanted;
+    fn read_indexed(&self, disk: &mut dyn Disk, params: ReadParams) -> Result<FetchData, ReadError> {
+        let ReadParams { from, enough, max_bytes, bound, min_one } = params;
         let nothing = FetchData { records: Bytes::new(), next_offset: from };
         for segment in &self.segments[self.segment_of(from)..] {
             let Some((position, header)) = segment.find(disk, from)? else { continue };
@@ -231,7 +236,7 @@ impl UnifiedLog {
         disk: &mut dyn Disk,
         timestamp: i64,
     ) -> Result<Option<TimestampAndOffset>, ReadError> {
-        self.first_at(disk, timestamp).map_err(|error| self.blame(error))
+        self.first_at(disk, timestamp).map_err(|error| self.map_corruption(error))
     }
 
     fn first_at(&self, disk: &mut dyn Disk, timestamp: i64) -> Result<Option<TimestampAndOffset>, ReadError> {

@@ -121,7 +121,7 @@ fn a_leader_assigns_offsets_and_epochs() {
 }
 
 #[test]
-fn what_is_read_is_what_a_follower_can_append() {
+fn a_follower_can_append_batches_read_from_the_leader() {
     let mut leader = Fixture::new(config());
     leader.fill(30, 1);
     leader.append(&from_producer(7, 0, 0, 2), 2).unwrap();
@@ -153,7 +153,7 @@ fn one_fetch_may_span_segments_of_a_follower() {
 }
 
 #[test]
-fn a_follower_refuses_damage_and_disorder() {
+fn a_follower_rejects_corrupt_and_out_of_order_batches() {
     let mut leader = Fixture::new(LogConfig::default());
     leader.fill(2, 1);
     let end = leader.log.log_end_offset();
@@ -222,7 +222,7 @@ fn a_read_at_the_tail_shares_memory() {
 }
 
 #[test]
-fn a_reader_that_has_enough_is_spared_a_copy() {
+fn read_enough_stops_early_to_avoid_a_copy() {
     let mut f = Fixture::new(LogConfig::default());
     let mut builder = BatchBuilder::new(Compression::None);
     builder.push(NOW, None, Some(&vec![7; 50_000]), &[]);
@@ -291,7 +291,7 @@ fn sequence_numbers_wrap() {
 }
 
 #[test]
-fn clients_may_not_write_what_brokers_write() {
+fn clients_cannot_append_broker_only_batches() {
     let mut f = Fixture::new(LogConfig { max_message_bytes: 200, ..LogConfig::default() });
     let marker = ControlRecord::Commit(EndTxnMarker::default()).batch(0, 0, NOW);
     assert!(matches!(f.append(&marker, 0), Err(AppendError::InvalidRecord { .. })));
@@ -305,7 +305,7 @@ fn clients_may_not_write_what_brokers_write() {
 }
 
 #[test]
-fn log_append_time_is_written_over_the_producers() {
+fn log_append_time_overwrites_producer_timestamps() {
     let config = LogConfig { message_timestamp_type: TimestampType::LogAppendTime, ..LogConfig::default() };
     let mut f = Fixture::new(config);
     assert_eq!(f.append(&plain(3, 5), 1).unwrap().log_append_time_ms, NOW);
@@ -383,7 +383,7 @@ fn an_open_transaction_holds_the_last_stable_offset_back() {
 }
 
 #[test]
-fn a_transaction_begins_only_once_it_is_verified_and_not_with_what_was_verified_before_a_marker() {
+fn a_transaction_needs_verification_newer_than_the_last_marker() {
     let mut f = Fixture::new(LogConfig::default());
     let refused = AppendError::InvalidTxnState { producer_id: ProducerId(1) };
     assert_eq!(f.append(&transactional(1, 0, 0), 0), Err(refused.clone()));
@@ -477,7 +477,7 @@ fn aborted_transactions_are_indexed_by_segment_and_survive() {
 }
 
 #[test]
-fn timestamps_lead_to_offsets_across_segments() {
+fn timestamp_lookup_works_across_segments() {
     let mut f = Fixture::new(config());
     f.fill(40, 0);
     // Batch i has the offsets 3i.. and the timestamps 30i, 30i + 1, 30i + 2.
@@ -496,7 +496,7 @@ fn timestamps_lead_to_offsets_across_segments() {
 }
 
 #[test]
-fn the_largest_timestamp_is_one_of_a_record_that_is_not_deleted() {
+fn max_timestamp_ignores_deleted_records() {
     let mut f = Fixture::new(LogConfig::default());
     let mut falling = BatchBuilder::new(Compression::None);
     for i in 0..4 {
@@ -571,7 +571,7 @@ fn truncation_forgets_an_epoch_that_got_no_records() {
 }
 
 #[test]
-fn a_log_can_start_anew_elsewhere() {
+fn full_truncation_restarts_the_log_at_a_new_offset() {
     let mut f = Fixture::new(config());
     f.fill(20, 3);
     f.log.truncate_fully_and_start_at(&mut f.disk, Offset(500)).unwrap();
@@ -587,7 +587,7 @@ fn a_log_can_start_anew_elsewhere() {
 }
 
 #[test]
-fn the_start_moves_and_old_segments_go() {
+fn segments_below_the_log_start_offset_are_deleted() {
     let mut f = Fixture::new(config());
     f.fill(40, 3);
     let segments = f.log.segment_count();
@@ -641,7 +641,7 @@ fn a_torn_tail_is_cut_off() {
 }
 
 #[test]
-fn a_flipped_bit_in_what_was_not_flushed_cuts_the_log_there() {
+fn recovery_truncates_at_a_flipped_bit_in_unflushed_data() {
     let mut f = Fixture::new(config());
     f.fill(20, 3);
     let whole = f.batches(0);
@@ -663,7 +663,7 @@ fn a_flipped_bit_in_what_was_not_flushed_cuts_the_log_there() {
 }
 
 #[test]
-fn a_cleanly_lost_suffix_is_noticed_by_the_hole() {
+fn a_gap_between_segments_reveals_a_lost_tail() {
     let mut f = Fixture::new(config());
     f.fill(20, 3);
     let whole = f.batches(0);
@@ -773,7 +773,7 @@ fn missing_and_corrupt_snapshots_are_replaced_by_a_replay() {
 }
 
 #[test]
-fn a_snapshot_beyond_the_log_is_not_believed() {
+fn a_snapshot_beyond_the_log_end_is_discarded() {
     let mut f = Fixture::new(config());
     f.append(&from_producer(1, 0, 0, 3), 1).unwrap();
     f.log.clone().close(&mut f.disk).unwrap();

@@ -7,7 +7,7 @@ use super::{Batch, BatchBuilder, HEADER_LEN, at};
 use crate::codec::{CodecLevel, Compression};
 
 /// The maximum number of compressed prefixes to cache.
-const FORMS_MAX: usize = 16;
+const PREFIXES_MAX: usize = 16;
 
 /// Pre-encoded records without keys or headers. A batch built from a template holds a prefix of them; see
 /// [`BatchBuilder::extend`]. Each record is encoded and checksummed once, and each prefix is compressed once.
@@ -18,31 +18,31 @@ pub struct Template {
     compression: CodecLevel,
     /// The encoded, uncompressed records.
     records: Vec<u8>,
-    ends: Vec<End>,
+    ends: Vec<RecordEnd>,
     /// Oldest first.
-    forms: Vec<Form>,
-    spares: Spares,
+    compressed_prefixes: Vec<CompressedPrefix>,
+    spares: RecycledBatches,
 }
 
 /// The end position of a record.
 #[derive(Clone, Copy, Debug)]
-struct End {
+struct RecordEnd {
     at: usize,
     value_len: u32,
     /// The checksum of all records up to this position.
-    sum: Sum,
+    sum: CombinableCrc,
 }
 
 /// The CRC of a byte string, in a form that can be combined with the CRC of the bytes before it.
 #[derive(Clone, Copy, Debug)]
-struct Sum {
+struct CombinableCrc {
     /// The CRC of these bytes alone.
     crc: u32,
     /// x^(8 × length) modulo the polynomial, or 0 until it is first needed.
     shift: u32,
 }
 
-impl Sum {
+impl CombinableCrc {
     /// Returns the combined CRC of a prefix whose checksum is `crc`, followed by these `len` bytes.
     fn after(&mut self, crc: u32, len: usize) -> u32 {
         if self.shift == 0 {
@@ -54,19 +54,19 @@ impl Sum {
 
 /// A compressed prefix of the records.
 #[derive(Clone, Debug)]
-struct Form {
+struct CompressedPrefix {
     records: usize,
     bytes: Bytes,
-    sum: Sum,
+    sum: CombinableCrc,
 }
 
 /// Released batch buffers, each with its record count.
 #[derive(Debug, Default)]
-struct Spares(Vec<(usize, BytesMut)>);
+struct RecycledBatches(Vec<(usize, BytesMut)>);
 
-impl Clone for Spares {
-    fn clone(&self) -> Spares {
-        Spares::default()
+impl Clone for RecycledBatches {
+    fn clone(&self) -> RecycledBatches {
+        RecycledBatches::default()
     }
 }
 
@@ -74,8 +74,9 @@ impl Template {
     /// Creates an empty template.
     pub fn new(compression: impl Into<CodecLevel>) -> Template {
         let compression = compression.into();
-        let (records, ends, forms, spares) = (Vec::new(), Vec::new(), Vec::new(), Spares::default());
-        Template { compression, records, ends, forms, spares }
+        let (records, ends, compressed_prefixes, spares) =
+            (Vec::new(), Vec::new(), Vec::new(), RecycledBatches::default());
+        Template { compression, records, ends, compressed_prefixes, spares }
     }
 
     /// Adds a record with this value.
@@ -87,10 +88,10 @@ impl Template {
             Compression::None => crc32c::crc32c_append(before, &self.records[start..]),
             _ => 0,
         };
-        self.ends.push(End {
+        self.ends.push(RecordEnd {
             at: self.records.len(),
             value_len: value.len() as u32,
-            sum: Sum { crc, shift: 0 },
+            sum: CombinableCrc { crc, shift: 0 },
         });
     }
 
@@ -138,9 +139,9 @@ impl Template {
             let end = &mut self.ends[records - 1];
             (&self.records[..end.at], &mut end.sum)
         } else {
-            let form = self.form(records);
-            let form = &mut self.forms[form];
-            (&form.bytes[..], &mut form.sum)
+            let cached = self.prefix_index(records);
+            let cached = &mut self.compressed_prefixes[cached];
+            (&cached.bytes[..], &mut cached.sum)
         };
         let mut header = builder.header(HEADER_LEN + body.len());
         let mut raw = [0; HEADER_LEN];
@@ -168,16 +169,16 @@ impl Template {
     }
 
     /// Returns the cache index of the first `records` records, compressing them if needed.
-    fn form(&mut self, records: usize) -> usize {
-        self.forms.iter().position(|form| form.records == records).unwrap_or_else(|| {
+    fn prefix_index(&mut self, records: usize) -> usize {
+        self.compressed_prefixes.iter().position(|cached| cached.records == records).unwrap_or_else(|| {
             let mut bytes = Vec::new();
             self.compression.compress(self.records(records), &mut bytes);
-            if self.forms.len() == FORMS_MAX {
-                self.forms.remove(0);
+            if self.compressed_prefixes.len() == PREFIXES_MAX {
+                self.compressed_prefixes.remove(0);
             }
-            let sum = Sum { crc: crc32c::crc32c(&bytes), shift: 0 };
-            self.forms.push(Form { records, bytes: Bytes::from(bytes), sum });
-            self.forms.len() - 1
+            let sum = CombinableCrc { crc: crc32c::crc32c(&bytes), shift: 0 };
+            self.compressed_prefixes.push(CompressedPrefix { records, bytes: Bytes::from(bytes), sum });
+            self.compressed_prefixes.len() - 1
         })
     }
 }
@@ -217,11 +218,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn combined_checksum_is_that_of_the_whole() {
+    fn combined_checksum_matches_a_single_pass() {
         let bytes: Vec<u8> = (0..1_000u32).map(|n| (n * 7) as u8).collect();
         for at in [0, 1, 40, 999, 1_000] {
             let [first, second] = [&bytes[..at], &bytes[at..]].map(crc32c::crc32c);
-            let mut sum = Sum { crc: second, shift: 0 };
+            let mut sum = CombinableCrc { crc: second, shift: 0 };
             assert_eq!(sum.after(first, bytes.len() - at), crc32c::crc32c(&bytes));
         }
     }
@@ -233,7 +234,7 @@ mod tests {
     proptest! {
         /// A template and a plain builder produce identical bytes for the same records.
         #[test]
-        fn batch_is_what_a_builder_makes(
+        fn template_and_builder_produce_the_same_batch(
             compression in codec(),
             values in prop::collection::vec(prop::collection::vec(any::<u8>(), 0..200), 1..150),
             counts in prop::collection::vec(1usize..150, 1..20),

@@ -198,7 +198,7 @@ fn impossible_headers_are_refused() {
 }
 
 #[test]
-fn what_producers_must_not_send_is_named() {
+fn invalid_producer_batches_are_rejected_with_a_reason() {
     let good = *small().header();
     let mut bare = good;
     (bare.producer_id, bare.producer_epoch, bare.base_sequence) = (-1, -1, -1);
@@ -286,7 +286,7 @@ fn a_header_is_found_by_name() {
 proptest! {
     /// `take` and `renumbered` produce the same batches as `build`.
     #[test]
-    fn taken_batches_are_those_that_are_built(plains in plains(), used in prop::option::of(0usize..20_000)) {
+    fn take_and_build_produce_the_same_batch(plains in plains(), used in prop::option::of(0usize..20_000)) {
         for compression in CODECS {
             let mut builder = builder(compression, &plains);
             builder.producer(11, 1, 5);
@@ -443,7 +443,7 @@ proptest! {
 
 proptest! {
     #[test]
-    fn a_filtered_batch_holds_what_was_kept_at_its_place(
+    fn filtering_preserves_the_offsets_of_kept_records(
         plains in plains(),
         codec in 0usize..5,
         mask in any::<u32>(),

@@ -23,11 +23,11 @@ const LEVEL_MAX: i32 = 12;
 /// Compresses `input` as one frame and appends it to `out`.
 pub(super) fn compress(level: i32, input: &[u8], out: &mut Vec<u8>) {
     // Kafka's clients use the fast compressor at the default level.
-    let thorough = (level != Compression::Lz4.default_level()).then(|| level.clamp(1, LEVEL_MAX));
-    COMPRESSED.with_borrow_mut(|scratch| compress_with(scratch, thorough, input, out));
+    let hc_level = (level != Compression::Lz4.default_level()).then(|| level.clamp(1, LEVEL_MAX));
+    COMPRESSED.with_borrow_mut(|scratch| compress_with(scratch, hc_level, input, out));
 }
 
-fn compress_with(scratch: &mut Vec<u8>, thorough: Option<i32>, input: &[u8], out: &mut Vec<u8>) {
+fn compress_with(scratch: &mut Vec<u8>, hc_level: Option<i32>, input: &[u8], out: &mut Vec<u8>) {
     out.extend_from_slice(&HEADER);
     for chunk in input.chunks(BLOCK) {
         let bound = lz4::max_compressed_size(chunk.len());
@@ -36,7 +36,7 @@ fn compress_with(scratch: &mut Vec<u8>, thorough: Option<i32>, input: &[u8], out
         }
         // Neither compressor clears its table per block. Clearing 16 KiB takes longer than compressing a
         // small batch.
-        let length = match thorough {
+        let length = match hc_level {
             None => lz4::compress(chunk, scratch, lz4::ACC_LEVEL_DEFAULT),
             Some(level) => lz4_hc::compress(chunk, scratch, level),
         };

@@ -26,7 +26,7 @@ fn content() -> impl Strategy<Value = Vec<u8>> {
 
 proptest! {
     #[test]
-    fn what_is_compressed_decompresses(input in content(), before in prop::collection::vec(any::<u8>(), 0..9)) {
+    fn compression_round_trips(input in content(), before in prop::collection::vec(any::<u8>(), 0..9)) {
         for codec in CODECS {
             let mut out = before.clone();
             codec.compress(&input, &mut out);
@@ -185,7 +185,7 @@ fn any_lz4_settings() -> impl Strategy<Value = PreferencesBuilder> {
 
 proptest! {
     #[test]
-    fn the_library_reads_our_lz4_frames_and_we_read_its(
+    fn lz4_frames_interoperate_with_the_library(
         input in content(),
         times in 1usize..50,
         settings in any_lz4_settings(),
@@ -241,7 +241,7 @@ fn a_zstd_frame_that_asks_for_a_huge_window_is_refused() {
 }
 
 #[test]
-fn names_and_numbers_lead_back() {
+fn codec_names_and_ids_round_trip() {
     for codec in CODECS {
         assert_eq!(Compression::from_name(codec.name()), Some(codec));
         assert_eq!(Compression::from_id(codec as u8), Some(codec));
@@ -252,7 +252,7 @@ fn names_and_numbers_lead_back() {
 
 /// Codecs reuse their contexts. For runs to be deterministic, the output must not depend on earlier input.
 #[test]
-fn what_was_compressed_before_does_not_show() {
+fn output_does_not_depend_on_earlier_input() {
     let text = b"some text, not so very repetitive, 0123456789 ".repeat(3);
     let sizes = [0, 1, 10, 138, 5_000, 100, 300_000, 138, 20_000, 1_000_000, 10];
     for size in sizes {

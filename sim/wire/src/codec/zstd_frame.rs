@@ -15,7 +15,7 @@ const WINDOW_LOG_MIN: u32 = 23;
 /// Log2 of the largest allowed window. This is zstd's own default.
 const WINDOW_LOG_MAX: u32 = 27;
 /// Frames that claim a higher expansion ratio are streamed, instead of allocating the declared size up front.
-const BELIEVABLE_EXPANSION: usize = 100;
+const PLAUSIBLE_EXPANSION: usize = 100;
 
 thread_local! {
     /// Reused because a new context queries CPU features, which takes microseconds on a virtual machine. Each
@@ -36,7 +36,7 @@ pub(super) fn compress(level: i32, input: &[u8], out: &mut Vec<u8>) {
 /// Decompresses one or more frames.
 pub(super) fn decompress(input: &[u8], limit: usize) -> Result<Bytes, CodecError> {
     let codec = Compression::Zstd;
-    if let Some(size) = believable_size(input)
+    if let Some(size) = plausible_size(input)
         && size <= limit
     {
         let mut output = vec![0; size];
@@ -53,7 +53,7 @@ pub(super) fn decompress(input: &[u8], limit: usize) -> Result<Bytes, CodecError
 }
 
 /// Returns the first frame's declared content size, unless it is missing or suggests a decompression bomb.
-fn believable_size(input: &[u8]) -> Option<usize> {
+fn plausible_size(input: &[u8]) -> Option<usize> {
     let size = usize::try_from(get_frame_content_size(input).ok()??).ok()?;
-    (size <= input.len().saturating_mul(BELIEVABLE_EXPANSION)).then_some(size)
+    (size <= input.len().saturating_mul(PLAUSIBLE_EXPANSION)).then_some(size)
 }

@@ -36,10 +36,12 @@ pub(super) fn request(body: &RequestKind, version: i16, out: &mut BytesMut) -> b
 /// Like [`request`], but for a response.
 pub(super) fn response(body: &ResponseKind, version: i16, out: &mut BytesMut) -> bool {
     match body {
-        ResponseKind::Fetch(response) if FETCH.contains(&version) && is_plain_fetched(response) => {
+        ResponseKind::Fetch(response) if FETCH.contains(&version) && is_plain_fetch_response(response) => {
             fetch_response(response, &mut Fields::new(out));
         }
-        ResponseKind::Produce(response) if PRODUCE.contains(&version) && is_plain_produced(response) => {
+        ResponseKind::Produce(response)
+            if PRODUCE.contains(&version) && is_plain_produce_response(response) =>
+        {
             produce_response(response, &mut Fields::new(out));
         }
         _ => return false,
@@ -112,7 +114,7 @@ fn fetch_request(request: &FetchRequest, out: &mut Fields<'_>) {
     }
 }
 
-pub(super) fn is_plain_fetched(response: &FetchResponse) -> bool {
+pub(super) fn is_plain_fetch_response(response: &FetchResponse) -> bool {
     let partition = |p: &PartitionData| {
         let PartitionData { diverging_epoch, current_leader, snapshot_id, .. } = p;
         p.unknown_tagged_fields.is_empty()
@@ -156,11 +158,11 @@ fn fetch_response(response: &FetchResponse, out: &mut Fields<'_>) {
 }
 
 fn is_plain_produce(request: &ProduceRequest) -> bool {
-    request.transactional_id.is_none() && has_known_fields(request)
+    request.transactional_id.is_none() && has_no_tagged_fields(request)
 }
 
 /// Returns true if the request has no tagged fields.
-pub(super) fn has_known_fields(request: &ProduceRequest) -> bool {
+pub(super) fn has_no_tagged_fields(request: &ProduceRequest) -> bool {
     let topic = |t: &TopicProduceData| {
         t.unknown_tagged_fields.is_empty()
             && t.partition_data.iter().all(|p| p.unknown_tagged_fields.is_empty())
@@ -186,7 +188,7 @@ fn produce_request(request: &ProduceRequest, out: &mut Fields<'_>) {
     out.put_u8(0);
 }
 
-fn is_plain_produced(response: &ProduceResponse) -> bool {
+fn is_plain_produce_response(response: &ProduceResponse) -> bool {
     let partition = |p: &PartitionProduceResponse| {
         p.unknown_tagged_fields.is_empty()
             && p.record_errors.is_empty()

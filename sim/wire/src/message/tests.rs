@@ -480,7 +480,7 @@ fn records_are_not_copied_when_decoded() {
 }
 
 #[test]
-fn what_a_version_cannot_express_is_an_error() {
+fn encoding_a_field_the_version_lacks_is_an_error() {
     let error = encode_request(&fetch_request(18), 11, &mut BytesMut::new()).unwrap_err();
     assert_eq!((error.api, error.version), (ApiKey::Fetch, 11));
     assert!(encode_request(&fetch_request(18), 19, &mut BytesMut::new()).is_err());
@@ -541,7 +541,7 @@ fn truncated_messages_are_errors() {
 
 /// The first two requests and the first response would abort the process if they reached `kafka-protocol`.
 #[test]
-fn counts_that_lie_are_errors() {
+fn inflated_counts_are_rejected() {
     let refused = |api, version, bytes: &'static [u8]| {
         let error = decode_request(api, version, Bytes::from_static(bytes)).unwrap_err();
         assert!(error.what.ends_with("is impossible"), "{error}");

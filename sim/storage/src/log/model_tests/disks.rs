@@ -7,12 +7,12 @@ use super::Crash;
 use trial_disk::{FileDisk, SimDisk};
 
 /// A disk that fails every write after the first `left`.
-pub(in crate::log) struct Stopping<'a> {
+pub(in crate::log) struct StoppingDisk<'a> {
     pub(in crate::log) inner: &'a mut dyn Disk,
     pub(in crate::log) left: Option<u8>,
 }
 
-impl Stopping<'_> {
+impl StoppingDisk<'_> {
     fn change(&mut self, path: &str) -> Result<(), DiskError> {
         match &mut self.left {
             None => Ok(()),
@@ -25,7 +25,7 @@ impl Stopping<'_> {
     }
 }
 
-impl Disk for Stopping<'_> {
+impl Disk for StoppingDisk<'_> {
     fn open(&mut self, path: &str, create: bool) -> Result<FileId, DiskError> {
         self.change(path)?;
         self.inner.open(path, create)

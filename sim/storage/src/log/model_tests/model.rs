@@ -44,7 +44,7 @@ pub(super) struct Model {
     pub(super) epoch: LeaderEpoch,
     /// Copies of `batches` and `written` from before a truncation that a kill interrupted. A later power loss
     /// may still undo that truncation.
-    pub(super) ghost: Option<(Vec<Batch>, Vec<Batch>)>,
+    pub(super) before_truncation: Option<(Vec<Batch>, Vec<Batch>)>,
 }
 
 impl Model {
@@ -61,7 +61,7 @@ impl Model {
             recovery_checkpoint: Offset(0),
             cleaner_checkpoint: Offset(0),
             epoch,
-            ghost: None,
+            before_truncation: None,
         }
     }
 

@@ -15,7 +15,7 @@ fn retain(f: &mut Fixture, now_ms: i64) -> bool {
 }
 
 #[test]
-fn retention_by_bytes_keeps_at_least_so_many() {
+fn size_retention_keeps_at_least_retention_bytes() {
     let config = LogConfig { retention_bytes: 2000, retention_ms: -1, ..config() };
     let mut f = Fixture::new(config);
     f.fill(60, 0);
@@ -86,7 +86,7 @@ fn the_files_of_deleted_segments_stay_for_a_while() {
 }
 
 #[test]
-fn a_log_that_begins_anew_where_a_deleted_segment_began_keeps_no_claims_of_the_old_one() {
+fn reusing_a_deleted_segments_base_offset_keeps_no_stale_state() {
     let mut f = Fixture::new(LogConfig { retention_bytes: 0, file_delete_delay_ms: 100, ..config() });
     f.fill(2, 0);
     f.log.update_high_watermark(f.log.log_end_offset());
@@ -105,7 +105,7 @@ fn a_log_that_begins_anew_where_a_deleted_segment_began_keeps_no_claims_of_the_o
 }
 
 #[test]
-fn a_log_that_is_only_compacted_deletes_nothing_but_what_was_asked_for() {
+fn a_compact_only_log_deletes_segments_only_on_request() {
     let mut f = Fixture::new(LogConfig { retention_bytes: 0, retention_ms: 0, delete: false, ..config() });
     f.fill(20, 0);
     f.log.update_high_watermark(f.log.log_end_offset());

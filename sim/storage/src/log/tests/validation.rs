@@ -71,7 +71,7 @@ fn batches_are_stored_in_the_topics_codec() {
 }
 
 #[test]
-fn a_header_that_is_ahead_of_its_records_is_refused() {
+fn a_future_timestamp_only_in_the_header_is_rejected() {
     const CRC: usize = 17;
     const ATTRIBUTES: usize = 21;
     const MAX_TIMESTAMP: usize = 35;

@@ -240,7 +240,7 @@ fn everything() -> impl Iterator<Item = (Direction, ApiKey, i16)> {
 }
 
 /// Decodes a body and asserts that memory use stays within bounds.
-fn decode_frugally(direction: Direction, api: ApiKey, version: i16, bytes: Bytes) -> Option<Decoded> {
+fn decode_bounded(direction: Direction, api: ApiKey, version: i16, bytes: Bytes) -> Option<Decoded> {
     let length = u64::try_from(bytes.len()).unwrap();
     let mut decoded = None;
     let info = allocation_counter::measure(|| decoded = direction.decode(api, version, bytes.clone()));
@@ -258,7 +258,7 @@ fn is_same(again: &Option<Decoded>, decoded: &Decoded) -> bool {
 }
 
 #[test]
-fn shapes_are_those_that_kafka_protocol_reads_and_writes() {
+fn shapes_match_kafka_protocol() {
     for (direction, api, version) in everything() {
         let sample = direction.sample(api, version, Filling::Ones);
         let context = format!("{direction:?} {api:?} {version}");
@@ -332,7 +332,7 @@ proptest! {
             let context = format!("{direction:?} {api:?} {version}");
             let filled = |nulls| {
                 let filling = Filling::Random { random: Random(seed), nulls };
-                decode_frugally(direction, api, version, direction.sample(api, version, filling))
+                decode_bounded(direction, api, version, direction.sample(api, version, filling))
             };
             // Shapes do not record which fields are nullable, so retry without nulls.
             let decoded = filled(true).or_else(|| filled(false));
@@ -344,12 +344,12 @@ proptest! {
     }
 
     #[test]
-    fn corrupt_messages_of_every_api_and_version_are_decoded_frugally_or_refused(seed in any::<u64>()) {
+    fn corrupt_messages_use_bounded_memory(seed in any::<u64>()) {
         let mut random = Random(seed);
         for (direction, api, version) in everything() {
             let filling = Filling::Random { random: random.clone(), nulls: true };
             let bytes = corrupt(&direction.sample(api, version, filling), &mut random);
-            if let Some(decoded) = decode_frugally(direction, api, version, bytes) {
+            if let Some(decoded) = decode_bounded(direction, api, version, bytes) {
                 let again = direction.decode(api, version, decoded.encode(version));
                 prop_assert!(is_same(&again, &decoded), "{:?} {:?} {}: {:?}", direction, api, version, decoded);
             }
@@ -357,24 +357,24 @@ proptest! {
     }
 
     #[test]
-    fn arbitrary_bytes_are_decoded_frugally_or_refused(
+    fn arbitrary_bytes_use_bounded_memory(
         bytes in prop::collection::vec(prop_oneof![Just(0u8), 0u8..4, any::<u8>()], 0..120),
     ) {
         let bytes = Bytes::from(bytes);
         for (direction, api, version) in everything() {
-            decode_frugally(direction, api, version, bytes.clone());
+            decode_bounded(direction, api, version, bytes.clone());
         }
     }
 }
 
 /// Large arrays of tiny elements are the worst case for memory.
 #[test]
-fn full_arrays_of_the_smallest_elements_are_decoded_frugally() {
+fn large_arrays_of_tiny_elements_use_bounded_memory() {
     for (direction, api, version) in everything() {
         for (depth, tagged) in [(0, false), (1, false), (2, false), (0, true), (1, true), (2, true)] {
             let filling = Filling::Full { depth, count: 5000, tagged };
             let bytes = direction.sample(api, version, filling);
-            let decoded = decode_frugally(direction, api, version, bytes);
+            let decoded = decode_bounded(direction, api, version, bytes);
             assert!(decoded.is_some(), "{direction:?} {api:?} {version}");
         }
     }
@@ -394,7 +394,7 @@ fn too_many_elements_are_refused_before_they_are_decoded() {
 
 /// Found by fuzzing: this tag decoded as −1, and the re-encoded message was unreadable.
 #[test]
-fn a_tag_that_is_no_positive_int32_is_refused() {
+fn a_tag_above_i32_max_is_rejected() {
     let heartbeat = |tag: [u8; 5]| [&[0; 6][..], &[1], &tag, &[0]].concat();
     assert_eq!(check_response(ApiKey::Heartbeat, 4, &heartbeat([0xff, 0xff, 0xff, 0xff, 0x07])), Ok(()));
     let refused = Err(ReadError::Varint { position: 7 });
@@ -402,7 +402,7 @@ fn a_tag_that_is_no_positive_int32_is_refused() {
 }
 
 #[test]
-fn an_api_that_we_do_not_speak_reaches_no_decoder() {
+fn unsupported_apis_never_reach_the_decoder() {
     let bytes = Bytes::from_static(&[0x7f, 0xff, 0xff, 0xff]);
     for api in ApiKey::iter() {
         for version in -1..20 {

@@ -12,12 +12,12 @@ const BYTES: usize = 16 << 20;
 
 /// Buffers handed out to readers, each with its capacity.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Spares {
+pub(super) struct BufferPool {
     reads: VecDeque<(usize, Bytes)>,
     bytes: usize,
 }
 
-impl Spares {
+impl BufferPool {
     /// Returns a buffer for `len` bytes, reusing a released one if it is at most twice that size.
     pub(super) fn take(&mut self, len: usize) -> BytesMut {
         let fits = |(room, read): &(usize, Bytes)| (len..=2 * len).contains(room) && read.is_unique();
@@ -33,7 +33,7 @@ impl Spares {
         BytesMut::with_capacity(len)
     }
 
-    /// Freezes a buffer from [`Spares::take`] and tracks it for reuse.
+    /// Freezes a buffer from [`BufferPool::take`] and tracks it for reuse.
     pub(super) fn lend(&mut self, read: BytesMut) -> Bytes {
         let room = read.capacity();
         let read = read.freeze();
@@ -53,42 +53,46 @@ impl Spares {
 mod tests {
     use super::*;
 
-    fn read(spares: &mut Spares, len: usize) -> Bytes {
-        let mut memory = spares.take(len);
+    fn read(buffer_pool: &mut BufferPool, len: usize) -> Bytes {
+        let mut memory = buffer_pool.take(len);
         assert!(memory.is_empty() && memory.capacity() >= len);
         memory.resize(len, 7);
-        spares.lend(memory)
+        buffer_pool.lend(memory)
     }
 
     #[test]
-    fn memory_is_used_again_once_its_reader_is_done() {
-        let mut spares = Spares::default();
-        let first = read(&mut spares, 100_000);
+    fn released_buffers_are_reused() {
+        let mut buffer_pool = BufferPool::default();
+        let first = read(&mut buffer_pool, 100_000);
         let place = first.as_ptr();
         let part = first.slice(10..20);
         drop(first);
-        assert_ne!(read(&mut spares, 100_000).as_ptr(), place);
+        assert_ne!(read(&mut buffer_pool, 100_000).as_ptr(), place);
         assert_eq!(part[..], [7; 10]);
         drop(part);
-        let again = read(&mut spares, 90_000);
+        let again = read(&mut buffer_pool, 90_000);
         assert_eq!((again.as_ptr(), again.len()), (place, 90_000));
     }
 
     #[test]
-    fn what_is_much_larger_is_not_wasted_on_a_short_read() {
-        let mut spares = Spares::default();
-        let place = read(&mut spares, 1 << 20).as_ptr();
-        assert_ne!(read(&mut spares, 100_000).as_ptr(), place);
-        assert_eq!(read(&mut spares, 1 << 20).as_ptr(), place);
+    fn oversized_buffers_are_not_used_for_short_reads() {
+        let mut buffer_pool = BufferPool::default();
+        let place = read(&mut buffer_pool, 1 << 20).as_ptr();
+        assert_ne!(read(&mut buffer_pool, 100_000).as_ptr(), place);
+        assert_eq!(read(&mut buffer_pool, 1 << 20).as_ptr(), place);
     }
 
     #[test]
-    fn it_keeps_a_few_reads_and_not_much_memory() {
-        let mut spares = Spares::default();
-        let kept: Vec<Bytes> = (0..20).map(|_| read(&mut spares, 100_000)).collect();
-        assert_eq!((spares.reads.len(), spares.bytes), (READS, READS * 100_000));
+    fn the_pool_limits_buffer_count_and_size() {
+        let mut buffer_pool = BufferPool::default();
+        let kept: Vec<Bytes> = (0..20).map(|_| read(&mut buffer_pool, 100_000)).collect();
+        assert_eq!((buffer_pool.reads.len(), buffer_pool.bytes), (READS, READS * 100_000));
         drop(kept);
-        drop([read(&mut spares, 10 << 20), read(&mut spares, 10 << 20), read(&mut spares, BYTES + 1)]);
-        assert_eq!((spares.reads.len(), spares.bytes), (1, 10 << 20));
+        drop([
+            read(&mut buffer_pool, 10 << 20),
+            read(&mut buffer_pool, 10 << 20),
+            read(&mut buffer_pool, BYTES + 1),
+        ]);
+        assert_eq!((buffer_pool.reads.len(), buffer_pool.bytes), (1, 10 << 20));
     }
 }

@@ -7,11 +7,11 @@ use bytes::{Bytes, BytesMut};
 use kafka_protocol::messages::fetch_response::{FetchableTopicResponse, PartitionData};
 use kafka_protocol::messages::{FetchResponse, ResponseKind};
 
-use super::plain::is_plain_fetched;
+use super::plain::is_plain_fetch_response;
 use crate::Fields;
 
 /// Record sets of at least this many bytes are passed by reference. Smaller ones are cheaper to copy.
-const APART: usize = 16 << 10;
+const ZERO_COPY_MIN: usize = 16 << 10;
 
 /// All versions.
 const FETCH: RangeInclusive<i16> = 4..=18;
@@ -36,9 +36,9 @@ pub(super) fn response(
 ) -> bool {
     let ResponseKind::Fetch(response) = body else { return false };
     let mut partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
-    let fits = partitions.any(|p| p.records.as_ref().is_some_and(|records| records.len() >= APART))
+    let fits = partitions.any(|p| p.records.as_ref().is_some_and(|records| records.len() >= ZERO_COPY_MIN))
         && FETCH.contains(&version)
-        && is_plain_fetched(response)
+        && is_plain_fetch_response(response)
         && is_expressible(response, version);
     if fits {
         put_response(response, version, &mut Fields::new(out), apart);
@@ -107,7 +107,7 @@ fn put_partition(
     let records = partition.records.as_ref();
     put_array(out, version, records.map(Bytes::len));
     match records {
-        Some(records) if records.len() >= APART => apart.push((out.position(), records.clone())),
+        Some(records) if records.len() >= ZERO_COPY_MIN => apart.push((out.position(), records.clone())),
         Some(records) => out.put_slice(records),
         None => {}
     }
@@ -151,7 +151,7 @@ mod tests {
     }
 
     fn fetched() -> FetchResponse {
-        let lens = [None, Some(0), Some(APART - 1), Some(APART), Some(3 * APART)];
+        let lens = [None, Some(0), Some(ZERO_COPY_MIN - 1), Some(ZERO_COPY_MIN), Some(3 * ZERO_COPY_MIN)];
         let partitions = (0..).zip(lens).map(|(index, len)| partition(index, len)).collect();
         let topic = FetchableTopicResponse::default()
             .with_topic(TopicName(StrBytes::from_static_str("orders")))
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn put_together_it_is_what_is_encoded_in_one_piece() {
+    fn vectored_encoding_matches_contiguous_encoding() {
         for version in FETCH {
             let mut response = fetched();
             if version >= SESSION {
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_plain_or_not_large_is_left_alone() {
+    fn small_or_non_plain_messages_are_not_vectored() {
         let plain = fetched();
         let mut moved = plain.clone();
         moved.responses[2].partitions[1].current_leader = LeaderIdAndEpoch::default().with_leader_epoch(3);

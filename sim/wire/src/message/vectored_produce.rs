@@ -7,12 +7,12 @@ use bytes::{Bytes, BytesMut};
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::{ProduceRequest, RequestKind};
 
-use super::plain::has_known_fields;
+use super::plain::has_no_tagged_fields;
 use crate::Fields;
 
 /// Record sets of at least this many bytes are passed by reference. Copying a smaller one is cheaper than
 /// giving the socket an extra slice.
-const APART: usize = 4 << 10;
+const ZERO_COPY_MIN: usize = 4 << 10;
 
 /// All versions.
 const PRODUCE: RangeInclusive<i16> = 3..=13;
@@ -31,9 +31,9 @@ pub(super) fn request(
 ) -> bool {
     let RequestKind::Produce(request) = body else { return false };
     let mut partitions = request.topic_data.iter().flat_map(|topic| &topic.partition_data);
-    let fits = partitions.any(|p| p.records.as_ref().is_some_and(|records| records.len() >= APART))
+    let fits = partitions.any(|p| p.records.as_ref().is_some_and(|records| records.len() >= ZERO_COPY_MIN))
         && PRODUCE.contains(&version)
-        && has_known_fields(request)
+        && has_no_tagged_fields(request)
         && is_expressible(request);
     if fits {
         put_request(request, version, &mut Fields::new(out), apart);
@@ -68,7 +68,9 @@ fn put_request(
             out.put_i32(*index);
             put_len(out, version, records.as_ref().map(Bytes::len));
             match records {
-                Some(records) if records.len() >= APART => apart.push((out.position(), records.clone())),
+                Some(records) if records.len() >= ZERO_COPY_MIN => {
+                    apart.push((out.position(), records.clone()))
+                }
                 Some(records) => out.put_slice(records),
                 None => {}
             }
@@ -132,8 +134,9 @@ mod tests {
     }
 
     #[test]
-    fn put_together_it_is_what_is_encoded_in_one_piece() {
-        let plain = produced(&[None, Some(0), Some(APART - 1), Some(APART), Some(3 * APART)]);
+    fn vectored_encoding_matches_contiguous_encoding() {
+        let plain =
+            produced(&[None, Some(0), Some(ZERO_COPY_MIN - 1), Some(ZERO_COPY_MIN), Some(3 * ZERO_COPY_MIN)]);
         let id = TransactionalId(StrBytes::from_static_str("billing-0"));
         for request in [plain.clone(), plain.with_transactional_id(Some(id))] {
             let body = RequestKind::Produce(request);
@@ -154,13 +157,13 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_plain_or_not_large_is_left_alone() {
-        let large = produced(&[Some(APART)]);
+    fn small_or_non_plain_messages_are_not_vectored() {
+        let large = produced(&[Some(ZERO_COPY_MIN)]);
         let mut tagged = large.clone();
         tagged.unknown_tagged_fields.insert(7, Bytes::from_static(b"x"));
         let long = TransactionalId(StrBytes::from_string("x".repeat(40_000)));
         let cases = [
-            (RequestKind::Produce(produced(&[Some(APART - 1)])), 9),
+            (RequestKind::Produce(produced(&[Some(ZERO_COPY_MIN - 1)])), 9),
             (RequestKind::Produce(tagged), 9),
             (RequestKind::Produce(large.clone().with_transactional_id(Some(long))), 9),
             (RequestKind::Produce(large), 99),
