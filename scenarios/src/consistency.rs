@@ -55,9 +55,9 @@ impl Scenario {
     pub(crate) fn misfit(&self, index: usize) -> Option<Misfit> {
         let workload = self.workloads[index].get_ref();
         let before = || self.workloads[..index].iter().map(|workload| workload.get_ref());
-        self.too_much(workload)
+        self.excessive_load(workload)
             .or_else(|| self.wrong_topics(workload, before()))
-            .or_else(|| same_names(workload, before()))
+            .or_else(|| conflicting_ids(workload, before()))
             .or_else(|| self.beyond_limits(workload))
     }
 
@@ -80,11 +80,11 @@ impl Scenario {
         Some((load * u128::from(rate.records) / u128::from(rate.per.0), text))
     }
 
-    fn too_much(&self, workload: &Workload) -> Option<Misfit> {
+    fn excessive_load(&self, workload: &Workload) -> Option<Misfit> {
         let (planned, text) = self.planned(workload)?;
         (planned > MOST_PLANNED).then(|| Misfit {
             needle: "rate",
-            what: format!("rate {text:?}: that makes {planned}, and a run has at most {MOST_PLANNED}"),
+            what: format!("rate {text:?}: {planned} in total exceeds the limit of {MOST_PLANNED}"),
         })
     }
 
@@ -101,7 +101,7 @@ impl Scenario {
         let pipeline = workload.pipeline()?;
         let same = |other: Pipeline<'_>| (other.from, other.to) == (pipeline.from, pipeline.to);
         let what = format!(
-            "two pipelines from {} to {}: nobody could tell what each has written",
+            "two pipelines from {} to {}: their outputs would be indistinguishable; use separate topics",
             pipeline.from, pipeline.to
         );
         before.any(|other| other.pipeline().is_some_and(same)).then_some(Misfit { needle: "to =", what })
@@ -148,12 +148,15 @@ impl Scenario {
     /// The effective value of a numeric broker config.
     fn limit(&self, key: &str) -> u64 {
         let default = ConfigDef::find(broker_configs(), key).ok().and_then(|def| def.default.parse().ok());
-        number(&self.cluster.config, key).or(default).expect("it is a number with a default")
+        number(&self.cluster.config, key).or(default).expect("the config has a numeric default")
     }
 }
 
 /// Rejects a pipeline group or transactional id that another workload also uses.
-fn same_names<'a>(workload: &Workload, before: impl Iterator<Item = &'a Workload> + Clone) -> Option<Misfit> {
+fn conflicting_ids<'a>(
+    workload: &Workload,
+    before: impl Iterator<Item = &'a Workload> + Clone,
+) -> Option<Misfit> {
     let is_pipeline = |workload: &Workload| workload.pipeline().is_some();
     if let Some(own) = group(workload) {
         let shared =
@@ -161,7 +164,7 @@ fn same_names<'a>(workload: &Workload, before: impl Iterator<Item = &'a Workload
         if before.clone().any(shared) {
             return misfit(
                 "group",
-                format!("group {own:?}: a pipeline shares its group with no other workload"),
+                format!("group {own:?}: a pipeline cannot share its group with another workload"),
             );
         }
     }
@@ -171,7 +174,7 @@ fn same_names<'a>(workload: &Workload, before: impl Iterator<Item = &'a Workload
     misfit(
         place,
         format!(
-            "transactional.id {other:?} is another workload's, too: they would fence each other; give one a config of its own"
+            "transactional.id {other:?} is used by two workloads, which would fence each other; change one"
         ),
     )
 }

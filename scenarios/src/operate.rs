@@ -45,13 +45,16 @@ pub struct AdminEntry {
 }
 
 /// A validation error: the source text to point at, and the message.
-pub(crate) type Wrong = (String, String);
+pub(crate) type EntryError = (String, String);
 
 impl AdminEntry {
     /// Returns the entry's first validation error.
-    pub(crate) fn misfit(&self, scenario: &Scenario) -> Option<Wrong> {
+    pub(crate) fn misfit(&self, scenario: &Scenario) -> Option<EntryError> {
         if self.at >= scenario.duration {
-            let what = format!("it comes at {}, when load is over (duration {})", self.at, scenario.duration);
+            let what = format!(
+                "scheduled at {}, but must start before the load ends (duration {})",
+                self.at, scenario.duration
+            );
             return Some(("at".to_owned(), what));
         }
         if self.reassign.is_empty()
@@ -60,7 +63,7 @@ impl AdminEntry {
             && self.topic_config.is_empty()
             && self.client_quota.is_empty()
         {
-            let what = "it asks for nothing: give reassign, cancel_reassignment, broker_config, topic_config or \
+            let what = "no operation given; set reassign, cancel_reassignment, broker_config, topic_config or \
                         client_quota";
             return Some(("at".to_owned(), what.to_owned()));
         }
@@ -129,20 +132,20 @@ pub fn node_ids(brokers: &[String], names: &[String]) -> Vec<NodeId> {
 }
 
 /// Validates a replica list.
-pub(crate) fn wrong_replicas(brokers: &[String], names: &[String]) -> Option<Wrong> {
+pub(crate) fn wrong_replicas(brokers: &[String], names: &[String]) -> Option<EntryError> {
     for (i, name) in names.iter().enumerate() {
         if !brokers.contains(name) {
             let near = nearest(name, brokers.iter().map(String::as_str));
             return Some((name.clone(), format!("there is no broker {name:?}{}", meant(near))));
         }
         if names[..i].contains(name) {
-            return Some((name.clone(), format!("broker {name:?} is there twice")));
+            return Some((name.clone(), format!("broker {name:?} is listed twice")));
         }
     }
-    names.is_empty().then(|| ("[]".to_owned(), "a partition has at least one replica".to_owned()))
+    names.is_empty().then(|| ("[]".to_owned(), "a partition needs at least one replica".to_owned()))
 }
 
-fn unknown_partition(scenario: &Scenario, name: &str) -> Option<Wrong> {
+fn unknown_partition(scenario: &Scenario, name: &str) -> Option<EntryError> {
     match parse_partition(name) {
         Ok(tp) => scenario.names().unknown_partition(&tp),
         Err(what) => Some((name.to_owned(), what)),
@@ -153,7 +156,7 @@ fn unknown_partition(scenario: &Scenario, name: &str) -> Option<Wrong> {
 fn wrong_quota(key: &str) -> Option<String> {
     match QuotaKey::named(key) {
         Ok(QuotaKey::RequestPercentage) => {
-            Some(format!("{key} is not supported: a broker does not see what its threads cost."))
+            Some(format!("{key} is not supported: Trial's brokers do not measure thread time"))
         }
         Ok(_) => None,
         Err(_) => {
@@ -165,7 +168,7 @@ fn wrong_quota(key: &str) -> Option<String> {
     }
 }
 
-fn first_wrong_config(table: &'static [ConfigDef], config: &BTreeMap<String, Value>) -> Option<Wrong> {
+fn first_wrong_config(table: &'static [ConfigDef], config: &BTreeMap<String, Value>) -> Option<EntryError> {
     let wrong = |(key, value): (String, String)| Some((key.clone(), wrong_config(table, &key, &value)?));
     properties(config).into_iter().find_map(wrong)
 }
@@ -203,19 +206,19 @@ pub fn calls(scenario: &Scenario) -> Vec<(Time, AdminCall)> {
 /// several, because the cancellation may arrive too late.
 pub fn assignments(scenario: &Scenario) -> BTreeMap<TopicPartition, Vec<Vec<NodeId>>> {
     let brokers = broker_names(scenario);
-    let mut placed: BTreeMap<TopicPartition, Placed> = BTreeMap::new();
+    let mut placed: BTreeMap<TopicPartition, Placement> = BTreeMap::new();
     for topic in scenario.topics.iter().map(|topic| topic.get_ref()) {
         for (replicas, partition) in topic.assignments.iter().zip(0..) {
             let now = vec![node_ids(&brokers, replicas)];
             placed.insert(
                 TopicPartition::new(topic.name.clone(), partition),
-                Placed { now, ..Placed::default() },
+                Placement { now, ..Placement::default() },
             );
         }
     }
     let mut entries: Vec<&AdminEntry> = scenario.admin.iter().map(|entry| entry.get_ref()).collect();
     entries.sort_by_key(|entry| entry.at);
-    let tp = |name: &str| parse_partition(name).expect("the scenario's check has read every partition");
+    let tp = |name: &str| parse_partition(name).expect("partition names were validated");
     for entry in entries {
         for (name, target) in &entry.reassign {
             let placed = placed.entry(tp(name)).or_default();
@@ -238,7 +241,7 @@ pub fn assignments(scenario: &Scenario) -> BTreeMap<TopicPartition, Vec<Vec<Node
 
 /// The possible replica lists of a partition.
 #[derive(Default)]
-struct Placed {
+struct Placement {
     now: Vec<Vec<NodeId>>,
     /// The lists to revert to if the reassignment is cancelled.
     before: Vec<Vec<NodeId>>,
@@ -299,20 +302,20 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_asked_for_is_named() {
+    fn rejects_invalid_admin_entries() {
         let wrong = |entry: &str| scenario(&format!("[[admin]]\nat = \"10s\"\n{entry}")).unwrap_err();
-        assert!(wrong("").contains("it asks for nothing"));
+        assert!(wrong("").contains("no operation given"));
         assert_eq!(
             wrong(r#"reassign = { "orders-0" = ["broker-5"] }"#),
             "admin: there is no broker \"broker-5\"; did you mean \"broker-1\"?"
         );
         assert_eq!(
             wrong(r#"reassign = { "orders-2" = ["broker-1"] }"#),
-            "admin: there is no partition orders-2: orders has 2, counted from 0"
+            "admin: there is no partition orders-2: orders has 2, numbered from 0"
         );
         assert_eq!(
             wrong(r#"reassign = { "orders-1" = ["broker-1", "broker-1"] }"#),
-            "admin: broker \"broker-1\" is there twice"
+            "admin: broker \"broker-1\" is listed twice"
         );
         assert_eq!(
             wrong(r#"topic_config = { odrers = { "retention.ms" = 1 } }"#),
@@ -324,6 +327,6 @@ mod tests {
              controller_mutation_rate; did you mean \"producer_byte_rate\"?"
         );
         let late = scenario("[[admin]]\nat = \"60s\"\ncancel_reassignment = [\"orders-0\"]").unwrap_err();
-        assert!(late.contains("when load is over"), "{late}");
+        assert!(late.contains("before the load ends"), "{late}");
     }
 }

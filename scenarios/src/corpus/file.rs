@@ -8,8 +8,10 @@ use trial_client::Corpus;
 use trial_node::nearest;
 use walkdir::{DirEntry, WalkDir};
 
-use super::encoding::{BUFFER, Source, decoded, decoded_if_marked, peek, text_in_utf8, to_utf8, unpacked};
-use super::json::Json;
+use super::encoding::{
+    BUFFER, Source, decoded, decoded_if_marked, decompressed, peek, text_in_utf8, to_utf8,
+};
+use super::json::JsonDetector;
 use super::sample::Sample;
 use super::{Contents, CorpusError, counted, grouped};
 
@@ -20,7 +22,7 @@ const MEMORY_MAX: usize = 256 << 20;
 /// A folder with more files than this was probably passed by mistake.
 const FILES_MAX: usize = 1_000_000;
 /// A file below this size may turn out empty once it is decompressed and its byte order mark is stripped.
-const NOTHING_BYTES: u64 = 256;
+const MAYBE_EMPTY_BYTES: u64 = 256;
 
 /// Reads records from `path`: one per line of a text file, or one per file in a folder (recursively, in name
 /// order). Decompresses gzip and zstd, converts UTF-16 to UTF-8 and strips byte order marks. Skips empty
@@ -43,11 +45,11 @@ pub fn read(path: &Path, value_bytes: Option<u32>) -> Result<Contents, CorpusErr
 /// [`CorpusError`] if the file is empty, unreadable or larger than [`RECORD_BYTES_MAX`].
 pub fn read_whole(path: &Path) -> Result<Contents, CorpusError> {
     if path.is_dir() {
-        return Err(wrong(path, "is a folder; name the file with the record"));
+        return Err(wrong(path, "is a folder; expected a file containing one record"));
     }
     let record = record(path, open(path)?)?;
     if record.is_empty() {
-        return Err(wrong(path, "is empty; name the file with the record"));
+        return Err(wrong(path, "is empty; expected a file containing one record"));
     }
     let about = format!("{}, {}, the same in every record", name(path), counted(record.len() as u64, "byte"));
     Ok(Contents { corpus: Corpus::new(vec![record.into()]), about, made_up: false })
@@ -60,20 +62,17 @@ pub fn read_whole(path: &Path) -> Result<Contents, CorpusError> {
 /// [`CorpusError`] if the file is unreadable, too large or not text.
 pub fn read_text(path: &Path) -> Result<String, CorpusError> {
     if path.is_dir() {
-        return Err(wrong(path, "is a folder; name a file"));
+        return Err(wrong(path, "is a folder; expected a file"));
     }
     let mut text = Vec::new();
     let read = open(path)?.take(RECORD_BYTES_MAX + 1).read_to_end(&mut text);
     if read.map_err(|error| unreadable(path, &error))? as u64 > RECORD_BYTES_MAX {
-        return Err(wrong(
-            path,
-            "is larger than 1 MB, too large for such a file; is it another that you mean?",
-        ));
+        return Err(wrong(path, "is larger than 1 MB, the limit for config files; check the path"));
     }
     String::from_utf8(to_utf8(text)).map_err(|error| {
         let before = &error.as_bytes()[..error.utf8_error().valid_up_to()];
         let line = 1 + before.iter().filter(|byte| **byte == b'\n').count();
-        wrong(path, format!("line {line} is not in UTF-8; save the file as UTF-8"))
+        wrong(path, format!("line {line} is not valid UTF-8; save the file as UTF-8"))
     })
 }
 
@@ -123,7 +122,7 @@ impl Values {
             return Err(wrong(path, what));
         };
         let sampled = if kept < seen { format!("{} of ", grouped(kept)) } else { String::new() };
-        let evenly = if kept < seen { ", evenly chosen" } else { "" };
+        let evenly = if kept < seen { ", sampled evenly" } else { "" };
         let about = match self.size {
             Some(size) => {
                 let (values, size) = (counted(seen, "value"), counted(size as u64, "byte"));
@@ -141,17 +140,17 @@ impl Values {
 /// Reads every non-empty line. Returns the noun that describes the records.
 fn lines(path: &Path, values: &mut Values) -> Result<&'static str, CorpusError> {
     let cannot = |error| unreadable(path, &error);
-    let text = unpacked(open(path)?).and_then(decoded).and_then(peek);
+    let text = decompressed(open(path)?).and_then(decoded).and_then(peek);
     let (head, mut text) = text.map_err(cannot)?;
     if head.is_empty() {
-        return Err(wrong(path, "is empty; name a file with a record in each line"));
+        return Err(wrong(path, "is empty; expected one record per line"));
     }
     if head.contains(&0) {
-        let what = "has NUL bytes, so it is not text with lines; name a text file, or a folder whose files are a record each";
+        let what = "contains NUL bytes; use a text file, or a folder with one file per record";
         return Err(wrong(path, what));
     }
     let line_end = line_end(&head);
-    let (mut line, mut number, mut json) = (Vec::new(), 0, Json::default());
+    let (mut line, mut number, mut json) = (Vec::new(), 0, JsonDetector::default());
     loop {
         line.clear();
         // Room for a record and its line break. Longer lines arrive in pieces.
@@ -168,7 +167,7 @@ fn lines(path: &Path, values: &mut Values) -> Result<&'static str, CorpusError> 
         if line.trim_ascii().is_empty() {
             continue;
         }
-        json.look_at(&line);
+        json.inspect(&line);
         values.records += u64::from(has_end || (read as u64) < limit);
         if let Some(size) = values.size {
             line.extend(has_end.then_some(b'\n'));
@@ -186,7 +185,7 @@ fn lines(path: &Path, values: &mut Values) -> Result<&'static str, CorpusError> 
         }
     }
     if values.records == 0 {
-        return Err(wrong(path, "has only empty lines; name a file with a record in each line"));
+        return Err(wrong(path, "has only empty lines; expected one record per line"));
     }
     if values.size.is_none() && json.is_one_document() {
         return Err(one_document(path));
@@ -204,18 +203,18 @@ fn line_end(head: &[u8]) -> u8 {
 /// Reads every non-empty file in a folder. Returns the noun that describes the records.
 fn files(folder: &Path, values: &mut Values) -> Result<&'static str, CorpusError> {
     let read = |path: &Path| {
-        let source = unpacked(open(path)?).map_err(|error| unreadable(path, &error))?;
+        let source = decompressed(open(path)?).map_err(|error| unreadable(path, &error))?;
         record(path, source).map(text_in_utf8)
     };
     for path in list(folder)? {
         let bytes = fs::metadata(&path).map_err(|error| unreadable(&path, &error))?.len();
-        if bytes == 0 || (bytes < NOTHING_BYTES && read(&path)?.is_empty()) {
+        if bytes == 0 || (bytes < MAYBE_EMPTY_BYTES && read(&path)?.is_empty()) {
             continue;
         }
         values.records += 1;
         if let Some(size) = values.size {
             // Stream the file, which may exceed the record size limit.
-            let source = unpacked(open(&path)?).and_then(decoded_if_marked);
+            let source = decompressed(open(&path)?).and_then(decoded_if_marked);
             let cut = source.and_then(|source| pieces(source, |piece| values.cut(piece, size)));
             cut.map_err(|error| unreadable(&path, &error))?;
         } else if values.sample.wants_next() {
@@ -223,7 +222,7 @@ fn files(folder: &Path, values: &mut Values) -> Result<&'static str, CorpusError
         }
     }
     if values.records == 0 {
-        return Err(wrong(folder, "has no file with anything in it; each file of a folder is a record"));
+        return Err(wrong(folder, "has no non-empty files; expected one file per record"));
     }
     Ok("file")
 }
@@ -242,7 +241,7 @@ fn list(folder: &Path) -> Result<Vec<PathBuf>, CorpusError> {
         }
         if files.len() > FILES_MAX {
             let most = counted(FILES_MAX as u64, "file");
-            return Err(wrong(folder, format!("has more than {most}; name a folder with fewer")));
+            return Err(wrong(folder, format!("has more than {most}; use a smaller folder")));
         }
     }
     Ok(files)
@@ -278,7 +277,7 @@ fn open(path: &Path) -> Result<Source, CorpusError> {
     };
     // A pipe or device could block on open or never reach EOF.
     if !fs::metadata(path).map_err(cannot)?.is_file() {
-        return Err(wrong(path, "is a device or a pipe; write its data to a file, and name that"));
+        return Err(wrong(path, "is a device or a pipe; save its data to a regular file first"));
     }
     Ok(Box::new(BufReader::with_capacity(BUFFER, File::open(path).map_err(cannot)?)))
 }
@@ -290,7 +289,7 @@ fn missing(path: &Path) -> CorpusError {
     let near = nearest(&name(path), names.iter().map(String::as_str));
     let fix = match near {
         Some(near) => format!("did you mean {:?}?", path.with_file_name(near)),
-        None if folder.is_dir() => format!("see what is in {}", folder.display()),
+        None if folder.is_dir() => format!("check the contents of {}", folder.display()),
         None => format!("there is no folder {} either", folder.display()),
     };
     wrong(path, format!("there is no such file or folder; {fix}"))
@@ -298,11 +297,11 @@ fn missing(path: &Path) -> CorpusError {
 
 fn unreadable(path: &Path, error: &io::Error) -> CorpusError {
     let what = match error.kind() {
-        ErrorKind::UnexpectedEof => "is packed, and its end is missing; copy it again".to_owned(),
-        ErrorKind::PermissionDenied => "you may not read it; change its permissions".to_owned(),
+        ErrorKind::UnexpectedEof => "compressed data is truncated; copy it again".to_owned(),
+        ErrorKind::PermissionDenied => "permission denied; make the file readable".to_owned(),
         // Decompression errors have no dedicated `ErrorKind`.
         ErrorKind::InvalidData | ErrorKind::InvalidInput | ErrorKind::Other => {
-            format!("is packed, and damaged ({error}); copy it again")
+            format!("compressed data is corrupt ({error}); copy it again")
         }
         _ => format!("cannot be read: {error}"),
     };
@@ -311,13 +310,12 @@ fn unreadable(path: &Path, error: &io::Error) -> CorpusError {
 
 fn too_large(path: &Path, subject: &str) -> CorpusError {
     let most = counted(RECORD_BYTES_MAX, "byte");
-    let fix = "leave it out, or choose a size that records are cut to";
-    wrong(path, format!("{subject} larger than a record may be ({most}); {fix}"))
+    let fix = "remove it, or set a record size to split it";
+    wrong(path, format!("{subject} over the record size limit ({most}); {fix}"))
 }
 
 fn one_document(path: &Path) -> CorpusError {
-    let what =
-        "is one JSON document, not one record a line; `jq -c '.[]'` writes each element of a list in a line";
+    let what = "is a single JSON document; convert it to one record per line with `jq -c '.[]'`";
     wrong(path, what)
 }
 

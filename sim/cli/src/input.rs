@@ -45,15 +45,13 @@ pub fn report_name<'a>(named: &'a str, scenario: &'a str) -> &'a str {
 fn unknown<T>(named: &str) -> Result<T> {
     let file = format!("{named}.toml");
     if !named.is_empty() && Path::new(&file).is_file() {
-        bail!("there is no scenario {named:?} built in; for the file write {file}");
+        bail!("there is no built-in scenario {named:?}; did you mean the file {file}?");
     }
     match catalog::nearest(named) {
         Some(near) => {
             bail!("there is no scenario {named:?}; did you mean {near:?}? `trial list` shows all of them")
         }
-        None => bail!(
-            "there is no scenario {named:?}; `trial list` shows the built-in ones, and a file's name ends in .toml"
-        ),
+        None => bail!("there is no scenario {named:?}; pick one from `trial list` or pass a .toml file"),
     }
 }
 
@@ -70,7 +68,7 @@ pub fn report_folder(folder: &Path) -> Result<Vec<PathBuf>> {
     let name = folder.display();
     let is_missing = |folder: &&Path| !folder.as_os_str().is_empty() && !folder.exists();
     let missing = folder.ancestors().take_while(is_missing).map(Path::to_owned).collect();
-    std::fs::create_dir_all(folder).with_context(|| format!("--report {name}: cannot be made"))?;
+    std::fs::create_dir_all(folder).with_context(|| format!("--report {name}: cannot be created"))?;
     let probe = folder.join(".trial-write-probe");
     std::fs::write(&probe, b"").with_context(|| format!("--report {name}: cannot be written to"))?;
     std::fs::remove_file(&probe).with_context(|| format!("--report {name}: cannot be written to"))?;
@@ -78,11 +76,11 @@ pub fn report_folder(folder: &Path) -> Result<Vec<PathBuf>> {
 }
 
 /// Serializes a run's client history.
-pub type HistoryForm = fn(&Finished) -> String;
+pub type HistoryFormat = fn(&Finished) -> String;
 
 /// Picks the history format from the file extension and checks that the file is writable.
-pub fn history_form(file: &Path) -> Result<HistoryForm> {
-    let form: HistoryForm = match file.extension().and_then(|e| e.to_str()) {
+pub fn history_format(file: &Path) -> Result<HistoryFormat> {
+    let form: HistoryFormat = match file.extension().and_then(|e| e.to_str()) {
         Some("ndjson") => |run| trial_reports::history_ndjson(&run.history),
         Some("edn") => |run| trial_reports::history_edn(&run.history, &run.read_uncommitted),
         _ => bail!(

@@ -17,7 +17,7 @@ use trial_scenarios::{Scenario, Variant};
 
 use crate::args::{Engine, GroupProtocol, Run, Seeds, VariantArgs, Wire};
 use crate::guest;
-use crate::input::{self, HistoryForm};
+use crate::input::{self, HistoryFormat};
 use crate::out::{complain, say};
 
 /// Results collected for the JUnit file.
@@ -33,8 +33,8 @@ struct Suites {
 pub fn run(run: &Run) -> Result<bool> {
     let mut suites = Suites::default();
     // Overwrite the file first, so CI never publishes stale results if this process dies.
-    write_junit(run, &suites, Some("it did not come to its end"))?;
-    let outcome = carry(run, &mut suites);
+    write_junit(run, &suites, Some("the run did not finish"))?;
+    let outcome = run_scenario(run, &mut suites);
     let broken = outcome.as_ref().err().map(|error| format!("{error:#}"));
     let written = write_junit(run, &suites, broken.as_deref());
     match (outcome, suites.under_way) {
@@ -46,14 +46,14 @@ pub fn run(run: &Run) -> Result<bool> {
     }
 }
 
-fn carry(run: &Run, suites: &mut Suites) -> Result<bool> {
+fn run_scenario(run: &Run, suites: &mut Suites) -> Result<bool> {
     ensure!(
         run.engine == Engine::World || run.wire == Wire::Typed,
-        "--wire bytes is for the engine world; on sockets messages are bytes anyway"
+        "--wire bytes requires --engine world; socket engines always send bytes"
     );
     ensure!(
         run.guest.is_real() || run.guest.topic.is_empty(),
-        "--topic is for a real cluster; add --bootstrap HOST:PORT"
+        "--topic requires a real cluster; add --bootstrap HOST:PORT"
     );
     let mut scenario = input::scenario(&run.scenario)?;
     if run.guest.is_real() {
@@ -72,7 +72,7 @@ fn carry(run: &Run, suites: &mut Suites) -> Result<bool> {
         history: run.history.is_some(),
         outside: None,
     };
-    let history = run.history.as_deref().map(input::history_form).transpose()?;
+    let history = run.history.as_deref().map(input::history_format).transpose()?;
     if let Some(note) = long(&scenario, run.engine).filter(|_| !run.guest.is_real()) {
         complain!("note: {}: {note}", run.scenario);
     }
@@ -87,7 +87,7 @@ fn carry(run: &Run, suites: &mut Suites) -> Result<bool> {
     let made = folder.as_deref().map(input::report_folder).transpose()?.unwrap_or_default();
     suites.begin(run, &scenario, run.seed);
     let finished = if run.guest.is_real() {
-        guest::carry_out(run, scenario.clone(), options.corpus)
+        guest::execute(run, scenario.clone(), options.corpus)
     } else {
         one(run.engine, &scenario, options, !run.json)
     };
@@ -104,7 +104,7 @@ fn carry(run: &Run, suites: &mut Suites) -> Result<bool> {
     let (record, html) = written(finished, history, folder.as_deref())?;
     let passed = record.verdict == Verdict::Pass;
     if run.json {
-        say!("{}", serde_json::to_string(&record).context("the record as JSON")?);
+        say!("{}", serde_json::to_string(&record).context("cannot serialize the results")?);
     } else if run.events.is_none() {
         print_summary(&record, html);
         say!("  repeat        {}", command(run, scenario.variant(), record.seed));
@@ -134,7 +134,7 @@ impl Suites {
 /// Writes the history and report, if requested. Returns the run record and the path of the HTML report.
 pub fn written(
     finished: Finished,
-    history: Option<(&Path, HistoryForm)>,
+    history: Option<(&Path, HistoryFormat)>,
     folder: Option<&Path>,
 ) -> Result<(RunRecord, Option<PathBuf>)> {
     if let Some((file, form)) = history {
@@ -167,8 +167,8 @@ fn long(scenario: &Scenario, engine: Engine) -> Option<String> {
         let (end, takes) = (hours_or_minutes(u128::from(end.0)), hours_or_minutes(ns));
         let gigabytes = bytes.div_ceil(1_000_000_000);
         format!(
-            "{load} records or transactions in {end} of simulated time: reckon with {takes} or more a run, and \
-             {gigabytes} GB of memory; Ctrl-C gives up"
+            "{load} records or transactions in {end} of simulated time: expect at least {takes} per run \
+             and {gigabytes} GB of memory; press Ctrl-C to cancel"
         )
     })
 }
@@ -227,7 +227,7 @@ fn many(
             suites.begin(run, &scenario, seed);
             let record = one(run.engine, &scenario, options.clone(), false)?.record;
             if run.json {
-                say!("{}", serde_json::to_string(&record).context("the record as JSON")?);
+                say!("{}", serde_json::to_string(&record).context("cannot serialize the results")?);
             } else {
                 say!(
                     "{:<20} seed {seed:<6} {} {} {} records acknowledged, {} violations{}{}",
@@ -368,7 +368,7 @@ pub fn print_summary(record: &RunRecord, html: Option<PathBuf>) {
     for (error, count) in &record.failures {
         say!("  failed        {count} with {error}");
     }
-    for fault in record.timeline.faults.iter().filter(|f| f.what.contains("(nobody: ")) {
+    for fault in record.timeline.faults.iter().filter(|f| f.what.contains("(no target: ")) {
         say!("  no effect     {} at {}", fault.what, trial_node::Time(fault.from_ns));
     }
     let Latencies { produce, end_to_end } = &record.latency_ns;
@@ -378,7 +378,7 @@ pub fn print_summary(record: &RunRecord, html: Option<PathBuf>) {
         }
     }
     if record.compression.record_bytes > 0 {
-        say!("  compression   {:.2} bytes of records per byte of batches", record.compression.ratio());
+        say!("  compression   {:.2} record bytes per batch byte", record.compression.ratio());
     }
     if let Some(worst) =
         record.unavailability.iter().filter_map(|u| Some((u.to_ns? - u.from_ns, u))).max_by_key(|w| w.0)
@@ -410,10 +410,7 @@ pub fn print_summary(record: &RunRecord, html: Option<PathBuf>) {
 fn print_guest(guest: &GuestRecord) {
     say!("  cluster       {}", guest.cluster());
     if !guest.not_judged.is_empty() {
-        say!(
-            "  not judged    {} checkers need a look into brokers; the report names them",
-            guest.not_judged.len()
-        );
+        say!("  not judged    {} checkers need broker internals; see the report", guest.not_judged.len());
     }
     guest.skipped.iter().for_each(|what| say!("  skipped       {what}"));
     guest.left_behind.iter().for_each(|what| say!("  LEFT BEHIND   {what}"));
@@ -423,7 +420,7 @@ fn print_guest(guest: &GuestRecord) {
 fn print_outside(outside: &OutsideTraffic) {
     let OutsideTraffic { connections, ended_connections, requests, responses, .. } = outside;
     say!(
-        "  outside       {connections} connections ({ended_connections} ended by the cluster), {requests} requests, {responses} responses"
+        "  outside       {connections} connections ({ended_connections} closed by the cluster), {requests} requests, {responses} responses"
     );
     if outside.sent_records > 0 {
         say!(

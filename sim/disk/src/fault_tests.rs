@@ -1,4 +1,4 @@
-//! What a disk's faults do to whoever uses it.
+//! Tests how each disk fault appears to the node that uses the disk.
 
 use bytes::Bytes;
 use trial_node::{Disk, DiskError, Rng, TopicPartition};
@@ -15,7 +15,7 @@ fn rng(seed: u64) -> Rng {
     Rng::named(seed, "faults")
 }
 
-/// A disk whose files hold so many synced bytes of 7.
+/// Creates a disk with synced files of the given lengths, filled with the byte 7.
 fn disk(files: &[(&str, usize)]) -> SimDisk {
     let mut disk = SimDisk::new();
     for (path, len) in files {
@@ -29,7 +29,7 @@ fn disk(files: &[(&str, usize)]) -> SimDisk {
     disk
 }
 
-/// What the node reads.
+/// Reads a file as the node sees it.
 fn content(disk: &mut SimDisk, path: &str) -> Bytes {
     let mut disk = disk.for_node();
     let file = disk.open(path, false).unwrap();
@@ -37,7 +37,7 @@ fn content(disk: &mut SimDisk, path: &str) -> Bytes {
 }
 
 #[test]
-fn errors_come_from_the_part_and_the_operations_that_are_meant_and_end_when_healed() {
+fn io_errors_hit_only_the_targeted_part_and_operations_until_healed() {
     let mut disk = disk(&[("d1/orders-0/a.log", 10), ("d1/orders-1/a.log", 10), ("d2/x", 10)]);
     let fault = DiskFault::Error(FailingOps { read: false, write: true, sync: true });
     assert!(disk.inject(&orders(), &fault, &mut rng(1)));
@@ -56,14 +56,14 @@ fn errors_come_from_the_part_and_the_operations_that_are_meant_and_end_when_heal
     assert!(disk.inject(&dir, &DiskFault::Error(FailingOps::ALL), &mut rng(1)));
     assert!(disk.for_node().read(good, 0, 1).is_err());
     assert!(disk.for_node().open("d1/new", true).is_err() && disk.for_node().open("d2/new", true).is_ok());
-    assert!(disk.read(good, 0, 1).is_ok(), "observers look past it");
+    assert!(disk.read(good, 0, 1).is_ok(), "observers bypass the fault");
     disk.heal(&dir, &DiskFault::Error(FailingOps::ALL));
     disk.heal(&orders(), &fault);
     assert_eq!(disk.for_node().append(bad, &[Bytes::from_static(b"x")]), Ok(()));
 }
 
 #[test]
-fn a_full_disk_takes_what_fits_and_goes_on_once_there_is_space() {
+fn a_full_disk_writes_partially_and_recovers_when_space_is_freed() {
     let mut disk = disk(&[("orders-0/a.log", 10), ("orders-1/a.log", 10)]);
     let full = DiskFault::Full(Some(25));
     assert!(disk.inject(&DiskPart::Everything, &full, &mut rng(1)));
@@ -77,7 +77,7 @@ fn a_full_disk_takes_what_fits_and_goes_on_once_there_is_space() {
     assert_eq!(node.append(file, &chunks[..1]), Ok(()));
     node.remove("orders-1/a.log").unwrap();
     assert_eq!(node.append(file, &chunks), Ok(()));
-    // Not a byte more than there is.
+    // Cap the capacity at the space in use.
     assert!(disk.inject(&orders(), &DiskFault::Full(None), &mut rng(1)));
     assert!(matches!(disk.for_node().append(file, &chunks), Err(DiskError::Failed { .. })));
     disk.heal(&orders(), &DiskFault::Full(None));
@@ -86,7 +86,7 @@ fn a_full_disk_takes_what_fits_and_goes_on_once_there_is_space() {
 }
 
 #[test]
-fn what_a_lost_fsync_said_was_written_is_gone_with_the_power_unless_the_device_had_time() {
+fn power_loss_discards_data_after_a_lost_fsync_unless_healed() {
     for healed in [false, true] {
         let mut disk = disk(&[("orders-0/a.log", 10), ("orders-1/a.log", 10)]);
         disk.inject(&orders(), &DiskFault::LostFsync, &mut rng(1));
@@ -96,7 +96,7 @@ fn what_a_lost_fsync_said_was_written_is_gone_with_the_power_unless_the_device_h
             disk.for_node().sync(file).unwrap();
         }
         disk.for_node().sync_folder("orders-0").unwrap();
-        // Nor is it the kernel's business any more.
+        // The kernel considers the data written, so write-back skips it.
         assert_eq!([disk.write_back(), disk.write_back()], [0, 0]);
         if healed {
             disk.heal(&orders(), &DiskFault::LostFsync);
@@ -111,7 +111,7 @@ fn what_a_lost_fsync_said_was_written_is_gone_with_the_power_unless_the_device_h
 }
 
 #[test]
-fn a_device_that_keeps_losing_the_syncs_of_one_folder_settles_those_of_another() {
+fn healing_lost_fsync_in_one_folder_does_not_heal_another() {
     let mut disk = disk(&[("orders-0/a.log", 10), ("orders-1/a.log", 10)]);
     let other = DiskPart::Partition(TopicPartition::new(StrBytes::from_static_str("orders"), 1));
     for part in [&orders(), &other] {
@@ -143,7 +143,7 @@ fn a_torn_write_leaves_single_sectors() {
         disk.append(file, &[Bytes::from(vec![9; 4096])]).unwrap();
         disk.lose_power(&mut rng(seed));
         let content = content(&mut disk, "orders-0/a.log");
-        assert!(content[..700].iter().all(|byte| *byte == 7), "what was synced stays");
+        assert!(content[..700].iter().all(|byte| *byte == 7), "synced data survives");
         for sector in std::iter::once(&content[700..1024.min(content.len())])
             .chain(content.get(1024..).unwrap_or_default().chunks(512))
         {
@@ -156,7 +156,7 @@ fn a_torn_write_leaves_single_sectors() {
 }
 
 #[test]
-fn rot_flips_bits_of_what_is_on_the_device_and_has_to_be_read_from_it() {
+fn bit_rot_corrupts_synced_data_and_evicts_it_from_the_cache() {
     let mut disk = disk(&[("orders-0/a.log", 100), ("orders-0/a.index", 100), ("orders-1/a.log", 100)]);
     let file = disk.open("orders-0/a.log", false).unwrap();
     assert!(disk.is_cached(file, 0));
@@ -168,7 +168,7 @@ fn rot_flips_bits_of_what_is_on_the_device_and_has_to_be_read_from_it() {
     assert_eq!((disk.is_cached(file, 99), disk.is_cached(file, 100)), (false, true));
     let nothing = DiskFault::BitRot { file: "timeindex".to_owned(), bits: 1 };
     assert!(!disk.inject(&orders(), &nothing, &mut rng(1)));
-    // After a loss of power, everything comes from the device.
+    // After a power loss, nothing is cached.
     let other = disk.open("orders-1/a.log", false).unwrap();
     assert!(disk.is_cached(other, 0));
     disk.lose_power(&mut rng(1));
@@ -177,7 +177,7 @@ fn rot_flips_bits_of_what_is_on_the_device_and_has_to_be_read_from_it() {
 }
 
 #[test]
-fn a_misdirected_write_replaces_what_was_elsewhere_and_leaves_zeros() {
+fn a_misdirected_write_overwrites_other_data_and_leaves_zeros() {
     for seed in 0..10 {
         let mut disk = disk(&[("orders-0/a.log", 2000), ("orders-0/b.log", 2000)]);
         disk.inject(&orders(), &DiskFault::MisdirectedWrite, &mut rng(seed));
@@ -195,7 +195,7 @@ fn a_misdirected_write_replaces_what_was_elsewhere_and_leaves_zeros() {
 }
 
 #[test]
-fn what_takes_the_place_of_a_misdirected_write_that_the_power_took_is_as_it_is_written() {
+fn a_misdirected_write_lost_to_power_loss_does_not_damage_later_writes() {
     for seed in 0..20 {
         let mut disk = disk(&[("orders-0/a.log", 2000), ("orders-0/b.log", 2000)]);
         disk.inject(&orders(), &DiskFault::MisdirectedWrite, &mut rng(seed));
@@ -221,7 +221,7 @@ fn a_replaced_log_directory_has_no_files() {
 }
 
 #[test]
-fn a_lost_file_stays_with_who_has_it_open_and_is_gone_for_all_others() {
+fn a_lost_file_is_only_reachable_through_open_handles() {
     let mut disk = disk(&[("orders-0/a.log", 100), ("orders-0/b.index", 50)]);
     let open = disk.open("orders-0/a.log", false).unwrap();
     assert!(disk.inject(&orders(), &DiskFault::FileLost { file: "log".to_owned() }, &mut rng(1)));
@@ -229,7 +229,7 @@ fn a_lost_file_stays_with_who_has_it_open_and_is_gone_for_all_others() {
     disk.append(open, &[Bytes::from_static(b"x")]).unwrap();
     disk.sync(open).unwrap();
     assert_eq!(disk.read(open, 0, 101).unwrap().len(), 101);
-    // Its place is taken by another while it is still open.
+    // A new file takes the name while the lost one is still open.
     let new = disk.open("orders-0/a.log", true).unwrap();
     assert_eq!((disk.len(new), disk.len(open)), (0, 101));
     disk.crash_process();

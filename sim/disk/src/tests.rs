@@ -1,4 +1,4 @@
-//! What every disk does, and what only the simulated one does.
+//! Tests the `Disk` contract on both implementations, and `SimDisk`'s crash and mirroring behaviour.
 
 use bytes::Bytes;
 use trial_node::{Disk, DiskError, Rng};
@@ -25,7 +25,7 @@ fn get(disk: &mut dyn Disk, path: &str) -> Option<String> {
 }
 
 #[test]
-fn files_grow_are_read_and_are_cut() {
+fn files_support_append_read_and_truncate() {
     on_both_disks(|disk| {
         let missing = DiskError::NotFound { path: "a/b/c".into() };
         assert_eq!(disk.open("a/b/c", false), Err(missing));
@@ -90,7 +90,7 @@ fn a_real_disk_stays_in_its_folder() {
     assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 1);
 }
 
-/// What a file holds after power losses with many seeds.
+/// Returns a file's content after a power loss, for each of many seeds.
 fn outcomes(disk: &SimDisk, path: &str) -> Vec<Option<Vec<u8>>> {
     (0..200)
         .map(|seed| {
@@ -112,7 +112,7 @@ fn a_dead_process_loses_nothing() {
 }
 
 #[test]
-fn power_loss_keeps_what_was_synced_and_plays_with_the_rest() {
+fn power_loss_keeps_synced_data_and_may_damage_the_rest() {
     let mut disk = SimDisk::new();
     let file = disk.open("t/a", true).unwrap();
     disk.append(file, &[Bytes::from(vec![b'a'; 5000])]).unwrap();
@@ -200,7 +200,7 @@ fn power_loss_may_bring_a_removed_folder_back_and_a_new_one_may_vanish() {
 }
 
 #[test]
-fn the_flusher_makes_durable_what_has_been_dirty_for_a_while() {
+fn write_back_persists_data_dirty_since_the_previous_pass() {
     let mut disk = SimDisk::new();
     let file = disk.open("a", true).unwrap();
     disk.append(file, &[Bytes::from_static(b"old")]).unwrap();
@@ -215,7 +215,7 @@ fn the_flusher_makes_durable_what_has_been_dirty_for_a_while() {
 }
 
 #[test]
-fn usage_counts_what_was_asked() {
+fn usage_counts_operations_and_bytes() {
     let mut disk = SimDisk::new();
     let file = disk.open("a", true).unwrap();
     disk.append(file, &[Bytes::from(vec![0; 100])]).unwrap();
@@ -231,7 +231,7 @@ fn usage_counts_what_was_asked() {
 }
 
 #[test]
-fn clones_go_their_own_ways() {
+fn clones_are_independent() {
     let mut disk = SimDisk::new();
     put(&mut disk, "a", "one");
     let mut other = disk.clone();
@@ -259,7 +259,7 @@ fn removed_nodes_are_freed() {
 }
 
 #[test]
-fn a_mirrored_disk_is_found_again_in_its_folder() {
+fn a_mirrored_disk_reloads_from_its_folder() {
     let folder = tempfile::tempdir().unwrap();
     let mirrored = || SimDisk::mirrored(FileDisk::new(folder.path()).unwrap()).unwrap();
     let content = |disk: &mut SimDisk, path: &str| {
@@ -275,7 +275,7 @@ fn a_mirrored_disk_is_found_again_in_its_folder() {
     disk.rename("a/old", "a/new").unwrap();
     disk.open("b/c/d", true).unwrap();
     disk.remove("b").unwrap();
-    // A copy has no folder.
+    // A clone is not mirrored.
     let mut copy = disk.clone();
     copy.append(log, &[Bytes::from_static(b"only in the copy")]).unwrap();
     disk.crash_process();
@@ -285,7 +285,7 @@ fn a_mirrored_disk_is_found_again_in_its_folder() {
     assert_eq!(content(&mut again, "a/0.log"), "abcde");
     assert_eq!((again.dirty_bytes(), again.take_usage().bytes_written), (0, 0));
 
-    // What power loss leaves is what the folder holds.
+    // The folder holds exactly what survives a power loss.
     let log = again.open("a/0.log", false).unwrap();
     again.append(log, &[Bytes::from(vec![b'x'; 100_000])]).unwrap();
     again.open("a/unsynced", true).unwrap();
@@ -318,7 +318,7 @@ fn once_the_mirror_has_failed_nothing_more_is_written_to_it() {
     let mut disk = SimDisk::mirrored(FileDisk::new(folder.path()).unwrap()).unwrap();
     let log = disk.open("0.log", true).unwrap();
     disk.append(log, &[Bytes::from_static(b"ab")]).unwrap();
-    // Something else has made a file where a folder is to be.
+    // Another program created a file where a folder is needed.
     std::fs::write(folder.path().join("taken"), "").unwrap();
     let failed = disk.open("taken/0.log", true).unwrap_err();
     assert_eq!(disk.append(log, &[Bytes::from_static(b"cd")]), Err(failed.clone()));
@@ -327,7 +327,7 @@ fn once_the_mirror_has_failed_nothing_more_is_written_to_it() {
     assert_eq!(std::fs::read(folder.path().join("0.log")).unwrap(), b"ab");
 }
 
-/// A disk in this folder with a file of which a part is synced, in a folder whose new name is not.
+/// Creates a mirrored disk with a partly synced file, inside a folder whose rename is unsynced.
 fn half_synced(folder: &std::path::Path) -> SimDisk {
     let mut disk = SimDisk::mirrored(FileDisk::new(folder).unwrap()).unwrap();
     assert!(disk.list("").unwrap().is_empty());
@@ -343,12 +343,12 @@ fn half_synced(folder: &std::path::Path) -> SimDisk {
 }
 
 #[test]
-fn a_rewrite_of_the_mirror_that_breaks_off_loses_nothing() {
+fn an_interrupted_mirror_rewrite_loses_nothing() {
     let folder = tempfile::tempdir().unwrap();
-    // A process died while it rewrote the folder.
+    // A process died while rewriting the folder.
     std::fs::write(folder.path().join(".rewritten"), "half").unwrap();
     let mut disk = half_synced(folder.path());
-    // Nothing can be written beside the files.
+    // Make it impossible to create the temporary file.
     std::fs::create_dir(folder.path().join(".rewritten")).unwrap();
     disk.lose_power(&mut Rng::named(3, "power"));
     assert!(disk.open("c", true).is_err());
@@ -358,7 +358,7 @@ fn a_rewrite_of_the_mirror_that_breaks_off_loses_nothing() {
 }
 
 #[test]
-fn a_rewritten_mirror_holds_what_the_disk_does() {
+fn a_rewritten_mirror_matches_the_disk() {
     let mut renamed = 0;
     for seed in 0..20 {
         let folder = tempfile::tempdir().unwrap();

@@ -7,7 +7,7 @@ use trial_reports::{
     Compression, Expectation, FaultSpan, LostRecords, PipelineRecord, RunRecord, SCHEMA, Unavailability,
     Verdict, ViolationRecord,
 };
-use trial_scenarios::{ExpectedPipeline, Which};
+use trial_scenarios::{CheckerSelection, ExpectedPipeline};
 use trial_world::{Engine, HostId};
 
 use crate::member::Member;
@@ -40,8 +40,8 @@ impl<E: Engine<Member>> Run<E> {
         }
         let plan: FaultPlan = self.injected.clone().into();
         let checkers = match &self.scenario.expect.checkers {
-            Which::All => trial_checkers::PROPERTIES.iter().map(|p| p.name.to_owned()).collect(),
-            Which::Named(names) => names.clone(),
+            CheckerSelection::All => trial_checkers::PROPERTIES.iter().map(|p| p.name.to_owned()).collect(),
+            CheckerSelection::Named(names) => names.clone(),
         };
         let counters = self.world.counters();
         let compression = match &self.guest {
@@ -250,7 +250,7 @@ impl<E: Engine<Member>> Run<E> {
 fn named(lost: &[LostRecords]) -> String {
     let count: u64 = lost.iter().map(|lost| lost.count).sum();
     if count == 0 {
-        return "none is lost".to_owned();
+        return "none lost".to_owned();
     }
     let name = |lost: &LostRecords| {
         let LostRecords { producer, first, count, partition, offset } = lost;
@@ -263,7 +263,7 @@ fn named(lost: &[LostRecords]) -> String {
     let names: Vec<String> = lost.iter().take(LOST_NAMED).map(name).collect();
     let more = match lost.len().saturating_sub(LOST_NAMED) {
         0 => String::new(),
-        more => format!(", and {more} more stretches that the record (lost) names"),
+        more => format!(", and {more} more ranges (see `lost` in record.json)"),
     };
     format!("{count} lost: {}{more}", names.join(", "))
 }
@@ -315,9 +315,10 @@ replication_factor = 1
 "#;
 
     fn run(workload: &str) -> RunRecord {
-        let scenario = Scenario::from_toml("idle.toml", &format!("{CLUSTER}{workload}")).expect("it is good");
+        let scenario =
+            Scenario::from_toml("idle.toml", &format!("{CLUSTER}{workload}")).expect("valid input");
         let run = Run::new(scenario, RunOptions::default()).expect("there is no corpus to fail");
-        run.finish(&mut |_| {}).expect("the run comes to its end").record
+        run.finish(&mut |_| {}).expect("the run completes").record
     }
 
     /// The producer and the leader are cut off from the other brokers, which elect a new leader.
@@ -342,10 +343,10 @@ lost_max = 0
 "#;
 
     #[test]
-    fn a_scenario_can_allow_no_loss_whatever_acks_promises() {
-        let scenario = Scenario::from_toml("losing.toml", LOSING).expect("it is good");
+    fn lost_max_applies_regardless_of_acks() {
+        let scenario = Scenario::from_toml("losing.toml", LOSING).expect("valid input");
         let run = Run::new(scenario, RunOptions::default()).expect("there is no corpus to fail");
-        let record = run.finish(&mut |_| {}).expect("the run comes to its end").record;
+        let record = run.finish(&mut |_| {}).expect("the run completes").record;
         assert_eq!((record.verdict, &record.violations[..]), (Verdict::Fail, &[][..]));
         let unmet: Vec<_> = record.expectations.iter().filter(|e| !e.met).collect();
         assert_eq!(unmet.len(), 1, "{unmet:?}");

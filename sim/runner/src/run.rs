@@ -13,7 +13,7 @@ use trial_node::view::{BrokerView, CoordinatorEntry};
 use trial_node::{ClientEvent, NodeId, Offset, Span, Time, TopicPartition};
 use trial_reports::{FaultSpan, GuestRecord, RunRecord};
 use trial_scenarios::corpus::{self, CorpusError};
-use trial_scenarios::{OUTSIDE, Scenario, Which, plan};
+use trial_scenarios::{CheckerSelection, OUTSIDE, Scenario, plan};
 use trial_wire::TopicName;
 use trial_world::{
     Engine, FaultError, HostId, HostSpec, Latency, LinkProfile, MachineProfile, RunEnd, Wire, World,
@@ -22,8 +22,8 @@ use trial_world::{
 
 use crate::hosts::{self, HostPlan};
 use crate::member::{Member, MemberConfig};
-use crate::observe::Watch;
-use crate::roles::Cast;
+use crate::observe::RunObserver;
+use crate::roles::RoleResolver;
 use crate::traffic::Traffic;
 
 /// Run settings that are not part of the scenario.
@@ -81,7 +81,7 @@ pub enum RunError {
     },
     /// The scenario only works with `trial serve`.
     #[error(
-        "a fault of scenario {scenario} strikes \"outside\", the host of clients from outside: that is for `trial serve`"
+        "scenario {scenario} has a fault on \"outside\", the external clients' host; run it with `trial serve`"
     )]
     NeedsOutside {
         /// The scenario's name.
@@ -109,7 +109,7 @@ pub enum RunError {
 const DRAIN_STEP: Span = Span::from_millis(250);
 /// Time allowed for every broker to apply a committed metadata record: two quorum fetches of up to 500 ms
 /// each.
-const METADATA_SPREADS: Span = Span::from_secs(1);
+const METADATA_PROPAGATION: Span = Span::from_secs(1);
 /// Simulated time between progress updates.
 const PROGRESS_STEP: Span = Span::from_secs(1);
 
@@ -118,7 +118,7 @@ pub struct Run<E = World<Member>> {
     pub(crate) scenario: Scenario,
     pub(crate) seed: u64,
     pub(crate) world: E,
-    pub(crate) watch: Watch,
+    pub(crate) watch: RunObserver,
     pub(crate) plan: FaultPlan,
     /// The number of plan entries from the scenario. Later entries were injected by hand.
     pub(crate) planned: usize,
@@ -211,19 +211,20 @@ impl<E: Engine<Member>> Run<E> {
             world.add_host(HostSpec { name, ports, profile, config });
         }
         let named = match &scenario.expect.checkers {
-            Which::All => None,
-            Which::Named(names) => Some(names.as_slice()),
+            CheckerSelection::All => None,
+            CheckerSelection::Named(names) => Some(names.as_slice()),
         };
-        let mut checkers = Checkers::new(named).expect("the scenario's check knows every checker");
+        let mut checkers = Checkers::new(named).expect("checker names were validated");
         let load = Load { wall_start_ms, ..hosts::load(&scenario) };
         checkers.describe(load);
-        let mut watch = Watch::new(checkers, names, scenario.cluster.nodes, Time::ZERO + scenario.warmup);
+        let mut watch =
+            RunObserver::new(checkers, names, scenario.cluster.nodes, Time::ZERO + scenario.warmup);
         watch.history = options.history.then(Vec::new);
         Ok(Run::of(scenario, options.seed, plan, world, watch))
     }
 
     /// Creates a run from an engine that already has its hosts.
-    pub(crate) fn of(scenario: Scenario, seed: u64, plan: FaultPlan, world: E, watch: Watch) -> Run<E> {
+    pub(crate) fn of(scenario: Scenario, seed: u64, plan: FaultPlan, world: E, watch: RunObserver) -> Run<E> {
         Run {
             scenario,
             seed,
@@ -258,7 +259,7 @@ impl<E: Engine<Member>> Run<E> {
             self.pass(moment, progress)?;
         }
         let end = self.planned();
-        self.advance(Time(end.0.saturating_sub(METADATA_SPREADS.0)), progress)?;
+        self.advance(Time(end.0.saturating_sub(METADATA_PROPAGATION.0)), progress)?;
         let mut applied = VecDeque::from([self.metadata_applied()]);
         self.advance(end, progress)?;
         self.watch.checkers.healed(self.plan.last_heal());
@@ -305,7 +306,7 @@ impl<E: Engine<Member>> Run<E> {
             let ends = self.ends();
             for consumer in auditor.view().consumers {
                 if consumer.partitions.is_empty() {
-                    behind.push("the audit knows no partition of a topic".to_owned());
+                    behind.push("the audit found no partitions for a topic".to_owned());
                 }
                 for p in consumer.partitions {
                     // Records above a stuck high watermark are unreadable but not lost.
@@ -322,7 +323,7 @@ impl<E: Engine<Member>> Run<E> {
                 return Ok(behind);
             }
         }
-        Ok(vec!["the audit's client does not run".to_owned()])
+        Ok(vec!["the audit client is not running".to_owned()])
     }
 
     /// Returns the topics to audit. These are the scenario's, or those in the newest metadata if external
@@ -379,7 +380,7 @@ impl<E: Engine<Member>> Run<E> {
                 RunEnd::Reached => progress(next),
                 RunEnd::Stopped => {
                     let error =
-                        self.watch.disk_error.take().expect("the watch only stops a run for a disk error");
+                        self.watch.disk_error.take().expect("the observer only stops a run for a disk error");
                     return Err(RunError::Disk { seed: self.seed, error });
                 }
             }
@@ -389,12 +390,12 @@ impl<E: Engine<Member>> Run<E> {
 
     pub(crate) fn inject(&mut self, moment: Moment) -> Result<(), RunError> {
         let entry = &self.plan.entries[moment.entry];
-        let cast = Cast { world: &self.world, brokers: self.scenario.cluster.nodes };
-        let fault = match entry.fault.resolve(&cast) {
+        let roles = RoleResolver { world: &self.world, brokers: self.scenario.cluster.nodes };
+        let fault = match entry.fault.resolve(&roles) {
             Ok(fault) => fault,
             // No host has this role right now, so just note that in the timeline.
             Err(ResolveError::Vacant { role }) => {
-                let what = format!("{} (nobody: at this instant there is no {role})", entry.fault);
+                let what = format!("{} (no target: there is no {role} at this time)", entry.fault);
                 self.spans.push(FaultSpan { from_ns: moment.at.0, to_ns: moment.at.0, hosts: vec![], what });
                 return Ok(());
             }
@@ -419,7 +420,7 @@ impl<E: Engine<Member>> Run<E> {
                 Ok(()) => {}
                 Err(FaultError::NothingToStrike(what)) => {
                     let what =
-                        format!("{what} (nothing: there is no such file, or nothing of it on the device)");
+                        format!("{what} (no effect: the file does not exist or has no data on the device)");
                     self.spans.push(FaultSpan {
                         from_ns: moment.at.0,
                         to_ns: moment.at.0,
@@ -485,7 +486,7 @@ impl<E: Engine<Member>> Run<E> {
     pub(crate) fn pending(&self, applied: &mut VecDeque<(Time, Offset)>) -> Vec<String> {
         let brokers = self.scenario.cluster.nodes;
         applied.push_back(self.metadata_applied());
-        while applied.get(1).is_some_and(|(at, _)| *at + METADATA_SPREADS <= self.world.now()) {
+        while applied.get(1).is_some_and(|(at, _)| *at + METADATA_PROPAGATION <= self.world.now()) {
             applied.pop_front();
         }
         // External clients may reassign partitions too.
@@ -616,10 +617,10 @@ pub(crate) fn with_values<T>(
 /// Returns the reason the engine cannot run the scenario, if any.
 fn refusal<E: Engine<Member>>(engine: &E, scenario: &Scenario, plan: &FaultPlan) -> Option<String> {
     if !E::MODELS_COSTS && !scenario.machine.is_free() {
-        return Some("it does not model what machines cost: [machine] is not for it".to_owned());
+        return Some("machine costs are not supported; remove [machine]".to_owned());
     }
     if !E::MODELS_COSTS && scenario.network.bandwidth.is_some() {
-        return Some("it does not model bandwidth: [network] bandwidth is not for it".to_owned());
+        return Some("bandwidth limits are not supported; remove bandwidth from [network]".to_owned());
     }
     plan.entries.iter().find_map(|entry| {
         let why = engine.refuses(&entry.fault)?;
@@ -639,16 +640,16 @@ pub(crate) fn unfinished_at(view: &ClientView) -> Vec<String> {
     let transactions = view.producers.iter().filter_map(|producer| {
         let transaction = producer.transaction?;
         let (number, since) = (transaction.id.number, transaction.since);
-        Some(format!("transaction {number} of producer {} is open since {since}", producer.number))
+        Some(format!("transaction {number} of producer {} has been open since {since}", producer.number))
     });
     let consumers = view.consumers.iter().filter_map(|consumer| {
         let group = consumer.group.as_ref()?.as_str();
         let what = if consumer.epoch.is_none() {
-            format!("is no member of group {group}")
+            format!("is not a member of group {group}")
         } else if consumer.revoking {
-            format!("has not given up what group {group} wants back")
+            format!("is still revoking partitions in group {group}")
         } else if consumer.uncommitted {
-            format!("has read what it has not committed for group {group}")
+            format!("has uncommitted offsets in group {group}")
         } else {
             return None;
         };

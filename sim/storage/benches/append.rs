@@ -1,5 +1,5 @@
-//! What one append and one read at the tail cost, on both disks. Files are in memory where there is `/dev/shm`: what a device
-//! takes is not the log's.
+//! Benchmarks log appends and tail reads on `SimDisk` and `FileDisk`. Files go to `/dev/shm` if it exists, to
+//! keep device latency out of the results.
 
 use std::fs::File;
 use std::hint::black_box;
@@ -26,7 +26,7 @@ fn open(disk: &mut dyn Disk) -> UnifiedLog {
 
 fn append(disk: &mut dyn Disk, log: &mut UnifiedLog, batch: &Batch) {
     log.append_as_leader(disk, batch, LeaderEpoch(0), AppendOrigin::Client, 0).expect("the disk works");
-    // A real run does not keep gigabytes either.
+    // Cap the log size. A real run does not keep gigabytes either.
     if log.size() > 256 << 20 {
         log.truncate_fully_and_start_at(disk, log.log_end_offset()).expect("the disk works");
     }
@@ -59,7 +59,7 @@ fn on_both_disks(
     group.finish();
 }
 
-/// What the operating system takes of an append to a file: the same bytes, written and nothing else.
+/// Baseline that writes the same bytes straight to a file, to show the operating system's share of an append.
 fn write_alone(path: &Path, bytes: &[u8]) -> impl FnMut(&mut Bencher<'_>) {
     let mut file = File::create(path).expect("the folder is there");
     let mut len = 0;
@@ -68,7 +68,8 @@ fn write_alone(path: &Path, bytes: &[u8]) -> impl FnMut(&mut Bencher<'_>) {
             file.write_all(black_box(bytes)).expect("there is room");
             len += bytes.len();
             if len > 256 << 20 {
-                (len, _) = (0, file.set_len(0).and_then(|()| file.rewind()).expect("it is a file"));
+                (len, _) =
+                    (0, file.set_len(0).and_then(|()| file.rewind()).expect("the file can be truncated"));
             }
         });
     }
@@ -77,7 +78,7 @@ fn write_alone(path: &Path, bytes: &[u8]) -> impl FnMut(&mut Bencher<'_>) {
 fn read_tail(disk: &mut dyn Disk, log: &mut UnifiedLog, batch: &Batch) {
     let end = log.log_end_offset();
     let from = Offset(end.0 - i64::from(batch.header().record_count));
-    black_box(log.read(disk, from, 1 << 20, end, true).expect("it is there"));
+    black_box(log.read(disk, from, 1 << 20, end, true).expect("the tail is readable"));
 }
 
 fn observe_tail(disk: &mut dyn Disk, log: &mut UnifiedLog, batch: &Batch) {

@@ -1,4 +1,4 @@
-//! The deterministic world: virtual time, a network, machines and the nodes on them.
+//! The deterministic simulator: runs nodes on simulated machines and a simulated network, in virtual time.
 //!
 //! How to use it:
 //! 1. [`World::new`] with a [`WorldConfig`]; [`World::add_host`] for each machine; [`World::set_link`] where links differ;
@@ -6,9 +6,10 @@
 //! 3. [`World::run_until`] an instant, with an [`Observer`] that sees every step; between two calls [`Engine::apply`] and
 //!    [`Engine::heal`] faults, look at nodes, or [`Clone`] the world to come back to this instant.
 //!
-//! Who is not a node can take part by way of [`World::add_outside`].
+//! External clients join through [`World::add_outside`].
 //!
-//! Same binary, configuration, seed and calls: the same [`World::hash`]. An observer cannot influence it.
+//! The same binary, configuration, seed and calls always give the same [`World::hash`]. Observers cannot
+//! affect it.
 
 mod clock;
 mod config;

@@ -1,8 +1,8 @@
 //! `trial bench`: benchmarks a simulated or real cluster and writes the report.
 
 mod args;
-mod audience;
 mod plan;
+mod progress;
 mod rabbitmq;
 mod real;
 
@@ -19,9 +19,9 @@ use trial_reports::{BENCH_SCHEMA, BenchRecord, BenchRun, RunState, Target, Targe
 
 use crate::input;
 use crate::out::say;
-use audience::Onlooker;
 use plan::Plan;
-use real::{Guest, Served};
+use progress::TerminalProgress;
+use real::{RemoteCluster, Served};
 
 pub use args::Bench;
 
@@ -75,39 +75,39 @@ fn timing(bench: &Bench, plan: &Plan, (interval, measured): (Span, Span)) -> Tim
 /// Measures a cluster over real sockets.
 fn load_real(bench: &Bench, plan: &mut Plan, at: Option<&str>, kind: TargetKind) -> Result<BenchRecord> {
     let timing = timing(bench, plan, REAL);
-    let mut guest = Guest::connect(bench, at)?;
+    let mut cluster = RemoteCluster::connect(bench, at)?;
     // All parts of a split load use the same consumer groups.
     let own = real::prefix();
     let prefix = if bench.share.is_some() { "trial-bench" } else { &own };
     plan.rename(prefix, bench.topic.as_deref(), &own);
-    plan.connect(&guest.properties, &guest.login())?;
+    plan.connect(&cluster.properties, &cluster.login())?;
     if bench.replication_factor.is_none() {
         let topics = plan.loads.iter_mut().flat_map(|load| &mut load.topics);
-        topics.for_each(|topic| topic.replication_factor = topic.replication_factor.min(guest.brokers()));
+        topics.for_each(|topic| topic.replication_factor = topic.replication_factor.min(cluster.brokers()));
     }
     let started = humantime::format_rfc3339_seconds(SystemTime::now()).to_string();
-    let mut onlooker = Onlooker::new(bench.json, true)?;
-    onlooker.say("topics are made");
-    guest.prepare(bench, &mut plan.loads, (timing.measured + WARM_UP).times(plan.question.runs()))?;
+    let mut progress = TerminalProgress::new(bench.json, true)?;
+    progress.say("creating topics");
+    cluster.prepare(bench, &mut plan.loads, (timing.measured + WARM_UP).times(plan.question.runs()))?;
     let share = bench.share.map_or((0, 1), |(part, of)| (part - 1, of));
-    let engine = guest.engine()?;
-    let mut session = Session::new(engine, guest.bootstrap.clone(), plan.loads.clone(), timing, share);
+    let engine = cluster.engine()?;
+    let mut session = Session::new(engine, cluster.bootstrap.clone(), plan.loads.clone(), timing, share);
     let answer = session.ask(&plan.question, !bench.no_reuse, &mut onlooker);
     let obstacle = session.engine.fabric().take_errors().pop();
     let answer = match (answer, obstacle) {
         (Err(error), Some(obstacle)) => return Err(anyhow::Error::from(error).context(obstacle.to_string())),
         (answer, _) => answer?,
     };
-    onlooker.done();
+    progress.done();
     let target = Target {
         kind,
         name: match kind {
             TargetKind::Served => {
-                format!("Trial's own brokers over TCP, {} on this machine", guest.brokers())
+                format!("Trial's own brokers over TCP, {} on this machine", cluster.brokers())
             }
-            _ => guest.name(),
+            _ => cluster.name(),
         },
-        brokers: guest.brokers(),
+        brokers: cluster.brokers(),
         profile: None,
     };
     let mut notes = client_notes(&answer);
@@ -115,14 +115,14 @@ fn load_real(bench: &Bench, plan: &mut Plan, at: Option<&str>, kind: TargetKind)
         let groups = plan.loads.iter().flat_map(|load| &load.groups).filter_map(|group| group.id.clone());
         let groups: Vec<String> = groups.collect();
         notes.push(format!(
-            "Other parts may still use the consumer groups; delete them when all have ended: {}.",
+            "Other parts may still use the consumer groups; delete them when all parts have finished: {}.",
             groups.join(", ")
         ));
     }
     let mut record = record(bench, plan, target, answer, notes);
     record.started = Some(started);
     drop(session);
-    guest.clean();
+    cluster.clean();
     Ok(record)
 }
 
@@ -130,7 +130,7 @@ fn load_real(bench: &Bench, plan: &mut Plan, at: Option<&str>, kind: TargetKind)
 fn client_notes(answer: &Answer) -> Vec<String> {
     let busy = |run: &BenchRun| run.client_cpu_ns.unwrap_or(0) * 10 >= run.measured_ns * 9;
     let concerned = answer.best.map_or_else(|| answer.runs.iter().any(busy), |best| busy(&answer.runs[best]));
-    let what = "The client was the bottleneck: it used up its processor. Run parts of the load on several machines (--share 1/2, \
+    let what = "The client was the bottleneck: its CPU was saturated. Split the load across machines (--share 1/2, \
                 --share 2/2), or raise batch.size.";
     if concerned { vec![what.to_owned()] } else { Vec::new() }
 }
@@ -139,34 +139,34 @@ fn client_notes(answer: &Answer) -> Vec<String> {
 fn simulate(bench: &Bench, plan: &Plan) -> Result<BenchRecord> {
     ensure!(
         plan.question != Question::Codecs,
-        "--codecs: simulated clients compress for nothing; measure a real cluster (--bootstrap), or Trial's own brokers (--serve)"
+        "--codecs: compression time is not simulated; use a real cluster (--bootstrap) or Trial's own brokers (--serve)"
     );
     let machine = MachineKind::named(bench.machine.as_deref().unwrap_or(machines::DEFAULT));
     let machine = machine.map_err(|what| anyhow::anyhow!("--machine: {what}"))?;
-    let mut onlooker = Onlooker::new(bench.json, false)?;
-    onlooker.say("the cluster forms");
+    let mut progress = TerminalProgress::new(bench.json, false)?;
+    progress.say("starting the cluster");
     let simulated = simulated::form(&plan.cluster, &plan.loads, machine, bench.seed)?;
     let timing = timing(bench, plan, SIMULATED);
     let mut session = Session::new(simulated.world, simulated.bootstrap, plan.loads.clone(), timing, (0, 1));
     let answer = session.ask(&plan.question, !bench.no_reuse, &mut onlooker)?;
-    onlooker.done();
+    progress.done();
     let target = Target {
         kind: TargetKind::Simulated,
         name: format!("a simulated cluster of {} x {}", plan.cluster.nodes, machine.name),
         brokers: plan.cluster.nodes,
         profile: Some(machine.name.to_owned()),
     };
-    let what = "The machine profile is not calibrated against a real cluster yet: compare simulated figures with each other.";
+    let what = "The machine profile is not calibrated against a real cluster yet, so only compare with other simulated results.";
     Ok(record(bench, plan, target, answer, vec![what.to_owned()]))
 }
 
 fn record(bench: &Bench, plan: &Plan, target: Target, answer: Answer, mut notes: Vec<String>) -> BenchRecord {
     let state = |wanted: RunState| answer.runs.iter().any(|run| run.state == wanted);
     if state(RunState::Interrupted) {
-        notes.insert(0, "It was interrupted: the figures are those until then.".to_owned());
+        notes.insert(0, "The benchmark was interrupted, so the results are partial.".to_owned());
     }
     if answer.best.is_some_and(|best| answer.runs[best].state == RunState::Unsteady) {
-        notes.insert(0, "The figures never stood still: another run may give others.".to_owned());
+        notes.insert(0, "The results never stabilized and may differ on another run.".to_owned());
     }
     for contents in &plan.contents {
         let made_up =
@@ -192,7 +192,7 @@ fn record(bench: &Bench, plan: &Plan, target: Target, answer: Answer, mut notes:
 /// Writes the report and prints the summary.
 fn finish(bench: &Bench, record: &BenchRecord, driver: Option<&str>) -> Result<bool> {
     if record.runs.iter().all(|run| run.measured_ns == 0) {
-        bail!("it was interrupted before anything was measured");
+        bail!("interrupted before anything was measured");
     }
     let folder = match (&bench.report, bench.json) {
         (Some(folder), _) => Some(folder.clone()),
@@ -215,7 +215,7 @@ fn finish(bench: &Bench, record: &BenchRecord, driver: Option<&str>) -> Result<b
         }
     };
     if bench.json {
-        say!("{}", serde_json::to_string(record).context("the record as JSON")?);
+        say!("{}", serde_json::to_string(record).context("cannot serialize the results")?);
     } else {
         say!("{}", trial_reports::to_text(record).trim_end());
         page.iter().for_each(|page| say!("\n  report  {}", page.display()));
@@ -229,5 +229,5 @@ fn free_folder() -> PathBuf {
     let name = |n: u32| {
         Path::new("trial-report").join(if n == 1 { "bench".to_owned() } else { format!("bench-{n}") })
     };
-    (1..).map(name).find(|folder| !folder.exists()).expect("there are more numbers than folders")
+    (1..).map(name).find(|folder| !folder.exists()).expect("some folder name is unused")
 }

@@ -51,25 +51,25 @@ impl Plan {
         let plan = match &bench.files[..] {
             [] => Plan::of_flags(bench)?,
             [file] if !is(file, ["yaml", "yml"]) => {
-                described_elsewhere(bench, &[("--size", bench.payload.is_none() && bench.size.is_some())])?;
+                reject_load_flags(bench, &[("--size", bench.payload.is_none() && bench.size.is_some())])?;
                 Plan::of_scenario(bench, file)?
             }
             [workload, driver @ ..]
                 if driver.len() <= 1 && bench.files.iter().all(|file| is(file, ["yaml", "yml"])) =>
             {
-                described_elsewhere(
+                reject_load_flags(
                     bench,
                     &[("--size", bench.size.is_some()), ("--payload", bench.payload.is_some())],
                 )?;
                 Plan::of_openmessaging(bench, workload, driver.first().map(PathBuf::as_path))?
             }
-            _ => bail!("name one scenario file (.toml), or a workload file and a driver file (.yaml)"),
+            _ => bail!("expected one scenario file (.toml), or a workload file and a driver file (.yaml)"),
         };
         plan.loads.iter().try_for_each(check)?;
         if let Question::Sweep { of: Side::Consumer, setting, .. } = &plan.question {
             let config = Properties::from([(setting.clone(), String::new())]);
             if !is_known(&drain(config.clone())) {
-                stream(config, None).check().context("--sweep: neither producers nor consumers have it")?;
+                stream(config, None).check().context("--sweep: not a producer or consumer config")?;
             }
         }
         Ok(plan)
@@ -91,7 +91,7 @@ impl Plan {
 
     /// Takes the loads from a scenario and ignores its faults.
     fn of_scenario(bench: &Bench, file: &Path) -> Result<Plan> {
-        let named = file.to_str().context("the scenario's name is no text")?;
+        let named = file.to_str().context("the scenario path is not valid UTF-8")?;
         let scenario = input::scenario(named)?;
         let values = |bytes: u32| match &bench.payload {
             Some(path) => corpus::read(path, bench.size.and_then(|size| u32::try_from(size).ok())),
@@ -102,7 +102,7 @@ impl Plan {
         for load in &mut loads {
             if !bench.is_real() {
                 for topic in &mut load.topics {
-                    let given = std::mem::replace(&mut topic.config, little_kept());
+                    let given = std::mem::replace(&mut topic.config, short_retention());
                     topic.config.extend(given);
                 }
             }
@@ -116,7 +116,8 @@ impl Plan {
         }
         let mut notes = Vec::new();
         if !scenario.faults.is_empty() {
-            notes.push(format!("The scenario's faults were left out; `trial run {named}` has them."));
+            notes
+                .push(format!("The scenario's faults were ignored; use `trial run {named}` to inject them."));
         }
         let mut config = trial_scenarios::properties(&scenario.cluster.config);
         config.extend(bench.broker_config.iter().cloned());
@@ -135,7 +136,7 @@ impl Plan {
         let described = Openmessaging::read(workload, driver)?;
         let real = bench.is_real();
         let topic = |(name, partitions): &(String, u32)| {
-            let mut config = if real { Properties::new() } else { little_kept() };
+            let mut config = if real { Properties::new() } else { short_retention() };
             config.extend(described.topic_config.clone());
             config.extend(described.real_topic_config.clone().into_iter().filter(|_| real));
             let replicas = described.replication_factor.map_or(3.min(bench.brokers), u32::from);
@@ -227,7 +228,7 @@ impl Plan {
             }
         }
         if !unknown.is_empty() {
-            complain!("note: --command-config: Trial's clients do not know {}", unknown.join(", "));
+            complain!("note: --command-config: ignoring unsupported configs: {}", unknown.join(", "));
         }
         for load in &mut self.loads {
             load.producer.extend(login.clone());
@@ -238,7 +239,7 @@ impl Plan {
 }
 
 /// Rejects flags that conflict with the load file. `more` lists conflicts specific to the file type.
-fn described_elsewhere(bench: &Bench, more: &[(&str, bool)]) -> Result<()> {
+fn reject_load_flags(bench: &Bench, more: &[(&str, bool)]) -> Result<()> {
     let flags = [
         ("--ramp", bench.ramp.is_some()),
         ("--burst", bench.burst.is_some()),
@@ -253,7 +254,7 @@ fn described_elsewhere(bench: &Bench, more: &[(&str, bool)]) -> Result<()> {
     ];
     match flags.iter().chain(more).find(|(_, given)| *given) {
         Some((flag, _)) => {
-            bail!("{flag}: the file describes the load; change it there, or leave the file out")
+            bail!("{flag}: the file already defines the load; edit the file or use only flags")
         }
         None => Ok(()),
     }
@@ -269,7 +270,7 @@ fn contents(bench: &Bench) -> Result<Contents> {
         None => None,
         Some(size) => {
             let size = u32::try_from(size).ok().filter(|size| (1..=1_000_000).contains(size));
-            Some(size.context("--size: a record's value has 1 byte to 1 MB")?)
+            Some(size.context("--size: must be from 1 byte to 1 MB")?)
         }
     };
     Ok(match (&bench.payload, bench.random) {
@@ -285,7 +286,7 @@ fn load(bench: &Bench, contents: &Contents) -> Result<Load> {
     let numbered = |count: u32, n: u32| if count == 1 { NAME.to_owned() } else { format!("{NAME}-{n}") };
     // Retention must not delete a backlog before it is read.
     let keeps = bench.is_real() || bench.backlog.is_some();
-    let mut topic_config = if keeps { Properties::new() } else { little_kept() };
+    let mut topic_config = if keeps { Properties::new() } else { short_retention() };
     let (topics, groups) = (bench.topics.unwrap_or(1), bench.groups.unwrap_or(1));
     let consumers = bench.consumers.unwrap_or(4);
     topic_config.extend(bench.topic_config.iter().cloned());
@@ -347,7 +348,7 @@ fn pace(bench: &Bench) -> Pace {
 }
 
 /// Short retention for simulated topics, whose records live in memory and are read only once.
-fn little_kept() -> Properties {
+fn short_retention() -> Properties {
     [("retention.bytes", 16u64 << 20), ("segment.bytes", 4 << 20)]
         .map(|(name, bytes)| (name.to_owned(), bytes.to_string()))
         .into()

@@ -24,10 +24,10 @@ use crate::out::complain;
 
 /// Throughput assumed when estimating disk space for a load without a fixed rate. The cluster's limit is not
 /// known in advance, and most runs are slower.
-const RECKONED_BYTES_PER_S: u64 = 60_000_000;
+const ASSUMED_BYTES_PER_S: u64 = 60_000_000;
 
 /// A connection to the cluster under test. Deletes the benchmark's topics and groups on drop.
-pub struct Guest {
+pub struct RemoteCluster {
     admin: ClusterAdmin,
     /// The bootstrap servers.
     pub bootstrap: Vec<Endpoint>,
@@ -44,17 +44,20 @@ pub fn prefix() -> String {
     format!("trial-bench-{:x}-{:x}", since.as_millis(), std::process::id())
 }
 
-impl Guest {
+impl RemoteCluster {
     /// Connects to the cluster and fetches its metadata.
-    pub fn connect(bench: &Bench, at: Option<&str>) -> Result<Guest> {
+    pub fn connect(bench: &Bench, at: Option<&str>) -> Result<RemoteCluster> {
         let file =
             bench.command_config.as_deref().map(ClientProperties::read).transpose()?.unwrap_or_default();
         let bootstrap = match at {
             Some(list) => bootstrap(list).map_err(|what| anyhow::anyhow!("--bootstrap: {what}"))?,
-            None => file.bootstrap.clone().context("--bootstrap: where is the cluster?")?,
+            None => file
+                .bootstrap
+                .clone()
+                .context("no cluster address; pass --bootstrap or set bootstrap.servers")?,
         };
         let admin = ClusterAdmin::connect(&bootstrap, &file.security)?;
-        Ok(Guest {
+        Ok(RemoteCluster {
             admin,
             bootstrap,
             security: file.security,
@@ -89,13 +92,15 @@ impl Guest {
             let Some(found) = known.iter().find(|known| known.name == *topic) else {
                 let near = trial_node::nearest(topic, known.iter().map(|known| known.name.as_str()));
                 let near = near.map_or(String::new(), |near| format!("; did you mean {near}?"));
-                bail!("--topic {topic}: the cluster has no such topic, or you may not see it{near}");
+                bail!(
+                    "--topic {topic}: the cluster has no such topic, or you are not authorized to see it{near}"
+                );
             };
             let [load] = loads else {
-                bail!("--topic {topic}: the file describes several loads, and this is one topic")
+                bail!("--topic {topic}: cannot be used with a file that defines several loads")
             };
             let [described] = &mut load.topics[..] else {
-                bail!("--topic {topic}: the file describes several topics")
+                bail!("--topic {topic}: cannot be used with a file that defines several topics")
             };
             (described.partitions, described.replication_factor) = (found.partitions, found.replicas);
             described.config.clear();
@@ -104,7 +109,7 @@ impl Guest {
                 group.config.entry("auto.offset.reset".to_owned()).or_insert_with(|| "latest".to_owned());
             }
         } else {
-            self.look_for_room(loads, longest)?;
+            self.check_disk_space(loads, longest)?;
             let topics: Vec<NewTopic> = loads
                 .iter()
                 .flat_map(|load| &load.topics)
@@ -136,7 +141,7 @@ impl Guest {
     }
 
     /// Rejects a load that would fill the brokers' disks.
-    fn look_for_room(&mut self, loads: &[Load], longest: Span) -> Result<()> {
+    fn check_disk_space(&mut self, loads: &[Load], longest: Span) -> Result<()> {
         let seconds = longest.0 / 1_000_000_000;
         let bytes_of = |load: &Load| {
             let values = load.values.len() as u64;
@@ -146,7 +151,7 @@ impl Guest {
                     let records = u128::from(rate.records) * 1_000_000_000 / u128::from(rate.per.0.max(1));
                     u64::try_from(records).unwrap_or(u64::MAX).saturating_mul(mean)
                 }
-                _ => RECKONED_BYTES_PER_S,
+                _ => ASSUMED_BYTES_PER_S,
             };
             let replicas = load.topics.first().map_or(1, |topic| u64::from(topic.replication_factor));
             per_s.saturating_mul(seconds).saturating_mul(replicas)
@@ -160,8 +165,8 @@ impl Guest {
         let room = room(&dirs, replicas);
         ensure!(
             room.is_none_or(|room| needed < room),
-            "the load may write {} in all, and the brokers have room for {}; make it shorter (--duration), slower (--rate), or \
-             its records smaller (--size)",
+            "the load may write {} in total, but the brokers only have room for {}; reduce --duration, \
+             --rate or --size",
             bytes(needed),
             bytes(room.unwrap_or(0))
         );
@@ -170,11 +175,11 @@ impl Guest {
 
     /// Creates the engine that connects clients to the cluster.
     pub fn engine(&self) -> Result<Driver<Member, Remote>> {
-        let remote = Remote::new(self.security.tls()).context("sockets")?;
+        let remote = Remote::new(self.security.tls()).context("cannot set up sockets")?;
         // Use a random seed: SASL needs unpredictable nonces and group members need unique ids.
         let mut config = WorldConfig::new(RandomState::new().hash_one(prefix()));
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        config.wall_start_ms = i64::try_from(now.as_millis()).context("the clock")?;
+        config.wall_start_ms = i64::try_from(now.as_millis()).context("the system clock is out of range")?;
         Ok(Driver::new(&config, remote))
     }
 
@@ -221,7 +226,7 @@ fn room(dirs: &[LogDir], replicas: u64) -> Option<u64> {
     Some(free(&all).min(least.saturating_mul(replicas.min(brokers.len() as u64))))
 }
 
-impl Drop for Guest {
+impl Drop for RemoteCluster {
     fn drop(&mut self) {
         self.clean();
     }
@@ -249,7 +254,7 @@ impl Served {
     /// Starts the process and waits until it is listening.
     pub fn start() -> Result<Served> {
         let folder = std::env::temp_dir().join(prefix());
-        let program = std::env::current_exe().context("the path of this program")?;
+        let program = std::env::current_exe().context("cannot locate the trial binary")?;
         let mut process = Command::new(program)
             .args(["serve", "--listen", "127.0.0.1:0", "--report"])
             .arg(&folder)
@@ -258,13 +263,13 @@ impl Served {
             // Shield the brokers from Ctrl-C: the benchmark needs them to shut down cleanly.
             .process_group(0)
             .spawn()
-            .context("trial serve cannot be started")?;
-        let mut out = BufReader::new(process.stdout.take().expect("it was asked for"));
+            .context("cannot start `trial serve`")?;
+        let mut out = BufReader::new(process.stdout.take().expect("stdout is piped"));
         let mut first = String::new();
         out.read_line(&mut first).context("trial serve")?;
         let bootstrap = first.trim().strip_prefix("bootstrap.servers=").unwrap_or_default().to_owned();
         let served = Served { process, _out: out, folder, bootstrap };
-        ensure!(!served.bootstrap.is_empty(), "trial serve ended before it served");
+        ensure!(!served.bootstrap.is_empty(), "`trial serve` exited during startup");
         Ok(served)
     }
 }

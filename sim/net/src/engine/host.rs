@@ -1,4 +1,4 @@
-//! A host as the driver has it: node, disk, clock, and what its connections are called.
+//! Per-host driver state: node, disk, clock and connections.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -10,7 +10,7 @@ use trial_world::{HostCore, HostSpec, WorldConfig};
 
 use super::kernel::{Call, Socket, SocketId};
 
-/// What waits for a node.
+/// An input queued for a node.
 #[derive(Debug)]
 pub(super) enum Waiting {
     Accepted { process: u32, port: u16, socket: Socket },
@@ -24,14 +24,13 @@ pub(super) enum Waiting {
 #[derive(Debug)]
 pub(super) struct End {
     pub(super) socket: Socket,
-    /// Where this end has connected to; `None` if it accepted.
+    /// The remote endpoint; `None` for an accepted connection.
     pub(super) to: Option<Endpoint>,
-    /// What this end has asked and waits for the answer to; answers come in the order of the questions. `None` if this end
-    /// accepted.
+    /// Requests awaiting a response, in order; `None` for an accepted connection.
     pub(super) asked: Option<VecDeque<Question>>,
 }
 
-/// A request that gets an answer.
+/// A request awaiting its response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Question {
     pub(super) correlation_id: i32,
@@ -52,7 +51,7 @@ impl Ends {
         self.ends.insert(conn, end);
     }
 
-    /// The node's name of a socket, if it still has it.
+    /// The node's connection id for a socket, if it is still open.
     pub(super) fn name(&self, socket: SocketId) -> Option<ConnId> {
         self.names.get(&socket).copied()
     }
@@ -61,14 +60,14 @@ impl Ends {
         self.ends.get_mut(&conn)
     }
 
-    /// Closes one.
+    /// Closes a connection.
     pub(super) fn remove(&mut self, conn: ConnId) {
         if let Some(end) = self.ends.remove(&conn) {
             self.names.remove(&end.socket.id);
         }
     }
 
-    /// Closes all.
+    /// Closes all connections.
     pub(super) fn clear(&mut self) {
         self.ends.clear();
         self.names.clear();
@@ -79,9 +78,9 @@ pub(super) struct Host<N: Node> {
     pub(super) core: HostCore,
     pub(super) config: N::Config,
     pub(super) node: Option<N>,
-    /// How many processes there were.
+    /// Process generation, incremented on each start.
     pub(super) process: u32,
-    /// When the operating system writes back what has been in the page cache for long.
+    /// Time of the next page cache write-back.
     pub(super) write_back_at: Time,
     pub(super) kernel: UnboundedSender<Call>,
     pub(super) ends: Ends,
@@ -106,7 +105,7 @@ impl<N: Node> Host<N> {
         }
     }
 
-    /// Asks the kernel for something. One that is switched off does nothing.
+    /// Sends a call to the kernel. Ignored if the host is powered off.
     pub(super) fn call(&self, call: Call) {
         drop(self.kernel.send(call));
     }

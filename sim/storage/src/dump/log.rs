@@ -1,4 +1,4 @@
-//! Segments, and snapshots of the quorum's state, which are batches like them.
+//! Dumps log segments and KRaft snapshots, which both consist of record batches.
 
 use std::io::Write;
 
@@ -7,10 +7,10 @@ use trial_wire::batch::{HEADER_LEN, RECORDS_MAX};
 use trial_wire::{Batch, ControlError, ControlRecord, Header, RecordRef};
 
 use super::text::{self, Optional};
-use super::{Dump, DumpError, DumpOptions, Dumped};
+use super::{Dump, DumpError, DumpOptions, InputFile};
 
-/// The first of the batches in `content` from `position` on that is there as a whole; `None` if there is none, and an error in
-/// words if what is there is not a batch.
+/// Parses the batch at `position`. Returns `None` if it is missing or incomplete, and an error message if it
+/// is malformed.
 pub(super) fn batch_at(content: &Bytes, position: usize) -> Option<Result<Batch, String>> {
     let rest = content.get(position..)?;
     if rest.len() < HEADER_LEN {
@@ -31,7 +31,7 @@ fn timestamp_type(header: &Header) -> &'static str {
 }
 
 impl Dump {
-    pub(super) fn log(&mut self, file: &Dumped<'_>, out: &mut dyn Write) -> Result<(), DumpError> {
+    pub(super) fn log(&mut self, file: &InputFile<'_>, out: &mut dyn Write) -> Result<(), DumpError> {
         match file.name.strip_suffix(".checkpoint") {
             None => writeln!(out, "Log starting offset: {}", file.base_offset()?)?,
             Some("bootstrap") => writeln!(out, "KRaft bootstrap snapshot")?,
@@ -40,7 +40,7 @@ impl Dump {
                     Some((offset.parse::<i64>().ok()?, epoch.parse::<i32>().ok()?))
                 });
                 let (offset, epoch) =
-                    id.ok_or_else(|| file.misnamed("the name is not <offset>-<epoch>.checkpoint"))?;
+                    id.ok_or_else(|| file.misnamed("the file name must be <offset>-<epoch>.checkpoint"))?;
                 writeln!(out, "Snapshot end offset: {offset}, epoch: {epoch}")?;
             }
         }
@@ -50,7 +50,7 @@ impl Dump {
             let batch = match batch {
                 Ok(batch) => batch,
                 Err(what) => {
-                    self.problem(format!("Not a batch in {}", file.path), format!("  {what}"));
+                    self.problem(format!("Malformed batch in {}", file.path), format!("  {what}"));
                     well = false;
                     break;
                 }
@@ -59,7 +59,7 @@ impl Dump {
             batch_line(&batch, position, valid, out)?;
             if !valid {
                 let line = format!("  position {position}, base offset {}", batch.header().base_offset);
-                self.problem(format!("Batches that are not what their checksums say in {}", file.path), line);
+                self.problem(format!("Checksum mismatches in {}", file.path), line);
             }
             if self.options.deep || self.options.print_data {
                 self.records(file, &batch, &mut last_offset, out)?;
@@ -70,8 +70,8 @@ impl Dump {
         if trailing > 0 {
             writeln!(out, "Found {trailing} invalid bytes at the end of {}", file.name)?;
             if well {
-                let line = format!("  {trailing} bytes from position {position} on");
-                self.problem(format!("No whole batch at the end of {}", file.path), line);
+                let line = format!("  {trailing} bytes starting at position {position}");
+                self.problem(format!("Incomplete batch at the end of {}", file.path), line);
             }
         }
         Ok(())
@@ -79,7 +79,7 @@ impl Dump {
 
     fn records(
         &mut self,
-        file: &Dumped<'_>,
+        file: &InputFile<'_>,
         batch: &Batch,
         last_offset: &mut Option<i64>,
         out: &mut dyn Write,
@@ -133,7 +133,7 @@ fn record_line(
 ) -> Result<(), DumpError> {
     let size = |bytes: Option<&[u8]>| bytes.map_or(-1, |bytes| bytes.len() as i64);
     let shown = options.print_data && !header.is_control();
-    // As the tool does it: without its metadata, a record without a key does not begin with the bar.
+    // Match Kafka's tool: with metadata skipped, a record without a key has no leading `|`.
     if !options.skip_record_metadata || (shown && record.key.is_some()) {
         write!(out, "|")?;
     }

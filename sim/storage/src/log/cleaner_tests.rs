@@ -1,4 +1,5 @@
-//! Compaction against a model: whatever is cleaned and whenever it crashes, the last committed value of each key stays.
+//! Tests compaction against a model. The last committed value of each key must survive any sequence of
+//! cleanings and crashes.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +9,7 @@ use trial_node::{Disk, LeaderEpoch, Offset, ProducerEpoch, ProducerId, Rng};
 use trial_wire::messages::EndTxnMarker;
 use trial_wire::{Batch, BatchBuilder, Compression, ControlRecord};
 
-use super::model_tests::Stopping;
+use super::model_tests::StoppingDisk;
 use super::*;
 use trial_disk::SimDisk;
 
@@ -18,7 +19,8 @@ const DAY: i64 = 24 * 3_600_000;
 /// A step of a test.
 #[derive(Clone, Debug)]
 enum Op {
-    /// Keys and values (odd ones are tombstones) of one batch; of a transaction if there is a producer.
+    /// Appends one batch of keys and values. Odd values are tombstones. The batch is transactional if it has
+    /// a producer.
     Append {
         producer: Option<u8>,
         records: Vec<(u8, u8)>,
@@ -28,7 +30,7 @@ enum Op {
         commit: bool,
     },
     Commit,
-    /// Cleans, some hours after the last time; the disk may stop after a few changes, by a kill or a power loss.
+    /// Advances the clock and cleans. A kill or power loss may stop the disk after a few writes.
     Clean {
         hours: u8,
         stop: Option<(u8, Option<u64>)>,
@@ -70,9 +72,9 @@ struct Run {
 
 /// Everything that cleaning must not change.
 #[derive(Debug, PartialEq)]
-struct Meaning {
+struct VisibleState {
     bounds: (Offset, Offset, Offset, Offset),
-    /// What readers of committed data know in the end.
+    /// The final value of each key for a `read_committed` consumer.
     values: BTreeMap<Vec<u8>, Vec<u8>>,
     open: Vec<OpenTransactionView>,
     /// Epoch and last sequence number of each producer.
@@ -101,7 +103,7 @@ impl Run {
         self.log = UnifiedLog::open(&mut self.disk, "t-0", options, NOW).unwrap().0;
     }
 
-    fn meaning(&mut self) -> Meaning {
+    fn visible_state(&mut self) -> VisibleState {
         let Run { disk, log, .. } = self;
         let stable = log.last_stable_offset();
         let mut aborted = Vec::new();
@@ -114,8 +116,8 @@ impl Run {
                     && (txn.first_offset..=txn.last_offset).contains(&record.offset)
             });
             if record.offset < stable && !record.control && !gone {
-                let key = record.key.expect("all have keys").to_vec();
-                // A tombstone says the same as no record.
+                let key = record.key.expect("every record has a key").to_vec();
+                // A tombstone is equivalent to no record.
                 match record.value {
                     Some(value) => drop(values.insert(key, value.to_vec())),
                     None => drop(values.remove(&key)),
@@ -128,7 +130,7 @@ impl Run {
         let mut producers = Vec::new();
         log.producers(&mut |p| producers.push((p.producer_id, p.producer_epoch, p.last_sequence)));
         let bounds = (log.log_start_offset(), log.high_watermark(), log.log_end_offset(), stable);
-        Meaning { bounds, values, open, producers }
+        VisibleState { bounds, values, open, producers }
     }
 
     fn step(&mut self, op: &Op) {
@@ -162,10 +164,10 @@ impl Run {
             Op::Commit => drop(self.log.update_high_watermark(self.log.log_end_offset())),
             Op::Clean { hours, stop } => {
                 self.now += i64::from(*hours) * 3_600_000;
-                // A power loss must lose nothing but what cleaning is about.
+                // Flush first, so that a power loss affects only the cleaner's writes.
                 self.log.flush(&mut self.disk).unwrap();
-                let before = self.meaning();
-                let disk = &mut Stopping { inner: &mut self.disk, left: stop.map(|(after, _)| after) };
+                let before = self.visible_state();
+                let disk = &mut StoppingDisk { inner: &mut self.disk, left: stop.map(|(after, _)| after) };
                 let cleaned = self.log.clean(disk, self.now, usize::MAX);
                 match stop {
                     None => assert!(cleaned.unwrap().after <= self.log.size()),
@@ -177,21 +179,21 @@ impl Run {
                         self.reopen(false);
                     }
                 }
-                assert_eq!(self.meaning(), before);
-                // What is rebuilt from the files is the same.
+                assert_eq!(self.visible_state(), before);
+                // Recovery rebuilds the same state from the files.
                 self.disk.crash_process();
                 self.reopen(false);
-                assert_eq!(self.meaning(), before);
+                assert_eq!(self.visible_state(), before);
             }
             Op::Reopen { clean } => {
-                let before = self.meaning();
+                let before = self.visible_state();
                 if *clean {
                     self.log.clone().close(&mut self.disk).unwrap();
                 } else {
                     self.disk.crash_process();
                 }
                 self.reopen(*clean);
-                assert_eq!(self.meaning(), before);
+                assert_eq!(self.visible_state(), before);
             }
         }
         let mut next = self.log.log_start_offset();
@@ -215,7 +217,7 @@ proptest! {
     })]
 
     #[test]
-    fn cleaning_changes_nothing_that_readers_of_committed_data_know(
+    fn cleaning_preserves_read_committed_state(
         ops in proptest::collection::vec(op(), 1..60),
     ) {
         let mut run = Run::new();
@@ -240,19 +242,20 @@ fn a_cleaned_log_is_smaller_and_not_due_again() {
     assert!(run.log.size() < size / 2 && !run.log.is_cleaning_due(NOW));
     let read = run.log.read(&mut run.disk, Offset(0), 1 << 20, run.log.log_end_offset(), true).unwrap();
     assert!(!read.records.is_empty());
-    // What has become small fits into fewer segments the next time.
+    // The next cleaning merges the shrunken segments.
     run.log.clean(&mut run.disk, NOW, usize::MAX).unwrap();
     assert!(run.log.segment_count() < segments / 2);
     let names = run.disk.list("t-0").unwrap();
     let snapshots = names.iter().filter(|name| name.ends_with(".snapshot")).count();
-    assert!(snapshots <= run.log.segment_count(), "those of segments that are gone go with them: {names:?}");
+    assert!(snapshots <= run.log.segment_count(), "snapshots are deleted with their segments: {names:?}");
 }
 
 #[test]
-fn tombstones_and_markers_go_at_their_delete_horizon_but_not_what_tells_an_epoch() {
+fn tombstones_and_markers_expire_unless_they_carry_a_producer_epoch() {
     let mut run = Run::new();
     let tombstone = |key| vec![(key, 1)];
-    // Producer 1 goes on after its first transaction; of producer 2 only the epoch is known after its marker.
+    // Producer 1 keeps writing after its first transaction. Producer 2 has only an epoch left after its
+    // marker.
     run.step(&Op::Append { producer: Some(1), records: tombstone(1) });
     run.step(&Op::End { producer: 1, commit: true });
     run.step(&Op::Append { producer: Some(2), records: tombstone(2) });
@@ -292,7 +295,11 @@ fn tombstones_and_markers_go_at_their_delete_horizon_but_not_what_tells_an_epoch
     assert_eq!(early(&mut run), all);
     run.reopen(false);
     clean(&mut run, 11);
-    assert_eq!(early(&mut run), [(1, true), (3, true)], "a marker's time begins without its records");
+    assert_eq!(
+        early(&mut run),
+        [(1, true), (3, true)],
+        "a marker gets a delete horizon only once its records are gone"
+    );
     clean(&mut run, 11);
     assert_eq!(early(&mut run), [(1, true), (3, true)]);
     clean(&mut run, 12);
@@ -300,7 +307,7 @@ fn tombstones_and_markers_go_at_their_delete_horizon_but_not_what_tells_an_epoch
 }
 
 #[test]
-fn where_epochs_began_is_known_even_if_their_first_records_are_gone() {
+fn epoch_start_offsets_survive_compaction() {
     let mut run = Run::new();
     for i in 0..60u8 {
         let mut batch = BatchBuilder::new(Compression::None);
@@ -315,7 +322,7 @@ fn where_epochs_began_is_known_even_if_their_first_records_are_gone() {
     let at = run.log.log_end_offset();
     assert_eq!((before[0], before[4]), (Some((LeaderEpoch(0), Offset(13))), Some((LeaderEpoch(4), at))));
     run.disk.crash_process();
-    // All of it is replayed.
+    // Replay the whole log.
     let options = LogOpen { clean_shutdown: false, ..LogOpen::new(config()) };
     run.log = UnifiedLog::open(&mut run.disk, "t-0", options, NOW).unwrap().0;
     let after: Vec<_> = ends(&run);
@@ -355,7 +362,7 @@ fn a_cleaning_waits_for_the_lags_and_the_ratio() {
     assert!(!due(1_000_000, i64::MAX, NOW));
     assert!(!due(1_000_000, DAY, NOW + DAY));
     assert!(due(1_000_000, DAY, NOW + DAY + 1));
-    // How far it was cleaned is written down.
+    // The cleaner's position has to be restored from a checkpoint.
     run.log.clean(&mut run.disk, NOW, usize::MAX).unwrap();
     let to = run.log.cleaned_to();
     run.reopen(false);
@@ -365,7 +372,7 @@ fn a_cleaning_waits_for_the_lags_and_the_ratio() {
 }
 
 #[test]
-fn what_cannot_be_read_stays_as_it_is() {
+fn an_unreadable_log_is_left_uncompacted() {
     let mut run = Run::new();
     for i in 0..40u8 {
         run.step(&Op::Append { producer: None, records: vec![(i % 4, 2 * i); 4] });

@@ -1,4 +1,4 @@
-//! What a log does about a device that does not keep what was written.
+//! Tests how the log detects and recovers from corrupted or lost data on disk.
 
 use bytes::Bytes;
 use trial_node::{Disk, DiskError, LeaderEpoch, Offset, Rng, TopicPartition};
@@ -27,7 +27,7 @@ fn open(disk: &mut SimDisk, options: LogOpen) -> (UnifiedLog, RecoveryReport) {
     UnifiedLog::open(&mut disk.for_node(), FOLDER, options, 0).unwrap()
 }
 
-/// A log of several segments and leader epochs, all of it flushed.
+/// Creates a fully flushed log with several segments and leader epochs.
 fn log() -> (SimDisk, UnifiedLog) {
     let mut disk = SimDisk::new();
     let (mut log, _) = open(&mut disk, LogOpen::new(config()));
@@ -50,7 +50,7 @@ fn read(log: &UnifiedLog, disk: &mut SimDisk, from: i64, max_bytes: usize) -> Re
     log.read(&mut disk.for_node(), Offset(from), max_bytes, end, true).map(|data| data.records)
 }
 
-/// Whether the log ends before what had been flushed, and recovery says so.
+/// Returns true if recovery reported losing flushed data.
 fn lost_flushed(report: &RecoveryReport) -> bool {
     report.repairs.iter().any(|repair| repair.what.contains("flushed up to"))
 }
@@ -60,7 +60,7 @@ fn is_corrupt<T: std::fmt::Debug>(read: &Result<T, ReadError>) -> bool {
 }
 
 #[test]
-fn whichever_bit_has_flipped_nobody_is_given_it() {
+fn flipped_bits_are_never_served() {
     let (mut good, log) = log();
     let end = log.log_end_offset().0;
     let expected: Vec<_> = (0..end).map(|from| read(&log, &mut good, from, 400).unwrap()).collect();
@@ -85,7 +85,7 @@ fn whichever_bit_has_flipped_nobody_is_given_it() {
 }
 
 #[test]
-fn an_index_that_rots_hides_nothing() {
+fn a_corrupt_index_hides_no_records() {
     let (mut good, log) = log();
     let end = log.log_end_offset().0;
     let expected: Vec<_> = (0..end).map(|from| read(&log, &mut good, from, 400).unwrap()).collect();
@@ -106,7 +106,7 @@ fn an_index_that_rots_hides_nothing() {
 }
 
 #[test]
-fn what_is_in_the_page_cache_is_believed_and_what_came_from_the_device_is_not() {
+fn cached_data_is_trusted_and_device_reads_are_verified() {
     let (mut disk, log) = log();
     disk.lose_power(&mut Rng::named(1, "power"));
     let end = log.log_end_offset();
@@ -118,10 +118,10 @@ fn what_is_in_the_page_cache_is_believed_and_what_came_from_the_device_is_not() 
     }
 }
 
-/// The next start has no recovery point for the log ([`crate::log_dir::distrust`]): it is cut before what is bad, and what is
-/// left is good.
+/// After [`crate::log_dir::distrust`], the log has no recovery point. The next start truncates it at the
+/// corruption and leaves only valid data.
 #[test]
-fn a_log_that_is_not_believed_is_cut_before_what_has_rotted() {
+fn full_recovery_truncates_at_the_corruption() {
     let (good, log) = log();
     let end = log.log_end_offset();
     let mut cut = 0;
@@ -141,7 +141,7 @@ fn a_log_that_is_not_believed_is_cut_before_what_has_rotted() {
 }
 
 #[test]
-fn a_segment_that_is_lost_is_noticed_even_after_an_orderly_shutdown() {
+fn a_lost_segment_is_detected_after_a_clean_shutdown() {
     let (mut good, log) = log();
     let (end, segments) = (log.log_end_offset(), log.segment_count());
     log.close(&mut good).unwrap();
@@ -165,7 +165,7 @@ fn a_segment_that_is_lost_is_noticed_even_after_an_orderly_shutdown() {
 }
 
 #[test]
-fn an_orderly_shutdown_does_not_count_if_a_log_or_its_end_is_lost() {
+fn a_lost_log_or_tail_invalidates_a_clean_shutdown() {
     let (mut disk, log) = log();
     let end = log.log_end_offset();
     log.close(&mut disk).unwrap();
@@ -190,7 +190,7 @@ fn an_orderly_shutdown_does_not_count_if_a_log_or_its_end_is_lost() {
 }
 
 #[test]
-fn a_write_that_landed_elsewhere_is_not_believed_where_it_is() {
+fn a_misdirected_write_is_detected() {
     for seed in 0..100 {
         let (mut disk, mut log) = log();
         let good: Vec<Bytes> =
@@ -236,7 +236,7 @@ fn a_hole_before_a_batch_of_a_wrong_leader_epoch_is_found() {
     let len = disk.len(file);
     let whole = disk.read(file, 0, len).unwrap().to_vec();
     let size = whole.len() / 5;
-    // Offset 1 is missing, and the batch at offset 3 is of another leader epoch.
+    // Remove offset 1 and change the leader epoch of the batch at offset 3.
     let mut damaged = [&whole[..size], &whole[2 * size..]].concat();
     damaged[2 * size + 15] = 9;
     disk.truncate(file, 0).unwrap();

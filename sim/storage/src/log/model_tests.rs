@@ -1,5 +1,5 @@
-//! The log against a model: random operations, cleanings among them, with kills and power losses between any two operations of
-//! the disk.
+//! Tests the log against a model. Runs random operations, including compaction, and injects kills and power
+//! losses between any two disk operations.
 
 mod cleaning;
 mod disks;
@@ -15,41 +15,41 @@ use super::*;
 use trial_disk::{FileDisk, SimDisk};
 
 use cleaning::Cleaning;
-pub(super) use disks::Stopping;
+pub(super) use disks::StoppingDisk;
 use disks::TestDisk;
 use model::{LIMIT, Model, Transaction, key, last_of_each, transactions, values, view_of};
 
 const NOW: i64 = 1_700_000_000_000;
 
-/// A step of a test. Numbers are taken modulo what is possible.
+/// One step of a test. Numbers wrap around to fit the valid range.
 #[derive(Clone, Debug)]
 enum Op {
-    /// A leader appends one batch, of a producer or of none.
+    /// A leader appends one batch, with or without a producer id.
     Lead {
         producer: Option<u8>,
         records: u8,
         large: bool,
     },
-    /// A leader is given a producer's last batch again.
+    /// A producer resends its last batch to the leader.
     Resend {
         producer: u8,
     },
-    /// A follower is sent batches; some are a producer's, some open or end transactions.
+    /// A follower appends batches. Some have a producer id, and some start or end transactions.
     Follow {
         batches: Vec<(Option<u8>, u8)>,
         end_txn: bool,
     },
-    /// A coordinator ends a producer's transaction, or more: begins its next epoch (KIP-890).
+    /// A coordinator ends a producer's transaction, and optionally bumps its epoch (KIP-890).
     Mark {
         producer: u8,
         commit: bool,
         bump: bool,
     },
-    /// What is committed grows.
+    /// Advances the high watermark.
     HighWatermark {
         to: u16,
     },
-    /// The leader epoch grows.
+    /// Bumps the leader epoch.
     NewEpoch {
         assign: bool,
     },
@@ -58,25 +58,25 @@ enum Op {
         max_bytes: u16,
         bound: u16,
     },
-    /// Rarely where the log has been cleaned, as after an unclean election.
+    /// Occasionally truncates into the compacted range, as after an unclean election.
     Truncate {
         to: u16,
         where_cleaned: bool,
     },
-    StartAnew {
+    Reset {
         ahead: u8,
     },
-    /// To the middle of a batch, as DeleteRecords may, or between two.
+    /// Moves the log start offset to a batch boundary or, as DeleteRecords can, into a batch.
     AdvanceStart {
         to: u16,
         within: bool,
     },
-    /// Old segments go, so that at least so much stays.
+    /// Deletes old segments while at least `bytes` remain.
     Retain {
         bytes: u16,
     },
-    /// Some hours after the last time; before it all may become committed, and another segment may be begun. There may be room
-    /// for a few keys only.
+    /// Advances the clock and cleans, optionally committing everything and rolling first. `keys` limits the
+    /// size of the key map.
     Clean {
         hours: u8,
         keys: Option<u8>,
@@ -88,19 +88,20 @@ enum Op {
     FlushRolled,
     /// The broker writes its checkpoints.
     Checkpoint,
-    /// The kernel's flusher comes by.
+    /// The kernel's flusher runs.
     WriteBack,
     CleanRestart,
 }
 
-/// How a test goes on after the disk was told to stop.
+/// The kind of crash that follows once the disk stops.
 #[derive(Clone, Copy, Debug)]
 enum Crash {
     Kill,
     PowerLoss(u64),
 }
 
-/// An operation, and whether a crash comes before its `n`th change of the disk (or right after it, if it makes fewer).
+/// An operation with an optional crash. The crash comes before the `n`th disk write, or after the operation
+/// if it writes less.
 type Step = (Op, Option<(u8, Crash)>);
 
 fn op() -> impl Strategy<Value = Op> {
@@ -118,7 +119,7 @@ fn op() -> impl Strategy<Value = Op> {
         3 => any::<(u16, u16, u16)>().prop_map(|(from, max_bytes, bound)| Op::Read { from, max_bytes, bound }),
         2 => (any::<u16>(), proptest::bool::weighted(0.1))
             .prop_map(|(to, where_cleaned)| Op::Truncate { to, where_cleaned }),
-        1 => any::<u8>().prop_map(|ahead| Op::StartAnew { ahead }),
+        1 => any::<u8>().prop_map(|ahead| Op::Reset { ahead }),
         1 => any::<(u16, bool)>().prop_map(|(to, within)| Op::AdvanceStart { to, within }),
         1 => (0u16..9000).prop_map(|bytes| Op::Retain { bytes }),
         3 => (0u8..30, proptest::option::weighted(0.3, 0u8..7), proptest::bool::weighted(0.7), any::<bool>())
@@ -143,26 +144,26 @@ struct Run<D> {
     disk: D,
     log: UnifiedLog,
     model: Model,
-    /// When the last cleaning was, ms since the epoch.
+    /// The time of the last cleaning, in ms since the Unix epoch.
     now: i64,
     power_was_lost: bool,
 }
 
-/// What the log may hold after a crash in the middle of an operation.
-struct Possible {
-    /// The batches that are in it if nothing is lost.
+/// The states the log may be in after a crash during an operation.
+struct CrashOutcomes {
+    /// The log's content if nothing is lost.
     longest: Model,
-    /// A kill loses nothing before this.
+    /// A kill loses nothing below this offset.
     at_least: Offset,
-    /// Or the log may have started anew here.
-    anew: Option<Offset>,
-    /// Or some of it may have been cleaned.
+    /// The log may instead have been reset to start at this offset.
+    reset_at: Option<Offset>,
+    /// The log may instead be partly compacted.
     cleaning: Option<Cleaning>,
 }
 
-impl Possible {
-    fn new(longest: &Model, at_least: Offset) -> Box<Possible> {
-        Box::new(Possible { longest: longest.clone(), at_least, anew: None, cleaning: None })
+impl CrashOutcomes {
+    fn new(longest: &Model, at_least: Offset) -> Box<CrashOutcomes> {
+        Box::new(CrashOutcomes { longest: longest.clone(), at_least, reset_at: None, cleaning: None })
     }
 }
 
@@ -171,7 +172,7 @@ fn config() -> LogConfig {
         segment_bytes: 4000,
         index_interval_bytes: 250,
         flush_messages: 60,
-        // The timestamps are old.
+        // The test's timestamps are old, so disable expiry.
         producer_id_expiration_ms: i64::MAX,
         retention_ms: -1,
         compact: true,
@@ -191,11 +192,11 @@ impl<D: TestDisk> Run<D> {
         let result = self.apply(op, crash.map(|(after, _)| after));
         if let Some((_, crash)) = crash {
             let possible = match result {
-                // The operation was over.
-                Ok(()) => *Possible::new(&self.model, self.model.end()),
+                // The operation completed.
+                Ok(()) => *CrashOutcomes::new(&self.model, self.model.end()),
                 Err(possible) => *possible,
             };
-            let truncating = matches!(op, Op::Truncate { .. } | Op::StartAnew { .. });
+            let truncating = matches!(op, Op::Truncate { .. } | Op::Reset { .. });
             self.crash(*crash, possible, truncating);
         } else {
             assert!(result.is_ok(), "the disk works");
@@ -203,13 +204,13 @@ impl<D: TestDisk> Run<D> {
         self.check();
     }
 
-    /// Does the operation to the log and the model. If the disk stops, says what the log may hold.
-    fn apply(&mut self, op: &Op, stop_after: Option<u8>) -> Result<(), Box<Possible>> {
+    /// Applies the operation to both the log and the model. If the disk stops, returns the possible outcomes.
+    fn apply(&mut self, op: &Op, stop_after: Option<u8>) -> Result<(), Box<CrashOutcomes>> {
         let before = self.model.clone();
-        let unchanged = || Possible::new(&before, before.end());
+        let unchanged = || CrashOutcomes::new(&before, before.end());
         let log = &mut self.log;
         let model = &mut self.model;
-        let disk = &mut Stopping { inner: &mut self.disk, left: stop_after };
+        let disk = &mut StoppingDisk { inner: &mut self.disk, left: stop_after };
         match op {
             Op::Lead { producer, records, large } => {
                 let sender = producer.map(|producer| next_of(&log.producers, producer));
@@ -227,7 +228,7 @@ impl<D: TestDisk> Run<D> {
                 model.push(written);
                 match log.append_as_leader(disk, &batch, model.epoch, AppendOrigin::Client, NOW) {
                     Ok(info) => assert_eq!((info.first_offset, info.duplicate), (first_offset, false)),
-                    Err(AppendError::Disk(_)) => return Err(Possible::new(model, before.end())),
+                    Err(AppendError::Disk(_)) => return Err(CrashOutcomes::new(model, before.end())),
                     Err(error) => panic!("{error}"),
                 }
             }
@@ -250,7 +251,7 @@ impl<D: TestDisk> Run<D> {
                 for (producer, records) in batches {
                     let sender = producer.map(|producer| next_of(&known, producer));
                     let mut builder = match producer {
-                        // Not all that was written before a topic became compacted has keys.
+                        // Records written before a topic became compacted may have no key.
                         None if *records == 3 => {
                             let mut builder = BatchBuilder::new(Compression::None);
                             builder.push(1000, None, Some(b"no key"), &[]);
@@ -274,7 +275,7 @@ impl<D: TestDisk> Run<D> {
                 }
                 match log.append_as_follower(disk, bytes.freeze(), NOW) {
                     Ok(info) => assert_eq!(info.unwrap().first_offset, before.end()),
-                    Err(AppendError::Disk(_)) => return Err(Possible::new(model, before.end())),
+                    Err(AppendError::Disk(_)) => return Err(CrashOutcomes::new(model, before.end())),
                     Err(error) => panic!("{error}"),
                 }
             }
@@ -288,7 +289,7 @@ impl<D: TestDisk> Run<D> {
                 let origin = AppendOrigin::Marker { transaction_version: if *bump { 2 } else { 0 } };
                 match log.append_as_leader(disk, &batch, model.epoch, origin, NOW) {
                     Ok(info) => assert_eq!(info.first_offset, before.end()),
-                    Err(AppendError::Disk(_)) => return Err(Possible::new(model, before.end())),
+                    Err(AppendError::Disk(_)) => return Err(CrashOutcomes::new(model, before.end())),
                     Err(error) => panic!("{error}"),
                 }
             }
@@ -301,7 +302,8 @@ impl<D: TestDisk> Run<D> {
                 if *assign {
                     log.assign_epoch_start(disk, model.epoch).map_err(|_| unchanged())?;
                     assert_eq!(log.latest_epoch(), Some(model.epoch));
-                    // It is forgotten until it has records, so that replaying the batches tells the epochs.
+                    // Drop the epoch until it has records, so that the model can derive epochs from batches
+                    // alone.
                     log.truncate_to(disk, model.end()).map_err(|_| unchanged())?;
                 }
             }
@@ -312,7 +314,7 @@ impl<D: TestDisk> Run<D> {
                 let data = log.read(disk, from, usize::from(*max_bytes), bound, true).unwrap();
                 let expected = expected_read(model, from, usize::from(*max_bytes), bound);
                 let read: Vec<Batch> = Batches::new(data.records).map(|batch| batch.unwrap()).collect();
-                // A read ends with its segment, and a later one begins there.
+                // A read stops at the end of a segment, and the next read continues from there.
                 assert!(expected.starts_with(&read) && (expected.is_empty() || !read.is_empty()));
                 let next = read.last().map_or(from, |batch| Offset(batch.header().next_offset()));
                 assert_eq!(data.next_offset, next);
@@ -321,22 +323,23 @@ impl<D: TestDisk> Run<D> {
                 let lowest = if *where_cleaned { model.start } else { model.start.max(model.cleaned) };
                 let to = lowest + i64::from(*to) % (model.end() - lowest + 1);
                 model.cut(to);
-                // What was deleted stays deleted, even if the batch that is cut goes back to before the log's start.
-                let anew = (model.end() < before.start).then_some(before.start);
-                if let Some(at) = anew {
+                // Deleted records stay deleted, even if the truncated batch begins below the log start
+                // offset.
+                let reset_at = (model.end() < before.start).then_some(before.start);
+                if let Some(at) = reset_at {
                     *model = Model::new(at, model.epoch);
                 }
                 if log.truncate_to(disk, to).is_err() {
-                    let possible = Possible::new(&before, anew.map_or(model.end(), |_| Offset(0)));
-                    return Err(Box::new(Possible { anew, ..*possible }));
+                    let possible = CrashOutcomes::new(&before, reset_at.map_or(model.end(), |_| Offset(0)));
+                    return Err(Box::new(CrashOutcomes { reset_at, ..*possible }));
                 }
             }
-            Op::StartAnew { ahead } => {
+            Op::Reset { ahead } => {
                 let at = model.end() + i64::from(*ahead);
                 *model = Model::new(at, model.epoch);
                 if log.truncate_fully_and_start_at(disk, at).is_err() {
-                    let possible = Possible::new(&before, Offset(0));
-                    return Err(Box::new(Possible { anew: Some(at), ..*possible }));
+                    let possible = CrashOutcomes::new(&before, Offset(0));
+                    return Err(Box::new(CrashOutcomes { reset_at: Some(at), ..*possible }));
                 }
             }
             Op::AdvanceStart { to, within } => {
@@ -346,44 +349,44 @@ impl<D: TestDisk> Run<D> {
                     to = ends.filter(|end| *end <= to).last().unwrap_or(model.start);
                 }
                 log.update_high_watermark(model.end());
-                // What is before the start must be flushed, or a power loss could end the log before it.
+                // Flush first, or a power loss could leave the log ending below its start offset.
                 log.flush(disk).map_err(|_| unchanged())?;
                 model.flushed = model.end();
                 model.start = model.start.max(to);
                 let result =
                     log.advance_log_start_offset(disk, to).and_then(|_| log.delete_segments_before(disk, to));
                 if result.is_err() {
-                    return Err(Possible::new(model, model.end()));
+                    return Err(CrashOutcomes::new(model, model.end()));
                 }
             }
             Op::Retain { bytes } => {
                 log.set_config(LogConfig { retention_bytes: i64::from(*bytes), ..config() });
-                // What ends before the start goes whatever its size.
+                // Segments below the log start offset are deleted regardless of size.
                 log.delete_old_segments(disk, NOW).map_err(|_| unchanged())?;
                 let size = log.size();
                 let result =
                     log.enforce_retention(disk, NOW).and_then(|_| log.delete_old_segments(disk, NOW));
                 log.set_config(config());
-                // The broker writes down where it starts before anything is deleted.
+                // The broker checkpoints the log start offset before deleting anything.
                 model.start = log.log_start_offset();
                 if result.is_err() {
-                    return Err(Possible::new(model, model.end()));
+                    return Err(CrashOutcomes::new(model, model.end()));
                 }
                 assert!(log.size() >= size.min(u64::from(*bytes)));
             }
             Op::Clean { hours, keys, commit, roll } => {
-                if model.ghost.take().is_some() {
-                    // What a truncation has cut off stays so: to be undone after a cleaning is not for a model. The flusher
-                    // writes what was dirty when it last came.
+                if model.before_truncation.take().is_some() {
+                    // Make the truncation durable, because the model cannot undo it after a cleaning. This
+                    // takes two passes: the flusher only writes data that was dirty at its previous pass.
                     self.disk.write_back();
                     self.disk.write_back();
                 }
-                let disk = &mut Stopping { inner: &mut self.disk, left: stop_after };
+                let disk = &mut StoppingDisk { inner: &mut self.disk, left: stop_after };
                 if *commit {
                     log.update_high_watermark(model.end());
                 }
                 if *roll {
-                    log.roll(disk, NOW).map_err(|_| Possible::new(model, model.end()))?;
+                    log.roll(disk, NOW).map_err(|_| CrashOutcomes::new(model, model.end()))?;
                 }
                 self.now += i64::from(*hours) * 3_600_000;
                 let cleaning = Cleaning {
@@ -400,9 +403,9 @@ impl<D: TestDisk> Run<D> {
                         self.note_cleaned(Cleaning { done_to, ..cleaning });
                     }
                     Err(CleanError::Disk(_)) => {
-                        return Err(Box::new(Possible {
+                        return Err(Box::new(CrashOutcomes {
                             cleaning: Some(cleaning),
-                            ..*Possible::new(model, model.end())
+                            ..*CrashOutcomes::new(model, model.end())
                         }));
                     }
                     Err(error) => panic!("{error}"),
@@ -419,7 +422,7 @@ impl<D: TestDisk> Run<D> {
             Op::CleanRestart => {
                 log.clone().close(disk).map_err(|_| unchanged())?;
                 let mut repairs = self.open(true);
-                // One that was never synced may be found only now, and is not needed.
+                // A damaged snapshot that was never synced may only be noticed now. It is not needed.
                 repairs.retain(|repair| !(self.power_was_lost && repair.path.ends_with(".snapshot")));
                 assert_eq!(repairs, []);
             }
@@ -442,7 +445,7 @@ impl<D: TestDisk> Run<D> {
         report.repairs
     }
 
-    /// The log has been cleaned, or some of it: the model takes over what it holds, if that may be.
+    /// Checks that a full or partial cleaning was valid, then copies the log's content into the model.
     fn note_cleaned(&mut self, cleaning: Cleaning) {
         let Run { disk, log, model, .. } = self;
         let visible = model.batches.partition_point(|batch| batch.header().next_offset() <= model.start.0);
@@ -460,22 +463,22 @@ impl<D: TestDisk> Run<D> {
         }
     }
 
-    fn crash(&mut self, crash: Crash, possible: Possible, truncating: bool) {
+    fn crash(&mut self, crash: Crash, possible: CrashOutcomes, truncating: bool) {
         self.disk.crash(crash);
         self.power_was_lost |= matches!(crash, Crash::PowerLoss(_));
-        let ghost = (possible.longest.batches.clone(), possible.longest.written.clone());
+        let before_truncation = (possible.longest.batches.clone(), possible.longest.written.clone());
         let flushed = self.model.flushed;
         self.model.start = possible.longest.start;
         self.open(false);
         let end = self.log.log_end_offset();
-        // What is before the log's start need not have been flushed before it went.
+        // Records below the log start offset may have been deleted without being flushed.
         let lost_before_start =
             matches!(crash, Crash::PowerLoss(_)) && end == possible.longest.start && end > flushed;
-        // Or all segments are gone, and the one that is to follow them has not come.
-        let anew = possible.anew.is_some_and(|at| end == at || end == possible.longest.start);
-        if (anew || lost_before_start) && self.log.size() == 0 {
-            let ghost = self.model.ghost.take();
-            self.model = Model { ghost, ..Model::new(end, self.model.epoch) };
+        // Or all segments were deleted and their replacement was not created yet.
+        let reset_at = possible.reset_at.is_some_and(|at| end == at || end == possible.longest.start);
+        if (reset_at || lost_before_start) && self.log.size() == 0 {
+            let before_truncation = self.model.before_truncation.take();
+            self.model = Model { before_truncation, ..Model::new(end, self.model.epoch) };
         } else {
             let mut model = possible.longest;
             let longest = model.end();
@@ -484,10 +487,10 @@ impl<D: TestDisk> Run<D> {
             let held =
                 seen.last().is_none_or(|last| model.batches.iter().any(|batch| view_of(batch) == *last));
             if let Crash::PowerLoss(_) = crash
-                && let Some(ghost) = model.ghost.take()
+                && let Some(before_truncation) = model.before_truncation.take()
                 && !held
             {
-                (model.batches, model.written) = ghost;
+                (model.batches, model.written) = before_truncation;
             }
             model.cut(end);
             assert_eq!(model.end(), end, "the log ends between two batches that it has held");
@@ -501,19 +504,19 @@ impl<D: TestDisk> Run<D> {
             if let Crash::Kill = crash
                 && truncating
             {
-                model.ghost = Some(ghost);
+                model.before_truncation = Some(before_truncation);
             }
             self.model = model;
             if let Some(cleaning) = possible.cleaning {
                 self.note_cleaned(cleaning);
             }
         }
-        // The broker writes the checkpoint anew when recovery has pulled it back.
+        // The broker rewrites the checkpoint when recovery lowers the recovery point.
         self.model.recovery_checkpoint = self.log.recovery_point().min(self.model.recovery_checkpoint);
         self.model.flushed = self.log.recovery_point();
     }
 
-    /// Compares everything that can be seen of the log with the model.
+    /// Compares all observable log state with the model.
     fn check(&mut self) {
         let Run { disk, log, model, .. } = self;
         assert_eq!((log.log_start_offset(), log.log_end_offset()), (model.start, model.end()));
@@ -528,8 +531,8 @@ impl<D: TestDisk> Run<D> {
         assert_eq!(seen, expected);
         let names = disk.list("t-0").unwrap();
         let left = |name: &&String| name.ends_with(".cleaned") || name.ends_with(".swap");
-        assert_eq!(names.iter().find(left), None, "what a cleaning has left");
-        // Of an empty log the last epoch may or may not be known.
+        assert_eq!(names.iter().find(left), None, "the cleaner left a temporary file");
+        // An empty log may or may not remember its last epoch.
         if model.start < model.end() {
             assert_eq!(log.epochs, model.epochs());
         }
@@ -561,7 +564,7 @@ impl<D: TestDisk> Run<D> {
     }
 }
 
-/// Compares the index of aborted transactions and the last stable offset with what the batches tell.
+/// Checks the aborted transaction index and the last stable offset against the batches.
 fn check_transactions(log: &UnifiedLog, all: &[Transaction]) {
     let high_watermark = log.high_watermark();
     let unstable = |(_, _, end): &&Transaction| end.is_none_or(|(marker, _)| marker >= high_watermark.0);
@@ -582,8 +585,8 @@ fn check_transactions(log: &UnifiedLog, all: &[Transaction]) {
             })
             .collect();
         expected.sort_by_key(|txn| txn.2);
-        // Cleaning leaves an aborted transaction in the index as long as its marker's segment stays as it is. What it covers
-        // may be gone, in part or all of it.
+        // An aborted transaction stays in the index until the cleaner rewrites its marker's segment. Some or
+        // all of its records may already be gone.
         for (producer, first, last) in &found {
             let other = |txn: &&Transaction| {
                 let end = txn.2.map_or(i64::MAX, |(marker, _)| marker);
@@ -598,7 +601,7 @@ fn check_transactions(log: &UnifiedLog, all: &[Transaction]) {
     }
 }
 
-/// A producer with its epoch and its next sequence number, as far as the log knows it.
+/// Returns the producer with its epoch and next sequence number according to the log.
 fn next_of(known: &ProducerStateManager, producer: u8) -> (u8, ProducerEpoch, i32) {
     match last_of_each(known).get(&ProducerId(producer.into())) {
         None => (producer, ProducerEpoch(0), 0),
@@ -634,7 +637,7 @@ fn expected_read(model: &Model, from: Offset, max_bytes: usize, bound: Offset) -
         .collect()
 }
 
-/// The same cases every time; to look for more, change the seed and the number of cases.
+/// Runs the same cases every time. To explore further, change the seed and the number of cases.
 fn cases(cases: u32) -> ProptestConfig {
     let rng_seed = proptest::test_runner::RngSeed::Fixed(1);
     ProptestConfig { cases, rng_seed, failure_persistence: None, ..ProptestConfig::default() }
@@ -666,8 +669,8 @@ proptest! {
     }
 }
 
-/// A log of several segments with all that a cleaning has to do with: keys that come again, tombstones, transactions of each
-/// kind, and some of it cleaned before.
+/// Builds a multi-segment log that exercises the whole cleaner: repeated keys, tombstones, every kind of
+/// transaction, and an already compacted range.
 fn to_be_cleaned() -> Run<SimDisk> {
     let mut run = Run::new(SimDisk::new());
     for round in 0..6u8 {
@@ -678,7 +681,7 @@ fn to_be_cleaned() -> Run<SimDisk> {
         run.step(&(Op::Mark { producer: 3, commit: round % 3 == 1, bump: false }, None));
         run.step(&(Op::Lead { producer: Some(1), records: 4, large: false }, None));
         if round > 3 {
-            // So that one segment takes the place of several.
+            // Create small segments for the cleaner to merge.
             run.step(&(Op::Roll, None));
         }
         if round < 3 {
@@ -693,7 +696,7 @@ fn a_cleaning_may_be_interrupted_at_any_operation_of_the_disk() {
     let run = to_be_cleaned();
     let (hours, clean) = (30, Op::Clean { hours: 30, keys: None, commit: true, roll: true });
     let (mut disk, mut log) = (run.disk.clone(), run.log.clone());
-    let mut counting = Stopping { inner: &mut disk, left: Some(u8::MAX) };
+    let mut counting = StoppingDisk { inner: &mut disk, left: Some(u8::MAX) };
     log.update_high_watermark(log.log_end_offset());
     log.roll(&mut counting, NOW).unwrap();
     let cleaned = log.clean(&mut counting, run.now + hours * 3_600_000, usize::MAX).unwrap();
@@ -703,7 +706,7 @@ fn a_cleaning_may_be_interrupted_at_any_operation_of_the_disk() {
         for crash in [Crash::Kill].into_iter().chain((0..6).map(Crash::PowerLoss)) {
             let mut run = run.clone();
             run.step(&(clean.clone(), Some((after, crash))));
-            // What was interrupted is done the next time.
+            // The next cleaning finishes the interrupted work.
             run.step(&(clean.clone(), None));
             run.step(&(Op::CleanRestart, None));
         }

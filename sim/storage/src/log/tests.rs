@@ -1,4 +1,4 @@
-//! Directed tests: one situation each.
+//! Unit tests for appending, reading, truncating and recovering a log.
 
 mod retention;
 mod validation;
@@ -69,7 +69,7 @@ impl Fixture {
         out
     }
 
-    /// Opens the log again as after a kill with this recovery point, or a clean shutdown.
+    /// Reopens the log after a kill with the given recovery point, or after a clean shutdown for `None`.
     fn reopen(&mut self, recovery_point: Option<i64>) -> Vec<Repair> {
         self.disk.crash_process();
         let options = LogOpen {
@@ -121,7 +121,7 @@ fn a_leader_assigns_offsets_and_epochs() {
 }
 
 #[test]
-fn what_is_read_is_what_a_follower_can_append() {
+fn a_follower_can_append_batches_read_from_the_leader() {
     let mut leader = Fixture::new(config());
     leader.fill(30, 1);
     leader.append(&from_producer(7, 0, 0, 2), 2).unwrap();
@@ -153,7 +153,7 @@ fn one_fetch_may_span_segments_of_a_follower() {
 }
 
 #[test]
-fn a_follower_refuses_damage_and_disorder() {
+fn a_follower_rejects_corrupt_and_out_of_order_batches() {
     let mut leader = Fixture::new(LogConfig::default());
     leader.fill(2, 1);
     let end = leader.log.log_end_offset();
@@ -222,7 +222,7 @@ fn a_read_at_the_tail_shares_memory() {
 }
 
 #[test]
-fn a_reader_that_has_enough_is_spared_a_copy() {
+fn read_enough_stops_early_to_avoid_a_copy() {
     let mut f = Fixture::new(LogConfig::default());
     let mut builder = BatchBuilder::new(Compression::None);
     builder.push(NOW, None, Some(&vec![7; 50_000]), &[]);
@@ -254,7 +254,7 @@ fn idempotent_producers_are_held_to_their_sequence() {
     for i in 0..7 {
         f.append(&from_producer(1, 0, i * 2, 2), 0).unwrap();
     }
-    // The last five batches are known as duplicates, with their original offsets.
+    // The last five batches are detected as duplicates and return their original offsets.
     for i in 2..7 {
         let info = f.append(&from_producer(1, 0, i * 2, 2), 0).unwrap();
         assert!(info.duplicate);
@@ -265,7 +265,7 @@ fn idempotent_producers_are_held_to_their_sequence() {
         |sequence| Err(AppendError::OutOfOrderSequence { producer_id, sequence, last_sequence: 13 });
     assert_eq!(f.append(&from_producer(1, 0, 0, 2), 0), refused(0));
     assert_eq!(f.append(&from_producer(1, 0, 15, 2), 0), refused(15));
-    // The same first number with another count is no duplicate.
+    // The same base sequence with a different record count is not a duplicate.
     assert_eq!(f.append(&from_producer(1, 0, 12, 1), 0), refused(12));
     assert_eq!(f.log.log_end_offset(), Offset(14));
 
@@ -276,7 +276,7 @@ fn idempotent_producers_are_held_to_their_sequence() {
     let (epoch, current) = (ProducerEpoch(0), ProducerEpoch(1));
     let refused = AppendError::InvalidProducerEpoch { producer_id, epoch, current };
     assert_eq!(f.append(&from_producer(1, 0, 14, 1), 0), Err(refused));
-    // A producer whose records are gone may go on where it was.
+    // A producer whose records were deleted may resume at any sequence.
     assert!(!f.append(&from_producer(2, 3, 99, 1), 0).unwrap().duplicate);
 }
 
@@ -291,7 +291,7 @@ fn sequence_numbers_wrap() {
 }
 
 #[test]
-fn clients_may_not_write_what_brokers_write() {
+fn clients_cannot_append_broker_only_batches() {
     let mut f = Fixture::new(LogConfig { max_message_bytes: 200, ..LogConfig::default() });
     let marker = ControlRecord::Commit(EndTxnMarker::default()).batch(0, 0, NOW);
     assert!(matches!(f.append(&marker, 0), Err(AppendError::InvalidRecord { .. })));
@@ -305,7 +305,7 @@ fn clients_may_not_write_what_brokers_write() {
 }
 
 #[test]
-fn log_append_time_is_written_over_the_producers() {
+fn log_append_time_overwrites_producer_timestamps() {
     let config = LogConfig { message_timestamp_type: TimestampType::LogAppendTime, ..LogConfig::default() };
     let mut f = Fixture::new(config);
     assert_eq!(f.append(&plain(3, 5), 1).unwrap().log_append_time_ms, NOW);
@@ -317,7 +317,7 @@ fn log_append_time_is_written_over_the_producers() {
     assert_eq!(f.log.offset_for_timestamp(&mut f.disk, NOW + 1).unwrap(), None);
 }
 
-/// A batch of one record of a transaction.
+/// Builds a transactional batch with one record.
 fn transactional(id: i64, epoch: i16, sequence: i32) -> Batch {
     let mut builder = BatchBuilder::new(Compression::None);
     builder.push(NOW, None, Some(b"x"), &[]);
@@ -335,7 +335,7 @@ fn marker(id: i64, epoch: i16, commit: bool, coordinator_epoch: i32) -> Batch {
 }
 
 impl Fixture {
-    /// The coordinator confirms that the producer's transaction may begin here.
+    /// Completes transaction verification for the producer.
     fn verify(&mut self, id: i64, epoch: i16, sequence: i32) {
         let (id, epoch) = (ProducerId(id), ProducerEpoch(epoch));
         let guard = self.log.begin_verification(id, epoch, sequence, NOW).unwrap();
@@ -383,7 +383,7 @@ fn an_open_transaction_holds_the_last_stable_offset_back() {
 }
 
 #[test]
-fn a_transaction_begins_only_once_it_is_verified_and_not_with_what_was_verified_before_a_marker() {
+fn a_transaction_needs_verification_newer_than_the_last_marker() {
     let mut f = Fixture::new(LogConfig::default());
     let refused = AppendError::InvalidTxnState { producer_id: ProducerId(1) };
     assert_eq!(f.append(&transactional(1, 0, 0), 0), Err(refused.clone()));
@@ -412,7 +412,11 @@ fn markers_of_old_epochs_and_old_coordinators_are_refused() {
         current: ProducerEpoch(5),
     };
     assert_eq!(f.mark(&marker(1, 4, true, 0), 0), Err(epoch(4)));
-    assert_eq!(f.mark(&marker(1, 5, true, 0), 2), Err(epoch(5)), "that of the transaction before");
+    assert_eq!(
+        f.mark(&marker(1, 5, true, 0), 2),
+        Err(epoch(5)),
+        "the guard belongs to the previous transaction"
+    );
     f.mark(&marker(1, 6, false, 3), 2).unwrap();
     assert_eq!(f.mark(&marker(1, 6, false, 3), 2).unwrap().first_offset, Offset(2), "sent again");
     let fenced = AppendError::TransactionCoordinatorFenced {
@@ -473,7 +477,7 @@ fn aborted_transactions_are_indexed_by_segment_and_survive() {
 }
 
 #[test]
-fn timestamps_lead_to_offsets_across_segments() {
+fn timestamp_lookup_works_across_segments() {
     let mut f = Fixture::new(config());
     f.fill(40, 0);
     // Batch i has the offsets 3i.. and the timestamps 30i, 30i + 1, 30i + 2.
@@ -492,7 +496,7 @@ fn timestamps_lead_to_offsets_across_segments() {
 }
 
 #[test]
-fn the_largest_timestamp_is_one_of_a_record_that_is_not_deleted() {
+fn max_timestamp_ignores_deleted_records() {
     let mut f = Fixture::new(LogConfig::default());
     let mut falling = BatchBuilder::new(Compression::None);
     for i in 0..4 {
@@ -539,7 +543,7 @@ fn truncation_cuts_records_epochs_producers_and_the_high_watermark() {
     let before = f.batches(0);
     assert!(!f.log.truncate_to(&mut f.disk, Offset(60)).unwrap());
     assert_eq!(f.log.truncations(), 0);
-    // In the middle of the batch 24..=26.
+    // Truncate in the middle of batch 24..=26.
     assert!(f.log.truncate_to(&mut f.disk, Offset(25)).unwrap());
     assert_eq!(f.log.truncations(), 1);
     assert_eq!(
@@ -567,7 +571,7 @@ fn truncation_forgets_an_epoch_that_got_no_records() {
 }
 
 #[test]
-fn a_log_can_start_anew_elsewhere() {
+fn full_truncation_restarts_the_log_at_a_new_offset() {
     let mut f = Fixture::new(config());
     f.fill(20, 3);
     f.log.truncate_fully_and_start_at(&mut f.disk, Offset(500)).unwrap();
@@ -583,7 +587,7 @@ fn a_log_can_start_anew_elsewhere() {
 }
 
 #[test]
-fn the_start_moves_and_old_segments_go() {
+fn segments_below_the_log_start_offset_are_deleted() {
     let mut f = Fixture::new(config());
     f.fill(40, 3);
     let segments = f.log.segment_count();
@@ -637,7 +641,7 @@ fn a_torn_tail_is_cut_off() {
 }
 
 #[test]
-fn a_flipped_bit_in_what_was_not_flushed_cuts_the_log_there() {
+fn recovery_truncates_at_a_flipped_bit_in_unflushed_data() {
     let mut f = Fixture::new(config());
     f.fill(20, 3);
     let whole = f.batches(0);
@@ -659,7 +663,7 @@ fn a_flipped_bit_in_what_was_not_flushed_cuts_the_log_there() {
 }
 
 #[test]
-fn a_cleanly_lost_suffix_is_noticed_by_the_hole() {
+fn a_gap_between_segments_reveals_a_lost_tail() {
     let mut f = Fixture::new(config());
     f.fill(20, 3);
     let whole = f.batches(0);
@@ -769,7 +773,7 @@ fn missing_and_corrupt_snapshots_are_replaced_by_a_replay() {
 }
 
 #[test]
-fn a_snapshot_beyond_the_log_is_not_believed() {
+fn a_snapshot_beyond_the_log_end_is_discarded() {
     let mut f = Fixture::new(config());
     f.append(&from_producer(1, 0, 0, 3), 1).unwrap();
     f.log.clone().close(&mut f.disk).unwrap();

@@ -8,12 +8,13 @@ use super::*;
 use crate::api::{APIS, Api};
 use crate::message::{decode_request, decode_response, encode_request, encode_response};
 
-/// What a decoded message may take of memory for each of its bytes. The worst are small structures with a tagged field each.
+/// The memory a decoded message may use per input byte. The worst case is small structures with one tagged
+/// field each.
 const EXPANSION_MAX: u64 = 128;
-/// And whatever its size: the error (with a backtrace, if the environment asks for that), and the counters of shared bytes.
+/// A fixed allowance for reference counts and the error, which may include a backtrace.
 const CONSTANT_MAX: u64 = 16 << 10;
 
-/// Numbers that look random and are the same for the same seed (SplitMix64).
+/// A seeded pseudo-random generator (SplitMix64).
 #[derive(Clone)]
 struct Random(u64);
 
@@ -35,18 +36,20 @@ impl Random {
     }
 }
 
-/// What a sample is filled with.
+/// The strategy for filling a sample message.
 #[derive(Clone)]
 enum Filling {
-    /// Two elements in every array, every tag that there is, and every byte a 1: the sample is then as an encoder writes it.
+    /// Two elements per array, every known tag, and every byte set to 1. The result matches an encoder's
+    /// output exactly.
     Ones,
     /// Anything that the shape allows.
     Random { random: Random, nulls: bool },
-    /// Nothing, but `count` elements in the arrays that lie within `depth` others; a tagged field in each structure if `tagged`.
+    /// Empty except for `count` elements in each array at nesting level `depth`. With `tagged`, every
+    /// structure has a tagged field.
     Full { depth: usize, count: usize, tagged: bool },
 }
 
-/// Writes what a shape demands.
+/// Generates a message body from a shape.
 struct Sample {
     out: Vec<u8>,
     version: i16,
@@ -184,7 +187,7 @@ impl Sample {
     }
 }
 
-/// Requests or responses: what the tests do with both.
+/// Lets a test cover both requests and responses.
 #[derive(Clone, Copy, Debug)]
 enum Direction {
     Request,
@@ -236,8 +239,8 @@ fn everything() -> impl Iterator<Item = (Direction, ApiKey, i16)> {
     APIS.iter().flat_map(move |api| versions(api).map(|version| (api.key, version))).flat_map(both)
 }
 
-/// Decodes; fails if that takes more memory than is allowed.
-fn decode_frugally(direction: Direction, api: ApiKey, version: i16, bytes: Bytes) -> Option<Decoded> {
+/// Decodes a body and asserts that memory use stays within bounds.
+fn decode_bounded(direction: Direction, api: ApiKey, version: i16, bytes: Bytes) -> Option<Decoded> {
     let length = u64::try_from(bytes.len()).unwrap();
     let mut decoded = None;
     let info = allocation_counter::measure(|| decoded = direction.decode(api, version, bytes.clone()));
@@ -249,13 +252,13 @@ fn decode_frugally(direction: Direction, api: ApiKey, version: i16, bytes: Bytes
     decoded
 }
 
-/// Equal, but that a quota which is no number equals itself.
+/// Compares messages, treating a NaN quota as equal to itself.
 fn is_same(again: &Option<Decoded>, decoded: &Decoded) -> bool {
     again.as_ref() == Some(decoded) || format!("{again:?}") == format!("{:?}", Some(decoded))
 }
 
 #[test]
-fn shapes_are_those_that_kafka_protocol_reads_and_writes() {
+fn shapes_match_kafka_protocol() {
     for (direction, api, version) in everything() {
         let sample = direction.sample(api, version, Filling::Ones);
         let context = format!("{direction:?} {api:?} {version}");
@@ -268,8 +271,8 @@ fn shapes_are_those_that_kafka_protocol_reads_and_writes() {
     }
 }
 
-/// Also the walk must not take more steps than there are bytes: an element without a byte would let a count of four billion
-/// pass.
+/// The walk must take at most one step per byte. A zero-size element would let a count of four billion
+/// through.
 #[test]
 fn every_element_takes_a_byte() {
     fn check(body: &'static Body, version: i16, flexible: bool) {
@@ -299,7 +302,7 @@ fn every_element_takes_a_byte() {
     }
 }
 
-/// Puts what hostile bytes are made of somewhere into good ones.
+/// Inserts hostile byte patterns at random positions in a valid message.
 fn corrupt(bytes: &Bytes, random: &mut Random) -> Bytes {
     let mut bytes = bytes.to_vec();
     for _ in 0..=random.below(3) {
@@ -329,9 +332,9 @@ proptest! {
             let context = format!("{direction:?} {api:?} {version}");
             let filled = |nulls| {
                 let filling = Filling::Random { random: Random(seed), nulls };
-                decode_frugally(direction, api, version, direction.sample(api, version, filling))
+                decode_bounded(direction, api, version, direction.sample(api, version, filling))
             };
-            // A null where there must be none is the one thing that a shape does not know.
+            // Shapes do not record which fields are nullable, so retry without nulls.
             let decoded = filled(true).or_else(|| filled(false));
             let decoded = decoded.unwrap_or_else(|| panic!("{context} is refused"));
             let encoded = decoded.encode(version);
@@ -341,12 +344,12 @@ proptest! {
     }
 
     #[test]
-    fn corrupt_messages_of_every_api_and_version_are_decoded_frugally_or_refused(seed in any::<u64>()) {
+    fn corrupt_messages_use_bounded_memory(seed in any::<u64>()) {
         let mut random = Random(seed);
         for (direction, api, version) in everything() {
             let filling = Filling::Random { random: random.clone(), nulls: true };
             let bytes = corrupt(&direction.sample(api, version, filling), &mut random);
-            if let Some(decoded) = decode_frugally(direction, api, version, bytes) {
+            if let Some(decoded) = decode_bounded(direction, api, version, bytes) {
                 let again = direction.decode(api, version, decoded.encode(version));
                 prop_assert!(is_same(&again, &decoded), "{:?} {:?} {}: {:?}", direction, api, version, decoded);
             }
@@ -354,24 +357,24 @@ proptest! {
     }
 
     #[test]
-    fn arbitrary_bytes_are_decoded_frugally_or_refused(
+    fn arbitrary_bytes_use_bounded_memory(
         bytes in prop::collection::vec(prop_oneof![Just(0u8), 0u8..4, any::<u8>()], 0..120),
     ) {
         let bytes = Bytes::from(bytes);
         for (direction, api, version) in everything() {
-            decode_frugally(direction, api, version, bytes.clone());
+            decode_bounded(direction, api, version, bytes.clone());
         }
     }
 }
 
-/// Many of the smallest elements, which is where the memory goes.
+/// Large arrays of tiny elements are the worst case for memory.
 #[test]
-fn full_arrays_of_the_smallest_elements_are_decoded_frugally() {
+fn large_arrays_of_tiny_elements_use_bounded_memory() {
     for (direction, api, version) in everything() {
         for (depth, tagged) in [(0, false), (1, false), (2, false), (0, true), (1, true), (2, true)] {
             let filling = Filling::Full { depth, count: 5000, tagged };
             let bytes = direction.sample(api, version, filling);
-            let decoded = decode_frugally(direction, api, version, bytes);
+            let decoded = decode_bounded(direction, api, version, bytes);
             assert!(decoded.is_some(), "{direction:?} {api:?} {version}");
         }
     }
@@ -389,9 +392,9 @@ fn too_many_elements_are_refused_before_they_are_decoded() {
     assert_eq!(refused(ELEMENTS_MAX + 1), Err(ReadError::Length { position: 0, length }));
 }
 
-/// Found by fuzzing: such a tag was read as −1, and the message that had it could not be read again after it was encoded.
+/// Found by fuzzing: this tag decoded as −1, and the re-encoded message was unreadable.
 #[test]
-fn a_tag_that_is_no_positive_int32_is_refused() {
+fn a_tag_above_i32_max_is_rejected() {
     let heartbeat = |tag: [u8; 5]| [&[0; 6][..], &[1], &tag, &[0]].concat();
     assert_eq!(check_response(ApiKey::Heartbeat, 4, &heartbeat([0xff, 0xff, 0xff, 0xff, 0x07])), Ok(()));
     let refused = Err(ReadError::Varint { position: 7 });
@@ -399,7 +402,7 @@ fn a_tag_that_is_no_positive_int32_is_refused() {
 }
 
 #[test]
-fn an_api_that_we_do_not_speak_reaches_no_decoder() {
+fn unsupported_apis_never_reach_the_decoder() {
     let bytes = Bytes::from_static(&[0x7f, 0xff, 0xff, 0xff]);
     for api in ApiKey::iter() {
         for version in -1..20 {
@@ -411,14 +414,14 @@ fn an_api_that_we_do_not_speak_reaches_no_decoder() {
                 decode_response(api, version, bytes.clone()).unwrap_err(),
             ] {
                 assert_eq!((error.api, error.version), (api, version));
-                assert_eq!(error.what, "it is not one that we speak");
+                assert_eq!(error.what, "unsupported API or version");
             }
         }
     }
 }
 
-/// The corpus has a seed of every API's oldest and newest version. One that is missing or old is written, and the test fails
-/// once, so that it is looked at and committed.
+/// The corpus needs a seed for the oldest and newest version of every API. This test writes missing or stale
+/// seeds and then fails once, so that they get reviewed and committed.
 #[test]
 fn the_seeds_of_bodies_are_in_the_corpus() {
     let mut written = Vec::new();
@@ -438,5 +441,5 @@ fn the_seeds_of_bodies_are_in_the_corpus() {
             written.push(file);
         }
     }
-    assert!(written.is_empty(), "these were missing or old, and are written now: {written:?}");
+    assert!(written.is_empty(), "wrote missing or stale seeds; review and commit them: {written:?}");
 }

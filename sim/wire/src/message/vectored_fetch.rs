@@ -1,5 +1,5 @@
-//! Fetch responses in plain form, in all versions, encoded around their records: a response has megabytes of them, which whoever
-//! writes or hashes it takes from where they are.
+//! Encodes plain Fetch responses of any version without copying their records. A response can hold megabytes
+//! of records, so the caller writes or hashes them in place.
 
 use std::ops::RangeInclusive;
 
@@ -7,11 +7,11 @@ use bytes::{Bytes, BytesMut};
 use kafka_protocol::messages::fetch_response::{FetchableTopicResponse, PartitionData};
 use kafka_protocol::messages::{FetchResponse, ResponseKind};
 
-use super::plain::is_plain_fetched;
+use super::plain::is_plain_fetch_response;
 use crate::Fields;
 
-/// Records of so many bytes stay apart; fewer are copied in less time than it takes to do without.
-const APART: usize = 16 << 10;
+/// Record sets of at least this many bytes are passed by reference. Smaller ones are cheaper to copy.
+const ZERO_COPY_MIN: usize = 16 << 10;
 
 /// All versions.
 const FETCH: RangeInclusive<i16> = 4..=18;
@@ -26,8 +26,8 @@ const FLEXIBLE: i16 = 12;
 /// The first version that names topics by id (KIP-516).
 const TOPIC_ID: i16 = 13;
 
-/// Appends the body of a plain Fetch response to `out`, but for large records, which go to `apart` with the position in `out` at which
-/// they belong. False, and nothing is appended, if it is another response, or has no large records.
+/// Appends a plain Fetch response body to `out`. Large record sets go to `apart` instead, with their position
+/// in `out`. Returns false and appends nothing for other responses, or if there are no large record sets.
 pub(super) fn response(
     body: &ResponseKind,
     version: i16,
@@ -36,9 +36,9 @@ pub(super) fn response(
 ) -> bool {
     let ResponseKind::Fetch(response) = body else { return false };
     let mut partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
-    let fits = partitions.any(|p| p.records.as_ref().is_some_and(|records| records.len() >= APART))
+    let fits = partitions.any(|p| p.records.as_ref().is_some_and(|records| records.len() >= ZERO_COPY_MIN))
         && FETCH.contains(&version)
-        && is_plain_fetched(response)
+        && is_plain_fetch_response(response)
         && is_expressible(response, version);
     if fits {
         put_response(response, version, &mut Fields::new(out), apart);
@@ -46,7 +46,7 @@ pub(super) fn response(
     fits
 }
 
-/// Whether there is nothing in it that `version` refuses or leaves out.
+/// Returns true if `version` can encode every field that is set.
 fn is_expressible(response: &FetchResponse, version: i16) -> bool {
     let partition = |p: &PartitionData| version >= PREFERRED || p.preferred_read_replica.0 == -1;
     let topic = |t: &FetchableTopicResponse| {
@@ -107,14 +107,14 @@ fn put_partition(
     let records = partition.records.as_ref();
     put_array(out, version, records.map(Bytes::len));
     match records {
-        Some(records) if records.len() >= APART => apart.push((out.position(), records.clone())),
+        Some(records) if records.len() >= ZERO_COPY_MIN => apart.push((out.position(), records.clone())),
         Some(records) => out.put_slice(records),
         None => {}
     }
     put_no_tagged_fields(out, version);
 }
 
-/// The length of an array or of records.
+/// Appends the length of an array or record set.
 fn put_array(out: &mut Fields<'_>, version: i16, len: Option<usize>) {
     match len {
         None if version >= FLEXIBLE => out.put_u8(0),
@@ -151,7 +151,7 @@ mod tests {
     }
 
     fn fetched() -> FetchResponse {
-        let lens = [None, Some(0), Some(APART - 1), Some(APART), Some(3 * APART)];
+        let lens = [None, Some(0), Some(ZERO_COPY_MIN - 1), Some(ZERO_COPY_MIN), Some(3 * ZERO_COPY_MIN)];
         let partitions = (0..).zip(lens).map(|(index, len)| partition(index, len)).collect();
         let topic = FetchableTopicResponse::default()
             .with_topic(TopicName(StrBytes::from_static_str("orders")))
@@ -161,7 +161,7 @@ mod tests {
         FetchResponse::default().with_throttle_time_ms(3).with_responses(responses)
     }
 
-    /// What [`response`] makes of it, put together.
+    /// Encodes with [`response`] and reassembles the pieces.
     fn joined(body: &ResponseKind, version: i16) -> Option<(Vec<u8>, usize)> {
         let (mut out, mut apart) = (BytesMut::from(&b"before"[..]), Vec::new());
         if !response(body, version, &mut out, &mut apart) {
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn put_together_it_is_what_is_encoded_in_one_piece() {
+    fn vectored_encoding_matches_contiguous_encoding() {
         for version in FETCH {
             let mut response = fetched();
             if version >= SESSION {
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_plain_or_not_large_is_left_alone() {
+    fn small_or_non_plain_messages_are_not_vectored() {
         let plain = fetched();
         let mut moved = plain.clone();
         moved.responses[2].partitions[1].current_leader = LeaderIdAndEpoch::default().with_leader_epoch(3);

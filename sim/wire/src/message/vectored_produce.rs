@@ -1,4 +1,5 @@
-//! Produce requests in plain form, in all versions, encoded around their records: a socket takes these from where they are.
+//! Encodes plain Produce requests of any version without copying their records, which go straight to the
+//! socket.
 
 use std::ops::RangeInclusive;
 
@@ -6,11 +7,12 @@ use bytes::{Bytes, BytesMut};
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::{ProduceRequest, RequestKind};
 
-use super::plain::has_known_fields;
+use super::plain::has_no_tagged_fields;
 use crate::Fields;
 
-/// Records of so many bytes stay apart; fewer are copied in less time than a socket needs for a piece more.
-const APART: usize = 4 << 10;
+/// Record sets of at least this many bytes are passed by reference. Copying a smaller one is cheaper than
+/// giving the socket an extra slice.
+const ZERO_COPY_MIN: usize = 4 << 10;
 
 /// All versions.
 const PRODUCE: RangeInclusive<i16> = 3..=13;
@@ -19,8 +21,8 @@ const FLEXIBLE: i16 = 9;
 /// The first version that names topics by id (KIP-516).
 const TOPIC_ID: i16 = 13;
 
-/// Appends the body of a Produce request to `out`, but for large records, which go to `apart` with the position in `out` at which they
-/// belong. False, and nothing is appended, if it is another request, or has no large records.
+/// Appends a Produce request body to `out`. Large record sets go to `apart` instead, with their position in
+/// `out`. Returns false and appends nothing for other requests, or if there are no large record sets.
 pub(super) fn request(
     body: &RequestKind,
     version: i16,
@@ -29,9 +31,9 @@ pub(super) fn request(
 ) -> bool {
     let RequestKind::Produce(request) = body else { return false };
     let mut partitions = request.topic_data.iter().flat_map(|topic| &topic.partition_data);
-    let fits = partitions.any(|p| p.records.as_ref().is_some_and(|records| records.len() >= APART))
+    let fits = partitions.any(|p| p.records.as_ref().is_some_and(|records| records.len() >= ZERO_COPY_MIN))
         && PRODUCE.contains(&version)
-        && has_known_fields(request)
+        && has_no_tagged_fields(request)
         && is_expressible(request);
     if fits {
         put_request(request, version, &mut Fields::new(out), apart);
@@ -39,7 +41,7 @@ pub(super) fn request(
     fits
 }
 
-/// Whether its names have lengths that every version can express.
+/// Returns true if all strings are short enough for every version.
 fn is_expressible(request: &ProduceRequest) -> bool {
     let fits = |name: &str| i16::try_from(name.len()).is_ok();
     request.transactional_id.as_ref().is_none_or(|id| fits(id))
@@ -66,7 +68,9 @@ fn put_request(
             out.put_i32(*index);
             put_len(out, version, records.as_ref().map(Bytes::len));
             match records {
-                Some(records) if records.len() >= APART => apart.push((out.position(), records.clone())),
+                Some(records) if records.len() >= ZERO_COPY_MIN => {
+                    apart.push((out.position(), records.clone()))
+                }
                 Some(records) => out.put_slice(records),
                 None => {}
             }
@@ -77,7 +81,7 @@ fn put_request(
     put_no_tagged_fields(out, version);
 }
 
-/// The length of an array or of records.
+/// Appends the length of an array or record set.
 fn put_len(out: &mut Fields<'_>, version: i16, len: Option<usize>) {
     match len {
         None if version >= FLEXIBLE => out.put_u8(0),
@@ -130,8 +134,9 @@ mod tests {
     }
 
     #[test]
-    fn put_together_it_is_what_is_encoded_in_one_piece() {
-        let plain = produced(&[None, Some(0), Some(APART - 1), Some(APART), Some(3 * APART)]);
+    fn vectored_encoding_matches_contiguous_encoding() {
+        let plain =
+            produced(&[None, Some(0), Some(ZERO_COPY_MIN - 1), Some(ZERO_COPY_MIN), Some(3 * ZERO_COPY_MIN)]);
         let id = TransactionalId(StrBytes::from_static_str("billing-0"));
         for request in [plain.clone(), plain.with_transactional_id(Some(id))] {
             let body = RequestKind::Produce(request);
@@ -152,13 +157,13 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_plain_or_not_large_is_left_alone() {
-        let large = produced(&[Some(APART)]);
+    fn small_or_non_plain_messages_are_not_vectored() {
+        let large = produced(&[Some(ZERO_COPY_MIN)]);
         let mut tagged = large.clone();
         tagged.unknown_tagged_fields.insert(7, Bytes::from_static(b"x"));
         let long = TransactionalId(StrBytes::from_string("x".repeat(40_000)));
         let cases = [
-            (RequestKind::Produce(produced(&[Some(APART - 1)])), 9),
+            (RequestKind::Produce(produced(&[Some(ZERO_COPY_MIN - 1)])), 9),
             (RequestKind::Produce(tagged), 9),
             (RequestKind::Produce(large.clone().with_transactional_id(Some(long))), 9),
             (RequestKind::Produce(large), 99),

@@ -1,0 +1,98 @@
+//! A pool of buffers for reads that span several chunks. Buffers are reused because faulting in fresh memory
+//! takes many times longer than filling it.
+
+use std::collections::VecDeque;
+
+use bytes::{Bytes, BytesMut};
+
+/// The maximum number of buffers kept. The oldest is dropped first.
+const READS: usize = 8;
+/// The maximum total capacity in bytes, sized for a few consecutive reads rather than a whole disk.
+const BYTES: usize = 16 << 20;
+
+/// Buffers handed out to readers, each with its capacity.
+#[derive(Clone, Debug, Default)]
+pub(super) struct BufferPool {
+    reads: VecDeque<(usize, Bytes)>,
+    bytes: usize,
+}
+
+impl BufferPool {
+    /// Returns a buffer for `len` bytes, reusing a released one if it is at most twice that size.
+    pub(super) fn take(&mut self, len: usize) -> BytesMut {
+        let fits = |(room, read): &(usize, Bytes)| (len..=2 * len).contains(room) && read.is_unique();
+        if let Some(place) = self.reads.iter().position(fits)
+            && let Some((room, read)) = self.reads.remove(place)
+        {
+            self.bytes -= room;
+            if let Ok(mut memory) = read.try_into_mut() {
+                memory.clear();
+                return memory;
+            }
+        }
+        BytesMut::with_capacity(len)
+    }
+
+    /// Freezes a buffer from [`BufferPool::take`] and tracks it for reuse.
+    pub(super) fn lend(&mut self, read: BytesMut) -> Bytes {
+        let room = read.capacity();
+        let read = read.freeze();
+        if room <= BYTES {
+            self.reads.push_back((room, read.clone()));
+            self.bytes += room;
+        }
+        while self.reads.len() > READS || self.bytes > BYTES {
+            let (room, _) = self.reads.pop_front().expect("a pool over its limit is not empty");
+            self.bytes -= room;
+        }
+        read
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(buffer_pool: &mut BufferPool, len: usize) -> Bytes {
+        let mut memory = buffer_pool.take(len);
+        assert!(memory.is_empty() && memory.capacity() >= len);
+        memory.resize(len, 7);
+        buffer_pool.lend(memory)
+    }
+
+    #[test]
+    fn released_buffers_are_reused() {
+        let mut buffer_pool = BufferPool::default();
+        let first = read(&mut buffer_pool, 100_000);
+        let place = first.as_ptr();
+        let part = first.slice(10..20);
+        drop(first);
+        assert_ne!(read(&mut buffer_pool, 100_000).as_ptr(), place);
+        assert_eq!(part[..], [7; 10]);
+        drop(part);
+        let again = read(&mut buffer_pool, 90_000);
+        assert_eq!((again.as_ptr(), again.len()), (place, 90_000));
+    }
+
+    #[test]
+    fn oversized_buffers_are_not_used_for_short_reads() {
+        let mut buffer_pool = BufferPool::default();
+        let place = read(&mut buffer_pool, 1 << 20).as_ptr();
+        assert_ne!(read(&mut buffer_pool, 100_000).as_ptr(), place);
+        assert_eq!(read(&mut buffer_pool, 1 << 20).as_ptr(), place);
+    }
+
+    #[test]
+    fn the_pool_limits_buffer_count_and_size() {
+        let mut buffer_pool = BufferPool::default();
+        let kept: Vec<Bytes> = (0..20).map(|_| read(&mut buffer_pool, 100_000)).collect();
+        assert_eq!((buffer_pool.reads.len(), buffer_pool.bytes), (READS, READS * 100_000));
+        drop(kept);
+        drop([
+            read(&mut buffer_pool, 10 << 20),
+            read(&mut buffer_pool, 10 << 20),
+            read(&mut buffer_pool, BYTES + 1),
+        ]);
+        assert_eq!((buffer_pool.reads.len(), buffer_pool.bytes), (1, 10 << 20));
+    }
+}
