@@ -139,7 +139,7 @@ fn rejects_the_wrong_kind_of_file() {
         workloads/orders.yaml: expected a driver file, found a workload file; see OpenMessaging's `driver-kafka` folder
         payload/order.data:1: unknown key `order`; there are name, topics, partitionsPerTopic, keyDistributor, messageSize, useRandomizedPayloads, randomBytesRatio, randomizedPayloadPoolSize, payloadFile, subscriptionsPerTopic, producersPerTopic, consumerPerSubscription, producerRate, consumerBacklogSizeGB, backlogDrainRatio, testDurationMinutes, warmupDurationMinutes
         workloads/order.yaml: there is no such file or folder; did you mean "workloads/orders.yaml"?
-        workloads: is a folder; name a file
-        /dev/null: is a device or a pipe; write its data to a file, and name that
+        workloads: is a folder; expected a file
+        /dev/null: is a device or a pipe; save its data to a regular file first
     "#]].assert_eq(&messages.concat());
 }

@@ -52,6 +52,9 @@ pub enum Command {
     Log(Log),
     /// Check determinism: compare trace hashes from two processes and from a run with --wire bytes.
     Verify(Verify),
+    /// Generate man pages, shell completions and reference tables.
+    #[command(subcommand)]
+    Manual(crate::manual::Manual),
 }
 
 /// `trial run`.

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, anyhow, bail};
 use bytes::Bytes;
 use trial_runner::Finished;
 use trial_scenarios::{Scenario, catalog};
@@ -65,13 +65,18 @@ pub fn corpus(file: &Path) -> Result<(String, Bytes)> {
 /// Creates the report folder and checks that it is writable before the run starts. Returns the folders it
 /// created, innermost first.
 pub fn report_folder(folder: &Path) -> Result<Vec<PathBuf>> {
-    let name = folder.display();
+    let unwritable = |error| {
+        anyhow!(
+            "cannot write the report to {}: {error}; choose another folder with --report DIR",
+            folder.display()
+        )
+    };
     let is_missing = |folder: &&Path| !folder.as_os_str().is_empty() && !folder.exists();
     let missing = folder.ancestors().take_while(is_missing).map(Path::to_owned).collect();
-    std::fs::create_dir_all(folder).with_context(|| format!("--report {name}: cannot be created"))?;
+    std::fs::create_dir_all(folder).map_err(unwritable)?;
     let probe = folder.join(".trial-write-probe");
-    std::fs::write(&probe, b"").with_context(|| format!("--report {name}: cannot be written to"))?;
-    std::fs::remove_file(&probe).with_context(|| format!("--report {name}: cannot be written to"))?;
+    std::fs::write(&probe, b"").map_err(unwritable)?;
+    std::fs::remove_file(&probe).map_err(unwritable)?;
     Ok(missing)
 }
 

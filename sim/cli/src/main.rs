@@ -14,6 +14,7 @@ mod guest;
 mod input;
 mod list;
 mod log;
+mod manual;
 mod out;
 mod replay;
 mod run;
@@ -50,6 +51,7 @@ fn main() -> ExitCode {
         args::Command::Compare(compare) => compare::compare(&compare),
         args::Command::List(list) => list::list(&list),
         args::Command::Log(args::Log::Dump(dump)) => log::dump(&dump),
+        args::Command::Manual(part) => manual::manual(&part),
         args::Command::Verify(verify) => verify::verify(&verify),
     };
     match outcome {

@@ -368,7 +368,12 @@ pub fn print_summary(record: &RunRecord, html: Option<PathBuf>) {
     for (error, count) in &record.failures {
         say!("  failed        {count} with {error}");
     }
-    for fault in record.timeline.faults.iter().filter(|f| f.what.contains("(no target: ")) {
+    for fault in record
+        .timeline
+        .faults
+        .iter()
+        .filter(|f| f.what.contains("(no target: ") || f.what.contains("(no effect: "))
+    {
         say!("  no effect     {} at {}", fault.what, trial_node::Time(fault.from_ns));
     }
     let Latencies { produce, end_to_end } = &record.latency_ns;

@@ -44,10 +44,10 @@ pub struct Bench {
     /// Machine profile for the simulated brokers.
     #[arg(long, value_name = "NAME", conflicts_with = "bootstrap", help_heading = "Target")]
     pub machine: Option<String>,
-    /// Number of simulated brokers.
+    /// Number of brokers to simulate or serve.
     #[arg(long, default_value_t = 3, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=99), help_heading = "Target")]
     pub brokers: u32,
-    /// Set a config on the simulated brokers. Can be repeated.
+    /// Set a config on the simulated or served brokers. Can be repeated.
     #[arg(long, value_name = "NAME=VALUE", value_parser = setting, help_heading = "Target")]
     pub broker_config: Vec<(String, String)>,
 

@@ -38,11 +38,21 @@ pub fn bench(bench: &Bench) -> Result<bool> {
     {
         return finish(bench, &merge(parts)?, None);
     }
+    ensure!(
+        bench.broker_config.is_empty() || bench.serve || !bench.is_real(),
+        "--broker-config only applies to Trial's own brokers; use --topic-config, or reconfigure the cluster"
+    );
     let mut plan = Plan::new(bench)?;
+    if let Some(folder) = report_folder(bench) {
+        // Find out now that the report cannot be written, but leave no empty folder if the run fails.
+        for created in input::report_folder(&folder)? {
+            std::fs::remove_dir(created).ok();
+        }
+    }
     let record = if let Some(address) = &bench.rabbitmq {
         rabbitmq::measure(bench, &plan, address)?
     } else if bench.serve {
-        let served = Served::start()?;
+        let served = Served::start(&plan.cluster)?;
         load_real(bench, &mut plan, Some(&served.bootstrap), TargetKind::Served)?
     } else if bench.is_real() {
         load_real(bench, &mut plan, bench.bootstrap.as_deref(), TargetKind::Real)?
@@ -194,12 +204,7 @@ fn finish(bench: &Bench, record: &BenchRecord, driver: Option<&str>) -> Result<b
     if record.runs.iter().all(|run| run.measured_ns == 0) {
         bail!("interrupted before anything was measured");
     }
-    let folder = match (&bench.report, bench.json) {
-        (Some(folder), _) => Some(folder.clone()),
-        (None, true) => None,
-        (None, false) => Some(free_folder()),
-    };
-    let page = match &folder {
+    let page = match &report_folder(bench) {
         None => None,
         Some(folder) => {
             input::report_folder(folder)?;
@@ -230,4 +235,9 @@ fn free_folder() -> PathBuf {
         Path::new("trial-report").join(if n == 1 { "bench".to_owned() } else { format!("bench-{n}") })
     };
     (1..).map(name).find(|folder| !folder.exists()).expect("some folder name is unused")
+}
+
+/// The folder for the report; `None` if only JSON is wanted.
+fn report_folder(bench: &Bench) -> Option<PathBuf> {
+    bench.report.clone().or_else(|| (!bench.json).then(free_folder))
 }

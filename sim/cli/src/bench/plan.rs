@@ -48,7 +48,7 @@ impl Plan {
             let ending = file.extension().and_then(|ending| ending.to_str()).unwrap_or_default();
             endings.iter().any(|known| ending.eq_ignore_ascii_case(known))
         };
-        let plan = match &bench.files[..] {
+        let mut plan = match &bench.files[..] {
             [] => Plan::of_flags(bench)?,
             [file] if !is(file, ["yaml", "yml"]) => {
                 reject_load_flags(bench, &[("--size", bench.payload.is_none() && bench.size.is_some())])?;
@@ -65,7 +65,18 @@ impl Plan {
             }
             _ => bail!("expected one scenario file (.toml), or a workload file and a driver file (.yaml)"),
         };
-        plan.loads.iter().try_for_each(check)?;
+        // These flags apply however the load was described.
+        for load in &mut plan.loads {
+            load.producer.extend(producer_config(bench)?);
+            for topic in &mut load.topics {
+                topic.replication_factor = bench.replication_factor.unwrap_or(topic.replication_factor);
+                topic.config.extend(bench.topic_config.iter().cloned());
+            }
+            for group in &mut load.groups {
+                group.config.extend(bench.consumer_config.iter().cloned());
+            }
+            check(load)?;
+        }
         if let Question::Sweep { of: Side::Consumer, setting, .. } = &plan.question {
             let config = Properties::from([(setting.clone(), String::new())]);
             if !is_known(&drain(config.clone())) {
@@ -79,7 +90,7 @@ impl Plan {
         let contents = contents(bench)?;
         let cluster = Cluster { nodes: bench.brokers, config: bench.broker_config.iter().cloned().collect() };
         Ok(Plan {
-            loads: vec![load(bench, &contents)?],
+            loads: vec![load(bench, &contents)],
             question: question(bench, None),
             contents: vec![contents],
             cluster,
@@ -106,10 +117,6 @@ impl Plan {
                     topic.config.extend(given);
                 }
             }
-            load.producer.extend(producer_config(bench)?);
-            load.groups
-                .iter_mut()
-                .for_each(|group| group.config.extend(bench.consumer_config.iter().cloned()));
             if let Some(rate) = bench.rate {
                 load.pace = Pace::Steady(per_1000_s((rate / count).max(1)));
             }
@@ -147,8 +154,6 @@ impl Plan {
             consumers: described.consumers_per_subscription,
             config: described.consumer.clone(),
         });
-        let mut producer = described.producer.clone();
-        producer.extend(producer_config(bench)?);
         let rate = bench.rate.map(per_1000_s).or(described.rate);
         let load = Load {
             name: described.name.clone(),
@@ -157,7 +162,7 @@ impl Plan {
             pace: rate.map_or(Pace::Unlimited, Pace::Steady),
             keys: described.keys,
             values: described.contents.corpus.clone(),
-            producer,
+            producer: described.producer.clone(),
             transaction: None,
             groups: groups.collect(),
         };
@@ -281,38 +286,33 @@ fn contents(bench: &Bench) -> Result<Contents> {
 }
 
 /// Builds a load from the flags.
-fn load(bench: &Bench, contents: &Contents) -> Result<Load> {
+fn load(bench: &Bench, contents: &Contents) -> Load {
     const NAME: &str = "bench";
     let numbered = |count: u32, n: u32| if count == 1 { NAME.to_owned() } else { format!("{NAME}-{n}") };
     // Retention must not delete a backlog before it is read.
     let keeps = bench.is_real() || bench.backlog.is_some();
-    let mut topic_config = if keeps { Properties::new() } else { short_retention() };
+    let topic_config = if keeps { Properties::new() } else { short_retention() };
     let (topics, groups) = (bench.topics.unwrap_or(1), bench.groups.unwrap_or(1));
     let consumers = bench.consumers.unwrap_or(4);
-    topic_config.extend(bench.topic_config.iter().cloned());
     let topics = (0..topics).map(|n| Topic {
         name: numbered(topics, n),
         partitions: bench.partitions.unwrap_or(12),
         // Lowered after connecting if a real cluster has fewer brokers.
-        replication_factor: bench.replication_factor.unwrap_or(3.min(bench.brokers)),
+        replication_factor: 3.min(bench.brokers),
         config: topic_config.clone(),
     });
-    let group = |n: u32| Group {
-        id: Some(numbered(groups, n)),
-        consumers,
-        config: bench.consumer_config.iter().cloned().collect(),
-    };
-    Ok(Load {
+    let group = |n: u32| Group { id: Some(numbered(groups, n)), consumers, config: Properties::new() };
+    Load {
         name: NAME.to_owned(),
         topics: topics.collect(),
         producers: bench.producers.unwrap_or(4),
         pace: pace(bench),
         keys: bench.keys.map_or(Keys::None, Keys::Uniform),
         values: contents.corpus.clone(),
-        producer: producer_config(bench)?,
+        producer: Properties::new(),
         transaction: bench.transactions,
         groups: if consumers == 0 { Vec::new() } else { (0..groups).map(group).collect() },
-    })
+    }
 }
 
 /// Picks the measurement from the flags, falling back to `described` and then to the highest rate.

@@ -9,6 +9,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result, bail, ensure};
 use trial_bench::load::{Load, Properties};
+use trial_bench::scenario::Cluster;
 use trial_net::engine::Driver;
 use trial_net::remote::{
     ClientProperties, ClusterAdmin, ClusterError, LogDir, NewTopic, Remote, Security, bootstrap,
@@ -20,6 +21,7 @@ use trial_wire::ErrorCode;
 use trial_world::WorldConfig;
 
 use super::args::Bench;
+use crate::input;
 use crate::out::complain;
 
 /// Throughput assumed when estimating disk space for a load without a fixed rate. The cluster's limit is not
@@ -245,19 +247,21 @@ pub struct Served {
     process: Child,
     /// Held open because the child exits on a broken pipe.
     _out: BufReader<ChildStdout>,
-    folder: std::path::PathBuf,
+    _folder: tempfile::TempDir,
     /// The bootstrap servers.
     pub bootstrap: String,
 }
 
 impl Served {
     /// Starts the process and waits until it is listening.
-    pub fn start() -> Result<Served> {
-        let folder = std::env::temp_dir().join(prefix());
+    pub fn start(cluster: &Cluster) -> Result<Served> {
+        let folder = tempfile::tempdir().context("cannot create a temporary folder")?;
+        let file = folder.path().join("serve.toml");
+        input::write("--serve", &file, &serve_scenario(cluster)?)?;
         let program = std::env::current_exe().context("cannot locate the trial binary")?;
         let mut process = Command::new(program)
             .args(["serve", "--listen", "127.0.0.1:0", "--report"])
-            .arg(&folder)
+            .args([folder.path(), &file])
             .stdout(Stdio::piped())
             .stdin(Stdio::null())
             // Shield the brokers from Ctrl-C: the benchmark needs them to shut down cleanly.
@@ -268,10 +272,26 @@ impl Served {
         let mut first = String::new();
         out.read_line(&mut first).context("trial serve")?;
         let bootstrap = first.trim().strip_prefix("bootstrap.servers=").unwrap_or_default().to_owned();
-        let served = Served { process, _out: out, folder, bootstrap };
+        let served = Served { process, _out: out, _folder: folder, bootstrap };
         ensure!(!served.bootstrap.is_empty(), "`trial serve` exited during startup");
         Ok(served)
     }
+}
+
+/// The default scenario of `trial serve`, with the benchmark's broker count and configs.
+fn serve_scenario(cluster: &Cluster) -> Result<String> {
+    let mut scenario: toml::Table = trial_scenarios::BARE.parse()?;
+    scenario["cluster"]["nodes"] = cluster.nodes.into();
+    let config = scenario["cluster"]["config"].as_table_mut().expect("serve.toml sets broker configs");
+    for name in [
+        "default.replication.factor",
+        "offsets.topic.replication.factor",
+        "transaction.state.log.replication.factor",
+    ] {
+        config.insert(name.to_owned(), cluster.nodes.min(3).into());
+    }
+    config.extend(cluster.config.iter().map(|(name, value)| (name.clone(), value.clone().into())));
+    Ok(scenario.to_string())
 }
 
 impl Drop for Served {
@@ -279,7 +299,6 @@ impl Drop for Served {
         // The child's report is not needed.
         self.process.kill().ok();
         self.process.wait().ok();
-        std::fs::remove_dir_all(&self.folder).ok();
     }
 }
 

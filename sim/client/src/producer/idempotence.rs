@@ -80,7 +80,9 @@ pub(super) enum InitProducerId {
     /// No request is needed.
     Settled,
     /// A request is needed, no earlier than `from`.
-    Needed { from: Time },
+    Needed {
+        from: Time,
+    },
     InFlight,
 }
 

@@ -1,7 +1,7 @@
 //! End-to-end tests of `trial compare`.
 
 #[allow(dead_code, reason = "tests of the reports need the rest")]
-#[path = "../../../reports/tests/records/bench.rs"]
+#[path = "../../../../reports/tests/records/bench.rs"]
 mod records;
 
 use std::path::{Path, PathBuf};
@@ -109,5 +109,5 @@ fn the_comparison_is_printed_as_text_and_json_and_written_as_a_page() {
         "{json}"
     );
     let (_, help, _) = compare(&folder, &["--help"]);
-    expect_file!["golden/compare-help.txt"].assert_eq(&help);
+    expect_file!["../golden/compare-help.txt"].assert_eq(&help);
 }

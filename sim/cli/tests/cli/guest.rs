@@ -2,8 +2,10 @@
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
-use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Output, Stdio};
+use std::path::Path;
+use std::process::{Command, Output, Stdio};
+
+use crate::harness::{Cluster, folder, text};
 
 /// A few seconds of orders flowing through a pipeline.
 const SCENARIO: &str = r#"
@@ -40,51 +42,6 @@ heal = "echo healed"
 for = "1s"
 "#;
 
-struct Cluster {
-    process: Child,
-    bootstrap: String,
-}
-
-impl Cluster {
-    fn serve(folder: &Path) -> Cluster {
-        let mut process = Command::new(env!("CARGO_BIN_EXE_trial"))
-            .args(["serve", "--listen", "127.0.0.1:0", "--report"])
-            .arg(folder.join("served"))
-            .stdout(Stdio::piped())
-            .spawn()
-            .expect("the binary starts");
-        let out = BufReader::new(process.stdout.take().expect("stdout is piped"));
-        let mut lines = out.lines().map_while(Result::ok);
-        let bootstrap = lines.find_map(|line| line.strip_prefix("bootstrap.servers=").map(str::to_owned));
-        // Keep the pipe open. The remaining output is too short to fill it.
-        std::mem::forget(lines);
-        Cluster { process, bootstrap: bootstrap.expect("the server prints its address") }
-    }
-
-    /// Lists the non-internal topics.
-    fn topics(&self) -> Vec<String> {
-        let at = trial_net::remote::bootstrap(&self.bootstrap).expect("an address");
-        let look = trial_net::remote::look(&at, &Default::default()).expect("the cluster is reachable");
-        look.topics.into_iter().filter(|topic| !topic.internal).map(|topic| topic.name).collect()
-    }
-}
-
-impl Drop for Cluster {
-    fn drop(&mut self) {
-        self.process.kill().ok();
-        self.process.wait().ok();
-    }
-}
-
-fn folder(test: &str) -> PathBuf {
-    let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("guest").join(test);
-    if folder.exists() {
-        std::fs::remove_dir_all(&folder).expect("the folder is removable");
-    }
-    std::fs::create_dir_all(&folder).expect("creation succeeds");
-    folder
-}
-
 fn command(folder: &Path, scenario: &str, arguments: &[&str]) -> Command {
     let file = folder.join("guest.toml");
     std::fs::write(&file, scenario).expect("the write succeeds");
@@ -103,10 +60,6 @@ fn run(folder: &Path, scenario: &str, arguments: &[&str]) -> Output {
     command(folder, scenario, arguments).output().expect("the binary starts")
 }
 
-fn text(bytes: &[u8]) -> String {
-    String::from_utf8(bytes.to_vec()).expect("it prints text")
-}
-
 fn record(output: &Output) -> serde_json::Value {
     serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{}", text(&output.stderr)))
 }
@@ -114,7 +67,7 @@ fn record(output: &Output) -> serde_json::Value {
 #[test]
 fn checks_a_scenario_on_a_remote_cluster() {
     let folder = folder("judged");
-    let cluster = Cluster::serve(&folder);
+    let cluster = Cluster::serve(&folder, &[]);
     let scenario = format!("{SCENARIO}{COMMAND}");
     let output = run(&folder, &scenario, &["--bootstrap", &cluster.bootstrap, "--json"]);
     let record = record(&output);
@@ -135,13 +88,13 @@ fn checks_a_scenario_on_a_remote_cluster() {
     assert!(skipped.contains("broker.session.timeout.ms: the real brokers' settings apply"), "{skipped}");
     assert!(record["guest"]["not_judged"].to_string().contains("log-matching"));
     assert!(record["checkers"].to_string().contains("exactly-once"));
-    assert_eq!(cluster.topics(), [""; 0], "nothing stays");
+    assert_eq!(cluster.topics(""), [""; 0], "nothing stays");
 }
 
 #[test]
 fn an_existing_topic_is_used_on_request_and_kept() {
     let folder = folder("existing");
-    let cluster = Cluster::serve(&folder);
+    let cluster = Cluster::serve(&folder, &[]);
     let at = trial_net::remote::bootstrap(&cluster.bootstrap).expect("an address");
     let mut admin =
         trial_net::remote::ClusterAdmin::connect(&at, &Default::default()).expect("the cluster is reachable");
@@ -162,20 +115,20 @@ fn an_existing_topic_is_used_on_request_and_kept() {
             inputs.is_some_and(|inputs| inputs <= 200),
             "{turn}: what was there before does not count: {inputs:?}"
         );
-        assert_eq!(cluster.topics(), ["orders"]);
+        assert_eq!(cluster.topics(""), ["orders"]);
     }
 }
 
 #[test]
 fn an_interrupted_run_is_checked_and_cleaned_up() {
     let folder = folder("broken-off");
-    let cluster = Cluster::serve(&folder);
+    let cluster = Cluster::serve(&folder, &[]);
     let long = SCENARIO.replace("duration = \"7s\"", "duration = \"10m\"");
     let scenario = format!("{long}{}", COMMAND.replace("for = \"1s\"", "for = \"5m\""));
     let mut command = command(&folder, &scenario, &["--bootstrap", &cluster.bootstrap, "--json"]);
     let process = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the binary starts");
     // Wait for the topics, then a little longer for records.
-    while cluster.topics().is_empty() {
+    while cluster.topics("").is_empty() {
         std::thread::yield_now();
     }
     #[allow(clippy::disallowed_methods, reason = "what it waits for cannot be seen from here")]
@@ -194,7 +147,7 @@ fn an_interrupted_run_is_checked_and_cleaned_up() {
     assert_eq!(unmet.len(), 1, "{unmet:?}");
     assert_eq!(unmet[0]["what"], "the run completes");
     assert!(record["timeline"]["events"].to_string().contains("exit status: 0: healed"), "{record:#}");
-    assert_eq!(cluster.topics(), [""; 0], "nothing stays");
+    assert_eq!(cluster.topics(""), [""; 0], "nothing stays");
 }
 
 /// Runs a scenario that must be rejected and returns the error.
@@ -229,7 +182,7 @@ fn setup_errors_are_reported_quickly() {
     assert!(error.contains("--bootstrap: \"a:b\" is no broker's address"), "{error}");
 
     let folder = folder("unfit");
-    let cluster = Cluster::serve(&folder);
+    let cluster = Cluster::serve(&folder, &[]);
     let at = ["--bootstrap", cluster.bootstrap.as_str()];
     let wide = SCENARIO
         .replace("nodes = 3", "nodes = 5")
@@ -251,7 +204,7 @@ fn setup_errors_are_reported_quickly() {
     let corpus = folder.join("corpus").display().to_string();
     let error = refused("corpus", SCENARIO, &[&at[..], &["--corpus", &corpus]].concat());
     assert!(error.contains("5 bytes is too short"), "{error}");
-    assert_eq!(cluster.topics(), [""; 0], "nothing was made");
+    assert_eq!(cluster.topics(""), [""; 0], "nothing was made");
 
     let mut admin = trial_net::remote::ClusterAdmin::connect(
         &trial_net::remote::bootstrap(&cluster.bootstrap).expect("an address"),

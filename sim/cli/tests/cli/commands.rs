@@ -2,10 +2,11 @@
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
-use std::path::PathBuf;
 use std::process::{Command, Output, Stdio};
 
 use expect_test::{Expect, expect, expect_file};
+
+use crate::harness::{folder, text};
 
 /// A light scenario that runs quickly in a debug build.
 const SMALL: &str = r#"
@@ -42,20 +43,6 @@ fn trial(arguments: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_trial")).args(arguments).output().expect("the binary starts")
 }
 
-fn text(bytes: &[u8]) -> String {
-    String::from_utf8(bytes.to_vec()).expect("it prints text")
-}
-
-/// Creates an empty folder for one test.
-fn folder(test: &str) -> PathBuf {
-    let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(test);
-    if folder.exists() {
-        std::fs::remove_dir_all(&folder).expect("the folder is removable");
-    }
-    std::fs::create_dir_all(&folder).expect("creation succeeds");
-    folder
-}
-
 fn scenario(folder: &std::path::Path, text: &str) -> String {
     let file = folder.join("small.toml");
     std::fs::write(&file, text).expect("the write succeeds");
@@ -87,15 +74,15 @@ fn help_matches_the_golden_files() {
     assert!(text(&trial(&["--version"]).stdout).starts_with("trial "));
     let help = trial(&["--help"]);
     assert_eq!(help.status.code(), Some(0));
-    expect_file!["golden/help.txt"].assert_eq(&text(&help.stdout));
+    expect_file!["../golden/help.txt"].assert_eq(&text(&help.stdout));
     let help = trial(&["run", "--help"]);
-    expect_file!["golden/run-help.txt"].assert_eq(&text(&help.stdout));
+    expect_file!["../golden/run-help.txt"].assert_eq(&text(&help.stdout));
     let help = trial(&["bench", "--help"]);
-    expect_file!["golden/bench-help.txt"].assert_eq(&text(&help.stdout));
+    expect_file!["../golden/bench-help.txt"].assert_eq(&text(&help.stdout));
     let help = text(&trial(&["verify", "--help"]).stdout);
     assert!(help.contains("Exit codes: 0 all runs match"), "{help}");
     let help = trial(&["serve", "--help"]);
-    expect_file!["golden/serve-help.txt"].assert_eq(&text(&help.stdout));
+    expect_file!["../golden/serve-help.txt"].assert_eq(&text(&help.stdout));
 }
 
 #[test]
@@ -270,9 +257,9 @@ fn long_runs_print_an_estimate() {
 #[test]
 fn lists_are_complete() {
     let list = trial(&["list"]);
-    expect_file!["golden/list.txt"].assert_eq(&text(&list.stdout));
+    expect_file!["../golden/list.txt"].assert_eq(&text(&list.stdout));
     let list = trial(&["list", "--checkers"]);
-    expect_file!["golden/checkers.txt"].assert_eq(&text(&list.stdout));
+    expect_file!["../golden/checkers.txt"].assert_eq(&text(&list.stdout));
     let configs = text(&trial(&["list", "--configs"]).stdout);
     for line in [
         "  default.replication.factor = \"1\"\n      the replication factor of ",
@@ -291,7 +278,7 @@ fn a_passing_run_prints_a_summary_and_writes_a_report() {
     let report = folder.join("report");
     let output = trial(&["run", &file, "--report", report.to_str().unwrap()]);
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
-    expect_file!["golden/run.txt"].assert_eq(&steady(&text(&output.stdout), &folder));
+    expect_file!["../golden/run.txt"].assert_eq(&steady(&text(&output.stdout), &folder));
     for name in ["report.html", "record.json", "series.csv", "latency.csv", "timeline.csv", "fault-plan.toml"]
     {
         assert!(report.join(name).is_file(), "{name}");

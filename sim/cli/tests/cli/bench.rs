@@ -1,9 +1,10 @@
 //! End-to-end tests of `trial bench`.
 
-use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::process::Output;
 
 use trial_reports::{BenchRecord, RunState, TargetKind};
+
+use crate::harness::{bench, folder, text};
 
 /// A load small enough for a debug build to measure in seconds.
 const SMALL: [&str; 12] = [
@@ -20,25 +21,6 @@ const SMALL: [&str; 12] = [
     "--warmup",
     "10s",
 ];
-
-/// Creates an empty test folder.
-fn folder(name: &str) -> PathBuf {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
-    if folder.exists() {
-        std::fs::remove_dir_all(&folder).expect("the folder is removable");
-    }
-    std::fs::create_dir_all(&folder).expect("creation succeeds");
-    folder
-}
-
-fn bench(folder: &Path, arguments: &[&str]) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
-    command.current_dir(folder).arg("bench").args(arguments).output().expect("the binary starts")
-}
-
-fn text(bytes: &[u8]) -> &str {
-    std::str::from_utf8(bytes).expect("it prints text")
-}
 
 fn measured(output: &Output) -> BenchRecord {
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
@@ -127,4 +109,45 @@ fn invalid_arguments_fail_fast() {
         assert!(said.contains(expected), "{arguments:?}: {said}");
     }
     assert!(!folder.join("trial-report").exists());
+}
+
+#[test]
+fn a_burst_is_measured_with_its_recovery() {
+    let arguments = [
+        "--rate",
+        "100/s",
+        "--burst",
+        "2000/s",
+        "--size",
+        "100B",
+        "--partitions",
+        "1",
+        "--consumers",
+        "0",
+        "--json",
+    ];
+    let record = measured(&bench(&folder("bench-burst"), &arguments));
+    assert_eq!(record.runs[0].measured_ns, 19_000_000_000);
+    assert!(record.answer.contains("Throughput peaks at 2.0"), "{}", record.answer);
+}
+
+#[test]
+fn acks_0_is_neither_called_acknowledged_nor_ranked() {
+    let answer = |more: [&str; 2]| {
+        measured(&bench(&folder("bench-acks"), &[&SMALL[..], &more, &["--json"]].concat())).answer
+    };
+    let alone = answer(["--acks", "0"]);
+    assert!(alone.contains("are sent (acks=0) within"), "{alone}");
+    let sweep = answer(["--sweep", "acks=0,1,all"]);
+    assert!(
+        sweep.starts_with("With acks=1, the best of 2") && sweep.contains("acks=0 is not ranked"),
+        "{sweep}"
+    );
+}
+
+#[test]
+fn flags_override_the_topics_of_a_file() {
+    let arguments = ["leader-crash", "--replication-factor", "4"];
+    let output = bench(&folder("bench-override"), &arguments);
+    assert!(text(&output.stderr).contains("replication_factor = 4"), "{output:?}");
 }

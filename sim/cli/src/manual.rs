@@ -1,0 +1,125 @@
+//! `trial manual`: generates man pages, shell completions and the reference tables in `docs/`.
+
+use std::path::PathBuf;
+
+use anyhow::{Context, Result};
+use clap::{Arg, Command, CommandFactory, Subcommand};
+use clap_complete::Shell;
+use trial_faults::FaultKind;
+use trial_metadata::config::{ConfigDef, ConfigLink, TOPIC_CONFIGS, broker_configs};
+use trial_scenarios::{PROPERTIES, catalog};
+
+use crate::args::Arguments;
+use crate::input;
+use crate::out::say;
+
+#[derive(Debug, Subcommand)]
+pub enum Manual {
+    /// Write man pages into an existing folder.
+    Pages { folder: PathBuf },
+    /// Print the completion script for a shell.
+    Completions { shell: Shell },
+    /// Print all flags as Markdown.
+    Flags,
+    /// Print all faults as Markdown.
+    Faults,
+    /// Print all checkers as Markdown.
+    Checkers,
+    /// Print the built-in scenarios as Markdown.
+    Catalog,
+    /// Print the broker configs as Markdown.
+    BrokerConfigs,
+    /// Print the topic configs as Markdown.
+    TopicConfigs,
+}
+
+pub fn manual(part: &Manual) -> Result<bool> {
+    let mut command = Arguments::command().disable_help_subcommand(true);
+    match part {
+        Manual::Pages { folder } => clap_mangen::generate_to(command, folder)
+            .with_context(|| format!("cannot write man pages to {}", folder.display()))?,
+        Manual::Completions { shell } => {
+            let mut script = Vec::new();
+            clap_complete::generate(*shell, &mut command, "trial", &mut script);
+            say!("{}", String::from_utf8(script)?);
+        }
+        Manual::Flags => {
+            command.build();
+            flags(&command);
+        }
+        Manual::Faults => {
+            header(&["fault", "effect"]);
+            for kind in FaultKind::ALL {
+                row(&[&format!("`{} = {}`", kind.name(), kind.example()), kind.about()]);
+            }
+        }
+        Manual::Checkers => {
+            header(&["checker", "property", "source"]);
+            for property in PROPERTIES {
+                row(&[&format!("`{}`", property.name), property.about, property.source]);
+            }
+        }
+        Manual::Catalog => {
+            header(&["scenario", "variants", "description"]);
+            for (name, _) in catalog::FILES {
+                let scenario = input::scenario(name)?;
+                row(&[&format!("`{name}`"), &scenario.variants.all().len().to_string(), &scenario.about]);
+            }
+        }
+        Manual::BrokerConfigs => configs(broker_configs(), "dynamic"),
+        Manual::TopicConfigs => configs(TOPIC_CONFIGS, "broker default"),
+    }
+    Ok(true)
+}
+
+fn flags(command: &Command) {
+    if command.has_subcommands() {
+        return command.get_subcommands().filter(|command| command.get_name() != "manual").for_each(flags);
+    }
+    let about = command.get_about().cloned().unwrap_or_default();
+    say!("\n## {}\n\n{about}.\n", command.get_bin_name().unwrap_or_default());
+    header(&["argument", "meaning"]);
+    for argument in
+        command.get_arguments().filter(|argument| !argument.is_hide_set() && argument.get_id() != "help")
+    {
+        row(&[&format!("`{argument}`"), &meaning(argument)]);
+    }
+}
+
+fn meaning(argument: &Arg) -> String {
+    let help = argument.get_long_help().or(argument.get_help()).cloned().unwrap_or_default().to_string();
+    let mut text = format!("{}.", help.trim_end_matches('.'));
+    if argument.get_action().takes_values() {
+        let values: Vec<String> =
+            argument.get_possible_values().iter().map(|value| format!("`{}`", value.get_name())).collect();
+        if !values.is_empty() {
+            text += &format!(" One of {}.", values.join(", "));
+        }
+        text.extend(
+            argument.get_default_values().first().map(|value| format!(" Default: `{}`.", value.display())),
+        );
+    }
+    text
+}
+
+fn configs(table: &[ConfigDef], link: &str) {
+    header(&["config", "default", "values", link, "meaning"]);
+    for def in table {
+        let link = match def.link {
+            ConfigLink::Broker(name) => name,
+            ConfigLink::Dynamic => "yes",
+            ConfigLink::ReadOnly | ConfigLink::TopicOnly | ConfigLink::Fixed => "",
+        };
+        row(&[&format!("`{}`", def.name), def.default, &def.kind.to_string(), link, def.doc]);
+    }
+}
+
+fn header(cells: &[&str]) {
+    row(cells);
+    say!("|{}", "---|".repeat(cells.len()));
+}
+
+fn row(cells: &[&str]) {
+    let cells: Vec<String> = cells.iter().map(|cell| cell.replace('|', "\\|").replace('\n', " ")).collect();
+    say!("| {} |", cells.join(" | "));
+}

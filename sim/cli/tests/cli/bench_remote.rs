@@ -1,0 +1,220 @@
+//! Tests that `trial bench --bootstrap` cleans up after itself and reports errors clearly.
+
+use std::io::{self, Read, Write};
+use std::net::{TcpListener, TcpStream};
+use std::path::Path;
+use std::thread;
+
+use bytes::{Bytes, BytesMut};
+use rustix::process::{Pid, Signal, kill_process};
+use trial_reports::{BenchRecord, RunState};
+use trial_wire::{ResponseKind, frame};
+
+use crate::harness::{Cluster, bench, folder, text, trial_in};
+
+/// A load small enough for a debug build to measure in seconds.
+const SMALL: [&str; 14] = [
+    "--rate",
+    "500/s",
+    "--size",
+    "100B",
+    "--partitions",
+    "2",
+    "--producers",
+    "1",
+    "--consumers",
+    "1",
+    "--duration",
+    "1s",
+    "--warmup",
+    "15s",
+];
+
+const SECURE: &str = r#"
+name = "secure"
+about = "Clients log in, and alice may use topics whose names begin with trial-bench."
+duration = "6s"
+topic = []
+[cluster]
+nodes = 3
+users = { admin = "admin-secret", alice = "alice-secret", bob = "bob-secret" }
+[cluster.config]
+"default.replication.factor" = 3
+"sasl.enabled.mechanisms" = "PLAIN,SCRAM-SHA-256"
+"authorizer.class.name" = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+"super.users" = "User:admin"
+"#;
+
+#[test]
+fn bench_deletes_its_topics_and_groups() {
+    let folder = folder("bench-guest");
+    let served = Cluster::serve(&folder, &[]);
+    let output = bench(&folder, &[&SMALL[..], &["--bootstrap", &served.bootstrap]].concat());
+    let said = String::from_utf8_lossy(&output.stdout);
+    // A busy machine may not sustain the load.
+    assert!(matches!(output.status.code(), Some(0 | 1)), "{said}{}", String::from_utf8_lossy(&output.stderr));
+    assert!(said.lines().next().is_some_and(|line| line.ends_with("all times are real")), "{said}");
+    assert!(folder.join("trial-report/bench/bench.json").is_file(), "{said}");
+    served.assert_empty("");
+}
+
+#[test]
+fn setup_errors_fail_fast_and_leave_nothing_behind() {
+    let folder = folder("bench-obstacles");
+    std::fs::write(folder.join("secure.toml"), SECURE).expect("the write succeeds");
+    let (open, secure) = (Cluster::serve(&folder, &[]), Cluster::serve(&folder, &["secure.toml"]));
+    let login = |user: &str, password: &str| {
+        format!(
+            "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=org.apache.kafka.common.security.plain.\
+             PlainLoginModule required username=\"{user}\" password=\"{password}\";\n"
+        )
+    };
+    for (name, text) in [
+        ("tls", "security.protocol=SSL\n".to_owned()),
+        ("wrong", login("alice", "guess")),
+        ("bob", login("bob", "bob-secret")),
+    ] {
+        std::fs::write(folder.join(name), text).expect("the write succeeds");
+    }
+    let closed = TcpListener::bind("127.0.0.1:0").expect("a port is free").local_addr().expect("it has one");
+    let closed = closed.to_string();
+    let cases: [(&[&str], &str); 9] = [
+        (&["--bootstrap", "no-such-host.invalid:9092"], "check its spelling"),
+        (&["--bootstrap", &closed], "nothing listens on this port"),
+        (&["--bootstrap", "127.0.0.1:ninety"], "--bootstrap"),
+        (&["--bootstrap", &open.bootstrap, "--command-config", "tls"], "does not speak TLS"),
+        (&["--bootstrap", &secure.bootstrap, "--command-config", "wrong"], "password"),
+        (
+            &["--bootstrap", &secure.bootstrap, "--command-config", "bob"],
+            "User:bob may not; allow it the operations",
+        ),
+        (&["--bootstrap", &secure.bootstrap], "wants a login"),
+        (&["--bootstrap", &open.bootstrap, "--replication-factor", "4"], "replication factor"),
+        (&["--bootstrap", &open.bootstrap, "--topic", "missing"], "no such topic"),
+    ];
+    for (arguments, expected) in cases {
+        assert_refused(&folder, arguments, expected);
+    }
+    open.assert_empty("");
+    secure.assert_empty(&login("admin", "admin-secret"));
+}
+
+#[test]
+fn plaintext_to_a_tls_port_is_named() {
+    let folder = folder("bench-tls");
+    let identity = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
+    std::fs::write(folder.join("cert.pem"), identity.cert.pem()).unwrap();
+    std::fs::write(folder.join("key.pem"), identity.signing_key.serialize_pem()).unwrap();
+    let cluster = Cluster::serve(&folder, &["--tls-cert", "cert.pem", "--tls-key", "key.pem"]);
+    assert_refused(&folder, &["--bootstrap", &cluster.bootstrap], "security.protocol=SSL");
+    let trust = folder.join("cert.pem").display().to_string();
+    cluster.assert_empty(&format!(
+        "security.protocol=SSL\nssl.truststore.type=PEM\nssl.truststore.location={trust}"
+    ));
+}
+
+#[test]
+fn a_topic_that_takes_no_writes_is_named_and_removed() {
+    let folder = folder("bench-silent");
+    let cluster = Cluster::serve(&folder, &[]);
+    // A compacted topic rejects records without keys.
+    let arguments =
+        ["--bootstrap", &cluster.bootstrap, "--topic-config", "cleanup.policy=compact", "--warmup", "5s"];
+    assert_refused(&folder, &arguments, "nothing was acknowledged within 5s");
+    cluster.assert_empty("");
+}
+
+#[test]
+#[allow(clippy::disallowed_methods, reason = "the proxy uses real sockets")]
+fn a_full_disk_is_named_before_anything_is_written() {
+    let folder = folder("bench-full");
+    std::fs::write(
+        folder.join("one.toml"),
+        "name='one'\nabout='One broker.'\nduration='6s'\ntopic=[]\ncluster.nodes=1",
+    )
+    .unwrap();
+    let cluster = Cluster::serve(&folder, &["one.toml"]);
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let (proxy, broker) = (listener.local_addr().unwrap().to_string(), cluster.bootstrap.clone());
+    thread::spawn(move || {
+        for client in listener.incoming().flatten() {
+            let broker = TcpStream::connect(&broker).unwrap();
+            thread::spawn(move || relay_with_full_disk(client, broker));
+        }
+    });
+    assert_refused(&folder, &["--bootstrap", &proxy], "1.00 kB");
+    cluster.assert_empty("");
+}
+
+/// Poses as the broker, and reports 1,000 free bytes in every log directory.
+fn relay_with_full_disk(mut client: TcpStream, mut broker: TcpStream) -> io::Result<()> {
+    let read = |stream: &mut TcpStream| -> io::Result<Bytes> {
+        let mut length = [0; 4];
+        stream.read_exact(&mut length)?;
+        let mut frame = length.to_vec();
+        stream.take(u32::from_be_bytes(length).into()).read_to_end(&mut frame)?;
+        Ok(frame.into())
+    };
+    loop {
+        let request = read(&mut client)?;
+        broker.write_all(&request)?;
+        let header = frame::decode_request_header(&mut request.slice(4..)).unwrap();
+        let (id, mut body) =
+            frame::decode_response_frame(header.api, header.version, read(&mut broker)?.slice(4..)).unwrap();
+        match &mut body {
+            ResponseKind::Metadata(metadata) => metadata.brokers[0].port = client.local_addr()?.port().into(),
+            ResponseKind::DescribeLogDirs(dirs) => {
+                dirs.results
+                    .iter_mut()
+                    .for_each(|dir| (dir.total_bytes, dir.usable_bytes) = (1 << 30, 1_000));
+            }
+            _ => {}
+        }
+        let mut response = BytesMut::new();
+        frame::encode_response_frame(id, header.version, &body, &mut response).unwrap();
+        client.write_all(&response)?;
+    }
+}
+
+#[test]
+#[allow(clippy::disallowed_methods, reason = "the cluster runs in real time")]
+fn ctrl_c_reports_what_was_measured_and_cleans_up() {
+    let folder = folder("bench-interrupted");
+    let cluster = Cluster::serve(&folder, &[]);
+    let mut command = trial_in(&folder);
+    command.arg("bench").args(&SMALL[..10]).args([
+        "--duration",
+        "1h",
+        "--warmup",
+        "0s",
+        "--json",
+        "--bootstrap",
+        &cluster.bootstrap,
+    ]);
+    let mut process = command.stdout(std::process::Stdio::piped()).spawn().unwrap();
+    let written = || {
+        cluster
+            .admin("")
+            .end_offsets(&cluster.topics(""))
+            .map_or(0, |ends| ends.values().map(|end| end.0).sum())
+    };
+    while written() < 500 {
+        assert_eq!(process.try_wait().unwrap(), None);
+        thread::sleep(std::time::Duration::from_millis(100));
+    }
+    kill_process(Pid::from_child(&process), Signal::INT).unwrap();
+    let output = process.wait_with_output().unwrap();
+    let record: BenchRecord = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!((output.status.code(), record.runs[0].state), (Some(1), RunState::Interrupted));
+    assert!(record.runs[0].loads[0].acked_records > 0);
+    cluster.assert_empty("");
+}
+
+#[track_caller]
+fn assert_refused(folder: &Path, arguments: &[&str], expected: &str) {
+    let output = bench(folder, &[&SMALL[..4], arguments].concat());
+    let message = text(&output.stderr);
+    assert_eq!(output.status.code(), Some(2), "{arguments:?}: {message}");
+    assert!(message.to_lowercase().contains(&expected.to_lowercase()), "{arguments:?}: {message}");
+    assert!(!folder.join("trial-report").exists(), "{arguments:?} left a report folder");
+}

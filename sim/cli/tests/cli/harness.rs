@@ -1,0 +1,73 @@
+//! Scratch folders and a served cluster for the end-to-end tests.
+
+use std::io::{BufRead, BufReader};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Output, Stdio};
+
+use trial_net::remote::{ClientProperties, ClusterAdmin, bootstrap};
+
+/// Creates an empty folder for one test.
+pub fn folder(test: &str) -> PathBuf {
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(test);
+    if folder.exists() {
+        std::fs::remove_dir_all(&folder).unwrap();
+    }
+    std::fs::create_dir_all(&folder).unwrap();
+    folder
+}
+
+pub fn trial_in(folder: &Path) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
+    command.current_dir(folder);
+    command
+}
+
+pub fn bench(folder: &Path, arguments: &[&str]) -> Output {
+    trial_in(folder).arg("bench").args(arguments).output().unwrap()
+}
+
+pub fn text(bytes: &[u8]) -> String {
+    String::from_utf8(bytes.to_vec()).unwrap()
+}
+
+/// A `trial serve` process on free ports, killed on drop.
+pub struct Cluster {
+    process: Child,
+    pub bootstrap: String,
+}
+
+impl Cluster {
+    pub fn serve(folder: &Path, arguments: &[&str]) -> Cluster {
+        let mut command = trial_in(folder);
+        command.args(["serve", "--listen", "127.0.0.1:0", "--report", "served"]).args(arguments);
+        let mut process = command.stdout(Stdio::piped()).spawn().unwrap();
+        // The pipe stays open in `process`; the remaining output is too short to fill it.
+        let mut lines = BufReader::new(process.stdout.as_mut().unwrap()).lines().map_while(Result::ok);
+        let bootstrap = lines.find_map(|line| line.strip_prefix("bootstrap.servers=").map(str::to_owned));
+        Cluster { process, bootstrap: bootstrap.expect("the server prints its address") }
+    }
+
+    /// Connects with the given client properties.
+    pub fn admin(&self, properties: &str) -> ClusterAdmin {
+        let properties = ClientProperties::parse(Path::new("admin"), properties.as_bytes()).unwrap();
+        ClusterAdmin::connect(&bootstrap(&self.bootstrap).unwrap(), &properties.security).unwrap()
+    }
+
+    /// Lists the non-internal topics.
+    pub fn topics(&self, properties: &str) -> Vec<String> {
+        let admin = self.admin(properties);
+        admin.look().topics.iter().filter(|topic| !topic.internal).map(|topic| topic.name.clone()).collect()
+    }
+
+    #[track_caller]
+    pub fn assert_empty(&self, properties: &str) {
+        assert_eq!((self.topics(properties), self.admin(properties).groups().unwrap()), (vec![], vec![]));
+    }
+}
+
+impl Drop for Cluster {
+    fn drop(&mut self) {
+        self.process.kill().ok();
+        self.process.wait().ok();
+    }
+}

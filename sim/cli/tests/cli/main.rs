@@ -1,0 +1,9 @@
+//! End-to-end tests of the `trial` binary.
+
+mod bench;
+mod bench_remote;
+mod commands;
+mod compare;
+mod guest;
+mod harness;
+mod released;
