@@ -475,8 +475,8 @@ impl<D: TestDisk> Run<D> {
         let lost_before_start =
             matches!(crash, Crash::PowerLoss(_)) && end == possible.longest.start && end > flushed;
         // Or all segments were deleted and their replacement was not created yet.
-        let reset_at = possible.reset_at.is_some_and(|at| end == at || end == possible.longest.start);
-        if (reset_at || lost_before_start) && self.log.size() == 0 {
+        let reset = possible.reset_at.is_some_and(|at| end == at || end == possible.longest.start);
+        if (reset || lost_before_start) && self.log.size() == 0 {
             let before_truncation = self.model.before_truncation.take();
             self.model = Model { before_truncation, ..Model::new(end, self.model.epoch) };
         } else {

@@ -162,7 +162,7 @@ impl UnifiedLog {
             Err(_) => Offset::ZERO,
         };
         let was = loaded.as_ref().ok().cloned();
-        let believed: Vec<EpochEntry> = was.iter().flat_map(|was| was.entries()).copied().collect();
+        let saved_entries: Vec<EpochEntry> = was.iter().flat_map(|was| was.entries()).copied().collect();
         self.epochs = match loaded {
             Ok(epochs) => epochs,
             Err(what) => {
@@ -183,7 +183,7 @@ impl UnifiedLog {
                 let in_gap = |entry: &&EpochEntry| {
                     gap.contains(&entry.start_offset.0) && entry.epoch.0 <= header.partition_leader_epoch
                 };
-                for entry in believed.iter().filter(in_gap) {
+                for entry in saved_entries.iter().filter(in_gap) {
                     epochs.assign(entry.epoch, entry.start_offset);
                 }
             }
