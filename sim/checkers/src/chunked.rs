@@ -59,7 +59,7 @@ impl<T> Chunked<T> {
             self.pieces[last][first..].rotate_right(1);
             if last > index / PIECE {
                 let (before, piece) = self.pieces.split_at_mut(last);
-                let end = before[last - 1].last_mut().expect("only the last piece may be empty");
+                let end = before[last - 1].last_mut().expect("only the last chunk may be empty");
                 std::mem::swap(end, &mut piece[0][0]);
             }
         }
@@ -104,7 +104,7 @@ impl<T: Clone> Chunked<T> {
         while self.len <= index {
             self.push(filling.clone());
         }
-        self.get_mut(index).expect("just made")
+        self.get_mut(index).expect("the list was just padded")
     }
 }
 

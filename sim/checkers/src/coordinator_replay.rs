@@ -14,8 +14,8 @@ use crate::violation::Findings;
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "coordinator-replay",
-    about: "What a coordinator of groups or transactions knows is what a fresh one knows after reading the log from its \
-            beginning: committed offsets, groups, members, transactions. Whoever takes over knows the same.",
+    about: "A group or transaction coordinator's offsets, groups, members and transactions match a full \
+            replay of its log, so its successor starts with the same state.",
     source: "Kafka documentation, Group coordinator; KIP-98",
 };
 
@@ -89,11 +89,12 @@ impl CoordinatorReplay {
                 at,
                 vec![
                     format!(
-                        "the {:?} coordinator of partition {} on broker {} is not what its log says up to {to}",
+                        "the {:?} coordinator of partition {} on broker {} does not match its log up to \
+                         offset {to}",
                         view.kind, tp.partition, key.0
                     ),
-                    format!("only the coordinator knows: {}", only(&live, &replayed)),
-                    format!("only the log knows: {}", only(&replayed, &live)),
+                    format!("only in the coordinator: {}", only(&live, &replayed)),
+                    format!("only in the log: {}", only(&replayed, &live)),
                 ],
             );
         }

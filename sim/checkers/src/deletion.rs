@@ -21,8 +21,8 @@ use crate::violation::Findings;
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "unwarranted-deletion",
-    about: "A log's start moves only past records that retention.ms or retention.bytes leave no room for, or that somebody \
-            asked to be deleted; and compaction leaves the last record of each key on every replica.",
+    about: "The log start offset only advances as far as retention.ms, retention.bytes or a DeleteRecords \
+            request allows, and compaction keeps the last record of each key on every replica.",
     source: "KIP-107; Kafka documentation, Log Compaction",
 };
 
@@ -128,7 +128,7 @@ impl Gone {
 fn objection(load: &Load, gone: &mut Gone, change: &Change<'_>, at: Time, to: Offset) -> Option<String> {
     let cleanup = load.cleanup.get(&change.name.topic)?;
     if !cleanup.delete {
-        return Some("its cleanup.policy does not have delete".to_owned());
+        return Some("the topic's cleanup.policy does not include delete".to_owned());
     }
     if to <= gone.asked {
         return None;
@@ -150,7 +150,8 @@ fn objection(load: &Load, gone: &mut Gone, change: &Change<'_>, at: Time, to: Of
         return None;
     }
     Some(format!(
-        "{left} bytes are left, and the newest record that went was {age} ms old; retention.bytes is {}, retention.ms {}",
+        "{left} bytes are left, and the newest deleted record was {age} ms old; retention.bytes is {}, \
+         retention.ms {}",
         cleanup.retention_bytes.map_or("-1".to_owned(), |bytes| bytes.to_string()),
         cleanup.retention.map_or("-1".to_owned(), |retention| retention.as_millis().to_string())
     ))
@@ -178,7 +179,10 @@ pub(crate) fn log_start_moved(
         Some(why) => out.report(
             at,
             vec![
-                format!("broker {} moved the start of {} from {from} to {to}", change.broker, change.name),
+                format!(
+                    "broker {} moved the log start offset of {} from {from} to {to}",
+                    change.broker, change.name
+                ),
                 why,
             ],
         ),
@@ -243,7 +247,7 @@ pub(crate) fn at_rest(
         out.report(
             now.mono,
             vec![format!(
-                "broker {node}'s replica of {name} does not have offset {offset}, the last record of the key {}",
+                "broker {node}'s replica of {name} is missing offset {offset}, the last record for key {}",
                 String::from_utf8_lossy(key).escape_default()
             )],
         );

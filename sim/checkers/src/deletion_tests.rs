@@ -64,9 +64,9 @@ fn what_retention_has_no_room_for_may_go() {
 #[test]
 fn what_is_deleted_without_a_reason_is_found_and_missed() {
     let found = [
-        "broker 1 moved the start of orders-0 from 0 to 2",
-        "record 0 of producer 0 was acknowledged at orders-0 offset 0, and is not in the log",
-        "record 1 of producer 0 was acknowledged at orders-0 offset 1, and is not in the log",
+        "broker 1 moved the log start offset of orders-0 from 0 to 2",
+        "record 0 of producer 0 was acknowledged at orders-0 offset 0 but is missing from the log",
+        "record 1 of producer 0 was acknowledged at orders-0 offset 1 but is missing from the log",
     ];
     for cleanup in [
         KEPT,
@@ -83,7 +83,7 @@ fn a_log_that_starts_where_nothing_was_committed_is_not_excused_by_age() {
     let mut checkers = checkers(Cleanup { retention: Some(Span::from_secs(10)), ..KEPT });
     let mut broker = Fake::new(1);
     broker.step(&mut checkers, |r| (r.leader, r.log_start_offset, r.high_watermark) = (true, 2, 2));
-    assert_eq!(evidence(&checkers), ["broker 1 moved the start of orders-0 from 0 to 2"]);
+    assert_eq!(evidence(&checkers), ["broker 1 moved the log start offset of orders-0 from 0 to 2"]);
 }
 
 #[test]
@@ -92,10 +92,10 @@ fn the_last_record_of_a_key_must_stay_on_every_replica() {
     let mut broker = Fake::new(1);
     let log = vec![batch(0, 0, 10), batch(1, 0, 11), batch(2, 0, 12)];
     broker.step(&mut checkers, |r| holds(r, &["a", "b", "a"], log));
-    assert_eq!(at_rest(&mut checkers, &["-", "b", "a"]), [""; 0], "the first was followed by another");
+    assert_eq!(at_rest(&mut checkers, &["-", "b", "a"]), [""; 0], "the first record was superseded");
     assert_eq!(
         at_rest(&mut checkers, &["a", "-", "a"]),
-        ["broker 2's replica of orders-0 does not have offset 1, the last record of the key b"]
+        ["broker 2's replica of orders-0 is missing offset 1, the last record for key b"]
     );
 }
 
@@ -151,8 +151,8 @@ fn a_record_of_a_transaction_counts_once_that_is_committed() {
     assert_eq!(
         judged(["-", "a", "b", "-", "-", "-"]),
         [
-            "broker 2's replica of orders-0 does not have offset 0, the last record of the key a",
-            "broker 2's replica of orders-0 does not have offset 3, the last record of the key b"
+            "broker 2's replica of orders-0 is missing offset 0, the last record for key a",
+            "broker 2's replica of orders-0 is missing offset 3, the last record for key b"
         ]
     );
 }
@@ -172,7 +172,7 @@ fn a_topic_that_is_made_again_has_nothing_to_do_with_the_one_before() {
     assert_eq!(at_rest(&mut checkers, &["c"]), [""; 0]);
     assert_eq!(
         at_rest(&mut checkers, &["-"]),
-        ["broker 2's replica of orders-0 does not have offset 0, the last record of the key c"]
+        ["broker 2's replica of orders-0 is missing offset 0, the last record for key c"]
     );
 }
 
@@ -212,5 +212,5 @@ fn who_asked_for_all_to_be_deleted_did_not_ask_for_what_came_later() {
     assert_eq!(evidence(&checkers), [""; 0]);
     leader.step(&mut checkers, |r| (r.batches, r.high_watermark) = (log(5), 5));
     leader.step(&mut checkers, |r| r.log_start_offset = 4);
-    assert_eq!(evidence(&checkers), ["broker 1 moved the start of orders-0 from 2 to 4"]);
+    assert_eq!(evidence(&checkers), ["broker 1 moved the log start offset of orders-0 from 2 to 4"]);
 }

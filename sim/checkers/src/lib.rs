@@ -458,7 +458,7 @@ impl Checkers {
                     at,
                     vec![
                         what.clone(),
-                        format!("last fault over at {}", self.last_heal.unwrap_or(Time::ZERO)),
+                        format!("the last fault ended at {}", self.last_heal.unwrap_or(Time::ZERO)),
                     ],
                 );
             }

@@ -10,9 +10,10 @@ use crate::PropertyInfo;
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "liveness",
-    about: "After the last fault every broker runs, the quorum has a leader, every partition has a leader, all its replicas \
-            in sync, and no others; those that an operator has moved have the replicas that he asked for, no producer waits for an answer, every consumer has read everything, every coordinator is \
-            loaded, no transaction is open and no group rebalances.",
+    about: "The cluster recovers after the last fault. All brokers run, and the quorum and every partition \
+            have a leader. All replicas are in sync, reassignments are complete and no stray replicas \
+            remain. Producers have no pending sends and consumers have caught up. All coordinators are \
+            loaded, with no open transactions or rebalances.",
     source: "Kafka documentation, Replication; TigerBeetle, liveness mode",
 };
 
@@ -42,8 +43,9 @@ pub struct ClusterState<'a> {
 /// Lists everything that has not recovered yet, one line each.
 pub fn pending(state: &ClusterState<'_>) -> Vec<String> {
     let mut pending: Vec<String> =
-        state.down.iter().map(|(id, why)| format!("broker {id} does not run: {why}")).collect();
-    pending.extend(state.clients_down.iter().map(|(name, why)| format!("client {name} does not run: {why}")));
+        state.down.iter().map(|(id, why)| format!("broker {id} is not running: {why}")).collect();
+    pending
+        .extend(state.clients_down.iter().map(|(name, why)| format!("client {name} is not running: {why}")));
     let newest = state.brokers.iter().max_by_key(|b| (b.quorum().epoch, b.quorum().is_leader));
     let Some(newest) = newest.filter(|b| b.quorum().is_leader) else {
         pending.push("the metadata quorum has no leader".to_owned());
@@ -57,13 +59,17 @@ pub fn pending(state: &ClusterState<'_>) -> Vec<String> {
             wanted.len() == p.replicas.len() && wanted.iter().all(|id| p.replicas.contains(id))
         };
         if state.assignments.get(&tp).is_some_and(|wanted| !wanted.iter().any(same)) {
-            pending
-                .push(format!("{name} has replicas {}, which is not where it was moved to", ids(p.replicas)));
+            pending.push(format!(
+                "{name} has replicas {}, which does not match its reassignment",
+                ids(p.replicas)
+            ));
         }
         for broker in state.brokers.iter().filter(|broker| !p.replicas.contains(&broker.node_id())) {
             if broker.replica(p.id).is_some() {
-                pending
-                    .push(format!("broker {} has a replica of {name}, which is not its", broker.node_id()));
+                pending.push(format!(
+                    "broker {} still has a replica of {name}, which is not assigned to it",
+                    broker.node_id()
+                ));
             }
         }
         if p.leader == NodeId::NONE {
@@ -88,7 +94,7 @@ pub fn pending(state: &ClusterState<'_>) -> Vec<String> {
             ));
         } else if broker.metadata().offset < state.metadata_due {
             pending.push(format!(
-                "broker {} has metadata up to {}, not up to {}, which was committed a while ago",
+                "broker {} has metadata up to {} but should have reached {}, which was committed a while ago",
                 broker.node_id(),
                 broker.metadata().offset,
                 state.metadata_due
@@ -110,7 +116,7 @@ fn offline<'a>(state: &ClusterState<'_>, ids: impl Iterator<Item = &'a NodeId>) 
     let offline = brokers.map(|broker| (broker.node_id(), broker.offline_log_dirs()));
     let offline = offline.filter(|(_, dirs)| !dirs.is_empty()).map(|(id, dirs)| {
         let dirs = dirs.join(" and ");
-        format!("; broker {id} took its log directory {dirs} offline after an I/O error, and uses it again only once it is restarted")
+        format!("; broker {id} took its log directory {dirs} offline after an I/O error; restart the broker to bring it back")
     });
     offline.collect()
 }
@@ -126,7 +132,7 @@ fn pending_at(broker: &dyn BrokerView, pending: &mut Vec<String>) {
         let name = || format!("{}-{}", p.topic.as_str(), p.id.partition);
         broker.open_transactions(p.id, &mut |t| {
             pending.push(format!(
-                "broker {} has a transaction of producer {} open in {} from offset {} on",
+                "broker {} has a transaction of producer {} open in {} since offset {}",
                 broker.node_id(),
                 t.producer_id,
                 name(),

@@ -11,8 +11,8 @@ use crate::violation::Findings;
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "rebuilt-state",
-    about: "When everything is over, a log that is opened once more from a copy of its disk, as after a crash of the process, \
-            has the producers, leader epochs, last stable offset, open and aborted transactions that the running broker has.",
+    about: "At the end of the run, crash recovery on a copy of each log yields the same producers, leader \
+            epochs, last stable offset, and open and aborted transactions as the running broker has.",
     source: "Kafka documentation, Log; KIP-98; KIP-101",
 };
 
@@ -116,7 +116,8 @@ pub(crate) fn judge(now: Now, node: NodeId, live: &UnifiedLog, disk: &mut dyn Di
         Ok((again, _)) => State::of(live, now).differences(&State::of(&again, now)),
     };
     if !evidence.is_empty() {
-        let mut lines = vec![format!("broker {node}: {folder} is not the same when it is opened again")];
+        let mut lines =
+            vec![format!("broker {node}: {folder} has different state after being reopened from disk")];
         lines.extend(evidence);
         out.report(now.mono, lines);
     }
@@ -163,7 +164,7 @@ mod tests {
         append_at(&mut log, &mut disk, 0, 0, 5_000);
         let mut known = 0;
         log.producers(&mut |_| known += 1);
-        assert_eq!(known, 1, "the running log has not looked yet");
+        assert_eq!(known, 1, "the live log has not expired it yet");
         assert_eq!(differences(&log, &disk), Vec::<String>::new());
     }
 
@@ -193,7 +194,7 @@ mod tests {
         let mut elsewhere = disk.clone();
         append(&mut log, &mut elsewhere, 2, 4);
         let found = differences(&log, &disk);
-        assert_eq!(found[0], "broker 1: t-0 is not the same when it is opened again");
+        assert_eq!(found[0], "broker 1: t-0 has different state after being reopened from disk");
         let kinds: Vec<&str> = found[1..].iter().filter_map(|line| line.split(':').next()).collect();
         assert_eq!(kinds, ["log start and end", "producers", "leader epochs"]);
     }

@@ -9,7 +9,8 @@ use crate::violation::Findings;
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "served-checksum",
-    about: "Whatever a disk has done to it, every batch that a broker sends, to clients and to followers, fits its checksum.",
+    about: "Every batch that a broker sends to clients or followers has a valid checksum, even after disk \
+            corruption.",
     source: "Kafka documentation, Record Batch: crc; KIP-98",
 };
 
@@ -23,7 +24,7 @@ pub(crate) fn judge(at: Time, broker: NodeId, response: &FetchResponse, out: &mu
             let named =
                 if topic.topic.is_empty() { topic.topic_id.to_string() } else { topic.topic.to_string() };
             let place = format!("of {named}-{}", partition.partition_index);
-            out.report(at, vec![format!("broker {} sent what is damaged {place}: {error}", broker.0)]);
+            out.report(at, vec![format!("broker {} sent a corrupt batch {place}: {error}", broker.0)]);
         }
     }
 }

@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Deserialize, Serialize, PartialEq)]
 #[serde(
     untagged,
-    expecting = "the value of a config is text in quotes, a whole number, true or false; and a name with dots is in quotes, too, \
-                 as in \"linger.ms\" = 5"
+    expecting = "a config value must be a quoted string, an integer, true or false; names with dots also \
+                 need quotes, as in \"linger.ms\" = 5"
 )]
 pub enum Value {
     /// `"all"`.

@@ -13,9 +13,8 @@ pub struct QuantityError {
     pub wanted: &'static str,
 }
 
-const SPAN: &str = "a length of time, such as \"250ms\", \"1.5s\" or \"2m\" (units: ns, us, ms, s, m, h)";
-const SIGNED_SPAN: &str =
-    "a length of time with a sign, such as \"-5s\" or \"250ms\" (units: ns, us, ms, s, m, h)";
+const SPAN: &str = "a duration, such as \"250ms\", \"1.5s\" or \"2m\" (units: ns, us, ms, s, m, h)";
+const SIGNED_SPAN: &str = "a signed duration, such as \"-5s\" or \"250ms\" (units: ns, us, ms, s, m, h)";
 const BANDWIDTH: &str =
     "a bandwidth, such as \"10MB/s\" or \"1Gbit/s\" (units: B/s, kB/s, MB/s, GB/s, kbit/s, Mbit/s, Gbit/s)";
 
@@ -142,7 +141,7 @@ macro_rules! as_text {
     ($(#[$doc:meta])* $module:ident, $type:ty, $parse:ident, $format:ident, $wanted:ident) => {
         $(#[$doc])*
         pub mod $module {
-            #[allow(unused_imports, reason = "one of the forms is of a foreign type")]
+            #[allow(unused_imports, reason = "only some expansions use the import")]
             use super::*;
             use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 

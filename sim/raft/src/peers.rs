@@ -58,7 +58,7 @@ impl Peers {
     }
 
     fn get_mut(&mut self, id: NodeId) -> &mut Peer {
-        self.peers.iter_mut().find(|peer| peer.id == id).expect("requests go to voters alone")
+        self.peers.iter_mut().find(|peer| peer.id == id).expect("requests only go to voters")
     }
 
     pub fn ids(&self) -> impl Iterator<Item = NodeId> + '_ {

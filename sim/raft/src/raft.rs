@@ -177,7 +177,7 @@ impl<L: ReplicatedLog> Raft<L> {
             RequestKind::DescribeQuorum(request) => {
                 self.handle_describe_request(env.now, api_version, request).into()
             }
-            _ => panic!("not a request of the quorum's"),
+            _ => panic!("not a quorum request"),
         };
         self.outputs.push_back(Output::Response { token, body: response });
         self.poll(env)

@@ -26,7 +26,7 @@ impl<L: ReplicatedLog> Raft<L> {
         election: ElectionState,
         role: Role,
     ) -> Result<(), RaftError> {
-        assert!(election.epoch >= self.election.epoch, "epochs never fall");
+        assert!(election.epoch >= self.election.epoch, "the epoch must not decrease");
         let before = self.leader_and_epoch();
         if election != self.election {
             quorum_state::write(&self.config, env.disk, &election)?;

@@ -216,8 +216,8 @@ mod tests {
     #[test]
     fn plain_lets_in_who_knows_the_password() {
         let client = SaslClient::new(SaslMechanism::Plain, "alice", "secret", String::new);
-        let mut client = client.expect("clients speak it");
-        let token = String::from_utf8(client.first().to_vec()).expect("it is text");
+        let mut client = client.expect("a supported mechanism");
+        let token = String::from_utf8(client.first().to_vec()).expect("valid UTF-8");
         let alice = Step::Done { token: Bytes::new(), principal: KafkaPrincipal::user("alice") };
         assert_eq!(plain(&token), Ok(alice.clone()));
         assert_eq!(client.step(b""), Ok(None));

@@ -45,7 +45,7 @@ impl ScramMechanism {
     }
 
     fn hmac(self, key: &[u8], text: &[u8]) -> Bytes {
-        const ANY: &str = "any key will do";
+        const ANY: &str = "HMAC accepts keys of any length";
         match self {
             ScramMechanism::Sha256 => {
                 let mac = Hmac::<Sha256>::new_from_slice(key).expect(ANY);
@@ -102,7 +102,7 @@ impl ScramCredential {
     /// # Panics
     /// Panics if `iterations` is negative.
     pub fn new(mechanism: ScramMechanism, password: &[u8], salt: Bytes, iterations: i32) -> ScramCredential {
-        let times = u32::try_from(iterations).expect("a credential has iterations");
+        let times = u32::try_from(iterations).expect("the iteration count must not be negative");
         let salted = mechanism.salted_password(password, &salt, times);
         ScramCredential::of_salted(mechanism, &salted, salt, iterations)
     }

@@ -9,7 +9,7 @@ use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "aborted-read",
-    about: "A consumer with isolation.level=read_committed never reads a record of a transaction that was aborted.",
+    about: "A read_committed consumer never reads a record from an aborted transaction.",
     source: "KIP-98; Jepsen's Kafka workload: aborted read",
 };
 

@@ -8,7 +8,7 @@ use crate::violation::Findings;
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "above-high-watermark",
-    about: "No consumer reads an offset that is above every high watermark that any replica of the partition has had.",
+    about: "No consumer reads past the highest high watermark that any replica of the partition has reached.",
     source: "Kafka documentation, Replication",
 };
 

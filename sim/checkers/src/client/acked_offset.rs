@@ -8,7 +8,7 @@ use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "acked-offset",
-    about: "The partition and offset at which a record is read are those that its acknowledgement named.",
+    about: "A record is read at the partition and offset given in its acknowledgement.",
     source: "Kafka protocol, Produce response; Jepsen's Kafka workload",
 };
 

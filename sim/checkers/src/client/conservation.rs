@@ -10,8 +10,8 @@ use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "conservation",
-    about: "The sides of all transfers between accounts that can be read with isolation.level=read_committed at the end add \
-            up to nothing.",
+    about: "At the end of the run, the debits and credits of all bank transfers visible with read_committed \
+            sum to zero.",
     source: "Jepsen's bank workload",
 };
 
@@ -30,8 +30,7 @@ impl ClientProperty for Conservation {
             topics.map(|(slot, _)| history.partition(slot).0.topic.as_str()).collect();
         for topic in topics {
             if !history.is_topic_audited(topic) {
-                let what =
-                    format!("{topic} could not be read to its end: nobody knows what its sides add up to");
+                let what = format!("{topic} could not be read to the end, so its balance cannot be checked");
                 out.report(at, vec![what]);
                 continue;
             }
@@ -45,7 +44,7 @@ impl ClientProperty for Conservation {
             if sum != 0 {
                 out.report(
                     at,
-                    vec![format!("the {sides} sides of transfers in {topic} add up to {sum}, not to 0")],
+                    vec![format!("the {sides} debits and credits in {topic} sum to {sum}, expected 0")],
                 );
             }
         }

@@ -6,7 +6,7 @@ use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "consumer-backwards",
-    about: "A consumer's offsets in a partition only grow, unless its position was reset.",
+    about: "A consumer's offsets in a partition only increase, unless its position is reset.",
     source: "Jepsen's Kafka workload: nonmonotonic poll",
 };
 

@@ -8,8 +8,7 @@ use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "consumer-skip",
-    about: "A consumer that goes on from one offset to a later one passes no offset that holds a record, nor does the reset \
-            of a position.",
+    about: "A consumer never skips a record, either while polling or when its position is reset.",
     source: "Jepsen's Kafka workload: poll skip",
 };
 
@@ -68,11 +67,11 @@ impl ClientProperty for ConsumerSkip {
                     gap.at,
                     vec![
                         format!(
-                            "consumer {} went on from {name} offset {} to {}",
+                            "consumer {} skipped from {name} offset {} to {}",
                             gap.consumer, gap.from, gap.to
                         ),
                         format!(
-                            "offset {offset} holds a record, {}",
+                            "offset {offset} holds a record that was {}",
                             if read.is_some() { "read at another time" } else { "acknowledged" }
                         ),
                     ],

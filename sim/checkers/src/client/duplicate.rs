@@ -6,7 +6,7 @@ use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "duplicate",
-    about: "A record of an idempotent producer is read at one offset only.",
+    about: "An idempotent producer's record appears at only one offset.",
     source: "KIP-98, idempotent producer",
 };
 

@@ -12,9 +12,9 @@ use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "exactly-once",
-    about: "When everything is over, each record below the committed offset of an exactly-once pipeline's group has exactly \
-            one committed output, and none above has one. Of an at-least-once pipeline none is lost, of an at-most-once \
-            pipeline none is written twice.",
+    about: "At the end of the run, an exactly-once pipeline has one committed output for each input below \
+            its group's committed offset, and none for later inputs. An at-least-once pipeline loses no \
+            input, and an at-most-once pipeline duplicates none.",
     source: "KIP-98; KIP-129; KIP-447",
 };
 
@@ -106,7 +106,7 @@ impl ClientProperty for ExactlyOnce {
             let topics = [pipeline.from.as_str(), pipeline.to.as_str()];
             if let Some(topic) = topics.into_iter().find(|topic| !history.is_topic_audited(topic)) {
                 let what = format!(
-                    "{topic} could not be read to its end: nobody knows what group {} did",
+                    "{topic} could not be read to the end, so the output of group {} cannot be checked",
                     pipeline.group
                 );
                 out.report(at, vec![what]);
@@ -116,25 +116,26 @@ impl ClientProperty for ExactlyOnce {
                 let tp = history.partition(slot).0;
                 let end = committed(pipeline, history, tp);
                 let what = match (pipeline.promise, input.outputs) {
-                    (_, outputs) if !input.exists && outputs > 0 => "holds no record".to_owned(),
+                    (_, outputs) if !input.exists && outputs > 0 => {
+                        "holds no record but has output".to_owned()
+                    }
                     (Promise::ExactlyOnce | Promise::AtLeastOnce, 0)
                         if offset < end && !input.perhaps_compacted =>
                     {
-                        "has none".to_owned()
+                        "has no committed output".to_owned()
                     }
                     (Promise::ExactlyOnce | Promise::AtMostOnce, outputs) if outputs > 1 => {
-                        format!("has {outputs}")
+                        format!("has {outputs} committed outputs")
                     }
-                    (Promise::ExactlyOnce, 1) if offset >= end => "has one already".to_owned(),
+                    (Promise::ExactlyOnce, 1) if offset >= end => {
+                        "is uncommitted but already has output".to_owned()
+                    }
                     _ => continue,
                 };
                 out.report(
                     at,
                     vec![
-                        format!(
-                            "{tp} offset {offset} {what}: committed outputs of it in {}",
-                            pipeline.to.as_str()
-                        ),
+                        format!("{tp} offset {offset} {what} in {}", pipeline.to.as_str()),
                         format!("group {} has committed offset {end}", pipeline.group),
                     ],
                 );

@@ -11,9 +11,9 @@ use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "group-position",
-    about: "A member that is assigned a partition goes on neither below an offset whose commit had been acknowledged to its \
-            group before, nor, if there was such a commit, above everything that anybody has read. (A commit in doubt may \
-            take effect late, and excuses an offset from its own on.)",
+    about: "Once a group has an acknowledged commit, a partition's new owner resumes neither below that \
+            offset nor past the furthest offset read. A commit with an unknown outcome may take effect \
+            late, so resuming from its offset onwards is also allowed.",
     source: "Kafka documentation, Consumer groups; KIP-447",
 };
 
@@ -65,16 +65,16 @@ impl ClientProperty for GroupPosition {
                 let least = committed.doubtful.map_or(acked, |doubtful| doubtful.min(acked));
                 let read_to = history.partition(slot).1.read_to;
                 let why = if *to < least {
-                    format!("a commit of {acked} had been acknowledged")
+                    format!("a commit of offset {acked} had been acknowledged")
                 } else if *to > read_to {
-                    format!("nobody has read further than {read_to}")
+                    format!("no consumer has read past offset {read_to}")
                 } else {
                     return;
                 };
                 let group = group.as_str();
                 out.report(
                     at,
-                    vec![format!("consumer {consumer} goes on at {tp} offset {to} for group {group}"), why],
+                    vec![format!("consumer {consumer} resumed at {tp} offset {to} for group {group}"), why],
                 );
             }
             _ => {}

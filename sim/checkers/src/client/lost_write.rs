@@ -8,8 +8,8 @@ use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "lost-write",
-    about: "A record acknowledged with acks=all is still in the log when everything is over, unless its topic's configuration \
-            lets it go.",
+    about: "A record acknowledged with acks=all is still in the log at the end of the run, unless the \
+            topic's configuration allows its removal.",
     source: "Kafka documentation, Replication; Jepsen, Redpanda 21.10.1",
 };
 
@@ -38,7 +38,7 @@ impl ClientProperty for LostWrite {
                 (Some(_), _) => "it was read before it was lost".to_owned(),
                 (None, Some(other)) => {
                     format!(
-                        "what was read at that offset is record {} of producer {}",
+                        "that offset was read as record {} of producer {}",
                         other.sequence, other.producer
                     )
                 }
@@ -48,7 +48,8 @@ impl ClientProperty for LostWrite {
                 at,
                 vec![
                     format!(
-                        "record {} of producer {} was acknowledged at {name} offset {offset}, and is not in the log",
+                        "record {} of producer {} was acknowledged at {name} offset {offset} but is missing \
+                         from the log",
                         id.sequence, id.producer
                     ),
                     seen,

@@ -11,8 +11,8 @@ use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "one-owner",
-    about: "In one generation (classic protocol) or member epoch (KIP-848) of a group at most one consumer is assigned a \
-            partition. One that does not know yet that it was thrown out belongs to an earlier one.",
+    about: "A partition is assigned to at most one group member per generation (classic protocol) or member \
+            epoch (KIP-848). A member that has not yet noticed its removal belongs to an earlier epoch.",
     source: "Kafka documentation, Consumer groups; KIP-848",
 };
 

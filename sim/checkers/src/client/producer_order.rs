@@ -8,7 +8,7 @@ use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "producer-order",
-    about: "A consumer reads the records of one idempotent producer in one partition in the order in which they were sent.",
+    about: "Within a partition, consumers read an idempotent producer's records in the order they were sent.",
     source: "KIP-98; Kafka documentation, Guarantees",
 };
 

@@ -7,8 +7,8 @@ use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "read-before-commit",
-    about: "A consumer with isolation.level=read_committed reads no record before its producer has asked to commit the \
-            transaction, nor does a transaction read what it has written itself.",
+    about: "A read_committed consumer never reads a record before its producer requests the commit, and a \
+            transaction never reads its own writes.",
     source: "KIP-98; Jepsen's Kafka workload: precommitted read",
 };
 

@@ -6,7 +6,7 @@ use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "refused-read",
-    about: "A record whose send failed for certain is never read, and nothing is read that was never sent.",
+    about: "Consumers never read a record that was not sent or whose send definitely failed.",
     source: "Jepsen's Kafka workload: aborted read",
 };
 
@@ -24,7 +24,7 @@ impl ClientProperty for RefusedRead {
             Event::Polled { consumer, tp, offset, id: Some(id) } => {
                 let what = match sent {
                     None => "was never sent",
-                    Some(sent) if sent.refused => "failed for certain",
+                    Some(sent) if sent.refused => "definitely failed",
                     Some(_) => return,
                 };
                 out.report(
@@ -41,7 +41,8 @@ impl ClientProperty for RefusedRead {
                 out.report(
                     at,
                     vec![format!(
-                        "record {} of producer {} failed for certain ({error}), but was read at {tp} offset {offset} before",
+                        "record {} of producer {} definitely failed ({error}), but had already been read at \
+                         {tp} offset {offset}",
                         id.sequence, id.producer
                     )],
                 );

@@ -11,8 +11,8 @@ use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "stale-commit",
-    about: "A group's coordinator accepts no offset of a partition that, when the commit was sent, had already been assigned \
-            to another member: offsets are committed from the current generation only, in transactions, too.",
+    about: "The group coordinator rejects an offset commit sent after the partition was assigned to another \
+            member. Only the current generation can commit, including in transactions.",
     source: "KIP-447; KIP-848; Kafka documentation, Consumer groups",
 };
 
@@ -78,7 +78,7 @@ impl ClientProperty for StaleCommit {
                 out.report(
                     at,
                     vec![
-                        format!("a commit of {tp} by consumer {consumer} with epoch {epoch} was accepted"),
+                        format!("a stale offset commit for {tp} by consumer {consumer} with epoch {epoch} was accepted"),
                         format!(
                             "consumer {owner} has had the partition since {since}, in epoch {owner_epoch}"
                         ),

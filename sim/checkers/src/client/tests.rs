@@ -83,7 +83,7 @@ fn a_lost_write_is_found() {
     fires(
         "lost-write",
         &[invoked(0), invoked(1), acked(0, 0), acked(1, 0), polled(0, 1)],
-        "record 0 of producer 0 was acknowledged at orders-0 offset 0, and is not in the log",
+        "record 0 of producer 0 was acknowledged at orders-0 offset 0 but is missing from the log",
     );
 }
 
@@ -104,10 +104,14 @@ fn the_audit_finds_what_was_read_and_then_lost() {
     };
     let by_auditor = polled_by(9, 0, 0);
     assert_eq!(evidence(&run(&[by_auditor], true)), Vec::<&str>::new());
-    assert_eq!(evidence(&run(&[], false)), Vec::<&str>::new(), "what could not be read need not be lost");
+    assert_eq!(
+        evidence(&run(&[], false)),
+        Vec::<&str>::new(),
+        "an unreadable record is not necessarily lost"
+    );
     assert_eq!(
         evidence(&run(&[], true)),
-        ["record 0 of producer 0 was acknowledged at orders-0 offset 0, and is not in the log"]
+        ["record 0 of producer 0 was acknowledged at orders-0 offset 0 but is missing from the log"]
     );
 }
 
@@ -127,7 +131,7 @@ fn what_consumers_begin_after_is_not_waited_for() {
     let restarted = ClientEvent::ClientStarted { consumers: true, first: 0, count: 1 };
     let events = [invoked(0), acked(0, 0), reset(-1, 1), polled(1, 7), restarted, invoked(1), acked(1, 2)];
     let checkers = judge("unseen-after-heal", &events);
-    assert_eq!(evidence(&checkers).len(), 1, "while it has no position, it may come back to where it was");
+    assert_eq!(evidence(&checkers).len(), 1, "a consumer without a position may still read it");
     assert!(!checkers.all_acked_are_read());
     let checkers = judge("unseen-after-heal", &[&events[..], &[reset(-1, 3)]].concat());
     assert_eq!(evidence(&checkers), Vec::<&str>::new());
@@ -236,18 +240,18 @@ fn a_skip_is_found() {
             reset(3, 1),
             polled(1, 1),
         ],
-        "consumer 0 went on from orders-0 offset 1 to 2",
+        "consumer 0 skipped from orders-0 offset 1 to 2",
     );
     // The consumer skips the record before the producer gets its ack.
     fires(
         "consumer-skip",
         &[invoked(0), invoked(1), invoked(2), polled(0, 0), polled(2, 2), acked(1, 1)],
-        "consumer 0 went on from orders-0 offset 1 to 2",
+        "consumer 0 skipped from orders-0 offset 1 to 2",
     );
     fires(
         "consumer-skip",
         &[invoked(0), acked(0, 0), reset(0, 1)],
-        "consumer 0 went on from orders-0 offset 0 to 1",
+        "consumer 0 skipped from orders-0 offset 0 to 1",
     );
 }
 
@@ -275,12 +279,13 @@ fn a_read_of_what_was_refused_or_never_sent_is_found() {
     fires(
         "refused-read",
         &[invoked(0), failed(0, false), polled(0, 0)],
-        "record 0 of producer 0 failed for certain; consumer 0 read it at orders-0 offset 0",
+        "record 0 of producer 0 definitely failed; consumer 0 read it at orders-0 offset 0",
     );
     fires(
         "refused-read",
         &[invoked(0), polled(0, 0), failed(0, false)],
-        "record 0 of producer 0 failed for certain (REQUEST_TIMED_OUT), but was read at orders-0 offset 0 before",
+        "record 0 of producer 0 definitely failed (REQUEST_TIMED_OUT), but had already been read at \
+         orders-0 offset 0",
     );
     fires(
         "refused-read",
@@ -311,8 +316,8 @@ fn liveness_reports_what_is_pending() {
     two.offline_log_dirs = vec!["/d1".to_owned()];
     assert_eq!(
         pending(&ClusterState { brokers: vec![&one, &two], ..ClusterState::default() })[0],
-        "orders-0 has in-sync replicas 1 of 1,2; broker 2 took its log directory /d1 offline after an I/O error, and uses \
-         it again only once it is restarted"
+        "orders-0 has in-sync replicas 1 of 1,2; broker 2 took its log directory /d1 offline after an I/O \
+         error; restart the broker to bring it back"
     );
     let without_two =
         ClusterState { brokers: vec![&one], struck: vec![NodeId(2)], ..ClusterState::default() };
@@ -334,7 +339,10 @@ fn liveness_reports_what_is_pending() {
         })
     };
     assert_eq!(due(27), Vec::<String>::new());
-    assert_eq!(due(28), ["broker 2 has metadata up to 27, not up to 28, which was committed a while ago"]);
+    assert_eq!(
+        due(28),
+        ["broker 2 has metadata up to 27 but should have reached 28, which was committed a while ago"]
+    );
     checkers.finish(Time(9), &["orders-0 has no leader".to_owned()]);
     assert_eq!(evidence(&checkers), ["orders-0 has no leader"]);
 }
@@ -355,7 +363,7 @@ fn lost_records_are_named_whatever_their_acknowledgement_promises() {
     }
     checkers.audit(9);
     checkers.client_event(Time(1), &polled_by(9, 12, 2));
-    assert_eq!(checkers.lost(), [], "what could not be read need not be lost");
+    assert_eq!(checkers.lost(), [], "an unreadable record is not necessarily lost");
     checkers.audited(tp());
     let lost = |sequence, count, offset| LostRecords {
         first: id(sequence),
@@ -373,7 +381,7 @@ fn lost_records_are_named_whatever_their_acknowledgement_promises() {
 fn a_run_that_was_broken_off_is_not_judged_by_what_would_have_come() {
     for (broken_off, violated) in [(false, 2), (true, 0)] {
         let names = ["unseen-after-heal", "liveness"].map(str::to_owned);
-        let mut checkers = Checkers::new(Some(&names)).expect("there are such");
+        let mut checkers = Checkers::new(Some(&names)).expect("the properties exist");
         for event in [reset(-1, 0), invoked(0), acked(0, 0)] {
             checkers.client_event(Time(0), &event);
         }

@@ -9,8 +9,8 @@ use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "torn-transaction",
-    about: "When everything is over, either all records of a transaction can be read with isolation.level=read_committed or \
-            none, whatever its client knows of its end.",
+    about: "At the end of the run, either all or none of a transaction's records are visible with \
+            read_committed, whether or not the client learned the outcome.",
     source: "KIP-98, atomic writes to several partitions",
 };
 

@@ -162,7 +162,7 @@ fn what_is_not_committed_is_not_lost_and_may_be_passed() {
     }
     let committed = with(transaction(true), &[ended(0, 0, TransactionOutcome::Committed)]);
     let what = |n, p| {
-        format!("record {n} of producer 0 was acknowledged at lists-{p} offset 0, and is not in the log")
+        format!("record {n} of producer 0 was acknowledged at lists-{p} offset 0 but is missing from the log")
     };
     assert_eq!(evidence(&judge("lost-write", Load::default(), &committed, &[], 0)), [what(0, 0), what(1, 1)]);
 }
@@ -195,17 +195,17 @@ fn money_that_was_made_is_found() {
     let committed = with(transaction(true), &[ended(0, 0, TransactionOutcome::Committed)]);
     let both = [polled(AUDITOR, 0, 0, 0, 0), polled(AUDITOR, 1, 0, 0, 1)];
     holds("conservation", &committed, &both);
-    let what = "the 1 sides of transfers in lists add up to 5, not to 0";
+    let what = "the 1 debits and credits in lists sum to 5, expected 0";
     fires("conservation", &committed, &both[..1], what);
     // A duplicated record also changes the balance.
     let twice = [both[0].clone(), both[1].clone(), polled(AUDITOR, 1, 1, 0, 1)];
-    let what = "the 3 sides of transfers in lists add up to -5, not to 0";
+    let what = "the 3 debits and credits in lists sum to -5, expected 0";
     fires("conservation", &committed, &twice, what);
     // A topic that was not audited fails the check.
     let mut checkers = only("conservation");
     committed.iter().for_each(|event| checkers.client_event(Time(1), event));
     checkers.finish(Time(3), &[]);
-    let what = "lists could not be read to its end: nobody knows what its sides add up to";
+    let what = "lists could not be read to the end, so its balance cannot be checked";
     assert_eq!(evidence(&checkers), [what]);
 }
 
@@ -247,16 +247,16 @@ fn pipeline(promise: Promise, written: [u64; 2], committed: i64) -> Vec<String> 
 #[test]
 fn a_pipeline_that_breaks_its_promise_is_found() {
     let none = Vec::<String>::new();
-    let says = |what: &str| vec![format!("orders-0 offset {what}: committed outputs of it in lists")];
+    let says = |what: &str| vec![format!("orders-0 offset {what} in lists")];
     assert_eq!(pipeline(Promise::ExactlyOnce, [1, 1], 2), none);
     assert_eq!(pipeline(Promise::ExactlyOnce, [1, 0], 1), none);
-    assert_eq!(pipeline(Promise::ExactlyOnce, [1, 0], 2), says("1 has none"));
-    assert_eq!(pipeline(Promise::ExactlyOnce, [2, 1], 2), says("0 has 2"));
-    assert_eq!(pipeline(Promise::ExactlyOnce, [1, 1], 1), says("1 has one already"));
+    assert_eq!(pipeline(Promise::ExactlyOnce, [1, 0], 2), says("1 has no committed output"));
+    assert_eq!(pipeline(Promise::ExactlyOnce, [2, 1], 2), says("0 has 2 committed outputs"));
+    assert_eq!(pipeline(Promise::ExactlyOnce, [1, 1], 1), says("1 is uncommitted but already has output"));
     assert_eq!(pipeline(Promise::AtLeastOnce, [2, 1], 1), none);
-    assert_eq!(pipeline(Promise::AtLeastOnce, [0, 1], 1), says("0 has none"));
+    assert_eq!(pipeline(Promise::AtLeastOnce, [0, 1], 1), says("0 has no committed output"));
     assert_eq!(pipeline(Promise::AtMostOnce, [0, 1], 2), none);
-    assert_eq!(pipeline(Promise::AtMostOnce, [2, 1], 2), says("0 has 2"));
+    assert_eq!(pipeline(Promise::AtMostOnce, [2, 1], 2), says("0 has 2 committed outputs"));
 }
 
 #[test]
@@ -290,10 +290,10 @@ fn what_is_in_the_log_twice_counts_twice() {
     assert_eq!(judge(&with(vec![order(0), order(1)], &outputs)), Vec::<String>::new());
     // One output was appended twice by the broker.
     let twice = with(vec![order(0), order(1)], &with(outputs.to_vec(), &[polled(AUDITOR, 0, 2, 8, 1)]));
-    assert_eq!(judge(&twice), ["orders-0 offset 1 has 2: committed outputs of it in lists"]);
+    assert_eq!(judge(&twice), ["orders-0 offset 1 has 2 committed outputs in lists"]);
     assert_eq!(
         judge(&with(vec![order(0)], &outputs)),
-        ["orders-0 offset 1 holds no record: committed outputs of it in lists"]
+        ["orders-0 offset 1 holds no record but has output in lists"]
     );
 }
 
@@ -309,7 +309,7 @@ fn a_pipeline_that_nobody_could_check_is_found() {
     checkers.describe(Load { pipelines: vec![pipeline], ..Load::default() });
     checkers.client_event(Time(1), &acked(8, 0, 0, 0));
     checkers.finish(Time(3), &[]);
-    let what = "lists could not be read to its end: nobody knows what group billing did";
+    let what = "lists could not be read to the end, so the output of group billing cannot be checked";
     assert_eq!(evidence(&checkers), [what]);
 }
 
@@ -368,10 +368,10 @@ fn a_commit_from_an_earlier_generation_is_found() {
     // The commit was sent before the partition was reassigned.
     holds("stale-commit", &[assigned(0, 1), invoked.clone(), assigned(1, 2), acked.clone()], &[]);
     holds("stale-commit", &[assigned(0, 1), assigned(1, 2), invoked.clone(), failed], &[]);
-    let what = "a commit of lists-0 by consumer 0 with epoch 1 was accepted";
+    let what = "a stale offset commit for lists-0 by consumer 0 with epoch 1 was accepted";
     fires("stale-commit", &[assigned(0, 1), assigned(1, 2), invoked, acked.clone()], &[], what);
     // Omitting the generation does not excuse a stale commit.
-    let what = "a commit of lists-0 by consumer 0 with epoch -1 was accepted";
+    let what = "a stale offset commit for lists-0 by consumer 0 with epoch -1 was accepted";
     fires("stale-commit", &[assigned(0, 1), assigned(1, 2), commit(-1), acked], &[], what);
 }
 
@@ -402,7 +402,7 @@ fn a_group_that_goes_on_somewhere_else_is_found() {
     holds("group-position", &passes(&in_doubt, 0), &[]);
     // Another commit with an unknown outcome may have taken effect.
     holds("group-position", &passes(&acked, 5), &[]);
-    let goes_on = |offset| format!("consumer 1 goes on at lists-0 offset {offset} for group billing");
+    let goes_on = |offset| format!("consumer 1 resumed at lists-0 offset {offset} for group billing");
     fires("group-position", &passes(&acked, 3), &[], &goes_on(3));
     fires("group-position", &passes(&acked, 7), &[], &goes_on(7));
     // The consumer crashed before it learned the outcome.

@@ -6,7 +6,7 @@ use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "two-values-at-one-offset",
-    about: "Whoever reads an offset of a partition, and whenever, reads the same record.",
+    about: "Every read of a partition offset returns the same record.",
     source: "Jepsen's Kafka workload: inconsistent offsets",
 };
 

@@ -8,8 +8,8 @@ use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "unseen-after-heal",
-    about: "Once the faults are over, every record acknowledged with acks=all is read by the consumers of its topic, as far \
-            as they did not begin after it.",
+    about: "Once all faults have healed, a topic's consumers read every record acknowledged with acks=all, \
+            unless they started past it.",
     source: "Jepsen's Kafka workload: unseen",
 };
 

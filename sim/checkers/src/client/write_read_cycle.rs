@@ -11,8 +11,8 @@ use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "write-read-cycle",
-    about: "No transaction reads, directly or through others, what was written by one that has read what it wrote itself. \
-            (The order of writes is left out: Kafka does not isolate them.)",
+    about: "Transactions never read each other's writes in a cycle, directly or indirectly. Write order is \
+            not checked, because Kafka does not isolate writes.",
     source: "Adya, G1c; Jepsen's Kafka workload",
 };
 

@@ -12,7 +12,7 @@ use crate::{ClusterProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "batch-identity",
-    about: "For one partition, offset and leader epoch there is one batch, on whichever replica it is seen.",
+    about: "A partition, offset and leader epoch identify the same batch on every replica.",
     source: "KIP-101; Raft (Ongaro 2014) §3.5, log matching",
 };
 

@@ -8,8 +8,8 @@ use crate::{ClusterProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "committed-regression",
-    about: "The leader of the highest epoch never ends below the true high watermark, the highest that any replica \
-            claimed; and no leader's own high watermark goes back within its epoch.",
+    about: "The newest leader's log never ends below the true high watermark (the highest any replica has \
+            reported), and a leader's high watermark never decreases within its epoch.",
     source: "KIP-101; KAFKA-3428",
 };
 

@@ -8,8 +8,8 @@ use crate::{ClusterProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "elr-completeness",
-    about: "When a leader advances its high watermark, every replica that the controller calls eligible to lead without being \
-            in sync holds all records below it.",
+    about: "When a leader advances its high watermark, every eligible leader replica (ELR) has all records \
+            below it.",
     source: "KIP-966",
 };
 

@@ -8,8 +8,8 @@ use crate::{ClusterProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "isr-completeness",
-    about: "When a leader advances its high watermark, every member of its ISR holds all records below it, those \
-            included that the controller has just let in.",
+    about: "When a leader advances its high watermark, every ISR member has all records below it, including \
+            members the controller has only just added.",
     source: "KIP-497, KIP-841; Kafka documentation, Replication",
 };
 

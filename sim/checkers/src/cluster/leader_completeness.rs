@@ -8,7 +8,7 @@ use crate::{ClusterProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "leader-completeness",
-    about: "A replica that begins to lead holds every record that was ever committed.",
+    about: "A new leader has every record that was ever committed.",
     source: "KIP-101, KIP-279; Raft (Ongaro 2014) §3.6",
 };
 
@@ -32,11 +32,16 @@ impl ClusterProperty for LeaderCompleteness {
                 at,
                 vec![
                     format!(
-                        "broker {} leads {} in epoch {} with log end offset {}; committed is everything below {}",
-                        change.broker, change.name, now.head.leader_epoch, now.head.log_end_offset, committed.end
+                        "broker {} leads {} in epoch {} with log end offset {}; records are committed up to \
+                         offset {}",
+                        change.broker,
+                        change.name,
+                        now.head.leader_epoch,
+                        now.head.log_end_offset,
+                        committed.end
                     ),
                     format!("its log has {}", show(here)),
-                    format!("committed was {}", show(there)),
+                    format!("the committed log has {}", show(there)),
                 ],
             );
         }

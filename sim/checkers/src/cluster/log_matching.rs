@@ -8,7 +8,8 @@ use crate::{ClusterProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "log-matching",
-    about: "A replica holds everything below its high watermark, and there it is what every other replica holds, or held.",
+    about: "A replica has every record below its high watermark, and these match what every other replica \
+            has or had.",
     source: "KIP-101; KAFKA-1211",
 };
 
@@ -49,7 +50,7 @@ impl ClusterProperty for LogMatching {
                         change.broker, change.name, now.head.high_watermark
                     ),
                     format!("its log has {}", show(here)),
-                    format!("committed was {}", show(there)),
+                    format!("the committed log has {}", show(there)),
                 ],
             );
         }

@@ -10,7 +10,7 @@ use crate::{ClusterProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "one-leader",
-    about: "No two brokers lead one partition in one leader epoch.",
+    about: "A partition has at most one leader per leader epoch.",
     source: "KIP-101; KIP-631",
 };
 

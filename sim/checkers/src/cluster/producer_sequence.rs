@@ -54,7 +54,7 @@ impl ClusterProperty for ProducerSequence {
                     vec![
                         format!("{} on broker {}: {}", change.name, change.broker, show(Some(*batch))),
                         format!(
-                            "producer {}'s batch before it had epoch {epoch} and last sequence {sequence}",
+                            "producer {}'s previous batch had epoch {epoch} and last sequence {sequence}",
                             batch.producer_id
                         ),
                     ],

@@ -31,7 +31,7 @@ fn a_leader_without_a_committed_record_is_found() {
     });
     assert_eq!(
         evidence(&checkers),
-        ["broker 1 leads orders-0 in epoch 2 with log end offset 2; committed is everything below 3"]
+        ["broker 1 leads orders-0 in epoch 2 with log end offset 2; records are committed up to offset 3"]
     );
 }
 
@@ -48,7 +48,7 @@ fn what_a_leader_commits_in_the_step_in_which_its_directory_fails_counts() {
     two.step(&mut checkers, |r| (r.leader, r.epoch) = (true, 1));
     assert_eq!(
         evidence(&checkers),
-        ["broker 2 leads orders-0 in epoch 1 with log end offset 4; committed is everything below 5"]
+        ["broker 2 leads orders-0 in epoch 1 with log end offset 4; records are committed up to offset 5"]
     );
     // The replica then goes offline and is reread in full when it returns.
     let log = [batch(0, 0, 10), batch(1, 0, 11), batch(2, 0, 12)].into_iter().chain(more);
@@ -121,7 +121,7 @@ fn an_in_sync_replica_that_lacks_what_is_committed_is_found() {
     assert_eq!(
         evidence(&checkers),
         ["broker 1 leads orders-0 in epoch 0 and moved its high watermark from 4 to 5"],
-        "offset 4 it never had"
+        "the replica never had offset 4"
     );
 
     let mut checkers = only("isr-completeness");
@@ -129,7 +129,7 @@ fn an_in_sync_replica_that_lacks_what_is_committed_is_found() {
     one.step(&mut checkers, |r| r.batches.push(batch(3, 0, 13)));
     two.step(&mut checkers, |r| r.boasts = 1);
     one.step(&mut checkers, |r| r.high_watermark = 4);
-    assert_eq!(checkers.violations().len(), 1, "what counts is what the files hold");
+    assert_eq!(checkers.violations().len(), 1, "only the log files count");
 
     let mut checkers = only("isr-completeness");
     let (mut one, mut two) = replicated(&mut checkers);
@@ -242,7 +242,7 @@ fn gaps_and_repetitions_in_a_producers_sequence_are_found() {
         r.batches[1] = BatchView { crc: 77, ..of(1, 0, 8) };
         r.truncations = 1;
     });
-    assert!(checkers.violations().is_empty(), "what was cut may be written again");
+    assert!(checkers.violations().is_empty(), "truncated sequences may be rewritten");
 
     let mut checkers = only("producer-sequence");
     let mut one = Fake::new(1);

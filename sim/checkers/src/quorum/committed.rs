@@ -10,8 +10,8 @@ use crate::{PropertyInfo, QuorumProperty};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "quorum-committed",
-    about: "What a node of the quorum holds below its high watermark is what was committed there first; a new leader holds \
-            everything committed; and no node cuts its log below what it knew as committed.",
+    about: "Committed metadata never changes: each node's log matches it below the high watermark, a new \
+            leader has all of it, and no node truncates records it knew were committed.",
     source: "KIP-595; Raft (Ongaro 2014) §3.6",
 };
 
@@ -29,7 +29,8 @@ impl QuorumProperty for QuorumCommitted {
                 out.report(
                     at,
                     vec![format!(
-                        "node {} cut its log to {cut}, but everything below {matched} was committed there",
+                        "node {} truncated its log to {cut}, but everything below {matched} was committed \
+                         there",
                         change.node
                     )],
                 );
@@ -49,13 +50,14 @@ impl QuorumProperty for QuorumCommitted {
                 at,
                 vec![
                     format!(
-                        "node {} ({}, epoch {}, high watermark {claimed}) differs from what is committed below {to}",
+                        "node {} ({}, epoch {}, high watermark {claimed}) differs from the committed log \
+                         below offset {to}",
                         change.node,
                         if now.is_leader { "leader" } else { "follower" },
                         now.epoch
                     ),
                     format!("its log has {}", show(here)),
-                    format!("committed was {}", show(there)),
+                    format!("the committed log has {}", show(there)),
                 ],
             );
         }

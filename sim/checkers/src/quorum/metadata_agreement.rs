@@ -10,7 +10,7 @@ use crate::violation::Findings;
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "metadata-agreement",
-    about: "Two brokers that have applied the metadata log up to one offset have the same image of the cluster.",
+    about: "Brokers that have applied the metadata log up to the same offset have the same metadata image.",
     source: "KIP-631",
 };
 

@@ -10,7 +10,8 @@ use crate::{PropertyInfo, QuorumProperty};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "quorum-monotonic",
-    about: "A node's quorum epoch never goes back, not even over a restart; nor does its high watermark while it runs.",
+    about: "A node's quorum epoch never decreases, even across restarts. Its high watermark never decreases \
+            while it runs.",
     source: "KIP-595",
 };
 

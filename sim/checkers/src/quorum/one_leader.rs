@@ -10,8 +10,8 @@ use crate::{PropertyInfo, QuorumProperty};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "quorum-one-leader",
-    about: "No two nodes lead the metadata quorum in one epoch, none knows another leader of it, and no node votes for two \
-            candidates in one epoch, restarts included.",
+    about: "Each quorum epoch has at most one leader, no node reports a different one, and no node votes \
+            for two candidates in an epoch, even across restarts.",
     source: "KIP-595; Raft (Ongaro 2014) §3.4",
 };
 
@@ -31,7 +31,7 @@ impl QuorumProperty for OneQuorumLeader {
                 out.report(
                     at,
                     vec![format!(
-                        "epoch {}: node {} says that {leader} leads, but {known} was its leader",
+                        "epoch {}: node {} reports leader {leader}, but the leader was {known}",
                         now.epoch, change.node
                     )],
                 );

@@ -16,10 +16,7 @@ fn two_leaders_and_two_votes_in_one_epoch_are_found() {
     two.quorum_step(&mut checkers, |n| (n.quorum.is_leader, n.quorum.voted_for) = (true, Some(NodeId(2))));
     assert_eq!(
         evidence(&checkers),
-        [
-            "epoch 4: node 2 says that 2 leads, but 1 was its leader",
-            "node 2 voted for 1 and for 2 in epoch 4"
-        ]
+        ["epoch 4: node 2 reports leader 2, but the leader was 1", "node 2 voted for 1 and for 2 in epoch 4"]
     );
 }
 
@@ -34,7 +31,7 @@ fn an_epoch_or_high_watermark_that_goes_back_is_found() {
     checkers.broker_down(NodeId(1), false);
     one.quorum_step(&mut checkers, |n| n.quorum.high_watermark = None);
     one.quorum_step(&mut checkers, |n| n.quorum.high_watermark = Some(Offset(2)));
-    assert!(checkers.violations().is_empty(), "a restarted node learns its high watermark anew");
+    assert!(checkers.violations().is_empty(), "a restarted node relearns its high watermark");
     one.quorum_step(&mut checkers, |n| n.quorum.high_watermark = Some(Offset(1)));
     one.quorum_step(&mut checkers, |n| n.quorum.epoch = LeaderEpoch(2));
     assert_eq!(
@@ -64,8 +61,8 @@ fn committed_metadata_that_changes_is_found() {
     assert_eq!(
         evidence(&checkers),
         [
-            "node 2 cut its log to 1, but everything below 2 was committed there",
-            "node 2 (leader, epoch 2, high watermark 2) differs from what is committed below 2"
+            "node 2 truncated its log to 1, but everything below 2 was committed there",
+            "node 2 (leader, epoch 2, high watermark 2) differs from the committed log below offset 2"
         ]
     );
 }

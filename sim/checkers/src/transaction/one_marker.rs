@@ -12,9 +12,8 @@ use crate::violation::Findings;
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "transaction-marker",
-    about: "A transaction that is open in a partition is ended there by one marker, of the kind that its coordinator has \
-            decided on and of a partition that it has on its list; when the coordinator says that the transaction is \
-            complete, it is open nowhere.",
+    about: "In each partition, a transaction ends with one marker that matches the coordinator's decision \
+            and partition list. Once the coordinator marks it complete, it is not open in any partition.",
     source: "KIP-98; KIP-890",
 };
 
@@ -29,12 +28,12 @@ pub(crate) fn judge_marker(
 ) {
     let kind = |commit: bool| if commit { "commit" } else { "abort" };
     let wrong = match decisions.decided(marker.producer_id, marker.producer_epoch) {
-        None => "its coordinator has decided nothing of that epoch".to_owned(),
+        None => "its coordinator made no decision for that epoch".to_owned(),
         Some(decision) if decision.commit != marker.commit => {
             format!("its coordinator has decided to {}", kind(decision.commit))
         }
         Some(decision) if !decision.partitions.contains(name) => {
-            "the partition is not on the list of its coordinator".to_owned()
+            "the partition is not registered with the transaction's coordinator".to_owned()
         }
         Some(_) => return,
     };
@@ -42,7 +41,8 @@ pub(crate) fn judge_marker(
         at,
         vec![
             format!(
-                "{name} offset {}: the transaction of producer {} (epoch {}, from offset {} on) ends with a marker to {} of epoch {}",
+                "{name} offset {}: the transaction of producer {} (epoch {}, first offset {}) ends with an \
+                 unexpected {} marker of epoch {}",
                 marker.offset,
                 marker.producer_id,
                 open.producer_epoch,
@@ -69,10 +69,8 @@ pub(crate) fn judge_completed(
                 out.report(
                     at,
                     vec![
-                        format!(
-                            "the coordinator of producer {producer_id} says that its transaction is complete"
-                        ),
-                        format!("in {tp} it is open from offset {} on", open.first_offset),
+                        format!("the coordinator of producer {producer_id} marked its transaction complete"),
+                        format!("it is still open in {tp} since offset {}", open.first_offset),
                     ],
                 );
             }

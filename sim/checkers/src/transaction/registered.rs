@@ -9,9 +9,9 @@ use crate::violation::Findings;
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "transaction-registered",
-    about: "When a transaction's first record in a partition is committed, the coordinator has that partition on its list, and \
-            an open transaction of that very producer epoch: else nobody would ever write a marker, and the transaction would \
-            hang, or end as another one does (KIP-890).",
+    about: "When a transaction's first record in a partition is committed, the coordinator has an open \
+            transaction with the same producer epoch that includes that partition. Otherwise the \
+            transaction would hang without a marker, or take another transaction's outcome.",
     source: "KIP-890",
 };
 
@@ -52,7 +52,8 @@ pub(crate) fn judge(
         at,
         vec![
             format!(
-                "producer {} epoch {} has begun a transaction in {name} at offset {}, which is not registered",
+                "producer {} epoch {} began a transaction in {name} at offset {}, but it is not registered \
+                 with the coordinator",
                 batch.producer_id, batch.producer_epoch, batch.base_offset
             ),
             known,

@@ -12,7 +12,7 @@ use crate::violation::Findings;
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "last-stable-offset",
-    about: "A replica's last stable offset, open transactions and index of aborted transactions are what its log adds up to.",
+    about: "A replica's last stable offset, open transactions and aborted transaction index match its log.",
     source: "KIP-98",
 };
 
@@ -33,7 +33,7 @@ pub(crate) fn judge(
             at,
             vec![
                 format!(
-                    "broker {id} has last stable offset {} of {name}, its log says {expected}",
+                    "broker {id} reports last stable offset {} for {name}, but its log implies {expected}",
                     view.last_stable_offset
                 ),
                 format!("its high watermark is {}", view.high_watermark),
@@ -50,7 +50,7 @@ pub(crate) fn judge(
         out.report(
             at,
             vec![format!(
-                "broker {id} knows open transactions {} in {name}, its log has {}",
+                "broker {id} reports open transactions {} in {name}, but its log has {}",
                 show(&open),
                 show(&expected)
             )],
@@ -82,11 +82,12 @@ pub(crate) fn judge(
             at,
             vec![
                 format!(
-                    "broker {id} names {} aborted transactions to a reader of {name} from {from} on, its log has {}",
+                    "broker {id} reports {} aborted transactions in {name} from offset {from}, but its log \
+                     has {}",
                     indexed.len(),
                     expected.len()
                 ),
-                format!("named: {indexed:?}"),
+                format!("in the index: {indexed:?}"),
                 format!("in the log: {expected:?}"),
             ],
         );

@@ -65,12 +65,12 @@ fn a_wrong_stable_offset_or_index_is_found() {
         aborted(r);
         r.high_watermark = 2;
     };
-    assert_eq!(judge(&too_high), "broker 1 has last stable offset 2 of orders-0, its log says 1");
+    assert_eq!(judge(&too_high), "broker 1 reports last stable offset 2 for orders-0, but its log implies 1");
     let unindexed = |r: &mut FakeReplica| {
         aborted(r);
         r.aborted.clear();
     };
-    let what = "broker 1 names 0 aborted transactions to a reader of orders-0 from 0 on, its log has 1";
+    let what = "broker 1 reports 0 aborted transactions in orders-0 from offset 0, but its log has 1";
     assert_eq!(judge(&unindexed), what);
     let committed = |r: &mut FakeReplica| {
         aborted(r);
@@ -84,7 +84,10 @@ fn a_wrong_stable_offset_or_index_is_found() {
         r.aborted.clear();
         (r.high_watermark, r.last_stable_offset) = (2, Some(1));
     };
-    assert_eq!(judge(&forgotten), "broker 1 knows open transactions [] in orders-0, its log has [7 from 1]");
+    assert_eq!(
+        judge(&forgotten),
+        "broker 1 reports open transactions [] in orders-0, but its log has [7 from 1]"
+    );
     let known = |r: &mut FakeReplica| {
         forgotten(r);
         r.open = vec![open(1)];
@@ -115,7 +118,7 @@ fn what_a_cleaning_took_out_of_the_index_is_looked_at_once() {
     }
     assert_eq!((broker.whole_reads.get(), evidence(&checkers)), (read + 1, nothing()));
     broker.step(&mut checkers, |r| transaction(r, 9, false));
-    let what = "broker 1 names 0 aborted transactions to a reader of orders-0 from 9 on, its log has 1";
+    let what = "broker 1 reports 0 aborted transactions in orders-0 from offset 9, but its log has 1";
     assert_eq!(evidence(&checkers), [what]);
 }
 
@@ -158,7 +161,7 @@ fn coordinator(checkers: &mut Checkers, broker: &mut Fake, state: TransactionSta
         r.leader = true;
         let offset = r.batches.len() as i64;
         r.batches.push(batch(offset, 0, 1));
-        r.contents.insert(offset, (record.key.clone(), record.value.clone().expect("it is no tombstone")));
+        r.contents.insert(offset, (record.key.clone(), record.value.clone().expect("not a tombstone")));
         r.high_watermark = offset + 1;
     });
 }
@@ -196,7 +199,7 @@ fn a_transaction_that_nobody_knows_is_found() {
     let mut checkers = only("transaction-registered");
     coordinator(&mut checkers, &mut one, TransactionState::Ongoing, &["invoices"]);
     append(&mut checkers, &mut two, in_transaction(0, false), false);
-    let what = "producer 7 epoch 0 has begun a transaction in orders-0 at offset 0, which is not registered";
+    let what = "producer 7 epoch 0 began a transaction in orders-0 at offset 0, but it is not registered with the coordinator";
     assert_eq!(evidence(&checkers), [what]);
 
     // The registered transaction has a different epoch.
@@ -205,7 +208,7 @@ fn a_transaction_that_nobody_knows_is_found() {
     coordinator(&mut checkers, &mut one, TransactionState::Ongoing, &["orders"]);
     let stranger = BatchView { producer_epoch: ProducerEpoch(1), ..in_transaction(0, false) };
     append(&mut checkers, &mut two, stranger, false);
-    let what = "producer 7 epoch 1 has begun a transaction in orders-0 at offset 0, which is not registered";
+    let what = "producer 7 epoch 1 began a transaction in orders-0 at offset 0, but it is not registered with the coordinator";
     assert_eq!(evidence(&checkers), [what]);
 }
 
@@ -227,12 +230,13 @@ fn a_marker_that_nobody_decided_is_found() {
     assert_eq!(judge(TransactionState::PrepareAbort, false, false), "");
     let ends = |kind| {
         format!(
-            "orders-0 offset 1: the transaction of producer 7 (epoch 0, from offset 0 on) ends with a marker to {kind} of epoch 0"
+            "orders-0 offset 1: the transaction of producer 7 (epoch 0, first offset 0) ends with an \
+             unexpected {kind} marker of epoch 0"
         )
     };
     assert_eq!(judge(TransactionState::PrepareAbort, true, false), ends("commit"));
     assert_eq!(judge(TransactionState::Ongoing, false, false), ends("abort"));
-    let what = "the coordinator of producer 7 says that its transaction is complete";
+    let what = "the coordinator of producer 7 marked its transaction complete";
     assert_eq!(judge(TransactionState::PrepareCommit, true, true), what);
 }
 
@@ -274,7 +278,7 @@ fn a_log_that_another_leader_has_overwritten_is_judged() {
         r.truncations += 1;
         r.high_watermark = 2;
     });
-    let what = "producer 7 epoch 0 has begun a transaction in orders-0 at offset 1, which is not registered";
+    let what = "producer 7 epoch 0 began a transaction in orders-0 at offset 1, but it is not registered with the coordinator";
     assert_eq!(evidence(&checkers), [what]);
 }
 
@@ -318,7 +322,7 @@ fn a_coordinator_that_forgot_is_found() {
     one.transactions = Some(TransactionCoordinator::new(TransactionConfig::default()));
     let mut checkers = only("coordinator-replay");
     coordinator(&mut checkers, &mut one, TransactionState::Ongoing, &["orders"]);
-    let what = "the Transaction coordinator of partition 0 on broker 1 is not what its log says up to 1";
+    let what = "the Transaction coordinator of partition 0 on broker 1 does not match its log up to offset 1";
     assert_eq!(evidence(&checkers), [what]);
 
     let mut one = cluster().0;

@@ -482,7 +482,8 @@ impl Cluster {
                 }
             }
             Output::Response { token, body } => {
-                let (to, life, id) = self.nodes[index].tokens.remove(&token).expect("one answer to each");
+                let (to, life, id) =
+                    self.nodes[index].tokens.remove(&token).expect("one response per request");
                 if !lost && !self.cut[index][to] {
                     self.at(after, Event::Response { to, life, id, body });
                 } else if lost && self.rng.chance(1, 2) {

@@ -83,7 +83,7 @@ fn an_observer_follows_and_neither_flushes_nor_votes() {
     for _ in 0..1_000 {
         member.sleep_until_timeout();
     }
-    assert_eq!((member.leader(), member.epoch()), (Some(3), 4), "it asks for no election");
+    assert_eq!((member.leader(), member.epoch()), (Some(3), 4), "it starts no election");
     let asked: std::collections::BTreeSet<i32> = member.requests().iter().map(|(to, ..)| to.0).collect();
     assert_eq!(asked.into_iter().collect::<Vec<_>>(), [1, 2, 3], "but asks everyone for the leader");
 }
@@ -95,7 +95,7 @@ fn the_high_watermark_does_not_pass_the_own_end() {
     assert_eq!(member.high_watermark(), Some(2));
     let (fetch, ..) = fetch_at(&mut member);
     member.respond(fetch, fetch_response(records(1, batch(2, 4, 1))));
-    assert_eq!(member.high_watermark(), Some(2), "nor does it fall");
+    assert_eq!(member.high_watermark(), Some(2), "the high watermark never decreases");
 }
 
 #[test]
@@ -111,7 +111,7 @@ fn a_log_that_has_parted_is_cut() {
 fn an_epoch_that_the_leader_lacks_is_cut_step_by_step() {
     let (mut member, fetch) = follower(&[(1, 3), (3, 2)]);
     member.respond(fetch, fetch_response(diverging(2, 6)));
-    assert_eq!(member.end(), 3, "epoch 3 is not the leader's, and epoch 2 not its own");
+    assert_eq!(member.end(), 3, "the leader lacks epoch 3 and the follower lacks epoch 2");
     let truncated = TraceEvent::LogTruncated {
         tp: TopicPartition::new(StrBytes::from_static_str("__cluster_metadata"), 0),
         from: Offset(5),
@@ -149,7 +149,7 @@ fn batches_that_are_broken_are_left_out() {
             fetch_at(&mut member).0
         };
         member.respond(fetch, fetch_response(records(1, wrong)));
-        assert_eq!(member.end(), 2, "a gap, an epoch to come, an epoch gone by");
+        assert_eq!(member.end(), 2, "a gap, a future epoch, a stale epoch");
         member.requests();
         let asked = member.raft.poll_timeout();
         assert!(asked.is_some());
@@ -167,7 +167,7 @@ fn a_leader_that_fails_is_asked_again_and_others_too() {
     assert_eq!(fetch_of(&body).current_leader_epoch, 4);
     let elsewhere = fetch_partition(3, 4, -1).with_error_code(ErrorCode::NotLeaderOrFollower.code());
     member.respond(other, fetch_response(elsewhere));
-    assert_eq!(member.requests(), [], "both are left alone for a while");
+    assert_eq!(member.requests(), [], "both peers are in backoff");
     member.sleep(20);
     member.request_to(3);
 

@@ -89,7 +89,7 @@ fn a_majority_commits() {
     member.ask(fetch_request(4, 1, 2, 1, -1));
     assert_eq!(member.high_watermark(), Some(2));
     member.ask(fetch_request(4, 1, 1, 1, -1));
-    assert_eq!(member.high_watermark(), Some(2), "it never falls");
+    assert_eq!(member.high_watermark(), Some(2), "the high watermark never decreases");
 }
 
 #[test]
@@ -172,9 +172,9 @@ fn a_log_that_parts_from_the_leaders_is_told_where() {
         assert_eq!((partition.error_code, partition.records.unwrap().len()), (0, 0));
         (partition.diverging_epoch.epoch, partition.diverging_epoch.end_offset)
     };
-    assert_eq!(diverging(&mut member, 4, 2), (1, 3), "epoch 2 never was");
+    assert_eq!(diverging(&mut member, 4, 2), (1, 3), "the leader has no epoch 2");
     assert_eq!(diverging(&mut member, 4, 1), (1, 3), "epoch 1 was shorter");
-    assert_eq!(diverging(&mut member, 7, 5), (5, 6), "more of this epoch than there is");
+    assert_eq!(diverging(&mut member, 7, 5), (5, 6), "past the end of the current epoch");
     let partition = fetched(member.answer(fetch_request(2, 5, 3, 1, -1)));
     assert_eq!(partition.diverging_epoch.epoch, -1);
     assert!(!partition.records.unwrap().is_empty());

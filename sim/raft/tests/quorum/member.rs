@@ -177,7 +177,7 @@ impl Member {
     /// Sends a request and returns its response, which must be immediate.
     pub fn answer(&mut self, body: impl Into<RequestKind>) -> ResponseKind {
         let token = self.ask(body);
-        self.response_to(token).expect("an answer at once")
+        self.response_to(token).expect("an immediate response")
     }
 
     /// Drains the outputs and returns the response for `token`.

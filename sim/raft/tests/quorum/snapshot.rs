@@ -43,7 +43,7 @@ fn snapshots_are_of_what_is_committed() {
     let not_in_log = |id| Err(SnapshotError::NotInLog { id });
     assert_eq!(create(&mut member, id(7, 2)), not_in_log(id(7, 2)), "beyond the high watermark");
     assert_eq!(create(&mut member, id(4, 2)), not_in_log(id(4, 2)), "within a batch");
-    assert_eq!(create(&mut member, id(3, 1)), not_in_log(id(3, 1)), "not that epoch's");
+    assert_eq!(create(&mut member, id(3, 1)), not_in_log(id(3, 1)), "wrong epoch");
     assert_eq!(create(&mut member, id(3, 2)), Ok(()));
     let stale = |id| Err(SnapshotError::Stale { id, latest: self::id(3, 2) });
     assert_eq!(create(&mut member, id(3, 2)), stale(id(3, 2)));
@@ -90,7 +90,7 @@ fn a_listener_reads_what_is_committed() {
     create(&mut member, id(3, 2)).unwrap();
     let first = member.raft.read_committed(&mut member.disk, Offset(0), 1).unwrap();
     assert_eq!(first, Committed::Snapshot(id(3, 2)), "a new listener begins with the snapshot");
-    assert_eq!(read(&mut member, 2), [2, 3, 5], "one that is on its way goes on");
+    assert_eq!(read(&mut member, 2), [2, 3, 5], "an existing listener keeps reading the log");
 }
 
 #[test]
@@ -133,7 +133,7 @@ fn a_follower_before_the_log_is_sent_to_the_snapshot() {
         let partition = fetched(member.answer(fetch_request(9, 2, offset, epoch, -1)));
         (partition.snapshot_id.end_offset, partition.snapshot_id.epoch)
     };
-    assert_eq!(offered(&mut member, 0, 0), (5, 2), "an empty log is filled faster by it");
+    assert_eq!(offered(&mut member, 0, 0), (5, 2), "an empty follower gets the snapshot");
     assert_eq!(offered(&mut member, 2, 1), (-1, -1), "the log still has what this one needs");
     member.raft.clean_up_to_latest_snapshot(&mut member.disk).unwrap();
     assert_eq!(offered(&mut member, 2, 1), (5, 2));
@@ -301,7 +301,7 @@ fn a_snapshot_that_is_gone_is_given_up() {
     member.respond(request, chunk(ErrorCode::SnapshotNotFound.code(), id(10, 3), 0, 0, b""));
     assert!(member.disk.list("__cluster_metadata-0").unwrap().iter().all(|name| !name.ends_with(".part")));
     let (_, body) = member.request_to(3);
-    assert_eq!(fetch_of(&body).fetch_offset, 3, "the leader will say which one there is");
+    assert_eq!(fetch_of(&body).fetch_offset, 3, "the next fetch returns the current snapshot");
 }
 
 #[test]

@@ -59,7 +59,7 @@ fn a_broken_file_does_not_open() {
         let mut disk = TestDisk::default();
         write(&mut disk, content);
         let Err(OpenError::Corrupt { path, what }) = open(config(1, 3), &mut disk) else {
-            panic!("{content} was taken")
+            panic!("{content} was accepted")
         };
         assert_eq!(path, PATH);
         assert!(what.starts_with(wrong), "{what}");

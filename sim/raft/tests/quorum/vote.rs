@@ -50,7 +50,7 @@ fn a_vote_needs_a_log_that_is_as_long() {
     assert_eq!(member.vote(vote_request(2, 3, 4, 2, false)), (0, false), "shorter");
     assert_eq!(member.vote(vote_request(2, 3, 9, 1, false)), (0, false), "longer, but of an older epoch");
     assert_eq!(member.raft.quorum_view().voted_for, None);
-    assert_eq!(member.epoch(), 3, "the epoch is heeded all the same");
+    assert_eq!(member.epoch(), 3, "the epoch is still adopted");
     assert_eq!(member.vote(vote_request(2, 3, 5, 2, false)), (0, true), "as long");
 }
 
@@ -105,7 +105,7 @@ fn a_pre_vote_is_denied_while_the_leader_answers() {
     assert_eq!(member.vote(vote_request(2, 4, 0, 0, true)), (0, false));
     member.sleep(2_000);
     assert_eq!(asks(member.requests()), [(2, 4, true), (3, 4, true)]);
-    assert_eq!(member.vote(vote_request(2, 4, 0, 0, true)), (0, true), "it has given the leader up");
+    assert_eq!(member.vote(vote_request(2, 4, 0, 0, true)), (0, true), "it has given up on the leader");
 }
 
 #[test]
@@ -370,7 +370,7 @@ fn a_voter_that_is_about_to_stop_begins_no_election() {
     assert_eq!(member.leader(), Some(3));
     member.sleep(10_000);
     assert_eq!((asks(member.requests()), member.epoch()), (Vec::new(), 3));
-    let next = member.raft.poll_timeout().expect("it fetches still");
+    let next = member.raft.poll_timeout().expect("it still fetches");
     assert!(next > member.now.mono);
 }
 

@@ -62,7 +62,7 @@ impl Authorizer {
     pub fn set(&mut self, id: Uuid, acl: Option<&Acl>) {
         if let Some(old) = self.acls.remove(&id) {
             let patterns = self.patterns.entry(old.resource_type).or_default().of(old.pattern_type);
-            let ids = patterns.get_mut(&old.resource_name).expect("a rule is found by its pattern");
+            let ids = patterns.get_mut(&old.resource_name).expect("every ACL is indexed by its pattern");
             ids.retain(|other| *other != id);
             if ids.is_empty() {
                 patterns.remove(&old.resource_name);

@@ -118,7 +118,7 @@ mod tests {
         for wrong in ["", "n,,", "p=tls,,n=u,r=x", "n,,n=u", "n,,n=u,r=", "n,x,n=u,r=x", "n,,m=x,n=u,r=x"] {
             assert_eq!(ClientFirst::parse(wrong), None, "{wrong:?}");
         }
-        let first = ClientFirst::parse("n,a=boss,n=user,r=abc,ext=1").expect("it is one");
+        let first = ClientFirst::parse("n,a=boss,n=user,r=abc,ext=1").expect("a valid message");
         assert_eq!((first.gs2_header, first.authorization_id.as_deref()), ("n,a=boss,", Some("boss")));
         assert_eq!((first.username.as_str(), first.nonce), ("user", "abc"));
         for wrong in ["", "r=x", "r=x,s=!,i=4096", "r=x,s=QQ==,i=0", "r=x,s=QQ==,i=-1"] {

@@ -25,7 +25,7 @@ fn credential() -> ScramCredential {
 fn the_client_says_what_the_rfc_says() {
     let mut client = ScramClient::new(ScramMechanism::Sha256, USER, PASSWORD, CLIENT_NONCE.to_owned());
     assert_eq!(text(&client.first()), CLIENT_FIRST);
-    let proof = client.step(SERVER_FIRST.as_bytes()).expect("it is an answer").expect("the proof is due");
+    let proof = client.step(SERVER_FIRST.as_bytes()).expect("a valid reply").expect("the proof is due");
     assert_eq!(text(&proof), CLIENT_FINAL);
     assert_eq!(client.clone().step(SERVER_FINAL.as_bytes()), Ok(None));
     assert!(client.step(b"v=AAAA").is_err(), "a server that does not know the credential");
@@ -52,9 +52,13 @@ fn both_ends_agree_with_every_mechanism() {
         let mut server = ScramServer::new(mechanism, "srv".to_owned());
         let mut client = ScramClient::new(mechanism, "a,b=c", "päss,w=rd", "cli".to_owned());
         let known = |user: &str| (user == "a,b=c").then(|| credential.clone());
-        let Ok(Step::Continue(answer)) = server.step(&client.first(), known) else { panic!("it goes on") };
-        let proof = client.step(&answer).expect("it is an answer").expect("the proof is due");
-        let Ok(Step::Done { token, principal }) = server.step(&proof, known) else { panic!("it is over") };
+        let Ok(Step::Continue(answer)) = server.step(&client.first(), known) else {
+            panic!("the exchange continues")
+        };
+        let proof = client.step(&answer).expect("a valid reply").expect("the proof is due");
+        let Ok(Step::Done { token, principal }) = server.step(&proof, known) else {
+            panic!("the exchange is complete")
+        };
         assert_eq!(client.step(&token), Ok(None));
         assert_eq!(principal, KafkaPrincipal::user("a,b=c"));
     }
@@ -65,9 +69,9 @@ fn a_wrong_password_proves_nothing() {
     let mut server = ScramServer::new(ScramMechanism::Sha256, SERVER_NONCE.to_owned());
     let mut client = ScramClient::new(ScramMechanism::Sha256, USER, "pencils", CLIENT_NONCE.to_owned());
     let Ok(Step::Continue(answer)) = server.step(&client.first(), |_| Some(credential())) else {
-        panic!("it goes on")
+        panic!("the exchange continues")
     };
-    let proof = client.step(&answer).expect("it is an answer").expect("the proof is due");
+    let proof = client.step(&answer).expect("a valid reply").expect("the proof is due");
     assert_eq!(server.step(&proof, |_| None), Err(Refusal::Credentials));
 }
 
