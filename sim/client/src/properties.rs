@@ -81,7 +81,7 @@ impl<'a> Properties<'a> {
             Some((_, value)) => *choice = *value,
             None => {
                 let names: Vec<&str> = choices.iter().map(|(name, _)| *name).collect();
-                return Err(invalid(name, format!("{text:?} is none of {}", names.join(", "))));
+                return Err(invalid(name, format!("{text:?} is not one of {}", names.join(", "))));
             }
         }
         Ok(())
@@ -97,7 +97,7 @@ impl<'a> Properties<'a> {
             Some(name) => {
                 let near = match trial_node::nearest(name, self.known.iter().copied()) {
                     Some(near) => format!("; did you mean {near}?"),
-                    None => format!("; there are {}", self.known.join(", ")),
+                    None => format!("; valid configs are {}", self.known.join(", ")),
                 };
                 Err(invalid(name, format!("this client has no such config{near}")))
             }
@@ -141,7 +141,7 @@ mod tests {
         properties.millis("retry.backoff.ms", &mut span).unwrap();
         let error = properties.finish().unwrap_err().to_string();
         assert!(
-            error.ends_with("this client has no such config; there are linger.ms, retry.backoff.ms"),
+            error.ends_with("this client has no such config; valid configs are linger.ms, retry.backoff.ms"),
             "{error}"
         );
     }
@@ -156,7 +156,7 @@ mod tests {
         assert_eq!(retries, 3);
         let mut acks = -1;
         let error = properties.choice("acks", &[("all", -1), ("0", 0)], &mut acks).unwrap_err();
-        assert_eq!(error.to_string(), r#"config acks: "2" is none of all, 0"#);
+        assert_eq!(error.to_string(), r#"config acks: "2" is not one of all, 0"#);
         let mut check = true;
         let error = properties.flag("check.crcs", &mut check).unwrap_err();
         assert_eq!(error.to_string(), r#"config check.crcs: "yes" is neither true nor false"#);

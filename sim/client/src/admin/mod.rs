@@ -89,7 +89,10 @@ impl Admin {
         bootstrap: Vec<Endpoint>,
     ) -> Result<Admin, OpenError> {
         if bootstrap.is_empty() {
-            return Err(crate::properties::invalid("bootstrap.servers", "must name a broker".to_owned()));
+            return Err(crate::properties::invalid(
+                "bootstrap.servers",
+                "must list at least one broker".to_owned(),
+            ));
         }
         Ok(Admin {
             network: NetworkClient::new(config.network.clone(), client_id, bootstrap),

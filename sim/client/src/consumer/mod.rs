@@ -173,7 +173,10 @@ impl Consumer {
         bootstrap: Vec<Endpoint>,
     ) -> Result<Consumer, OpenError> {
         if bootstrap.is_empty() {
-            return Err(crate::properties::invalid("bootstrap.servers", "must name a broker".to_owned()));
+            return Err(crate::properties::invalid(
+                "bootstrap.servers",
+                "must list at least one broker".to_owned(),
+            ));
         }
         Ok(Consumer {
             network: NetworkClient::new(config.network.clone(), client_id, bootstrap),
@@ -370,7 +373,7 @@ impl Consumer {
                     self.epochs_told(now, asked, response);
                 }
                 (Context::Group(question), outcome) => self.group_answered(now, io, question, outcome),
-                (_, Ok(_)) => unreachable!("the network client compares the APIs"),
+                (_, Ok(_)) => unreachable!("the network client rejects mismatched responses"),
                 (Context::Fetch, Err(_)) => {
                     self.sessions.with(node).failed(true);
                     self.leave_read_replica(node);

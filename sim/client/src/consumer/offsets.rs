@@ -191,7 +191,7 @@ impl Consumer {
 
     /// Checks the position against the leader's end offset for the position's epoch.
     fn validated(&mut self, index: usize, epoch: LeaderEpoch, end_offset: Offset) {
-        let position = self.partitions[index].position.expect("only positions are validated");
+        let position = self.partitions[index].position.expect("validation requires a position");
         if epoch == LeaderEpoch::NONE || end_offset == Offset::UNKNOWN {
             // The leader has no record of an epoch that old.
             self.reset(index);

@@ -168,7 +168,7 @@ impl Fetched {
         let mut skip = header.is_control();
         if let Some(aborted) = &mut self.aborted {
             while aborted.upcoming.front().is_some_and(|(first, _)| *first <= header.last_offset()) {
-                let (_, producer) = aborted.upcoming.pop_front().expect("the front was just looked at");
+                let (_, producer) = aborted.upcoming.pop_front().expect("the queue is not empty");
                 aborted.open.insert(producer);
             }
             if header.is_control() {

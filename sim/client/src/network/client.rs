@@ -196,8 +196,8 @@ impl<C> NetworkClient<C> {
         body: Box<RequestKind>,
     ) {
         let correlation_id = self.next_correlation_id();
-        let connection = self.connections.get_mut(node).expect("ready() was asked before");
-        let conn = connection.conn().expect("ready() was asked before");
+        let connection = self.connections.get_mut(node).expect("ready() returned true");
+        let conn = connection.conn().expect("ready() returned true");
         connection.last_used = now.mono;
         let client_id = self.client_id.clone();
         io.request(conn, Request { correlation_id, api_version, client_id, body });
@@ -218,8 +218,8 @@ impl<C> NetworkClient<C> {
         timeout: Span,
     ) {
         let correlation_id = self.next_correlation_id();
-        let connection = self.connections.get_mut(node).expect("only sent to a broker that is connected");
-        let conn = connection.conn().expect("only sent to a broker that is connected");
+        let connection = self.connections.get_mut(node).expect("the broker is connected");
+        let conn = connection.conn().expect("the broker is connected");
         connection.last_used = now.mono;
         let expires_at = now.mono + timeout;
         connection.in_flight.push_back(InFlight { correlation_id, api, api_version, expires_at, purpose });
@@ -243,7 +243,7 @@ impl<C> NetworkClient<C> {
 
     fn connected(&mut self, now: Now, conn: ConnId, io: &mut Io<'_>) {
         let Some(node) = self.node_of(conn) else { return };
-        let connection = self.connections.get_mut(node).expect("node_of finds what is there");
+        let connection = self.connections.get_mut(node).expect("node_of returns a known connection");
         connection.state = State::CheckingVersions { conn };
         self.ask_versions(now, node, api::latest(ApiKey::ApiVersions), io);
     }
@@ -268,7 +268,7 @@ impl<C> NetworkClient<C> {
         done: &mut Vec<Completion<C>>,
     ) {
         let Some(node) = self.node_of(conn) else { return };
-        let connection = self.connections.get_mut(node).expect("node_of finds what is there");
+        let connection = self.connections.get_mut(node).expect("node_of returns a known connection");
         connection.last_used = now.mono;
         let expected =
             connection.in_flight.front().is_some_and(|r| r.correlation_id == response.correlation_id);
@@ -280,7 +280,7 @@ impl<C> NetworkClient<C> {
             self.disconnect(now, node, Lost::Nonsense("a response of another API"), io, done);
             return;
         }
-        let request = connection.in_flight.pop_front().expect("the front was just looked at");
+        let request = connection.in_flight.pop_front().expect("the queue is not empty");
         let throttle_ms = u64::try_from(message::throttle_time_ms(&response.body)).unwrap_or(0);
         if throttle_ms > 0 {
             let until = now.mono + Span::from_millis(throttle_ms);
@@ -305,7 +305,7 @@ impl<C> NetworkClient<C> {
             }
             (Purpose::Login, body) => self.logged_in(now, node, &body, io, done),
             (Purpose::ApiVersions | Purpose::Metadata | Purpose::Owner(_), _) => {
-                unreachable!("the API was compared above, and an owner's answer handed on")
+                unreachable!("API mismatches and caller requests are handled above")
             }
         }
     }
@@ -321,10 +321,12 @@ impl<C> NetworkClient<C> {
     ) {
         match ErrorCode::try_from_code(response.error_code) {
             None => {
-                let connection = self.connections.get_mut(node).expect("it just answered");
+                let connection =
+                    self.connections.get_mut(node).expect("the connection just received a response");
                 connection.negotiated(&response.api_keys);
                 if self.config.login.is_none() {
-                    connection.make_ready(connection.conn().expect("it just answered"));
+                    connection
+                        .make_ready(connection.conn().expect("the connection just received a response"));
                 } else {
                     self.log_in(now, node, false, io);
                 }
@@ -343,10 +345,10 @@ impl<C> NetworkClient<C> {
 
     /// Starts SASL authentication.
     fn log_in(&mut self, now: Now, node: NodeId, again: bool, io: &mut Io<'_>) {
-        let login = self.config.login.as_ref().expect("only called for a client that logs in");
+        let login = self.config.login.as_ref().expect("SASL is configured");
         let (dialogue, first) = Dialogue::begin(login, io.rng);
-        let connection = self.connections.get_mut(node).expect("it is connected");
-        let conn = connection.conn().expect("it is connected");
+        let connection = self.connections.get_mut(node).expect("the broker is connected");
+        let conn = connection.conn().expect("the broker is connected");
         connection.state = State::LoggingIn { conn, again };
         connection.dialogue = Some(Box::new(dialogue));
         self.send_login(now, node, ApiKey::SaslHandshake, first, io);
@@ -368,17 +370,17 @@ impl<C> NetworkClient<C> {
         io: &mut Io<'_>,
         done: &mut Vec<Completion<C>>,
     ) {
-        let connection = self.connections.get_mut(node).expect("it just answered");
+        let connection = self.connections.get_mut(node).expect("the connection just received a response");
         let Some(dialogue) = &mut connection.dialogue else { return };
         let next = match body {
             ResponseKind::SaslHandshake(response) => dialogue.shaken(response),
             ResponseKind::SaslAuthenticate(response) => dialogue.answered(response, io.rng),
-            _ => unreachable!("the API was compared before"),
+            _ => unreachable!("the response API was already checked"),
         };
         match next {
             Next::Send(body) => self.send_login(now, node, Dialogue::NEXT_API, *body, io),
             Next::Done(again) => {
-                connection.make_ready(connection.conn().expect("it just answered"));
+                connection.make_ready(connection.conn().expect("the connection just received a response"));
                 connection.log_in_at = again.map_or(Time::MAX, |after| now.mono + after);
             }
             Next::Failed(why) => self.disconnect(now, node, Lost::NotLetIn(why), io, done),
@@ -394,9 +396,9 @@ impl<C> NetworkClient<C> {
         io: &mut Io<'_>,
         done: &mut Vec<Completion<C>>,
     ) {
-        let connection = self.connections.get_mut(node).expect("only called for a connection that stands");
+        let connection = self.connections.get_mut(node).expect("the connection is open");
         if !matches!(why, Lost::Closed(_)) {
-            io.close(connection.conn().expect("only called for a connection that stands"));
+            io.close(connection.conn().expect("the connection is open"));
         }
         if connection.failures == 0 && !matches!(why, Lost::Idle) {
             let endpoint = &connection.endpoint;

@@ -32,15 +32,17 @@ impl Login {
             let given = [("sasl.mechanism", mechanism), ("sasl.jaas.config", jaas)];
             return match given.into_iter().find(|(_, given)| given.is_some()) {
                 None => Ok(None),
-                Some((name, _)) => Err(invalid(name, "needs security.protocol = SASL_PLAINTEXT".to_owned())),
+                Some((name, _)) => {
+                    Err(invalid(name, "requires security.protocol = SASL_PLAINTEXT".to_owned()))
+                }
             };
         }
         let names = "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512";
         let named = mechanism.and_then(SaslMechanism::named);
         let Some(mechanism) = named.filter(|mechanism| *mechanism != SaslMechanism::External) else {
             let what = match mechanism {
-                Some(given) => format!("{given:?} is none of {names}"),
-                None => format!("missing: one of {names}"),
+                Some(given) => format!("{given:?} is not one of {names}"),
+                None => format!("missing; expected one of {names}"),
             };
             return Err(invalid("sasl.mechanism", what));
         };
@@ -79,7 +81,7 @@ impl Dialogue {
             format!("{:032x}", u128::from_be_bytes(bytes))
         };
         let client = SaslClient::new(*mechanism, &jaas.username, &jaas.password, nonce);
-        let client = client.expect("only such mechanisms can be chosen");
+        let client = client.expect("the mechanism was validated with the config");
         let name = StrBytes::from_static_str(mechanism.name());
         let first = SaslHandshakeRequest::default().with_mechanism(name);
         (Dialogue { mechanism: *mechanism, client }, first.into())
@@ -142,17 +144,17 @@ mod tests {
         assert_eq!(read(&[]), Ok(None));
         assert!(read(&[SASL, PLAIN, ALICE]).is_ok_and(|login| login.is_some()));
         let error = |given: &[_]| read(given).unwrap_err();
-        assert_eq!(error(&[PLAIN]), "config sasl.mechanism: needs security.protocol = SASL_PLAINTEXT");
+        assert_eq!(error(&[PLAIN]), "config sasl.mechanism: requires security.protocol = SASL_PLAINTEXT");
         assert_eq!(
             error(&[SASL, ALICE]),
-            "config sasl.mechanism: missing: one of PLAIN, SCRAM-SHA-256, SCRAM-SHA-512"
+            "config sasl.mechanism: missing; expected one of PLAIN, SCRAM-SHA-256, SCRAM-SHA-512"
         );
         assert_eq!(
             error(&[SASL, ("sasl.mechanism", "EXTERNAL"), ALICE]),
-            "config sasl.mechanism: \"EXTERNAL\" is none of PLAIN, SCRAM-SHA-256, SCRAM-SHA-512"
+            "config sasl.mechanism: \"EXTERNAL\" is not one of PLAIN, SCRAM-SHA-256, SCRAM-SHA-512"
         );
         assert!(error(&[SASL, PLAIN]).starts_with("config sasl.jaas.config: write it as: "));
-        assert!(error(&[("security.protocol", "SSL")]).contains("none of PLAINTEXT, SASL_PLAINTEXT"));
+        assert!(error(&[("security.protocol", "SSL")]).contains("not one of PLAINTEXT, SASL_PLAINTEXT"));
     }
 
     #[test]

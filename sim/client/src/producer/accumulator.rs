@@ -70,12 +70,12 @@ impl Batches {
 
     /// Appends a newly created batch.
     fn push(&mut self, id: BatchId, batch: ProducerBatch) {
-        debug_assert!(self.0.back().is_none_or(|(last, _)| *last < id), "ids go up");
+        debug_assert!(self.0.back().is_none_or(|(last, _)| *last < id), "batch ids must increase");
         self.0.push_back((id, batch));
     }
 
     fn last_mut(&mut self) -> &mut ProducerBatch {
-        &mut self.0.back_mut().expect("one was just added").1
+        &mut self.0.back_mut().expect("a batch was just pushed").1
     }
 
     fn remove(&mut self, id: BatchId) -> Option<ProducerBatch> {
@@ -341,20 +341,20 @@ impl Accumulator {
 
     /// Estimates a batch's encoded size.
     pub fn estimated_size(&self, id: BatchId) -> usize {
-        let batch = self.batches.get(id).expect("only batches that exist are asked about");
+        let batch = self.batches.get(id).expect("the batch exists");
         batch.estimated_size(&self.topics[batch.slot.topic.0].ratio)
     }
 
     /// Encodes a batch.
     pub fn build(&mut self, id: BatchId) -> bytes::Bytes {
-        let batch = self.batches.get_mut(id).expect("only batches that exist are sent");
+        let batch = self.batches.get_mut(id).expect("the batch exists");
         batch.build(&mut self.topics[batch.slot.topic.0].ratio, &mut self.templates)
     }
 
     /// Requeues a batch after a failed attempt: in sequence order if the producer is idempotent, otherwise at
     /// the front.
     pub fn reenqueue(&mut self, id: BatchId) {
-        let batch = self.batches.get_mut(id).expect("only batches that exist are sent");
+        let batch = self.batches.get_mut(id).expect("the batch exists");
         batch.queued = true;
         let (slot, sequence) = (batch.slot, batch.sequence);
         let TopicQueues { queues, .. } = &mut self.topics[slot.topic.0];

@@ -267,7 +267,7 @@ impl ProducerBatch {
                 }
                 parts.push(part);
             }
-            parts.last_mut().expect("a part was just begun").push(&again);
+            parts.last_mut().expect("a part was pushed above").push(&again);
         }
         for part in &mut parts {
             part.close();

@@ -107,7 +107,9 @@ impl ProducerConfig {
         config.settle_idempotence(given.contains_key("enable.idempotence"))?;
         config.settle_delivery_timeout(given.contains_key("delivery.timeout.ms"))?;
         if config.transactional_id.is_some() && !config.idempotence {
-            return Err(invalid("transactional.id", "transactions need idempotence".to_owned()));
+            let what = "transactions require idempotence; check enable.idempotence, acks, retries and \
+                        max.in.flight.requests.per.connection";
+            return Err(invalid("transactional.id", what.to_owned()));
         }
         Ok(config)
     }
@@ -119,14 +121,14 @@ impl ProducerConfig {
         let obstacle = if self.acks != -1 {
             "acks=all"
         } else if self.retries == 0 {
-            "retries of at least 1"
+            "retries >= 1"
         } else if self.network.max_in_flight > 5 {
-            "max.in.flight.requests.per.connection of at most 5"
+            "max.in.flight.requests.per.connection <= 5"
         } else {
             return Ok(());
         };
         if self.idempotence && explicit {
-            return Err(invalid("enable.idempotence", format!("idempotence needs {obstacle}")));
+            return Err(invalid("enable.idempotence", format!("idempotence requires {obstacle}")));
         }
         self.idempotence = false;
         Ok(())
@@ -169,7 +171,7 @@ mod tests {
         assert!(!read(&[("acks", "1")]).unwrap().idempotence);
         assert!(!read(&[("max.in.flight.requests.per.connection", "6")]).unwrap().idempotence);
         let error = read(&[("acks", "1"), ("enable.idempotence", "true")]).unwrap_err();
-        assert_eq!(error.to_string(), "config enable.idempotence: idempotence needs acks=all");
+        assert_eq!(error.to_string(), "config enable.idempotence: idempotence requires acks=all");
     }
 
     #[test]

@@ -41,7 +41,7 @@ impl Producer {
         };
         let api_version = version.min(newest);
         let body = self.request(&ask, api_version);
-        self.transactions.as_mut().expect("it was there a moment ago").asked(&ask);
+        self.transactions.as_mut().expect("checked earlier").asked(&ask);
         let timeout = self.config.network.request_timeout;
         let body = Box::new(body);
         let request = Outgoing { api, api_version, body, context: Context::Coordinator(ask), timeout };
@@ -100,7 +100,7 @@ impl Producer {
     }
 
     fn request(&self, ask: &Ask, version: i16) -> RequestKind {
-        let transactions = self.transactions.as_ref().expect("only transactions ask");
+        let transactions = self.transactions.as_ref().expect("the producer is transactional");
         let id = TransactionalId(transactions.id.clone());
         let producer = self.idempotence.as_ref().and_then(idempotence::Idempotence::producer);
         let (producer_id, producer_epoch) = producer.unwrap_or((ProducerId::NONE, ProducerEpoch(-1)));
@@ -177,7 +177,7 @@ impl Producer {
 
     fn offsets_to_commit(&self) -> &PendingOffsets {
         let transactions = self.transactions.as_ref();
-        transactions.and_then(|t| t.offsets.as_ref()).expect("only asked for when there are offsets")
+        transactions.and_then(|t| t.offsets.as_ref()).expect("offsets are pending")
     }
 
     fn topics_of(&self, slots: &[Slot]) -> Vec<AddPartitionsToTxnTopic> {
@@ -187,7 +187,7 @@ impl Producer {
             if topics.last().is_none_or(|topic| topic.name != *name) {
                 topics.push(AddPartitionsToTxnTopic::default().with_name(name.clone()));
             }
-            topics.last_mut().expect("one was just made").partitions.push(slot.partition as i32);
+            topics.last_mut().expect("a topic was pushed above").partitions.push(slot.partition as i32);
         }
         topics
     }
@@ -239,10 +239,10 @@ impl Producer {
                 }
                 error
             }
-            _ => unreachable!("the network client compares the APIs"),
+            _ => unreachable!("the network client rejects mismatched responses"),
         };
         match error {
-            None => self.transactions.as_mut().expect("it asked").done(&ask),
+            None => self.transactions.as_mut().expect("the producer is transactional").done(&ask),
             Some(error) => self.transaction_refused(now, &ask, error),
         }
     }

@@ -80,7 +80,9 @@ pub(super) enum InitProducerId {
     /// No request is needed.
     Settled,
     /// A request is needed, no earlier than `from`.
-    Needed { from: Time },
+    Needed {
+        from: Time,
+    },
     InFlight,
 }
 
@@ -135,7 +137,7 @@ impl Idempotence {
 
     /// Assigns a sequence to a batch that is about to be sent, unless it already has one.
     pub fn assign(&mut self, accumulator: &mut Accumulator, id: BatchId) {
-        let batch = accumulator.batch(id).expect("only batches that exist are sent");
+        let batch = accumulator.batch(id).expect("the batch exists");
         if batch.sequence.is_some() {
             return;
         }
@@ -148,7 +150,7 @@ impl Idempotence {
         let sequence = Sequence { id: producer.0, epoch: producer.1, base: sequences.next };
         sequences.next = add_to_sequence(sequences.next, count);
         sequences.track(sequence, id);
-        accumulator.batch_mut(id).expect("it was there a moment ago").set_sequence(sequence);
+        accumulator.batch_mut(id).expect("checked earlier").set_sequence(sequence);
     }
 
     /// Tracks the parts of a split batch in place of the original.

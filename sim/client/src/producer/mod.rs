@@ -109,7 +109,10 @@ impl Producer {
         bootstrap: Vec<Endpoint>,
     ) -> Result<Producer, OpenError> {
         if bootstrap.is_empty() {
-            return Err(crate::properties::invalid("bootstrap.servers", "must name a broker".to_owned()));
+            return Err(crate::properties::invalid(
+                "bootstrap.servers",
+                "must list at least one broker".to_owned(),
+            ));
         }
         Ok(Producer {
             network: NetworkClient::new(config.network.clone(), client_id, bootstrap),
@@ -192,7 +195,7 @@ impl Producer {
     fn add_to_transaction(&mut self, slot: Slot) {
         let Some(transactions) = &mut self.transactions else { return };
         let state = transactions.state;
-        assert_eq!(state, TransactionState::InTransaction, "transactional records belong to transactions");
+        assert_eq!(state, TransactionState::InTransaction, "send requires an open transaction");
         if transactions.add(slot) {
             self.settled = false;
         }
@@ -304,14 +307,14 @@ impl Producer {
 
     fn transactions_mut(&mut self) -> &mut Transactions {
         self.settled = false;
-        self.transactions.as_mut().expect("transactions are for producers with a transactional.id")
+        self.transactions.as_mut().expect("transactions require a transactional.id")
     }
 
     /// `initTransactions`: requests a producer id and epoch. This fences any other producer with the same
     /// `transactional.id` and ends its transaction. Call once, before the first transaction.
     pub fn init_transactions(&mut self) {
         let transactions = self.transactions_mut();
-        assert_eq!(transactions.state, TransactionState::Uninitialized, "a producer is initialized once");
+        assert_eq!(transactions.state, TransactionState::Uninitialized, "init_transactions called twice");
         transactions.state = TransactionState::Initializing;
     }
 

@@ -75,7 +75,7 @@ impl StickyPartitioner {
             rng.below(partitions as u64) as usize
         } else {
             let nth = rng.below(available as u64) as usize;
-            (0..partitions).filter(led).nth(nth).expect("nth is below their number")
+            (0..partitions).filter(led).nth(nth).expect("nth is less than the available count")
         };
         self.current = Some(next);
         self.produced = 0;

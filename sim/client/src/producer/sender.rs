@@ -139,7 +139,7 @@ impl Producer {
 
     /// Fails a queued or in-flight batch.
     fn give_up(&mut self, id: BatchId, error: ErrorCode) {
-        let batch = self.accumulator.batch_mut(id).expect("the accumulator named it");
+        let batch = self.accumulator.batch_mut(id).expect("the id came from the accumulator");
         batch.maybe_written |= !batch.queued;
         self.fail(id, error, false);
     }
@@ -209,7 +209,7 @@ impl Producer {
             self.accumulator.take_first(slot);
             let records = self.accumulator.build(id);
             size += records.len();
-            let batch = self.accumulator.batch_mut(id).expect("it was just built");
+            let batch = self.accumulator.batch_mut(id).expect("the batch was just built");
             batch.leader_epoch = epoch;
             batch.sent.get_or_insert(now.mono);
             let sequence = batch.sequence.zip(batch.last_sequence());
@@ -288,7 +288,7 @@ impl Producer {
             (Context::Produce(sent), Ok(ResponseKind::Produce(response))) => {
                 self.produced(now, io, sent, response, api_version);
             }
-            (_, Ok(_)) => unreachable!("the network client compares the APIs"),
+            (_, Ok(_)) => unreachable!("the network client rejects mismatched responses"),
             (Context::Produce(sent), Err(failure)) => {
                 let error = match failure {
                     Failure::Disconnected => ErrorCode::NetworkException,
@@ -376,7 +376,7 @@ impl Producer {
         if error == ErrorCode::MessageTooLarge && batch.record_count() > 1 {
             self.split(sent.id);
         } else if self.can_retry(now, sent.id, error, answer.log_start_offset) {
-            let batch = self.accumulator.batch_mut(sent.id).expect("it was there a moment ago");
+            let batch = self.accumulator.batch_mut(sent.id).expect("checked earlier");
             batch.retry_at = now.mono + self.config.network.retry.wait(batch.attempts, io.rng);
             batch.attempts += 1;
             self.accumulator.reenqueue(sent.id);
@@ -397,7 +397,7 @@ impl Producer {
     }
 
     fn can_retry(&mut self, now: Now, id: BatchId, error: ErrorCode, log_start_offset: Offset) -> bool {
-        let batch = self.accumulator.batch(id).expect("it was there a moment ago");
+        let batch = self.accumulator.batch(id).expect("checked earlier");
         let time_left = now.mono < batch.created + self.config.delivery_timeout;
         time_left
             && batch.attempts < self.config.retries
@@ -414,7 +414,7 @@ impl Producer {
     }
 
     fn split(&mut self, id: BatchId) {
-        let whole = self.accumulator.remove_whole(id).expect("it was there a moment ago");
+        let whole = self.accumulator.remove_whole(id).expect("checked earlier");
         let slot = whole.slot;
         let parts = whole
             .split(self.config.batch_size, self.config.compression)
@@ -426,7 +426,7 @@ impl Producer {
     }
 
     fn acknowledge(&mut self, id: BatchId, base_offset: Offset) {
-        let batch = self.accumulator.remove(id).expect("it was there a moment ago");
+        let batch = self.accumulator.remove(id).expect("checked earlier");
         if let Some(idempotence) = &mut self.idempotence {
             idempotence.completed(&mut self.accumulator, id, &batch);
         }
@@ -434,7 +434,7 @@ impl Producer {
     }
 
     pub(super) fn fail(&mut self, id: BatchId, error: ErrorCode, adjust_sequences: bool) {
-        let batch = self.accumulator.remove(id).expect("only batches that exist fail");
+        let batch = self.accumulator.remove(id).expect("the batch exists");
         if let Some(transactions) = &mut self.transactions {
             // The next transaction uses a new epoch, which restarts all sequences at 0.
             self.accumulator.queue_mut(batch.slot).sequences.forget(id);

@@ -144,7 +144,7 @@ impl Transactions {
     }
 
     pub fn begin(&mut self, implicit: bool) {
-        assert_eq!(self.state, TransactionState::Ready, "begin_transaction is for producers that are ready");
+        assert_eq!(self.state, TransactionState::Ready, "begin_transaction requires the Ready state");
         self.state = TransactionState::InTransaction;
         self.implicit = implicit;
         self.commit_in_doubt = false;
@@ -167,26 +167,22 @@ impl Transactions {
     }
 
     pub fn send_offsets(&mut self, offsets: Vec<(TopicPartition, Offset)>, group: GroupMetadata) {
-        assert_eq!(
-            self.state,
-            TransactionState::InTransaction,
-            "there is a transaction to send offsets with"
-        );
-        assert!(self.offsets.is_none(), "offsets are sent once in a transaction");
+        assert_eq!(self.state, TransactionState::InTransaction, "send_offsets requires an open transaction");
+        assert!(self.offsets.is_none(), "send_offsets called twice in one transaction");
         // Under version 2 the group coordinator adds its partition itself.
         self.started |= self.implicit;
         self.offsets = Some(PendingOffsets { group, offsets, added: self.implicit, asked: false });
     }
 
     pub fn commit(&mut self) {
-        assert_eq!(self.state, TransactionState::InTransaction, "there is a transaction to commit");
+        assert_eq!(self.state, TransactionState::InTransaction, "no open transaction to commit");
         self.state = TransactionState::Committing;
     }
 
     pub fn abort(&mut self) {
         let abortable =
             matches!(self.state, TransactionState::InTransaction | TransactionState::AbortableError(_));
-        assert!(abortable, "there is a transaction to abort");
+        assert!(abortable, "no open transaction to abort");
         self.state = TransactionState::Aborting;
         // Drop additions that were never sent. Those already sent must be confirmed, or the transaction could
         // stay open.

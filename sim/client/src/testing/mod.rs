@@ -165,7 +165,7 @@ impl World {
                 _ => self.inputs.push_back(Input::Closed { conn, reason: CloseReason::Refused }),
             },
             Effect::Send { conn, message: Message::Request(request) } => {
-                let node = *self.conns.get(&conn).expect("requests go to connections that stand");
+                let node = *self.conns.get(&conn).expect("the connection is open");
                 assert_survives_the_wire(&request);
                 self.sent.push((self.now.mono, node, request.clone()));
                 let answered = !matches!(&*request.body, RequestKind::Produce(produce) if produce.acks == 0);
@@ -212,7 +212,10 @@ impl World {
     /// Delivers responses in request order, as a broker does.
     fn deliver(&mut self, conn: ConnId, response: Response) {
         let Some(order) = self.order.get_mut(&conn) else { return };
-        let slot = order.iter_mut().find(|(id, _)| *id == response.correlation_id).expect("it was asked");
+        let slot = order
+            .iter_mut()
+            .find(|(id, _)| *id == response.correlation_id)
+            .expect("the request is outstanding");
         slot.1 = Some(response);
         while let Some((_, Some(_))) = order.front() {
             let (_, response) = order.pop_front().unwrap();
@@ -265,7 +268,7 @@ impl<M: Machine> Bench<M> {
             let machine = &mut self.machine;
             self.world.with(|now, io| machine.input(now, input, io));
             steps += 1;
-            assert!(steps < 100_000, "messages go back and forth without end");
+            assert!(steps < 100_000, "endless message loop");
         }
     }
 
@@ -281,7 +284,7 @@ impl<M: Machine> Bench<M> {
                 break;
             };
             at_this_instant = if next > self.world.now.mono { 0 } else { at_this_instant + 1 };
-            assert!(at_this_instant < 1_000, "the machine wants to be called at {next} again and again");
+            assert!(at_this_instant < 1_000, "the timeout is stuck at {next}");
             self.world.set_time(next.max(self.world.now.mono));
             if delayed.is_some_and(|at| at <= self.world.now.mono) {
                 let (_, (conn, response)) = self.world.delayed.pop_first().unwrap();
@@ -300,7 +303,7 @@ impl<M: Machine> Bench<M> {
 
     /// Takes the oldest pending request.
     pub fn request(&mut self) -> Waiting {
-        self.world.waiting.pop_front().expect("a request waits")
+        self.world.waiting.pop_front().expect("no request is pending")
     }
 
     /// Returns the number of pending requests.

@@ -79,7 +79,7 @@ impl Kind for BankEntry {
 
     fn check_topics(&self, partitions: &dyn Fn(&str) -> Option<u32>) -> Result<(), Misfit> {
         if partitions(&self.topic).is_some_and(|count| count < 2) {
-            let what = format!("{}: a transfer is between two partitions, and it has one", self.topic);
+            let what = format!("{}: the bank workload needs a topic with at least 2 partitions", self.topic);
             return Err(Misfit { needle: "topic", what });
         }
         Ok(())

@@ -112,7 +112,7 @@ impl Rate {
 
 /// A string that could not be parsed as a rate.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("rate {0:?}: write records per time, as in \"1000/s\" or \"3/10ms\"")]
+#[error("rate {0:?}: expected a count per time unit, such as \"1000/s\" or \"3/10ms\"")]
 pub struct RateError(pub String);
 
 impl FromStr for Rate {
@@ -160,7 +160,7 @@ pub struct Corpus(Arc<[Bytes]>);
 impl Corpus {
     /// Creates a corpus from `values`, which must not be empty.
     pub fn new(values: Vec<Bytes>) -> Corpus {
-        assert!(!values.is_empty(), "a corpus has at least one value");
+        assert!(!values.is_empty(), "a corpus needs at least one value");
         Corpus(values.into())
     }
 
@@ -206,7 +206,7 @@ pub(super) fn transactional(
 
 pub(super) fn check_percent(percent: u8) -> Result<(), OpenError> {
     if percent > 100 {
-        return Err(invalid("abort_percent", format!("{percent} is more than 100")));
+        return Err(invalid("abort_percent", format!("must be from 0 to 100, not {percent}")));
     }
     Ok(())
 }
@@ -214,7 +214,10 @@ pub(super) fn check_percent(percent: u8) -> Result<(), OpenError> {
 impl Rate {
     pub(super) fn check(self) -> Result<(), OpenError> {
         if self.records == 0 || self.per == Span::ZERO {
-            return Err(invalid("rate", "must be at least one in some time".to_owned()));
+            return Err(invalid(
+                "rate",
+                "both the count and the period must be greater than zero".to_owned(),
+            ));
         }
         Ok(())
     }
@@ -224,7 +227,10 @@ impl Share {
     pub(super) fn check(&self) -> Result<(), OpenError> {
         let end = self.index.checked_add(self.count);
         if self.count == 0 || end.is_none_or(|end| end > self.of) {
-            let what = format!("clients {}+{} of {} make no sense", self.index, self.count, self.of);
+            let what = format!(
+                "invalid client range: index {}, count {}, total {}",
+                self.index, self.count, self.of
+            );
             return Err(invalid("clients", what));
         }
         Ok(())

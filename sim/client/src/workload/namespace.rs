@@ -55,8 +55,8 @@ mod tests {
 
     /// Returns a namespaced workload's topics, group, transactional id and reset policy.
     fn moved(workload: &str) -> String {
-        let table = toml::from_str::<toml::Table>(workload).expect("it is TOML");
-        let mut workload = Workload::deserialize(table).expect("it is a workload");
+        let table = toml::from_str::<toml::Table>(workload).expect("valid TOML");
+        let mut workload = Workload::deserialize(table).expect("valid workload");
         let existing = ["theirs".to_owned()].into();
         workload.move_to(&Namespace { prefix: "trial-1-".to_owned(), existing });
         let consumer = workload.consumer();

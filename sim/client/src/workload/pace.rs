@@ -63,11 +63,11 @@ impl Pace {
         };
         for stage in stages {
             if stage.length > STAGE_MAX {
-                return refuse("a stage takes at most a year");
+                return refuse("a stage must not be longer than one year");
             }
             if [stage.from, stage.to].iter().any(|rate| rate.per == Span::ZERO || rate.records > RECORDS_MAX)
             {
-                return refuse("a rate is at most 2^40 records in at least 1 ns");
+                return refuse("a rate needs a period of at least 1 ns and at most 2^40 records");
             }
         }
         let last = stages.last().map_or(0, |last| last.to.records);
@@ -76,7 +76,7 @@ impl Pace {
             Pace::Stages(stages) => last > 0 || Runs::of(stages).records > 0,
             _ => last > 0,
         };
-        if any { Ok(()) } else { refuse("there is no record to send at any time") }
+        if any { Ok(()) } else { refuse("no records would be sent; use a rate above zero") }
     }
 }
 
@@ -213,7 +213,7 @@ impl Timetable {
             Pace::Unlimited => return None,
             Pace::Steady(rate) => (Runs::default(), Then::Steady(lowest_terms(*rate))),
             Pace::Stages(stages) => {
-                let last = stages.last().expect("a pace without stages was refused").to;
+                let last = stages.last().expect("a validated pace has at least one stage").to;
                 (Runs::of(stages), Then::Steady(lowest_terms(last)))
             }
             Pace::Cycle(stages) => (Runs::of(stages), Then::Again),
@@ -329,13 +329,13 @@ mod tests {
     #[test]
     fn what_sends_nothing_or_too_much_is_refused() {
         let refused = |pace: Pace| pace.check().unwrap_err().to_string();
-        let nothing = "config pace: there is no record to send at any time";
+        let nothing = "config pace: no records would be sent; use a rate above zero";
         assert_eq!(refused(Pace::Steady(rate(0, 1))), nothing);
         assert_eq!(refused(Pace::Stages(Vec::new())), nothing);
         assert_eq!(refused(Pace::Cycle(vec![Stage::steady(rate(5, 1), Span::ZERO)])), nothing);
         assert_eq!(
             refused(Pace::Steady(rate(1, 0))),
-            "config pace: a rate is at most 2^40 records in at least 1 ns"
+            "config pace: a rate needs a period of at least 1 ns and at most 2^40 records"
         );
     }
 

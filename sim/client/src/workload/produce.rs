@@ -78,11 +78,11 @@ impl Kind for ProduceEntry {
 
     fn check(&self) -> Result<(), Misfit> {
         if !(1..=1_000_000).contains(&self.value_bytes) {
-            let what = format!("value_bytes = {}: 1 to 1000000", self.value_bytes);
+            let what = format!("value_bytes = {}: must be from 1 to 1000000", self.value_bytes);
             return Err(Misfit { needle: "value_bytes", what });
         }
         if self.keys == Some(0) {
-            let what = "keys = 0: leave keys out for records without a key".to_owned();
+            let what = "keys = 0: must be at least 1; omit `keys` to send records without keys".to_owned();
             return Err(Misfit { needle: "keys", what });
         }
         Ok(())
@@ -158,7 +158,7 @@ impl ProduceWorkload {
         self.rate.check()?;
         self.keys.check()?;
         if self.config.contains_key("transactional.id") {
-            let what = "this workload has no transactions; a pipeline, bank or lists workload has".to_owned();
+            let what = "the produce workload is not transactional; use pipeline, bank or lists".to_owned();
             return Err(invalid("transactional.id", what));
         }
         ProducerConfig::from_properties(&self.config)

@@ -176,9 +176,9 @@ impl Source {
                 current = Some((index, io.effects.len(), tp.clone()));
                 io.history(ClientEvent::Polled { consumer: number, tp, records: Vec::new() });
             }
-            let (_, at, tp) = current.as_ref().expect("it was just made");
+            let (_, at, tp) = current.as_ref().expect("set above");
             let Effect::History(ClientEvent::Polled { records, .. }) = &mut io.effects[*at] else {
-                unreachable!("that is where the event was put")
+                unreachable!("the Polled event was pushed at this index")
             };
             let id = record.headers.find(RecordId::HEADER.as_bytes()).flatten();
             let id = id.and_then(|id| RecordId::from_header(id, mark));
@@ -323,7 +323,7 @@ impl Source {
     }
 
     fn group_id(&self) -> StrBytes {
-        self.group.clone().expect("only members of a group hear of it")
+        self.group.clone().expect("group events require a group")
     }
 
     fn complain(&self, io: &mut Io<'_>, index: usize, what: &str) {

@@ -88,10 +88,12 @@ impl StreamWorkload {
         self.pace.check()?;
         self.keys.check()?;
         match self.transaction {
-            Some(Span::ZERO) => Err(invalid("transaction", "must take some time".to_owned())),
+            Some(Span::ZERO) => {
+                Err(invalid("transaction", "the duration must be greater than zero".to_owned()))
+            }
             Some(_) => transactional(&self.config, "stream", index),
             None if self.config.contains_key("transactional.id") => {
-                let what = "say how long a transaction is to be open".to_owned();
+                let what = "requires a transaction duration".to_owned();
                 Err(invalid("transactional.id", what))
             }
             None => ProducerConfig::from_properties(&self.config),
@@ -532,7 +534,7 @@ impl Stream {
             let intended = self.plan.intended(&tokens);
             match outcome {
                 Ok(base_offset) => {
-                    let sent = sent.expect("what is acknowledged was sent");
+                    let sent = sent.expect("an acknowledged batch was sent");
                     io.measure(Measure::Acked { producer, tp, base_offset, intended, sent, payload, size });
                 }
                 Err(error) => {
@@ -617,7 +619,7 @@ impl Stream {
         self.producer.close(error, io);
         self.report(io);
         let producer = Producer::new(self.config.clone(), self.client_id.clone(), self.bootstrap.clone());
-        self.producer = producer.expect("the same configs made one before");
+        self.producer = producer.expect("this config was already accepted");
         self.topic = self.producer.topic(&self.plan.workload.topic);
         let number = self.transaction.map_or(0, |open| open.number + 1);
         let initialize_at = now.mono + self.config.network.retry.initial;

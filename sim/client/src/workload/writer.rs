@@ -160,7 +160,7 @@ impl Writer {
         let commit_in_doubt = self.producer.commit_in_doubt();
         self.report(io);
         let producer = Producer::new(self.config.clone(), self.client_id.clone(), self.bootstrap.clone());
-        self.producer = producer.expect("the same configs made one before");
+        self.producer = producer.expect("this config was already accepted");
         self.topic = self.producer.topic(&self.topic_name);
         commit_in_doubt
     }

@@ -250,7 +250,7 @@ impl Consumer {
     /// Leader only: triggers a rebalance when a topic's partition count changes.
     fn watch_topics(&mut self) {
         let metadata = self.network.metadata();
-        let group = self.group.as_ref().expect("only members have a rebalance");
+        let group = self.group.as_ref().expect("a rebalance requires a group");
         let Membership::Classic(Classic { state: State::Stable, counts: Some(counts), .. }) =
             &group.membership
         else {
@@ -427,7 +427,7 @@ impl Consumer {
     /// Leader only: assigns the partitions of all subscribed topics. Returns `None` until their metadata is
     /// available.
     fn assign_all(&mut self, members: &[JoinGroupResponseMember]) -> Option<Vec<SyncGroupRequestAssignment>> {
-        let assignor = self.classic().assignor.expect("all have joined");
+        let assignor = self.classic().assignor.expect("JoinGroup selected an assignor");
         let subscribers: Vec<assignor::Member> = members
             .iter()
             .map(|member| {

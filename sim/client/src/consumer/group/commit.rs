@@ -184,7 +184,7 @@ impl Consumer {
             let Some(coordinator) = self.coordinator(now, io, ApiKey::OffsetCommit) else { return };
             self.tell_commit(id, joined.epoch);
             let body = self.commit_request(&joined, &offsets);
-            let commit = self.group_mut().commits.pending.get_mut(&id).expect("it was just looked at");
+            let commit = self.group_mut().commits.pending.get_mut(&id).expect("checked above");
             commit.in_flight = true;
             let message = (ApiKey::OffsetCommit, RequestKind::OffsetCommit(body));
             self.ask_coordinator(now, io, coordinator, message, Question::Commit(id, joined));
@@ -226,7 +226,7 @@ impl Consumer {
 
     /// Reports a commit to the application before it can take effect or fail.
     fn tell_commit(&mut self, id: CommitId, epoch: i32) {
-        let commit = self.group_mut().commits.pending.get_mut(&id).expect("only asked of pending ones");
+        let commit = self.group_mut().commits.pending.get_mut(&id).expect("the commit is pending");
         if commit.told != Some(epoch) {
             commit.told = Some(epoch);
             let offsets =
@@ -241,7 +241,7 @@ impl Consumer {
             self.tell_commit(id, epoch);
         }
         let group = self.group_mut();
-        let commit = group.commits.pending.remove(&id).expect("it was just looked at");
+        let commit = group.commits.pending.remove(&id).expect("checked above");
         // A revocation may be waiting for this commit.
         group.nudge = true;
         match result {
@@ -265,7 +265,7 @@ impl Consumer {
     pub(super) fn fail_commits(&mut self, error: ErrorCode) {
         let ids: Vec<CommitId> = self.group_mut().commits.pending.keys().copied().collect();
         for id in ids {
-            let commit = self.group_mut().commits.pending.get_mut(&id).expect("it was just looked at");
+            let commit = self.group_mut().commits.pending.get_mut(&id).expect("checked above");
             commit.doubtful |= commit.in_flight;
             self.end_commit(id, Err(error));
         }

@@ -87,7 +87,7 @@ impl GroupConfig {
         properties.flag("enable.auto.commit", &mut config.auto_commit)?;
         properties.millis("auto.commit.interval.ms", &mut config.auto_commit_interval)?;
         if config.auto_commit && group_id.is_none() {
-            return Err(invalid("enable.auto.commit", "needs a group".to_owned()));
+            return Err(invalid("enable.auto.commit", "requires group.id".to_owned()));
         }
         Ok(group_id.map(|_| config))
     }
@@ -97,7 +97,7 @@ impl GroupConfig {
         if let Some(names) = properties.text(STRATEGY) {
             let assignors = names.split(',').map(|name| {
                 Assignor::by_name(name.trim())
-                    .ok_or_else(|| invalid(STRATEGY, format!("{name:?} is none of {}", Assignor::NAMES)))
+                    .ok_or_else(|| invalid(STRATEGY, format!("{name:?} is not one of {}", Assignor::NAMES)))
             });
             self.assignors = assignors.collect::<Result<_, _>>()?;
         }
@@ -132,6 +132,6 @@ mod tests {
             ConsumerConfig::from_properties(&BTreeMap::from(given))
         };
         assert_eq!(read("false").unwrap().group, None);
-        assert_eq!(read("true").unwrap_err().to_string(), "config enable.auto.commit: needs a group");
+        assert_eq!(read("true").unwrap_err().to_string(), "config enable.auto.commit: requires group.id");
     }
 }

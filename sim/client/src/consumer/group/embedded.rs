@@ -105,11 +105,11 @@ pub(super) fn decode_memory(bytes: &Bytes) -> Result<(Vec<TopicPartition>, i32),
 }
 
 fn put_len(out: &mut Vec<u8>, len: usize) {
-    out.extend_from_slice(&i32::try_from(len).expect("what we write is below 2 GiB").to_be_bytes());
+    out.extend_from_slice(&i32::try_from(len).expect("the length fits in an i32").to_be_bytes());
 }
 
 fn put_string(out: &mut Vec<u8>, text: &str) {
-    let len = i16::try_from(text.len()).expect("topics' names have at most 249 characters");
+    let len = i16::try_from(text.len()).expect("topic names have at most 249 characters");
     out.extend_from_slice(&len.to_be_bytes());
     out.extend_from_slice(text.as_bytes());
 }

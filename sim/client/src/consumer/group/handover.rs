@@ -82,7 +82,7 @@ impl Consumer {
         if group.commits.is_pending(commit) {
             return;
         }
-        let GivingUp { partitions, then, .. } = group.giving_up.take().expect("it was just looked at");
+        let GivingUp { partitions, then, .. } = group.giving_up.take().expect("checked above");
         self.ask_owner(now, partitions, then);
     }
 

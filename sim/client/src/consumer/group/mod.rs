@@ -175,11 +175,11 @@ impl Consumer {
     /// # Panics
     /// If `group.id` is unset or `topics` is empty.
     pub fn subscribe(&mut self, topics: &[TopicName]) {
-        assert!(!topics.is_empty(), "who subscribes, subscribes to something");
+        assert!(!topics.is_empty(), "subscribe requires at least one topic");
         for topic in topics {
             self.topic(topic);
         }
-        let group = self.group.as_mut().expect("only a consumer with a group.id subscribes");
+        let group = self.group.as_mut().expect("subscribe requires group.id");
         group.topics = topics.to_vec();
         group.topics.sort();
         group.topics.dedup();
@@ -256,7 +256,7 @@ impl Consumer {
     }
 
     fn group_mut(&mut self) -> &mut Group {
-        self.group.as_mut().expect("only asked with a group")
+        self.group.as_mut().expect("the consumer has a group")
     }
 
     /// Runs the group work that the Java consumer does only inside `poll`. Returns true if [`Consumer::take`]

@@ -257,7 +257,7 @@ impl Consumer {
                     self.fail_group(error);
                 }
             }
-            (None, None) => unreachable!("without a response there is an error"),
+            (None, None) => unreachable!("a missing response is mapped to an error"),
         }
     }
 

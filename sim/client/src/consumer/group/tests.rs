@@ -134,7 +134,7 @@ impl Bench<App> {
             }
             self.world.put_back(waiting);
         }
-        panic!("no such request waits; the application was told {:?}", self.machine.events);
+        panic!("no matching request is pending; events: {:?}", self.machine.events);
     }
 
     /// Counts the pending requests that match `is`.

@@ -256,7 +256,7 @@ impl ExactlyOnce {
     /// Starts a new instance after the old one has left the group.
     fn begin_anew(&mut self, io: &mut Io<'_>) {
         let source = source(&self.process, &self.plan, self.index);
-        self.source = source.expect("the same configs made one before");
+        self.source = source.expect("this config was already accepted");
         self.closing = false;
         self.work = Work::default();
         io.history(ClientEvent::ClientStarted { consumers: true, first: self.source.number(), count: 1 });

@@ -93,12 +93,13 @@ impl Kind for PipelineEntry {
     fn check(&self) -> Result<(), Misfit> {
         let committed = ["enable.auto.commit", "auto.commit.interval.ms"];
         if let Some(needle) = committed.into_iter().find(|key| self.consumer.contains_key(*key)) {
-            let what = format!("{needle}: a pipeline commits by itself, every `commit_interval`");
+            let what = format!("{needle}: a pipeline commits its own offsets; set `commit_interval` instead");
             return Err(Misfit { needle, what });
         }
         match self.consumer.get("auto.offset.reset").map(Value::text) {
             Some(reset) if reset != "earliest" => {
-                let why = "a pipeline reads its topic from the beginning, and is judged by all of it";
+                let why = "a pipeline reads its topic from the beginning so that every record is checked; \
+                           remove this setting";
                 let what = format!("auto.offset.reset = {reset:?}: {why}");
                 Err(Misfit { needle: "auto.offset.reset", what })
             }
@@ -108,7 +109,8 @@ impl Kind for PipelineEntry {
 
     fn check_topics(&self, _partitions: &dyn Fn(&str) -> Option<u32>) -> Result<(), Misfit> {
         if self.from == self.to {
-            let what = format!("a pipeline from {0} to {0} would read what it writes, for ever", self.from);
+            let what =
+                format!("a pipeline from {0} to {0} would loop forever; use two different topics", self.from);
             return Err(Misfit { needle: "to =", what });
         }
         Ok(())
@@ -240,7 +242,8 @@ impl PipelineWorkload {
             return transactional(&self.producer, &self.group, index);
         }
         if self.producer.contains_key("transactional.id") {
-            let what = "only a pipeline that is exactly-once has transactions".to_owned();
+            let what =
+                "only exactly-once pipelines use transactions; remove it or change `semantics`".to_owned();
             return Err(invalid("transactional.id", what));
         }
         ProducerConfig::from_properties(&self.producer)

@@ -153,7 +153,7 @@ fn revoked_partitions_are_committed_first() {
             matches!(event, ClientEvent::Group(GroupEvent::Revoked { partitions, .. })
                 if partitions.len() == 1 && partitions[0].partition == 3)
         });
-        let revoked = revoked.expect("it has given it up");
+        let revoked = revoked.expect("the partition was revoked");
         // Everything read from the partition was committed before the revocation.
         let key = (topic_name("orders"), 3);
         let committed = bench.world.cluster.group.offsets[&key];
