@@ -3,9 +3,9 @@
 use std::ops::Range;
 
 /// Entries per chunk.
-const PIECE: usize = 512;
+const CHUNK_LEN: usize = 512;
 /// Number of trailing entries to scan before falling back to binary search.
-const LAST: usize = 8;
+const TAIL_SCAN_LEN: usize = 8;
 
 /// A chunked list for per-run data, which makes up most of the checkers' memory. Unlike a `Vec`, it grows
 /// without copying or over-allocating. That matters because first touching a page costs more than the work
@@ -13,14 +13,14 @@ const LAST: usize = 8;
 #[derive(Clone, Debug)]
 pub(crate) struct Chunked<T> {
     /// Every chunk but the last is full.
-    pieces: Vec<Vec<T>>,
+    chunks: Vec<Vec<T>>,
     /// Total number of entries.
     len: usize,
 }
 
 impl<T> Default for Chunked<T> {
     fn default() -> Self {
-        Chunked { pieces: Vec::new(), len: 0 }
+        Chunked { chunks: Vec::new(), len: 0 }
     }
 }
 
@@ -30,53 +30,54 @@ impl<T> Chunked<T> {
     }
 
     pub(crate) fn get(&self, index: usize) -> Option<&T> {
-        self.pieces.get(index / PIECE)?.get(index % PIECE)
+        self.chunks.get(index / CHUNK_LEN)?.get(index % CHUNK_LEN)
     }
 
     pub(crate) fn get_mut(&mut self, index: usize) -> Option<&mut T> {
-        self.pieces.get_mut(index / PIECE)?.get_mut(index % PIECE)
+        self.chunks.get_mut(index / CHUNK_LEN)?.get_mut(index % CHUNK_LEN)
     }
 
     pub(crate) fn last(&self) -> Option<&T> {
-        self.pieces.last()?.last()
+        self.chunks.last()?.last()
     }
 
     #[inline]
     pub(crate) fn push(&mut self, entry: T) {
-        if self.len.is_multiple_of(PIECE) {
+        if self.len.is_multiple_of(CHUNK_LEN) {
             // Most lists are short, so the first chunk starts small.
-            self.pieces.push(Vec::with_capacity(if self.len > 0 { PIECE } else { 4 }));
+            self.chunks.push(Vec::with_capacity(if self.len > 0 { CHUNK_LEN } else { 4 }));
         }
-        self.pieces[self.len / PIECE].push(entry);
+        self.chunks[self.len / CHUNK_LEN].push(entry);
         self.len += 1;
     }
 
     /// Inserts an entry at `index`, shifting all later entries.
     pub(crate) fn insert(&mut self, index: usize, entry: T) {
         self.push(entry);
-        for last in (index / PIECE..self.pieces.len()).rev() {
-            let first = if last == index / PIECE { index % PIECE } else { 0 };
-            self.pieces[last][first..].rotate_right(1);
-            if last > index / PIECE {
-                let (before, piece) = self.pieces.split_at_mut(last);
+        for last in (index / CHUNK_LEN..self.chunks.len()).rev() {
+            let first = if last == index / CHUNK_LEN { index % CHUNK_LEN } else { 0 };
+            self.chunks[last][first..].rotate_right(1);
+            if last > index / CHUNK_LEN {
+                let (before, chunk) = self.chunks.split_at_mut(last);
                 let end = before[last - 1].last_mut().expect("only the last chunk may be empty");
-                std::mem::swap(end, &mut piece[0][0]);
+                std::mem::swap(end, &mut chunk[0][0]);
             }
         }
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = &T> + Clone {
-        self.pieces.iter().flatten()
+        self.chunks.iter().flatten()
     }
 
     /// Iterates over a range of indexes, which must be in bounds.
     pub(crate) fn range(&self, places: Range<usize>) -> impl Iterator<Item = &T> + Clone {
-        places.map(|place| &self.pieces[place / PIECE][place % PIECE])
+        places.map(|place| &self.chunks[place / CHUNK_LEN][place % CHUNK_LEN])
     }
 
     /// Like [`Chunked::partition_point`] over the whole list, but faster when the result is near the end.
     pub(crate) fn last_partition_point(&self, is_before: impl Fn(&T) -> bool) -> usize {
-        let last = self.pieces.last().map_or(&[][..], |last| &last[last.len().saturating_sub(LAST)..]);
+        let last =
+            self.chunks.last().map_or(&[][..], |last| &last[last.len().saturating_sub(TAIL_SCAN_LEN)..]);
         match last.iter().rev().position(&is_before) {
             Some(behind) => self.len - behind,
             None => self.partition_point(0..self.len - last.len(), is_before),
@@ -100,7 +101,7 @@ impl<T> Chunked<T> {
 
 impl<T: Clone> Chunked<T> {
     /// Returns the entry at `index`, padding the list with `filling` if it is too short.
-    pub(crate) fn grown(&mut self, index: usize, filling: &T) -> &mut T {
+    pub(crate) fn get_or_grow(&mut self, index: usize, filling: &T) -> &mut T {
         while self.len <= index {
             self.push(filling.clone());
         }
@@ -119,25 +120,29 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_list_of_several_pieces_is_one_list() {
-        let end = 3 * PIECE + 7;
+    fn indexes_across_chunks() {
+        let end = 3 * CHUNK_LEN + 7;
         let mut list = Chunked::default();
         list.extend((0..end).map(|i| i * 2));
         assert_eq!((list.len(), list.last(), list.get(end)), (end, Some(&(2 * end - 2)), None));
         assert!(list.iter().copied().eq((0..end).map(|i| i * 2)));
-        assert!(list.range(PIECE - 1..PIECE + 2).copied().eq((PIECE - 1..PIECE + 2).map(|i| i * 2)));
-        for i in [0, PIECE - 1, PIECE, end - 9, end - 7, end - 1, end] {
+        assert!(
+            list.range(CHUNK_LEN - 1..CHUNK_LEN + 2)
+                .copied()
+                .eq((CHUNK_LEN - 1..CHUNK_LEN + 2).map(|i| i * 2))
+        );
+        for i in [0, CHUNK_LEN - 1, CHUNK_LEN, end - 9, end - 7, end - 1, end] {
             assert_eq!(list.partition_point(0..end, |entry| *entry < 2 * i), i);
             assert_eq!(list.last_partition_point(|entry| *entry < 2 * i), i);
         }
-        *list.grown(end + 1, &7) += 1;
+        *list.get_or_grow(end + 1, &7) += 1;
         assert_eq!((list.len(), list.get(end), list.last()), (end + 2, Some(&7), Some(&8)));
     }
 
     #[test]
-    fn insertion_moves_all_behind_it() {
-        for at in [0, 5, PIECE - 1, PIECE, PIECE + 1, 2 * PIECE, 2 * PIECE + 3] {
-            for len in [2 * PIECE, 2 * PIECE + 3].into_iter().filter(|len| *len >= at) {
+    fn insert_shifts_later_entries() {
+        for at in [0, 5, CHUNK_LEN - 1, CHUNK_LEN, CHUNK_LEN + 1, 2 * CHUNK_LEN, 2 * CHUNK_LEN + 3] {
+            for len in [2 * CHUNK_LEN, 2 * CHUNK_LEN + 3].into_iter().filter(|len| *len >= at) {
                 let mut plain: Vec<usize> = (0..len).collect();
                 let mut list = Chunked::default();
                 list.extend(plain.iter().copied());

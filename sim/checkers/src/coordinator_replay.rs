@@ -22,7 +22,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 /// A second coordinator, built only by replaying the log.
 #[derive(Debug)]
 #[allow(clippy::large_enum_variant, reason = "there are few, and they live as long as the run")]
-enum Fresh {
+enum ReplayedCoordinator {
     Group(GroupCoordinator),
     Transaction(TransactionCoordinator),
 }
@@ -31,7 +31,7 @@ enum Fresh {
 struct Shadow {
     leader_epoch: LeaderEpoch,
     read_to: Offset,
-    fresh: Fresh,
+    fresh: ReplayedCoordinator,
 }
 
 /// Keeps a shadow copy of every coordinator by replaying its log.
@@ -60,10 +60,12 @@ impl CoordinatorReplay {
             leader_epoch: view.leader_epoch,
             read_to: Offset::ZERO,
             fresh: match view.kind {
-                CoordinatorKind::Group => Fresh::Group(GroupCoordinator::new(GroupConfig::default())),
-                CoordinatorKind::Transaction => {
-                    Fresh::Transaction(TransactionCoordinator::new(TransactionConfig::default()))
+                CoordinatorKind::Group => {
+                    ReplayedCoordinator::Group(GroupCoordinator::new(GroupConfig::default()))
                 }
+                CoordinatorKind::Transaction => ReplayedCoordinator::Transaction(
+                    TransactionCoordinator::new(TransactionConfig::default()),
+                ),
             },
         });
         let (from, to) = (shadow.read_to, view.applied);
@@ -108,18 +110,18 @@ impl CoordinatorReplay {
     }
 }
 
-impl Fresh {
+impl ReplayedCoordinator {
     fn read(&mut self, record: LogRecordView<'_>) {
         match self {
-            Fresh::Group(coordinator) => read(coordinator, record),
-            Fresh::Transaction(coordinator) => read(coordinator, record),
+            ReplayedCoordinator::Group(coordinator) => read(coordinator, record),
+            ReplayedCoordinator::Transaction(coordinator) => read(coordinator, record),
         }
     }
 
     fn entries(&self, each: &mut dyn FnMut(CoordinatorEntry<'_>)) {
         match self {
-            Fresh::Group(coordinator) => coordinator.entries(each),
-            Fresh::Transaction(coordinator) => coordinator.entries(each),
+            ReplayedCoordinator::Group(coordinator) => coordinator.entries(each),
+            ReplayedCoordinator::Transaction(coordinator) => coordinator.entries(each),
         }
     }
 }

@@ -27,11 +27,11 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 };
 
 /// Allowed difference between broker and client wall clocks when no skew is injected.
-const CLOCKS_DIFFER_MS: i64 = 2_000;
+const CLOCK_TOLERANCE_MS: i64 = 2_000;
 
 /// The records of one partition that may legitimately be removed.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Gone {
+pub(crate) struct RemovableRecords {
     /// The id of the newest topic with this name.
     topic_id: Option<Uuid>,
     /// The ids of deleted topics with the same name.
@@ -48,17 +48,17 @@ pub(crate) struct Gone {
     /// The last committed record of each key in a compacted topic.
     last_of_key: BTreeMap<Vec<u8>, Offset>,
     /// Records of open transactions.
-    open: BTreeMap<ProducerId, Vec<Keyed>>,
+    open: BTreeMap<ProducerId, Vec<KeyedRecord>>,
 }
 
 #[derive(Clone, Debug)]
-struct Keyed {
+struct KeyedRecord {
     key: Vec<u8>,
     offset: Offset,
     tombstone: bool,
 }
 
-impl Gone {
+impl RemovableRecords {
     /// Returns true if deletion or compaction may have removed the record.
     pub(crate) fn has(&self, offset: Offset) -> bool {
         offset < self.below || self.superseded.contains(&offset)
@@ -66,7 +66,7 @@ impl Gone {
 
     /// Switches to `topic_id`, discarding the state of any earlier topic with the same name. Returns false if
     /// `topic_id` is itself an earlier topic.
-    pub(crate) fn is_of(&mut self, topic_id: Uuid) -> bool {
+    pub(crate) fn track_topic(&mut self, topic_id: Uuid) -> bool {
         if self.topic_id == Some(topic_id) {
             return true;
         }
@@ -76,7 +76,7 @@ impl Gone {
         if let Some(before) = self.topic_id {
             let mut earlier = std::mem::take(&mut self.earlier);
             earlier.insert(before);
-            *self = Gone { earlier, ..Gone::default() };
+            *self = RemovableRecords { earlier, ..RemovableRecords::default() };
         }
         self.topic_id = Some(topic_id);
         true
@@ -101,7 +101,7 @@ impl Gone {
             return;
         }
         let Some(key) = record.key.map(<[u8]>::to_vec) else { return };
-        let keyed = Keyed { key, offset: record.offset, tombstone: record.value.is_none() };
+        let keyed = KeyedRecord { key, offset: record.offset, tombstone: record.value.is_none() };
         if record.transactional {
             self.open.entry(record.producer_id).or_default().push(keyed);
         } else {
@@ -111,7 +111,7 @@ impl Gone {
 
     /// Applies a record that has become visible to `read_committed` consumers. Transactional records may
     /// arrive out of offset order.
-    fn settle(&mut self, Keyed { key, offset, tombstone }: Keyed) {
+    fn settle(&mut self, KeyedRecord { key, offset, tombstone }: KeyedRecord) {
         if tombstone {
             self.superseded.insert(offset);
         }
@@ -125,28 +125,34 @@ impl Gone {
 
 /// Returns why the log start may not move to `to`, or `None` if it may. A move with no other justification
 /// consumes one pending delete-all request.
-fn objection(load: &Load, gone: &mut Gone, change: &Change<'_>, at: Time, to: Offset) -> Option<String> {
+fn unjustified_reason(
+    load: &Load,
+    removable: &mut RemovableRecords,
+    change: &Change<'_>,
+    at: Time,
+    to: Offset,
+) -> Option<String> {
     let cleanup = load.cleanup.get(&change.name.topic)?;
     if !cleanup.delete {
         return Some("the topic's cleanup.policy does not include delete".to_owned());
     }
-    if to <= gone.asked {
+    if to <= removable.asked {
         return None;
     }
     let left: u64 = change.now.batches.from(to).map(|batch| u64::from(batch.size)).sum();
     if cleanup.retention_bytes.is_some_and(|bytes| left >= bytes) {
         return None;
     }
-    let deleted = change.committed.batches.range(gone.below, to);
+    let deleted = change.committed.batches.range(removable.below, to);
     // Age cannot justify deleting records that we never saw committed.
     let newest = deleted.map(|batch| batch.max_timestamp).max().unwrap_or(i64::MAX);
     let ms = |span: Span| i64::try_from(span.as_millis()).unwrap_or(i64::MAX);
     let age = load.wall_start_ms.saturating_add(ms(at.since(Time::ZERO))).saturating_sub(newest);
-    if cleanup.retention.is_some_and(|retention| age.saturating_add(CLOCKS_DIFFER_MS) > ms(retention)) {
+    if cleanup.retention.is_some_and(|retention| age.saturating_add(CLOCK_TOLERANCE_MS) > ms(retention)) {
         return None;
     }
-    if gone.asked_for_all > 0 {
-        gone.asked_for_all -= 1;
+    if removable.asked_for_all > 0 {
+        removable.asked_for_all -= 1;
         return None;
     }
     Some(format!(
@@ -161,21 +167,21 @@ fn objection(load: &Load, gone: &mut Gone, change: &Change<'_>, at: Time, to: Of
 pub(crate) fn log_start_moved(
     at: Time,
     load: &Load,
-    gone: &mut Gone,
+    removable: &mut RemovableRecords,
     change: &Change<'_>,
     out: &mut Findings,
 ) {
     let (from, to) = (change.before.log_start_offset, change.now.head.log_start_offset);
-    if to <= gone.below || to <= from {
+    if to <= removable.below || to <= from {
         return;
     }
     if !change.before.up && to <= change.inherited.end {
         // These records were deleted before the run began.
-        gone.below = to;
+        removable.below = to;
         return;
     }
-    match objection(load, gone, change, at, to) {
-        None => gone.below = to,
+    match unjustified_reason(load, removable, change, at, to) {
+        None => removable.below = to,
         Some(why) => out.report(
             at,
             vec![
@@ -197,12 +203,12 @@ pub(crate) fn log_start_moved(
 pub(crate) fn committed(
     (broker, disk): (&dyn BrokerView, &mut dyn Disk),
     tp: TopicIdPartition,
-    gone: &mut Gone,
+    removable: &mut RemovableRecords,
     (change, to): (&Change<'_>, Offset),
 ) -> Result<(), DiskError> {
     broker.records(disk, tp, change.committed.end, &mut |record| {
         if record.offset < to {
-            gone.committed(&record);
+            removable.committed(&record);
         }
     })
 }
@@ -213,10 +219,11 @@ pub(crate) fn at_rest(
     now: Now,
     node: NodeId,
     (log, disk): (&UnifiedLog, &mut dyn Disk),
-    (name, gone): (&TopicPartition, &Gone),
+    (name, removable): (&TopicPartition, &RemovableRecords),
     out: &mut Findings,
 ) {
-    if gone.last_of_key.is_empty() || (log.topic_id().is_some() && log.topic_id() != gone.topic_id) {
+    if removable.last_of_key.is_empty() || (log.topic_id().is_some() && log.topic_id() != removable.topic_id)
+    {
         return;
     }
     let mut found: BTreeSet<Offset> = BTreeSet::new();
@@ -231,7 +238,7 @@ pub(crate) fn at_rest(
         Err(error) => return out.report(now.mono, vec![format!("broker {node}: {error}")]),
     };
     let read = log.records(disk, log.log_start_offset(), &mut |record| {
-        if record.key.is_some_and(|key| gone.last_of_key.get(key) == Some(&record.offset)) {
+        if record.key.is_some_and(|key| removable.last_of_key.get(key) == Some(&record.offset)) {
             found.insert(record.offset);
         }
     });
@@ -240,8 +247,8 @@ pub(crate) fn at_rest(
             .report(now.mono, vec![format!("broker {node} cannot read its replica of {name}: {error}")]);
     }
     let in_log = |offset: Offset| (log.log_start_offset()..log.log_end_offset()).contains(&offset);
-    let lost = gone.last_of_key.iter().filter(|(_, offset)| {
-        in_log(**offset) && !gone.superseded.contains(*offset) && !found.contains(*offset)
+    let lost = removable.last_of_key.iter().filter(|(_, offset)| {
+        in_log(**offset) && !removable.superseded.contains(*offset) && !found.contains(*offset)
     });
     for (key, offset) in lost {
         out.report(

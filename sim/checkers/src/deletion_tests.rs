@@ -10,7 +10,7 @@ use trial_node::{
 use trial_storage::{AppendOrigin, LogConfig, LogOpen, UnifiedLog};
 use trial_wire::{BatchBuilder, Compression, TopicName, Uuid};
 
-use crate::testing::{Fake, FakeReplica, TP, batch, evidence};
+use crate::testing::{FakeBroker, FakeReplica, TP, batch, evidence};
 use crate::{Checkers, Cleanup, Load};
 
 fn checkers(cleanup: Cleanup) -> Checkers {
@@ -27,7 +27,7 @@ const KEPT: Cleanup = Cleanup { compact: false, delete: true, retention_bytes: N
 /// Commits and acknowledges three 100-byte records, then deletes the first two.
 fn starts_at_two(cleanup: Cleanup) -> Vec<String> {
     let mut checkers = checkers(cleanup);
-    let mut broker = Fake::new(1);
+    let mut broker = FakeBroker::new(1);
     let log = vec![batch(0, 0, 10), batch(1, 0, 11), batch(2, 0, 12)];
     broker.step(&mut checkers, |r| (r.leader, r.batches, r.high_watermark) = (true, log, 3));
     for sequence in 0..3u64 {
@@ -54,7 +54,7 @@ fn starts_at_two(cleanup: Cleanup) -> Vec<String> {
 }
 
 #[test]
-fn what_retention_has_no_room_for_may_go() {
+fn retention_justifies_deletion() {
     let none: [&str; 0] = [];
     assert_eq!(starts_at_two(Cleanup { retention_bytes: Some(100), ..KEPT }), none);
     // The records are 9 seconds old, and clocks may differ by 2 seconds.
@@ -62,7 +62,7 @@ fn what_retention_has_no_room_for_may_go() {
 }
 
 #[test]
-fn what_is_deleted_without_a_reason_is_found_and_missed() {
+fn unjustified_deletion_is_reported_and_counts_as_loss() {
     let found = [
         "broker 1 moved the log start offset of orders-0 from 0 to 2",
         "record 0 of producer 0 was acknowledged at orders-0 offset 0 but is missing from the log",
@@ -79,9 +79,9 @@ fn what_is_deleted_without_a_reason_is_found_and_missed() {
 }
 
 #[test]
-fn a_log_that_starts_where_nothing_was_committed_is_not_excused_by_age() {
+fn age_does_not_justify_deleting_uncommitted_records() {
     let mut checkers = checkers(Cleanup { retention: Some(Span::from_secs(10)), ..KEPT });
-    let mut broker = Fake::new(1);
+    let mut broker = FakeBroker::new(1);
     broker.step(&mut checkers, |r| (r.leader, r.log_start_offset, r.high_watermark) = (true, 2, 2));
     assert_eq!(evidence(&checkers), ["broker 1 moved the log start offset of orders-0 from 0 to 2"]);
 }
@@ -89,7 +89,7 @@ fn a_log_that_starts_where_nothing_was_committed_is_not_excused_by_age() {
 #[test]
 fn the_last_record_of_a_key_must_stay_on_every_replica() {
     let mut checkers = checkers(Cleanup { compact: true, delete: false, ..KEPT });
-    let mut broker = Fake::new(1);
+    let mut broker = FakeBroker::new(1);
     let log = vec![batch(0, 0, 10), batch(1, 0, 11), batch(2, 0, 12)];
     broker.step(&mut checkers, |r| holds(r, &["a", "b", "a"], log));
     assert_eq!(at_rest(&mut checkers, &["-", "b", "a"]), [""; 0], "the first record was superseded");
@@ -122,7 +122,7 @@ fn holds(replica: &mut FakeReplica, keys: &[&'static str], log: Vec<BatchView>) 
 }
 
 #[test]
-fn a_record_of_a_transaction_counts_once_that_is_committed() {
+fn transactional_records_count_once_committed() {
     let of = |producer: i64, offset, control| BatchView {
         producer_id: ProducerId(producer),
         transactional: true,
@@ -141,7 +141,7 @@ fn a_record_of_a_transaction_counts_once_that_is_committed() {
             of(1, 4, true),
             of(2, 5, true),
         ];
-        Fake::new(1).step(&mut checkers, |r| {
+        FakeBroker::new(1).step(&mut checkers, |r| {
             holds(r, &["a", "a", "b", "b", "", ""], log);
             r.commits = vec![5];
         });
@@ -158,9 +158,9 @@ fn a_record_of_a_transaction_counts_once_that_is_committed() {
 }
 
 #[test]
-fn a_topic_that_is_made_again_has_nothing_to_do_with_the_one_before() {
+fn a_recreated_topic_starts_with_fresh_state() {
     let mut checkers = checkers(Cleanup { compact: true, ..KEPT });
-    let mut broker = Fake::new(1);
+    let mut broker = FakeBroker::new(1);
     broker.step(&mut checkers, |r| holds(r, &["a", "b"], vec![batch(0, 0, 10), batch(1, 0, 11)]));
     broker.tp = TopicIdPartition { topic_id: Uuid::from_u128(8), ..TP };
     broker.step(&mut checkers, |r| holds(r, &["c"], vec![batch(0, 0, 12)]));
@@ -177,11 +177,11 @@ fn a_topic_that_is_made_again_has_nothing_to_do_with_the_one_before() {
 }
 
 #[test]
-fn what_somebody_asked_to_be_deleted_may_go_and_no_more() {
+fn delete_records_justifies_only_the_requested_range() {
     let tp = TopicPartition::new("orders", 0);
     let judged = |asked: &[Option<Offset>], altered: bool| {
         let mut checkers = checkers(KEPT);
-        let mut broker = Fake::new(1);
+        let mut broker = FakeBroker::new(1);
         let log = vec![batch(0, 0, 10), batch(1, 0, 11), batch(2, 0, 12)];
         broker.step(&mut checkers, |r| (r.leader, r.batches, r.high_watermark) = (true, log, 3));
         asked.iter().for_each(|offset| checkers.deletion_asked_for(&tp, *offset));
@@ -198,10 +198,10 @@ fn what_somebody_asked_to_be_deleted_may_go_and_no_more() {
 }
 
 #[test]
-fn who_asked_for_all_to_be_deleted_did_not_ask_for_what_came_later() {
+fn delete_all_does_not_cover_later_records() {
     let tp = TopicPartition::new("orders", 0);
     let mut checkers = checkers(KEPT);
-    let (mut leader, mut follower) = (Fake::new(1), Fake::new(2));
+    let (mut leader, mut follower) = (FakeBroker::new(1), FakeBroker::new(2));
     let log = |count: i64| (0..count).map(|offset| batch(offset, 0, 10)).collect::<Vec<_>>();
     for (broker, leads) in [(&mut leader, true), (&mut follower, false)] {
         broker.step(&mut checkers, |r| (r.leader, r.batches, r.high_watermark) = (leads, log(3), 3));

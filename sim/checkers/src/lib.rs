@@ -29,8 +29,8 @@ mod lost;
 mod model;
 mod quorum;
 mod rebuilt_state;
-mod recent;
 mod served;
+mod slot_cache;
 #[cfg(test)]
 mod testing;
 mod transaction;
@@ -50,9 +50,9 @@ pub use load::{Cleanup, Load, Pipeline, PipelineCounts, Promise};
 pub use lost::LostRecords;
 pub use violation::Violation;
 
-use client::{Concerns, History, Seen, for_each_record};
+use client::{EventKinds, History, ObservedEvent, for_each_record};
 use coordinator_replay::CoordinatorReplay;
-use model::{ClusterModel, News, QuorumModel};
+use model::{ClusterModel, QuorumModel, ReplicaChanges};
 use transaction::TransactionChecks;
 use violation::Findings;
 
@@ -70,11 +70,11 @@ pub struct PropertyInfo {
 /// A property of the clients' history.
 trait ClientProperty {
     /// The event kinds to receive. Filtering pays off because most properties need only a few.
-    fn concerns(&self) -> Concerns {
-        Concerns::ALL
+    fn concerns(&self) -> EventKinds {
+        EventKinds::ALL
     }
     /// Checks one event. `history` does not include the event yet.
-    fn event(&mut self, _seen: &Seen<'_>, _history: &History, _out: &mut Findings) {}
+    fn event(&mut self, _seen: &ObservedEvent<'_>, _history: &History, _out: &mut Findings) {}
     /// Runs the final checks once the run has drained.
     fn finish(&mut self, _at: Time, _history: &History, _out: &mut Findings) {}
 }
@@ -82,8 +82,8 @@ trait ClientProperty {
 /// A property of partition replicas.
 trait ClusterProperty {
     /// The kinds of change to receive. Most changes are just appends or high watermark updates.
-    fn concerns(&self) -> News {
-        News::ALL
+    fn concerns(&self) -> ReplicaChanges {
+        ReplicaChanges::ALL
     }
     /// Checks a change to one replica. `model` already includes the change.
     fn changed(&mut self, at: Time, model: &ClusterModel, change: &model::Change<'_>, out: &mut Findings);
@@ -180,13 +180,13 @@ fn places(concerned: impl Iterator<Item = bool>) -> Vec<u8> {
 /// The checkers of one run.
 pub struct Checkers {
     history: History,
-    client: Vec<(&'static str, Concerns, Box<dyn ClientProperty>)>,
+    client: Vec<(&'static str, EventKinds, Box<dyn ClientProperty>)>,
     /// Dispatch table from each set of event kinds to indexes into `client`.
-    client_of: [Vec<u8>; Concerns::SETS],
+    client_of: [Vec<u8>; EventKinds::SETS],
     model: ClusterModel,
-    cluster: Vec<(&'static str, News, Box<dyn ClusterProperty>)>,
+    cluster: Vec<(&'static str, ReplicaChanges, Box<dyn ClusterProperty>)>,
     /// Dispatch table from each set of replica changes to indexes into `cluster`.
-    cluster_of: [Vec<u8>; News::SETS],
+    cluster_of: [Vec<u8>; ReplicaChanges::SETS],
     quorum_model: QuorumModel,
     quorum: Vec<(&'static str, Box<dyn QuorumProperty>)>,
     metadata: Option<quorum::metadata_agreement::MetadataAgreement>,
@@ -225,9 +225,10 @@ impl Checkers {
             .map(|(name, property)| (name, property.concerns(), property))
             .collect();
         let client_of =
-            |set| places(client.iter().map(|(_, concerns, _)| concerns.include(Concerns::nth(set))));
-        let cluster_of =
-            |set| places(cluster.iter().map(|(_, concerns, _)| concerns.include(News::nth(set))));
+            |set| places(client.iter().map(|(_, concerns, _)| concerns.intersects(EventKinds::nth(set))));
+        let cluster_of = |set| {
+            places(cluster.iter().map(|(_, concerns, _)| concerns.intersects(ReplicaChanges::nth(set))))
+        };
         Ok(Checkers {
             history: History::default(),
             client_of: std::array::from_fn(client_of),
@@ -255,13 +256,13 @@ impl Checkers {
     pub fn client_event(&mut self, at: Time, event: &ClientEvent) {
         if self.above_high_watermark {
             self.findings.of(client::above_high_watermark::INFO.name);
-            client::above_high_watermark::judge(at, event, &mut self.model, &mut self.findings);
+            client::above_high_watermark::check(at, event, &mut self.model, &mut self.findings);
         }
         let slot = self.history.slot_of(event);
-        let kind = Concerns::of(event);
+        let kind = EventKinds::of(event);
         for_each_record(event, |event| {
             let sent = event.id().and_then(|id| self.history.sent(id));
-            let seen = Seen { at, event, slot, sent };
+            let seen = ObservedEvent { at, event, slot, sent };
             for place in &self.client_of[self.history.kinds(kind, &seen).number()] {
                 let (name, _, property) = &mut self.client[usize::from(*place)];
                 self.findings.of(name);
@@ -289,7 +290,7 @@ impl Checkers {
                 continue;
             }
             let change = self.model.change();
-            for place in &self.cluster_of[change.news().number()] {
+            for place in &self.cluster_of[change.change_kinds().number()] {
                 let (name, _, property) = &mut self.cluster[usize::from(*place)];
                 self.findings.of(name);
                 property.changed(at, &self.model, &change, &mut self.findings);
@@ -299,19 +300,19 @@ impl Checkers {
             }
             if !change.lost
                 && change.now.head.log_start_offset > change.before.log_start_offset
-                && let Some((load, gone)) = self.history.gone_for(change.name, tp.topic_id)
+                && let Some((load, removable)) = self.history.removable_for(change.name, tp.topic_id)
             {
                 let mut judged = Findings::default();
                 let out = if self.deletion { &mut self.findings } else { &mut judged };
                 out.of(deletion::INFO.name);
-                deletion::log_start_moved(at, load, gone, &change, out);
+                deletion::log_start_moved(at, load, removable, &change, out);
             }
             let lost = change.lost;
             if let Some(to) = change.newly_committed() {
                 if self.history.load().is_compacted(change.name)
-                    && let Some((_, gone)) = self.history.gone_for(change.name, tp.topic_id)
+                    && let Some((_, removable)) = self.history.removable_for(change.name, tp.topic_id)
                 {
-                    deletion::committed((broker, disk), tp, gone, (&change, to))?;
+                    deletion::committed((broker, disk), tp, removable, (&change, to))?;
                 }
                 self.transactions.committed(at, broker, disk, tp, (&change, to), &mut self.findings)?;
                 self.model.commit(to);
@@ -388,7 +389,7 @@ impl Checkers {
     pub fn responded(&mut self, at: Time, broker: NodeId, response: &ResponseKind) {
         if let (Some(true), ResponseKind::Fetch(response)) = (self.served, response) {
             self.findings.of(served::INFO.name);
-            served::judge(at, broker, response, &mut self.findings);
+            served::check(at, broker, response, &mut self.findings);
         }
     }
 
@@ -401,13 +402,13 @@ impl Checkers {
     pub fn at_rest(&mut self, now: Now, node: NodeId, log: &UnifiedLog, copy: &mut dyn Disk) {
         if self.rebuilt_state {
             self.findings.of(rebuilt_state::INFO.name);
-            rebuilt_state::judge(now, node, log, copy, &mut self.findings);
+            rebuilt_state::check(now, node, log, copy, &mut self.findings);
         }
         if self.deletion
-            && let Some((name, gone)) = self.history.gone(log.folder())
+            && let Some((name, removable)) = self.history.removable(log.folder())
         {
             self.findings.of(deletion::INFO.name);
-            deletion::at_rest(now, node, (log, copy), (name, gone), &mut self.findings);
+            deletion::at_rest(now, node, (log, copy), (name, removable), &mut self.findings);
         }
     }
 

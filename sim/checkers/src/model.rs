@@ -8,7 +8,7 @@ use trial_node::{Disk, DiskError, LeaderEpoch, NodeId, Offset, TopicIdPartition,
 use trial_wire::TopicName;
 
 use crate::chunked::Chunked;
-use crate::recent::Recent;
+use crate::slot_cache::SlotCache;
 
 /// A log's batches in offset order.
 #[derive(Clone, Debug, Default)]
@@ -88,7 +88,7 @@ pub(crate) fn show(batch: Option<BatchView>) -> String {
 
 /// Replica state other than its log.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Head {
+pub(crate) struct ReplicaState {
     pub(crate) leader: bool,
     pub(crate) leader_epoch: LeaderEpoch,
     pub(crate) log_start_offset: Offset,
@@ -106,7 +106,7 @@ pub(crate) struct Head {
 /// One replica as last seen.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Replica {
-    pub(crate) head: Head,
+    pub(crate) head: ReplicaState,
     pub(crate) isr: Vec<NodeId>,
     pub(crate) batches: Batches,
 }
@@ -138,23 +138,23 @@ impl Inherited {
 pub(crate) struct ClusterModel {
     slots: BTreeMap<TopicIdPartition, Slot>,
     /// Cache of recently used slots.
-    recent: Recent,
+    recent: SlotCache,
     partitions: Vec<Partition>,
     /// New batches found by the last [`ClusterModel::update`].
     appended: Vec<BatchView>,
     /// The other results of that update.
-    found: Found,
+    found: ReplicaUpdate,
     /// The slot of the partition last looked up by name.
     last_named: u32,
     /// Brokers started with logs that predate the run.
     pub(crate) began_with_data: bool,
     /// The newest metadata any broker has applied: its offset, digest and partition states.
-    decided: (MetadataView, BTreeMap<TopicIdPartition, Decided>),
+    decided: (MetadataView, BTreeMap<TopicIdPartition, ControllerState>),
 }
 
 /// A partition's state according to the controller.
 #[derive(Clone, Debug)]
-struct Decided {
+struct ControllerState {
     leader_epoch: LeaderEpoch,
     isr: Vec<NodeId>,
     elr: Vec<NodeId>,
@@ -247,12 +247,12 @@ impl<T: Default> PerReplica<T> {
 
 /// The result of [`ClusterModel::update`], from which a [`Change`] is built.
 #[derive(Clone, Debug, Default)]
-struct Found {
+struct ReplicaUpdate {
     slot: Slot,
     broker: NodeId,
     /// The replica's index within the partition.
     place: usize,
-    before: Head,
+    before: ReplicaState,
     truncated_to: Option<Offset>,
     inherited_before: Offset,
     lost: bool,
@@ -260,25 +260,25 @@ struct Found {
 
 /// A bit set of kinds of replica change. Each property subscribes to the kinds it needs.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct News(u8);
+pub(crate) struct ReplicaChanges(u8);
 
-impl News {
+impl ReplicaChanges {
     /// The replica became leader, or now leads in a different epoch.
-    pub(crate) const BEGINS: News = News(1);
+    pub(crate) const BECAME_LEADER: ReplicaChanges = ReplicaChanges(1);
     /// The replica is the leader and advanced its high watermark; see [`Change::claimed`].
-    pub(crate) const CLAIMS: News = News(2);
+    pub(crate) const HIGH_WATERMARK: ReplicaChanges = ReplicaChanges(2);
     /// The log was appended to or truncated.
-    pub(crate) const LOG: News = News(4);
+    pub(crate) const LOG: ReplicaChanges = ReplicaChanges(4);
     /// The replica is the leader, or its leader epoch changed.
-    pub(crate) const LEADS: News = News(8);
+    pub(crate) const LEADERSHIP: ReplicaChanges = ReplicaChanges(8);
     /// Any change, including kinds not listed above.
-    pub(crate) const ALL: News = News(31);
+    pub(crate) const ALL: ReplicaChanges = ReplicaChanges(31);
     /// Number of possible sets.
     pub(crate) const SETS: usize = 32;
 
     /// Returns the set with the given index, which must be below [`ReplicaChanges::SETS`].
-    pub(crate) fn nth(number: usize) -> News {
-        News(number as u8)
+    pub(crate) fn nth(number: usize) -> ReplicaChanges {
+        ReplicaChanges(number as u8)
     }
 
     /// The set's index in a dispatch table.
@@ -287,8 +287,8 @@ impl News {
     }
 
     /// Returns true if the two sets overlap.
-    pub(crate) fn include(self, news: News) -> bool {
-        self.0 & news.0 != 0
+    pub(crate) fn intersects(self, change_kinds: ReplicaChanges) -> bool {
+        self.0 & change_kinds.0 != 0
     }
 }
 
@@ -302,7 +302,7 @@ pub(crate) struct Change<'a> {
     /// The partition's name, for violation messages.
     pub(crate) name: &'a TopicPartition,
     pub(crate) broker: NodeId,
-    pub(crate) before: &'a Head,
+    pub(crate) before: &'a ReplicaState,
     pub(crate) now: &'a Replica,
     /// Newly appended batches.
     pub(crate) appended: &'a [BatchView],
@@ -323,17 +323,17 @@ pub(crate) struct Change<'a> {
 
 impl Change<'_> {
     /// Classifies the change.
-    pub(crate) fn news(&self) -> News {
+    pub(crate) fn change_kinds(&self) -> ReplicaChanges {
         let (before, now) = (self.before, &self.now.head);
         let other_epoch = before.leader_epoch != now.leader_epoch;
         let kinds = [
-            (News::BEGINS, now.leader && (!before.leader || other_epoch)),
-            (News::CLAIMS, self.claimed().is_some()),
-            (News::LOG, !self.appended.is_empty() || self.truncated_to.is_some()),
-            (News::LEADS, now.leader || other_epoch),
+            (ReplicaChanges::BECAME_LEADER, now.leader && (!before.leader || other_epoch)),
+            (ReplicaChanges::HIGH_WATERMARK, self.claimed().is_some()),
+            (ReplicaChanges::LOG, !self.appended.is_empty() || self.truncated_to.is_some()),
+            (ReplicaChanges::LEADERSHIP, now.leader || other_epoch),
         ];
         let not_new = kinds.iter().filter(|(_, is_new)| !is_new);
-        News(not_new.fold(News::ALL.0, |news, (kind, _)| news & !kind.0))
+        ReplicaChanges(not_new.fold(ReplicaChanges::ALL.0, |change_kinds, (kind, _)| change_kinds & !kind.0))
     }
 
     /// Returns the new high watermark if the replica is the leader and just advanced it.
@@ -376,7 +376,7 @@ impl ClusterModel {
             // leader may not have seen the deletion and may still count on it.
             let partition = self.slots.get(&tp).map(|slot| &mut self.partitions[slot.0 as usize]);
             if let Some(replica) = partition.and_then(|partition| partition.replicas.get_mut(node)) {
-                replica.head = Head { leader: false, up: false, ..replica.head };
+                replica.head = ReplicaState { leader: false, up: false, ..replica.head };
                 replica.batches = Batches::default();
             }
             return Ok(false);
@@ -411,7 +411,7 @@ impl ClusterModel {
             replica.isr = view.isr.to_vec();
         }
         let log_end_offset = replica.batches.end(view.log_start_offset);
-        replica.head = Head {
+        replica.head = ReplicaState {
             leader: view.leader,
             leader_epoch: view.leader_epoch,
             log_start_offset: view.log_start_offset,
@@ -484,7 +484,7 @@ impl ClusterModel {
         let Partition { replicas, .. } = &mut self.partitions[found.slot.0 as usize];
         let replica = &mut replicas.0[found.place].1;
         let log_start_offset = found.before.log_start_offset;
-        replica.head = Head { leader: false, up: false, log_start_offset, ..replica.head };
+        replica.head = ReplicaState { leader: false, up: false, log_start_offset, ..replica.head };
         replica.batches = Batches::default();
     }
 
@@ -519,7 +519,7 @@ impl ClusterModel {
             decided.clear();
             broker.partitions(&mut |p| {
                 let (isr, elr) = (p.isr.to_vec(), p.elr.to_vec());
-                decided.insert(p.id, Decided { leader_epoch: p.leader_epoch, isr, elr });
+                decided.insert(p.id, ControllerState { leader_epoch: p.leader_epoch, isr, elr });
             });
         }
         *known = view;
@@ -536,7 +536,7 @@ impl ClusterModel {
         self.decided(slot, epoch).map_or(&[], |decided| &decided.elr)
     }
 
-    fn decided(&self, slot: Slot, epoch: LeaderEpoch) -> Option<&Decided> {
+    fn decided(&self, slot: Slot, epoch: LeaderEpoch) -> Option<&ControllerState> {
         let decided = self.decided.1.get(&self.partitions[slot.0 as usize].id);
         decided.filter(|decided| decided.leader_epoch == epoch)
     }
@@ -587,8 +587,9 @@ impl Batches {
         let skipped = before.0.partition_point(0..known, |b| b.last_offset < log_start);
         let same = before.0.range(skipped..known).zip(&*fresh).take_while(|(a, b)| same_batch(a, b)).count();
         // A log that restarts past its previous end has a gap before its new start.
-        let anew = skipped == known && before.0.last().is_some_and(|last| last.last_offset + 1 < log_start);
-        let cut = known - skipped > same || anew;
+        let reopened =
+            skipped == known && before.0.last().is_some_and(|last| last.last_offset + 1 < log_start);
+        let cut = known - skipped > same || reopened;
         let end = fresh[..same].last().map_or(log_start, |b| b.last_offset + 1);
         fresh.drain(..same);
         cut.then_some(end)
@@ -612,7 +613,7 @@ pub(crate) struct QuorumModel {
 
 /// The result of [`QuorumModel::update`], from which a [`QuorumChange`] is built.
 #[derive(Debug)]
-pub(crate) struct QuorumChangeFound {
+pub(crate) struct QuorumUpdate {
     node: NodeId,
     before: QuorumView,
     was_up: bool,
@@ -631,7 +632,7 @@ pub(crate) struct QuorumChange<'a> {
     pub(crate) committed: &'a Committed,
 }
 
-impl QuorumChangeFound {
+impl QuorumUpdate {
     pub(crate) fn borrow<'a>(&self, model: &'a QuorumModel) -> QuorumChange<'a> {
         QuorumChange {
             node: self.node,
@@ -650,7 +651,7 @@ impl QuorumModel {
         &mut self,
         broker: &dyn BrokerView,
         disk: &mut dyn Disk,
-    ) -> Result<QuorumChangeFound, DiskError> {
+    ) -> Result<QuorumUpdate, DiskError> {
         let node = broker.node_id();
         let view = broker.quorum();
         let known = self.nodes.entry(node).or_default();
@@ -671,12 +672,12 @@ impl QuorumModel {
         };
         known.view = view;
         known.up = true;
-        Ok(QuorumChangeFound { node, before, was_up, truncated_to })
+        Ok(QuorumUpdate { node, before, was_up, truncated_to })
     }
 
     /// Extends the committed prefix to the node's high watermark. Call this after the properties have checked
     /// the change.
-    pub(crate) fn commit(&mut self, change: &QuorumChangeFound) {
+    pub(crate) fn commit(&mut self, change: &QuorumUpdate) {
         let node = &self.nodes[&change.node];
         let claimed = node.view.high_watermark.unwrap_or(Offset::ZERO);
         let claimed = claimed.min(node.batches.end(node.view.log_start_offset));

@@ -102,7 +102,7 @@ impl State {
 }
 
 /// Reopens `live` from `disk`, a copy of its broker's disk, and compares the two.
-pub(crate) fn judge(now: Now, node: NodeId, live: &UnifiedLog, disk: &mut dyn Disk, out: &mut Findings) {
+pub(crate) fn check(now: Now, node: NodeId, live: &UnifiedLog, disk: &mut dyn Disk, out: &mut Findings) {
     let options = LogOpen {
         clean_shutdown: false,
         recovery_point: live.recovery_point(),
@@ -152,12 +152,12 @@ mod tests {
         copy.crash_process();
         let mut findings = Findings::default();
         findings.of(INFO.name);
-        judge(NOW, NodeId(1), log, &mut copy, &mut findings);
+        check(NOW, NodeId(1), log, &mut copy, &mut findings);
         findings.violations().iter().flat_map(|violation| violation.evidence.clone()).collect()
     }
 
     #[test]
-    fn a_producer_of_old_records_is_due_to_be_forgotten() {
+    fn expired_producers_may_be_dropped() {
         let mut disk = SimDisk::new();
         let options = LogOpen::new(LogConfig::default());
         let (mut log, _) = UnifiedLog::open(&mut disk, "t-0", options, NOW.wall_ms).expect("an empty folder");
@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_log_forgets_is_found() {
+    fn detects_state_lost_on_reopen() {
         let mut disk = SimDisk::new();
         let options = LogOpen::new(LogConfig::default());
         let (mut log, _) = UnifiedLog::open(&mut disk, "t-0", options, NOW.wall_ms).expect("an empty folder");

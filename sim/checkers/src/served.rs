@@ -15,7 +15,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 };
 
 /// Verifies every batch in a fetch response.
-pub(crate) fn judge(at: Time, broker: NodeId, response: &FetchResponse, out: &mut Findings) {
+pub(crate) fn check(at: Time, broker: NodeId, response: &FetchResponse, out: &mut Findings) {
     let partitions =
         response.responses.iter().flat_map(|topic| topic.partitions.iter().map(move |p| (topic, p)));
     for (topic, partition) in partitions {
@@ -44,7 +44,7 @@ mod tests {
             .with_topic(TopicName(StrBytes::from_static_str("orders")))
             .with_partitions(vec![data]);
         let mut out = Findings::default();
-        judge(Time::ZERO, NodeId(1), &FetchResponse::default().with_responses(vec![topic]), &mut out);
+        check(Time::ZERO, NodeId(1), &FetchResponse::default().with_responses(vec![topic]), &mut out);
         for violation in out.violations() {
             assert!(violation.evidence[0].contains("of orders-3"), "{violation:?}");
         }
@@ -52,7 +52,7 @@ mod tests {
     }
 
     #[test]
-    fn fires_when_what_is_sent_does_not_fit_its_checksum() {
+    fn detects_a_served_batch_with_a_bad_checksum() {
         let mut batch = BatchBuilder::new(Compression::None);
         batch.push(0, None, Some(b"value"), &[]);
         let good = batch.build().bytes().to_vec();

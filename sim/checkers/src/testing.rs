@@ -19,7 +19,7 @@ use crate::{Checkers, Violation};
 
 pub(crate) const TP: TopicIdPartition = TopicIdPartition { topic_id: Uuid::from_u128(7), partition: 0 };
 
-/// One replica of a [`Fake`] broker.
+/// One replica of a [`FakeBroker`] broker.
 #[derive(Clone, Default)]
 pub(crate) struct FakeReplica {
     pub(crate) leader: bool,
@@ -32,7 +32,7 @@ pub(crate) struct FakeReplica {
     pub(crate) log_start_offset: i64,
     pub(crate) compacted: bool,
     /// The amount by which the replica overstates its log end offset.
-    pub(crate) boasts: i64,
+    pub(crate) overstated_by: i64,
     /// The reported last stable offset. Defaults to the high watermark.
     pub(crate) last_stable_offset: Option<i64>,
     /// The offsets of commit markers. All other control batches are abort markers.
@@ -43,7 +43,7 @@ pub(crate) struct FakeReplica {
     pub(crate) aborted: Vec<AbortedTransactionView>,
 }
 
-pub(crate) struct Fake {
+pub(crate) struct FakeBroker {
     pub(crate) id: i32,
     /// The partition that `step` modifies.
     pub(crate) tp: TopicIdPartition,
@@ -82,9 +82,9 @@ pub(crate) fn batch(offset: i64, epoch: i32, crc: u32) -> BatchView {
     }
 }
 
-impl Fake {
-    pub(crate) fn new(id: i32) -> Fake {
-        Fake {
+impl FakeBroker {
+    pub(crate) fn new(id: i32) -> FakeBroker {
+        FakeBroker {
             id,
             tp: TP,
             topic: TopicName("orders".into()),
@@ -110,7 +110,8 @@ impl Fake {
             leader_epoch: LeaderEpoch(replica.epoch),
             isr: &replica.isr,
             log_start_offset: Offset(replica.log_start_offset),
-            log_end_offset: replica.batches.last().map_or(Offset(0), |b| b.last_offset + 1) + replica.boasts,
+            log_end_offset: replica.batches.last().map_or(Offset(0), |b| b.last_offset + 1)
+                + replica.overstated_by,
             high_watermark: Offset(replica.high_watermark),
             last_stable_offset: Offset(replica.last_stable_offset.unwrap_or(replica.high_watermark)),
             truncations: replica.truncations,
@@ -145,7 +146,7 @@ impl Fake {
     }
 
     /// Modifies the quorum state and runs the checkers.
-    pub(crate) fn quorum_step(&mut self, checkers: &mut Checkers, change: impl FnOnce(&mut Fake)) {
+    pub(crate) fn quorum_step(&mut self, checkers: &mut Checkers, change: impl FnOnce(&mut FakeBroker)) {
         change(self);
         self.quorum.log_end_offset = self.quorum_batches.last().map_or(Offset(0), |b| b.last_offset + 1);
         self.quorum_changed = true;
@@ -164,7 +165,7 @@ pub(crate) fn evidence(checkers: &Checkers) -> Vec<&str> {
     checkers.violations().iter().map(|v: &Violation| v.evidence[0].as_str()).collect()
 }
 
-impl BrokerView for Fake {
+impl BrokerView for FakeBroker {
     fn node_id(&self) -> NodeId {
         NodeId(self.id)
     }

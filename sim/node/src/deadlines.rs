@@ -17,19 +17,19 @@ impl<T> Default for Deadlines<T> {
 
 impl<T: Copy + Ord> Deadlines<T> {
     /// Adds a deadline for an item. Duplicates are ignored.
-    pub fn set(&mut self, at: Time, thing: T) {
-        if self.0.back().is_none_or(|last| *last < (at, thing)) {
-            self.0.push_back((at, thing));
-        } else if let Err(place) = self.0.binary_search(&(at, thing)) {
-            self.0.insert(place, (at, thing));
+    pub fn set(&mut self, at: Time, item: T) {
+        if self.0.back().is_none_or(|last| *last < (at, item)) {
+            self.0.push_back((at, item));
+        } else if let Err(place) = self.0.binary_search(&(at, item)) {
+            self.0.insert(place, (at, item));
         }
     }
 
     /// Cancels a deadline. `at` must be the time it was set to.
-    pub fn clear(&mut self, at: Time, thing: T) {
-        if self.0.front() == Some(&(at, thing)) {
+    pub fn clear(&mut self, at: Time, item: T) {
+        if self.0.front() == Some(&(at, item)) {
             self.0.pop_front();
-        } else if let Ok(place) = self.0.binary_search(&(at, thing)) {
+        } else if let Ok(place) = self.0.binary_search(&(at, item)) {
             self.0.remove(place);
         }
     }
@@ -49,7 +49,7 @@ impl<T: Copy + Ord> Deadlines<T> {
         if self.next()? > now {
             return None;
         }
-        self.0.pop_front().map(|(_, thing)| thing)
+        self.0.pop_front().map(|(_, item)| item)
     }
 
     /// Iterates over all items in deadline order.
@@ -63,14 +63,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn they_are_in_order_whatever_the_order_in_which_they_were_set() {
+    fn deadlines_are_sorted_regardless_of_insertion_order() {
         let mut deadlines = Deadlines::default();
-        for (at, thing) in [(5, 'b'), (7, 'a'), (5, 'a'), (6, 'c'), (5, 'a')] {
-            deadlines.set(Time(at), thing);
+        for (at, item) in [(5, 'b'), (7, 'a'), (5, 'a'), (6, 'c'), (5, 'a')] {
+            deadlines.set(Time(at), item);
         }
-        let all = |deadlines: &Deadlines<char>| {
-            deadlines.iter().map(|(at, thing)| (at.0, thing)).collect::<Vec<_>>()
-        };
+        let all =
+            |deadlines: &Deadlines<char>| deadlines.iter().map(|(at, item)| (at.0, item)).collect::<Vec<_>>();
         assert_eq!(all(&deadlines), [(5, 'a'), (5, 'b'), (6, 'c'), (7, 'a')]);
         assert_eq!((deadlines.next(), deadlines.next_after(Time(5))), (Some(Time(5)), Some(Time(6))));
         deadlines.clear(Time(6), 'c');

@@ -74,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn records_are_intended_at_even_distances() {
+    fn send_times_are_evenly_spaced() {
         let intended = Intended { records: 4, first: Time(10), last: Time(20) };
         assert_eq!([0, 1, 2, 3].map(|n| intended.nth(n).0), [10, 13, 16, 20]);
         let one = Intended { records: 1, first: Time(10), last: Time(10) };

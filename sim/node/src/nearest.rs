@@ -13,7 +13,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_is_near_is_suggested() {
+    fn suggests_only_close_matches() {
         assert_eq!(nearest("durration", ["name", "duration"]), Some("duration"));
         assert_eq!(nearest("tpoic", ["topic"]), Some("topic"), "a swap is one edit");
         assert_eq!(nearest("linger", ["acks", "linger.ms"]), Some("linger.ms"));

@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_span_says_what_would_be() {
+    fn invalid_spans_show_the_expected_format() {
         for text in ["", "20", "s", "1.s", ".5s", "1,5s", "20 sec", "-1s", "0.5ns", "1.2.3s", "999999999999h"]
         {
             let error = parse_span(text).unwrap_err();
@@ -266,7 +266,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_written_is_read_back(n in any::<u64>(), signed in any::<i64>(), bandwidth in 1..u64::MAX / 8) {
+        fn quantities_round_trip(n in any::<u64>(), signed in any::<i64>(), bandwidth in 1..u64::MAX / 8) {
             prop_assert_eq!(parse_span(&format_span(Span(n))), Ok(Span(n)));
             if signed != i64::MIN {
                 prop_assert_eq!(parse_signed_span(&format_signed_span(signed)), Ok(signed));

@@ -11,7 +11,7 @@ use crate::log::{OffsetAndEpoch, RaftError, ReplicatedLog};
 use crate::messages::{self, Status};
 use crate::output::Env;
 use crate::quorum_state::ElectionState;
-use crate::raft::{Handled, Raft};
+use crate::raft::{Raft, ResponseOutcome};
 use crate::role::Role;
 
 /// The largest epoch. Messages that carry it are rejected, because no election could ever follow.
@@ -20,19 +20,23 @@ const LAST_EPOCH: LeaderEpoch = LeaderEpoch(i32::MAX);
 impl<L: ReplicatedLog> Raft<L> {
     /// Applies the epoch and leader that every response carries. Returns `None` if the caller should process
     /// the rest of the response.
-    pub(crate) fn heed(&mut self, env: &mut Env<'_>, status: Status) -> Result<Option<Handled>, RaftError> {
+    pub(crate) fn handle_common_response(
+        &mut self,
+        env: &mut Env<'_>,
+        status: Status,
+    ) -> Result<Option<ResponseOutcome>, RaftError> {
         let asked = self.election.epoch;
         if status.epoch < asked
             || status.epoch == LAST_EPOCH
             || status.error == Some(ErrorCode::UnknownLeaderEpoch)
         {
-            return Ok(Some(Handled::Badly));
+            return Ok(Some(ResponseOutcome::Backoff));
         }
         let transitioned = self.maybe_transition(env, status.leader, status.epoch)?;
         Ok(match status.error {
             None if !transitioned || status.epoch == asked => None,
-            _ if transitioned => Some(Handled::Well),
-            _ => Some(Handled::Badly),
+            _ if transitioned => Some(ResponseOutcome::Accepted),
+            _ => Some(ResponseOutcome::Backoff),
         })
     }
 
@@ -64,7 +68,7 @@ impl<L: ReplicatedLog> Raft<L> {
             Some(ErrorCode::InconsistentVoterSet)
         } else if epoch < self.election.epoch {
             Some(ErrorCode::FencedLeaderEpoch)
-        } else if !self.is_meant(request.voter_id.0) {
+        } else if !self.is_addressed_to_self(request.voter_id.0) {
             Some(ErrorCode::InvalidVoterKey)
         } else {
             None
@@ -105,19 +109,19 @@ impl<L: ReplicatedLog> Raft<L> {
         env: &mut Env<'_>,
         from: NodeId,
         response: &VoteResponse,
-    ) -> Result<Handled, RaftError> {
+    ) -> Result<ResponseOutcome, RaftError> {
         let Some((status, granted)) = messages::vote_result(response).filter(|_| response.error_code == 0)
         else {
-            return Ok(Handled::Badly);
+            return Ok(ResponseOutcome::Backoff);
         };
-        if let Some(handled) = self.heed(env, status)? {
+        if let Some(handled) = self.handle_common_response(env, status)? {
             return Ok(handled);
         }
         // A role change drops all requests in flight, so this response belongs to the current election.
         if let Role::Prospective(election) | Role::Candidate(election) = &mut self.role {
             election.record(from, granted);
         }
-        Ok(Handled::Well)
+        Ok(ResponseOutcome::Accepted)
     }
 
     // ---- BeginQuorumEpoch
@@ -138,9 +142,9 @@ impl<L: ReplicatedLog> Raft<L> {
         };
         let leader = NodeId(partition.leader_id.0);
         let epoch = LeaderEpoch(partition.leader_epoch);
-        let error = self
-            .check_leader_request(leader, epoch)
-            .or_else(|| (!self.is_meant(request.voter_id.0)).then_some(ErrorCode::InvalidVoterKey));
+        let error = self.check_leader_request(leader, epoch).or_else(|| {
+            (!self.is_addressed_to_self(request.voter_id.0)).then_some(ErrorCode::InvalidVoterKey)
+        });
         if error.is_none() {
             self.maybe_transition(env, Some(leader), epoch)?;
         }
@@ -164,19 +168,19 @@ impl<L: ReplicatedLog> Raft<L> {
         env: &mut Env<'_>,
         from: NodeId,
         response: &BeginQuorumEpochResponse,
-    ) -> Result<Handled, RaftError> {
+    ) -> Result<ResponseOutcome, RaftError> {
         let Some(status) = messages::begin_result(response).filter(|_| response.error_code == 0) else {
-            return Ok(Handled::Badly);
+            return Ok(ResponseOutcome::Backoff);
         };
-        if let Some(handled) = self.heed(env, status)? {
+        if let Some(handled) = self.handle_common_response(env, status)? {
             return Ok(handled);
         }
         if let Role::Leader(leader) = &mut self.role
             && let Some(voter) = leader.voter_mut(from)
         {
-            voter.heard = Some(env.now.mono);
+            voter.last_contact = Some(env.now.mono);
         }
-        Ok(Handled::Well)
+        Ok(ResponseOutcome::Accepted)
     }
 
     // ---- EndQuorumEpoch
@@ -217,17 +221,17 @@ impl<L: ReplicatedLog> Raft<L> {
         env: &mut Env<'_>,
         from: NodeId,
         response: &EndQuorumEpochResponse,
-    ) -> Result<Handled, RaftError> {
+    ) -> Result<ResponseOutcome, RaftError> {
         let Some(status) = messages::end_result(response).filter(|_| response.error_code == 0) else {
-            return Ok(Handled::Badly);
+            return Ok(ResponseOutcome::Backoff);
         };
-        if let Some(handled) = self.heed(env, status)? {
+        if let Some(handled) = self.handle_common_response(env, status)? {
             return Ok(handled);
         }
         if let Role::Resigned { unacknowledged, .. } = &mut self.role {
             unacknowledged.retain(|voter| *voter != from);
         }
-        Ok(Handled::Well)
+        Ok(ResponseOutcome::Accepted)
     }
 }
 
@@ -248,7 +252,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn successors_wait_in_line() {
+    fn successor_backoff_grows_with_rank() {
         let backoff = |position| successor_backoff(Span::from_millis(1_000), position, 4).as_millis();
         assert_eq!([0, 1, 2, 3, 4].map(backoff), [0, 125, 250, 500, 1_000]);
         assert_eq!(successor_backoff(Span::from_millis(1_000), 0, 0), Span::ZERO);

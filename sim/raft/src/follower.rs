@@ -8,8 +8,8 @@ use trial_wire::{ApiKey, Batches, ErrorCode, StrBytes, api};
 use crate::log::{OffsetAndEpoch, RaftError, ReplicatedLog};
 use crate::messages::{self, METADATA_TOPIC};
 use crate::output::Env;
-use crate::peers::Ask;
-use crate::raft::{Handled, Raft};
+use crate::peers::RequestType;
+use crate::raft::{Raft, ResponseOutcome};
 use crate::role::{Follower, Role};
 
 impl<L: ReplicatedLog> Raft<L> {
@@ -35,7 +35,7 @@ impl<L: ReplicatedLog> Raft<L> {
             let (id, position) = (partial.id, partial.position(env.disk));
             if self.peers.is_ready(leader, now) {
                 let body = messages::fetch_snapshot_request(&self.config, self.election.epoch, id, position);
-                self.send(env, leader, Ask::FetchSnapshot, ApiKey::FetchSnapshot, body.into());
+                self.send(env, leader, RequestType::FetchSnapshot, ApiKey::FetchSnapshot, body.into());
             }
             return Ok(());
         }
@@ -54,7 +54,7 @@ impl<L: ReplicatedLog> Raft<L> {
         let version = api::latest(ApiKey::Fetch);
         let (epoch, end) = (self.election.epoch, self.log_end());
         let body = messages::fetch_request(&self.config, version, epoch, end, self.high_watermark);
-        self.send(env, to, Ask::Fetch, ApiKey::Fetch, body.into());
+        self.send(env, to, RequestType::Fetch, ApiKey::Fetch, body.into());
     }
 
     pub(crate) fn handle_fetch_response(
@@ -62,19 +62,19 @@ impl<L: ReplicatedLog> Raft<L> {
         env: &mut Env<'_>,
         from: NodeId,
         response: &FetchResponse,
-    ) -> Result<Handled, RaftError> {
+    ) -> Result<ResponseOutcome, RaftError> {
         let Some((status, partition)) = messages::fetch_result(response).filter(|_| response.error_code == 0)
         else {
-            return Ok(Handled::Badly);
+            return Ok(ResponseOutcome::Backoff);
         };
-        if let Some(handled) = self.heed(env, status)? {
+        if let Some(handled) = self.handle_common_response(env, status)? {
             return Ok(handled);
         }
         let Role::Follower(_) = &self.role else {
-            return Ok(Handled::Badly);
+            return Ok(ResponseOutcome::Backoff);
         };
         if self.election.leader != Some(from) {
-            return Ok(Handled::Badly);
+            return Ok(ResponseOutcome::Backoff);
         }
         let diverging = &partition.diverging_epoch;
         let snapshot = &partition.snapshot_id;
@@ -85,7 +85,7 @@ impl<L: ReplicatedLog> Raft<L> {
             let id = OffsetAndEpoch::new(Offset(snapshot.end_offset), LeaderEpoch(snapshot.epoch));
             let possible = id.epoch <= self.election.epoch && self.is_ahead_of_log(id);
             if !possible || self.snapshots.contains(id) {
-                return Ok(Handled::Badly);
+                return Ok(ResponseOutcome::Backoff);
             }
             let partial = self.snapshots.begin(env.disk, id)?;
             if let Role::Follower(follower) = &mut self.role {
@@ -94,14 +94,14 @@ impl<L: ReplicatedLog> Raft<L> {
         } else {
             let records = partition.records.clone().unwrap_or_default();
             if !records.is_empty() && !self.append_as_follower(env, records)? {
-                return Ok(Handled::Badly);
+                return Ok(ResponseOutcome::Backoff);
             }
             if partition.high_watermark >= 0 {
                 self.advance_high_watermark(Offset(partition.high_watermark).min(self.log.end_offset()));
             }
         }
         self.fetched_from_leader(env);
-        Ok(Handled::Well)
+        Ok(ResponseOutcome::Accepted)
     }
 
     fn fetched_from_leader(&mut self, env: &Env<'_>) {
@@ -117,7 +117,7 @@ impl<L: ReplicatedLog> Raft<L> {
     fn append_as_follower(&mut self, env: &mut Env<'_>, records: Bytes) -> Result<bool, RaftError> {
         let end = self.log_end();
         let (mut next, mut epoch) = (end.offset.0, end.epoch.0);
-        let mut sound = 0;
+        let mut valid_bytes = 0;
         for batch in Batches::new(records.clone()) {
             let Ok(batch) = batch else {
                 break;
@@ -129,12 +129,12 @@ impl<L: ReplicatedLog> Raft<L> {
                 break;
             }
             (next, epoch) = (header.next_offset(), header.partition_leader_epoch);
-            sound += header.size;
+            valid_bytes += header.size;
         }
-        if sound == 0 {
+        if valid_bytes == 0 {
             return Ok(false);
         }
-        self.log.append(env.disk, records.slice(..sound))?;
+        self.log.append(env.disk, records.slice(..valid_bytes))?;
         if self.is_voter() {
             self.log.flush(env.disk)?;
         }
@@ -176,15 +176,15 @@ impl<L: ReplicatedLog> Raft<L> {
         &mut self,
         env: &mut Env<'_>,
         response: &FetchSnapshotResponse,
-    ) -> Result<Handled, RaftError> {
+    ) -> Result<ResponseOutcome, RaftError> {
         let Some((status, partition)) =
             messages::fetch_snapshot_result(response).filter(|_| response.error_code == 0)
         else {
-            return Ok(Handled::Badly);
+            return Ok(ResponseOutcome::Backoff);
         };
         let gone = matches!(status.error, Some(ErrorCode::SnapshotNotFound | ErrorCode::PositionOutOfRange));
         let epoch = self.election.epoch;
-        if let Some(handled) = self.heed(env, status)? {
+        if let Some(handled) = self.handle_common_response(env, status)? {
             if gone
                 && status.epoch == epoch
                 && let Role::Follower(follower) = &mut self.role
@@ -192,12 +192,12 @@ impl<L: ReplicatedLog> Raft<L> {
             {
                 // The leader has a newer snapshot by now. The next fetch returns its id.
                 self.snapshots.abandon(env.disk, partial)?;
-                return Ok(Handled::Well);
+                return Ok(ResponseOutcome::Accepted);
             }
             return Ok(handled);
         }
         let Role::Follower(Follower { snapshot: Some(partial), .. }) = &mut self.role else {
-            return Ok(Handled::Badly);
+            return Ok(ResponseOutcome::Backoff);
         };
         let id = OffsetAndEpoch::new(
             Offset(partition.snapshot_id.end_offset),
@@ -205,14 +205,14 @@ impl<L: ReplicatedLog> Raft<L> {
         );
         let fits = id == partial.id && partition.position == partial.position(env.disk);
         if !fits || partition.unaligned_records.is_empty() {
-            return Ok(Handled::Badly);
+            return Ok(ResponseOutcome::Backoff);
         }
         partial.append(env.disk, partition.unaligned_records.clone())?;
         if partial.position(env.disk) >= partition.size {
             self.complete_snapshot(env)?;
         }
         self.fetched_from_leader(env);
-        Ok(Handled::Well)
+        Ok(ResponseOutcome::Accepted)
     }
 
     fn complete_snapshot(&mut self, env: &mut Env<'_>) -> Result<(), RaftError> {

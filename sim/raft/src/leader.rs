@@ -169,16 +169,16 @@ impl<L: ReplicatedLog> Raft<L> {
             deadline: env.now.mono + wait,
         };
         if let Some(replica) = replica {
-            self.note_fetch(env, replica, &fetch)?;
+            self.record_fetch(env, replica, &fetch)?;
         }
-        let has_news = |partition: &fetch_response::PartitionData| {
+        let has_updates = |partition: &fetch_response::PartitionData| {
             partition.records.as_ref().is_some_and(|records| !records.is_empty())
                 || partition.diverging_epoch.epoch >= 0
                 || partition.snapshot_id.epoch >= 0
                 || partition.high_watermark > fetch.high_watermark
         };
         let partition = self.read_for_fetch(env, &fetch)?;
-        if wait == Span::ZERO || has_news(&partition) {
+        if wait == Span::ZERO || has_updates(&partition) {
             return Ok(Some(messages::fetch_response(&self.config, version, self.status(None), partition)));
         }
         if let Role::Leader(leader) = &mut self.role {
@@ -188,7 +188,7 @@ impl<L: ReplicatedLog> Raft<L> {
     }
 
     /// Updates a replica's progress. A fetch implies that everything before its offset is flushed.
-    fn note_fetch(&mut self, env: &mut Env<'_>, id: NodeId, fetch: &HeldFetch) -> Result<(), RaftError> {
+    fn record_fetch(&mut self, env: &mut Env<'_>, id: NodeId, fetch: &HeldFetch) -> Result<(), RaftError> {
         let valid = self.validate(fetch.offset, LeaderEpoch(fetch.last_fetched_epoch)) == ValidOffset::Valid;
         let end = self.log.end_offset();
         let Role::Leader(leader) = &mut self.role else {
@@ -197,7 +197,7 @@ impl<L: ReplicatedLog> Raft<L> {
         leader.check_quorum(&self.config, id, env.now.mono);
         if !valid {
             if let Some(voter) = leader.voter_mut(id) {
-                voter.heard = Some(env.now.mono);
+                voter.last_contact = Some(env.now.mono);
             }
             return Ok(());
         }
@@ -294,7 +294,7 @@ impl<L: ReplicatedLog> Raft<L> {
             let replica = NodeId(request.replica_id.0);
             leader.check_quorum(&self.config, replica, env.now.mono);
             if let Some(voter) = leader.voter_mut(replica) {
-                voter.heard = Some(env.now.mono);
+                voter.last_contact = Some(env.now.mono);
             }
         }
         Ok(messages::fetch_snapshot_response(&self.config, version, self.status(error), partition))

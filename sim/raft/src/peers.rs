@@ -8,7 +8,7 @@ use crate::output::RequestId;
 
 /// The type of a request in flight, used to match its response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Ask {
+pub(crate) enum RequestType {
     Vote,
     BeginQuorumEpoch,
     EndQuorumEpoch,
@@ -19,7 +19,7 @@ pub(crate) enum Ask {
 #[derive(Clone, Copy, Debug)]
 struct InFlight {
     id: RequestId,
-    ask: Ask,
+    request_type: RequestType,
     deadline: Time,
 }
 
@@ -91,18 +91,18 @@ impl Peers {
     }
 
     /// Registers an outgoing request and returns its id.
-    pub fn sent(&mut self, to: NodeId, ask: Ask, deadline: Time) -> RequestId {
+    pub fn sent(&mut self, to: NodeId, request_type: RequestType, deadline: Time) -> RequestId {
         self.last_id += 1;
         let id = RequestId(self.last_id);
-        self.get_mut(to).in_flight = Some(InFlight { id, ask, deadline });
+        self.get_mut(to).in_flight = Some(InFlight { id, request_type, deadline });
         id
     }
 
     /// Completes a request. Returns `None` if it is no longer in flight.
-    pub fn answered(&mut self, id: RequestId) -> Option<(NodeId, Ask)> {
+    pub fn answered(&mut self, id: RequestId) -> Option<(NodeId, RequestType)> {
         let peer = self.peers.iter_mut().find(|peer| peer.in_flight.is_some_and(|sent| sent.id == id))?;
-        let ask = peer.in_flight.take()?.ask;
-        Some((peer.id, ask))
+        let request_type = peer.in_flight.take()?.request_type;
+        Some((peer.id, request_type))
     }
 
     /// Backs off from a voter until the given time.

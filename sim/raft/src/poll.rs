@@ -6,7 +6,7 @@ use trial_wire::{ApiKey, api};
 use crate::log::{RaftError, ReplicatedLog};
 use crate::messages;
 use crate::output::{Env, Output};
-use crate::peers::Ask;
+use crate::peers::RequestType;
 use crate::raft::Raft;
 use crate::role::{Leader, Role};
 
@@ -121,7 +121,7 @@ impl<L: ReplicatedLog> Raft<L> {
         let end = self.log_end();
         for to in to {
             let body = messages::vote_request(&self.config, to, self.election.epoch, end, pre_vote);
-            self.send(env, to, Ask::Vote, ApiKey::Vote, body.into());
+            self.send(env, to, RequestType::Vote, ApiKey::Vote, body.into());
         }
     }
 
@@ -133,16 +133,14 @@ impl<L: ReplicatedLog> Raft<L> {
         let now = env.now.mono;
         let period = Leader::begin_epoch_period(&self.config);
         let silent = |id: &NodeId| {
-            leader
-                .voters
-                .iter()
-                .any(|voter| voter.id == *id && voter.heard.is_none_or(|heard| heard + period <= now))
-                && self.peers.is_ready(*id, now)
+            leader.voters.iter().any(|voter| {
+                voter.id == *id && voter.last_contact.is_none_or(|last_contact| last_contact + period <= now)
+            }) && self.peers.is_ready(*id, now)
         };
         let to: Vec<NodeId> = self.peers.ids().filter(silent).collect();
         for to in to {
             let body = messages::begin_request(&self.config, to, self.election.epoch);
-            self.send(env, to, Ask::BeginQuorumEpoch, ApiKey::BeginQuorumEpoch, body.into());
+            self.send(env, to, RequestType::BeginQuorumEpoch, ApiKey::BeginQuorumEpoch, body.into());
         }
     }
 
@@ -155,7 +153,7 @@ impl<L: ReplicatedLog> Raft<L> {
         let version = api::latest(ApiKey::EndQuorumEpoch);
         let body = messages::end_request(&self.config, version, self.election.epoch, preferred);
         for to in to {
-            self.send(env, to, Ask::EndQuorumEpoch, ApiKey::EndQuorumEpoch, body.clone().into());
+            self.send(env, to, RequestType::EndQuorumEpoch, ApiKey::EndQuorumEpoch, body.clone().into());
         }
     }
 
@@ -189,7 +187,7 @@ impl<L: ReplicatedLog> Raft<L> {
                 }
                 let period = Leader::begin_epoch_period(&self.config);
                 for voter in &leader.voters {
-                    let silent = voter.heard.map_or(Time::ZERO, |heard| heard + period);
+                    let silent = voter.last_contact.map_or(Time::ZERO, |last_contact| last_contact + period);
                     consider(self.peers.ready_at(voter.id).map(|ready| ready.max(silent)));
                 }
             }

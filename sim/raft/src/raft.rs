@@ -11,7 +11,7 @@ use crate::config::RaftConfig;
 use crate::log::{OffsetAndEpoch, RaftError, ReplicatedLog};
 use crate::messages::Status;
 use crate::output::{AppendError, Committed, Env, Output, RequestId, RequestToken, SnapshotError};
-use crate::peers::{Ask, Peers};
+use crate::peers::{Peers, RequestType};
 use crate::quorum_state::{self, ElectionState};
 use crate::role::{Election, Role};
 use crate::snapshots::Snapshots;
@@ -37,11 +37,11 @@ pub struct Raft<L> {
 
 /// The result of handling a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Handled {
+pub(crate) enum ResponseOutcome {
     /// The response was useful, so the next request can follow immediately.
-    Well,
+    Accepted,
     /// The response was an error or unusable, so back off from its sender.
-    Badly,
+    Backoff,
 }
 
 /// The result of comparing a follower's fetch position with this log (KIP-595, KIP-630).
@@ -87,7 +87,7 @@ impl<L: ReplicatedLog> Raft<L> {
     }
 
     fn start(&mut self, env: &mut Env<'_>) -> Result<(), RaftError> {
-        self.join_log_and_snapshots(env.disk)?;
+        self.reconcile_log_with_snapshots(env.disk)?;
         let found = self.election;
         let own = self.config.node_id;
         let log_epoch = self.log_end().epoch;
@@ -129,7 +129,7 @@ impl<L: ReplicatedLog> Raft<L> {
     /// Aligns the log start with the end of the latest snapshot, or with 0. This finishes any snapshot
     /// installation or log cleanup that a crash interrupted, even if the log lost its start offset or its
     /// epochs from before the snapshot.
-    fn join_log_and_snapshots(&mut self, disk: &mut dyn Disk) -> Result<(), RaftError> {
+    fn reconcile_log_with_snapshots(&mut self, disk: &mut dyn Disk) -> Result<(), RaftError> {
         self.truncate_to_latest_snapshot(disk)?;
         if let Some(latest) = self.snapshots.latest().filter(|id| id.offset <= self.log.end_offset()) {
             self.log.update_high_watermark(latest.offset);
@@ -200,26 +200,28 @@ impl<L: ReplicatedLog> Raft<L> {
         id: RequestId,
         body: ResponseKind,
     ) -> Result<(), RaftError> {
-        let Some((from, ask)) = self.peers.answered(id) else {
+        let Some((from, request_type)) = self.peers.answered(id) else {
             return Ok(());
         };
-        let handled = match (ask, body) {
-            (Ask::Vote, ResponseKind::Vote(response)) => self.handle_vote_response(env, from, &response)?,
-            (Ask::BeginQuorumEpoch, ResponseKind::BeginQuorumEpoch(response)) => {
+        let handled = match (request_type, body) {
+            (RequestType::Vote, ResponseKind::Vote(response)) => {
+                self.handle_vote_response(env, from, &response)?
+            }
+            (RequestType::BeginQuorumEpoch, ResponseKind::BeginQuorumEpoch(response)) => {
                 self.handle_begin_response(env, from, &response)?
             }
-            (Ask::EndQuorumEpoch, ResponseKind::EndQuorumEpoch(response)) => {
+            (RequestType::EndQuorumEpoch, ResponseKind::EndQuorumEpoch(response)) => {
                 self.handle_end_response(env, from, &response)?
             }
-            (Ask::Fetch, ResponseKind::Fetch(response)) => {
+            (RequestType::Fetch, ResponseKind::Fetch(response)) => {
                 self.handle_fetch_response(env, from, &response)?
             }
-            (Ask::FetchSnapshot, ResponseKind::FetchSnapshot(response)) => {
+            (RequestType::FetchSnapshot, ResponseKind::FetchSnapshot(response)) => {
                 self.handle_fetch_snapshot_response(env, &response)?
             }
-            _ => Handled::Badly,
+            _ => ResponseOutcome::Backoff,
         };
-        if handled == Handled::Badly {
+        if handled == ResponseOutcome::Backoff {
             self.peers.pause(from, env.now.mono + self.config.retry_backoff);
         }
         self.poll(env)
@@ -475,12 +477,19 @@ impl<L: ReplicatedLog> Raft<L> {
     }
 
     /// Returns true if a request is addressed to this member. Old versions omit the voter id.
-    pub(crate) fn is_meant(&self, voter_id: i32) -> bool {
+    pub(crate) fn is_addressed_to_self(&self, voter_id: i32) -> bool {
         voter_id == NodeId::NONE.0 || voter_id == self.config.node_id.0
     }
 
-    pub(crate) fn send(&mut self, env: &Env<'_>, to: NodeId, ask: Ask, api: ApiKey, body: RequestKind) {
-        let id = self.peers.sent(to, ask, env.now.mono + self.config.request_timeout);
+    pub(crate) fn send(
+        &mut self,
+        env: &Env<'_>,
+        to: NodeId,
+        request_type: RequestType,
+        api: ApiKey,
+        body: RequestKind,
+    ) {
+        let id = self.peers.sent(to, request_type, env.now.mono + self.config.request_timeout);
         self.outputs.push_back(Output::Request { to, id, api_version: api::latest(api), body });
     }
 

@@ -109,7 +109,7 @@ pub(crate) struct Replica {
     pub last_caught_up_ms: Option<i64>,
     leader_end_at_last_fetch: Offset,
     /// The time of the last fetch or acknowledgement. A silent voter is sent BeginQuorumEpoch again.
-    pub heard: Option<Time>,
+    pub last_contact: Option<Time>,
 }
 
 impl Replica {
@@ -120,7 +120,7 @@ impl Replica {
             last_fetch: None,
             last_caught_up_ms: None,
             leader_end_at_last_fetch: Offset::UNKNOWN,
-            heard: None,
+            last_contact: None,
         }
     }
 
@@ -134,7 +134,7 @@ impl Replica {
         }
         self.leader_end_at_last_fetch = leader_end;
         self.last_fetch = Some(now);
-        self.heard = Some(now.mono);
+        self.last_contact = Some(now.mono);
         self.end_offset = Some(offset);
     }
 }

@@ -79,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn user_and_password_are_found() {
+    fn parses_username_and_password() {
         let parsed = JaasConfig::parse(
             "org.apache.kafka.common.security.scram.ScramLoginModule required\n  username=\"alice\" password='a \"b\"; c';",
         );
@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_said() {
+    fn invalid_configs_return_specific_errors() {
         let parse = |text| JaasConfig::parse(text).unwrap_err();
         assert_eq!(parse("PlainLoginModule required username=a password=b"), JaasError::Form);
         assert_eq!(parse("PlainLoginModule username=a password=b;"), JaasError::Form);

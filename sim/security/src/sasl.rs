@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn plain_lets_in_who_knows_the_password() {
+    fn plain_accepts_the_correct_password() {
         let client = SaslClient::new(SaslMechanism::Plain, "alice", "secret", String::new);
         let mut client = client.expect("a supported mechanism");
         let token = String::from_utf8(client.first().to_vec()).expect("valid UTF-8");
@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn plain_refuses_everybody_else() {
+    fn plain_rejects_invalid_credentials() {
         assert_eq!(plain("\0alice\0Secret"), Err(Refusal::Password));
         assert_eq!(plain("\0bob\0secret"), Err(Refusal::Password));
         assert_eq!(plain("bob\0alice\0secret"), Err(Refusal::Impersonation));
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn names_lead_to_mechanisms() {
+    fn mechanisms_are_looked_up_by_name() {
         for (name, mechanism) in SaslMechanism::ALL {
             assert_eq!((SaslMechanism::named(name), mechanism.name()), (Some(mechanism), name));
         }

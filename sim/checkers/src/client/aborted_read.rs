@@ -3,7 +3,7 @@
 use trial_node::{Offset, RecordId, Time, TopicPartition};
 
 use crate::client::transactions::State;
-use crate::client::{Concerns, Event, History, Seen};
+use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
 
@@ -28,11 +28,16 @@ pub(crate) struct AbortedRead {
 }
 
 impl ClientProperty for AbortedRead {
-    fn concerns(&self) -> Concerns {
-        Concerns::POLLED_TRANSACTED
+    fn concerns(&self) -> EventKinds {
+        EventKinds::POLLED_TRANSACTIONAL
     }
 
-    fn event(&mut self, &Seen { at, event, sent, .. }: &Seen<'_>, history: &History, _: &mut Findings) {
+    fn event(
+        &mut self,
+        &ObservedEvent { at, event, sent, .. }: &ObservedEvent<'_>,
+        history: &History,
+        _: &mut Findings,
+    ) {
         let Event::Polled { consumer, tp, offset, id: Some(id) } = event else { return };
         let Some(transaction) = sent.and_then(|sent| history.transaction_of(sent)) else {
             return;

@@ -2,7 +2,7 @@
 
 use trial_node::{Offset, RecordId, Time, TopicPartition};
 
-use crate::client::{Concerns, Event, History, Seen};
+use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
 
@@ -16,24 +16,29 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 pub(crate) struct AckedOffset;
 
 impl ClientProperty for AckedOffset {
-    fn concerns(&self) -> Concerns {
-        Concerns::POLLED_ODD.and(Concerns::ACKED)
+    fn concerns(&self) -> EventKinds {
+        EventKinds::POLLED_UNEXPECTED.and(EventKinds::ACKED)
     }
 
-    fn event(&mut self, &Seen { at, event, slot, sent }: &Seen<'_>, history: &History, out: &mut Findings) {
+    fn event(
+        &mut self,
+        &ObservedEvent { at, event, slot, sent }: &ObservedEvent<'_>,
+        history: &History,
+        out: &mut Findings,
+    ) {
         // Check on the ack or the read, whichever comes second. Skip non-idempotent producers, whose records
         // may appear at several offsets.
         match event {
             Event::Polled { tp, offset, id: Some(id), .. } => {
                 let Some(sent) = sent.filter(|s| s.idempotent) else { return };
                 if let Some(acked) = sent.acked().filter(|acked| *acked != (slot, offset)) {
-                    judge(at, id, (history.partition(acked.0).0, acked.1), (tp, offset), out);
+                    check(at, id, (history.partition(acked.0).0, acked.1), (tp, offset), out);
                 }
             }
             Event::Acked { id, tp, offset } => {
                 let Some(sent) = sent.filter(|s| s.idempotent) else { return };
                 if let Some(read) = sent.read().filter(|read| *read != (slot, offset)) {
-                    judge(at, id, (tp, offset), (history.partition(read.0).0, read.1), out);
+                    check(at, id, (tp, offset), (history.partition(read.0).0, read.1), out);
                 }
             }
             _ => {}
@@ -41,7 +46,7 @@ impl ClientProperty for AckedOffset {
     }
 }
 
-fn judge(
+fn check(
     at: Time,
     id: RecordId,
     acked: (&TopicPartition, Offset),

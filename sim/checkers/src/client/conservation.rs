@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use trial_node::{Content, Time};
 
-use crate::client::{Concerns, History};
+use crate::client::{EventKinds, History};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
 
@@ -19,8 +19,8 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 pub(crate) struct Conservation;
 
 impl ClientProperty for Conservation {
-    fn concerns(&self) -> Concerns {
-        Concerns::NONE
+    fn concerns(&self) -> EventKinds {
+        EventKinds::NONE
     }
 
     fn finish(&mut self, at: Time, history: &History, out: &mut Findings) {

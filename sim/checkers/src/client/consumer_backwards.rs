@@ -1,6 +1,6 @@
 //! Checks that a consumer's position never moves backwards without a reset.
 
-use crate::client::{Concerns, Event, History, Seen};
+use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
 
@@ -14,11 +14,16 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 pub(crate) struct ConsumerBackwards;
 
 impl ClientProperty for ConsumerBackwards {
-    fn concerns(&self) -> Concerns {
-        Concerns::POLLED_ODD
+    fn concerns(&self) -> EventKinds {
+        EventKinds::POLLED_UNEXPECTED
     }
 
-    fn event(&mut self, &Seen { at, event, slot, .. }: &Seen<'_>, history: &History, out: &mut Findings) {
+    fn event(
+        &mut self,
+        &ObservedEvent { at, event, slot, .. }: &ObservedEvent<'_>,
+        history: &History,
+        out: &mut Findings,
+    ) {
         let Event::Polled { consumer, tp, offset, .. } = event else { return };
         if let Some(expected) = history.position(consumer, slot).filter(|expected| offset < *expected) {
             out.report(

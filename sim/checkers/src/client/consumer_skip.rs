@@ -2,7 +2,7 @@
 
 use trial_node::{ClientEvent, Offset, RecordId, Time};
 
-use crate::client::{Concerns, Event, History, Seen};
+use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
 
@@ -28,11 +28,16 @@ pub(crate) struct ConsumerSkip {
 }
 
 impl ClientProperty for ConsumerSkip {
-    fn concerns(&self) -> Concerns {
-        Concerns::POLLED_ODD.and(Concerns::OTHER)
+    fn concerns(&self) -> EventKinds {
+        EventKinds::POLLED_UNEXPECTED.and(EventKinds::OTHER)
     }
 
-    fn event(&mut self, &Seen { at, event, slot, .. }: &Seen<'_>, history: &History, _: &mut Findings) {
+    fn event(
+        &mut self,
+        &ObservedEvent { at, event, slot, .. }: &ObservedEvent<'_>,
+        history: &History,
+        _: &mut Findings,
+    ) {
         let (consumer, from, to) = match event {
             Event::Polled { consumer, offset, .. } => (consumer, history.position(consumer, slot), offset),
             Event::Single(ClientEvent::PositionReset { consumer, from, to, .. })
@@ -43,7 +48,7 @@ impl ClientProperty for ConsumerSkip {
             _ => return,
         };
         if let Some(from) = from.filter(|from| *from < to) {
-            let from = from.max(history.partition(slot).1.gone.below).min(to);
+            let from = from.max(history.partition(slot).1.removable.below).min(to);
             self.gaps.push(Gap { at, consumer, slot, from, to });
         }
     }
@@ -55,7 +60,7 @@ impl ClientProperty for ConsumerSkip {
             // Uncommitted records take up offsets but are not delivered. Excuse them even for a
             // `read_uncommitted` consumer, because we can only be sure of what the log kept.
             let shown = |id: Option<RecordId>| id.is_some_and(|id| !history.may_be_hidden(id));
-            let compacted = |offset: Offset| partition.gone.superseded.contains(&offset);
+            let compacted = |offset: Offset| partition.removable.superseded.contains(&offset);
             let read = (gap.from.0..end)
                 .find(|offset| shown(partition.value(Offset(*offset))) && !compacted(Offset(*offset)));
             let mut unread = partition.acked.range(gap.from..gap.to);

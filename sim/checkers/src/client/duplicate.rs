@@ -1,6 +1,6 @@
 //! Checks that idempotent producers never write a record twice.
 
-use crate::client::{Concerns, Event, History, Seen};
+use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
 
@@ -14,11 +14,16 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 pub(crate) struct Duplicate;
 
 impl ClientProperty for Duplicate {
-    fn concerns(&self) -> Concerns {
-        Concerns::POLLED_ODD
+    fn concerns(&self) -> EventKinds {
+        EventKinds::POLLED_UNEXPECTED
     }
 
-    fn event(&mut self, &Seen { at, event, slot, sent }: &Seen<'_>, history: &History, out: &mut Findings) {
+    fn event(
+        &mut self,
+        &ObservedEvent { at, event, slot, sent }: &ObservedEvent<'_>,
+        history: &History,
+        out: &mut Findings,
+    ) {
         let Event::Polled { consumer, tp, offset, id: Some(id) } = event else { return };
         let Some(sent) = sent.filter(|s| s.idempotent) else { return };
         let Some((first_slot, first)) = sent.read().or(sent.audited()) else { return };

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use trial_node::{Content, Offset, Time, TopicPartition};
 
 use crate::client::transactions::{State, Transaction};
-use crate::client::{Concerns, History};
+use crate::client::{EventKinds, History};
 use crate::load::{Pipeline, PipelineCounts, Promise};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
@@ -63,12 +63,12 @@ fn note_compacted(pipeline: &Pipeline, history: &History, inputs: &mut Inputs) {
         let Some(sent) = history.sent(*id).filter(|sent| !sent.refused && sent.audited().is_none()) else {
             continue;
         };
-        let gone = |(slot, offset)| history.partition(slot).1.gone.has(offset);
+        let removable = |(slot, offset)| history.partition(slot).1.removable.has(offset);
         let is_aborted = |transaction: &Transaction| transaction.state == State::Aborted;
         if history.transaction_of(sent).is_some_and(is_aborted) {
             continue;
         }
-        if sent.acked().is_none_or(gone)
+        if sent.acked().is_none_or(removable)
             && let Some(slot) = history.slot(source).filter(|_| source.topic == pipeline.from)
         {
             inputs.entry((slot, *offset)).or_default().perhaps_compacted = true;
@@ -97,8 +97,8 @@ pub(crate) fn count(pipeline: &Pipeline, history: &History) -> PipelineCounts {
 }
 
 impl ClientProperty for ExactlyOnce {
-    fn concerns(&self) -> Concerns {
-        Concerns::NONE
+    fn concerns(&self) -> EventKinds {
+        EventKinds::NONE
     }
 
     fn finish(&mut self, at: Time, history: &History, out: &mut Findings) {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use trial_node::{ClientEvent, GroupEvent, Offset, TopicPartition};
 use trial_wire::StrBytes;
 
-use crate::client::{Concerns, Event, History, Seen};
+use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
 
@@ -27,7 +27,7 @@ struct Committed {
 }
 
 /// An offset commit in flight.
-struct UnderWay {
+struct PendingCommit {
     group: StrBytes,
     offsets: Vec<(TopicPartition, Offset)>,
 }
@@ -36,23 +36,28 @@ struct UnderWay {
 pub(crate) struct GroupPosition {
     committed: BTreeMap<(StrBytes, TopicPartition), Committed>,
     /// Keyed by consumer and commit number.
-    under_way: BTreeMap<(u32, u64), UnderWay>,
+    in_flight: BTreeMap<(u32, u64), PendingCommit>,
     /// Assigned partitions for which the consumer has no position yet, with the group and its commits at the
     /// time of assignment.
     begins: BTreeMap<(u32, TopicPartition), (StrBytes, Committed)>,
 }
 
 impl ClientProperty for GroupPosition {
-    fn concerns(&self) -> Concerns {
-        Concerns::OTHER
+    fn concerns(&self) -> EventKinds {
+        EventKinds::OTHER
     }
 
-    fn event(&mut self, &Seen { at, event, slot, .. }: &Seen<'_>, history: &History, out: &mut Findings) {
+    fn event(
+        &mut self,
+        &ObservedEvent { at, event, slot, .. }: &ObservedEvent<'_>,
+        history: &History,
+        out: &mut Findings,
+    ) {
         match event {
             Event::Single(ClientEvent::Group(event)) => self.group_event(event),
             Event::Single(ClientEvent::ClientStarted { consumers: true, first, count }) => {
                 let consumers = *first..first + count;
-                let lost: Vec<(u32, u64)> = self.under_way.keys().copied().collect();
+                let lost: Vec<(u32, u64)> = self.in_flight.keys().copied().collect();
                 for (consumer, commit) in lost.into_iter().filter(|(c, _)| consumers.contains(c)) {
                     self.doubt(consumer, commit);
                 }
@@ -98,11 +103,12 @@ impl GroupPosition {
                 }
             }
             GroupEvent::CommitInvoked { consumer, group, commit, offsets, .. } => {
-                let under_way = UnderWay { group: group.clone(), offsets: offsets.clone() };
-                self.under_way.insert((*consumer, *commit), under_way);
+                let in_flight = PendingCommit { group: group.clone(), offsets: offsets.clone() };
+                self.in_flight.insert((*consumer, *commit), in_flight);
             }
             GroupEvent::CommitAcked { consumer, commit } => {
-                let Some(UnderWay { group, offsets }) = self.under_way.remove(&(*consumer, *commit)) else {
+                let Some(PendingCommit { group, offsets }) = self.in_flight.remove(&(*consumer, *commit))
+                else {
                     return;
                 };
                 for (tp, offset) in offsets {
@@ -114,14 +120,16 @@ impl GroupPosition {
                 self.doubt(*consumer, *commit);
             }
             GroupEvent::CommitFailed { consumer, commit, ambiguous: false, .. } => {
-                self.under_way.remove(&(*consumer, *commit));
+                self.in_flight.remove(&(*consumer, *commit));
             }
         }
     }
 
     /// Marks a commit's outcome as unknown: it may take effect now or later.
     fn doubt(&mut self, consumer: u32, commit: u64) {
-        let Some(UnderWay { group, offsets }) = self.under_way.remove(&(consumer, commit)) else { return };
+        let Some(PendingCommit { group, offsets }) = self.in_flight.remove(&(consumer, commit)) else {
+            return;
+        };
         for (tp, offset) in offsets {
             let committed = self.committed.entry((group.clone(), tp)).or_default();
             committed.doubtful = Some(committed.doubtful.map_or(offset, |doubtful| doubtful.min(offset)));

@@ -9,16 +9,16 @@ use crate::chunked::Chunked;
 use crate::client::position::Positions;
 use crate::client::transactions::{Transaction, Transactions};
 use crate::client::unread::Unread;
-use crate::deletion::Gone;
+use crate::deletion::RemovableRecords;
 use crate::load::Load;
-use crate::recent::Recent;
+use crate::slot_cache::SlotCache;
 
 /// The state of one produced record. Kept compact because a run stores one per record.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Sent {
-    acked: Place,
-    read: Place,
-    audited: Place,
+pub(crate) struct SentRecord {
+    acked: Location,
+    read: Location,
+    audited: Location,
     /// The transaction's index plus 1, or 0 for none.
     transaction: u32,
     /// Sent with `acks=all`, so an acknowledgement guarantees durability.
@@ -33,20 +33,20 @@ pub(crate) struct Sent {
 /// An optional partition and offset.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[repr(Rust, packed(4))]
-struct Place {
+struct Location {
     offset: i64,
     /// The partition's slot plus 1, or 0 if unset.
     slot: u32,
 }
 
-impl Place {
+impl Location {
     /// Returns true if this location is unset or equals `there`.
-    fn is_at_most(self, there: Place) -> bool {
+    fn is_at_most(self, there: Location) -> bool {
         self.slot == 0 || self == there
     }
 
-    fn new(slot: u32, offset: Offset) -> Place {
-        Place { offset: offset.0, slot: slot + 1 }
+    fn new(slot: u32, offset: Offset) -> Location {
+        Location { offset: offset.0, slot: slot + 1 }
     }
 
     fn get(self) -> Option<(u32, Offset)> {
@@ -54,7 +54,7 @@ impl Place {
     }
 }
 
-impl Sent {
+impl SentRecord {
     /// The partition slot and offset in the acknowledgement.
     pub(crate) fn acked(&self) -> Option<(u32, Offset)> {
         self.acked.get()
@@ -78,7 +78,7 @@ impl Sent {
 
 /// The clients' view of one partition.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Known {
+pub(crate) struct PartitionHistory {
     /// The record first read at each offset.
     pub(crate) values: Chunked<Option<RecordId>>,
     /// The furthest position any consumer has reached.
@@ -86,12 +86,12 @@ pub(crate) struct Known {
     /// Records that were acknowledged but not yet read, by offset.
     pub(crate) acked: Unread,
     /// Records that deletion or compaction may have removed.
-    pub(crate) gone: Gone,
+    pub(crate) removable: RemovableRecords,
     /// Records found by the audit, in offset order, including duplicates.
     pub(crate) audited: Chunked<(Offset, Option<RecordId>)>,
 }
 
-impl Known {
+impl PartitionHistory {
     /// Returns the record first read at `offset`.
     pub(crate) fn value(&self, offset: Offset) -> Option<RecordId> {
         usize::try_from(offset.0).ok().and_then(|i| self.values.get(i).copied().flatten())
@@ -124,31 +124,31 @@ impl Event<'_> {
 
 /// A bit set of event kinds. Each property subscribes to the kinds it needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Concerns(u8);
+pub(crate) struct EventKinds(u8);
 
-impl Concerns {
-    pub(crate) const NONE: Concerns = Concerns(0);
+impl EventKinds {
+    pub(crate) const NONE: EventKinds = EventKinds(0);
     /// Records that were handed to a producer.
-    pub(crate) const SENT: Concerns = Concerns(1);
+    pub(crate) const SENT: EventKinds = EventKinds(1);
     /// Acknowledgements.
-    pub(crate) const ACKED: Concerns = Concerns(2);
+    pub(crate) const ACKED: EventKinds = EventKinds(2);
     /// Failures.
-    pub(crate) const FAILED: Concerns = Concerns(4);
+    pub(crate) const FAILED: EventKinds = EventKinds(4);
     /// Records that were read.
-    pub(crate) const POLLED: Concerns = Concerns(8);
+    pub(crate) const POLLED: EventKinds = EventKinds(8);
     /// Everything else.
-    pub(crate) const OTHER: Concerns = Concerns(16);
+    pub(crate) const OTHER: EventKinds = EventKinds(16);
     /// Reads of transactional records only.
-    pub(crate) const POLLED_TRANSACTED: Concerns = Concerns(32);
+    pub(crate) const POLLED_TRANSACTIONAL: EventKinds = EventKinds(32);
     /// Only reads that contradict the history so far; see [`History::expects`].
-    pub(crate) const POLLED_ODD: Concerns = Concerns(64);
-    pub(crate) const ALL: Concerns = Concerns(127);
+    pub(crate) const POLLED_UNEXPECTED: EventKinds = EventKinds(64);
+    pub(crate) const ALL: EventKinds = EventKinds(127);
     /// Number of possible sets.
     pub(crate) const SETS: usize = 128;
 
     /// Returns the set with the given index, which must be below [`EventKinds::SETS`].
-    pub(crate) fn nth(number: usize) -> Concerns {
-        Concerns(number as u8)
+    pub(crate) fn nth(number: usize) -> EventKinds {
+        EventKinds(number as u8)
     }
 
     /// The set's index in a dispatch table.
@@ -157,39 +157,39 @@ impl Concerns {
     }
 
     /// Returns the union of both sets.
-    pub(crate) const fn and(self, other: Concerns) -> Concerns {
-        Concerns(self.0 | other.0)
+    pub(crate) const fn and(self, other: EventKinds) -> EventKinds {
+        EventKinds(self.0 | other.0)
     }
 
     /// The kind of an event.
-    pub(crate) fn of(event: &ClientEvent) -> Concerns {
+    pub(crate) fn of(event: &ClientEvent) -> EventKinds {
         match event {
-            ClientEvent::SendInvoked { .. } => Concerns::SENT,
-            ClientEvent::SendAcked { .. } => Concerns::ACKED,
-            ClientEvent::SendFailed { .. } => Concerns::FAILED,
-            ClientEvent::Polled { .. } => Concerns::POLLED,
+            ClientEvent::SendInvoked { .. } => EventKinds::SENT,
+            ClientEvent::SendAcked { .. } => EventKinds::ACKED,
+            ClientEvent::SendFailed { .. } => EventKinds::FAILED,
+            ClientEvent::Polled { .. } => EventKinds::POLLED,
             ClientEvent::PositionReset { .. }
             | ClientEvent::ClientStarted { .. }
             | ClientEvent::Transaction(_)
-            | ClientEvent::Group(_) => Concerns::OTHER,
+            | ClientEvent::Group(_) => EventKinds::OTHER,
         }
     }
 
     /// Returns true if the two sets overlap.
-    pub(crate) fn include(self, kinds: Concerns) -> bool {
+    pub(crate) fn intersects(self, kinds: EventKinds) -> bool {
         self.0 & kinds.0 != 0
     }
 }
 
 /// An event and its context, as passed to each property.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Seen<'a> {
+pub(crate) struct ObservedEvent<'a> {
     pub(crate) at: Time,
     pub(crate) event: Event<'a>,
     /// The slot of the event's partition, or 0 if it has none.
     pub(crate) slot: u32,
     /// The record's state before this event. `None` if the event has no record or the record was never sent.
-    pub(crate) sent: Option<&'a Sent>,
+    pub(crate) sent: Option<&'a SentRecord>,
 }
 
 /// Splits an event by record and calls `each` for every part.
@@ -225,12 +225,12 @@ pub(crate) fn for_each_record<'a>(event: &'a ClientEvent, mut each: impl FnMut(E
 /// State accumulated from all client events.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct History {
-    sent: Vec<Chunked<Sent>>,
+    sent: Vec<Chunked<SentRecord>>,
     slots: BTreeMap<TopicPartition, u32>,
     names: Vec<TopicPartition>,
-    partitions: Vec<Known>,
+    partitions: Vec<PartitionHistory>,
     /// Cache of recently used slots.
-    recent: Recent,
+    recent: SlotCache,
     positions: Positions,
     consumed: BTreeSet<TopicName>,
     acked_unread: u64,
@@ -246,12 +246,12 @@ pub(crate) struct History {
 
 impl History {
     /// Looks up a record that was passed to a producer.
-    pub(crate) fn sent(&self, id: RecordId) -> Option<&Sent> {
+    pub(crate) fn sent(&self, id: RecordId) -> Option<&SentRecord> {
         self.sent.get(id.producer as usize)?.get(usize::try_from(id.sequence).ok()?).filter(|s| s.invoked)
     }
 
     /// Iterates over all sent records, ordered by producer and sequence.
-    pub(crate) fn all_sent(&self) -> impl Iterator<Item = (RecordId, &Sent)> {
+    pub(crate) fn all_sent(&self) -> impl Iterator<Item = (RecordId, &SentRecord)> {
         self.sent.iter().enumerate().flat_map(|(producer, records)| {
             records.iter().enumerate().filter(|(_, s)| s.invoked).map(move |(sequence, sent)| {
                 (RecordId { producer: producer as u32, sequence: sequence as u64 }, sent)
@@ -282,7 +282,7 @@ impl History {
     }
 
     /// The transaction that a record belongs to.
-    pub(crate) fn transaction_of(&self, sent: &Sent) -> Option<&Transaction> {
+    pub(crate) fn transaction_of(&self, sent: &SentRecord) -> Option<&Transaction> {
         sent.transaction().map(|index| self.transactions.get(index))
     }
 
@@ -299,7 +299,7 @@ impl History {
 
     /// Returns true if an acknowledgement guarantees that the record is readable: it used `acks=all`, and its
     /// transaction, if any, committed.
-    pub(crate) fn is_promised(&self, sent: &Sent) -> bool {
+    pub(crate) fn is_promised(&self, sent: &SentRecord) -> bool {
         sent.promised && self.transaction_of(sent).is_none_or(Transaction::is_committed)
     }
 
@@ -315,19 +315,23 @@ impl History {
 
     /// Returns the workload settings and the partition's removable records. `None` if the topic has since
     /// been recreated.
-    pub(crate) fn gone_for(&mut self, tp: &TopicPartition, topic_id: Uuid) -> Option<(&Load, &mut Gone)> {
-        let gone = self.gone_by_name(tp);
-        gone.1.is_of(topic_id).then_some(gone)
+    pub(crate) fn removable_for(
+        &mut self,
+        tp: &TopicPartition,
+        topic_id: Uuid,
+    ) -> Option<(&Load, &mut RemovableRecords)> {
+        let removable = self.removable_by_name(tp);
+        removable.1.track_topic(topic_id).then_some(removable)
     }
 
-    fn gone_by_name(&mut self, tp: &TopicPartition) -> (&Load, &mut Gone) {
+    fn removable_by_name(&mut self, tp: &TopicPartition) -> (&Load, &mut RemovableRecords) {
         let slot = self.slot_or_new(tp);
-        (&self.load, &mut self.partitions[slot as usize].gone)
+        (&self.load, &mut self.partitions[slot as usize].removable)
     }
 
     /// Records an external request to delete records before `offset`, or all records if `None`.
     pub(crate) fn deletion_asked_for(&mut self, tp: &TopicPartition, offset: Option<Offset>) {
-        self.gone_by_name(tp).1.asked_for(offset);
+        self.removable_by_name(tp).1.asked_for(offset);
     }
 
     /// Records that an external client may have changed a topic's retention, or every topic's if `None`.
@@ -340,22 +344,25 @@ impl History {
     }
 
     /// Looks up a partition and its removable records by log folder name.
-    pub(crate) fn gone(&self, folder: &str) -> Option<(&TopicPartition, &Gone)> {
+    pub(crate) fn removable(&self, folder: &str) -> Option<(&TopicPartition, &RemovableRecords)> {
         let is_it = |tp: &TopicPartition| {
             folder.strip_prefix(tp.topic.as_str()).and_then(|rest| rest.strip_prefix('-'))
                 == Some(tp.partition.to_string().as_str())
         };
         let slot = self.names.iter().position(is_it)?;
-        Some((&self.names[slot], &self.partitions[slot].gone))
+        Some((&self.names[slot], &self.partitions[slot].removable))
     }
 
     /// Looks up a partition's name and history by slot.
-    pub(crate) fn partition(&self, slot: u32) -> (&TopicPartition, &Known) {
+    pub(crate) fn partition(&self, slot: u32) -> (&TopicPartition, &PartitionHistory) {
         (&self.names[slot as usize], &self.partitions[slot as usize])
     }
 
     /// Iterates over the topic's partitions that have appeared in an event.
-    pub(crate) fn partitions_of(&self, topic: &str) -> impl Iterator<Item = (u32, &TopicPartition, &Known)> {
+    pub(crate) fn partitions_of(
+        &self,
+        topic: &str,
+    ) -> impl Iterator<Item = (u32, &TopicPartition, &PartitionHistory)> {
         let partitions = (0..).zip(&self.names).zip(&self.partitions);
         partitions
             .filter(move |((_, tp), _)| tp.topic.as_str() == topic)
@@ -383,23 +390,28 @@ impl History {
     }
 
     /// Refines the base `kind` of a per-record event with any further kinds that apply.
-    pub(crate) fn kinds(&self, kind: Concerns, seen: &Seen<'_>) -> Concerns {
+    pub(crate) fn kinds(&self, kind: EventKinds, seen: &ObservedEvent<'_>) -> EventKinds {
         let Event::Polled { consumer, offset, id, .. } = seen.event else { return kind };
         let mut kinds = kind;
         if seen.sent.is_some_and(|sent| sent.transaction().is_some()) {
-            kinds = kinds.and(Concerns::POLLED_TRANSACTED);
+            kinds = kinds.and(EventKinds::POLLED_TRANSACTIONAL);
         }
         let expected = id.zip(seen.sent);
         if !expected.is_some_and(|record| self.expects(consumer, (seen.slot, offset), record)) {
-            kinds = kinds.and(Concerns::POLLED_ODD);
+            kinds = kinds.and(EventKinds::POLLED_UNEXPECTED);
         }
         kinds
     }
 
     /// Returns true if a read matches the history so far: it is at the consumer's position, the send did not
     /// definitely fail, the record is not known at another offset, and no other record is known at this one.
-    fn expects(&self, consumer: u32, (slot, offset): (u32, Offset), (id, sent): (RecordId, &Sent)) -> bool {
-        let here = Place::new(slot, offset);
+    fn expects(
+        &self,
+        consumer: u32,
+        (slot, offset): (u32, Offset),
+        (id, sent): (RecordId, &SentRecord),
+    ) -> bool {
+        let here = Location::new(slot, offset);
         self.position(consumer, slot) == Some(offset)
             && !sent.refused
             && sent.acked.is_at_most(here)
@@ -415,14 +427,14 @@ impl History {
 
     /// Returns true if consumers still have to read a record that is guaranteed to be readable.
     pub(crate) fn awaits_reading(&self) -> bool {
-        let unread = |s: &Sent| s.read().is_none() && self.is_promised(s);
+        let unread = |s: &SentRecord| s.read().is_none() && self.is_promised(s);
         self.acked_unread > 0
             && self.all_sent().any(|(_, s)| {
                 let acked = s.acked().filter(|_| unread(s));
                 acked.is_some_and(|(slot, offset)| {
                     self.is_consumed(&self.names[slot as usize].topic)
                         && !self.is_passed_over(slot, offset)
-                        && !self.partitions[slot as usize].gone.has(offset)
+                        && !self.partitions[slot as usize].removable.has(offset)
                 })
             })
     }
@@ -453,7 +465,7 @@ impl History {
             let is_there = self.transaction_of(sent).is_none_or(Transaction::is_committed);
             let (tp, known) = self.partition(slot);
             let is_lost =
-                is_there && sent.audited().is_none() && self.is_audited(tp) && !known.gone.has(offset);
+                is_there && sent.audited().is_none() && self.is_audited(tp) && !known.removable.has(offset);
             is_lost.then_some((id, tp, offset))
         })
     }
@@ -475,14 +487,14 @@ impl History {
                 let transaction = self.transactions.sent(*id).map_or(0, |index| index + 1);
                 let sent = self.sent_mut(*id);
                 let promised = *acks == -1;
-                *sent = Sent { promised, idempotent: *idempotent, transaction, invoked: true, ..*sent };
+                *sent = SentRecord { promised, idempotent: *idempotent, transaction, invoked: true, ..*sent };
                 if *content != Content::Plain {
                     self.contents.insert(*id, content.clone());
                 }
             }
             Event::Acked { id, offset, .. } => {
                 let sent = self.sent_mut(id);
-                sent.acked = Place::new(slot, offset);
+                sent.acked = Location::new(slot, offset);
                 if sent.promised && sent.read().is_none() {
                     self.acked_unread += 1;
                 }
@@ -507,21 +519,21 @@ impl History {
                 if let Some(sent) = id.and_then(|id| self.known_mut(id))
                     && sent.audited().is_none()
                 {
-                    sent.audited = Place::new(slot, offset);
+                    sent.audited = Location::new(slot, offset);
                 }
             }
             Event::Polled { consumer, offset, id, .. } => {
                 self.positions.set(consumer, slot, offset + 1);
                 let partition = &mut self.partitions[slot as usize];
                 let index = usize::try_from(offset.0).unwrap_or(0);
-                let value = partition.values.grown(index, &None);
+                let value = partition.values.get_or_grow(index, &None);
                 *value = value.or(id);
                 partition.read_to = partition.read_to.max(offset + 1);
                 partition.acked.remove(offset);
                 if let Some(sent) = id.and_then(|id| self.known_mut(id))
                     && sent.read().is_none()
                 {
-                    sent.read = Place::new(slot, offset);
+                    sent.read = Location::new(slot, offset);
                     if sent.promised && sent.acked().is_some() {
                         self.acked_unread -= 1;
                     }
@@ -552,18 +564,18 @@ impl History {
         }
     }
 
-    fn sent_mut(&mut self, id: RecordId) -> &mut Sent {
+    fn sent_mut(&mut self, id: RecordId) -> &mut SentRecord {
         let producer = id.producer as usize;
         if self.sent.len() <= producer {
             self.sent.resize_with(producer + 1, Chunked::default);
         }
         let sequence =
             usize::try_from(id.sequence).expect("a run has fewer records than the address space has bytes");
-        self.sent[producer].grown(sequence, &Sent::default())
+        self.sent[producer].get_or_grow(sequence, &SentRecord::default())
     }
 
     /// Mutable version of [`History::sent`].
-    fn known_mut(&mut self, id: RecordId) -> Option<&mut Sent> {
+    fn known_mut(&mut self, id: RecordId) -> Option<&mut SentRecord> {
         let records = self.sent.get_mut(id.producer as usize)?;
         records.get_mut(usize::try_from(id.sequence).ok()?).filter(|s| s.invoked)
     }
@@ -580,7 +592,7 @@ impl History {
 
     fn new_slot(&mut self, tp: &TopicPartition) -> u32 {
         let slot = self.partitions.len() as u32;
-        self.partitions.push(Known::default());
+        self.partitions.push(PartitionHistory::default());
         self.names.push(tp.clone());
         self.slots.insert(tp.clone(), slot);
         slot

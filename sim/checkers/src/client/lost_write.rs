@@ -2,7 +2,7 @@
 
 use trial_node::Time;
 
-use crate::client::{Concerns, History};
+use crate::client::{EventKinds, History};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
 
@@ -17,8 +17,8 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 pub(crate) struct LostWrite;
 
 impl ClientProperty for LostWrite {
-    fn concerns(&self) -> Concerns {
-        Concerns::NONE
+    fn concerns(&self) -> EventKinds {
+        EventKinds::NONE
     }
 
     fn finish(&mut self, at: Time, history: &History, out: &mut Findings) {
@@ -26,7 +26,7 @@ impl ClientProperty for LostWrite {
         {
             let Some((slot, offset)) = sent.acked() else { continue };
             let (name, partition) = history.partition(slot);
-            if partition.gone.has(offset) {
+            if partition.removable.has(offset) {
                 continue;
             }
             // Without an audit, a record is only known to be lost if consumers passed its offset without

@@ -29,4 +29,4 @@ mod tests;
 #[cfg(test)]
 mod transaction_tests;
 
-pub(crate) use history::{Concerns, Event, History, Seen, Sent, for_each_record};
+pub(crate) use history::{Event, EventKinds, History, ObservedEvent, SentRecord, for_each_record};

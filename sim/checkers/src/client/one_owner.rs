@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use trial_node::{ClientEvent, GroupEvent, Time, TopicPartition};
 use trial_wire::StrBytes;
 
-use crate::client::{Concerns, Event, History, Seen};
+use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
 
@@ -23,11 +23,16 @@ pub(crate) struct OneOwner {
 }
 
 impl ClientProperty for OneOwner {
-    fn concerns(&self) -> Concerns {
-        Concerns::OTHER
+    fn concerns(&self) -> EventKinds {
+        EventKinds::OTHER
     }
 
-    fn event(&mut self, &Seen { at, event, .. }: &Seen<'_>, _: &History, out: &mut Findings) {
+    fn event(
+        &mut self,
+        &ObservedEvent { at, event, .. }: &ObservedEvent<'_>,
+        _: &History,
+        out: &mut Findings,
+    ) {
         match event {
             Event::Single(ClientEvent::Group(GroupEvent::Assigned {
                 consumer,

@@ -2,7 +2,7 @@
 
 use trial_node::{ClientEvent, RecordId};
 
-use crate::client::{Concerns, Event, History, Seen};
+use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
 
@@ -19,19 +19,24 @@ pub(crate) struct ProducerOrder {
 }
 
 impl ClientProperty for ProducerOrder {
-    fn concerns(&self) -> Concerns {
-        Concerns::POLLED.and(Concerns::OTHER)
+    fn concerns(&self) -> EventKinds {
+        EventKinds::POLLED.and(EventKinds::OTHER)
     }
 
-    fn event(&mut self, &Seen { at, event, slot, sent }: &Seen<'_>, _: &History, out: &mut Findings) {
+    fn event(
+        &mut self,
+        &ObservedEvent { at, event, slot, sent }: &ObservedEvent<'_>,
+        _: &History,
+        out: &mut Findings,
+    ) {
         match event {
             Event::Polled { consumer, tp, offset, id: Some(id) } => {
                 let RecordId { producer, sequence } = id;
                 if !sent.is_some_and(|s| s.idempotent) {
                     return;
                 }
-                let of_consumer = grown(&mut self.last, consumer);
-                let last = grown(grown(of_consumer, slot), producer);
+                let of_consumer = get_or_grow(&mut self.last, consumer);
+                let last = get_or_grow(get_or_grow(of_consumer, slot), producer);
                 let before = last.replace(sequence);
                 // A repeated record is left to the `duplicate` checker.
                 if let Some(before) = before.filter(|before| *before > sequence) {
@@ -45,7 +50,7 @@ impl ClientProperty for ProducerOrder {
                 }
             }
             Event::Single(ClientEvent::PositionReset { consumer, .. }) => {
-                grown(grown(&mut self.last, *consumer), slot).clear();
+                get_or_grow(get_or_grow(&mut self.last, *consumer), slot).clear();
             }
             Event::Single(ClientEvent::ClientStarted { consumers: true, first, count }) => {
                 self.last.iter_mut().skip(*first as usize).take(*count as usize).for_each(Vec::clear);
@@ -56,7 +61,7 @@ impl ClientProperty for ProducerOrder {
 }
 
 /// Returns the element at `index`, growing the list if needed.
-fn grown<T: Default>(list: &mut Vec<T>, index: u32) -> &mut T {
+fn get_or_grow<T: Default>(list: &mut Vec<T>, index: u32) -> &mut T {
     let index = index as usize;
     if list.len() <= index {
         list.resize_with(index + 1, T::default);

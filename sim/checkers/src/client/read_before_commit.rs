@@ -1,7 +1,7 @@
 //! Checks that `read_committed` consumers never see records of an open transaction.
 
 use crate::client::transactions::State;
-use crate::client::{Concerns, Event, History, Seen};
+use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
 
@@ -16,11 +16,16 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 pub(crate) struct ReadBeforeCommit;
 
 impl ClientProperty for ReadBeforeCommit {
-    fn concerns(&self) -> Concerns {
-        Concerns::POLLED_TRANSACTED
+    fn concerns(&self) -> EventKinds {
+        EventKinds::POLLED_TRANSACTIONAL
     }
 
-    fn event(&mut self, &Seen { at, event, sent, .. }: &Seen<'_>, history: &History, out: &mut Findings) {
+    fn event(
+        &mut self,
+        &ObservedEvent { at, event, sent, .. }: &ObservedEvent<'_>,
+        history: &History,
+        out: &mut Findings,
+    ) {
         let Event::Polled { consumer, tp, offset, id: Some(id) } = event else { return };
         let Some(transaction) = sent.and_then(|sent| history.transaction_of(sent)) else {
             return;

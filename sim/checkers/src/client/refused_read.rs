@@ -1,6 +1,6 @@
 //! Checks that consumers never see a record that was rejected or never sent.
 
-use crate::client::{Concerns, Event, History, Seen, Sent};
+use crate::client::{Event, EventKinds, History, ObservedEvent, SentRecord};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
 
@@ -14,11 +14,16 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 pub(crate) struct RefusedRead;
 
 impl ClientProperty for RefusedRead {
-    fn concerns(&self) -> Concerns {
-        Concerns::POLLED_ODD.and(Concerns::FAILED)
+    fn concerns(&self) -> EventKinds {
+        EventKinds::POLLED_UNEXPECTED.and(EventKinds::FAILED)
     }
 
-    fn event(&mut self, &Seen { at, event, sent, .. }: &Seen<'_>, history: &History, out: &mut Findings) {
+    fn event(
+        &mut self,
+        &ObservedEvent { at, event, sent, .. }: &ObservedEvent<'_>,
+        history: &History,
+        out: &mut Findings,
+    ) {
         // Check on the failure or the read, whichever comes second.
         match event {
             Event::Polled { consumer, tp, offset, id: Some(id) } => {
@@ -36,7 +41,7 @@ impl ClientProperty for RefusedRead {
                 );
             }
             Event::Failed { id, error, ambiguous: false } => {
-                let Some((slot, offset)) = sent.and_then(Sent::read) else { return };
+                let Some((slot, offset)) = sent.and_then(SentRecord::read) else { return };
                 let (tp, _) = history.partition(slot);
                 out.report(
                     at,

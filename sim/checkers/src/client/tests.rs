@@ -58,7 +58,7 @@ fn reset(from: i64, to: i64) -> ClientEvent {
 }
 
 /// Checks a history against one property. Starts with a reset to offset 0 so that the topic has a consumer.
-fn judge(property: &str, events: &[ClientEvent]) -> Checkers {
+fn check(property: &str, events: &[ClientEvent]) -> Checkers {
     let mut checkers = only(property);
     checkers.client_event(Time(0), &reset(-1, 0));
     for event in events {
@@ -69,15 +69,15 @@ fn judge(property: &str, events: &[ClientEvent]) -> Checkers {
 }
 
 fn holds(property: &str, events: &[ClientEvent]) {
-    assert_eq!(evidence(&judge(property, events)), Vec::<&str>::new());
+    assert_eq!(evidence(&check(property, events)), Vec::<&str>::new());
 }
 
 fn fires(property: &str, events: &[ClientEvent], what: &str) {
-    assert_eq!(evidence(&judge(property, events)), [what]);
+    assert_eq!(evidence(&check(property, events)), [what]);
 }
 
 #[test]
-fn a_lost_write_is_found() {
+fn detects_a_lost_write() {
     holds("lost-write", &[invoked(0), acked(0, 0), polled(0, 0)]);
     holds("lost-write", &[invoked(0), failed(0, true), invoked(1), acked(1, 0), polled(0, 1)]);
     fires(
@@ -88,7 +88,7 @@ fn a_lost_write_is_found() {
 }
 
 #[test]
-fn the_audit_finds_what_was_read_and_then_lost() {
+fn audit_detects_a_record_lost_after_it_was_read() {
     let run = |audited: &[ClientEvent], to_the_end: bool| {
         let mut checkers = only("lost-write");
         for event in [reset(-1, 0), invoked(0), acked(0, 0), polled(0, 0)] {
@@ -116,7 +116,7 @@ fn the_audit_finds_what_was_read_and_then_lost() {
 }
 
 #[test]
-fn an_unseen_record_is_found() {
+fn detects_an_unseen_record() {
     holds("unseen-after-heal", &[invoked(0), polled(0, 0), acked(0, 0)]);
     fires(
         "unseen-after-heal",
@@ -126,24 +126,24 @@ fn an_unseen_record_is_found() {
 }
 
 #[test]
-fn what_consumers_begin_after_is_not_waited_for() {
+fn records_before_a_consumers_start_are_not_awaited() {
     // The consumer starts at the log end, and does so again after a restart.
     let restarted = ClientEvent::ClientStarted { consumers: true, first: 0, count: 1 };
     let events = [invoked(0), acked(0, 0), reset(-1, 1), polled(1, 7), restarted, invoked(1), acked(1, 2)];
-    let checkers = judge("unseen-after-heal", &events);
+    let checkers = check("unseen-after-heal", &events);
     assert_eq!(evidence(&checkers).len(), 1, "a consumer without a position may still read it");
     assert!(!checkers.all_acked_are_read());
-    let checkers = judge("unseen-after-heal", &[&events[..], &[reset(-1, 3)]].concat());
+    let checkers = check("unseen-after-heal", &[&events[..], &[reset(-1, 3)]].concat());
     assert_eq!(evidence(&checkers), Vec::<&str>::new());
     assert!(checkers.all_acked_are_read());
     // Another consumer can still read the record.
     let other = ClientEvent::PositionReset { consumer: 1, tp: tp(), from: Offset::UNKNOWN, to: Offset::ZERO };
-    let checkers = judge("unseen-after-heal", &[&events[..], &[reset(-1, 3), other]].concat());
+    let checkers = check("unseen-after-heal", &[&events[..], &[reset(-1, 3), other]].concat());
     assert!(!checkers.all_acked_are_read());
 }
 
 #[test]
-fn a_duplicate_is_found() {
+fn detects_a_duplicate() {
     holds("duplicate", &[invoked(0), polled(0, 0), reset(1, 0), polled(0, 0)]);
     fires(
         "duplicate",
@@ -170,7 +170,7 @@ fn the_audit_finds_a_duplicate_that_no_consumer_has_read() {
 }
 
 #[test]
-fn two_values_at_one_offset_are_found() {
+fn detects_two_values_at_one_offset() {
     holds("two-values-at-one-offset", &[invoked(0), invoked(1), polled(0, 0), polled(1, 1)]);
     fires(
         "two-values-at-one-offset",
@@ -180,7 +180,7 @@ fn two_values_at_one_offset_are_found() {
 }
 
 #[test]
-fn a_producers_disorder_is_found() {
+fn detects_reordered_records() {
     holds("producer-order", &[invoked(0), invoked(1), polled(0, 0), polled(1, 1), reset(2, 0), polled(0, 0)]);
     fires(
         "producer-order",
@@ -190,7 +190,7 @@ fn a_producers_disorder_is_found() {
 }
 
 #[test]
-fn records_of_one_event_are_judged_one_after_the_other() {
+fn records_in_one_event_are_checked_in_order() {
     let sent = [invoked(0), invoked(1)];
     let acked =
         ClientEvent::SendAcked { producer: 0, sequences: vec![0, 1], tp: tp(), base_offset: Offset(4) };
@@ -212,7 +212,7 @@ fn records_of_one_event_are_judged_one_after_the_other() {
             "record {sequence} of producer 0 was acknowledged at orders-0 offset {said} and read at orders-0 offset {read}"
         )
     };
-    assert_eq!(evidence(&judge("acked-offset", &turned)), [wrong(1, 5, 4), wrong(0, 4, 5)]);
+    assert_eq!(evidence(&check("acked-offset", &turned)), [wrong(1, 5, 4), wrong(0, 4, 5)]);
     fires(
         "consumer-backwards",
         &[&sent[..], &[polled(&[(5, 1), (4, 0)])]].concat(),
@@ -226,7 +226,7 @@ fn records_of_one_event_are_judged_one_after_the_other() {
 }
 
 #[test]
-fn a_skip_is_found() {
+fn detects_a_skip() {
     holds("consumer-skip", &[invoked(0), invoked(1), polled(0, 0), polled(3, 1)]);
     fires(
         "consumer-skip",
@@ -256,7 +256,7 @@ fn a_skip_is_found() {
 }
 
 #[test]
-fn going_back_is_found() {
+fn detects_a_consumer_moving_backwards() {
     holds("consumer-backwards", &[invoked(0), polled(0, 0), reset(1, 0), polled(0, 0)]);
     fires(
         "consumer-backwards",
@@ -266,7 +266,7 @@ fn going_back_is_found() {
 }
 
 #[test]
-fn a_wrong_acknowledged_offset_is_found() {
+fn detects_a_wrong_acknowledged_offset() {
     holds("acked-offset", &[invoked(0), acked(0, 4), polled(4, 0)]);
     let what = "record 0 of producer 0 was acknowledged at orders-0 offset 4 and read at orders-0 offset 5";
     fires("acked-offset", &[invoked(0), acked(0, 4), polled(5, 0)], what);
@@ -274,7 +274,7 @@ fn a_wrong_acknowledged_offset_is_found() {
 }
 
 #[test]
-fn a_read_of_what_was_refused_or_never_sent_is_found() {
+fn detects_reads_of_rejected_or_unsent_records() {
     holds("refused-read", &[invoked(0), failed(0, true), polled(0, 0)]);
     fires(
         "refused-read",
@@ -296,14 +296,14 @@ fn a_read_of_what_was_refused_or_never_sent_is_found() {
 
 #[test]
 fn liveness_reports_what_is_pending() {
-    use crate::testing::Fake;
+    use crate::testing::FakeBroker;
     use crate::{ClusterState, pending};
     use trial_node::{LeaderEpoch, NodeId};
 
-    let mut one = Fake::new(1);
+    let mut one = FakeBroker::new(1);
     let mut checkers = only("liveness");
     one.step(&mut checkers, |r| (r.leader, r.isr) = (true, vec![NodeId(1)]));
-    let state = |one: &Fake, outstanding| {
+    let state = |one: &FakeBroker, outstanding| {
         pending(&ClusterState { brokers: vec![one], outstanding, ..ClusterState::default() })
     };
     assert_eq!(state(&one, 0), ["the metadata quorum has no leader"]);
@@ -312,7 +312,7 @@ fn liveness_reports_what_is_pending() {
         state(&one, 2),
         ["orders-0 has in-sync replicas 1 of 1,2", "2 records are neither acknowledged nor failed"]
     );
-    let mut two = Fake::new(2);
+    let mut two = FakeBroker::new(2);
     two.offline_log_dirs = vec!["/d1".to_owned()];
     assert_eq!(
         pending(&ClusterState { brokers: vec![&one, &two], ..ClusterState::default() })[0],
@@ -328,7 +328,7 @@ fn liveness_reports_what_is_pending() {
     );
     one.step(&mut checkers, |r| r.isr.push(NodeId(2)));
     assert_eq!(state(&one, 0), Vec::<String>::new());
-    let mut two = Fake::new(2);
+    let mut two = FakeBroker::new(2);
     two.quorum.epoch = LeaderEpoch(1);
     (one.metadata.offset, two.metadata.offset) = (Offset(30), Offset(27));
     let due = |offset| {
@@ -348,7 +348,7 @@ fn liveness_reports_what_is_pending() {
 }
 
 #[test]
-fn lost_records_are_named_whatever_their_acknowledgement_promises() {
+fn lost_records_are_listed_regardless_of_acks() {
     let mut checkers = only("lost-write");
     let invoked = |sequence| match invoked(sequence) {
         ClientEvent::SendInvoked { id, topic, intended, bytes, content, .. } => {
@@ -378,7 +378,7 @@ fn lost_records_are_named_whatever_their_acknowledgement_promises() {
 }
 
 #[test]
-fn a_run_that_was_broken_off_is_not_judged_by_what_would_have_come() {
+fn an_interrupted_run_skips_recovery_checks() {
     for (broken_off, violated) in [(false, 2), (true, 0)] {
         let names = ["unseen-after-heal", "liveness"].map(str::to_owned);
         let mut checkers = Checkers::new(Some(&names)).expect("the properties exist");
@@ -394,7 +394,7 @@ fn a_run_that_was_broken_off_is_not_judged_by_what_would_have_come() {
 }
 
 #[test]
-fn what_needs_a_look_into_brokers_is_known() {
+fn identifies_client_side_properties() {
     let judged = |name| crate::is_judged_by_clients(name);
     assert!(judged("lost-write") && judged("exactly-once") && judged("liveness"));
     assert!(!judged("log-matching") && !judged("above-high-watermark") && !judged("nonsense"));

@@ -3,7 +3,7 @@
 use trial_node::Time;
 
 use crate::client::transactions::State;
-use crate::client::{Concerns, History};
+use crate::client::{EventKinds, History};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
 
@@ -18,8 +18,8 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 pub(crate) struct TornTransaction;
 
 impl ClientProperty for TornTransaction {
-    fn concerns(&self) -> Concerns {
-        Concerns::NONE
+    fn concerns(&self) -> EventKinds {
+        EventKinds::NONE
     }
 
     fn finish(&mut self, at: Time, history: &History, out: &mut Findings) {
@@ -38,7 +38,7 @@ impl ClientProperty for TornTransaction {
                     // A record only counts as missing if the audit read its partition to the end.
                     (None, Some((slot, offset))) if audited(slot) => {
                         // Compaction may have legitimately removed the record.
-                        if !history.partition(slot).1.gone.has(offset) {
+                        if !history.partition(slot).1.removable.has(offset) {
                             missing.push(id);
                         }
                     }

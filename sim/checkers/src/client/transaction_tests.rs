@@ -74,7 +74,7 @@ fn transaction(commit: bool) -> Vec<ClientEvent> {
 const UNKNOWN: TransactionOutcome = TransactionOutcome::Unknown { error: "REQUEST_TIMED_OUT" };
 
 /// Checks a history, followed by an audit, against one property.
-fn judge(
+fn check(
     property: &str,
     load: Load,
     history: &[ClientEvent],
@@ -101,11 +101,11 @@ fn judge(
 }
 
 fn holds(property: &str, history: &[ClientEvent], audit: &[ClientEvent]) {
-    assert_eq!(evidence(&judge(property, Load::default(), history, audit, 0)), Vec::<&str>::new());
+    assert_eq!(evidence(&check(property, Load::default(), history, audit, 0)), Vec::<&str>::new());
 }
 
 fn fires(property: &str, history: &[ClientEvent], audit: &[ClientEvent], what: &str) {
-    assert_eq!(evidence(&judge(property, Load::default(), history, audit, 0)), [what]);
+    assert_eq!(evidence(&check(property, Load::default(), history, audit, 0)), [what]);
 }
 
 fn with(history: Vec<ClientEvent>, more: &[ClientEvent]) -> Vec<ClientEvent> {
@@ -113,7 +113,7 @@ fn with(history: Vec<ClientEvent>, more: &[ClientEvent]) -> Vec<ClientEvent> {
 }
 
 #[test]
-fn an_aborted_read_is_found() {
+fn detects_an_aborted_read() {
     let seen = polled(3, 0, 0, 0, 0);
     let committed = ended(0, 0, TransactionOutcome::Committed);
     let aborted = ended(0, 0, TransactionOutcome::Aborted);
@@ -123,7 +123,7 @@ fn an_aborted_read_is_found() {
     let what = "consumer 3 read lists-0 offset 0: record 0 of producer 0, whose transaction 0 was aborted";
     fires("aborted-read", &broken, &[], what);
     let load = Load { read_uncommitted: BTreeSet::from([3]), ..Load::default() };
-    assert_eq!(evidence(&judge("aborted-read", load, &broken, &[], 0)), Vec::<&str>::new());
+    assert_eq!(evidence(&check("aborted-read", load, &broken, &[], 0)), Vec::<&str>::new());
     // Crashing before the commit request also aborts the transaction.
     let died = ClientEvent::ClientStarted { consumers: false, first: 0, count: 1 };
     let broken = with(transaction(false), &[died, polled(3, 0, 0, 0, 0)]);
@@ -131,7 +131,7 @@ fn an_aborted_read_is_found() {
 }
 
 #[test]
-fn a_read_before_the_commit_is_found() {
+fn detects_a_read_before_the_commit() {
     let seen = polled(3, 1, 0, 0, 1);
     holds("read-before-commit", &with(transaction(true), std::slice::from_ref(&seen)), &[]);
     let what = "consumer 3 read lists-1 offset 0: record 1 of producer 0, whose transaction 0 is open";
@@ -139,7 +139,7 @@ fn a_read_before_the_commit_is_found() {
 }
 
 #[test]
-fn a_torn_transaction_is_found() {
+fn detects_a_torn_transaction() {
     let both = [polled(AUDITOR, 0, 0, 0, 0), polled(AUDITOR, 1, 0, 0, 1)];
     let unknown = with(transaction(true), &[ended(0, 0, UNKNOWN)]);
     holds("torn-transaction", &unknown, &both);
@@ -149,7 +149,7 @@ fn a_torn_transaction_is_found() {
 }
 
 #[test]
-fn what_is_not_committed_is_not_lost_and_may_be_passed() {
+fn uncommitted_records_may_be_missing_or_skipped() {
     let aborted = with(
         transaction(false),
         &[ended(0, 0, TransactionOutcome::Aborted), sent(1, 0, Content::Plain), acked(1, 0, 0, 2)],
@@ -164,11 +164,11 @@ fn what_is_not_committed_is_not_lost_and_may_be_passed() {
     let what = |n, p| {
         format!("record {n} of producer 0 was acknowledged at lists-{p} offset 0 but is missing from the log")
     };
-    assert_eq!(evidence(&judge("lost-write", Load::default(), &committed, &[], 0)), [what(0, 0), what(1, 1)]);
+    assert_eq!(evidence(&check("lost-write", Load::default(), &committed, &[], 0)), [what(0, 0), what(1, 1)]);
 }
 
 #[test]
-fn a_cycle_of_reads_is_found() {
+fn detects_a_cycle_of_reads() {
     // Each transaction reads the other's write.
     let both = |second_reads: bool| {
         let mut history = vec![
@@ -191,7 +191,7 @@ fn a_cycle_of_reads_is_found() {
 }
 
 #[test]
-fn money_that_was_made_is_found() {
+fn detects_unbalanced_transfers() {
     let committed = with(transaction(true), &[ended(0, 0, TransactionOutcome::Committed)]);
     let both = [polled(AUDITOR, 0, 0, 0, 0), polled(AUDITOR, 1, 0, 0, 1)];
     holds("conservation", &committed, &both);
@@ -238,14 +238,14 @@ fn pipeline(promise: Promise, written: [u64; 2], committed: i64) -> Vec<String> 
         promise,
     };
     let load = Load { pipelines: vec![pipeline], ..Load::default() };
-    let checkers = judge("exactly-once", load, &history, &audit, committed);
+    let checkers = check("exactly-once", load, &history, &audit, committed);
     let counts = &checkers.pipelines()[0];
     assert_eq!((counts.inputs, counts.outputs), (2, written.iter().sum()));
     evidence(&checkers).into_iter().map(str::to_owned).collect()
 }
 
 #[test]
-fn a_pipeline_that_breaks_its_promise_is_found() {
+fn detects_a_pipeline_that_breaks_its_promise() {
     let none = Vec::<String>::new();
     let says = |what: &str| vec![format!("orders-0 offset {what} in lists")];
     assert_eq!(pipeline(Promise::ExactlyOnce, [1, 1], 2), none);
@@ -260,7 +260,7 @@ fn a_pipeline_that_breaks_its_promise_is_found() {
 }
 
 #[test]
-fn what_is_in_the_log_twice_counts_twice() {
+fn duplicated_records_count_twice() {
     let source = TopicPartition::new("orders", 0);
     let order = |offset| ClientEvent::Polled {
         consumer: AUDITOR,
@@ -279,26 +279,26 @@ fn what_is_in_the_log_twice_counts_twice() {
         to: TopicName("lists".into()),
         promise: Promise::ExactlyOnce,
     };
-    let judge = |audit: &[ClientEvent]| {
+    let check = |audit: &[ClientEvent]| {
         let load = Load { pipelines: vec![pipeline.clone()], ..Load::default() };
         let history = [sent(7, 0, Content::Plain), copy(0, 0), copy(1, 1)];
-        let checkers = judge("exactly-once", load, &history, audit, 2);
+        let checkers = check("exactly-once", load, &history, audit, 2);
         evidence(&checkers).into_iter().map(str::to_owned).collect::<Vec<_>>()
     };
     // A non-idempotent producer wrote its record twice. Each copy is a separate input.
     let outputs = [polled(AUDITOR, 0, 0, 8, 0), polled(AUDITOR, 0, 1, 8, 1)];
-    assert_eq!(judge(&with(vec![order(0), order(1)], &outputs)), Vec::<String>::new());
+    assert_eq!(check(&with(vec![order(0), order(1)], &outputs)), Vec::<String>::new());
     // One output was appended twice by the broker.
     let twice = with(vec![order(0), order(1)], &with(outputs.to_vec(), &[polled(AUDITOR, 0, 2, 8, 1)]));
-    assert_eq!(judge(&twice), ["orders-0 offset 1 has 2 committed outputs in lists"]);
+    assert_eq!(check(&twice), ["orders-0 offset 1 has 2 committed outputs in lists"]);
     assert_eq!(
-        judge(&with(vec![order(0)], &outputs)),
+        check(&with(vec![order(0)], &outputs)),
         ["orders-0 offset 1 holds no record but has output in lists"]
     );
 }
 
 #[test]
-fn a_pipeline_that_nobody_could_check_is_found() {
+fn an_unaudited_pipeline_fails() {
     let pipeline = Pipeline {
         group: "billing".to_owned(),
         from: TopicName("orders".into()),
@@ -323,7 +323,7 @@ fn revoked(consumer: u32) -> ClientEvent {
 }
 
 #[test]
-fn two_owners_in_one_epoch_are_found() {
+fn detects_two_owners_in_one_epoch() {
     holds("one-owner", &[assigned(0, 1), revoked(0), assigned(1, 1)], &[]);
     holds("one-owner", &[assigned(0, 1), assigned(1, 2)], &[]);
     let what =
@@ -356,7 +356,7 @@ fn commit(epoch: i32) -> ClientEvent {
 }
 
 #[test]
-fn a_commit_from_an_earlier_generation_is_found() {
+fn detects_a_commit_from_an_earlier_generation() {
     let invoked = commit(1);
     let acked = ClientEvent::Group(GroupEvent::CommitAcked { consumer: 0, commit: 5 });
     let failed = ClientEvent::Group(GroupEvent::CommitFailed {
@@ -376,7 +376,7 @@ fn a_commit_from_an_earlier_generation_is_found() {
 }
 
 #[test]
-fn a_group_that_goes_on_somewhere_else_is_found() {
+fn detects_a_group_resuming_at_the_wrong_offset() {
     let begins = |offset| ClientEvent::PositionReset {
         consumer: 1,
         tp: tp(0),

@@ -1,6 +1,6 @@
 //! Checks that every read of an offset returns the same record.
 
-use crate::client::{Concerns, Event, History, Seen};
+use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
 
@@ -14,11 +14,16 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 pub(crate) struct TwoValues;
 
 impl ClientProperty for TwoValues {
-    fn concerns(&self) -> Concerns {
-        Concerns::POLLED_ODD
+    fn concerns(&self) -> EventKinds {
+        EventKinds::POLLED_UNEXPECTED
     }
 
-    fn event(&mut self, &Seen { at, event, slot, .. }: &Seen<'_>, history: &History, out: &mut Findings) {
+    fn event(
+        &mut self,
+        &ObservedEvent { at, event, slot, .. }: &ObservedEvent<'_>,
+        history: &History,
+        out: &mut Findings,
+    ) {
         let Event::Polled { consumer, tp, offset, id: Some(id) } = event else { return };
         let (_, partition) = history.partition(slot);
         if let Some(known) = partition.value(offset).filter(|known| *known != id) {

@@ -61,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_order_is_that_of_the_offsets_whatever_comes_first() {
+    fn entries_are_sorted_by_offset() {
         let mut unread = Unread::default();
         let id = |sequence| RecordId { producer: 0, sequence };
         for offset in [3, 7, 5, 9, 1] {
@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_a_map_whatever_is_read_in_whatever_order() {
+    fn behaves_like_a_map() {
         let mut rng = trial_node::Rng::named(1, "unread");
         let (mut unread, mut map) = (Unread::default(), std::collections::BTreeMap::new());
         for sequence in 0..5_000 {

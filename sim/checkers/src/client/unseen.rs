@@ -2,7 +2,7 @@
 
 use trial_node::Time;
 
-use crate::client::{Concerns, History};
+use crate::client::{EventKinds, History};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
 
@@ -17,15 +17,15 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 pub(crate) struct Unseen;
 
 impl ClientProperty for Unseen {
-    fn concerns(&self) -> Concerns {
-        Concerns::NONE
+    fn concerns(&self) -> EventKinds {
+        EventKinds::NONE
     }
 
     fn finish(&mut self, at: Time, history: &History, out: &mut Findings) {
         for (id, sent) in history.all_sent().filter(|(_, s)| s.read().is_none() && history.is_promised(s)) {
             let Some((slot, offset)) = sent.acked() else { continue };
             let (name, partition) = history.partition(slot);
-            let passed = partition.gone.has(offset)
+            let passed = partition.removable.has(offset)
                 || partition.read_to > offset
                 || history.is_passed_over(slot, offset);
             if passed || !history.is_consumed(&name.topic) {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use trial_node::Time;
 
 use crate::client::transactions::State;
-use crate::client::{Concerns, Event, History, Seen, Sent};
+use crate::client::{Event, EventKinds, History, ObservedEvent, SentRecord};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
 
@@ -23,14 +23,19 @@ pub(crate) struct WriteReadCycle {
 }
 
 impl ClientProperty for WriteReadCycle {
-    fn concerns(&self) -> Concerns {
-        Concerns::POLLED_TRANSACTED
+    fn concerns(&self) -> EventKinds {
+        EventKinds::POLLED_TRANSACTIONAL
     }
 
-    fn event(&mut self, &Seen { event, sent, .. }: &Seen<'_>, history: &History, _: &mut Findings) {
+    fn event(
+        &mut self,
+        &ObservedEvent { event, sent, .. }: &ObservedEvent<'_>,
+        history: &History,
+        _: &mut Findings,
+    ) {
         let Event::Polled { consumer, .. } = event else { return };
         let Some(reader) = history.transactions().reading(consumer) else { return };
-        if let Some(writer) = sent.and_then(Sent::transaction) {
+        if let Some(writer) = sent.and_then(SentRecord::transaction) {
             self.readers.entry(writer).or_default().insert(reader);
         }
     }

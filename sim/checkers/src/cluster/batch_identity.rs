@@ -6,7 +6,7 @@ use trial_node::view::BatchView;
 use trial_node::{LeaderEpoch, Offset, Time};
 
 use crate::chunked::Chunked;
-use crate::model::{Change, ClusterModel, News, PerSlot, first_from, same_batch, show};
+use crate::model::{Change, ClusterModel, PerSlot, ReplicaChanges, first_from, same_batch, show};
 use crate::violation::Findings;
 use crate::{ClusterProperty, PropertyInfo};
 
@@ -22,8 +22,8 @@ pub(crate) struct BatchIdentity {
 }
 
 impl ClusterProperty for BatchIdentity {
-    fn concerns(&self) -> News {
-        News::LOG
+    fn concerns(&self) -> ReplicaChanges {
+        ReplicaChanges::LOG
     }
 
     fn changed(&mut self, at: Time, _: &ClusterModel, change: &Change<'_>, out: &mut Findings) {

@@ -2,7 +2,7 @@
 
 use trial_node::{LeaderEpoch, Time};
 
-use crate::model::{Change, ClusterModel, News, PerSlot};
+use crate::model::{Change, ClusterModel, PerSlot, ReplicaChanges};
 use crate::violation::Findings;
 use crate::{ClusterProperty, PropertyInfo};
 
@@ -19,8 +19,8 @@ pub(crate) struct CommittedRegression {
 }
 
 impl ClusterProperty for CommittedRegression {
-    fn concerns(&self) -> News {
-        News::LEADS
+    fn concerns(&self) -> ReplicaChanges {
+        ReplicaChanges::LEADERSHIP
     }
 
     fn changed(&mut self, at: Time, _: &ClusterModel, change: &Change<'_>, out: &mut Findings) {

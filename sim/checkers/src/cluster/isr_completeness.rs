@@ -2,7 +2,7 @@
 
 use trial_node::{NodeId, Time};
 
-use crate::model::{Change, ClusterModel, News};
+use crate::model::{Change, ClusterModel, ReplicaChanges};
 use crate::violation::Findings;
 use crate::{ClusterProperty, PropertyInfo};
 
@@ -17,8 +17,8 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 pub(crate) struct IsrCompleteness;
 
 impl ClusterProperty for IsrCompleteness {
-    fn concerns(&self) -> News {
-        News::CLAIMS
+    fn concerns(&self) -> ReplicaChanges {
+        ReplicaChanges::HIGH_WATERMARK
     }
 
     fn changed(&mut self, at: Time, model: &ClusterModel, change: &Change<'_>, out: &mut Findings) {

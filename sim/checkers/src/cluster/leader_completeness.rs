@@ -2,7 +2,7 @@
 
 use trial_node::Time;
 
-use crate::model::{Change, ClusterModel, News, first_difference, show};
+use crate::model::{Change, ClusterModel, ReplicaChanges, first_difference, show};
 use crate::violation::Findings;
 use crate::{ClusterProperty, PropertyInfo};
 
@@ -16,8 +16,8 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 pub(crate) struct LeaderCompleteness;
 
 impl ClusterProperty for LeaderCompleteness {
-    fn concerns(&self) -> News {
-        News::BEGINS
+    fn concerns(&self) -> ReplicaChanges {
+        ReplicaChanges::BECAME_LEADER
     }
 
     fn changed(&mut self, at: Time, _: &ClusterModel, change: &Change<'_>, out: &mut Findings) {

@@ -2,7 +2,7 @@
 
 use trial_node::{Offset, Time};
 
-use crate::model::{Change, ClusterModel, Head, PerReplica, first_difference, show};
+use crate::model::{Change, ClusterModel, PerReplica, ReplicaState, first_difference, show};
 use crate::violation::Findings;
 use crate::{ClusterProperty, PropertyInfo};
 
@@ -22,7 +22,7 @@ pub(crate) struct LogMatching {
 impl ClusterProperty for LogMatching {
     fn changed(&mut self, at: Time, _: &ClusterModel, change: &Change<'_>, out: &mut Findings) {
         let Change { before, now, committed, .. } = change;
-        let ends = |head: &Head| (head.high_watermark, head.log_end_offset);
+        let ends = |head: &ReplicaState| (head.high_watermark, head.log_end_offset);
         if now.head.high_watermark > now.head.log_end_offset && ends(&now.head) != ends(before) {
             out.report(
                 at,

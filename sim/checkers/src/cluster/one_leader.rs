@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use trial_node::{LeaderEpoch, NodeId, Time};
 
-use crate::model::{Change, ClusterModel, News, Slot};
+use crate::model::{Change, ClusterModel, ReplicaChanges, Slot};
 use crate::violation::Findings;
 use crate::{ClusterProperty, PropertyInfo};
 
@@ -20,8 +20,8 @@ pub(crate) struct OneLeader {
 }
 
 impl ClusterProperty for OneLeader {
-    fn concerns(&self) -> News {
-        News::BEGINS
+    fn concerns(&self) -> ReplicaChanges {
+        ReplicaChanges::BECAME_LEADER
     }
 
     fn changed(&mut self, at: Time, _: &ClusterModel, change: &Change<'_>, out: &mut Findings) {

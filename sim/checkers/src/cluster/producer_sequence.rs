@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use trial_node::view::BatchView;
 use trial_node::{ProducerEpoch, ProducerId, Time};
 
-use crate::model::{Change, ClusterModel, News, PerReplica, show};
+use crate::model::{Change, ClusterModel, PerReplica, ReplicaChanges, show};
 use crate::violation::Findings;
 use crate::{ClusterProperty, PropertyInfo};
 
@@ -16,16 +16,16 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-98, idempotent producer",
 };
 
-type Last = BTreeMap<ProducerId, (ProducerEpoch, i32)>;
+type LastSequences = BTreeMap<ProducerId, (ProducerEpoch, i32)>;
 
 #[derive(Default)]
 pub(crate) struct ProducerSequence {
-    last: PerReplica<Last>,
+    last: PerReplica<LastSequences>,
 }
 
 impl ClusterProperty for ProducerSequence {
-    fn concerns(&self) -> News {
-        News::LOG
+    fn concerns(&self) -> ReplicaChanges {
+        ReplicaChanges::LOG
     }
 
     fn changed(&mut self, at: Time, _: &ClusterModel, change: &Change<'_>, out: &mut Findings) {
@@ -35,8 +35,8 @@ impl ClusterProperty for ProducerSequence {
         }
         let last = self.last.of(change);
         // A replica whose log directory was offline may have been truncated in the meantime.
-        let anew = || (!change.before.up).then(|| change.appended.first().map(|batch| batch.base_offset));
-        if let Some(cut) = change.truncated_to.or_else(|| anew().flatten()) {
+        let reopened = || (!change.before.up).then(|| change.appended.first().map(|batch| batch.base_offset));
+        if let Some(cut) = change.truncated_to.or_else(|| reopened().flatten()) {
             // Truncated batches were checked when appended. Rebuild the producer state from the remaining
             // ones.
             last.clear();

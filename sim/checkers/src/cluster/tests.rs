@@ -3,13 +3,13 @@
 use trial_node::view::{BatchView, MetadataView};
 use trial_node::{NodeId, Offset, ProducerEpoch, ProducerId};
 
-use crate::testing::{Fake, FakeReplica, TP, batch, evidence, only};
+use crate::testing::{FakeBroker, FakeReplica, TP, batch, evidence, only};
 
 const ISR: [NodeId; 2] = [NodeId(1), NodeId(2)];
 
 /// Sets up three committed records on leader 1 and follower 2.
-fn replicated(checkers: &mut crate::Checkers) -> (Fake, Fake) {
-    let (mut one, mut two) = (Fake::new(1), Fake::new(2));
+fn replicated(checkers: &mut crate::Checkers) -> (FakeBroker, FakeBroker) {
+    let (mut one, mut two) = (FakeBroker::new(1), FakeBroker::new(2));
     let log = vec![batch(0, 0, 10), batch(1, 0, 11), batch(2, 0, 12)];
     one.step(checkers, |r| (r.leader, r.isr, r.batches) = (true, ISR.to_vec(), log.clone()));
     two.step(checkers, |r| r.batches = log);
@@ -19,7 +19,7 @@ fn replicated(checkers: &mut crate::Checkers) -> (Fake, Fake) {
 }
 
 #[test]
-fn a_leader_without_a_committed_record_is_found() {
+fn detects_a_leader_without_a_committed_record() {
     let mut checkers = only("leader-completeness");
     let (mut one, mut two) = replicated(&mut checkers);
     one.step(&mut checkers, |r| r.leader = false);
@@ -36,7 +36,7 @@ fn a_leader_without_a_committed_record_is_found() {
 }
 
 #[test]
-fn what_a_leader_commits_in_the_step_in_which_its_directory_fails_counts() {
+fn a_commit_just_before_a_directory_failure_counts() {
     let mut checkers = only("leader-completeness");
     let (mut one, mut two) = replicated(&mut checkers);
     let more = [batch(3, 0, 13), batch(4, 0, 14)];
@@ -60,7 +60,7 @@ fn what_a_leader_commits_in_the_step_in_which_its_directory_fails_counts() {
 }
 
 #[test]
-fn a_difference_below_the_high_watermark_is_found() {
+fn detects_a_difference_below_the_high_watermark() {
     let mut checkers = only("log-matching");
     let (_, mut two) = replicated(&mut checkers);
     assert!(checkers.violations().is_empty());
@@ -72,7 +72,7 @@ fn a_difference_below_the_high_watermark_is_found() {
 }
 
 #[test]
-fn a_high_watermark_beyond_the_log_is_found_where_it_is_claimed() {
+fn detects_a_high_watermark_past_the_log_end() {
     let mut checkers = only("log-matching");
     let (mut one, mut two) = replicated(&mut checkers);
     two.step(&mut checkers, |r| r.high_watermark = 5);
@@ -94,7 +94,7 @@ fn a_high_watermark_beyond_the_log_is_found_where_it_is_claimed() {
 }
 
 #[test]
-fn an_in_sync_replica_that_lacks_what_is_committed_is_found() {
+fn detects_an_isr_member_missing_committed_records() {
     let mut checkers = only("isr-completeness");
     let (mut one, _) = replicated(&mut checkers);
     one.step(&mut checkers, |r| r.batches.push(batch(3, 0, 13)));
@@ -127,7 +127,7 @@ fn an_in_sync_replica_that_lacks_what_is_committed_is_found() {
     let mut checkers = only("isr-completeness");
     let (mut one, mut two) = replicated(&mut checkers);
     one.step(&mut checkers, |r| r.batches.push(batch(3, 0, 13)));
-    two.step(&mut checkers, |r| r.boasts = 1);
+    two.step(&mut checkers, |r| r.overstated_by = 1);
     one.step(&mut checkers, |r| r.high_watermark = 4);
     assert_eq!(checkers.violations().len(), 1, "only the log files count");
 
@@ -157,12 +157,12 @@ fn logs_are_compared_until_one_of_them_may_have_been_compacted() {
 }
 
 #[test]
-fn a_member_that_the_leader_has_not_been_told_of_counts() {
+fn unconfirmed_isr_members_count() {
     let mut checkers = only("isr-completeness");
     let (mut one, _) = replicated(&mut checkers);
     one.step(&mut checkers, |r| r.isr = vec![NodeId(1)]);
     // The controller has added broker 2 to the ISR. The controller's own broker learns of it first.
-    let mut three = Fake::new(3);
+    let mut three = FakeBroker::new(3);
     three.replicas.insert(TP, FakeReplica { leader: true, isr: ISR.to_vec(), ..FakeReplica::default() });
     three.quorum_step(&mut checkers, |n| n.metadata = MetadataView { offset: Offset(9), digest: 1 });
     one.step(&mut checkers, |r| r.batches.push(batch(3, 0, 13)));
@@ -174,10 +174,10 @@ fn a_member_that_the_leader_has_not_been_told_of_counts() {
 }
 
 #[test]
-fn an_eligible_replica_that_lacks_what_is_committed_is_found() {
+fn detects_an_elr_member_missing_committed_records() {
     let mut checkers = only("elr-completeness");
     let (mut one, _) = replicated(&mut checkers);
-    let mut three = Fake::new(3);
+    let mut three = FakeBroker::new(3);
     let elr = vec![NodeId(2)];
     three.replicas.insert(TP, FakeReplica { leader: true, elr, ..FakeReplica::default() });
     three.quorum_step(&mut checkers, |n| n.metadata = MetadataView { offset: Offset(9), digest: 1 });
@@ -188,7 +188,7 @@ fn an_eligible_replica_that_lacks_what_is_committed_is_found() {
 }
 
 #[test]
-fn a_leader_that_forgets_is_found() {
+fn detects_a_leader_losing_committed_offsets() {
     let mut checkers = only("committed-regression");
     let (mut one, _) = replicated(&mut checkers);
     one.step(&mut checkers, |r| r.high_watermark = 2);
@@ -206,7 +206,7 @@ fn a_leader_that_forgets_is_found() {
 }
 
 #[test]
-fn two_batches_of_one_epoch_at_one_offset_are_found() {
+fn detects_two_batches_of_one_epoch_at_one_offset() {
     let mut checkers = only("batch-identity");
     let (mut one, mut two) = replicated(&mut checkers);
     one.step(&mut checkers, |r| r.batches.push(batch(3, 0, 13)));
@@ -220,7 +220,7 @@ fn two_batches_of_one_epoch_at_one_offset_are_found() {
 }
 
 #[test]
-fn gaps_and_repetitions_in_a_producers_sequence_are_found() {
+fn detects_gaps_and_repetitions_in_a_producers_sequence() {
     let of = |offset, epoch, sequence| BatchView {
         producer_id: ProducerId(5),
         producer_epoch: ProducerEpoch(epoch),
@@ -230,13 +230,13 @@ fn gaps_and_repetitions_in_a_producers_sequence_are_found() {
     };
     for (next, ok) in [(of(1, 0, 8), true), (of(1, 0, 9), false), (of(1, 0, 7), false), (of(1, 1, 0), true)] {
         let mut checkers = only("producer-sequence");
-        let mut one = Fake::new(1);
+        let mut one = FakeBroker::new(1);
         one.step(&mut checkers, |r| r.batches = vec![of(0, 0, 7)]);
         one.step(&mut checkers, |r| r.batches.push(next));
         assert_eq!(checkers.violations().is_empty(), ok, "{next:?}");
     }
     let mut checkers = only("producer-sequence");
-    let mut one = Fake::new(1);
+    let mut one = FakeBroker::new(1);
     one.step(&mut checkers, |r| r.batches = vec![of(0, 0, 7), of(1, 0, 8)]);
     one.step(&mut checkers, |r| {
         r.batches[1] = BatchView { crc: 77, ..of(1, 0, 8) };
@@ -245,7 +245,7 @@ fn gaps_and_repetitions_in_a_producers_sequence_are_found() {
     assert!(checkers.violations().is_empty(), "truncated sequences may be rewritten");
 
     let mut checkers = only("producer-sequence");
-    let mut one = Fake::new(1);
+    let mut one = FakeBroker::new(1);
     let marker = BatchView { control: true, ..of(1, 0, -1) };
     one.step(&mut checkers, |r| r.batches = vec![of(0, 0, 7), marker, of(2, 0, 8)]);
     one.step(&mut checkers, |r| {
@@ -256,7 +256,7 @@ fn gaps_and_repetitions_in_a_producers_sequence_are_found() {
 }
 
 #[test]
-fn two_leaders_in_one_epoch_are_found() {
+fn detects_two_leaders_in_one_epoch() {
     let mut checkers = only("one-leader");
     let (_, mut two) = replicated(&mut checkers);
     assert!(checkers.violations().is_empty());

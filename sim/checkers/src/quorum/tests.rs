@@ -3,12 +3,12 @@
 use trial_node::view::MetadataView;
 use trial_node::{LeaderEpoch, NodeId, Offset};
 
-use crate::testing::{Fake, batch, evidence, only};
+use crate::testing::{FakeBroker, batch, evidence, only};
 
 #[test]
-fn two_leaders_and_two_votes_in_one_epoch_are_found() {
+fn detects_two_leaders_and_two_votes_in_one_epoch() {
     let mut checkers = only("quorum-one-leader");
-    let (mut one, mut two) = (Fake::new(1), Fake::new(2));
+    let (mut one, mut two) = (FakeBroker::new(1), FakeBroker::new(2));
     one.quorum_step(&mut checkers, |n| (n.quorum.epoch, n.quorum.is_leader) = (LeaderEpoch(4), true));
     two.quorum_step(&mut checkers, |n| (n.quorum.epoch, n.quorum.leader) = (LeaderEpoch(4), Some(NodeId(1))));
     two.quorum_step(&mut checkers, |n| n.quorum.voted_for = Some(NodeId(1)));
@@ -21,9 +21,9 @@ fn two_leaders_and_two_votes_in_one_epoch_are_found() {
 }
 
 #[test]
-fn an_epoch_or_high_watermark_that_goes_back_is_found() {
+fn detects_an_epoch_or_high_watermark_that_goes_back() {
     let mut checkers = only("quorum-monotonic");
-    let mut one = Fake::new(1);
+    let mut one = FakeBroker::new(1);
     one.quorum_step(&mut checkers, |n| {
         n.quorum_batches = vec![batch(0, 1, 1), batch(1, 1, 2)];
         (n.quorum.epoch, n.quorum.high_watermark) = (LeaderEpoch(3), Some(Offset(2)));
@@ -44,9 +44,9 @@ fn an_epoch_or_high_watermark_that_goes_back_is_found() {
 }
 
 #[test]
-fn committed_metadata_that_changes_is_found() {
+fn detects_committed_metadata_that_changes() {
     let mut checkers = only("quorum-committed");
-    let (mut one, mut two) = (Fake::new(1), Fake::new(2));
+    let (mut one, mut two) = (FakeBroker::new(1), FakeBroker::new(2));
     let log = vec![batch(0, 1, 1), batch(1, 1, 2)];
     one.quorum_step(&mut checkers, |n| {
         n.quorum_batches = log.clone();
@@ -68,9 +68,9 @@ fn committed_metadata_that_changes_is_found() {
 }
 
 #[test]
-fn different_metadata_at_one_offset_is_found() {
+fn detects_different_metadata_at_one_offset() {
     let mut checkers = only("metadata-agreement");
-    let (mut one, mut two) = (Fake::new(1), Fake::new(2));
+    let (mut one, mut two) = (FakeBroker::new(1), FakeBroker::new(2));
     let at = |offset, digest| MetadataView { offset: Offset(offset), digest };
     one.quorum_step(&mut checkers, |n| n.metadata = at(5, 77));
     two.quorum_step(&mut checkers, |n| n.metadata = at(4, 76));

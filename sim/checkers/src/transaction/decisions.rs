@@ -8,7 +8,7 @@ use trial_node::{Disk, DiskError, Offset, ProducerEpoch, ProducerId, TopicIdPart
 
 /// The latest logged state of a producer's transaction.
 #[derive(Clone, Debug)]
-pub(crate) struct Current {
+pub(crate) struct LoggedTransaction {
     pub(crate) transactional_id: String,
     pub(crate) producer_epoch: ProducerEpoch,
     pub(crate) state: TransactionState,
@@ -32,13 +32,13 @@ pub(crate) struct Completed {
 /// The decisions of all transaction coordinators.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Decisions {
-    current: BTreeMap<ProducerId, Current>,
+    current: BTreeMap<ProducerId, LoggedTransaction>,
     /// Keyed by the producer id and epoch in the markers.
     decided: BTreeMap<(ProducerId, ProducerEpoch), Decision>,
 }
 
 impl Decisions {
-    pub(crate) fn current(&self, producer_id: ProducerId) -> Option<&Current> {
+    pub(crate) fn current(&self, producer_id: ProducerId) -> Option<&LoggedTransaction> {
         self.current.get(&producer_id)
     }
 
@@ -48,7 +48,7 @@ impl Decisions {
 
     /// Records a marker that an administrator requested directly from the partition leader
     /// (`Admin.abortTransaction`, KIP-664). A conflicting coordinator decision takes precedence.
-    pub(crate) fn by_hand(
+    pub(crate) fn add_admin_marker(
         &mut self,
         (producer_id, epoch): (ProducerId, ProducerEpoch),
         commit: bool,
@@ -89,7 +89,7 @@ impl Decisions {
             }
             if matches!(value.state, TransactionState::CompleteCommit | TransactionState::CompleteAbort) {
                 // The completion record lists no partitions and may already carry the next producer id.
-                let of_id = |current: &&mut Current| current.transactional_id == id;
+                let of_id = |current: &&mut LoggedTransaction| current.transactional_id == id;
                 for (producer_id, current) in &mut self.current {
                     if of_id(&current) && !current.partitions.is_empty() {
                         let partitions = std::mem::take(&mut current.partitions);
@@ -97,7 +97,7 @@ impl Decisions {
                     }
                 }
             }
-            let current = Current {
+            let current = LoggedTransaction {
                 transactional_id: id.to_owned(),
                 producer_epoch: value.producer_epoch,
                 state: value.state,

@@ -1,7 +1,7 @@
 //! Transaction properties, checked against the replicas' logs and the coordinators' logs.
 
 mod decisions;
-mod fold;
+mod log_transactions;
 pub(crate) mod one_marker;
 pub(crate) mod registered;
 pub(crate) mod stable_offset;
@@ -20,7 +20,7 @@ use crate::model::{Change, Slot};
 use crate::violation::Findings;
 
 use decisions::Decisions;
-use fold::{Fold, Marker};
+use log_transactions::{LogTransactions, Marker};
 
 /// The broker-side transaction checkers.
 pub(crate) struct TransactionChecks {
@@ -28,9 +28,9 @@ pub(crate) struct TransactionChecks {
     registered: bool,
     one_marker: bool,
     /// Transaction state of each replica's log.
-    replicas: BTreeMap<(Slot, NodeId), Fold>,
+    replicas: BTreeMap<(Slot, NodeId), LogTransactions>,
     /// Transaction state of each partition's committed prefix.
-    committed: BTreeMap<Slot, Fold>,
+    committed: BTreeMap<Slot, LogTransactions>,
     /// The coordinators' committed decisions.
     decisions: Decisions,
 }
@@ -54,7 +54,7 @@ impl TransactionChecks {
         commit: bool,
         tp: TopicPartition,
     ) {
-        self.decisions.by_hand(producer, commit, tp);
+        self.decisions.add_admin_marker(producer, commit, tp);
     }
 
     /// Returns true if the change needs checking. Most partitions have no transactions.
@@ -93,7 +93,7 @@ impl TransactionChecks {
         // it are unstable again.
         let again = change.truncated_to.is_some() || !change.before.up;
         if again {
-            *fold = Fold::default();
+            *fold = LogTransactions::default();
         }
         let all = again.then(|| change.now.batches.iter()).into_iter().flatten();
         let new = if again { &[] } else { change.appended };
@@ -104,7 +104,7 @@ impl TransactionChecks {
             }
         }
         out.of(stable_offset::INFO.name);
-        stable_offset::judge(at, broker, disk, tp, change, fold, out)
+        stable_offset::check(at, broker, disk, tp, change, fold, out)
     }
 
     /// Checks the batches that this replica's high watermark has just committed, up to `to`.
@@ -130,7 +130,7 @@ impl TransactionChecks {
             let from = new.map_or(to, |batch| batch.base_offset.max(from));
             self.decisions.read(broker, disk, tp, (from, to), &mut completed)?;
             if one_marker {
-                one_marker::judge_completed(at, &completed, committed, out);
+                one_marker::check_completed(at, &completed, committed, out);
             }
             return Ok(());
         }
@@ -141,7 +141,7 @@ impl TransactionChecks {
                 fold.data(batch);
                 if opens && self.registered && !change.inherited.has(batch) {
                     out.of(registered::INFO.name);
-                    registered::judge(at, change.name, batch, &self.decisions, out);
+                    registered::check(at, change.name, batch, &self.decisions, out);
                 }
                 continue;
             }
@@ -151,7 +151,7 @@ impl TransactionChecks {
             fold.marker(&marker);
             if let Some(open) = closes.filter(|_| self.one_marker && !change.inherited.has(batch)) {
                 out.of(one_marker::INFO.name);
-                one_marker::judge_marker(at, change.name, &marker, &open, &self.decisions, out);
+                one_marker::check_marker(at, change.name, &marker, &open, &self.decisions, out);
             }
         }
         if let Some(fold) = self.committed.get_mut(&change.slot) {

@@ -7,7 +7,7 @@ use trial_node::{Time, TopicPartition};
 use crate::PropertyInfo;
 use crate::model::Slot;
 use crate::transaction::decisions::{Completed, Decisions};
-use crate::transaction::fold::{Fold, Marker, Open};
+use crate::transaction::log_transactions::{LogTransactions, Marker, OpenTransaction};
 use crate::violation::Findings;
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
@@ -18,11 +18,11 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 };
 
 /// Checks a committed marker that ends a transaction.
-pub(crate) fn judge_marker(
+pub(crate) fn check_marker(
     at: Time,
     name: &TopicPartition,
     marker: &Marker,
-    open: &Open,
+    open: &OpenTransaction,
     decisions: &Decisions,
     out: &mut Findings,
 ) {
@@ -56,10 +56,10 @@ pub(crate) fn judge_marker(
 }
 
 /// Checks that transactions logged as complete are no longer open in any partition.
-pub(crate) fn judge_completed(
+pub(crate) fn check_completed(
     at: Time,
     completed: &[Completed],
-    committed: &BTreeMap<Slot, Fold>,
+    committed: &BTreeMap<Slot, LogTransactions>,
     out: &mut Findings,
 ) {
     for Completed { producer_id, partitions } in completed {

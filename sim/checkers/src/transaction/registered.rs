@@ -4,7 +4,7 @@ use trial_node::view::{BatchView, TransactionState};
 use trial_node::{Time, TopicPartition};
 
 use crate::PropertyInfo;
-use crate::transaction::decisions::{Current, Decisions};
+use crate::transaction::decisions::{Decisions, LoggedTransaction};
 use crate::violation::Findings;
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
@@ -16,7 +16,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 };
 
 /// Checks a committed batch that opens a transaction in its partition.
-pub(crate) fn judge(
+pub(crate) fn check(
     at: Time,
     name: &TopicPartition,
     batch: &BatchView,
@@ -34,8 +34,9 @@ pub(crate) fn judge(
         )
     };
     // Ending a transaction may already have bumped the epoch (KIP-360).
-    let of_epoch =
-        |t: &Current| t.state != TransactionState::Ongoing || t.producer_epoch == batch.producer_epoch;
+    let of_epoch = |t: &LoggedTransaction| {
+        t.state != TransactionState::Ongoing || t.producer_epoch == batch.producer_epoch
+    };
     if current.is_some_and(|t| !is_over(t.state) && of_epoch(t) && t.partitions.contains(name)) {
         return;
     }

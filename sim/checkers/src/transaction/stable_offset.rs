@@ -7,7 +7,7 @@ use trial_node::{Disk, DiskError, Offset, ProducerId, Time, TopicIdPartition};
 
 use crate::PropertyInfo;
 use crate::model::Change;
-use crate::transaction::fold::{Fold, Marker, Open};
+use crate::transaction::log_transactions::{LogTransactions, Marker, OpenTransaction};
 use crate::violation::Findings;
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
@@ -16,13 +16,13 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-98",
 };
 
-pub(crate) fn judge(
+pub(crate) fn check(
     at: Time,
     broker: &dyn BrokerView,
     disk: &mut dyn Disk,
     tp: TopicIdPartition,
     change: &Change<'_>,
-    fold: &mut Fold,
+    fold: &mut LogTransactions,
     out: &mut Findings,
 ) -> Result<(), DiskError> {
     let Some(view) = broker.replica(tp) else { return Ok(()) };
@@ -44,8 +44,11 @@ pub(crate) fn judge(
     broker.open_transactions(tp, &mut |t| {
         open.insert(t.producer_id, t.first_offset);
     });
-    let expected: BTreeMap<ProducerId, Offset> =
-        fold.all_open().iter().map(|(id, Open { first_offset, .. })| (*id, *first_offset)).collect();
+    let expected: BTreeMap<ProducerId, Offset> = fold
+        .all_open()
+        .iter()
+        .map(|(id, OpenTransaction { first_offset, .. })| (*id, *first_offset))
+        .collect();
     if open != expected {
         out.report(
             at,
@@ -74,7 +77,7 @@ pub(crate) fn judge(
     if indexed == expected {
         return Ok(());
     }
-    if change.compacted && fits_what_is_left(broker, disk, tp, from, &indexed)? {
+    if change.compacted && matches_compacted_log(broker, disk, tp, from, &indexed)? {
         // Adopt the compacted index, so that each cleaning costs only one full scan of the log.
         fold.replace_aborted(from, indexed);
     } else {
@@ -98,7 +101,7 @@ pub(crate) fn judge(
 /// Returns true if the index is valid for a compacted log. It must cover all remaining records of each
 /// aborted transaction, and no other transaction of the same producer. An entry may also cover removed
 /// records if the marker's segment was not rewritten.
-fn fits_what_is_left(
+fn matches_compacted_log(
     broker: &dyn BrokerView,
     disk: &mut dyn Disk,
     tp: TopicIdPartition,
@@ -107,7 +110,7 @@ fn fits_what_is_left(
 ) -> Result<bool, DiskError> {
     let mut batches = Vec::new();
     broker.batches(disk, tp, Offset::ZERO, &mut |batch| batches.push(batch))?;
-    let mut left = Fold::default();
+    let mut left = LogTransactions::default();
     let mut others = BTreeMap::new();
     for batch in batches.iter().filter(|batch| batch.transactional) {
         if !batch.control {

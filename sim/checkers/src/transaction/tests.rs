@@ -12,7 +12,7 @@ use trial_node::{
 use trial_wire::{TopicName, Uuid};
 
 use crate::Checkers;
-use crate::testing::{Fake, FakeReplica, batch, evidence, only};
+use crate::testing::{FakeBroker, FakeReplica, batch, evidence, only};
 
 const PRODUCER: ProducerId = ProducerId(7);
 
@@ -48,36 +48,36 @@ fn aborted(r: &mut FakeReplica) {
 }
 
 #[test]
-fn a_wrong_stable_offset_or_index_is_found() {
-    let judge = |change: &dyn Fn(&mut FakeReplica)| {
+fn detects_a_wrong_stable_offset_or_index() {
+    let check = |change: &dyn Fn(&mut FakeReplica)| {
         let mut checkers = only("last-stable-offset");
-        Fake::new(1).step(&mut checkers, change);
+        FakeBroker::new(1).step(&mut checkers, change);
         evidence(&checkers).join(" and ")
     };
-    assert_eq!(judge(&aborted), "");
+    assert_eq!(check(&aborted), "");
     // The marker is there but not committed.
     let unreplicated = |r: &mut FakeReplica| {
         aborted(r);
         (r.high_watermark, r.last_stable_offset) = (2, Some(1));
     };
-    assert_eq!(judge(&unreplicated), "");
+    assert_eq!(check(&unreplicated), "");
     let too_high = |r: &mut FakeReplica| {
         aborted(r);
         r.high_watermark = 2;
     };
-    assert_eq!(judge(&too_high), "broker 1 reports last stable offset 2 for orders-0, but its log implies 1");
+    assert_eq!(check(&too_high), "broker 1 reports last stable offset 2 for orders-0, but its log implies 1");
     let unindexed = |r: &mut FakeReplica| {
         aborted(r);
         r.aborted.clear();
     };
     let what = "broker 1 reports 0 aborted transactions in orders-0 from offset 0, but its log has 1";
-    assert_eq!(judge(&unindexed), what);
+    assert_eq!(check(&unindexed), what);
     let committed = |r: &mut FakeReplica| {
         aborted(r);
         r.commits = vec![2];
         r.aborted.clear();
     };
-    assert_eq!(judge(&committed), "");
+    assert_eq!(check(&committed), "");
     let forgotten = |r: &mut FakeReplica| {
         aborted(r);
         r.batches.pop();
@@ -85,20 +85,20 @@ fn a_wrong_stable_offset_or_index_is_found() {
         (r.high_watermark, r.last_stable_offset) = (2, Some(1));
     };
     assert_eq!(
-        judge(&forgotten),
+        check(&forgotten),
         "broker 1 reports open transactions [] in orders-0, but its log has [7 from 1]"
     );
     let known = |r: &mut FakeReplica| {
         forgotten(r);
         r.open = vec![open(1)];
     };
-    assert_eq!(judge(&known), "");
+    assert_eq!(check(&known), "");
 }
 
 #[test]
-fn what_a_cleaning_took_out_of_the_index_is_looked_at_once() {
+fn a_compacted_index_is_verified_only_once() {
     let mut checkers = only("last-stable-offset");
-    let mut broker = Fake::new(1);
+    let mut broker = FakeBroker::new(1);
     broker.step(&mut checkers, aborted);
     let transaction = |r: &mut FakeReplica, first: i64, commit: bool| {
         r.batches.extend([in_transaction(first, false), in_transaction(first + 1, true)]);
@@ -125,7 +125,7 @@ fn what_a_cleaning_took_out_of_the_index_is_looked_at_once() {
 #[test]
 fn a_truncated_transaction_is_forgotten() {
     let mut checkers = only("last-stable-offset");
-    let mut broker = Fake::new(1);
+    let mut broker = FakeBroker::new(1);
     broker.step(&mut checkers, aborted);
     broker.step(&mut checkers, |r| {
         r.batches.truncate(2);
@@ -153,7 +153,12 @@ fn log_value(state: TransactionState, partitions: BTreeSet<TopicPartition>) -> T
 }
 
 /// Makes the coordinator log a new state for [`PRODUCER`]'s transaction.
-fn coordinator(checkers: &mut Checkers, broker: &mut Fake, state: TransactionState, partitions: &[&str]) {
+fn coordinator(
+    checkers: &mut Checkers,
+    broker: &mut FakeBroker,
+    state: TransactionState,
+    partitions: &[&str],
+) {
     let partitions = partitions.iter().map(|topic| TopicPartition::new((*topic).to_owned(), 0));
     let value = log_value(state, partitions.collect());
     let record = encode("billing-0", Some(&value), 2);
@@ -167,16 +172,16 @@ fn coordinator(checkers: &mut Checkers, broker: &mut Fake, state: TransactionSta
 }
 
 /// Two brokers: one leads `__transaction_state`, the other `orders`.
-fn cluster() -> (Fake, Fake) {
+fn cluster() -> (FakeBroker, FakeBroker) {
     let topic = TopicName("__transaction_state".into());
     let tp = TopicIdPartition { topic_id: Uuid::from_u128(8), partition: 0 };
-    let mut coordinator = Fake::new(1);
+    let mut coordinator = FakeBroker::new(1);
     (coordinator.topic, coordinator.tp) = (topic, tp);
-    (coordinator, Fake::new(2))
+    (coordinator, FakeBroker::new(2))
 }
 
 /// Appends a batch that is committed at once.
-fn append(checkers: &mut Checkers, broker: &mut Fake, new: BatchView, commits: bool) {
+fn append(checkers: &mut Checkers, broker: &mut FakeBroker, new: BatchView, commits: bool) {
     broker.step(checkers, |r| {
         r.leader = true;
         r.high_watermark = new.base_offset.0 + 1;
@@ -188,7 +193,7 @@ fn append(checkers: &mut Checkers, broker: &mut Fake, new: BatchView, commits: b
 }
 
 #[test]
-fn a_transaction_that_nobody_knows_is_found() {
+fn detects_an_unregistered_transaction() {
     let (mut one, mut two) = cluster();
     let mut checkers = only("transaction-registered");
     coordinator(&mut checkers, &mut one, TransactionState::Ongoing, &["orders"]);
@@ -213,8 +218,8 @@ fn a_transaction_that_nobody_knows_is_found() {
 }
 
 #[test]
-fn a_marker_that_nobody_decided_is_found() {
-    let judge = |decision: TransactionState, commits: bool, complete: bool| {
+fn detects_a_marker_without_a_decision() {
+    let check = |decision: TransactionState, commits: bool, complete: bool| {
         let (mut one, mut two) = cluster();
         let mut checkers = only("transaction-marker");
         coordinator(&mut checkers, &mut one, TransactionState::Ongoing, &["orders"]);
@@ -226,26 +231,26 @@ fn a_marker_that_nobody_decided_is_found() {
         coordinator(&mut checkers, &mut one, TransactionState::CompleteCommit, &[]);
         evidence(&checkers).join(" and ")
     };
-    assert_eq!(judge(TransactionState::PrepareCommit, true, false), "");
-    assert_eq!(judge(TransactionState::PrepareAbort, false, false), "");
+    assert_eq!(check(TransactionState::PrepareCommit, true, false), "");
+    assert_eq!(check(TransactionState::PrepareAbort, false, false), "");
     let ends = |kind| {
         format!(
             "orders-0 offset 1: the transaction of producer 7 (epoch 0, first offset 0) ends with an \
              unexpected {kind} marker of epoch 0"
         )
     };
-    assert_eq!(judge(TransactionState::PrepareAbort, true, false), ends("commit"));
-    assert_eq!(judge(TransactionState::Ongoing, false, false), ends("abort"));
+    assert_eq!(check(TransactionState::PrepareAbort, true, false), ends("commit"));
+    assert_eq!(check(TransactionState::Ongoing, false, false), ends("abort"));
     let what = "the coordinator of producer 7 marked its transaction complete";
-    assert_eq!(judge(TransactionState::PrepareCommit, true, true), what);
+    assert_eq!(check(TransactionState::PrepareCommit, true, true), what);
 }
 
 #[test]
-fn transactions_that_a_run_began_with_are_not_judged_and_new_ones_are() {
+fn only_transactions_from_this_run_are_checked() {
     for name in ["transaction-registered", "transaction-marker"] {
         let mut checkers = only(name);
         checkers.begins_with_data();
-        let mut two = Fake::new(2);
+        let mut two = FakeBroker::new(2);
         // The old transaction appears in the log before it is committed. A new, unregistered one follows.
         two.step(&mut checkers, |r| {
             aborted(r);
@@ -265,10 +270,10 @@ fn transactions_that_a_run_began_with_are_not_judged_and_new_ones_are() {
 }
 
 #[test]
-fn a_log_that_another_leader_has_overwritten_is_judged() {
+fn inherited_offsets_are_checked_once_overwritten() {
     let mut checkers = only("transaction-registered");
     checkers.begins_with_data();
-    let mut two = Fake::new(2);
+    let mut two = FakeBroker::new(2);
     two.step(&mut checkers, |r| {
         r.batches = vec![batch(0, 0, 1), batch(1, 0, 1)];
         r.high_watermark = 1;
@@ -283,8 +288,8 @@ fn a_log_that_another_leader_has_overwritten_is_judged() {
 }
 
 #[test]
-fn a_decision_that_a_run_began_with_stands_before_it_is_committed_again() {
-    let judge = |commits: bool| {
+fn inherited_decisions_apply_before_they_are_recommitted() {
+    let check = |commits: bool| {
         let (mut one, mut two) = cluster();
         // Data from the previous session, which this run's checkers never saw.
         let mut unseen = only("transaction-marker");
@@ -301,7 +306,7 @@ fn a_decision_that_a_run_began_with_stands_before_it_is_committed_again() {
         coordinator(&mut checkers, &mut one, TransactionState::CompleteCommit, &[]);
         evidence(&checkers).len()
     };
-    assert_eq!((judge(true), judge(false)), (0, 1));
+    assert_eq!((check(true), check(false)), (0, 1));
 }
 
 #[test]
@@ -317,7 +322,7 @@ fn a_marker_that_an_administrator_asked_for_needs_no_decision() {
 }
 
 #[test]
-fn a_coordinator_that_forgot_is_found() {
+fn detects_a_coordinator_that_lost_state() {
     let mut one = cluster().0;
     one.transactions = Some(TransactionCoordinator::new(TransactionConfig::default()));
     let mut checkers = only("coordinator-replay");
@@ -338,14 +343,14 @@ fn a_coordinator_that_forgot_is_found() {
 }
 
 #[test]
-fn a_read_above_the_high_watermark_is_found() {
+fn detects_a_read_above_the_high_watermark() {
     let read = |offset| trial_node::ClientEvent::Polled {
         consumer: 3,
         tp: TopicPartition::new("orders", 0),
         records: vec![PolledRecord { offset: Offset(offset), id: None }],
     };
     let mut checkers = only("above-high-watermark");
-    Fake::new(1).step(&mut checkers, aborted);
+    FakeBroker::new(1).step(&mut checkers, aborted);
     checkers.client_event(Time(2), &read(2));
     assert_eq!(evidence(&checkers), nothing());
     checkers.client_event(Time(2), &read(3));
@@ -355,7 +360,7 @@ fn a_read_above_the_high_watermark_is_found() {
     );
 
     let mut checkers = only("above-high-watermark");
-    let mut one = Fake::new(1);
+    let mut one = FakeBroker::new(1);
     one.step(&mut checkers, |r| {
         aborted(r);
         r.high_watermark = 1;

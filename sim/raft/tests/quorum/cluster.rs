@@ -37,10 +37,10 @@ pub struct Summary {
 }
 
 enum Event {
-    Request { from: usize, to: usize, life: u32, id: RequestId, version: i16, body: RequestKind },
-    Response { to: usize, life: u32, id: RequestId, body: ResponseKind },
-    Failure { to: usize, life: u32, id: RequestId },
-    Timeout { node: usize, life: u32 },
+    Request { from: usize, to: usize, incarnation: u32, id: RequestId, version: i16, body: RequestKind },
+    Response { to: usize, incarnation: u32, id: RequestId, body: ResponseKind },
+    Failure { to: usize, incarnation: u32, id: RequestId },
+    Timeout { node: usize, incarnation: u32 },
     Restart { node: usize },
     Heal,
     Fault,
@@ -62,7 +62,7 @@ struct Node {
     disk: TestDisk,
     rng: Rng,
     /// Incremented on each restart.
-    life: u32,
+    incarnation: u32,
     timer: Option<Time>,
     tokens: BTreeMap<RequestToken, (usize, u32, RequestId)>,
     last_token: u64,
@@ -77,9 +77,9 @@ struct Node {
 }
 
 /// An append that has not been acknowledged.
-struct Waiting {
+struct PendingAppend {
     node: usize,
-    life: u32,
+    incarnation: u32,
     epoch: LeaderEpoch,
     offset: Offset,
 }
@@ -100,7 +100,7 @@ pub struct Cluster {
     leaders: BTreeMap<LeaderEpoch, usize>,
     elected: BTreeSet<LeaderEpoch>,
     committed: BTreeMap<i64, CommittedBatch>,
-    waiting: Vec<Waiting>,
+    waiting: Vec<PendingAppend>,
     acknowledged: Vec<(Offset, LeaderEpoch)>,
     steps: u64,
     snapshots_loaded: u64,
@@ -123,7 +123,7 @@ impl Cluster {
                 raft: None,
                 disk: TestDisk::default(),
                 rng: Rng::named(plan.seed, &format!("node{index}")),
-                life: 0,
+                incarnation: 0,
                 timer: None,
                 tokens: BTreeMap::new(),
                 last_token: 0,
@@ -229,31 +229,31 @@ impl Cluster {
 
     fn handle(&mut self, event: Event) {
         match event {
-            Event::Request { from, to, life, id, version, body } => {
+            Event::Request { from, to, incarnation, id, version, body } => {
                 if self.cut[from][to] {
                     return;
                 }
                 let node = &mut self.nodes[to];
                 if node.raft.is_none() {
                     let after = self.delay();
-                    return self.at(after, Event::Failure { to: from, life, id });
+                    return self.at(after, Event::Failure { to: from, incarnation, id });
                 }
                 node.last_token += 1;
                 let token = RequestToken(node.last_token);
-                node.tokens.insert(token, (from, life, id));
+                node.tokens.insert(token, (from, incarnation, id));
                 self.step(to, |raft, env| raft.handle_request(env, token, version, &body));
             }
-            Event::Response { to, life, id, body } if self.is_alive(to, life) => {
+            Event::Response { to, incarnation, id, body } if self.is_alive(to, incarnation) => {
                 // This step does the most disk operations, so crash it more often.
                 if matches!(body, ResponseKind::FetchSnapshot(_)) {
                     self.dies_one_in = 20;
                 }
                 self.step(to, |raft, env| raft.handle_response(env, id, body));
             }
-            Event::Failure { to, life, id } if self.is_alive(to, life) => {
+            Event::Failure { to, incarnation, id } if self.is_alive(to, incarnation) => {
                 self.step(to, |raft, env| raft.handle_failure(env, id));
             }
-            Event::Timeout { node, life } if self.is_alive(node, life) => {
+            Event::Timeout { node, incarnation } if self.is_alive(node, incarnation) => {
                 self.nodes[node].timer = None;
                 self.step(node, |raft, env| raft.handle_timeout(env));
             }
@@ -279,8 +279,8 @@ impl Cluster {
         }
     }
 
-    fn is_alive(&self, node: usize, life: u32) -> bool {
-        self.nodes[node].life == life && self.nodes[node].raft.is_some()
+    fn is_alive(&self, node: usize, incarnation: u32) -> bool {
+        self.nodes[node].incarnation == incarnation && self.nodes[node].raft.is_some()
     }
 
     fn delay(&mut self) -> Span {
@@ -362,7 +362,7 @@ impl Cluster {
         config.append_linger = self.linger;
         config.fetch_max_bytes = 400;
         let node = &mut self.nodes[index];
-        node.life += 1;
+        node.incarnation += 1;
         node.timer = None;
         node.applied = OffsetAndEpoch::default();
         node.digest = 0;
@@ -385,7 +385,7 @@ impl Cluster {
             let count = self.rng.between(1, 3);
             let values: Vec<Bytes> =
                 (0..count).map(|_| Bytes::from(self.rng.next_u64().to_string())).collect();
-            let life = self.nodes[index].life;
+            let incarnation = self.nodes[index].incarnation;
             let mut appended = None;
             self.step(index, |raft, env| {
                 let (_, epoch) = raft.leader_and_epoch();
@@ -397,7 +397,7 @@ impl Cluster {
                 Ok(())
             });
             if let Some((epoch, offset)) = appended {
-                self.waiting.push(Waiting { node: index, life, epoch, offset });
+                self.waiting.push(PendingAppend { node: index, incarnation, epoch, offset });
             }
             if self.rng.chance(1, 40) {
                 self.snapshot(index);
@@ -461,9 +461,10 @@ impl Cluster {
             && node.timer.is_none_or(|timer| deadline < timer)
         {
             node.timer = Some(deadline);
-            let life = node.life;
+            let incarnation = node.incarnation;
             self.sequence += 1;
-            self.events.insert((deadline.max(self.now), self.sequence), Event::Timeout { node: index, life });
+            self.events
+                .insert((deadline.max(self.now), self.sequence), Event::Timeout { node: index, incarnation });
         }
     }
 
@@ -471,23 +472,26 @@ impl Cluster {
         self.digest = mix(self.digest, self.now.0 ^ index as u64);
         let lost = self.rng.below(100) < self.loss_percent;
         let after = self.delay();
-        let life = self.nodes[index].life;
+        let incarnation = self.nodes[index].incarnation;
         match output {
             Output::Request { to, id, api_version, body } => {
                 let to = to.0 as usize - 1;
                 if !lost {
-                    self.at(after, Event::Request { from: index, to, life, id, version: api_version, body });
+                    self.at(
+                        after,
+                        Event::Request { from: index, to, incarnation, id, version: api_version, body },
+                    );
                 } else if self.rng.chance(1, 2) {
-                    self.at(after, Event::Failure { to: index, life, id });
+                    self.at(after, Event::Failure { to: index, incarnation, id });
                 }
             }
             Output::Response { token, body } => {
-                let (to, life, id) =
+                let (to, incarnation, id) =
                     self.nodes[index].tokens.remove(&token).expect("one response per request");
                 if !lost && !self.cut[index][to] {
-                    self.at(after, Event::Response { to, life, id, body });
+                    self.at(after, Event::Response { to, incarnation, id, body });
                 } else if lost && self.rng.chance(1, 2) {
-                    self.at(after, Event::Failure { to, life, id });
+                    self.at(after, Event::Failure { to, incarnation, id });
                 }
             }
             Output::LeaderChanged { leader, epoch } if leader == Some(NodeId(index as i32 + 1)) => {
@@ -520,13 +524,13 @@ impl Cluster {
             let first = *self.leaders.entry(view.epoch).or_insert(index);
             assert_eq!(first, index, "{seed}: two leaders in epoch {}", view.epoch);
         }
-        let life = node.life;
+        let incarnation = node.incarnation;
         let acknowledged = &mut self.acknowledged;
         self.waiting.retain(|waiting| {
             if waiting.node != index {
                 return true;
             }
-            if waiting.life != life || !view.is_leader || view.epoch != waiting.epoch {
+            if waiting.incarnation != incarnation || !view.is_leader || view.epoch != waiting.epoch {
                 return false;
             }
             if view.high_watermark.is_some_and(|high_watermark| high_watermark > waiting.offset) {
@@ -603,9 +607,9 @@ impl Cluster {
 }
 
 /// Prints the run's plan if the run panics.
-struct Witness(Plan);
+struct PrintPlanOnPanic(Plan);
 
-impl Drop for Witness {
+impl Drop for PrintPlanOnPanic {
     #[allow(clippy::print_stderr, reason = "a failure names its seed")]
     fn drop(&mut self) {
         if std::thread::panicking() {
@@ -615,7 +619,7 @@ impl Drop for Witness {
 }
 
 fn run(plan: Plan) -> Summary {
-    let _witness = Witness(plan);
+    let _witness = PrintPlanOnPanic(plan);
     Cluster::run(plan)
 }
 
@@ -665,7 +669,7 @@ fn one_voter_holds_under_faults() {
 }
 
 #[test]
-fn a_seed_repeats() {
+fn the_same_seed_gives_the_same_run() {
     let plan = Plan { seed: 7, voters: 3, observers: 1, faults_s: 30 };
     assert_eq!(run(plan), run(plan));
 }

@@ -10,7 +10,7 @@ use crate::member::*;
 
 /// Returns node 1 following node 3 in epoch 4, and the id of its first fetch.
 fn follower(log: &[(i32, usize)]) -> (Member, RequestId) {
-    let mut member = Member::start(config(1, 3), Before { log, state: Some((4, 3, -1)) });
+    let mut member = Member::start(config(1, 3), InitialState { log, state: Some((4, 3, -1)) });
     let (fetch, _) = member.request_to(3);
     (member, fetch)
 }
@@ -36,8 +36,9 @@ fn fail(member: &mut Member, id: RequestId) {
 }
 
 #[test]
-fn a_fetch_says_how_far_the_log_is() {
-    let mut member = Member::start(config(1, 3), Before { log: &[(1, 3), (2, 2)], state: Some((4, 3, -1)) });
+fn a_fetch_carries_the_log_end() {
+    let mut member =
+        Member::start(config(1, 3), InitialState { log: &[(1, 3), (2, 2)], state: Some((4, 3, -1)) });
     let (_, body) = member.request_to(3);
     let fetch = fetch_of(&body);
     assert_eq!((fetch.current_leader_epoch, fetch.fetch_offset, fetch.last_fetched_epoch), (4, 5, 2));
@@ -50,7 +51,7 @@ fn a_fetch_says_how_far_the_log_is() {
 }
 
 #[test]
-fn a_voter_flushes_before_it_fetches_on() {
+fn a_voter_flushes_before_its_next_fetch() {
     let (mut member, fetch) = follower(&[]);
     member.respond(fetch, fetch_response(records(1, [batch(0, 4, 1), batch(1, 4, 2)].concat().into())));
     assert_eq!(member.disk.operations, ["append __cluster_metadata-0/log", "sync __cluster_metadata-0/log"]);
@@ -66,7 +67,7 @@ fn a_voter_flushes_before_it_fetches_on() {
 
 #[test]
 fn an_observer_follows_and_neither_flushes_nor_votes() {
-    let mut member = Member::start(config(9, 3), Before::default());
+    let mut member = Member::start(config(9, 3), InitialState::default());
     let (to, id, body) = member.requests().remove(0);
     assert_eq!(fetch_of(&body).current_leader_epoch, 0);
     let fenced = fetch_partition(3, 4, -1).with_error_code(ErrorCode::FencedLeaderEpoch.code());
@@ -89,7 +90,7 @@ fn an_observer_follows_and_neither_flushes_nor_votes() {
 }
 
 #[test]
-fn the_high_watermark_does_not_pass_the_own_end() {
+fn the_high_watermark_is_capped_at_the_log_end() {
     let (mut member, fetch) = follower(&[(4, 2)]);
     member.respond(fetch, fetch_response(fetch_partition(3, 4, 7)));
     assert_eq!(member.high_watermark(), Some(2));
@@ -99,7 +100,7 @@ fn the_high_watermark_does_not_pass_the_own_end() {
 }
 
 #[test]
-fn a_log_that_has_parted_is_cut() {
+fn a_diverging_log_is_truncated() {
     let (mut member, fetch) = follower(&[(1, 3), (2, 2), (2, 2), (3, 2)]);
     member.respond(fetch, fetch_response(diverging(2, 5)));
     assert_eq!(member.end(), 5, "the leader's epoch 2 ended there");
@@ -108,7 +109,7 @@ fn a_log_that_has_parted_is_cut() {
 }
 
 #[test]
-fn an_epoch_that_the_leader_lacks_is_cut_step_by_step() {
+fn epochs_the_leader_lacks_are_truncated_step_by_step() {
     let (mut member, fetch) = follower(&[(1, 3), (3, 2)]);
     member.respond(fetch, fetch_response(diverging(2, 6)));
     assert_eq!(member.end(), 3, "the leader lacks epoch 3 and the follower lacks epoch 2");
@@ -125,7 +126,7 @@ fn an_epoch_that_the_leader_lacks_is_cut_step_by_step() {
 }
 
 #[test]
-fn what_is_committed_is_never_cut() {
+fn committed_records_are_never_truncated() {
     let (mut member, fetch) = follower(&[(4, 1), (4, 1)]);
     member.respond(fetch, fetch_response(fetch_partition(3, 4, 2)));
     let (fetch, ..) = fetch_at(&mut member);
@@ -134,7 +135,7 @@ fn what_is_committed_is_never_cut() {
 }
 
 #[test]
-fn batches_that_are_broken_are_left_out() {
+fn invalid_batches_are_dropped() {
     let (mut member, fetch) = follower(&[(4, 1)]);
     let mut torn = batch(2, 4, 1).to_vec();
     *torn.last_mut().unwrap() ^= 1;
@@ -160,7 +161,7 @@ fn batches_that_are_broken_are_left_out() {
 }
 
 #[test]
-fn a_leader_that_fails_is_asked_again_and_others_too() {
+fn a_failed_fetch_is_retried_with_the_leader_and_other_voters() {
     let (mut member, fetch) = follower(&[]);
     fail(&mut member, fetch);
     let (other, body) = member.request_to(2);
@@ -180,10 +181,10 @@ fn a_leader_that_fails_is_asked_again_and_others_too() {
 }
 
 #[test]
-fn a_request_without_an_answer_is_given_up() {
+fn an_unanswered_request_times_out() {
     let mut config = config(1, 3);
     config.fetch_timeout = trial_node::Span::from_secs(60);
-    let mut member = Member::start(config, Before { log: &[], state: Some((4, 3, -1)) });
+    let mut member = Member::start(config, InitialState { log: &[], state: Some((4, 3, -1)) });
     let (fetch, _) = member.request_to(3);
     member.sleep(1_999);
     assert_eq!(member.outputs(), []);
@@ -194,7 +195,7 @@ fn a_request_without_an_answer_is_given_up() {
 }
 
 #[test]
-fn a_leader_that_does_not_answer_is_given_up() {
+fn a_follower_gives_up_on_a_silent_leader() {
     let (mut member, fetch) = follower(&[]);
     member.sleep(1_500);
     member.respond(fetch, fetch_response(fetch_partition(3, 4, 0)));
@@ -208,7 +209,7 @@ fn a_leader_that_does_not_answer_is_given_up() {
 }
 
 #[test]
-fn an_answer_of_an_older_epoch_is_not_believed() {
+fn responses_from_older_epochs_are_ignored() {
     let (mut member, fetch) = follower(&[]);
     member.respond(fetch, fetch_response(fetch_partition(2, 3, 9)));
     assert_eq!((member.leader(), member.epoch(), member.high_watermark()), (Some(3), 4, None));

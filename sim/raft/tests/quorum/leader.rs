@@ -9,7 +9,7 @@ use trial_wire::{Batch, Batches, ControlRecord, ErrorCode, RequestKind, Response
 use crate::member::*;
 
 /// Returns the leader of a three-voter quorum in epoch `state.0 + 1`, with the given log.
-fn leader(before: Before<'_>) -> Member {
+fn leader(before: InitialState<'_>) -> Member {
     let mut member = Member::start(config(1, 3), before);
     member.win_election();
     member.outputs();
@@ -32,8 +32,8 @@ fn batches(member: &mut Member) -> Vec<(i64, i64, i32)> {
 }
 
 #[test]
-fn the_first_record_of_an_epoch_says_who_leads() {
-    let mut member = leader(Before { log: &[(1, 2)], state: Some((1, -1, -1)) });
+fn an_epoch_starts_with_a_leader_change_record() {
+    let mut member = leader(InitialState { log: &[(1, 2)], state: Some((1, -1, -1)) });
     assert_eq!(batches(&mut member), [(0, 2, 1), (2, 3, 2)]);
     let log = member.raft.log().clone();
     let batch = Batch::parse(log.batches(&mut member.disk)[1].3.clone()).unwrap();
@@ -53,8 +53,8 @@ fn the_first_record_of_an_epoch_says_who_leads() {
 
 /// Figure 8 of the Raft paper: an entry of an older epoch on a majority may still be lost.
 #[test]
-fn older_epochs_are_committed_only_with_the_own_one() {
-    let mut member = leader(Before { log: &[(1, 1), (2, 1)], state: Some((3, -1, -1)) });
+fn older_epochs_commit_only_with_the_current_one() {
+    let mut member = leader(InitialState { log: &[(1, 1), (2, 1)], state: Some((3, -1, -1)) });
     assert_eq!(batches(&mut member), [(0, 1, 1), (1, 2, 2), (2, 3, 4)]);
     member.ask(fetch_request(2, 4, 2, 2, -1));
     assert_eq!(member.high_watermark(), None, "epoch 2's entry is on two of three, but epoch 4's is not");
@@ -64,7 +64,7 @@ fn older_epochs_are_committed_only_with_the_own_one() {
 
 #[test]
 fn a_majority_commits() {
-    let mut member = Member::start(config(1, 5), Before::default());
+    let mut member = Member::start(config(1, 5), InitialState::default());
     while !matches!(member.raft.leader_and_epoch().1, LeaderEpoch(1)) {
         member.sleep_until_timeout();
         for (_, id, body) in member.requests() {
@@ -103,7 +103,7 @@ fn the_leader_flushes_before_it_counts_itself() {
 }
 
 #[test]
-fn a_fetch_is_held_until_there_is_news() {
+fn a_fetch_is_held_until_there_is_new_data() {
     let mut member = Member::leader_of_three();
     let fetch = member.ask(fetch_request(2, 1, 1, 1, 1));
     assert_eq!(member.response_to(fetch), None);
@@ -133,7 +133,7 @@ fn a_fetch_is_held_until_there_is_news() {
 }
 
 #[test]
-fn held_fetches_hear_of_a_commit() {
+fn a_commit_completes_held_fetches() {
     let mut member = Member::leader_of_three();
     member.append(&["a"]);
     let observer = member.ask(fetch_request(9, 1, 2, 1, -1));
@@ -159,14 +159,14 @@ fn fetches_are_checked() {
     assert_eq!(error(&mut member, fetch_request(2, 1, 0, 2, -1)), invalid);
     assert_eq!(error(&mut member, fetch_request(1, 1, 1, 1, -1)), invalid);
 
-    let mut follower = Member::start(config(1, 3), Before { log: &[], state: Some((4, 3, -1)) });
+    let mut follower = Member::start(config(1, 3), InitialState { log: &[], state: Some((4, 3, -1)) });
     let elsewhere = (code(ErrorCode::NotLeaderOrFollower), 3, 4);
     assert_eq!(error(&mut follower, fetch_request(2, 4, 0, 0, -1)), elsewhere);
 }
 
 #[test]
-fn a_log_that_parts_from_the_leaders_is_told_where() {
-    let mut member = leader(Before { log: &[(1, 3), (3, 2)], state: Some((4, -1, -1)) });
+fn a_diverging_follower_gets_the_diverging_epoch() {
+    let mut member = leader(InitialState { log: &[(1, 3), (3, 2)], state: Some((4, -1, -1)) });
     let diverging = |member: &mut Member, offset, epoch| {
         let partition = fetched(member.answer(fetch_request(2, 5, offset, epoch, -1)));
         assert_eq!((partition.error_code, partition.records.unwrap().len()), (0, 0));
@@ -199,7 +199,7 @@ fn a_leader_that_hears_no_majority_resigns() {
 }
 
 #[test]
-fn voters_are_told_who_leads_until_they_answer() {
+fn begin_quorum_epoch_is_resent_until_acknowledged() {
     let mut member = Member::leader_of_three();
     let told = begun(&mut member);
     assert_eq!(told.iter().map(|(to, _)| *to).collect::<Vec<_>>(), [2, 3]);
@@ -222,7 +222,7 @@ fn voters_are_told_who_leads_until_they_answer() {
 fn records_linger_together() {
     let mut config = config(1, 3);
     config.append_linger = Span::from_millis(25);
-    let mut member = Member::start(config, Before::default());
+    let mut member = Member::start(config, InitialState::default());
     member.win_election();
     assert_eq!(member.append(&["a", "b"]), Offset(2));
     member.sleep(10);

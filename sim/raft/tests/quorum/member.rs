@@ -45,14 +45,14 @@ pub struct Member {
 
 /// The initial disk contents: a log as `(epoch, records)` and a `quorum-state` as `(epoch, leader, vote)`.
 #[derive(Default)]
-pub struct Before<'a> {
+pub struct InitialState<'a> {
     pub log: &'a [(i32, usize)],
     pub state: Option<(i32, i32, i32)>,
 }
 
 impl Member {
     /// Starts a member from the given disk contents.
-    pub fn start(config: RaftConfig, before: Before<'_>) -> Member {
+    pub fn start(config: RaftConfig, before: InitialState<'_>) -> Member {
         let mut disk = TestDisk::default();
         let mut log = TestLog::open(&mut disk);
         let mut base = 0;
@@ -80,7 +80,7 @@ impl Member {
 
     /// Returns the leader of three voters in epoch 1, before it has committed or announced anything.
     pub fn leader_of_three() -> Member {
-        let mut member = Member::start(config(1, 3), Before::default());
+        let mut member = Member::start(config(1, 3), InitialState::default());
         member.win_election();
         member
     }

@@ -17,7 +17,7 @@ fn id(offset: i64, epoch: i32) -> OffsetAndEpoch {
 
 /// A single voter with offsets 0 to 5 committed: two records of epoch 1, the first record of epoch 2, and three more.
 fn committed() -> Member {
-    let mut member = Member::start(config(1, 1), Before { log: &[(1, 2)], state: Some((1, 1, 1)) });
+    let mut member = Member::start(config(1, 1), InitialState { log: &[(1, 2)], state: Some((1, 1, 1)) });
     member.append(&["a", "b"]);
     member.append(&["c"]);
     assert_eq!(member.high_watermark(), Some(6));
@@ -38,7 +38,7 @@ fn read(member: &mut Member, from: i64) -> Vec<i64> {
 }
 
 #[test]
-fn snapshots_are_of_what_is_committed() {
+fn snapshots_cover_only_committed_records() {
     let mut member = committed();
     let not_in_log = |id| Err(SnapshotError::NotInLog { id });
     assert_eq!(create(&mut member, id(7, 2)), not_in_log(id(7, 2)), "beyond the high watermark");
@@ -54,7 +54,7 @@ fn snapshots_are_of_what_is_committed() {
 }
 
 #[test]
-fn a_snapshot_is_durable_and_lets_the_log_before_it_go() {
+fn a_snapshot_is_durable_and_allows_log_cleanup() {
     let mut member = committed();
     create(&mut member, id(3, 2)).unwrap();
     create(&mut member, id(5, 2)).unwrap();
@@ -126,7 +126,7 @@ fn snapshot_chunk(response: ResponseKind) -> fetch_snapshot_response::PartitionS
 }
 
 #[test]
-fn a_follower_before_the_log_is_sent_to_the_snapshot() {
+fn a_follower_behind_the_log_start_gets_the_snapshot() {
     let mut member = committed();
     create(&mut member, id(5, 2)).unwrap();
     let offered = |member: &mut Member, offset, epoch| {
@@ -143,7 +143,7 @@ fn a_follower_before_the_log_is_sent_to_the_snapshot() {
 }
 
 #[test]
-fn a_snapshot_is_served_in_pieces() {
+fn a_snapshot_is_served_in_chunks() {
     let mut member = committed();
     create(&mut member, id(5, 2)).unwrap();
     let piece = snapshot_chunk(member.answer(fetch_snapshot(2, id(5, 2), 4, 3)));
@@ -162,9 +162,9 @@ fn a_snapshot_is_served_in_pieces() {
 // ---- The follower's side
 
 #[test]
-fn a_snapshot_of_an_epoch_that_has_not_begun_is_not_taken() {
+fn a_snapshot_from_a_future_epoch_is_rejected() {
     for epoch in [5, i32::MAX] {
-        let mut member = Member::start(config(1, 3), Before { log: &[], state: Some((4, 3, -1)) });
+        let mut member = Member::start(config(1, 3), InitialState { log: &[], state: Some((4, 3, -1)) });
         let (fetch, _) = member.request_to(3);
         member.respond(fetch, fetch_response(offer(id(10, epoch))));
         member.sleep(20);
@@ -217,14 +217,14 @@ fn asked(member: &mut Member) -> (trial_raft::RequestId, i64) {
 
 /// A follower of node 3 in epoch 4, with a log of its own, that was offered snapshot 10@3.
 fn offered() -> Member {
-    let mut member = Member::start(config(1, 3), Before { log: &[(1, 3)], state: Some((4, 3, -1)) });
+    let mut member = Member::start(config(1, 3), InitialState { log: &[(1, 3)], state: Some((4, 3, -1)) });
     let (fetch, _) = member.request_to(3);
     member.respond(fetch, fetch_response(offer(id(10, 3))));
     member
 }
 
 #[test]
-fn a_snapshot_takes_the_logs_place() {
+fn a_snapshot_replaces_the_log() {
     let mut member = offered();
     let (request, position) = asked(&mut member);
     assert_eq!(position, 0);
@@ -263,9 +263,9 @@ fn a_snapshot_takes_the_logs_place() {
 /// The node led epoch 3 and wrote records that were never replicated. The leader of epoch 4 then committed
 /// its records from epoch 2.
 #[test]
-fn a_snapshot_takes_the_place_of_a_log_that_ends_with_a_later_epoch() {
+fn a_snapshot_replaces_a_log_that_ends_in_a_later_epoch() {
     for written in [1, 7] {
-        let before = Before { log: &[(1, 3), (3, written)], state: Some((4, 3, -1)) };
+        let before = InitialState { log: &[(1, 3), (3, written)], state: Some((4, 3, -1)) };
         let mut member = Member::start(config(1, 3), before);
         let (fetch, body) = member.request_to(3);
         assert_eq!(fetch_of(&body).last_fetched_epoch, 3);
@@ -280,7 +280,7 @@ fn a_snapshot_takes_the_place_of_a_log_that_ends_with_a_later_epoch() {
 }
 
 #[test]
-fn a_crash_between_snapshot_and_truncation_is_made_good() {
+fn recovers_from_a_crash_between_snapshot_and_truncation() {
     let mut member = offered();
     let (request, _) = asked(&mut member);
     let mut before = member.disk.clone();
@@ -295,7 +295,7 @@ fn a_crash_between_snapshot_and_truncation_is_made_good() {
 }
 
 #[test]
-fn a_snapshot_that_is_gone_is_given_up() {
+fn download_of_a_deleted_snapshot_is_abandoned() {
     let mut member = offered();
     let (request, _) = asked(&mut member);
     member.respond(request, chunk(ErrorCode::SnapshotNotFound.code(), id(10, 3), 0, 0, b""));
@@ -305,7 +305,7 @@ fn a_snapshot_that_is_gone_is_given_up() {
 }
 
 #[test]
-fn a_piece_that_does_not_fit_is_asked_for_again() {
+fn a_mismatched_chunk_is_refetched() {
     let mut member = offered();
     let (request, _) = asked(&mut member);
     member.respond(request, chunk(0, id(10, 3), 6, 2, b"cdef"));

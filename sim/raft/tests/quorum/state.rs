@@ -6,7 +6,7 @@ use trial_raft::{Env, Raft, RaftConfig};
 
 use crate::disk::TestDisk;
 use crate::log::TestLog;
-use crate::member::{Before, Member, config, vote_request};
+use crate::member::{InitialState, Member, config, vote_request};
 
 const PATH: &str = "__cluster_metadata-0/quorum-state";
 
@@ -22,8 +22,8 @@ fn open(config: RaftConfig, disk: &mut TestDisk) -> Result<Raft<TestLog>, OpenEr
 }
 
 #[test]
-fn the_file_is_kafkas() {
-    let mut member = Member::start(config(1, 3), Before::default());
+fn the_file_uses_kafkas_format() {
+    let mut member = Member::start(config(1, 3), InitialState::default());
     member.vote(vote_request(2, 7, 0, 0, false));
     let file = member.disk.open(PATH, false).unwrap();
     let content = member.disk.read(file, 0, member.disk.len(file)).unwrap();
@@ -67,7 +67,7 @@ fn a_broken_file_does_not_open() {
 }
 
 #[test]
-fn voters_must_make_sense() {
+fn invalid_voter_sets_are_rejected() {
     let key = |voters: i32, change: &dyn Fn(&mut RaftConfig)| {
         let mut config = config(1, voters);
         change(&mut config);

@@ -14,7 +14,7 @@ const STATE_WRITTEN: [&str; 4] = [
     "sync_folder __cluster_metadata-0",
 ];
 
-fn voter(before: Before<'_>) -> Member {
+fn voter(before: InitialState<'_>) -> Member {
     Member::start(config(1, 3), before)
 }
 
@@ -31,7 +31,7 @@ fn asks(requests: Vec<(NodeId, trial_raft::RequestId, RequestKind)>) -> Vec<(i32
 
 #[test]
 fn a_vote_is_durable_before_the_answer() {
-    let mut member = voter(Before::default());
+    let mut member = voter(InitialState::default());
     assert_eq!(member.vote(vote_request(2, 1, 0, 0, false)), (0, true));
     let once = STATE_WRITTEN.map(str::to_owned).to_vec();
     assert_eq!(member.disk.operations, [once.clone(), once].concat(), "the epoch, then the vote");
@@ -44,8 +44,8 @@ fn a_vote_is_durable_before_the_answer() {
 }
 
 #[test]
-fn a_vote_needs_a_log_that_is_as_long() {
-    let log = Before { log: &[(1, 3), (2, 2)], state: Some((2, -1, -1)) };
+fn a_vote_requires_an_up_to_date_log() {
+    let log = InitialState { log: &[(1, 3), (2, 2)], state: Some((2, -1, -1)) };
     let mut member = voter(log);
     assert_eq!(member.vote(vote_request(2, 3, 4, 2, false)), (0, false), "shorter");
     assert_eq!(member.vote(vote_request(2, 3, 9, 1, false)), (0, false), "longer, but of an older epoch");
@@ -56,7 +56,7 @@ fn a_vote_needs_a_log_that_is_as_long() {
 
 #[test]
 fn votes_are_refused_with_their_reason() {
-    let mut member = voter(Before { log: &[], state: Some((5, -1, -1)) });
+    let mut member = voter(InitialState { log: &[], state: Some((5, -1, -1)) });
     let fenced = ErrorCode::FencedLeaderEpoch.code();
     assert_eq!(member.vote(vote_request(2, 4, 0, 0, false)), (fenced, false));
     let voters = ErrorCode::InconsistentVoterSet.code();
@@ -79,7 +79,7 @@ fn votes_are_refused_with_their_reason() {
 
 #[test]
 fn no_vote_in_an_epoch_that_has_a_leader() {
-    let mut member = voter(Before { log: &[], state: Some((5, 3, -1)) });
+    let mut member = voter(InitialState { log: &[], state: Some((5, 3, -1)) });
     assert_eq!(member.leader(), Some(3));
     assert_eq!(member.vote(vote_request(2, 5, 0, 0, false)), (0, false));
     assert_eq!(member.vote(vote_request(2, 6, 0, 0, false)), (0, true), "but in the next one");
@@ -88,7 +88,7 @@ fn no_vote_in_an_epoch_that_has_a_leader() {
 
 #[test]
 fn a_pre_vote_leaves_no_trace() {
-    let mut member = voter(Before { log: &[(1, 2)], state: Some((4, -1, -1)) });
+    let mut member = voter(InitialState { log: &[(1, 2)], state: Some((4, -1, -1)) });
     assert_eq!(member.vote(vote_request(2, 4, 2, 1, true)), (0, true));
     assert_eq!(member.vote(vote_request(3, 4, 2, 1, true)), (0, true), "any number of them");
     assert_eq!(member.vote(vote_request(3, 4, 1, 1, true)), (0, false), "not for a stale log");
@@ -98,7 +98,7 @@ fn a_pre_vote_leaves_no_trace() {
 
 #[test]
 fn a_pre_vote_is_denied_while_the_leader_answers() {
-    let mut member = voter(Before { log: &[], state: Some((4, 3, -1)) });
+    let mut member = voter(InitialState { log: &[], state: Some((4, 3, -1)) });
     let (fetch, _) = member.request_to(3);
     assert_eq!(member.vote(vote_request(2, 4, 0, 0, true)), (0, true), "it has not heard the leader yet");
     member.respond(fetch, fetch_response(fetch_partition(3, 4, 0)));
@@ -118,8 +118,8 @@ fn a_leader_grants_pre_votes_until_it_has_committed() {
 }
 
 #[test]
-fn an_election_goes_by_pre_vote_and_vote() {
-    let mut member = voter(Before { log: &[(1, 2)], state: Some((4, -1, -1)) });
+fn an_election_runs_a_pre_vote_then_a_vote() {
+    let mut member = voter(InitialState { log: &[(1, 2)], state: Some((4, -1, -1)) });
     member.outputs();
     member.sleep(2_000);
     let outputs = member.outputs();
@@ -169,7 +169,7 @@ fn an_election_goes_by_pre_vote_and_vote() {
 
 #[test]
 fn answers_to_pre_votes_do_not_elect() {
-    let mut member = voter(Before::default());
+    let mut member = voter(InitialState::default());
     while member.raft.leader_and_epoch().1 == LeaderEpoch(0) {
         member.sleep_until_timeout();
         let votes: Vec<_> = member.requests();
@@ -186,7 +186,7 @@ fn answers_to_pre_votes_do_not_elect() {
 
 #[test]
 fn a_prospective_that_hears_of_a_leader_follows_it() {
-    let mut member = voter(Before { log: &[], state: Some((4, -1, -1)) });
+    let mut member = voter(InitialState { log: &[], state: Some((4, -1, -1)) });
     member.outputs();
     member.sleep(2_000);
     let (ask, _) = member.request_to(2);
@@ -199,7 +199,7 @@ fn a_prospective_that_hears_of_a_leader_follows_it() {
 
 #[test]
 fn a_prospective_that_loses_returns_to_its_leader() {
-    let mut member = voter(Before { log: &[], state: Some((4, 3, -1)) });
+    let mut member = voter(InitialState { log: &[], state: Some((4, 3, -1)) });
     member.outputs();
     member.sleep(2_000);
     for (_, id, _) in member.requests() {
@@ -211,7 +211,7 @@ fn a_prospective_that_loses_returns_to_its_leader() {
 
 #[test]
 fn a_candidate_that_loses_waits_and_asks_again() {
-    let mut member = voter(Before { log: &[], state: Some((1, -1, 1)) });
+    let mut member = voter(InitialState { log: &[], state: Some((1, -1, 1)) });
     let requests = member.requests();
     assert_eq!(asks(requests.clone()), [(2, 1, false), (3, 1, false)], "it was a candidate when it stopped");
     for (_, id, _) in requests {
@@ -224,8 +224,8 @@ fn a_candidate_that_loses_waits_and_asks_again() {
 }
 
 #[test]
-fn a_vote_that_fails_is_asked_for_again_after_a_pause() {
-    let mut member = voter(Before { log: &[], state: Some((1, -1, 1)) });
+fn a_failed_vote_request_is_retried_after_backoff() {
+    let mut member = voter(InitialState { log: &[], state: Some((1, -1, 1)) });
     let (ask, _) = member.request_to(2);
     let env = &mut trial_raft::Env { now: member.now, disk: &mut member.disk, rng: &mut member.rng };
     member.raft.handle_failure(env, ask).unwrap();
@@ -236,7 +236,7 @@ fn a_vote_that_fails_is_asked_for_again_after_a_pause() {
 }
 
 #[test]
-fn one_that_led_does_not_lead_that_epoch_again() {
+fn a_restarted_leader_does_not_resume_its_epoch() {
     let mut member = Member::leader_of_three();
     member.restart();
     assert!(!member.raft.is_leader());
@@ -248,13 +248,13 @@ fn one_that_led_does_not_lead_that_epoch_again() {
 
 #[test]
 fn an_epoch_in_the_log_counts_even_if_the_file_is_older() {
-    let member = voter(Before { log: &[(7, 1)], state: Some((3, 2, -1)) });
+    let member = voter(InitialState { log: &[(7, 1)], state: Some((3, 2, -1)) });
     assert_eq!((member.leader(), member.epoch()), (None, 7));
 }
 
 #[test]
 fn begin_quorum_epoch_makes_a_follower() {
-    let mut member = voter(Before { log: &[], state: Some((3, -1, 2)) });
+    let mut member = voter(InitialState { log: &[], state: Some((3, -1, 2)) });
     let error = |member: &mut Member, request| {
         let ResponseKind::BeginQuorumEpoch(response) = member.answer(request) else { panic!() };
         response.topics[0].partitions[0].error_code
@@ -272,8 +272,8 @@ fn begin_quorum_epoch_makes_a_follower() {
 }
 
 #[test]
-fn successors_stand_in_line() {
-    let mut member = voter(Before { log: &[], state: Some((4, 3, -1)) });
+fn successors_start_elections_in_rank_order() {
+    let mut member = voter(InitialState { log: &[], state: Some((4, 3, -1)) });
     member.outputs();
     member.answer(end_request(3, 4, &[2, 1]));
     assert_eq!(asks(member.requests()), []);
@@ -282,14 +282,14 @@ fn successors_stand_in_line() {
     member.sleep(1);
     assert_eq!(asks(member.requests()), [(2, 4, true), (3, 4, true)]);
 
-    let mut first = voter(Before { log: &[], state: Some((4, 3, -1)) });
+    let mut first = voter(InitialState { log: &[], state: Some((4, 3, -1)) });
     first.outputs();
     let token = first.ask(end_request(3, 4, &[1, 2]));
     assert_eq!(asks(first.requests()), [(2, 4, true), (3, 4, true)], "{token:?}");
 }
 
 #[test]
-fn a_leader_that_resigns_tells_all_until_they_know() {
+fn end_quorum_epoch_is_resent_until_acknowledged() {
     let mut member = Member::leader_of_three();
     member.ask(fetch_request(3, 1, 1, 1, 1));
     member.outputs();
@@ -343,7 +343,7 @@ fn a_newer_epoch_ends_a_leadership() {
 
 #[test]
 fn a_single_voter_elects_itself() {
-    let mut member = Member::start(config(1, 1), Before { log: &[(1, 2)], state: Some((1, 1, 1)) });
+    let mut member = Member::start(config(1, 1), InitialState { log: &[(1, 2)], state: Some((1, 1, 1)) });
     assert!(member.raft.is_leader());
     assert_eq!((member.epoch(), member.high_watermark()), (2, Some(3)));
     let offset = member.append(&["a", "b"]);
@@ -375,8 +375,8 @@ fn a_voter_that_is_about_to_stop_begins_no_election() {
 }
 
 #[test]
-fn the_last_epoch_is_nobodys() {
-    let mut member = voter(Before { log: &[], state: Some((5, 3, -1)) });
+fn the_maximum_epoch_is_rejected() {
+    let mut member = voter(InitialState { log: &[], state: Some((5, 3, -1)) });
     let (fetch, _) = member.request_to(3);
     member.outputs();
     let invalid = ErrorCode::InvalidRequest.code();
@@ -392,7 +392,7 @@ fn the_last_epoch_is_nobodys() {
 
     // The second-to-last epoch is valid, and running out of epochs fails cleanly.
     assert_eq!(member.vote(vote_request(2, i32::MAX - 1, 0, 0, false)), (0, true));
-    let mut member = Member::start(config(1, 3), Before { log: &[], state: Some((i32::MAX, 1, 1)) });
+    let mut member = Member::start(config(1, 3), InitialState { log: &[], state: Some((i32::MAX, 1, 1)) });
     let deadline = member.raft.poll_timeout().unwrap();
     member.now.mono = deadline;
     let env = &mut trial_raft::Env { now: member.now, disk: &mut member.disk, rng: &mut member.rng };

@@ -8,7 +8,7 @@ use super::{Acl, AclOperation, AclPermission, PatternType, ResourceType, WILDCAR
 use crate::KafkaPrincipal;
 
 /// The principal that matches every user.
-const EVERYBODY: &str = "User:*";
+const WILDCARD_PRINCIPAL: &str = "User:*";
 /// An arbitrary resource name that no ACL is expected to mention.
 const ANY_NAME: &str = "hardcode";
 
@@ -39,7 +39,7 @@ impl Patterns {
     }
 
     /// Returns the ACLs that match a resource name.
-    fn about<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a Uuid> {
+    fn matching<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a Uuid> {
         let wildcard = self.literal.get(WILDCARD.as_bytes()).filter(|_| name != WILDCARD);
         let literal = [self.literal.get(name.as_bytes()), wildcard];
         let ends = if self.prefixed.is_empty() { 0 } else { name.len() + 1 };
@@ -88,8 +88,9 @@ impl Authorizer {
             return true;
         }
         let (mut any, mut allowed) = (false, false);
-        let about = self.patterns.get(&resource_type).into_iter().flat_map(|patterns| patterns.about(name));
-        for id in about {
+        let matching =
+            self.patterns.get(&resource_type).into_iter().flat_map(|patterns| patterns.matching(name));
+        for id in matching {
             let acl = &self.acls[id];
             any = true;
             if applies(acl, who, operation) {
@@ -141,7 +142,7 @@ impl Authorizer {
 
 /// Returns true if an ACL that matches the resource also matches the principal and operation.
 fn applies(acl: &Acl, who: &KafkaPrincipal, operation: AclOperation) -> bool {
-    (acl.principal == *who.text() || acl.principal.as_str() == EVERYBODY)
+    (acl.principal == *who.text() || acl.principal.as_str() == WILDCARD_PRINCIPAL)
         && acl.host.as_str() == WILDCARD
         && (acl.operation == AclOperation::All
             || acl.operation == operation

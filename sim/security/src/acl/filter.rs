@@ -60,7 +60,7 @@ impl AclFilter {
         }
         let resource = match (self.pattern, &self.resource_name) {
             (_, None) | (Pattern::Any, _) => fits(&self.resource_name, &acl.resource_name),
-            (Pattern::Match, Some(name)) => acl.is_about(name),
+            (Pattern::Match, Some(name)) => acl.matches_resource(name),
             (Pattern::Is(_), Some(name)) => *name == acl.resource_name,
         };
         let pattern = match self.pattern {

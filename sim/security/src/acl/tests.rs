@@ -49,7 +49,7 @@ fn acls() -> impl Strategy<Value = Acl> {
 /// A reference model that follows Kafka's documentation literally.
 fn naive(acls: &[Acl], allow_without_acl: bool, who: &str, operation: AclOperation, name: &str) -> bool {
     use AclOperation::*;
-    let about: Vec<&Acl> = acls
+    let matching: Vec<&Acl> = acls
         .iter()
         .filter(|acl| acl.resource_type == ResourceType::Topic)
         .filter(|acl| match acl.pattern_type {
@@ -58,10 +58,10 @@ fn naive(acls: &[Acl], allow_without_acl: bool, who: &str, operation: AclOperati
         })
         .collect();
     let mine = |acl: &&&Acl| acl.host.as_str() == "*" && [who, "User:*"].contains(&acl.principal.as_str());
-    let denied = about.iter().filter(mine).any(|acl| {
+    let denied = matching.iter().filter(mine).any(|acl| {
         acl.permission == AclPermission::Deny && (acl.operation == All || acl.operation == operation)
     });
-    let allowed = about.iter().filter(mine).any(|acl| {
+    let allowed = matching.iter().filter(mine).any(|acl| {
         let implied = match acl.operation {
             All => true,
             Read | Write | Delete | Alter => operation == Describe,
@@ -70,12 +70,12 @@ fn naive(acls: &[Acl], allow_without_acl: bool, who: &str, operation: AclOperati
         };
         acl.permission == AclPermission::Allow && (implied || acl.operation == operation)
     });
-    !denied && (allowed || about.is_empty() && allow_without_acl)
+    !denied && (allowed || matching.is_empty() && allow_without_acl)
 }
 
 proptest! {
     #[test]
-    fn decides_as_the_naive_model(
+    fn matches_the_naive_model(
         given in prop::collection::vec(acls(), 0..12),
         gone in prop::collection::vec(any::<prop::sample::Index>(), 0..4),
         allow_without_acl: bool,
@@ -103,7 +103,7 @@ proptest! {
 
     /// Access to some resource implies `allows_any`. Without prefixed ACLs, the converse holds too.
     #[test]
-    fn any_resource_is_one_of_those_that_there_can_be(
+    fn allows_any_agrees_with_allows(
         given in prop::collection::vec(acls(), 0..8),
         prefixes: bool,
     ) {
@@ -119,7 +119,7 @@ proptest! {
     }
 
     #[test]
-    fn a_filter_made_of_a_rule_finds_it(acl in acls(), other in acls()) {
+    fn an_exact_filter_matches_its_acl(acl in acls(), other in acls()) {
         let filter = AclFilter::from_wire(
             (acl.resource_type.code(), Some(acl.resource_name.clone()), acl.pattern_type.code()),
             (Some(acl.principal.clone()), Some(acl.host.clone())),
@@ -133,17 +133,17 @@ proptest! {
 }
 
 #[test]
-fn match_finds_all_rules_about_a_resource() {
+fn match_finds_all_acls_for_a_resource() {
     use PatternType::{Literal, Prefixed};
     let given = (AclPermission::Allow, AclOperation::Read);
-    let about = |name| {
+    let matching = |name| {
         let filter = AclFilter::from_wire((2, Some(text(name)), 2), (None, None), (1, 1));
         let filter = filter.expect("the numbers are known");
         let patterns = [(Literal, "orders"), (Literal, "*"), (Prefixed, "ord"), (Prefixed, "x")];
         patterns.map(|pattern| filter.matches(&acl(pattern, "User:alice", given)))
     };
-    assert_eq!(about("orders"), [true, true, true, false]);
-    assert_eq!(about("ord"), [false, true, true, false]);
+    assert_eq!(matching("orders"), [true, true, true, false]);
+    assert_eq!(matching("ord"), [false, true, true, false]);
     assert_eq!(AclFilter::from_wire((0, None, 1), (None, None), (1, 1)), None);
     assert_eq!(AclFilter::from_wire((1, None, 0), (None, None), (1, 1)), None);
     assert_eq!(AclFilter::from_wire((1, None, 1), (None, None), (99, 1)), None);

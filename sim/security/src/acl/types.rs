@@ -155,7 +155,7 @@ pub struct Acl {
 
 impl Acl {
     /// Returns true if the ACL's pattern matches the resource name.
-    pub fn is_about(&self, name: &str) -> bool {
+    pub fn matches_resource(&self, name: &str) -> bool {
         match self.pattern_type {
             PatternType::Literal => {
                 self.resource_name.as_str() == name || self.resource_name.as_str() == WILDCARD

@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_message_is_none() {
+    fn malformed_messages_are_rejected() {
         for wrong in ["", "n,,", "p=tls,,n=u,r=x", "n,,n=u", "n,,n=u,r=", "n,x,n=u,r=x", "n,,m=x,n=u,r=x"] {
             assert_eq!(ClientFirst::parse(wrong), None, "{wrong:?}");
         }

@@ -24,7 +24,7 @@ enum State {
         gs2_header: String,
         nonce: String,
         /// The messages exchanged so far.
-        said: String,
+        transcript: String,
     },
     /// The exchange has ended.
     Done,
@@ -53,8 +53,8 @@ impl ScramServer {
         let text = std::str::from_utf8(message).map_err(|_| Refusal::Credentials)?;
         match std::mem::replace(&mut self.state, State::Done) {
             State::First { nonce } => self.first(text, &nonce, credential_of),
-            State::Final { username, credential, gs2_header, nonce, said } => {
-                self.last(text, &username, &credential, &gs2_header, &nonce, &said)
+            State::Final { username, credential, gs2_header, nonce, transcript } => {
+                self.last(text, &username, &credential, &gs2_header, &nonce, &transcript)
             }
             State::Done => Err(Refusal::Credentials),
         }
@@ -77,7 +77,7 @@ impl ScramServer {
         let nonce = format!("{}{nonce}", first.nonce);
         let answer = format!("r={nonce},s={},i={}", base64(&credential.salt), credential.iterations);
         self.state = State::Final {
-            said: format!("{},{answer}", first.bare),
+            transcript: format!("{},{answer}", first.bare),
             username: first.username,
             credential,
             gs2_header: first.gs2_header.to_owned(),
@@ -93,11 +93,11 @@ impl ScramServer {
         credential: &ScramCredential,
         gs2_header: &str,
         nonce: &str,
-        said: &str,
+        transcript: &str,
     ) -> Result<Step, Refusal> {
         let last = ClientFinal::parse(text).ok_or(Refusal::Credentials)?;
         let mechanism = self.mechanism;
-        let auth_message = format!("{said},{}", last.without_proof);
+        let auth_message = format!("{transcript},{}", last.without_proof);
         let signature = mechanism.hmac(&credential.stored_key, auth_message.as_bytes());
         let proves = last.proof.len() == signature.len()
             && mechanism.hash(&xor(&last.proof, &signature)) == credential.stored_key;

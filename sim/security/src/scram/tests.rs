@@ -22,7 +22,7 @@ fn credential() -> ScramCredential {
 }
 
 #[test]
-fn the_client_says_what_the_rfc_says() {
+fn client_matches_the_rfc_example() {
     let mut client = ScramClient::new(ScramMechanism::Sha256, USER, PASSWORD, CLIENT_NONCE.to_owned());
     assert_eq!(text(&client.first()), CLIENT_FIRST);
     let proof = client.step(SERVER_FIRST.as_bytes()).expect("a valid reply").expect("the proof is due");
@@ -32,7 +32,7 @@ fn the_client_says_what_the_rfc_says() {
 }
 
 #[test]
-fn the_server_says_what_the_rfc_says() {
+fn server_matches_the_rfc_example() {
     let mut server = ScramServer::new(ScramMechanism::Sha256, SERVER_NONCE.to_owned());
     let known = |user: &str| (user == USER).then(credential);
     let first = server.step(CLIENT_FIRST.as_bytes(), known);
@@ -65,7 +65,7 @@ fn both_ends_agree_with_every_mechanism() {
 }
 
 #[test]
-fn a_wrong_password_proves_nothing() {
+fn a_wrong_password_is_rejected() {
     let mut server = ScramServer::new(ScramMechanism::Sha256, SERVER_NONCE.to_owned());
     let mut client = ScramClient::new(ScramMechanism::Sha256, USER, "pencils", CLIENT_NONCE.to_owned());
     let Ok(Step::Continue(answer)) = server.step(&client.first(), |_| Some(credential())) else {
@@ -76,7 +76,7 @@ fn a_wrong_password_proves_nothing() {
 }
 
 #[test]
-fn strangers_and_impostors_are_refused() {
+fn unknown_users_and_impersonation_are_rejected() {
     let mut server = ScramServer::new(ScramMechanism::Sha256, SERVER_NONCE.to_owned());
     assert_eq!(server.step(CLIENT_FIRST.as_bytes(), |_| None), Err(Refusal::Credentials));
     let mut server = ScramServer::new(ScramMechanism::Sha256, SERVER_NONCE.to_owned());
@@ -85,7 +85,7 @@ fn strangers_and_impostors_are_refused() {
 }
 
 #[test]
-fn a_client_does_not_fall_for_another_nonce_or_few_iterations() {
+fn client_rejects_a_wrong_nonce_or_too_few_iterations() {
     let client = ScramClient::new(ScramMechanism::Sha256, USER, PASSWORD, CLIENT_NONCE.to_owned());
     for wrong in ["r=other,s=QQ==,i=4096", "r=rOprNGfwEbeRWgbNEkqOx,s=QQ==,i=4095", "e=unknown-user"] {
         assert!(client.clone().step(wrong.as_bytes()).is_err(), "{wrong}");

@@ -40,28 +40,28 @@ impl Marker {
 
 /// A transaction that is open in a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Open {
+pub(crate) struct OpenTransaction {
     pub(crate) producer_epoch: ProducerEpoch,
     pub(crate) first_offset: Offset,
 }
 
 /// The transaction state derived from one log.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Fold {
+pub(crate) struct LogTransactions {
     name: Option<TopicPartition>,
-    open: BTreeMap<ProducerId, Open>,
+    open: BTreeMap<ProducerId, OpenTransaction>,
     /// First offset and marker of transactions that ended, in the order of their markers.
     ended: Vec<(Offset, Offset)>,
     /// Aborted transactions in the order of their markers.
     aborted: Vec<AbortedTransactionView>,
 }
 
-impl Fold {
-    pub(crate) fn open(&self, producer_id: ProducerId) -> Option<Open> {
+impl LogTransactions {
+    pub(crate) fn open(&self, producer_id: ProducerId) -> Option<OpenTransaction> {
         self.open.get(&producer_id).copied()
     }
 
-    pub(crate) fn all_open(&self) -> &BTreeMap<ProducerId, Open> {
+    pub(crate) fn all_open(&self) -> &BTreeMap<ProducerId, OpenTransaction> {
         &self.open
     }
 
@@ -89,13 +89,15 @@ impl Fold {
 
     /// Applies a transactional data batch.
     pub(crate) fn data(&mut self, batch: &BatchView) {
-        let open = Open { producer_epoch: batch.producer_epoch, first_offset: batch.base_offset };
+        let open = OpenTransaction { producer_epoch: batch.producer_epoch, first_offset: batch.base_offset };
         self.open.entry(batch.producer_id).or_insert(open);
     }
 
     /// Applies a marker, ending its producer's open transaction.
     pub(crate) fn marker(&mut self, marker: &Marker) {
-        let Some(Open { first_offset, .. }) = self.open.remove(&marker.producer_id) else { return };
+        let Some(OpenTransaction { first_offset, .. }) = self.open.remove(&marker.producer_id) else {
+            return;
+        };
         self.ended.push((first_offset, marker.offset));
         if !marker.commit {
             let (producer_id, last_offset) = (marker.producer_id, marker.offset);
