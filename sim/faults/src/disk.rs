@@ -76,7 +76,7 @@ impl<T> DiskForm<T> {
     /// Validates the table and converts it to a fault of the given kind.
     pub(crate) fn checked(self, kind: FaultKind) -> Result<Fault<T>, PlanError> {
         let name = kind.name();
-        let stray = |key: &str| Err(value(name, format!("{key} does not belong here")));
+        let stray = |key: &str| Err(value(name, format!("{key} does not apply to this fault; remove it")));
         if self.ops.is_some() && kind != FaultKind::DiskError {
             return stray("ops");
         }
@@ -95,7 +95,7 @@ impl<T> DiskForm<T> {
             (Some(dir), None) => {
                 let plain = dir.trim_matches('/');
                 let what = match plain.is_empty() || plain.contains('/') {
-                    true => "dir is the name of one log directory, as in dir = \"d1\"".to_owned(),
+                    true => "dir must name a single log directory, as in dir = \"d1\"".to_owned(),
                     false => format!("dir = {dir:?}: write it without the slash, {plain:?}"),
                 };
                 return Err(value(name, what));
@@ -107,13 +107,16 @@ impl<T> DiskForm<T> {
         };
         let file = self.file.unwrap_or_else(|| SEGMENT.to_owned());
         if file.is_empty() || file.contains('/') {
-            return Err(value(name, "file is a file's name, or what it ends with, as in file = \"index\""));
+            return Err(value(name, "file must be a file name or suffix, as in file = \"index\""));
         }
         let what = match kind {
             FaultKind::DiskError => DiskFault::Error(match self.ops {
                 None => FailingOps::ALL,
                 Some(ops) if ops.is_empty() => {
-                    return Err(value(name, "ops: at least one of \"read\", \"write\" and \"sync\""));
+                    return Err(value(
+                        name,
+                        "ops must list at least one of \"read\", \"write\" and \"sync\"",
+                    ));
                 }
                 Some(ops) => FailingOps {
                     read: ops.contains(&OpForm::Read),
@@ -130,7 +133,7 @@ impl<T> DiskForm<T> {
             },
             FaultKind::MisdirectedWrite => DiskFault::MisdirectedWrite,
             FaultKind::FileLost => DiskFault::FileLost { file },
-            _ => unreachable!("the caller has a disk's fault"),
+            _ => unreachable!("only called for disk faults"),
         };
         Ok(Fault::Disk { on: self.on, part, what })
     }

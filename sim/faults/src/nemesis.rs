@@ -74,7 +74,7 @@ impl Nemesis {
             heals.retain(|heal| *heal > at);
             if heals.len() >= self.at_once_max as usize {
                 // Wait until one of them heals.
-                at = at.max(heals.iter().copied().min().expect("there is at least one"));
+                at = at.max(heals.iter().copied().min().expect("at least one fault is active"));
                 heals.retain(|heal| *heal > at);
             }
             let lasts = whole_millis(rng.between(self.lasts_min.0, self.lasts_max.0));
@@ -91,11 +91,14 @@ impl Nemesis {
 
     fn check(&self) -> Result<(), NemesisError> {
         let wrong = [
-            (self.kinds.is_empty(), "no kinds of fault to choose from"),
-            (self.kinds.contains(&FaultKind::Exec), "exec needs a command, and it has none"),
-            (self.brokers == 0, "a cluster has at least one broker"),
+            (self.kinds.is_empty(), "list at least one fault kind"),
+            (
+                self.kinds.contains(&FaultKind::Exec),
+                "exec faults need a command, so they cannot be generated",
+            ),
+            (self.brokers == 0, "the cluster must have at least one broker"),
             (self.gap.0 < 2_000_000, "the gap must be at least 2 ms"),
-            (self.lasts_min > self.lasts_max, "lasts_min is above lasts_max"),
+            (self.lasts_min > self.lasts_max, "lasts_min must not exceed lasts_max"),
             (self.at_once_max == 0, "at_once_max must be at least 1"),
         ];
         match wrong.iter().find(|(wrong, _)| *wrong) {
@@ -165,7 +168,7 @@ impl Nemesis {
             FaultKind::BitRot => self.disk(DiskFault::BitRot { file: "log".to_owned(), bits: 1 }, rng),
             FaultKind::MisdirectedWrite => self.disk(DiskFault::MisdirectedWrite, rng),
             FaultKind::FileLost => self.disk(DiskFault::FileLost { file: "log".to_owned() }, rng),
-            FaultKind::Exec => unreachable!("it was refused"),
+            FaultKind::Exec => unreachable!("rejected by check"),
         }
     }
 
@@ -227,7 +230,7 @@ mod tests {
     #[test]
     fn settings_that_contradict_each_other_are_errors() {
         let none = Nemesis { kinds: vec![], ..busy() };
-        assert_eq!(none.plan(1), Err(NemesisError("no kinds of fault to choose from")));
+        assert_eq!(none.plan(1), Err(NemesisError("list at least one fault kind")));
         assert!(Nemesis { at_once_max: 0, ..busy() }.plan(1).is_err());
         assert!(Nemesis { kinds: FaultKind::ALL.to_vec(), ..busy() }.plan(1).is_err());
         assert!(Nemesis { lasts_min: Span::from_secs(11), ..busy() }.plan(1).is_err());

@@ -94,7 +94,7 @@ pub enum ResolveError {
         name: String,
     },
     /// The plan uses a broker index that is out of range.
-    #[error("there is no broker {index}: the cluster has {count}, counted from 0")]
+    #[error("there is no broker {index}: the cluster has {count}, numbered from 0")]
     NoSuchBroker {
         /// The requested index.
         index: u32,
@@ -102,7 +102,7 @@ pub enum ResolveError {
         count: usize,
     },
     /// No host currently holds the role, so the fault cannot be injected.
-    #[error("at this instant there is no {role}")]
+    #[error("no host currently matches the target: {role}")]
     Vacant {
         /// The role.
         role: String,
@@ -178,7 +178,7 @@ impl fmt::Display for Target {
     }
 }
 
-const EXPECTED: &str = "a host's name, \"controller\", \"all_brokers\", \"all_clients\", a table with one of leader_of, \
+const EXPECTED: &str = "a host name, \"controller\", \"all_brokers\", \"all_clients\", a table with one of leader_of, \
                         followers_of, broker, group_coordinator_of and transaction_coordinator_of, or a list of these";
 const KEYS: &[&str] =
     &["leader_of", "followers_of", "broker", "group_coordinator_of", "transaction_coordinator_of"];

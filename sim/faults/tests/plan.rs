@@ -178,7 +178,7 @@ fn targets_that_stand_for_nobody_say_why() {
     let unknown = resolve(Target::Host("broker-9".to_owned())).unwrap_err();
     assert_eq!(unknown.to_string(), "there is no host called \"broker-9\"");
     let unknown = resolve(Target::Broker(3)).unwrap_err();
-    assert_eq!(unknown.to_string(), "there is no broker 3: the cluster has 3, counted from 0");
+    assert_eq!(unknown.to_string(), "there is no broker 3: the cluster has 3, numbered from 0");
     let lost = TopicPartition::new(StrBytes::from_static_str("lost"), 0);
     let vacant = Fault::Partition(Links::Around(Target::LeaderOf(lost))).resolve(&Cluster).unwrap_err();
     assert_eq!(vacant, ResolveError::Vacant { role: "leader of lost-0".to_owned() });

@@ -15,7 +15,7 @@ pub enum Refused {
     #[error(transparent)]
     Frame(FrameError),
     /// The first bytes belong to another protocol.
-    #[error("it begins as {0}")]
+    #[error("the client sent {0}")]
     Other(&'static str),
     /// The body is malformed.
     #[error(transparent)]
@@ -36,9 +36,9 @@ impl From<FrameError> for Refused {
             FrameError::Length { length, .. } => match &length.to_be_bytes() {
                 // A TLS alert or handshake record, in any version.
                 [0x15 | 0x16, 0x03, ..] => Refused::Other(
-                    "TLS, which this port does not speak: let the client set security.protocol to PLAINTEXT (or SASL_PLAINTEXT)",
+                    "TLS to a plaintext port; set its security.protocol to PLAINTEXT (or SASL_PLAINTEXT)",
                 ),
-                b"GET " | b"POST" | b"HEAD" => Refused::Other("HTTP, and this is a port for Kafka clients"),
+                b"GET " | b"POST" | b"HEAD" => Refused::Other("HTTP to a Kafka port"),
                 _ => Refused::Frame(error),
             },
             error => Refused::Frame(error),
@@ -99,7 +99,7 @@ mod tests {
 
     #[test]
     fn a_version_of_api_versions_that_nobody_knows_is_a_request() {
-        let taken = request(frame(18, 99, &[0, 1, b'x', 0, 1, 2, 3])).expect("it is one");
+        let taken = request(frame(18, 99, &[0, 1, b'x', 0, 1, 2, 3])).expect("the input is valid");
         assert_eq!((taken.correlation_id, taken.api_version, taken.client_id.as_str()), (7, 99, "x"));
         assert_eq!(*taken.body, RequestKind::ApiVersions(ApiVersionsRequest::default()));
     }
@@ -128,8 +128,8 @@ mod tests {
                 trial_wire::frame::split(&mut bytes::BytesMut::from(begin), trial_wire::frame::FRAME_MAX);
             Refused::from(split.expect_err("it is too long")).to_string()
         };
-        assert!(refused(&[0x16, 0x03, 0x01, 0x02, 0x00]).contains("as TLS, which this port does not speak"));
-        assert!(refused(b"GET / HTTP/1.1").contains("as HTTP"));
+        assert!(refused(&[0x16, 0x03, 0x01, 0x02, 0x00]).contains("sent TLS to a plaintext port"));
+        assert!(refused(b"GET / HTTP/1.1").contains("sent HTTP"));
         assert!(refused(&[0xff; 8]).starts_with("a frame of -1 bytes"));
     }
 

@@ -73,7 +73,7 @@ async fn answer(
         Ok(wish) => match carry_out(wish, events).await {
             Some(Ok(body)) => (StatusCode::OK, body),
             Some(Err(why)) => (StatusCode::BAD_REQUEST, error(&why)),
-            None => (StatusCode::SERVICE_UNAVAILABLE, error("the session is at its end")),
+            None => (StatusCode::SERVICE_UNAVAILABLE, error("the session has ended")),
         },
     };
     Ok(json(status, body))
@@ -129,7 +129,10 @@ impl Nonsense {
 /// Validates and routes an HTTP request.
 async fn wish(request: Request<Incoming>) -> Result<Wish, Nonsense> {
     if request.headers().contains_key(ORIGIN) {
-        return Err(Nonsense::new(StatusCode::FORBIDDEN, "web pages have no say here"));
+        return Err(Nonsense::new(
+            StatusCode::FORBIDDEN,
+            "requests from web pages are not allowed; remove the Origin header",
+        ));
     }
     let path = request.uri().path().to_owned();
     match (request.method(), path.as_str()) {
@@ -137,7 +140,7 @@ async fn wish(request: Request<Incoming>) -> Result<Wish, Nonsense> {
         (&Method::POST, "/fault") => {
             let body = Limited::new(request.into_body(), BODY_MAX).collect();
             let Ok(Ok(body)) = tokio::time::timeout(SLOW, body).await else {
-                let what = format!("the body did not come, or has more than {BODY_MAX} bytes");
+                let what = format!("the request body is incomplete or larger than {BODY_MAX} bytes");
                 return Err(Nonsense::new(StatusCode::BAD_REQUEST, what));
             };
             match String::from_utf8(body.to_bytes().into()) {
@@ -154,7 +157,10 @@ async fn wish(request: Request<Incoming>) -> Result<Wish, Nonsense> {
             Some(Ok(_)) => Err(Nonsense::method(path, "DELETE")),
             _ => {
                 let known = "GET /state, POST /fault, DELETE /fault/ID, POST /heal and POST /stop";
-                Err(Nonsense::new(StatusCode::NOT_FOUND, format!("there is no {path}; there are {known}")))
+                Err(Nonsense::new(
+                    StatusCode::NOT_FOUND,
+                    format!("unknown path {path}; the routes are {known}"),
+                ))
             }
         },
     }

@@ -50,7 +50,7 @@ impl Seats {
 
     /// Waits until the listener is below `max.connections`.
     pub(crate) async fn one(&self) -> OwnedSemaphorePermit {
-        self.of_broker.clone().acquire_owned().await.expect("it is never closed")
+        self.of_broker.clone().acquire_owned().await.expect("the semaphore is never closed")
     }
 
     /// Admits a connection from the given address.
@@ -66,7 +66,7 @@ impl Seats {
         let places = self.of_addresses.entry(from).or_insert_with(|| Arc::new(semaphore(most)));
         match places.clone().try_acquire_owned() {
             Ok(of_address) => Ok(Seat { _of_broker: of_broker, _of_address: of_address }),
-            Err(_) => Err(format!("{from} has {most} connections already (max.connections.per.ip)")),
+            Err(_) => Err(format!("{from} already has {most} connections (max.connections.per.ip)")),
         }
     }
 }
@@ -94,7 +94,7 @@ mod tests {
         let first = seats.take(seats.one().await, from(1)).expect("it is the first");
         let second = seats.take(seats.one().await, from(1));
         let why = seats.take(seats.one().await, from(1)).expect_err("it is the third");
-        assert_eq!(why, "127.0.0.1 has 2 connections already (max.connections.per.ip)");
+        assert_eq!(why, "127.0.0.1 already has 2 connections (max.connections.per.ip)");
         assert!(seats.take(seats.one().await, from(2)).is_ok());
         drop(first);
         assert!(seats.take(seats.one().await, from(1)).is_ok());

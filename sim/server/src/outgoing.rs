@@ -87,7 +87,7 @@ impl Buf for Pieces {
     }
 
     fn advance(&mut self, mut count: usize) {
-        self.remaining = self.remaining.checked_sub(count).expect("no more was written than there was");
+        self.remaining = self.remaining.checked_sub(count).expect("cannot advance past the end");
         while let Some(piece) = self.pieces.front_mut() {
             if count < piece.len() {
                 return piece.advance(count);

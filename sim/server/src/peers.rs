@@ -122,7 +122,7 @@ impl Peers {
             let mut frame = BytesMut::new();
             encode_request_frame(correlation_id, version, &request.client_id, &request.body, &mut frame)
                 .and_then(|()| cluster.request(peer.conn, request, frame.split_off(4).freeze()))
-                .expect("its version is one that can be encoded");
+                .expect("login requests are encodable");
             peer.unasked += 1;
         }
     }

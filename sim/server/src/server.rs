@@ -36,10 +36,10 @@ const INTERRUPTED: i32 = 128 + 2;
 #[derive(Debug, thiserror::Error)]
 pub enum ListenError {
     /// A wildcard address cannot be advertised to clients.
-    #[error("{0}: brokers tell clients their address, so it has to be a particular one, as 127.0.0.1")]
+    #[error("{0}: brokers cannot advertise a wildcard address; use a specific one such as 127.0.0.1")]
     Unspecified(SocketAddr),
     /// The brokers' port range would exceed 65535.
-    #[error("{first}: {brokers} brokers need as many ports, and there are not so many from there to 65535")]
+    #[error("{first}: {brokers} brokers would need ports above 65535; choose a lower port")]
     Ports {
         /// The first address.
         first: SocketAddr,
@@ -55,7 +55,7 @@ pub enum ListenError {
         error: io::Error,
     },
     /// The control API must be on loopback, because anyone who can reach it can break the cluster.
-    #[error("{0}: the operator's line can only be on this machine's own addresses, as 127.0.0.1:8088")]
+    #[error("{0}: the control API must listen on a loopback address such as 127.0.0.1:8088")]
     NotLocal(SocketAddr),
     /// The async runtime or a listener could not be set up.
     #[error("cannot start: {0}")]

@@ -433,7 +433,7 @@ mod tests {
     fn a_request_costs_what_is_read_from_it() {
         let of = |version, body: &RequestKind| {
             let frame = frame(version, body).split_off(4).freeze();
-            let request = edge::request(frame.clone()).expect("it is one");
+            let request = edge::request(frame.clone()).expect("the input is valid");
             (frame.len(), expected(&frame), at_most(&frame, &request))
         };
         let auth = SaslAuthenticateRequest::default().with_auth_bytes(Bytes::from(vec![0; 1000]));
@@ -555,7 +555,7 @@ mod tests {
         };
         tokio::select! {
             biased;
-            read = client.read_u32() => assert!(read.expect("the socket stands") > 0),
+            read = client.read_u32() => assert!(read.expect("the socket is open") > 0),
             () = turns => panic!("the response is not there"),
         }
         drop(responses);

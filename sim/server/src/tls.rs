@@ -32,7 +32,7 @@ pub enum TlsError {
         what: String,
     },
     /// The key does not match the certificate.
-    #[error("{key}: it is not the key of the certificate in {cert}", key = key.display(), cert = cert.display())]
+    #[error("{key}: the key does not match the certificate in {cert}", key = key.display(), cert = cert.display())]
     OtherKey {
         /// The key file.
         key: PathBuf,
@@ -40,10 +40,10 @@ pub enum TlsError {
         cert: PathBuf,
     },
     /// The certificate or key type is not supported.
-    #[error("certificate and key: {0}")]
+    #[error("invalid certificate or key: {0}")]
     Config(#[from] rustls::Error),
     /// The client CA certificates are invalid.
-    #[error("certificates of client authorities: {0}")]
+    #[error("invalid client CA certificates: {0}")]
     Authority(#[from] VerifierBuilderError),
 }
 
@@ -81,8 +81,8 @@ impl Tls {
         };
         let private = PrivateKeyDer::from_pem_file(key).map_err(|error| match error {
             pem::Error::NoItemsFound => {
-                let what = "there is no private key in it in PEM, or only one that is encrypted: \
-                            `openssl pkey -in ENCRYPTED -out KEY` writes it as it is needed";
+                let what = "no unencrypted PEM private key found; to decrypt a key, run \
+                            `openssl pkey -in ENCRYPTED -out KEY`";
                 wrong(key, what)
             }
             error => unreadable(key, error),
@@ -106,7 +106,7 @@ impl Tls {
         let stream = match timeout(HANDSHAKE_MAX, self.0.accept(stream).into_fallible()).await {
             Ok(Ok(stream)) => stream,
             Ok(Err((error, stream))) => return Err((format!("TLS: {}", refusal(&error)), Some(stream))),
-            Err(_) => return Err(("TLS: the handshake takes too long".to_owned(), None)),
+            Err(_) => return Err(("TLS: the handshake timed out".to_owned(), None)),
         };
         let (_, session) = stream.get_ref();
         let subject = match session.peer_certificates().and_then(<[_]>::first) {
@@ -127,7 +127,7 @@ fn refusal(error: &io::Error) -> String {
     let known = error.get_ref().and_then(|error| error.downcast_ref::<rustls::Error>());
     match known {
         Some(rustls::Error::InvalidMessage(InvalidMessage::InvalidContentType)) => {
-            "the client does not speak it; let it set security.protocol to SSL (or SASL_SSL)".to_owned()
+            "the client sent plaintext; set its security.protocol to SSL (or SASL_SSL)".to_owned()
         }
         Some(rustls::Error::AlertReceived(UnknownCA | BadCertificate | CertificateUnknown)) => {
             "the client does not trust the certificate; give it to the client (ssl.ca.location, \
@@ -135,11 +135,13 @@ fn refusal(error: &io::Error) -> String {
                 .to_owned()
         }
         Some(rustls::Error::NoCertificatesPresented) => {
-            "the client shows no certificate, and one is asked for".to_owned()
+            "the client did not present the required certificate".to_owned()
         }
-        Some(rustls::Error::InvalidCertificate(why)) => format!("the client's certificate is refused: {why}"),
+        Some(rustls::Error::InvalidCertificate(why)) => {
+            format!("the client's certificate was rejected: {why}")
+        }
         _ if error.kind() == io::ErrorKind::UnexpectedEof => {
-            "the client closed the connection before the handshake was over".to_owned()
+            "the client closed the connection during the handshake".to_owned()
         }
         _ => error.to_string(),
     }
@@ -149,13 +151,13 @@ fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, TlsError> {
     let failed = |error| unreadable(path, error);
     let found = CertificateDer::pem_file_iter(path).map_err(failed)?;
     let found = found.collect::<Result<Vec<_>, _>>().map_err(failed)?;
-    if found.is_empty() { Err(wrong(path, "there is no certificate in it in PEM")) } else { Ok(found) }
+    if found.is_empty() { Err(wrong(path, "no PEM certificate found")) } else { Ok(found) }
 }
 
 fn unreadable(path: &Path, error: pem::Error) -> TlsError {
     match error {
         pem::Error::Io(error) => wrong(path, format_args!("cannot be read: {error}")),
-        error => wrong(path, format_args!("it is no PEM: {error}")),
+        error => wrong(path, format_args!("invalid PEM: {error}")),
     }
 }
 

@@ -7,7 +7,7 @@ use trial_wire::ApiKey;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum WorldError {
     /// A node sent a message that cannot be encoded in its version or, in bytes mode, decoded again.
-    #[error("{at} {host}: sent a message that is not one of {api:?} version {version}: {what}")]
+    #[error("{at} {host}: sent an invalid {api:?} version {version} message: {what}")]
     BadMessage {
         /// Time of the error.
         at: Time,

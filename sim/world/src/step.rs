@@ -151,7 +151,7 @@ impl<N: Node> World<N> {
         }
         let (cost, stalled) = self.step_cost(host, cpu_in);
         let done = if stalled { Time::MAX } else { now + cost };
-        let node = self.nodes[h].as_ref().expect("a node that was called is there");
+        let node = self.nodes[h].as_ref().expect("the node just took a step");
         let disk = &mut self.sim.machines[h].disk;
         let step = Step { at: now, done, host: HostId(host), input, effects: &self.effects, node, disk };
         if observer.step(step) == ControlFlow::Break(()) {

@@ -233,7 +233,7 @@ impl TraceHash {
 
 /// Appends a value's `Display` text.
 pub fn put_text(out: &mut BytesMut, what: &impl fmt::Display) {
-    write!(out, "{what}").expect("a buffer grows");
+    write!(out, "{what}").expect("writing to a buffer cannot fail");
 }
 
 /// Encodes a client history event for hashing.

@@ -149,7 +149,7 @@ impl<N: Node, F: Fabric> Engine<N> for Driver<N, F> {
 
     fn refuses<T>(&self, fault: &Fault<T>) -> Option<&'static str> {
         match fault {
-            Fault::SlowDisk { .. } | Fault::FsyncStall(_) => Some("its disks take no time"),
+            Fault::SlowDisk { .. } | Fault::FsyncStall(_) => Some("it does not model disk latency"),
             Fault::LinkBandwidth { .. } => Some("it does not model bandwidth"),
             Fault::Exec(_) => Some(Commands::REFUSED),
             _ => F::refuses(fault),

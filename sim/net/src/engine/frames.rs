@@ -35,7 +35,7 @@ impl Frames {
         }?;
         self.pieces.push_back(frame.freeze());
         self.counts.push_back(1);
-        Ok(self.pieces.back().expect("it was just put there"))
+        Ok(self.pieces.back().expect("just pushed"))
     }
 
     /// Encodes a request without copying large records. Returns the frame size.

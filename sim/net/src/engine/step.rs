@@ -76,7 +76,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
             }
             Waiting::Frame { socket, frame } => {
                 let conn = h.ends.name(socket)?;
-                let end = h.ends.get_mut(conn).expect("a connection that has a name is there");
+                let end = h.ends.get_mut(conn).expect("the connection was just looked up");
                 let bytes = frame.len();
                 end.socket.taken(bytes);
                 let (input, summary) = match decoded(conn, end, frame) {
@@ -140,7 +140,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
             host: HostId(host),
             input,
             effects: &self.effects,
-            node: h.node.as_ref().expect("a node that was called is there"),
+            node: h.node.as_ref().expect("the node just took a step"),
             disk: &mut h.disk,
         };
         if observer.step(step) == ControlFlow::Break(()) {
@@ -252,11 +252,11 @@ fn decoded(conn: ConnId, end: &mut End, frame: Bytes) -> Result<(Input, StepInpu
         let summary = StepInput::Request(conn, request_api(&request.body));
         return Ok((Input::Request { conn, request }, summary));
     };
-    let question = asked.pop_front().ok_or_else(|| format!("an answer on {conn:?} that nobody waits for"))?;
+    let question = asked.pop_front().ok_or_else(|| format!("unexpected response on {conn:?}"))?;
     let (correlation_id, body) =
         decode_response_frame(question.api, question.version, frame).map_err(|error| error.to_string())?;
     if correlation_id != question.correlation_id {
-        return Err(format!("{correlation_id} is answered on {conn:?}, and {question:?} is next"));
+        return Err(format!("got response {correlation_id} on {conn:?}, expected {question:?}"));
     }
     let summary = StepInput::Response(conn, response_api(&body));
     let response = Response { correlation_id, api_version: question.version, body: Box::new(body) };

@@ -116,7 +116,7 @@ impl Fabric for Tcp {
     fn refuses<T>(fault: &Fault<T>) -> Option<&'static str> {
         match fault {
             Fault::Partition(_) | Fault::LinkDelay { .. } => {
-                Some("the loopback interface of this machine has no links to cut or to delay")
+                Some("loopback connections cannot be partitioned or delayed")
             }
             _ => None,
         }

@@ -17,10 +17,7 @@ pub(super) struct Alarm {
 #[cfg(target_os = "linux")]
 impl Alarm {
     /// Must be called inside a Tokio runtime.
-    #[allow(
-        deprecated,
-        reason = "it is unsound for what gives out another file than before; this owns one file"
-    )]
+    #[allow(deprecated, reason = "only unsound if the file descriptor can change, and an OwnedFd cannot")]
     pub fn new() -> io::Result<Alarm> {
         use rustix::time::{TimerfdClockId, TimerfdFlags, timerfd_create};
         let flags = TimerfdFlags::NONBLOCK | TimerfdFlags::CLOEXEC;

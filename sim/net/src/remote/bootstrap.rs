@@ -17,13 +17,14 @@ pub fn bootstrap(list: &str) -> Result<Vec<Endpoint>, String> {
     let parts = parts.map(|part| part.trim_matches(['"', '\'', '\u{feff}'])).filter(|part| !part.is_empty());
     let mut brokers: Vec<Endpoint> = Vec::new();
     for part in parts {
-        let broker = endpoint(part).map_err(|what| format!("{part:?} is no broker's address: {what}"))?;
+        let broker =
+            endpoint(part).map_err(|what| format!("{part:?} is not a valid broker address: {what}"))?;
         if !brokers.contains(&broker) {
             brokers.push(broker);
         }
     }
     if brokers.is_empty() {
-        return Err("no broker is given; write HOST:PORT, several with commas".to_owned());
+        return Err("no brokers given; use a comma-separated list of HOST:PORT".to_owned());
     }
     Ok(brokers)
 }
@@ -33,7 +34,7 @@ fn endpoint(text: &str) -> Result<Endpoint, String> {
     let (host, port) = match address.strip_prefix('[') {
         Some(rest) => {
             let (host, port) = rest.split_once(']').ok_or("the ] after the IPv6 address is missing")?;
-            (host, port.strip_prefix(':').or(port.is_empty().then_some("")).ok_or("a port follows a colon")?)
+            (host, port.strip_prefix(':').or(port.is_empty().then_some("")).ok_or("expected :PORT after ]")?)
         }
         // More than one colon: an IPv6 address without brackets, which cannot have a port.
         None if address.matches(':').count() > 1 => {
@@ -50,13 +51,13 @@ fn endpoint(text: &str) -> Result<Endpoint, String> {
         return Err("the host is missing; write HOST:PORT".to_owned());
     }
     if let Some(odd) = host.chars().find(|c| !c.is_alphanumeric() && !"-._:%".contains(*c)) {
-        return Err(format!("a host name has no {odd:?}"));
+        return Err(format!("a host name cannot contain {odd:?}"));
     }
     let port = match port {
         "" => PORT,
         port => match port.parse() {
             Ok(port) if port > 0 => port,
-            _ => return Err(format!("{port:?} is no port; ports are numbers from 1 to 65535")),
+            _ => return Err(format!("{port:?} is not a valid port; use a number from 1 to 65535")),
         },
     };
     Ok(Endpoint { host: StrBytes::from_string(host.to_owned()), port })
@@ -81,17 +82,17 @@ mod tests {
 
     #[test]
     fn what_is_no_address_is_named() {
-        let wrong = |list: &str| bootstrap(list).expect_err("it is none");
-        assert_eq!(wrong(" , "), "no broker is given; write HOST:PORT, several with commas");
+        let wrong = |list: &str| bootstrap(list).expect_err("the input is invalid");
+        assert_eq!(wrong(" , "), "no brokers given; use a comma-separated list of HOST:PORT");
         assert_eq!(
             wrong("a:1,b:port"),
-            "\"b:port\" is no broker's address: \"port\" is no port; ports are numbers from 1 to 65535"
+            "\"b:port\" is not a valid broker address: \"port\" is not a valid port; use a number from 1 to 65535"
         );
-        assert!(wrong("a:0").ends_with("\"0\" is no port; ports are numbers from 1 to 65535"));
-        assert!(wrong("a:65536").contains("\"65536\" is no port"));
+        assert!(wrong("a:0").ends_with("\"0\" is not a valid port; use a number from 1 to 65535"));
+        assert!(wrong("a:65536").contains("\"65536\" is not a valid port"));
         assert!(wrong(":9092").ends_with("the host is missing; write HOST:PORT"));
         assert!(wrong("a:1:2").contains("more than one colon"));
         assert!(wrong("[::1").contains("] after the IPv6"));
-        assert!(wrong("user@host:1").ends_with("a host name has no '@'"));
+        assert!(wrong("user@host:1").ends_with("a host name cannot contain '@'"));
     }
 }

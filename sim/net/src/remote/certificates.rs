@@ -68,7 +68,7 @@ impl Trust {
 /// Names the password property for an error message, and points out trailing whitespace.
 fn to_check(name: &str, given: Option<&Entry>) -> String {
     match given.is_some_and(|entry| entry.value.ends_with([' ', '\t'])) {
-        true => format!("{name}, which ends with a blank"),
+        true => format!("{name}, which has trailing whitespace"),
         false => name.to_owned(),
     }
 }
@@ -76,7 +76,7 @@ fn to_check(name: &str, given: Option<&Entry>) -> String {
 fn system_authorities() -> Result<Vec<CertificateDer<'static>>, Malformed> {
     let found = rustls_native_certs::load_native_certs();
     if found.certs.is_empty() {
-        let what = "this machine has no certificates of authorities (on Debian they are in the package \
+        let what = "no system CA certificates found (on Debian they are in the package \
                     ca-certificates); install them, or add ssl.truststore.location";
         return Err(Malformed { line: 0, what: what.to_owned() });
     }
@@ -163,9 +163,9 @@ fn refused(entry: &Entry, file: Option<&Path>, error: &StoreError, passwords: [&
     let name = file.map_or_else(String::new, |file| format!("{}: ", file.display()));
     let [store, key] = passwords;
     let what = match error {
-        StoreError::StorePassword => format!("{name}it does not open; check {store}"),
-        StoreError::KeyPassword => format!("{name}its private key does not open; check {key}"),
-        StoreError::Empty(what) => format!("{name}there is no {what} in it"),
+        StoreError::StorePassword => format!("{name}cannot unlock the store; check {store}"),
+        StoreError::KeyPassword => format!("{name}cannot decrypt the private key; check {key}"),
+        StoreError::Empty(what) => format!("{name}no {what} found"),
         StoreError::Malformed(what) => format!("{name}{what}"),
     };
     at(entry, what)
@@ -175,10 +175,10 @@ fn refused(entry: &Entry, file: Option<&Path>, error: &StoreError, passwords: [&
 pub(super) fn read(path: &Path) -> Result<Vec<u8>, String> {
     let metadata = std::fs::metadata(path).map_err(|error| unreadable(path, &error))?;
     if metadata.is_dir() {
-        return Err(format!("{}: it is a folder", path.display()));
+        return Err(format!("{}: expected a file, found a directory", path.display()));
     }
     if metadata.len() > FILE_MAX {
-        return Err(format!("{}: it is larger than {} MiB", path.display(), FILE_MAX >> 20));
+        return Err(format!("{}: the file is larger than {} MiB", path.display(), FILE_MAX >> 20));
     }
     std::fs::read(path).map_err(|error| unreadable(path, &error))
 }
@@ -188,9 +188,11 @@ fn unreadable(path: &Path, error: &std::io::Error) -> String {
     let hint = match error.kind() {
         // Unescaping has removed the backslashes from a Windows path.
         std::io::ErrorKind::NotFound if name.get(1..2) == Some(":") && !name.contains(['/', '\\']) => {
-            "; in a properties file each backslash of a path is written twice"
+            "; backslashes must be doubled in a properties file"
         }
-        std::io::ErrorKind::NotFound if path.is_relative() => "; the path is taken from the current folder",
+        std::io::ErrorKind::NotFound if path.is_relative() => {
+            "; the path is relative to the current directory"
+        }
         _ => "",
     };
     format!("{name}: cannot be read: {error}{hint}")

@@ -62,7 +62,7 @@ impl Channel {
                 let plain = Channel::begin(reach(to, PROBE).await.map(Stream::Plain)?, PROBE).await;
                 let closed = || {
                     Obstacle::Tls(
-                        "the peer does not answer it; check that this is a port for Kafka clients".to_owned(),
+                        "the peer did not respond; check that this is a Kafka client port".to_owned(),
                     )
                 };
                 return Err(plain.map_or_else(|_| closed(), |_| Obstacle::NoTls));
@@ -116,7 +116,7 @@ impl Channel {
         }
         match answer? {
             ResponseKind::ApiVersions(about) => channel.about = about,
-            _ => unreachable!("an answer is of the API that was asked"),
+            _ => unreachable!("response type matches the request"),
         }
         Ok(channel)
     }
@@ -124,7 +124,7 @@ impl Channel {
     /// The highest version of an API that both sides support.
     pub fn version(&self, key: ApiKey) -> Result<i16, Obstacle> {
         let theirs = self.about.api_keys.iter().find(|theirs| theirs.api_key == key as i16);
-        let ours = api::lookup(key).expect("only such are asked for").versions;
+        let ours = api::lookup(key).expect("we only send known APIs").versions;
         // Version 10 and later identify topics by id.
         let newest = if matches!(key, ApiKey::OffsetCommit | ApiKey::OffsetFetch) { 9 } else { ours.max };
         let version = theirs.map(|theirs| (theirs.min_version, theirs.max_version.min(newest)));
@@ -161,7 +161,7 @@ impl Channel {
         let (correlation_id, body) = decode_response_frame(request_api(body), version, answer)
             .map_err(|error| NoAnswer::Malformed(error.to_string()))?;
         if correlation_id != self.correlation_id {
-            return Err(NoAnswer::Malformed("it answers another request".to_owned()));
+            return Err(NoAnswer::Malformed("the response has the wrong correlation id".to_owned()));
         }
         Ok(body)
     }
@@ -187,7 +187,7 @@ impl Channel {
         let ResponseKind::SaslHandshake(shaken) =
             self.ask(&SaslHandshakeRequest::default().with_mechanism(name).into()).await?
         else {
-            unreachable!("an answer is of the API that was asked");
+            unreachable!("response type matches the request");
         };
         match ErrorCode::try_from_code(shaken.error_code) {
             None => {}
@@ -199,17 +199,17 @@ impl Channel {
         }
         let mut nonce = [0; 16];
         let random = tokio_rustls::rustls::crypto::ring::default_provider().secure_random.fill(&mut nonce);
-        random.map_err(|_| Obstacle::Io("the operating system gives no random numbers".to_owned()))?;
+        random.map_err(|_| Obstacle::Io("cannot get random bytes from the OS".to_owned()))?;
         let nonce = || format!("{:032x}", u128::from_be_bytes(nonce));
         let mut client =
-            SaslClient::new(*mechanism, username, password, nonce).expect("only such mechanisms are read");
+            SaslClient::new(*mechanism, username, password, nonce).expect("the mechanism was validated");
         let refused = |why: &str| Obstacle::Login(username.clone(), why.to_owned());
         let mut token = Some(client.first());
         while let Some(bytes) = token {
             let request = SaslAuthenticateRequest::default().with_auth_bytes(bytes);
             let answer = match self.ask(&request.into()).await {
                 Ok(ResponseKind::SaslAuthenticate(answer)) => answer,
-                Ok(_) => unreachable!("an answer is of the API that was asked"),
+                Ok(_) => unreachable!("response type matches the request"),
                 // A broker may reject a login by closing the connection.
                 Err(Obstacle::NotKafka(_)) => return Err(refused("")),
                 Err(other) => return Err(other),
@@ -226,11 +226,9 @@ impl Channel {
 impl NoAnswer {
     fn obstacle(self, tls: Option<&ClientTls>) -> Obstacle {
         match self {
-            NoAnswer::Closed => {
-                Obstacle::NotKafka("the connection is closed without an answer to a Kafka request".to_owned())
-            }
+            NoAnswer::Closed => Obstacle::NotKafka("it closed the connection without responding".to_owned()),
             NoAnswer::Silent(waited) => Obstacle::NotKafka(format!(
-                "it takes connections and does not answer a Kafka request within {} s",
+                "it accepted the connection but did not respond within {} s",
                 waited.as_secs()
             )),
             NoAnswer::Garbled(bytes) => Obstacle::NotKafka(describe(&bytes)),
@@ -251,8 +249,8 @@ fn describe(bytes: &[u8]) -> String {
     }
     let line = bytes.split(|byte| byte.is_ascii_control()).next().unwrap_or_default();
     match std::str::from_utf8(&line[..line.len().min(40)]) {
-        Ok(text) if text.len() > 3 => format!("it says {text:?}"),
-        _ => "it answers in another protocol".to_owned(),
+        Ok(text) if text.len() > 3 => format!("it sent {text:?}"),
+        _ => "it uses an unknown protocol".to_owned(),
     }
 }
 

@@ -25,7 +25,7 @@ impl ClusterAdmin {
 
 impl Connections {
     async fn topic_configs(&mut self, topic: &str) -> Result<BTreeMap<String, String>, ClusterError> {
-        let what = format!("ask for the configs of topic {topic}");
+        let what = format!("describe the configs of topic {topic}");
         let resource = DescribeConfigsResource::default()
             .with_resource_type(TOPIC)
             .with_resource_name(StrBytes::from_string(topic.to_owned()))

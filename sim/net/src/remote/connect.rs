@@ -29,7 +29,7 @@ impl Deref for Reactor {
     type Target = Runtime;
 
     fn deref(&self) -> &Runtime {
-        self.0.as_ref().expect("it is there until the end")
+        self.0.as_ref().expect("only taken on drop")
     }
 }
 
@@ -81,11 +81,11 @@ pub(super) async fn reach(to: &Endpoint, patience: Duration) -> Result<TcpStream
     let addresses = match timeout(patience, lookup_host((to.host.as_str(), to.port))).await {
         Ok(Ok(addresses)) => addresses.collect::<Vec<_>>(),
         Ok(Err(error)) => return Err(Obstacle::UnknownHost(error.to_string())),
-        Err(_) => return Err(Obstacle::UnknownHost("the name server does not answer".to_owned())),
+        Err(_) => return Err(Obstacle::UnknownHost("DNS lookup timed out".to_owned())),
     };
     // Split the timeout so that one unresponsive address cannot use all of it.
     let each = patience / addresses.len().max(1) as u32;
-    let mut obstacle = Obstacle::UnknownHost("it has none".to_owned());
+    let mut obstacle = Obstacle::UnknownHost("no addresses found".to_owned());
     for address in addresses {
         obstacle = match timeout(each, TcpStream::connect(address)).await {
             Ok(Ok(stream)) => {

@@ -24,7 +24,7 @@ macro_rules! answer {
     ($answer:expr, $api:ident) => {
         match $answer {
             trial_wire::ResponseKind::$api(answer) => answer,
-            _ => unreachable!("an answer is of the API that was asked"),
+            _ => unreachable!("response type matches the request"),
         }
     };
 }
@@ -51,11 +51,11 @@ impl Connections {
         let mut first = first_of(bootstrap, security).await?;
         let lost = |obstacle| {
             let error = ConnectError { to: first.0.clone(), obstacle };
-            ClusterError::Lost { what: "look at the cluster".to_owned(), error }
+            ClusterError::Lost { what: "fetch cluster metadata".to_owned(), error }
         };
         let metadata = first.1.ask(&MetadataRequest::default().with_topics(None).into()).await;
         let ResponseKind::Metadata(metadata) = metadata.map_err(lost)? else {
-            unreachable!("an answer is of the API that was asked")
+            unreachable!("response type matches the request")
         };
         let look = looked(&metadata, Software::of(&first.1.about));
         let mut connections = Connections {
@@ -76,7 +76,7 @@ impl Connections {
         }
         let mut unreachable = BTreeMap::new();
         while let Some(opened) = others.join_next().await {
-            match opened.expect("nobody cancels it, and it does not panic") {
+            match opened.expect("the connect task does not panic") {
                 (broker, Ok(channel)) => drop(connections.open.insert(broker, channel)),
                 (broker, Err(error)) => drop(unreachable.insert(broker, error)),
             }
@@ -133,7 +133,7 @@ impl Connections {
     }
 
     pub async fn log_dirs(&mut self) -> Result<Vec<LogDir>, ClusterError> {
-        let what = "ask for free space";
+        let what = "check free disk space";
         let mut dirs = Vec::new();
         for broker in self.brokers.keys().copied().collect::<Vec<_>>() {
             let request = DescribeLogDirsRequest::default().with_topics(None);
@@ -172,7 +172,7 @@ async fn first_of(bootstrap: &[Endpoint], security: &Security) -> Result<(Endpoi
     }
     let mut errors = BTreeMap::new();
     while let Some(opened) = tasks.join_next().await {
-        match opened.expect("nobody cancels it, and it does not panic") {
+        match opened.expect("the connect task does not panic") {
             (at, Ok(channel)) => return Ok((bootstrap[at].clone(), channel)),
             (at, Err(error)) => drop(errors.insert(at, error)),
         }
@@ -203,42 +203,38 @@ fn looked(metadata: &MetadataResponse, software: Software) -> ClusterLook {
 fn why(code: Option<ErrorCode>, message: Option<&str>, security: &Security, brokers: usize) -> String {
     let user = match &security.login {
         Some(login) => format!("User:{}", login.username),
-        None if security.tls.is_some() => "the user of this client's certificate".to_owned(),
+        None if security.tls.is_some() => "the client certificate's principal".to_owned(),
         None => "User:ANONYMOUS".to_owned(),
     };
     let hint = match code {
         Some(ErrorCode::TopicAuthorizationFailed) => {
             format!(
-                "{user} may not; allow it the operations Create, Delete, Describe, Read and Write on this topic or its prefix"
+                "{user} is not authorized; grant Create, Delete, Describe, Read and Write on this topic or its prefix"
             )
         }
         Some(ErrorCode::GroupAuthorizationFailed) => {
-            format!(
-                "{user} may not; allow it the operations Read, Describe and Delete on this group or its prefix"
-            )
+            format!("{user} is not authorized; grant Read, Describe and Delete on this group or its prefix")
         }
         Some(ErrorCode::ClusterAuthorizationFailed) => {
-            format!("{user} may not; allow it the operation Describe on the cluster (Create for new topics)")
+            format!("{user} is not authorized; grant Describe on the cluster (Create for new topics)")
         }
         Some(ErrorCode::TopicAlreadyExists) => {
-            "it exists already; choose another name, or delete it".to_owned()
+            "it already exists; choose another name, or delete it".to_owned()
         }
         Some(ErrorCode::InvalidReplicationFactor) => {
             format!(
-                "the cluster has {brokers} broker{}; use at most as many replicas",
+                "the cluster has {brokers} broker{}; lower the replication factor",
                 if brokers == 1 { "" } else { "s" }
             )
         }
-        Some(ErrorCode::NonEmptyGroup) => "it still has members; stop them, and delete it again".to_owned(),
-        Some(ErrorCode::PolicyViolation) => "the cluster has a policy against it".to_owned(),
+        Some(ErrorCode::NonEmptyGroup) => "it still has members; stop them and try again".to_owned(),
+        Some(ErrorCode::PolicyViolation) => "a cluster policy forbids it".to_owned(),
         _ => String::new(),
     };
     match (hint.is_empty(), message) {
         (false, Some(message)) => format!("{hint} (the cluster says: {message})"),
         (false, None) => hint,
         (true, Some(message)) => message.to_owned(),
-        (true, None) => {
-            code.map_or_else(|| "an error that is not known here".to_owned(), |code| format!("{code:?}"))
-        }
+        (true, None) => code.map_or_else(|| "unknown error code".to_owned(), |code| format!("{code:?}")),
     }
 }

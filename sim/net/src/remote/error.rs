@@ -104,35 +104,35 @@ impl fmt::Display for Obstacle {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Obstacle::UnknownHost(what) => {
-                write!(f, "there is no address for this host name ({what}); check its spelling")
+                write!(f, "cannot resolve the host name ({what}); check its spelling")
             }
             Obstacle::Refused => f.write_str(
-                "connection refused: nothing listens on this port; check the port, and whether the broker runs",
+                "connection refused: nothing is listening; check the port and that the broker is running",
             ),
             Obstacle::Silent(waited) => write!(
                 f,
-                "no answer within {} s; check the address, and whether a firewall is in between",
+                "no answer within {} s; check the address and any firewalls",
                 waited.as_secs().max(1)
             ),
             Obstacle::Io(what) => f.write_str(what),
             Obstacle::WantsTls => {
-                f.write_str("this port speaks TLS; set security.protocol to SSL, or to SASL_SSL if there is a login")
+                f.write_str("this port requires TLS; set security.protocol to SSL, or to SASL_SSL if you use SASL")
             }
             Obstacle::NoTls => f.write_str(
-                "this port does not speak TLS; set security.protocol to PLAINTEXT, or to SASL_PLAINTEXT if there is a login",
+                "this port does not use TLS; set security.protocol to PLAINTEXT, or to SASL_PLAINTEXT if you use SASL",
             ),
             Obstacle::Certificate(what) => write!(f, "the broker's certificate {what}"),
             Obstacle::ClientCertificate(what) => f.write_str(what),
             Obstacle::Tls(what) => write!(f, "the TLS handshake failed: {what}"),
             Obstacle::WantsLogin(mechanisms) => {
-                f.write_str("the broker wants a login; set security.protocol to SASL_PLAINTEXT (SASL_SSL with TLS)")?;
+                f.write_str("the broker requires authentication; set security.protocol to SASL_PLAINTEXT (SASL_SSL with TLS)")?;
                 match mechanisms.is_empty() {
                     true => f.write_str(", sasl.mechanism and sasl.jaas.config"),
                     false => write!(f, ", sasl.mechanism to one of {}, and sasl.jaas.config", mechanisms.join(", ")),
                 }
             }
             Obstacle::NoLogin => f.write_str(
-                "there is no login on this port; set security.protocol to PLAINTEXT (SSL with TLS), or use another port",
+                "this port does not use SASL; set security.protocol to PLAINTEXT (SSL with TLS), or use another port",
             ),
             Obstacle::Mechanism(wanted, offered) => write!(
                 f,
@@ -140,11 +140,11 @@ impl fmt::Display for Obstacle {
                 offered.join(", ")
             ),
             Obstacle::Login(user, why) => {
-                write!(f, "the broker does not let {user:?} in; check user name, password and mechanism")?;
-                if why.is_empty() { Ok(()) } else { write!(f, " (it says: {why})") }
+                write!(f, "authentication failed for {user:?}; check the user name, password and mechanism")?;
+                if why.is_empty() { Ok(()) } else { write!(f, " (the broker says: {why})") }
             }
             Obstacle::NotKafka(what) => {
-                write!(f, "this is no port for Kafka clients: {what}; check host and port")
+                write!(f, "not a Kafka client port: {what}; check the host and port")
             }
             Obstacle::Version(what) => f.write_str(what),
         }
@@ -161,17 +161,17 @@ impl fmt::Display for ClusterError {
                 // Report a shared cause only once.
                 [first, rest @ ..] if rest.iter().all(|error| error.obstacle == first.obstacle) => {
                     let others: Vec<String> = rest.iter().map(|error| error.to.to_string()).collect();
-                    write!(f, "{first} (the same on {})", others.join(", "))
+                    write!(f, "{first} (same error for {})", others.join(", "))
                 }
                 all => {
-                    f.write_str("no broker of the list can be used")?;
+                    f.write_str("cannot connect to any bootstrap broker")?;
                     all.iter().try_for_each(|error| write!(f, "\n  {error}"))
                 }
             },
             ClusterError::Advertised { broker, error } => write!(
                 f,
-                "broker {broker} tells its clients to connect to {error}. The address is its advertised.listeners: make \
-                 it reachable from here, or correct it there"
+                "cannot reach broker {broker} at its advertised address {error}. Make \
+                 that address reachable, or fix the broker's advertised.listeners"
             ),
             ClusterError::Lost { what, error } => write!(f, "cannot {what}: {error}"),
             ClusterError::Refused { what, why, .. } => write!(f, "cannot {what}: {why}"),
@@ -202,7 +202,7 @@ fn alerted(alert: AlertDescription, shows_certificate: bool) -> Obstacle {
     match alert {
         // Java reports a missing certificate as a bad one.
         Alert::CertificateRequired | Alert::BadCertificate if !shows_certificate => Obstacle::ClientCertificate(
-            "the broker wants a client certificate; add ssl.keystore.location and ssl.keystore.password".to_owned(),
+            "the broker requires a client certificate; add ssl.keystore.location and ssl.keystore.password".to_owned(),
         ),
         Alert::CertificateRequired
         | Alert::BadCertificate
@@ -212,16 +212,16 @@ fn alerted(alert: AlertDescription, shows_certificate: bool) -> Obstacle {
         | Alert::CertificateRevoked
         | Alert::UnsupportedCertificate
         | Alert::AccessDenied => Obstacle::ClientCertificate(format!(
-            "the broker wants another client certificate ({alert:?}); check ssl.keystore.location, and that the broker trusts \
-             who has signed the certificate in it"
+            "the broker rejected the client certificate ({alert:?}); check ssl.keystore.location, and that the broker trusts \
+             the certificate's issuer"
         )),
         Alert::ProtocolVersion => Obstacle::Tls(
-            "the broker speaks neither TLS 1.2 nor 1.3 as ssl.enabled.protocols has them".to_owned(),
+            "no common TLS version (1.2 or 1.3); check ssl.enabled.protocols".to_owned(),
         ),
         Alert::HandshakeFailure => Obstacle::Tls(
-            "the broker accepts none of the cipher suites, or wants a client certificate (ssl.keystore.location)".to_owned(),
+            "the broker accepts none of the cipher suites, or requires a client certificate (ssl.keystore.location)".to_owned(),
         ),
-        other => Obstacle::Tls(format!("the broker says {other:?}")),
+        other => Obstacle::Tls(format!("the broker sent the alert {other:?}")),
     }
 }
 
@@ -229,10 +229,10 @@ fn alerted(alert: AlertDescription, shows_certificate: bool) -> Obstacle {
 fn certificate(error: &CertificateError) -> String {
     match error {
         CertificateError::ExpiredContext { not_after, .. } => {
-            format!("has expired ({}); it has to be renewed on the broker", date(*not_after))
+            format!("has expired ({}); renew it on the broker", date(*not_after))
         }
         CertificateError::NotValidYetContext { not_before, .. } => {
-            format!("is not valid before {}; check the clocks of broker and client", date(*not_before))
+            format!("is not valid before {}; check the broker and client clocks", date(*not_before))
         }
         CertificateError::NotValidForNameContext { expected, presented } => {
             let names = match presented.is_empty() {
@@ -244,8 +244,8 @@ fn certificate(error: &CertificateError) -> String {
                 _ => "host name",
             };
             format!(
-                "is for {names} and not for this {host}; connect to a name that it is for, or set \
-                 ssl.endpoint.identification.algorithm to nothing"
+                "is for {names}, not this {host}; connect to a name it covers, or set \
+                 ssl.endpoint.identification.algorithm to an empty value"
             )
         }
         CertificateError::Other(other) => match other.0.downcast_ref::<Untrusted>() {

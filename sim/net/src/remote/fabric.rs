@@ -140,7 +140,7 @@ impl Fabric for Remote {
     fn refuses<T>(fault: &Fault<T>) -> Option<&'static str> {
         match fault {
             Fault::Partition(_) | Fault::LinkDelay { .. } => {
-                Some("the network between here and a real cluster cannot be cut or delayed from here")
+                Some("Trial cannot partition or delay the network to a real cluster")
             }
             _ => None,
         }
@@ -188,11 +188,11 @@ impl Fabric for Remote {
                 rung = self.alarm.ring(until, wait) => rung.map(|()| None),
             }
         });
-        self.runtime.block_on(next).map_err(|error| format!("a timer: {error}"))
+        self.runtime.block_on(next).map_err(|error| format!("timer failed: {error}"))
     }
 
     fn garbled(&mut self, peer: Option<&Endpoint>, what: String) -> Result<(), String> {
-        let peer = peer.ok_or("nobody can connect to a host that does not listen")?;
+        let peer = peer.ok_or("unexpected inbound connection on a client host")?;
         note(&self.errors, peer.clone(), Obstacle::NotKafka(what));
         Ok(())
     }

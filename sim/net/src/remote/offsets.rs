@@ -52,7 +52,7 @@ impl ClusterAdmin {
 
 impl Connections {
     async fn end_offsets(&mut self, topics: &[String]) -> Result<Offsets, ClusterError> {
-        let what = "ask where topics end";
+        let what = "list end offsets";
         let named =
             topics.iter().map(|name| MetadataRequestTopic::default().with_name(Some(topic_name(name))));
         let request = MetadataRequest::default()
@@ -122,7 +122,7 @@ impl Connections {
     }
 
     async fn ask_committed_offsets(&mut self, group: &str) -> Result<Offsets, ClusterError> {
-        let what = format!("ask for the offsets of group {group}");
+        let what = format!("fetch the offsets of group {group}");
         let group = GroupId(StrBytes::from_string(group.to_owned()));
         let coordinator = self.coordinator_of(&what, &group).await?;
         let request = OffsetFetchRequest::default();

@@ -50,7 +50,7 @@ fn decode(bytes: &[u8]) -> Result<String, Malformed> {
         let text: Result<String, _> = char::decode_utf16(units).collect();
         text.map_err(|_| Malformed {
             line: 1,
-            what: "the file begins as UTF-16 and is not; save it as UTF-8".to_owned(),
+            what: "the file contains invalid UTF-16; save it as UTF-8".to_owned(),
         })
     };
     match bytes {
@@ -128,7 +128,7 @@ fn unescape(text: &str) -> Result<String, String> {
 /// Decodes a `\uXXXX` escape, or two of them for a surrogate pair.
 fn unicode(chars: &mut std::str::Chars<'_>) -> Result<char, String> {
     let wrong = || {
-        "\\u is followed by four hexadecimal digits, as in \\u00fc; write \\\\u for a backslash and a u"
+        "\\u must be followed by four hexadecimal digits, as in \\u00fc; write \\\\u for a backslash and a u"
             .to_owned()
     };
     let unit = |chars: &mut std::str::Chars<'_>| {
@@ -144,7 +144,7 @@ fn unicode(chars: &mut std::str::Chars<'_>) -> Result<char, String> {
         units.push(unit(chars)?);
     }
     char::decode_utf16(units).next().and_then(Result::ok).ok_or_else(|| {
-        format!("\\u{first:04x} is half of a character; the other half, \\udc00 to \\udfff, has to follow")
+        format!("\\u{first:04x} is an unpaired surrogate; a pair must end with \\udc00 to \\udfff")
     })
 }
 
@@ -189,9 +189,9 @@ mod tests {
         assert_eq!(pairs(r"k=\u00fc\t\q\uD83D\uDE00"), [pair(1, "k", "ü\tq😀")]);
         let wrong = |text: &str| parse(text.as_bytes()).expect_err("it is malformed");
         assert_eq!(wrong("\n\nk=C:\\users\\x").line, 3);
-        assert!(wrong("k=\\u12").what.starts_with("\\u is followed by four hexadecimal digits"));
-        assert!(wrong("k=\\u00é9").what.starts_with("\\u is followed by four hexadecimal digits"));
-        assert!(wrong("k=\\ud83d.").what.starts_with("\\ud83d is half of a character"));
+        assert!(wrong("k=\\u12").what.starts_with("\\u must be followed by four hexadecimal digits"));
+        assert!(wrong("k=\\u00é9").what.starts_with("\\u must be followed by four hexadecimal digits"));
+        assert!(wrong("k=\\ud83d.").what.starts_with("\\ud83d is an unpaired surrogate"));
     }
 
     #[test]

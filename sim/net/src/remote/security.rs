@@ -257,7 +257,8 @@ impl Reader {
             "SASL_PLAINTEXT" => Ok((false, true)),
             "SASL_SSL" => Ok((true, true)),
             _ => {
-                let what = format!("{:?} is none of PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL", entry.value);
+                let what =
+                    format!("{:?} is not one of PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL", entry.value);
                 Err(at(&entry, what))
             }
         }
@@ -284,10 +285,10 @@ impl Reader {
                 (username, password)
             }
             (None, Some(username), Some(password)) => (username.value, password.value),
-            (None, Some(username), None) => return Err(at(&username, "there is no sasl.password beside it")),
+            (None, Some(username), None) => return Err(at(&username, "sasl.password must also be set")),
             (None, None, _) => {
                 return Err(missing(
-                    "no user and password; add sasl.jaas.config, or sasl.username and sasl.password",
+                    "SASL credentials are missing; add sasl.jaas.config, or sasl.username and sasl.password",
                 ));
             }
         };
@@ -322,10 +323,7 @@ impl Reader {
                 "" | "none" => Checked::Signer,
                 "https" => Checked::All,
                 _ => {
-                    return Err(at(
-                        entry,
-                        "write https, or nothing to accept certificates for any host name",
-                    ));
+                    return Err(at(entry, "use https, or an empty value to skip host name verification"));
                 }
             },
             _ => Checked::All,

@@ -36,7 +36,7 @@ impl Versions {
                 "TLSV1.3" => versions.push(&TLS13),
                 "TLSV1.2" => versions.push(&TLS12),
                 "TLSV1" | "TLSV1.0" | "TLSV1.1" | "SSLV3" => {}
-                _ => return Err(format!("{name:?} is none of TLSv1.2, TLSv1.3")),
+                _ => return Err(format!("{name:?} is not one of TLSv1.2, TLSv1.3")),
             }
         }
         match versions.is_empty() {
@@ -65,7 +65,7 @@ impl Suites {
             all.iter().filter(|suite| wanted.contains(&name(suite).as_str())).copied().collect();
         if found.is_empty() {
             let all: Vec<String> = all.iter().map(name).collect();
-            return Err(format!("none of these is supported; there are {}", all.join(", ")));
+            return Err(format!("none of these is supported; choose from {}", all.join(", ")));
         }
         Ok(Suites(found))
     }
@@ -96,7 +96,8 @@ impl ClientTls {
         let provider = Arc::new(CryptoProvider { cipher_suites: suites.clone(), ..default_provider() });
         let verifier = Verifier::new(authorities, checked, provider.signature_verification_algorithms);
         let config = ClientConfig::builder_with_provider(provider).with_protocol_versions(versions);
-        let config = config.map_err(|_| "ssl.cipher.suites has none for ssl.enabled.protocols".to_owned())?;
+        let config = config
+            .map_err(|_| "no suite in ssl.cipher.suites works with ssl.enabled.protocols".to_owned())?;
         let config = config.dangerous().with_custom_certificate_verifier(Arc::new(verifier));
         let shows_certificate = identity.is_some();
         let config = match identity {
@@ -104,11 +105,11 @@ impl ClientTls {
             Some(Identity { chain, key }) => {
                 config.with_client_auth_cert(chain, key).map_err(|error| match error {
                     rustls::Error::InconsistentKeys(InconsistentKeys::KeyMismatch) => {
-                        "the key is not the certificate's".to_owned()
+                        "the key does not match the certificate".to_owned()
                     }
                     rustls::Error::General(_) => {
-                        "the key is not the certificate's, or none that is supported: RSA of \
-                                                  2048 bits and more, ECDSA on P-256 and P-384, Ed25519"
+                        "the key does not match the certificate or is unsupported; use RSA with \
+                                                  at least 2048 bits, ECDSA P-256 or P-384, or Ed25519"
                             .to_owned()
                     }
                     error => format!("certificate and key cannot be used: {error}"),
@@ -121,7 +122,7 @@ impl ClientTls {
     /// Disables verification. Only for probes, which send no secrets.
     pub(super) fn trusting_anybody() -> ClientTls {
         ClientTls::new(vec![], Checked::Nothing, None, &Versions::default(), &Suites::default())
-            .expect("the defaults fit together")
+            .expect("the defaults are valid")
     }
 
     /// Returns true if a client certificate is configured.

@@ -18,10 +18,10 @@ pub enum SessionError {
     #[error(transparent)]
     Read(#[from] io::Error),
     /// The file is not a session file.
-    #[error("this is no recorded session: it does not begin with \"TRIALSES\"")]
+    #[error("not a recorded session: it does not begin with \"TRIALSES\"")]
     NoSession,
     /// The format version is not supported.
-    #[error("this session has version {found} of the format, and only version {VERSION} can be read")]
+    #[error("unsupported session format version {found}; expected version {VERSION}")]
     Version {
         /// The file's version.
         found: u32,
@@ -55,7 +55,7 @@ impl<R: Read> Session<R> {
         (&mut input).take((MAGIC.len() + 4) as u64).read_to_end(&mut start)?;
         let Some((MAGIC, version)) = start.split_first_chunk() else { return Err(SessionError::NoSession) };
         let Ok(version) = version.try_into().map(u32::from_be_bytes) else {
-            return Err(SessionError::Damaged { offset: MAGIC.len() as u64, what: "the file ends there" });
+            return Err(SessionError::Damaged { offset: MAGIC.len() as u64, what: "the file is truncated" });
         };
         if version != VERSION {
             return Err(SessionError::Version { found: version });
@@ -86,7 +86,7 @@ impl<R: Read> Session<R> {
     ///
     /// # Errors
     /// [`SessionError::Damaged`] or [`SessionError::Read`]. The rest of the file is then unreadable.
-    #[allow(clippy::should_implement_trait, reason = "it can fail, and is done then")]
+    #[allow(clippy::should_implement_trait, reason = "fallible, and cannot continue after an error")]
     pub fn next(&mut self) -> Result<Option<Entry>, SessionError> {
         let offset = self.offset;
         let damaged = |what| Err(SessionError::Damaged { offset, what });
@@ -102,7 +102,7 @@ impl<R: Read> Session<R> {
         };
         let length = u32::from_be_bytes(*length) as usize;
         if length > PAYLOAD_MAX {
-            return damaged("the entry's length is impossible");
+            return damaged("the entry's length is too large");
         }
         let payload = self.take(length)?;
         if payload.len() < length {
@@ -113,7 +113,7 @@ impl<R: Read> Session<R> {
         }
         match Entry::decode(Bytes::from(payload)) {
             Some(entry) => Ok(Some(entry)),
-            None => damaged("the entry makes no sense"),
+            None => damaged("the entry is malformed"),
         }
     }
 

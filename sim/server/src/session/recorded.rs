@@ -24,7 +24,7 @@ impl<E: fmt::Display> fmt::Display for RecordError<E> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             RecordError::Cluster(error) => error.fmt(f),
-            RecordError::Journal => f.write_str("the record of the session cannot be written any more"),
+            RecordError::Journal => f.write_str("cannot write the session recording"),
         }
     }
 }

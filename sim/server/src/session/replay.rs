@@ -39,12 +39,12 @@ pub enum ReplayError<E> {
     Cluster(E),
     /// The replay diverged so far that an input could not be applied.
     #[error(
-        "the runs part at {at} at the latest, with input {input}: {what}; {}",
+        "the replay diverged at or before {at}, input {input}: {what}; {}",
         match checkpoint {
             Some(Checkpoint { event, at, .. }) => {
                 format!("the first checkpoint that differs is after event {event} at {at}")
             }
-            None => "all checkpoints up to there are equal".to_owned(),
+            None => "all earlier checkpoints match".to_owned(),
         }
     )]
     Parted {
@@ -91,7 +91,7 @@ pub fn replay<R: Read, C: Cluster>(
         };
         let wrong = match (&ending, entry.at()) {
             (Ending::Whole(_), _) => Some("an entry after the outcome"),
-            (_, Some(at)) if at < cluster.now() => Some("an instant before that of the last entry"),
+            (_, Some(at)) if at < cluster.now() => Some("an entry is older than the previous one"),
             _ => None,
         };
         if let Some(what) = wrong {
@@ -128,15 +128,12 @@ fn put_in(input: Entry, cluster: &mut impl Cluster, brokers: &[Endpoint]) -> Res
             };
             match cluster.connect(&Endpoint { port, ..to.clone() }) {
                 Some(made) if made == conn => Ok(()),
-                Some(ConnId(made)) => {
-                    Err(format!("the connection was number {}, and now it is {made}", conn.0))
-                }
-                None => Err("a connection that was made cannot be".to_owned()),
+                Some(ConnId(made)) => Err(format!("expected connection id {}, got {made}", conn.0)),
+                None => Err("a recorded connection cannot be opened".to_owned()),
             }
         }
         Entry::Request { conn, frame, .. } => {
-            let refused =
-                |error: &dyn std::fmt::Display| format!("a request that was taken is refused: {error}");
+            let refused = |error: &dyn std::fmt::Display| format!("a recorded request was rejected: {error}");
             let request = edge::request(frame.clone()).map_err(|error| refused(&error))?;
             cluster.request(conn, request, frame).map_err(|error| refused(&error))
         }
@@ -146,9 +143,9 @@ fn put_in(input: Entry, cluster: &mut impl Cluster, brokers: &[Endpoint]) -> Res
         }
         Entry::Order { order, .. } => match cluster.order(&order) {
             Ok(_) => Ok(()),
-            Err(refused) => Err(format!("an order that was carried out is refused: {refused}")),
+            Err(refused) => Err(format!("a recorded command was rejected: {refused}")),
         },
         Entry::Header(_) => Err("a second header".to_owned()),
-        Entry::Checkpoint(_) | Entry::End { .. } | Entry::Outcome(_) => unreachable!("it is no input"),
+        Entry::Checkpoint(_) | Entry::End { .. } | Entry::Outcome(_) => unreachable!("not an input"),
     }
 }

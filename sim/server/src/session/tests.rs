@@ -42,7 +42,7 @@ fn file(header: &str, entries: &[Entry]) -> (Vec<u8>, Vec<usize>) {
     let mut starts = Vec::new();
     for entry in std::iter::once(&Entry::Header(header.to_owned())).chain(entries) {
         starts.push(out.len());
-        put(entry.clone(), &mut Vec::new(), &mut out).expect("memory takes it");
+        put(entry.clone(), &mut Vec::new(), &mut out).expect("writing to memory succeeds");
     }
     (out, starts)
 }
@@ -115,17 +115,14 @@ proptest! {
 
 #[test]
 fn what_is_no_session_is_told_apart() {
-    let error = |bytes: &[u8]| read(bytes).1.expect("it is none").to_string();
-    assert_eq!(error(b"name = \"x\"\n"), "this is no recorded session: it does not begin with \"TRIALSES\"");
-    assert_eq!(
-        error(b"TRIALSES\0\0\0\x09"),
-        "this session has version 9 of the format, and only version 1 can be read"
-    );
+    let error = |bytes: &[u8]| read(bytes).1.expect("the input is invalid").to_string();
+    assert_eq!(error(b"name = \"x\"\n"), "not a recorded session: it does not begin with \"TRIALSES\"");
+    assert_eq!(error(b"TRIALSES\0\0\0\x09"), "unsupported session format version 9; expected version 1");
     assert_eq!(error(b"TRIALSES\0\0\0\x01"), "damaged at byte 12: the file ends before its header");
     // A huge length must not cause an allocation.
     assert_eq!(
         error(b"TRIALSES\0\0\0\x01\xff\xff\xff\xff\0\0\0\0"),
-        "damaged at byte 12: the entry's length is impossible"
+        "damaged at byte 12: the entry's length is too large"
     );
 }
 

@@ -9,12 +9,12 @@ use super::{Running, brokers};
 
 /// Sends a request; returns the status and the body.
 pub fn ask(control: SocketAddr, line: &str, headers: &str, body: &str) -> (u16, String) {
-    let mut socket = TcpStream::connect(control).expect("the line is there");
+    let mut socket = TcpStream::connect(control).expect("the control API is listening");
     let length = body.len();
     let request = format!(
         "{line} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: {length}\r\n{headers}\r\n{body}"
     );
-    socket.write_all(request.as_bytes()).expect("the socket stands");
+    socket.write_all(request.as_bytes()).expect("the socket is open");
     let mut answer = String::new();
     socket.read_to_string(&mut answer).expect("the answer is text");
     let status = answer.split(' ').nth(1).and_then(|status| status.parse().ok()).expect("it has a status");
@@ -54,5 +54,5 @@ fn the_line_is_for_this_machine_only() {
     let server =
         Server::bind(SocketAddr::from(([127, 0, 0, 1], 0)), Doors::open(brokers())).expect("ports are free");
     let error = server.control(SocketAddr::from(([0, 0, 0, 0], 0))).expect_err("everybody could reach it");
-    assert!(error.to_string().contains("this machine's own addresses"), "{error}");
+    assert!(error.to_string().contains("a loopback address"), "{error}");
 }

@@ -23,7 +23,7 @@ fn at(address: SocketAddr) -> Endpoint {
 
 fn security(properties: &str) -> Security {
     let read = ClientProperties::parse(Path::new("client.properties"), properties.as_bytes());
-    read.expect("the properties are whole").security
+    read.expect("the properties are valid").security
 }
 
 /// Returns the reason a connection to `to` fails.
@@ -66,15 +66,15 @@ fn a_guest_sees_the_cluster_and_leaves_nothing_behind() {
     ));
     let told = refused.to_string();
     assert!(
-        told.starts_with("cannot create topic d: the cluster has 3 brokers; use at most as many replicas"),
+        told.starts_with("cannot create topic d: the cluster has 3 brokers; lower the replication factor"),
         "{told}"
     );
     let exists = admin.create_topics(&[topic("a", 1)]).expect_err("it exists").to_string();
-    assert!(exists.starts_with("cannot create topic a: it exists already"), "{exists}");
+    assert!(exists.starts_with("cannot create topic a: it already exists"), "{exists}");
 
     admin.delete_groups(&["nobody".to_owned()]).expect("there is nothing to do");
     assert_eq!(admin.groups(), Ok(vec![]));
-    admin.delete_topics(&["a", "b", "c"].map(str::to_owned)).expect("they are the guest's");
+    admin.delete_topics(&["a", "b", "c"].map(str::to_owned)).expect("the client owns them");
     let seen = look(&list, &Security::default()).expect("it is a cluster");
     assert_eq!(seen.topics, [], "not even the cluster's own topics came into being");
     server.end();
@@ -101,7 +101,7 @@ fn private_doors() -> Doors {
 #[test]
 fn who_is_not_let_in_is_told_why() {
     let server = Running::at(private_doors(), |server| {
-        server.run(&mut private_cluster(), TimeScale::default()).expect("the cluster goes on")
+        server.run(&mut private_cluster(), TimeScale::default()).expect("the cluster keeps running")
     });
     let to = server.addresses[0];
     let mechanisms = vec!["PLAIN".to_owned()];
@@ -109,14 +109,20 @@ fn who_is_not_let_in_is_told_why() {
     let scram = LOGIN.replace("PLAIN\n", "SCRAM-SHA-256\n");
     assert_eq!(obstacle(to, &scram), Obstacle::Mechanism("SCRAM-SHA-256".to_owned(), mechanisms));
     let wrong = obstacle(to, &LOGIN.replace("secret", "Secret")).to_string();
-    assert!(wrong.starts_with("the broker does not let \"alice\" in; check user name, password"), "{wrong}");
+    assert!(
+        wrong.starts_with("authentication failed for \"alice\"; check the user name, password"),
+        "{wrong}"
+    );
     assert!(!wrong.contains("Secret"), "{wrong}");
 
     let mut admin = ClusterAdmin::connect(&[at(to)], &security(LOGIN)).expect("alice is let in");
-    let denied = admin.create_topics(&[topic("a", 1)]).expect_err("alice may nothing").to_string();
-    assert!(denied.starts_with("cannot create topic a: User:alice may not; allow it"), "{denied}");
-    let denied = admin.log_dirs().expect_err("alice may nothing").to_string();
-    assert!(denied.starts_with("cannot ask for free space: User:alice may not; allow it"), "{denied}");
+    let denied = admin.create_topics(&[topic("a", 1)]).expect_err("alice has no permissions").to_string();
+    assert!(denied.starts_with("cannot create topic a: User:alice is not authorized; grant"), "{denied}");
+    let denied = admin.log_dirs().expect_err("alice has no permissions").to_string();
+    assert!(
+        denied.starts_with("cannot check free disk space: User:alice is not authorized; grant"),
+        "{denied}"
+    );
     server.end();
 
     let open = Running::start();
@@ -170,7 +176,7 @@ pub fn secured(folder: &Path, made: Made) -> (Running, String) {
     let server = Running::at(doors, move |server| {
         server.speak_tls(tls);
         let mut cluster = if made.login { private_cluster() } else { Plain::new() };
-        server.run(&mut cluster, TimeScale::default()).expect("the cluster goes on")
+        server.run(&mut cluster, TimeScale::default()).expect("the cluster keeps running")
     });
     (server, format!("security.protocol=SSL\nssl.ca.location={}\n", file("ca").display()))
 }
@@ -188,13 +194,12 @@ fn certificates_count_as_they_do_for_java() {
     assert_eq!(told(Made::default(), ""), None);
     assert_eq!(told(Made { own: true, ..Made::default() }, ""), None);
     let expired = Made { expired: true, ..Made::default() };
-    let expected =
-        "the broker's certificate has expired (2020-02-29T00:00:00Z); it has to be renewed on the broker";
+    let expected = "the broker's certificate has expired (2020-02-29T00:00:00Z); renew it on the broker";
     assert_eq!(told(expired, ""), Some(expected.to_owned()));
     assert_eq!(told(Made { own: true, ..expired }, any_name), Some(expected.to_owned()));
     for common in [false, true] {
         let other = Made { name: Some("kafka.example"), common, ..Made::default() };
-        let expected = "the broker's certificate is for kafka.example and not for this address";
+        let expected = "the broker's certificate is for kafka.example, not this address";
         assert!(told(other, "").is_some_and(|told| told.starts_with(expected)), "{:?}", told(other, ""));
         assert_eq!(told(other, any_name), None);
     }
@@ -222,7 +227,7 @@ fn whoever_speaks_another_way_than_the_port_is_told() {
 }
 
 /// Starts a fake server that replies with `answer` and disconnects.
-#[allow(clippy::disallowed_methods, reason = "the test needs somebody beside it")]
+#[allow(clippy::disallowed_methods, reason = "the fake server needs its own thread")]
 fn somebody(answer: &'static [u8]) -> SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port is free");
     let address = listener.local_addr().expect("it has one");
@@ -242,29 +247,29 @@ fn ports_that_are_no_kafka_are_told_apart() {
     let told = |answer| obstacle(somebody(answer), "").to_string();
     assert_eq!(
         told(b"HTTP/1.1 400 Bad Request\r\n\r\n"),
-        "this is no port for Kafka clients: it speaks HTTP; check host and port"
+        "not a Kafka client port: it speaks HTTP; check the host and port"
     );
-    assert!(told(b"220 mail.example ESMTP\r\n").contains("it says \"220 mail.example ESMTP\""));
-    assert!(told(b"\xff\xff\xff\xff").contains("it answers in another protocol"));
-    assert!(told(b"").contains("the connection is closed without an answer"));
+    assert!(told(b"220 mail.example ESMTP\r\n").contains("it sent \"220 mail.example ESMTP\""));
+    assert!(told(b"\xff\xff\xff\xff").contains("it uses an unknown protocol"));
+    assert!(told(b"").contains("closed the connection without responding"));
     let closed =
         TcpListener::bind("127.0.0.1:0").and_then(|listener| listener.local_addr()).expect("a port is free");
     assert_eq!(obstacle(closed, ""), Obstacle::Refused);
     let unknown = look(&bootstrap("kafka..example").expect("it is an address"), &Security::default());
     let unknown = unknown.expect_err("there is no such host").to_string();
-    assert!(unknown.starts_with("kafka..example:9092: there is no address for this host name"), "{unknown}");
+    assert!(unknown.starts_with("kafka..example:9092: cannot resolve the host name"), "{unknown}");
 }
 
 #[test]
 fn a_broker_that_calls_itself_otherwise_is_named() {
     // The server only translates addresses of brokers it has listeners for.
     let server = Running::at(Doors::open(brokers()[..2].to_vec()), |server| {
-        server.run(&mut Plain::new(), TimeScale::default()).expect("the cluster goes on")
+        server.run(&mut Plain::new(), TimeScale::default()).expect("the cluster keeps running")
     });
     let told = look(&[at(server.addresses[0])], &Security::default()).expect_err("broker-3 is out of reach");
     let told = told.to_string();
     assert!(
-        told.starts_with("broker 3 tells its clients to connect to broker-3:9092: there is no address"),
+        told.starts_with("cannot reach broker 3 at its advertised address broker-3:9092: cannot resolve"),
         "{told}"
     );
     assert!(told.contains("advertised.listeners"), "{told}");

@@ -152,7 +152,7 @@ fn brokers() -> Vec<Endpoint> {
 impl Running {
     fn start() -> Running {
         Running::with(|server| {
-            server.run(&mut Plain::new(), TimeScale::default()).expect("the cluster goes on")
+            server.run(&mut Plain::new(), TimeScale::default()).expect("the cluster keeps running")
         })
     }
 
@@ -161,7 +161,7 @@ impl Running {
         Running::with(move |server| {
             let journal = Journal::create(&file, "{}".to_owned()).expect("the file can be written");
             let mut recorded = Recorded::new(Plain::new(), journal, brokers());
-            let tally = server.run(&mut recorded, TimeScale::default()).expect("the cluster goes on");
+            let tally = server.run(&mut recorded, TimeScale::default()).expect("the cluster keeps running");
             let (plain, journal) = recorded.end();
             assert!(journal.put(vec![Entry::Outcome(plain.outcome())]));
             journal.close().expect("the file can be written");
@@ -184,7 +184,7 @@ impl Running {
 
     fn client(&self, broker: usize) -> Client {
         let socket = TcpStream::connect(self.addresses[broker]).expect("the server listens");
-        socket.set_read_timeout(Some(Duration::from_secs(30))).expect("it is no zero");
+        socket.set_read_timeout(Some(Duration::from_secs(30))).expect("the value is nonzero");
         Client { socket, received: BytesMut::new(), correlation_id: 100 }
     }
 
@@ -206,7 +206,7 @@ impl Client {
         let mut frame = BytesMut::new();
         encode_request_frame(self.correlation_id, version, "test", body, &mut frame)
             .expect("it can be encoded");
-        self.socket.write_all(&frame).expect("the socket stands");
+        self.socket.write_all(&frame).expect("the socket is open");
         self.correlation_id
     }
 
@@ -277,7 +277,7 @@ fn values(response: ResponseKind) -> Vec<String> {
     let mut values = Vec::new();
     for batch in Batches::new(records) {
         let batch = batch.expect("a whole batch");
-        for record in batch.records(1 << 20).expect("they are whole") {
+        for record in batch.records(1 << 20).expect("the data is complete") {
             let value = record.value.expect("it has a value");
             values.push(String::from_utf8(value.to_vec()).expect("it is text"));
         }
@@ -359,7 +359,7 @@ fn a_newer_client_is_told_our_versions() {
     let body = RequestKind::ApiVersions(ApiVersionsRequest::default());
     encode_request_frame(5, 4, "test", &body, &mut frame).expect("it can be encoded");
     frame[6..8].copy_from_slice(&99_i16.to_be_bytes());
-    client.socket.write_all(&frame).expect("the socket stands");
+    client.socket.write_all(&frame).expect("the socket is open");
     let frame = client.frame().expect("the server answers");
     let api = request_api(&body);
     let (correlation_id, response) = decode_response_frame(api, 0, frame).expect("version 0 is spoken");
@@ -383,7 +383,7 @@ fn bytes_that_are_no_request_close_the_connection_and_nothing_else() {
     ];
     for bytes in hostile {
         let mut client = server.client(0);
-        client.socket.write_all(bytes).expect("the socket stands");
+        client.socket.write_all(bytes).expect("the socket is open");
         assert_eq!(client.frame(), None, "{bytes:?}");
     }
     assert_eq!(bystander.metadata("nothing").brokers.len(), 3);
@@ -402,6 +402,7 @@ fn ports_that_cannot_be_had_are_named() {
     let error = Server::bind(last, Doors::open(brokers(2))).expect_err("there is no port 65536").to_string();
     assert!(error.contains("65535"), "{error}");
     let any = SocketAddr::from(([0, 0, 0, 0], 0));
-    let error = Server::bind(any, Doors::open(brokers(1))).expect_err("it is nowhere").to_string();
-    assert!(error.contains("a particular one"), "{error}");
+    let error =
+        Server::bind(any, Doors::open(brokers(1))).expect_err("the address is a wildcard").to_string();
+    assert!(error.contains("wildcard address"), "{error}");
 }

@@ -58,7 +58,7 @@ fn client(bootstrap: Vec<Endpoint>, workloads: Vec<Arc<dyn WorkloadConfig>>) -> 
 }
 
 fn driver(spec: HostSpec<ClientConfig>, security: &Security) -> Driver<ClientNode, Remote> {
-    let remote = Remote::new(security.tls()).expect("there is an event queue");
+    let remote = Remote::new(security.tls()).expect("the runtime starts");
     let mut driver = Driver::new(&WorldConfig::new(1), remote);
     let host = driver.add_host(spec);
     driver.start(host, &mut Seen::default());
@@ -84,7 +84,7 @@ fn so_they_do_behind_tls_and_a_login() {
     let login =
         "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.username=root\nsasl.password=secret\n";
     let properties = ClientProperties::parse(Path::new("client"), format!("{trusting}{login}").as_bytes());
-    write_and_read(&server, &properties.expect("they are whole").security);
+    write_and_read(&server, &properties.expect("the data is complete").security);
     server.end();
 }
 

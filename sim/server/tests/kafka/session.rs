@@ -56,7 +56,7 @@ fn a_session_that_was_cut_short_runs_as_far_as_it_goes() {
     assert!(matches!(replayed.ending, Ending::Early), "{:?}", replayed.ending);
     assert_eq!(replayed.inputs, whole.inputs);
     let (replayed, _) = run(&bytes[..bytes.len() - 60]);
-    let replayed = replayed.expect("what is there is as it was");
+    let replayed = replayed.expect("the remaining entries are intact");
     assert!(
         matches!(replayed.ending, Ending::Damaged(SessionError::Damaged { .. })),
         "{:?}",
@@ -77,8 +77,8 @@ fn a_session_that_goes_back_or_goes_on_after_its_outcome_is_damaged_there() {
     let close = |at: u64| entry(&[&[4][..], &at.to_be_bytes(), &[0; 8]].concat());
     let whole = run(&bytes).0.expect("it is the same cluster").inputs;
     let before_the_outcome = &bytes[..bytes.len() - 34];
-    for (kept, what) in [(&bytes[..], "an entry after"), (before_the_outcome, "an instant before")] {
-        let replayed = run(&[kept, &close(1)].concat()).0.expect("what is there is as it was");
+    for (kept, what) in [(&bytes[..], "an entry after"), (before_the_outcome, "an entry is older")] {
+        let replayed = run(&[kept, &close(1)].concat()).0.expect("the remaining entries are intact");
         assert_eq!(replayed.inputs, whole);
         let Ending::Damaged(SessionError::Damaged { offset, what: found }) = replayed.ending else {
             panic!("{:?}", replayed.ending)

@@ -59,7 +59,7 @@ fn serve(tls: Tls) -> Running {
     doors.certified = Some(Certified { port: 9092, login });
     Running::at(doors, move |server| {
         server.speak_tls(tls);
-        server.run(&mut Plain::new(), TimeScale::default()).expect("the cluster goes on")
+        server.run(&mut Plain::new(), TimeScale::default()).expect("the cluster keeps running")
     })
 }
 
@@ -67,7 +67,7 @@ fn serve(tls: Tls) -> Running {
 fn ask(to: SocketAddr, config: ClientConfig) -> Option<i32> {
     let socket = TcpStream::connect(to).expect("the server listens");
     let name = ServerName::try_from("127.0.0.1").expect("it is an address");
-    let session = ClientConnection::new(Arc::new(config), name).expect("the config is whole");
+    let session = ClientConnection::new(Arc::new(config), name).expect("the config is valid");
     let mut stream = StreamOwned::new(session, socket);
     let mut frame = BytesMut::new();
     let body = RequestKind::ApiVersions(ApiVersionsRequest::default());
@@ -90,7 +90,7 @@ fn config(
     authority: &Authority,
 ) -> tokio_rustls::rustls::ConfigBuilder<ClientConfig, tokio_rustls::rustls::client::WantsClientCert> {
     let mut roots = RootCertStore::empty();
-    roots.add(authority.der().clone()).expect("it is one");
+    roots.add(authority.der().clone()).expect("the input is valid");
     ClientConfig::builder_with_provider(Arc::new(default_provider()))
         .with_safe_default_protocol_versions()
         .expect("the provider has them")
@@ -112,7 +112,7 @@ fn who_has_a_certificate_is_known_and_who_has_none_is_closed() {
     assert_eq!(ask(server.addresses[0], alice), Some(7));
     assert_eq!(ask(server.addresses[0], config(&authority).with_no_client_auth()), None);
     let mut plain = server.client(0);
-    plain.socket.write_all(b"\0\0\0\x08plaintxt").expect("the socket stands");
+    plain.socket.write_all(b"\0\0\0\x08plaintxt").expect("the socket is open");
     // The reply is a TLS alert, not a Kafka frame.
     plain.socket.read_to_end(&mut Vec::new()).expect("it is closed");
     let tally = server.end();
@@ -121,8 +121,8 @@ fn who_has_a_certificate_is_known_and_who_has_none_is_closed() {
     assert_eq!(
         tally.refused.keys().map(String::as_str).collect::<Vec<_>>(),
         [
-            "TLS: the client does not speak it; let it set security.protocol to SSL (or SASL_SSL)",
-            "TLS: the client shows no certificate, and one is asked for"
+            "TLS: the client sent plaintext; set its security.protocol to SSL (or SASL_SSL)",
+            "TLS: the client did not present the required certificate"
         ]
     );
 }
@@ -137,11 +137,11 @@ fn files_that_are_no_certificates_are_named() {
     let error =
         |cert: &str, key: &str| Tls::open(&at(cert), &at(key), None).expect_err("it cannot be").to_string();
     assert!(error("missing", "a.key").contains("missing: cannot be read: No such file"));
-    assert!(error("empty", "a.key").ends_with("empty: there is no certificate in it in PEM"));
-    assert!(error("a.crt", "a.crt").contains("a.crt: there is no private key in it in PEM"));
+    assert!(error("empty", "a.key").ends_with("empty: no PEM certificate found"));
+    assert!(error("a.crt", "a.crt").contains("a.crt: no unencrypted PEM private key found"));
     let other = error("a.crt", "b.key");
     assert!(
-        other.contains("b.key: it is not the key of the certificate in ") && other.ends_with("a.crt"),
+        other.contains("b.key: the key does not match the certificate in ") && other.ends_with("a.crt"),
         "{other}"
     );
 }

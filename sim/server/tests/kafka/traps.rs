@@ -7,7 +7,10 @@ fn answer(client: &mut Client, api: i16, version: i16, rest: &[u8]) -> Option<Ve
     let header =
         [&api.to_be_bytes()[..], &version.to_be_bytes(), &7_i32.to_be_bytes(), &[0, 1, b't']].concat();
     let length = u32::try_from(header.len() + rest.len()).expect("it is short");
-    client.socket.write_all(&[&length.to_be_bytes()[..], &header, rest].concat()).expect("the socket stands");
+    client
+        .socket
+        .write_all(&[&length.to_be_bytes()[..], &header, rest].concat())
+        .expect("the socket is open");
     client.frame().map(|frame| frame.to_vec())
 }
 

@@ -104,7 +104,7 @@ impl Sim {
             return;
         }
         let out_bytes_per_s = nic.out_bytes_per_s;
-        let piece = nic.sending.take().expect("a piece that is done was being sent");
+        let piece = nic.sending.take().expect("the NIC was sending");
         let pipe = piece.pipe;
         self.machines[host as usize].work.bytes_out += u64::from(piece.bytes);
         let mut departed = None;

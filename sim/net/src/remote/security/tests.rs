@@ -15,7 +15,7 @@ fn sample(name: &str) -> String {
 }
 
 fn login(text: &str) -> (SaslMechanism, String, String) {
-    let login = read(text).expect("it is whole").security.login.expect("it has a login");
+    let login = read(text).expect("the data is complete").security.login.expect("it has a login");
     (login.mechanism, login.username, login.password)
 }
 
@@ -27,7 +27,7 @@ fn kafkas_and_librdkafkas_spellings_mean_the_same() {
     let librdkafka = "security.protocol=sasl_plaintext\nsasl.mechanisms=SCRAM-SHA-512\n\
                       sasl.username=alice\nsasl.password=a\"b;\n";
     assert_eq!(login(kafka), login(librdkafka));
-    let security = read(kafka).expect("it is whole").security;
+    let security = read(kafka).expect("the data is complete").security;
     assert_eq!(security.protocol(), "SASL_PLAINTEXT");
     let configs = security.client_configs();
     let jaas = JaasConfig::parse(&configs["sasl.jaas.config"]).expect("clients can read it");
@@ -38,7 +38,7 @@ fn kafkas_and_librdkafkas_spellings_mean_the_same() {
 #[test]
 fn the_rest_is_handed_back_with_its_lines() {
     let text = "# mine\nacks: all\nlinger.ms 5 \nbootstrap.servers=a:1, b\nssl.provider=SunJSSE\nacks=1\n";
-    let ClientProperties { security, bootstrap, rest } = read(text).expect("it is whole");
+    let ClientProperties { security, bootstrap, rest } = read(text).expect("the data is complete");
     assert_eq!((security.protocol(), security.client_configs().len()), ("PLAINTEXT", 0));
     assert_eq!(bootstrap, Some(vec![Endpoint::new("a", 1), Endpoint::new("b", 9092)]));
     let property = |value: &str, line| Property { value: value.to_owned(), line };
@@ -83,7 +83,7 @@ fn stores_are_opened() {
 fn errors_name_line_cause_and_fix() {
     assert_eq!(
         wrong("\nsecurity.protocol=TLS"),
-        "client.properties:2: security.protocol: \"TLS\" is none of PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL"
+        "client.properties:2: security.protocol: \"TLS\" is not one of PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL"
     );
     assert_eq!(
         wrong("ssl.trustore.location=x"),
@@ -101,22 +101,21 @@ fn errors_name_line_cause_and_fix() {
     let plain = format!("{sasl}sasl.mechanism=PLAIN\n");
     assert_eq!(
         wrong(&plain),
-        "client.properties: no user and password; add sasl.jaas.config, or sasl.username and sasl.password"
+        "client.properties: SASL credentials are missing; add sasl.jaas.config, or sasl.username and sasl.password"
     );
     assert!(
         wrong(&format!("{plain}sasl.jaas.config=x"))
             .starts_with("client.properties:3: sasl.jaas.config: write it as")
     );
     assert!(
-        wrong(&format!("{plain}sasl.username=x"))
-            .ends_with("sasl.username: there is no sasl.password beside it")
+        wrong(&format!("{plain}sasl.username=x")).ends_with("sasl.username: sasl.password must also be set")
     );
     assert!(
         wrong("bootstrap.servers=a:b")
-            .starts_with("client.properties:1: bootstrap.servers: \"a:b\" is no broker's")
+            .starts_with("client.properties:1: bootstrap.servers: \"a:b\" is not a valid broker")
     );
     assert!(wrong("acks=${env:ACKS}").contains("write the value itself"));
-    assert!(wrong("acks=\\u1").starts_with("client.properties:1: \\u is followed by"));
+    assert!(wrong("acks=\\u1").starts_with("client.properties:1: \\u must be followed by"));
 }
 
 #[test]
@@ -126,18 +125,18 @@ fn stores_that_do_not_open_are_named() {
     assert_eq!(
         ssl(&format!("ssl.truststore.location={trust}\nssl.truststore.password=storepas")),
         format!(
-            "client.properties:2: ssl.truststore.location: {trust}: it does not open; check ssl.truststore.password"
+            "client.properties:2: ssl.truststore.location: {trust}: cannot unlock the store; check ssl.truststore.password"
         )
     );
     let blank = ssl(&format!("ssl.truststore.location={trust}\nssl.truststore.password=storepass \n"));
-    assert!(blank.ends_with("check ssl.truststore.password, which ends with a blank"), "{blank}");
+    assert!(blank.ends_with("check ssl.truststore.password, which has trailing whitespace"), "{blank}");
     let missing = ssl("ssl.truststore.location=C:\\certs\\ca.jks");
     assert!(missing.contains("C:certsca.jks: cannot be read: No such file"), "{missing}");
-    assert!(missing.ends_with("in a properties file each backslash of a path is written twice"), "{missing}");
+    assert!(missing.ends_with("backslashes must be doubled in a properties file"), "{missing}");
     let ca = format!("ssl.truststore.location={}\n", sample("client.pem"));
     let key =
         ssl(&format!("{ca}ssl.keystore.location={}\nssl.keystore.password=storepass", sample("key.jks")));
-    assert!(key.ends_with("key.jks: its private key does not open; check ssl.key.password"), "{key}");
+    assert!(key.ends_with("key.jks: cannot decrypt the private key; check ssl.key.password"), "{key}");
     let apart = ssl(&format!("{ca}ssl.certificate.location={}", sample("client.pem")));
     assert!(
         apart.ends_with("the private key is missing; add ssl.keystore.key (or ssl.key.location)"),
@@ -148,5 +147,5 @@ fn stores_that_do_not_open_are_named() {
         sample("client.pem"),
         sample("encrypted.pem")
     ));
-    assert!(other.starts_with("client.properties:3: the key is not the certificate's"), "{other}");
+    assert!(other.starts_with("client.properties:3: the key does not match the certificate"), "{other}");
 }

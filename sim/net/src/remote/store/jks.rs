@@ -37,7 +37,7 @@ pub(super) fn read(bytes: &[u8], password: Option<&str>) -> Result<Jks, StoreErr
     fields.u32()?;
     let version = fields.u32()?;
     if version != 1 && version != 2 {
-        return Err(StoreError::Malformed(format!("it is a JKS store of the unknown version {version}")));
+        return Err(StoreError::Malformed(format!("unsupported JKS version {version}")));
     }
     let mut store = Jks::default();
     for _ in 0..fields.u32()? {
@@ -53,7 +53,7 @@ pub(super) fn read(bytes: &[u8], password: Option<&str>) -> Result<Jks, StoreErr
             }
             CERTIFICATE => store.authorities.push(fields.certificate(version)?),
             other => {
-                return Err(StoreError::Malformed(format!("it has an entry of the unknown kind {other}")));
+                return Err(StoreError::Malformed(format!("unknown JKS entry type {other}")));
             }
         }
     }
@@ -82,10 +82,7 @@ fn decrypt(protected: &[u8], password: &[u8]) -> Result<Vec<u8>, StoreError> {
         })
         .map_err(malformed)?;
     if algorithm.oid.to_string() != JAVA_KEY_PROTECTOR {
-        return Err(StoreError::Malformed(format!(
-            "its key is encrypted in an unknown way ({})",
-            algorithm.oid
-        )));
+        return Err(StoreError::Malformed(format!("unsupported key encryption ({})", algorithm.oid)));
     }
     let (salt, data) = data.as_bytes().split_first_chunk::<DIGEST>().ok_or_else(cut)?;
     let (data, checksum) = data.split_last_chunk::<DIGEST>().ok_or_else(cut)?;
@@ -105,7 +102,7 @@ fn utf16(password: &str) -> Vec<u8> {
 }
 
 fn cut() -> StoreError {
-    StoreError::Malformed("it is a JKS store that was cut short".to_owned())
+    StoreError::Malformed("the JKS store is truncated".to_owned())
 }
 
 /// A cursor over the unread bytes of a store.
@@ -140,9 +137,7 @@ impl<'a> Fields<'a> {
             let kind = self.text()?;
             if kind != b"X.509" {
                 let kind = String::from_utf8_lossy(kind);
-                return Err(StoreError::Malformed(format!(
-                    "it has a certificate of the unknown kind {kind:?}"
-                )));
+                return Err(StoreError::Malformed(format!("unsupported certificate type {kind:?}")));
             }
         }
         Ok(CertificateDer::from(self.bytes()?.to_vec()))

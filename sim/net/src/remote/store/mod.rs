@@ -84,14 +84,14 @@ fn kind(bytes: &[u8]) -> Result<Kind, StoreError> {
     match bytes {
         [0xfe, 0xed, 0xfe, 0xed, ..] => Ok(Kind::Jks),
         [0xce, 0xce, 0xce, 0xce, ..] => Err(StoreError::Malformed(
-            "it is a JCEKS store; `keytool -importkeystore -deststoretype PKCS12` makes a PKCS12 store of it"
+            "JCEKS is not supported; convert it with `keytool -importkeystore -deststoretype PKCS12`"
                 .to_owned(),
         )),
         [0x30, ..] if Certificate::from_der(bytes).is_ok() => Ok(Kind::Der),
         [0x30, ..] => Ok(Kind::Pkcs12),
         [] => Err(StoreError::Malformed("the file is empty".to_owned())),
         _ if pem::is_pem(bytes) => Ok(Kind::Pem),
-        _ => Err(StoreError::Malformed("it is neither JKS nor PKCS12 nor PEM".to_owned())),
+        _ => Err(StoreError::Malformed("not a JKS, PKCS12 or PEM file".to_owned())),
     }
 }
 

@@ -31,7 +31,7 @@ pub(super) fn key(bytes: &[u8], password: Option<&str>) -> Result<PrivateKeyDer<
     let key = key.ok_or(StoreError::Empty("private key"))?;
     if key.text.contains("Proc-Type:") {
         return Err(StoreError::Malformed(
-            "its private key is encrypted in OpenSSL's old form; `openssl pkcs8 -topk8 -in OLD -out NEW` makes one that Kafka's clients read".to_owned(),
+            "the private key uses OpenSSL's legacy encryption; convert it with `openssl pkcs8 -topk8 -in OLD -out NEW`".to_owned(),
         ));
     }
     if key.label != ENCRYPTED {
