@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn unknown_name_is_refused_with_the_nearest_one() {
+    fn unknown_key_suggests_the_closest_match() {
         let given = map(&[("linger.msec", "5")]);
         let mut properties = Properties::new(&given);
         let (mut linger, mut size) = (Span::ZERO, 0u64);
@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn unknown_name_that_is_like_none_is_refused_with_all_there_are() {
+    fn unknown_key_without_a_match_lists_valid_keys() {
         let given = map(&[("interceptor.classes", "x")]);
         let mut properties = Properties::new(&given);
         let mut span = Span::ZERO;

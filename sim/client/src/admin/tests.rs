@@ -24,7 +24,7 @@ fn created(error: i16) -> ResponseKind {
 }
 
 #[test]
-fn change_goes_to_the_controller_and_again_while_it_is_away() {
+fn call_is_retried_until_the_controller_is_available() {
     let mut bench = bench();
     let now = bench.world.now;
     let topic = NewTopic {
@@ -52,7 +52,7 @@ fn change_goes_to_the_controller_and_again_while_it_is_away() {
 }
 
 #[test]
-fn error_of_a_topic_is_an_answer() {
+fn topic_error_is_returned_in_the_response() {
     let mut bench = bench();
     let now = bench.world.now;
     let call = bench.machine.call(now, AdminCall::CreateTopics(vec![]));
@@ -64,7 +64,7 @@ fn error_of_a_topic_is_an_answer() {
 }
 
 #[test]
-fn every_call_can_be_encoded_in_the_version_that_is_spoken() {
+fn every_call_encodes_in_the_negotiated_version() {
     let topic = || topic_name("orders");
     let resource = || ConfigResource::Topic(topic());
     let change = AlterConfig {

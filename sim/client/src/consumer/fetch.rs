@@ -10,8 +10,8 @@ use crate::network::{LeaderHint, Outgoing};
 
 use super::partition::FetchState;
 use super::records::Fetched;
-use super::session::Wanted;
-use super::{Consumer, ConsumerEvent, Context};
+use super::session::FetchParams;
+use super::{Consumer, ConsumerEvent, PendingRequest};
 
 impl Consumer {
     /// Sends a Fetch to each broker with fetchable partitions, unless one is already in flight or records
@@ -44,7 +44,7 @@ impl Consumer {
                 api: ApiKey::Fetch,
                 api_version,
                 body: Box::new(RequestKind::Fetch(body)),
-                context: Context::Fetch,
+                context: PendingRequest::Fetch,
                 timeout: self.config.network.request_timeout,
             };
             self.network.send(now, io, node, request);
@@ -61,7 +61,7 @@ impl Consumer {
             if let Some(old) = assigned.source.replace(source).filter(|old| *old != source) {
                 self.sessions.with(old).update(index, None);
             }
-            let wanted = assigned.fetchable(now.mono).map(|(leader_epoch, position)| Wanted {
+            let wanted = assigned.fetchable(now.mono).map(|(leader_epoch, position)| FetchParams {
                 tp: TopicIdPartition { topic_id: assigned.topic_id, partition: assigned.partition },
                 topic: assigned.topic,
                 fetch_offset: position.offset,
@@ -72,13 +72,7 @@ impl Consumer {
         }
     }
 
-    pub(super) fn fetch_answered(
-        &mut self,
-        now: Now,
-        node: NodeId,
-        api_version: i16,
-        response: FetchResponse,
-    ) {
+    pub(super) fn handle_fetch(&mut self, now: Now, node: NodeId, api_version: i16, response: FetchResponse) {
         let session = self.sessions.with(node);
         match ErrorCode::try_from_code(response.error_code) {
             None => session.succeeded(response.session_id),
@@ -90,7 +84,7 @@ impl Consumer {
                 let index =
                     self.fetched_index(api_version, topic.topic_id, &topic.topic, data.partition_index);
                 if let Some(index) = index {
-                    self.partition_answered(now, node, index, data, &response.node_endpoints);
+                    self.handle_partition_data(now, node, index, data, &response.node_endpoints);
                 }
             }
         }
@@ -102,7 +96,7 @@ impl Consumer {
         self.indexes.get(&(slot, partition)).copied()
     }
 
-    fn partition_answered(
+    fn handle_partition_data(
         &mut self,
         now: Now,
         node: NodeId,
@@ -121,7 +115,7 @@ impl Consumer {
             return;
         };
         if let Some(error) = ErrorCode::try_from_code(data.error_code) {
-            self.partition_refused(now, index, error, &data, endpoints);
+            self.handle_partition_error(now, index, error, &data, endpoints);
             return;
         }
         if data.preferred_read_replica.0 >= 0 {
@@ -162,7 +156,7 @@ impl Consumer {
         }
     }
 
-    fn partition_refused(
+    fn handle_partition_error(
         &mut self,
         now: Now,
         index: usize,

@@ -17,8 +17,8 @@ use trial_wire::{BatchError, ErrorCode, RecordRef, ResponseKind, StrBytes, Topic
 use crate::network::{Completion, Metadata, NetworkClient, TopicSlot};
 use crate::timeout;
 
-use group::{Group, Question};
-use offsets::Asked;
+use group::{Group, GroupRequest};
+use offsets::OffsetLookup;
 use partition::{Assigned, FetchState};
 use records::Fetched;
 use session::FetchSessions;
@@ -48,19 +48,19 @@ pub use records::FetchedBatch;
 #[derive(Clone, Debug)]
 pub struct Consumer {
     config: ConsumerConfig,
-    network: NetworkClient<Context>,
+    network: NetworkClient<PendingRequest>,
     partitions: Vec<Assigned>,
     indexes: BTreeMap<(TopicSlot, i32), usize>,
     sessions: FetchSessions,
     /// Partitions whose fetch session entry may be out of date. May contain duplicates.
     dirty: Vec<usize>,
     /// Partitions that must be reset or validated.
-    to_ask: BTreeSet<usize>,
+    pending_lookups: BTreeSet<usize>,
     /// Partitions in backoff, ordered by expiry.
     backing_off: BTreeSet<(Time, usize)>,
     fetched: VecDeque<Fetched>,
     events: Vec<ConsumerEvent>,
-    completions: Vec<Completion<Context>>,
+    completions: Vec<Completion<PendingRequest>>,
     metadata_version: u64,
     wake_at: Option<Time>,
     group: Option<Box<Group>>,
@@ -69,10 +69,10 @@ pub struct Consumer {
 
 /// A request in flight, with the state needed to handle its response.
 #[derive(Clone, Debug)]
-enum Context {
+enum PendingRequest {
     Fetch,
-    Ask(Vec<Asked>),
-    Group(Question),
+    Offsets(Vec<OffsetLookup>),
+    Group(GroupRequest),
 }
 
 /// An event for the application.
@@ -187,7 +187,7 @@ impl Consumer {
             indexes: BTreeMap::new(),
             sessions: FetchSessions::default(),
             dirty: Vec::new(),
-            to_ask: BTreeSet::new(),
+            pending_lookups: BTreeSet::new(),
             backing_off: BTreeSet::new(),
             fetched: VecDeque::new(),
             events: Vec::new(),
@@ -223,7 +223,7 @@ impl Consumer {
             assigned.topic_id = metadata.topic(topic).id;
             assigned.leader = metadata.leader(topic, partition);
             self.partitions.push(assigned);
-            self.to_ask.insert(index);
+            self.pending_lookups.insert(index);
         }
         index
     }
@@ -260,7 +260,7 @@ impl Consumer {
         assigned.read_replica = None;
         assigned.state = FetchState::Fetching;
         self.fetched.retain(|fetched| fetched.index != index);
-        self.to_ask.remove(&index);
+        self.pending_lookups.remove(&index);
         self.dirty.push(index);
     }
 
@@ -363,22 +363,24 @@ impl Consumer {
         let mut completions = std::mem::take(&mut self.completions);
         for Completion { node, context, outcome, api_version } in completions.drain(..) {
             match (context, outcome.map(|response| *response)) {
-                (Context::Fetch, Ok(ResponseKind::Fetch(response))) => {
-                    self.fetch_answered(now, node, api_version, response);
+                (PendingRequest::Fetch, Ok(ResponseKind::Fetch(response))) => {
+                    self.handle_fetch(now, node, api_version, response);
                 }
-                (Context::Ask(asked), Ok(ResponseKind::ListOffsets(response))) => {
-                    self.offsets_told(now, asked, response);
+                (PendingRequest::Offsets(asked), Ok(ResponseKind::ListOffsets(response))) => {
+                    self.handle_list_offsets(now, asked, response);
                 }
-                (Context::Ask(asked), Ok(ResponseKind::OffsetForLeaderEpoch(response))) => {
-                    self.epochs_told(now, asked, response);
+                (PendingRequest::Offsets(asked), Ok(ResponseKind::OffsetForLeaderEpoch(response))) => {
+                    self.handle_epoch_end_offsets(now, asked, response);
                 }
-                (Context::Group(question), outcome) => self.group_answered(now, io, question, outcome),
+                (PendingRequest::Group(group_request), outcome) => {
+                    self.handle_group_response(now, io, group_request, outcome)
+                }
                 (_, Ok(_)) => unreachable!("the network client rejects mismatched responses"),
-                (Context::Fetch, Err(_)) => {
+                (PendingRequest::Fetch, Err(_)) => {
                     self.sessions.with(node).failed(true);
                     self.leave_read_replica(node);
                 }
-                (Context::Ask(asked), Err(_)) => self.ask_again(now, asked),
+                (PendingRequest::Offsets(asked), Err(_)) => self.retry_lookups(now, asked),
             }
         }
         self.completions = completions;
@@ -440,15 +442,15 @@ impl Consumer {
                 self.dirty.push(index);
             }
             let Some((leader, epoch)) = metadata.leader(assigned.topic, assigned.partition) else { continue };
-            if !assigned.lead_by(leader, epoch) {
+            if !assigned.set_leader(leader, epoch) {
                 continue;
             }
             if let Some(old) = assigned.source.take_if(|source| *source != leader) {
                 self.sessions.with(old).update(index, None);
             }
             self.dirty.push(index);
-            if assigned.must_ask() {
-                self.to_ask.insert(index);
+            if assigned.needs_lookup() {
+                self.pending_lookups.insert(index);
             }
         }
     }
@@ -462,7 +464,7 @@ impl Consumer {
             self.events.push(ConsumerEvent::NoPosition { index });
         } else {
             assigned.state = FetchState::AwaitReset(self.config.reset_policy);
-            self.to_ask.insert(index);
+            self.pending_lookups.insert(index);
         }
         self.dirty.push(index);
     }

@@ -17,7 +17,7 @@ use crate::network::Outgoing;
 
 use super::config::ResetPolicy;
 use super::partition::{FetchState, Position};
-use super::{Consumer, ConsumerEvent, Context};
+use super::{Consumer, ConsumerEvent, PendingRequest};
 
 /// Special ListOffsets timestamps.
 const LATEST: i64 = -1;
@@ -25,7 +25,7 @@ const EARLIEST: i64 = -2;
 
 /// A partition in a pending ListOffsets or OffsetForLeaderEpoch request.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Asked {
+pub(super) struct OffsetLookup {
     index: usize,
     /// The partition's state at send time. The response is ignored if this or the following fields have
     /// changed.
@@ -37,23 +37,27 @@ pub(super) struct Asked {
 impl Consumer {
     /// Sends offset requests for partitions that need a reset or validation.
     pub(super) fn ask_for_offsets(&mut self, now: Now, io: &mut Io<'_>) {
-        if self.to_ask.is_empty() {
+        if self.pending_lookups.is_empty() {
             return;
         }
-        let mut by_leader: BTreeMap<(NodeId, bool), Vec<Asked>> = BTreeMap::new();
+        let mut by_leader: BTreeMap<(NodeId, bool), Vec<OffsetLookup>> = BTreeMap::new();
         let mut leader_unknown = false;
-        for index in self.to_ask.clone() {
+        for index in self.pending_lookups.clone() {
             let assigned = &self.partitions[index];
             if assigned.state == FetchState::AwaitReset(ResetPolicy::None) {
-                self.to_ask.remove(&index);
+                self.pending_lookups.remove(&index);
                 self.reset(index);
                 continue;
             }
-            if !assigned.must_ask() || !assigned.may_try(now.mono) {
+            if !assigned.needs_lookup() || !assigned.may_try(now.mono) {
                 continue;
             }
-            let asked =
-                Asked { index, state: assigned.state, position: assigned.position, leader: assigned.leader };
+            let asked = OffsetLookup {
+                index,
+                state: assigned.state,
+                position: assigned.position,
+                leader: assigned.leader,
+            };
             let validate = assigned.state == FetchState::AwaitValidation;
             match assigned.leader {
                 Some((leader, _)) => by_leader.entry((leader, validate)).or_default().push(asked),
@@ -72,11 +76,12 @@ impl Consumer {
             let body = if validate { self.epochs_request(&asked) } else { self.offsets_request(&asked) };
             for asked in &asked {
                 self.partitions[asked.index].asking = true;
-                self.to_ask.remove(&asked.index);
+                self.pending_lookups.remove(&asked.index);
             }
             let timeout = self.config.network.request_timeout;
             let body = Box::new(body);
-            let request = Outgoing { api, api_version, body, context: Context::Ask(asked), timeout };
+            let request =
+                Outgoing { api, api_version, body, context: PendingRequest::Offsets(asked), timeout };
             self.network.send(now, io, leader, request);
         }
     }
@@ -85,7 +90,7 @@ impl Consumer {
         self.network.metadata().topic(self.partitions[index].topic).name.clone()
     }
 
-    fn offsets_request(&self, asked: &[Asked]) -> RequestKind {
+    fn offsets_request(&self, asked: &[OffsetLookup]) -> RequestKind {
         let mut topics: BTreeMap<TopicName, Vec<ListOffsetsPartition>> = BTreeMap::new();
         for asked in asked {
             let assigned = &self.partitions[asked.index];
@@ -109,7 +114,7 @@ impl Consumer {
         )
     }
 
-    fn epochs_request(&self, asked: &[Asked]) -> RequestKind {
+    fn epochs_request(&self, asked: &[OffsetLookup]) -> RequestKind {
         let mut topics: BTreeMap<TopicName, Vec<OffsetForLeaderPartition>> = BTreeMap::new();
         for asked in asked {
             let assigned = &self.partitions[asked.index];
@@ -132,7 +137,12 @@ impl Consumer {
     }
 
     /// Removes and returns the pending lookup for a partition in the response.
-    fn answered(&self, asked: &mut Vec<Asked>, topic: &TopicName, partition: i32) -> Option<Asked> {
+    fn answered(
+        &self,
+        asked: &mut Vec<OffsetLookup>,
+        topic: &TopicName,
+        partition: i32,
+    ) -> Option<OffsetLookup> {
         let slot = self.network.metadata().slot_by_name(topic)?;
         let index = *self.indexes.get(&(slot, partition))?;
         let at = asked.iter().position(|asked| asked.index == index)?;
@@ -140,7 +150,7 @@ impl Consumer {
     }
 
     /// Marks a lookup as finished. Returns true if its result still applies.
-    fn still_open(&mut self, asked: Asked) -> bool {
+    fn still_open(&mut self, asked: OffsetLookup) -> bool {
         let assigned = &mut self.partitions[asked.index];
         assigned.asking = false;
         assigned.state == asked.state
@@ -148,30 +158,35 @@ impl Consumer {
             && assigned.leader == asked.leader
     }
 
-    pub(super) fn offsets_told(&mut self, now: Now, mut asked: Vec<Asked>, response: ListOffsetsResponse) {
+    pub(super) fn handle_list_offsets(
+        &mut self,
+        now: Now,
+        mut asked: Vec<OffsetLookup>,
+        response: ListOffsetsResponse,
+    ) {
         for topic in response.topics {
             for told in topic.partitions {
                 let Some(asked) = self.answered(&mut asked, &topic.name, told.partition_index) else {
                     continue;
                 };
                 match ErrorCode::try_from_code(told.error_code) {
-                    None if told.offset < 0 => self.ask_again(now, vec![asked]),
+                    None if told.offset < 0 => self.retry_lookups(now, vec![asked]),
                     None if self.still_open(asked) => {
                         let to = Position { offset: Offset(told.offset), offset_epoch: LeaderEpoch::NONE };
                         self.jump(asked.index, to);
                     }
                     None => self.reconsider(asked.index),
-                    Some(error) => self.ask_refused(now, asked, error),
+                    Some(error) => self.handle_lookup_error(now, asked, error),
                 }
             }
         }
-        self.ask_again(now, asked);
+        self.retry_lookups(now, asked);
     }
 
-    pub(super) fn epochs_told(
+    pub(super) fn handle_epoch_end_offsets(
         &mut self,
         now: Now,
-        mut asked: Vec<Asked>,
+        mut asked: Vec<OffsetLookup>,
         response: OffsetForLeaderEpochResponse,
     ) {
         for topic in response.topics {
@@ -182,11 +197,11 @@ impl Consumer {
                         self.validated(asked.index, LeaderEpoch(told.leader_epoch), Offset(told.end_offset));
                     }
                     None => self.reconsider(asked.index),
-                    Some(error) => self.ask_refused(now, asked, error),
+                    Some(error) => self.handle_lookup_error(now, asked, error),
                 }
             }
         }
-        self.ask_again(now, asked);
+        self.retry_lookups(now, asked);
     }
 
     /// Checks the position against the leader's end offset for the position's epoch.
@@ -207,25 +222,25 @@ impl Consumer {
 
     /// Queues another lookup if the partition still needs one.
     fn reconsider(&mut self, index: usize) {
-        if self.partitions[index].must_ask() {
-            self.to_ask.insert(index);
+        if self.partitions[index].needs_lookup() {
+            self.pending_lookups.insert(index);
         }
     }
 
-    fn ask_refused(&mut self, now: Now, asked: Asked, error: ErrorCode) {
+    fn handle_lookup_error(&mut self, now: Now, asked: OffsetLookup, error: ErrorCode) {
         if !error.is_retriable() {
             self.events.push(ConsumerEvent::Refused { index: asked.index, error });
         }
         self.partitions[asked.index].awaits_metadata = is_invalid_metadata(error);
-        self.ask_again(now, vec![asked]);
+        self.retry_lookups(now, vec![asked]);
     }
 
     /// Retries failed lookups after a backoff, and requests fresh metadata.
-    pub(super) fn ask_again(&mut self, now: Now, asked: Vec<Asked>) {
+    pub(super) fn retry_lookups(&mut self, now: Now, asked: Vec<OffsetLookup>) {
         if asked.is_empty() {
             return;
         }
-        for Asked { index, .. } in asked {
+        for OffsetLookup { index, .. } in asked {
             self.partitions[index].asking = false;
             self.reconsider(index);
             self.back_off(now, index);

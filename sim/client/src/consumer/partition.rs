@@ -45,7 +45,7 @@ pub(super) struct Assigned {
     /// Revocation is in progress, so no records are fetched or returned.
     pub revoking: bool,
     /// The number of times the partition has been assigned back to this consumer.
-    pub stint: u32,
+    pub ownership: u32,
     /// The last known committed offset.
     pub committed: Option<Offset>,
     pub state: FetchState,
@@ -74,7 +74,7 @@ impl Assigned {
             partition,
             owned: true,
             revoking: false,
-            stint: 0,
+            ownership: 0,
             committed: None,
             state: FetchState::AwaitReset(policy),
             position: None,
@@ -110,12 +110,12 @@ impl Assigned {
     }
 
     /// Returns true if a reset or validation request needs to be sent.
-    pub fn must_ask(&self) -> bool {
+    pub fn needs_lookup(&self) -> bool {
         !self.asking && matches!(self.state, FetchState::AwaitReset(_) | FetchState::AwaitValidation)
     }
 
     /// Updates the leader. Returns true if it changed.
-    pub fn lead_by(&mut self, leader: NodeId, epoch: LeaderEpoch) -> bool {
+    pub fn set_leader(&mut self, leader: NodeId, epoch: LeaderEpoch) -> bool {
         if self.leader == Some((leader, epoch)) {
             return false;
         }

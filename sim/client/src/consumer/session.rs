@@ -14,7 +14,7 @@ const INITIAL_EPOCH: i32 = 0;
 
 /// The fetch parameters of one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Wanted {
+pub(super) struct FetchParams {
     pub tp: TopicIdPartition,
     /// Used to look up the topic name for versions without topic ids.
     pub topic: TopicSlot,
@@ -28,7 +28,7 @@ pub(super) struct Wanted {
 pub(super) struct FetchSession {
     id: i32,
     epoch: i32,
-    partitions: BTreeMap<usize, Part>,
+    partitions: BTreeMap<usize, SessionPartition>,
     /// The number of partitions to fetch.
     wanted: usize,
     /// Partitions that may have changed since the last request. May contain duplicates.
@@ -37,10 +37,10 @@ pub(super) struct FetchSession {
 }
 
 #[derive(Clone, Copy, Debug, Default)]
-struct Part {
-    wanted: Option<Wanted>,
+struct SessionPartition {
+    wanted: Option<FetchParams>,
     /// The parameters last sent to the broker.
-    told: Option<Wanted>,
+    sent: Option<FetchParams>,
 }
 
 /// The parts of a Fetch request that depend on the session.
@@ -81,12 +81,12 @@ impl FetchSession {
 
     /// Returns the parameters in effect for a partition in the last request, whether sent or cached by the
     /// broker.
-    pub fn asked(&self, index: usize) -> Option<Wanted> {
-        self.partitions.get(&index)?.told
+    pub fn asked(&self, index: usize) -> Option<FetchParams> {
+        self.partitions.get(&index)?.sent
     }
 
     /// Adds or updates a partition, or removes it if `wanted` is `None`.
-    pub fn update(&mut self, index: usize, wanted: Option<Wanted>) {
+    pub fn update(&mut self, index: usize, wanted: Option<FetchParams>) {
         self.changed.push(index);
         let part = self.partitions.entry(index).or_default();
         self.wanted += usize::from(wanted.is_some());
@@ -107,7 +107,7 @@ impl FetchSession {
         if self.epoch == INITIAL_EPOCH {
             self.changed.clear();
             self.partitions.retain(|_, part| {
-                part.told = part.wanted;
+                part.sent = part.wanted;
                 part.wanted.inspect(|wanted| name(&mut topics, wanted, topic_ids, name_of)).is_some()
             });
         }
@@ -116,19 +116,19 @@ impl FetchSession {
             // A duplicate entry may already have removed the partition.
             let Some(part) = self.partitions.get_mut(&index) else { continue };
             let wanted = part.wanted;
-            let told = std::mem::replace(&mut part.told, wanted);
+            let sent = std::mem::replace(&mut part.sent, wanted);
             if wanted.is_none() {
                 self.partitions.remove(&index);
             }
-            if told == wanted {
+            if sent == wanted {
                 continue;
             }
-            if let Some(told) = told.filter(|told| wanted.is_none_or(|wanted| wanted.tp != told.tp)) {
-                let topic = ForgottenTopic::default().with_partitions(vec![told.tp.partition]);
+            if let Some(sent) = sent.filter(|sent| wanted.is_none_or(|wanted| wanted.tp != sent.tp)) {
+                let topic = ForgottenTopic::default().with_partitions(vec![sent.tp.partition]);
                 forgotten.push(if topic_ids {
-                    topic.with_topic_id(told.tp.topic_id)
+                    topic.with_topic_id(sent.tp.topic_id)
                 } else {
-                    topic.with_topic(name_of(told.topic))
+                    topic.with_topic(name_of(sent.topic))
                 });
             }
             if let Some(wanted) = wanted {
@@ -164,7 +164,7 @@ impl FetchSession {
 /// Appends a partition to a request's topic list.
 fn name(
     topics: &mut Vec<FetchTopic>,
-    wanted: &Wanted,
+    wanted: &FetchParams,
     topic_ids: bool,
     name_of: impl Fn(TopicSlot) -> TopicName,
 ) {
@@ -193,8 +193,8 @@ mod tests {
     use super::*;
     use trial_wire::{StrBytes, Uuid};
 
-    fn wanted(partition: i32, offset: i64) -> Option<Wanted> {
-        Some(Wanted {
+    fn wanted(partition: i32, offset: i64) -> Option<FetchParams> {
+        Some(FetchParams {
             tp: TopicIdPartition { topic_id: Uuid::from_u128(7), partition },
             topic: TopicSlot(0),
             fetch_offset: Offset(offset),
@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn only_changes_are_told_to_a_session() {
+    fn incremental_fetch_sends_only_changes() {
         let mut session = FetchSession::default();
         session.update(0, wanted(0, 10));
         session.update(1, wanted(1, 20));
@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn what_comes_and_goes_between_two_requests_is_not_told() {
+    fn change_undone_between_requests_is_not_sent() {
         let mut session = FetchSession::default();
         session.update(0, wanted(0, 10));
         session.request(true, name_of);
@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn failure_begins_a_new_session_with_everything() {
+    fn failure_falls_back_to_a_full_fetch() {
         let mut session = FetchSession::default();
         session.update(0, wanted(0, 10));
         session.request(true, name_of);

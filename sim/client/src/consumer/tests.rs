@@ -156,7 +156,7 @@ fn position_comes_from_the_reset_policy() {
 }
 
 #[test]
-fn refused_question_is_asked_again_after_back_off() {
+fn failed_offset_lookup_is_retried_after_backoff() {
     let mut bench = bench(1, &[]);
     let request = bench.request();
     let told = ListOffsetsPartitionResponse::default().with_error_code(ErrorCode::NotLeaderOrFollower.code());
@@ -171,7 +171,7 @@ fn refused_question_is_asked_again_after_back_off() {
 }
 
 #[test]
-fn reading_moves_the_position_and_tells_the_session_only_that() {
+fn consuming_advances_the_position_and_updates_the_session() {
     let (mut bench, request) = reading(&[]);
     bench.tell_records(&request, 7, vec![data(batch(10, 3, 0))]);
     // Fetching waits until the application takes the buffered records.
@@ -212,7 +212,7 @@ fn take_hands_out_no_more_than_max_poll_records() {
 }
 
 #[test]
-fn half_a_batch_at_the_end_is_no_error() {
+fn truncated_last_batch_is_ignored() {
     let (mut bench, request) = reading(&[]);
     let second = batch(12, 2, 0);
     let records = [&batch(10, 2, 0)[..], &second[..second.len() / 2]].concat();
@@ -267,7 +267,7 @@ fn new_leader_is_asked_whether_the_log_was_truncated() {
 }
 
 #[test]
-fn new_leader_with_the_same_log_is_read_on() {
+fn fetching_resumes_when_the_new_leaders_log_matches() {
     let (mut bench, request) = reading(&[]);
     bench.tell_records(&request, 7, vec![data(batch(10, 3, 0))]);
     bench.take();
@@ -301,7 +301,7 @@ fn unknown_epoch_at_the_new_leader_resets_by_policy() {
 }
 
 #[test]
-fn answer_of_a_deposed_leader_to_a_validation_does_not_count() {
+fn validation_from_an_old_leader_is_ignored() {
     let (mut bench, request) = reading(&[]);
     bench.tell_records(&request, 7, vec![data(batch(10, 3, 0))]);
     bench.take();
@@ -323,7 +323,7 @@ fn answer_of_a_deposed_leader_to_a_validation_does_not_count() {
 }
 
 #[test]
-fn lost_session_is_begun_anew() {
+fn lost_session_is_recreated() {
     let (mut bench, request) = reading(&[]);
     bench.tell_records(&request, 7, vec![]);
     let request = bench.request();
@@ -339,7 +339,7 @@ fn lost_session_is_begun_anew() {
 }
 
 #[test]
-fn seek_makes_the_answer_in_flight_worthless() {
+fn seek_discards_the_fetch_in_flight() {
     let (mut bench, request) = reading(&[]);
     bench.machine.seek(0, Offset(30));
     bench.settle();
@@ -417,7 +417,7 @@ fn paused_partition_is_left_out_of_the_session() {
 }
 
 #[test]
-fn read_committed_leaves_out_what_was_aborted() {
+fn read_committed_skips_aborted_records() {
     use trial_wire::messages::fetch_response::AbortedTransaction;
     let (mut bench, request) = reading(&[("isolation.level", "read_committed")]);
     assert_eq!(fetch(&request).isolation_level, 1);
@@ -451,7 +451,7 @@ fn read_committed_leaves_out_what_was_aborted() {
 }
 
 #[test]
-fn idle_consumer_costs_its_long_polls_only() {
+fn idle_consumer_sends_only_long_polls() {
     let cluster = Cluster { serve: true, ..Cluster::new(2, "orders", 4) };
     let bootstrap = cluster.bootstrap();
     let mut bench = Bench::new(cluster, |_, _| {

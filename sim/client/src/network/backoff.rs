@@ -25,7 +25,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn waits_double_with_a_fifth_of_jitter_up_to_the_maximum() {
+    fn backoff_doubles_with_jitter_up_to_the_maximum() {
         let backoff = ExponentialBackoff { initial: Span::from_millis(100), max: Span::from_secs(1) };
         let mut rng = Rng::named(1, "backoff");
         for (attempts, low, high) in

@@ -14,7 +14,7 @@ use crate::timeout;
 use super::config::NetworkConfig;
 use super::connection::{Connection, Connections, InFlight, Purpose, State};
 use super::metadata::Metadata;
-use super::sasl::{Dialogue, Next};
+use super::sasl::{SaslExchange, SaslStep};
 
 /// A client's broker connections: one per broker, opened on demand.
 ///
@@ -31,7 +31,7 @@ pub struct NetworkClient<C> {
     metadata: Metadata,
     connections: Connections<C>,
     /// The endpoints of dedicated connections, keyed by synthetic node id.
-    apart: BTreeMap<NodeId, Endpoint>,
+    dedicated: BTreeMap<NodeId, Endpoint>,
     last_correlation_id: i32,
     metadata_in_flight: bool,
     /// The time to retry a metadata refresh that found no usable broker.
@@ -87,7 +87,7 @@ impl<C> NetworkClient<C> {
             client_id,
             metadata,
             connections: Connections::new(),
-            apart: BTreeMap::new(),
+            dedicated: BTreeMap::new(),
             last_correlation_id: -1,
             metadata_in_flight: false,
             metadata_retry_at: None,
@@ -105,7 +105,7 @@ impl<C> NetworkClient<C> {
     /// is being set up, and no metadata request is waiting to be sent.
     pub fn is_settled(&mut self, now: Time) -> bool {
         self.metadata_retry_at.is_none()
-            && !self.connections.wants(&self.config).preparing
+            && !self.connections.status(&self.config).preparing
             && (self.metadata_in_flight || self.metadata.next_update() > now)
     }
 
@@ -147,19 +147,19 @@ impl<C> NetworkClient<C> {
 
     /// Registers a dedicated connection to a broker and returns its synthetic node id. Kafka's clients do the
     /// same for the group coordinator, so that its requests never queue behind long polls.
-    pub fn connect_apart(&mut self, node: NodeId, endpoint: Endpoint) -> NodeId {
+    pub fn connect_dedicated(&mut self, node: NodeId, endpoint: Endpoint) -> NodeId {
         let id = NodeId(i32::MAX - node.0);
-        self.apart.insert(id, endpoint);
+        self.dedicated.insert(id, endpoint);
         id
     }
 
     /// Returns true if a request can be sent to `node` now. If disconnected, starts connecting or makes
     /// [`NetworkClient::deadline`] expire by the end of the reconnect backoff.
     pub fn ready(&mut self, now: Now, io: &mut Io<'_>, node: NodeId) -> bool {
-        let endpoint = self.metadata.nodes().get(&node).or_else(|| self.apart.get(&node));
+        let endpoint = self.metadata.nodes().get(&node).or_else(|| self.dedicated.get(&node));
         let Some(endpoint) = endpoint else { return false };
         if let Some(connection) = self.connections.get(node).filter(|c| c.can_send(&self.config)) {
-            if connection.log_in_at > now.mono {
+            if connection.reauthenticate_at > now.mono {
                 return true;
             }
             self.log_in(now, node, true, io);
@@ -233,7 +233,7 @@ impl<C> NetworkClient<C> {
             Input::Connected { conn } => self.connected(now, conn, io),
             Input::Closed { conn, reason } => {
                 if let Some(node) = self.node_of(conn) {
-                    self.disconnect(now, node, Lost::Closed(reason), io, done);
+                    self.disconnect(now, node, DisconnectReason::Closed(reason), io, done);
                 }
             }
             Input::Response { conn, response } => self.response(now, conn, response, io, done),
@@ -273,11 +273,23 @@ impl<C> NetworkClient<C> {
         let expected =
             connection.in_flight.front().is_some_and(|r| r.correlation_id == response.correlation_id);
         if !expected {
-            self.disconnect(now, node, Lost::Nonsense("a response that nobody waits for"), io, done);
+            self.disconnect(
+                now,
+                node,
+                DisconnectReason::ProtocolError("a response that nobody waits for"),
+                io,
+                done,
+            );
             return;
         }
         if connection.in_flight[0].api != message::response_api(&response.body) {
-            self.disconnect(now, node, Lost::Nonsense("a response of another API"), io, done);
+            self.disconnect(
+                now,
+                node,
+                DisconnectReason::ProtocolError("a response of another API"),
+                io,
+                done,
+            );
             return;
         }
         let request = connection.in_flight.pop_front().expect("the queue is not empty");
@@ -293,7 +305,7 @@ impl<C> NetworkClient<C> {
         }
         match (request.purpose, *response.body) {
             (Purpose::ApiVersions, ResponseKind::ApiVersions(body)) => {
-                self.versions_told(now, node, api_version, &body, io, done);
+                self.handle_api_versions(now, node, api_version, &body, io, done);
             }
             (Purpose::Metadata, ResponseKind::Metadata(body)) => {
                 self.metadata_in_flight = false;
@@ -303,14 +315,14 @@ impl<C> NetworkClient<C> {
                     self.metadata.update(now.mono, body, io.rng);
                 }
             }
-            (Purpose::Login, body) => self.logged_in(now, node, &body, io, done),
+            (Purpose::Login, body) => self.handle_sasl_response(now, node, &body, io, done),
             (Purpose::ApiVersions | Purpose::Metadata | Purpose::Owner(_), _) => {
                 unreachable!("API mismatches and caller requests are handled above")
             }
         }
     }
 
-    fn versions_told(
+    fn handle_api_versions(
         &mut self,
         now: Now,
         node: NodeId,
@@ -339,18 +351,24 @@ impl<C> NetworkClient<C> {
             }
             // KIP-511: fall back to version 0, which every broker supports.
             Some(ErrorCode::UnsupportedVersion) if asked_in > 0 => self.ask_versions(now, node, 0, io),
-            Some(_) => self.disconnect(now, node, Lost::Nonsense("an error to ApiVersions"), io, done),
+            Some(_) => self.disconnect(
+                now,
+                node,
+                DisconnectReason::ProtocolError("an error to ApiVersions"),
+                io,
+                done,
+            ),
         }
     }
 
     /// Starts SASL authentication.
     fn log_in(&mut self, now: Now, node: NodeId, again: bool, io: &mut Io<'_>) {
         let login = self.config.login.as_ref().expect("SASL is configured");
-        let (dialogue, first) = Dialogue::begin(login, io.rng);
+        let (exchange, first) = SaslExchange::begin(login, io.rng);
         let connection = self.connections.get_mut(node).expect("the broker is connected");
         let conn = connection.conn().expect("the broker is connected");
         connection.state = State::LoggingIn { conn, again };
-        connection.dialogue = Some(Box::new(dialogue));
+        connection.exchange = Some(Box::new(exchange));
         self.send_login(now, node, ApiKey::SaslHandshake, first, io);
     }
 
@@ -362,7 +380,7 @@ impl<C> NetworkClient<C> {
     }
 
     /// Handles a SASL response.
-    fn logged_in(
+    fn handle_sasl_response(
         &mut self,
         now: Now,
         node: NodeId,
@@ -371,19 +389,21 @@ impl<C> NetworkClient<C> {
         done: &mut Vec<Completion<C>>,
     ) {
         let connection = self.connections.get_mut(node).expect("the connection just received a response");
-        let Some(dialogue) = &mut connection.dialogue else { return };
+        let Some(exchange) = &mut connection.exchange else { return };
         let next = match body {
-            ResponseKind::SaslHandshake(response) => dialogue.shaken(response),
-            ResponseKind::SaslAuthenticate(response) => dialogue.answered(response, io.rng),
+            ResponseKind::SaslHandshake(response) => exchange.handle_handshake(response),
+            ResponseKind::SaslAuthenticate(response) => exchange.handle_authenticate(response, io.rng),
             _ => unreachable!("the response API was already checked"),
         };
         match next {
-            Next::Send(body) => self.send_login(now, node, Dialogue::NEXT_API, *body, io),
-            Next::Done(again) => {
+            SaslStep::Send(body) => self.send_login(now, node, SaslExchange::NEXT_API, *body, io),
+            SaslStep::Done(again) => {
                 connection.make_ready(connection.conn().expect("the connection just received a response"));
-                connection.log_in_at = again.map_or(Time::MAX, |after| now.mono + after);
+                connection.reauthenticate_at = again.map_or(Time::MAX, |after| now.mono + after);
             }
-            Next::Failed(why) => self.disconnect(now, node, Lost::NotLetIn(why), io, done),
+            SaslStep::Failed(why) => {
+                self.disconnect(now, node, DisconnectReason::AuthenticationFailed(why), io, done)
+            }
         }
     }
 
@@ -392,15 +412,15 @@ impl<C> NetworkClient<C> {
         &mut self,
         now: Now,
         node: NodeId,
-        why: Lost,
+        why: DisconnectReason,
         io: &mut Io<'_>,
         done: &mut Vec<Completion<C>>,
     ) {
         let connection = self.connections.get_mut(node).expect("the connection is open");
-        if !matches!(why, Lost::Closed(_)) {
+        if !matches!(why, DisconnectReason::Closed(_)) {
             io.close(connection.conn().expect("the connection is open"));
         }
-        if connection.failures == 0 && !matches!(why, Lost::Idle) {
+        if connection.failures == 0 && !matches!(why, DisconnectReason::Idle) {
             let endpoint = &connection.endpoint;
             io.trace(TraceEvent::ClientError {
                 what: format!("{}: {endpoint}: {}", self.client_id.as_str(), why.text()),
@@ -415,14 +435,15 @@ impl<C> NetworkClient<C> {
                     self.metadata.update_failed(now.mono, io.rng);
                 }
                 Purpose::Owner(context) => {
-                    let timed_out = matches!(why, Lost::TimedOut) && request.expires_at <= now.mono;
+                    let timed_out =
+                        matches!(why, DisconnectReason::TimedOut) && request.expires_at <= now.mono;
                     let failure = if timed_out { Failure::TimedOut } else { Failure::Disconnected };
                     let api_version = request.api_version;
                     done.push(Completion { node, api_version, context, outcome: Err(failure) });
                 }
             }
         }
-        if matches!(why, Lost::Idle) {
+        if matches!(why, DisconnectReason::Idle) {
             return;
         }
         // The broker may be gone for good. Refresh the metadata, subject to backoff.
@@ -434,15 +455,15 @@ impl<C> NetworkClient<C> {
 
     /// Processes timeouts and refreshes the metadata when due.
     pub fn poll(&mut self, now: Now, io: &mut Io<'_>, done: &mut Vec<Completion<C>>) {
-        if self.connections.wants(&self.config).deadline.is_some_and(|deadline| deadline <= now.mono) {
-            self.end_late(now, io, done);
+        if self.connections.status(&self.config).deadline.is_some_and(|deadline| deadline <= now.mono) {
+            self.close_expired(now, io, done);
         }
         self.refresh_metadata(now, io);
     }
 
     /// Closes connections that are idle or have timed out.
-    fn end_late(&mut self, now: Now, io: &mut Io<'_>, done: &mut Vec<Completion<C>>) {
-        let mut late: Option<(NodeId, Lost)> = None;
+    fn close_expired(&mut self, now: Now, io: &mut Io<'_>, done: &mut Vec<Completion<C>>) {
+        let mut late: Option<(NodeId, DisconnectReason)> = None;
         loop {
             for (node, connection) in self.connections.iter_mut() {
                 let due = connection.deadline(&self.config).is_some_and(|deadline| deadline <= now.mono);
@@ -455,9 +476,9 @@ impl<C> NetworkClient<C> {
                 }
                 match connection.state {
                     State::Disconnected { .. } => connection.wanted = false,
-                    State::Connecting { .. } => late = Some((node, Lost::SetupTimedOut)),
-                    _ if connection.in_flight.is_empty() => late = Some((node, Lost::Idle)),
-                    _ => late = Some((node, Lost::TimedOut)),
+                    State::Connecting { .. } => late = Some((node, DisconnectReason::SetupTimedOut)),
+                    _ if connection.in_flight.is_empty() => late = Some((node, DisconnectReason::Idle)),
+                    _ => late = Some((node, DisconnectReason::TimedOut)),
                 }
             }
             let Some((node, why)) = late.take() else { break };
@@ -470,7 +491,7 @@ impl<C> NetworkClient<C> {
         if self.metadata_in_flight || self.metadata.next_update() > now.mono {
             return;
         }
-        if self.metadata.attempt_is_desperate(now.mono, self.config.rebootstrap_trigger) {
+        if self.metadata.should_rebootstrap(now.mono, self.config.rebootstrap_trigger) {
             self.metadata.rebootstrap();
         }
         let mut node = self.least_loaded(now, io);
@@ -483,8 +504,9 @@ impl<C> NetworkClient<C> {
                 Some(self.first_reconnect().unwrap_or(now.mono + self.config.reconnect.max));
             return;
         };
-        let fit =
-            |connection: &Connection<C>| connection.can_send(&self.config) && connection.log_in_at > now.mono;
+        let fit = |connection: &Connection<C>| {
+            connection.can_send(&self.config) && connection.reauthenticate_at > now.mono
+        };
         if self.connections.get(node).is_some_and(fit) {
             let Some(api_version) = self.version(node, ApiKey::Metadata) else {
                 self.metadata_retry_at = Some(now.mono + self.config.reconnect.max);
@@ -561,43 +583,43 @@ impl<C> NetworkClient<C> {
 
     /// Returns the time at which [`NetworkClient::poll`] must next be called.
     pub fn deadline(&mut self) -> Option<Time> {
-        let wants = self.connections.wants(&self.config);
+        let status = self.connections.status(&self.config);
         let metadata = if self.metadata_in_flight {
             None
         } else if self.metadata_retry_at.is_some() {
             self.metadata_retry_at
-        } else if wants.preparing {
+        } else if status.preparing {
             // An input will arrive when the connection succeeds or fails.
             None
         } else {
             Some(self.metadata.next_update())
         };
-        timeout::first([wants.deadline, metadata])
+        timeout::first([status.deadline, metadata])
     }
 }
 
 #[derive(Clone, Debug)]
-enum Lost {
+enum DisconnectReason {
     Closed(CloseReason),
     SetupTimedOut,
     TimedOut,
     Idle,
-    Nonsense(&'static str),
-    NotLetIn(String),
+    ProtocolError(&'static str),
+    AuthenticationFailed(String),
 }
 
-impl Lost {
+impl DisconnectReason {
     fn text(&self) -> &str {
         match self {
-            Lost::Closed(CloseReason::Refused) => "connection refused",
-            Lost::Closed(CloseReason::PeerClosed) => "closed by the broker",
-            Lost::Closed(CloseReason::Reset) => "connection reset",
-            Lost::Closed(CloseReason::TimedOut) => "connection timed out",
-            Lost::SetupTimedOut => "no connection within socket.connection.setup.timeout.ms",
-            Lost::TimedOut => "no response within request.timeout.ms",
-            Lost::Idle => "idle",
-            Lost::Nonsense(what) => what,
-            Lost::NotLetIn(why) => why,
+            DisconnectReason::Closed(CloseReason::Refused) => "connection refused",
+            DisconnectReason::Closed(CloseReason::PeerClosed) => "closed by the broker",
+            DisconnectReason::Closed(CloseReason::Reset) => "connection reset",
+            DisconnectReason::Closed(CloseReason::TimedOut) => "connection timed out",
+            DisconnectReason::SetupTimedOut => "no connection within socket.connection.setup.timeout.ms",
+            DisconnectReason::TimedOut => "no response within request.timeout.ms",
+            DisconnectReason::Idle => "idle",
+            DisconnectReason::ProtocolError(what) => what,
+            DisconnectReason::AuthenticationFailed(why) => why,
         }
     }
 }

@@ -9,7 +9,7 @@ use trial_wire::{ApiKey, api};
 use crate::timeout;
 
 use super::config::NetworkConfig;
-use super::sasl::Dialogue;
+use super::sasl::SaslExchange;
 
 /// Returns the highest API version the clients use. OffsetCommit and OffsetFetch stop at 9: version 10
 /// requires topic ids, which a consumer may not know yet for a new assignment.
@@ -65,9 +65,9 @@ pub(super) struct Connection<C> {
     pub last_attempt: Time,
     pub last_used: Time,
     /// The SASL exchange in progress.
-    pub dialogue: Option<Box<Dialogue>>,
+    pub exchange: Option<Box<SaslExchange>>,
     /// The time at which reauthentication is due.
-    pub log_in_at: Time,
+    pub reauthenticate_at: Time,
     /// Disconnects since the connection was last ready.
     pub failures: u32,
     /// Consecutive failed attempts to connect.
@@ -80,7 +80,7 @@ pub(super) struct Connection<C> {
 
 /// The deadline and setup status of one or more connections.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Wants {
+pub(super) struct ConnectionStatus {
     /// The earliest deadline.
     pub deadline: Option<Time>,
     /// At least one connection is being set up.
@@ -93,14 +93,14 @@ pub(super) struct Wants {
 pub(super) struct Connections<C> {
     list: Vec<(NodeId, Connection<C>)>,
     /// The cached status of each connection, cleared when it is borrowed mutably.
-    wants: Vec<Option<Wants>>,
+    status: Vec<Option<ConnectionStatus>>,
     /// The cached combined status, cleared on any mutable borrow.
-    all_want: Option<Wants>,
+    combined_status: Option<ConnectionStatus>,
 }
 
 impl<C> Connections<C> {
     pub fn new() -> Connections<C> {
-        Connections { list: Vec::new(), wants: Vec::new(), all_want: None }
+        Connections { list: Vec::new(), status: Vec::new(), combined_status: None }
     }
 
     fn find(&self, node: NodeId) -> Result<usize, usize> {
@@ -108,8 +108,8 @@ impl<C> Connections<C> {
     }
 
     fn at(&mut self, at: usize) -> &mut Connection<C> {
-        self.all_want = None;
-        self.wants[at] = None;
+        self.combined_status = None;
+        self.status[at] = None;
         &mut self.list[at].1
     }
 
@@ -125,7 +125,7 @@ impl<C> Connections<C> {
     pub fn get_or_new(&mut self, node: NodeId, endpoint: &Endpoint) -> &mut Connection<C> {
         let at = self.find(node).unwrap_or_else(|at| {
             self.list.insert(at, (node, Connection::new(endpoint.clone())));
-            self.wants.insert(at, None);
+            self.status.insert(at, None);
             at
         });
         self.at(at)
@@ -136,26 +136,26 @@ impl<C> Connections<C> {
     }
 
     pub fn iter_mut(&mut self) -> impl Iterator<Item = (NodeId, &mut Connection<C>)> {
-        self.all_want = None;
-        self.wants.fill(None);
+        self.combined_status = None;
+        self.status.fill(None);
         self.list.iter_mut().map(|(node, connection)| (*node, connection))
     }
 
     /// Returns the combined status of all connections.
-    pub fn wants(&mut self, config: &NetworkConfig) -> Wants {
-        if let Some(wants) = self.all_want {
-            return wants;
+    pub fn status(&mut self, config: &NetworkConfig) -> ConnectionStatus {
+        if let Some(status) = self.combined_status {
+            return status;
         }
-        let mut all = Wants { deadline: None, preparing: false };
-        for ((_, connection), wants) in self.list.iter().zip(&mut self.wants) {
-            let wants = wants.get_or_insert_with(|| Wants {
+        let mut all = ConnectionStatus { deadline: None, preparing: false };
+        for ((_, connection), status) in self.list.iter().zip(&mut self.status) {
+            let status = status.get_or_insert_with(|| ConnectionStatus {
                 deadline: connection.deadline(config),
                 preparing: connection.is_preparing(),
             });
-            all.deadline = timeout::first([all.deadline, wants.deadline]);
-            all.preparing |= wants.preparing;
+            all.deadline = timeout::first([all.deadline, status.deadline]);
+            all.preparing |= status.preparing;
         }
-        self.all_want = Some(all);
+        self.combined_status = Some(all);
         all
     }
 }
@@ -169,8 +169,8 @@ impl<C> Connection<C> {
             versions: Vec::new(),
             last_attempt: Time::ZERO,
             last_used: Time::ZERO,
-            dialogue: None,
-            log_in_at: Time::MAX,
+            exchange: None,
+            reauthenticate_at: Time::MAX,
             failures: 0,
             setup_failures: 0,
             wanted: false,
@@ -226,8 +226,8 @@ impl<C> Connection<C> {
         self.failures += 1;
         self.throttled_until = None;
         self.versions.clear();
-        self.dialogue = None;
-        self.log_in_at = Time::MAX;
+        self.exchange = None;
+        self.reauthenticate_at = Time::MAX;
     }
 
     /// Selects the highest version of each API that both sides support.
@@ -248,7 +248,7 @@ impl<C> Connection<C> {
     /// Marks the connection ready once any authentication is complete.
     pub fn make_ready(&mut self, conn: ConnId) {
         self.state = State::Ready { conn };
-        self.dialogue = None;
+        self.exchange = None;
         self.failures = 0;
         self.setup_failures = 0;
     }

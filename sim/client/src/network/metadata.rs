@@ -211,7 +211,7 @@ impl Metadata {
     }
 
     /// Records a refresh attempt. Returns true if attempts have failed for longer than `trigger` (KIP-1102).
-    pub fn attempt_is_desperate(&mut self, now: Time, trigger: Span) -> bool {
+    pub fn should_rebootstrap(&mut self, now: Time, trigger: Span) -> bool {
         let since = *self.refresh.trying_since.get_or_insert(now);
         now > since + trigger
     }

@@ -55,14 +55,14 @@ impl Login {
 
 /// The client side of a SASL exchange on one connection.
 #[derive(Clone, Debug)]
-pub(super) struct Dialogue {
+pub(super) struct SaslExchange {
     mechanism: SaslMechanism,
     client: SaslClient,
 }
 
 /// The next step in a SASL exchange.
 #[derive(Debug)]
-pub(super) enum Next {
+pub(super) enum SaslStep {
     /// Send this request.
     Send(Box<RequestKind>),
     /// Authentication succeeded. Reauthenticate after the delay, if there is one.
@@ -71,9 +71,9 @@ pub(super) enum Next {
     Failed(String),
 }
 
-impl Dialogue {
+impl SaslExchange {
     /// Starts an exchange and returns the SaslHandshake request.
-    pub fn begin(login: &Login, rng: &mut Rng) -> (Dialogue, RequestKind) {
+    pub fn begin(login: &Login, rng: &mut Rng) -> (SaslExchange, RequestKind) {
         let Login { mechanism, jaas } = login;
         let nonce = || {
             let mut bytes = [0; 16];
@@ -84,31 +84,33 @@ impl Dialogue {
         let client = client.expect("the mechanism was validated with the config");
         let name = StrBytes::from_static_str(mechanism.name());
         let first = SaslHandshakeRequest::default().with_mechanism(name);
-        (Dialogue { mechanism: *mechanism, client }, first.into())
+        (SaslExchange { mechanism: *mechanism, client }, first.into())
     }
 
     /// The API of every request after the first.
     pub const NEXT_API: ApiKey = ApiKey::SaslAuthenticate;
 
     /// Handles the SaslHandshake response.
-    pub fn shaken(&self, response: &SaslHandshakeResponse) -> Next {
+    pub fn handle_handshake(&self, response: &SaslHandshakeResponse) -> SaslStep {
         if response.error_code != 0 {
             let offered: Vec<&str> = response.mechanisms.iter().map(|name| name.as_str()).collect();
             let (name, offered) = (self.mechanism.name(), offered.join(", "));
-            return Next::Failed(format!("no login with {name}; the broker offers {offered}"));
+            return SaslStep::Failed(format!("no login with {name}; the broker offers {offered}"));
         }
-        Next::Send(Box::new(authenticate(self.client.first())))
+        SaslStep::Send(Box::new(authenticate(self.client.first())))
     }
 
     /// Handles a SaslAuthenticate response.
-    pub fn answered(&mut self, response: &SaslAuthenticateResponse, rng: &mut Rng) -> Next {
+    pub fn handle_authenticate(&mut self, response: &SaslAuthenticateResponse, rng: &mut Rng) -> SaslStep {
         if response.error_code != 0 {
-            return Next::Failed(response.error_message.as_ref().map_or_else(String::new, |m| m.to_string()));
+            return SaslStep::Failed(
+                response.error_message.as_ref().map_or_else(String::new, |m| m.to_string()),
+            );
         }
         match self.client.step(&response.auth_bytes) {
-            Ok(Some(token)) => Next::Send(Box::new(authenticate(token))),
-            Ok(None) => Next::Done(reauthentication(response.session_lifetime_ms, rng)),
-            Err(what) => Next::Failed(what.to_owned()),
+            Ok(Some(token)) => SaslStep::Send(Box::new(authenticate(token))),
+            Ok(None) => SaslStep::Done(reauthentication(response.session_lifetime_ms, rng)),
+            Err(what) => SaslStep::Failed(what.to_owned()),
         }
     }
 }
@@ -140,7 +142,7 @@ mod tests {
     const ALICE: (&str, &str) = ("sasl.jaas.config", "PlainLoginModule required username=alice password=x;");
 
     #[test]
-    fn a_login_is_whole_or_refused() {
+    fn incomplete_sasl_config_is_rejected() {
         assert_eq!(read(&[]), Ok(None));
         assert!(read(&[SASL, PLAIN, ALICE]).is_ok_and(|login| login.is_some()));
         let error = |given: &[_]| read(given).unwrap_err();

@@ -33,14 +33,14 @@ fn is_metadata(body: &RequestKind) -> bool {
 }
 
 #[test]
-fn metadata_is_asked_for_again_when_it_is_old() {
+fn old_metadata_is_refreshed() {
     let mut bench = bench(Cluster::new(3, "orders", 1), &[("metadata.max.age.ms", "60000")]);
     bench.run_until(millis(130_000));
     assert_eq!(times(&bench, is_metadata), [millis(0), millis(60_000), millis(120_000)]);
 }
 
 #[test]
-fn metadata_that_brings_nothing_new_is_asked_for_less_and_less() {
+fn unchanged_metadata_increases_the_refresh_backoff() {
     let mut bench = bench(Cluster::new(1, "orders", 1), &[]);
     for _ in 0..300 {
         bench.machine.metadata_mut().request_update();
@@ -55,7 +55,7 @@ fn metadata_that_brings_nothing_new_is_asked_for_less_and_less() {
 }
 
 #[test]
-fn connection_set_up_that_takes_too_long_is_given_up_and_another_broker_tried() {
+fn connection_setup_timeout_tries_another_broker() {
     let mut cluster = Cluster::new(2, "orders", 1);
     cluster.silent.extend([NodeId(0), NodeId(1)]);
     let mut bench = bench(cluster, &[]);
@@ -101,7 +101,7 @@ fn client_that_has_lost_all_brokers_goes_back_to_the_bootstrap_list() {
 }
 
 #[test]
-fn client_does_not_wait_for_the_back_off_of_all_the_brokers_that_it_knows() {
+fn client_does_not_wait_when_all_known_brokers_are_in_backoff() {
     let mut cluster = Cluster::new(3, "orders", 1);
     cluster.down.extend([NodeId(1), NodeId(2)]);
     let config = [("reconnect.backoff.ms", "20000"), ("reconnect.backoff.max.ms", "20000")];
@@ -116,7 +116,7 @@ fn client_does_not_wait_for_the_back_off_of_all_the_brokers_that_it_knows() {
 }
 
 #[test]
-fn request_without_answer_costs_the_connection() {
+fn request_timeout_disconnects() {
     let mut bench = bench(Cluster::new(1, "orders", 1), &[("request.timeout.ms", "5000")]);
     let now = bench.world.now;
     bench.machine.call(now, AdminCall::DescribeCluster);
@@ -131,7 +131,7 @@ fn request_without_answer_costs_the_connection() {
 }
 
 #[test]
-fn call_ends_with_its_time() {
+fn call_times_out() {
     let mut bench = bench(Cluster::new(1, "orders", 1), &[("default.api.timeout.ms", "7000")]);
     let now = bench.world.now;
     let call = bench.machine.call(now, AdminCall::DescribeCluster);
@@ -178,7 +178,7 @@ fn idle_connection_is_closed_and_made_again_when_it_is_needed() {
 }
 
 #[test]
-fn response_out_of_order_costs_the_connection() {
+fn out_of_order_response_disconnects() {
     let mut bench = bench(Cluster::new(1, "orders", 1), &[]);
     let now = bench.world.now;
     bench.machine.call(now, AdminCall::DescribeCluster);
@@ -215,7 +215,7 @@ fn leader(node: i32, epoch: i32) -> Option<(NodeId, LeaderEpoch)> {
 }
 
 #[test]
-fn older_leader_epoch_is_ignored_until_the_topic_is_another() {
+fn older_leader_epoch_is_ignored_unless_the_topic_is_recreated() {
     let (mut cluster, mut metadata, slot, mut rng) = metadata();
     let old = cluster.clone();
     cluster.elect(0, 2);
@@ -275,7 +275,7 @@ fn each_failed_attempt_waits_longer() {
 }
 
 #[test]
-fn broker_that_knows_no_brokers_is_not_believed() {
+fn empty_broker_list_is_ignored() {
     let (_, mut metadata, slot, mut rng) = metadata();
     let nowhere = MetadataResponseBroker::default().with_node_id(BrokerId(0)).with_port(-1);
     for brokers in [vec![], vec![nowhere]] {

@@ -114,7 +114,7 @@ pub(super) struct Accumulator {
     free: usize,
     last_id: u64,
     /// Ignore `linger.ms`, because the application is waiting for a flush or for memory.
-    hurried: bool,
+    skip_linger: bool,
 }
 
 impl Accumulator {
@@ -129,7 +129,7 @@ impl Accumulator {
             due: Deadlines::default(),
             expiry: Deadlines::default(),
             last_id: 0,
-            hurried: false,
+            skip_linger: false,
         }
     }
 
@@ -271,7 +271,9 @@ impl Accumulator {
             let first = self.batches.get(*id).expect("queued batches exist");
             if first.attempts > 0 {
                 first.retry_at
-            } else if self.hurried || queue.waiting.len() > 1 || first.is_full(self.config.batch_size, ratio)
+            } else if self.skip_linger
+                || queue.waiting.len() > 1
+                || first.is_full(self.config.batch_size, ratio)
             {
                 first.created
             } else {
@@ -292,9 +294,9 @@ impl Accumulator {
     }
 
     /// Turns lingering off (`true`) or back on.
-    pub fn hurry(&mut self, hurried: bool) {
-        if self.hurried != hurried {
-            self.hurried = hurried;
+    pub fn set_skip_linger(&mut self, skip_linger: bool) {
+        if self.skip_linger != skip_linger {
+            self.skip_linger = skip_linger;
             for slot in self.waiting_slots().collect::<Vec<_>>() {
                 self.reschedule(slot);
             }

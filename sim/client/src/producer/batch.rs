@@ -11,7 +11,7 @@ use super::accumulator::Slot;
 use super::series::{TemplateId, Templates};
 use super::tokens::Tokens;
 
-pub(super) use fill::{Limits, Stop, bound};
+pub(super) use fill::{AppendError, Limits, bound};
 
 /// The most buffers kept for reuse.
 const SPARES_MAX: usize = 8;
@@ -340,7 +340,7 @@ mod tests {
     }
 
     #[test]
-    fn compression_ratio_believes_bad_news_at_once() {
+    fn compression_estimate_worsens_immediately() {
         let mut ratio = CompressionRatio::of(Compression::Zstd);
         for _ in 0..100 {
             ratio.observe(10_061, 2_061);

@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn idempotence_gives_way_unless_asked_for() {
+    fn conflicting_config_disables_idempotence_unless_explicit() {
         assert!(!read(&[("acks", "1")]).unwrap().idempotence);
         assert!(!read(&[("max.in.flight.requests.per.connection", "6")]).unwrap().idempotence);
         let error = read(&[("acks", "1"), ("enable.idempotence", "true")]).unwrap_err();
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn a_codec_has_the_level_that_is_given_for_it() {
+    fn each_codec_uses_its_own_level() {
         let level = |entries: &[(&str, &str)]| read(entries).unwrap().compression.level;
         assert_eq!(level(&[("compression.type", "zstd")]), 3);
         let both =

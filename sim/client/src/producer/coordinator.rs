@@ -17,34 +17,35 @@ use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes, TopicNa
 use crate::network::{Failure, Outgoing};
 
 use super::accumulator::Slot;
-use super::sender::Context;
-use super::transaction::{Ask, CoordinatorType, PendingOffsets, TransactionState, is_retriable};
+use super::sender::PendingRequest;
+use super::transaction::{CoordinatorType, PendingOffsets, TransactionState, TxnRequest, is_retriable};
 use super::{Producer, idempotence};
 
 /// The retry delay for a transaction's first request while the previous transaction is still completing.
-const LAST_END_BACKOFF: Span = Span::from_millis(20);
+const CONCURRENT_TXN_BACKOFF: Span = Span::from_millis(20);
 
 impl Producer {
     /// Sends the transaction's next coordinator request. Only one is in flight at a time.
     pub(super) fn drive_transaction(&mut self, now: Now, io: &mut Io<'_>) {
         let idle = self.accumulator.is_empty();
         let Some(transactions) = &mut self.transactions else { return };
-        let Some(ask) = transactions.next(idle) else { return };
+        let Some(txn_request) = transactions.next(idle) else { return };
         if transactions.retry_at > now.mono {
             return;
         }
-        let Some(node) = self.ready_node(now, io, &ask) else { return };
-        let (api, newest) = self.api(&ask);
+        let Some(node) = self.ready_node(now, io, &txn_request) else { return };
+        let (api, newest) = self.api(&txn_request);
         let Some(version) = self.network.version(node, api) else {
-            self.transaction_refused(now, &ask, ErrorCode::UnsupportedVersion);
+            self.transaction_refused(now, &txn_request, ErrorCode::UnsupportedVersion);
             return;
         };
         let api_version = version.min(newest);
-        let body = self.request(&ask, api_version);
-        self.transactions.as_mut().expect("checked earlier").asked(&ask);
+        let body = self.request(&txn_request, api_version);
+        self.transactions.as_mut().expect("checked earlier").asked(&txn_request);
         let timeout = self.config.network.request_timeout;
         let body = Box::new(body);
-        let request = Outgoing { api, api_version, body, context: Context::Coordinator(ask), timeout };
+        let request =
+            Outgoing { api, api_version, body, context: PendingRequest::Coordinator(txn_request), timeout };
         self.network.send(now, io, node, request);
     }
 
@@ -59,9 +60,9 @@ impl Producer {
     }
 
     /// Returns the broker for a request, if its connection is ready.
-    fn ready_node(&mut self, now: Now, io: &mut Io<'_>, ask: &Ask) -> Option<NodeId> {
+    fn ready_node(&mut self, now: Now, io: &mut Io<'_>, txn_request: &TxnRequest) -> Option<NodeId> {
         let transactions = self.transactions.as_ref()?;
-        let node = match ask.coordinator() {
+        let node = match txn_request.coordinator() {
             Some(kind) => transactions.coordinator(kind),
             None => self.network.least_loaded(now, io),
         };
@@ -78,7 +79,7 @@ impl Producer {
         let retry_at = now.mono + self.config.network.retry.initial;
         if let Some(transactions) = &mut self.transactions {
             transactions.retry_at = retry_at;
-            if let Some(kind) = ask.coordinator() {
+            if let Some(kind) = txn_request.coordinator() {
                 transactions.set_coordinator(kind, None);
             }
         }
@@ -87,26 +88,26 @@ impl Producer {
 
     /// Returns a request's API and its highest usable version. Some later versions are broker-only or imply
     /// transaction version 2.
-    fn api(&self, ask: &Ask) -> (ApiKey, i16) {
+    fn api(&self, txn_request: &TxnRequest) -> (ApiKey, i16) {
         let implicit = self.transactions.as_ref().is_some_and(|transactions| transactions.implicit);
-        match ask {
-            Ask::FindCoordinator(_) => (ApiKey::FindCoordinator, i16::MAX),
-            Ask::InitProducerId => (ApiKey::InitProducerId, i16::MAX),
-            Ask::AddPartitions(_) => (ApiKey::AddPartitionsToTxn, 3),
-            Ask::AddOffsets => (ApiKey::AddOffsetsToTxn, i16::MAX),
-            Ask::CommitOffsets => (ApiKey::TxnOffsetCommit, if implicit { i16::MAX } else { 4 }),
-            Ask::EndTxn { .. } => (ApiKey::EndTxn, if implicit { i16::MAX } else { 4 }),
+        match txn_request {
+            TxnRequest::FindCoordinator(_) => (ApiKey::FindCoordinator, i16::MAX),
+            TxnRequest::InitProducerId => (ApiKey::InitProducerId, i16::MAX),
+            TxnRequest::AddPartitions(_) => (ApiKey::AddPartitionsToTxn, 3),
+            TxnRequest::AddOffsets => (ApiKey::AddOffsetsToTxn, i16::MAX),
+            TxnRequest::CommitOffsets => (ApiKey::TxnOffsetCommit, if implicit { i16::MAX } else { 4 }),
+            TxnRequest::EndTxn { .. } => (ApiKey::EndTxn, if implicit { i16::MAX } else { 4 }),
         }
     }
 
-    fn request(&self, ask: &Ask, version: i16) -> RequestKind {
+    fn request(&self, txn_request: &TxnRequest, version: i16) -> RequestKind {
         let transactions = self.transactions.as_ref().expect("the producer is transactional");
         let id = TransactionalId(transactions.id.clone());
         let producer = self.idempotence.as_ref().and_then(idempotence::Idempotence::producer);
         let (producer_id, producer_epoch) = producer.unwrap_or((ProducerId::NONE, ProducerEpoch(-1)));
         let producer_id = producer_id.0.into();
-        match ask {
-            Ask::FindCoordinator(kind) => {
+        match txn_request {
+            TxnRequest::FindCoordinator(kind) => {
                 let key = match kind {
                     CoordinatorType::Transaction => transactions.id.clone(),
                     CoordinatorType::Group => self.offsets_to_commit().group.group_id.clone(),
@@ -119,28 +120,28 @@ impl Producer {
                 })
             }
             // Sending the current id and epoch, if any, requests an epoch bump (KIP-360).
-            Ask::InitProducerId => RequestKind::InitProducerId(
+            TxnRequest::InitProducerId => RequestKind::InitProducerId(
                 InitProducerIdRequest::default()
                     .with_transactional_id(Some(id))
                     .with_transaction_timeout_ms(self.config.transaction_timeout.as_millis() as i32)
                     .with_producer_id(producer_id)
                     .with_producer_epoch(producer_epoch.0),
             ),
-            Ask::AddPartitions(slots) => RequestKind::AddPartitionsToTxn(
+            TxnRequest::AddPartitions(slots) => RequestKind::AddPartitionsToTxn(
                 AddPartitionsToTxnRequest::default()
                     .with_v3_and_below_transactional_id(id)
                     .with_v3_and_below_producer_id(producer_id)
                     .with_v3_and_below_producer_epoch(producer_epoch.0)
                     .with_v3_and_below_topics(self.topics_of(slots)),
             ),
-            Ask::AddOffsets => RequestKind::AddOffsetsToTxn(
+            TxnRequest::AddOffsets => RequestKind::AddOffsetsToTxn(
                 AddOffsetsToTxnRequest::default()
                     .with_transactional_id(id)
                     .with_producer_id(producer_id)
                     .with_producer_epoch(producer_epoch.0)
                     .with_group_id(GroupId(self.offsets_to_commit().group.group_id.clone())),
             ),
-            Ask::CommitOffsets => {
+            TxnRequest::CommitOffsets => {
                 let PendingOffsets { group, offsets, .. } = self.offsets_to_commit();
                 let mut topics: BTreeMap<TopicName, Vec<TxnOffsetCommitRequestPartition>> = BTreeMap::new();
                 for (tp, offset) in offsets {
@@ -165,7 +166,7 @@ impl Producer {
                         .with_topics(topics.collect()),
                 )
             }
-            Ask::EndTxn { commit } => RequestKind::EndTxn(
+            TxnRequest::EndTxn { commit } => RequestKind::EndTxn(
                 EndTxnRequest::default()
                     .with_transactional_id(id)
                     .with_producer_id(producer_id)
@@ -193,22 +194,22 @@ impl Producer {
     }
 
     /// Handles the outcome of a coordinator request.
-    pub(super) fn coordinator_answered(
+    pub(super) fn handle_coordinator_response(
         &mut self,
         now: Now,
-        ask: Ask,
+        txn_request: TxnRequest,
         outcome: Result<ResponseKind, Failure>,
     ) {
         let retry_at = now.mono + self.config.network.retry.initial;
         let Some(transactions) = &mut self.transactions else { return };
         transactions.in_flight = false;
         let Ok(response) = outcome else {
-            transactions.unanswered(&ask, retry_at);
+            transactions.unanswered(&txn_request, retry_at);
             return;
         };
-        let error = match (&ask, response) {
-            (Ask::FindCoordinator(kind), ResponseKind::FindCoordinator(response)) => {
-                match coordinator_told(response) {
+        let error = match (&txn_request, response) {
+            (TxnRequest::FindCoordinator(kind), ResponseKind::FindCoordinator(response)) => {
+                match parse_coordinator(response) {
                     Ok(node) => {
                         transactions.set_coordinator(*kind, Some(node));
                         None
@@ -216,48 +217,48 @@ impl Producer {
                     Err(error) => Some(error),
                 }
             }
-            (Ask::InitProducerId, ResponseKind::InitProducerId(response)) => {
+            (TxnRequest::InitProducerId, ResponseKind::InitProducerId(response)) => {
                 let error = ErrorCode::try_from_code(response.error_code);
                 if error.is_none() {
-                    self.producer_is(response.producer_id.0, response.producer_epoch);
+                    self.set_producer_id(response.producer_id.0, response.producer_epoch);
                 }
                 error
             }
-            (Ask::AddPartitions(_), ResponseKind::AddPartitionsToTxn(response)) => add_error(response),
-            (Ask::AddOffsets, ResponseKind::AddOffsetsToTxn(response)) => {
+            (TxnRequest::AddPartitions(_), ResponseKind::AddPartitionsToTxn(response)) => add_error(response),
+            (TxnRequest::AddOffsets, ResponseKind::AddOffsetsToTxn(response)) => {
                 ErrorCode::try_from_code(response.error_code)
             }
-            (Ask::CommitOffsets, ResponseKind::TxnOffsetCommit(response)) => {
+            (TxnRequest::CommitOffsets, ResponseKind::TxnOffsetCommit(response)) => {
                 let (left, error) = offsets_error(response);
                 transactions.offsets_left(&left);
                 error
             }
-            (Ask::EndTxn { .. }, ResponseKind::EndTxn(response)) => {
+            (TxnRequest::EndTxn { .. }, ResponseKind::EndTxn(response)) => {
                 let error = ErrorCode::try_from_code(response.error_code);
                 if error.is_none() && response.producer_id.0 >= 0 {
-                    self.producer_is(response.producer_id.0, response.producer_epoch);
+                    self.set_producer_id(response.producer_id.0, response.producer_epoch);
                 }
                 error
             }
             _ => unreachable!("the network client rejects mismatched responses"),
         };
         match error {
-            None => self.transactions.as_mut().expect("the producer is transactional").done(&ask),
-            Some(error) => self.transaction_refused(now, &ask, error),
+            None => self.transactions.as_mut().expect("the producer is transactional").done(&txn_request),
+            Some(error) => self.transaction_refused(now, &txn_request, error),
         }
     }
 
-    fn producer_is(&mut self, id: i64, epoch: i16) {
+    fn set_producer_id(&mut self, id: i64, epoch: i16) {
         let idempotence = self.idempotence.as_mut().expect("a transactional producer is idempotent");
         idempotence.producer_id_assigned(ProducerId(id), ProducerEpoch(epoch));
     }
 
-    fn transaction_refused(&mut self, now: Now, ask: &Ask, error: ErrorCode) {
+    fn transaction_refused(&mut self, now: Now, txn_request: &TxnRequest, error: ErrorCode) {
         let backoff = self.config.network.retry.initial;
         let Some(transactions) = &mut self.transactions else { return };
-        let soon = transactions.waits_for_last_end(ask, error);
-        let backoff = if soon { LAST_END_BACKOFF.min(backoff) } else { backoff };
-        transactions.refused(ask, error, now.mono + backoff);
+        let soon = transactions.awaits_previous_transaction(txn_request, error);
+        let backoff = if soon { CONCURRENT_TXN_BACKOFF.min(backoff) } else { backoff };
+        transactions.refused(txn_request, error, now.mono + backoff);
         self.fail_if_fenced();
     }
 
@@ -267,7 +268,7 @@ impl Producer {
             && let TransactionState::FatalError(error) = transactions.state
             && self.fatal.is_none()
         {
-            self.fail_for_good(error);
+            self.fail_fatally(error);
         }
     }
 
@@ -289,7 +290,7 @@ impl Producer {
     }
 }
 
-fn coordinator_told(response: FindCoordinatorResponse) -> Result<NodeId, ErrorCode> {
+fn parse_coordinator(response: FindCoordinatorResponse) -> Result<NodeId, ErrorCode> {
     // Before version 4, the coordinator is in the top-level fields.
     let (code, node) = match response.coordinators.first() {
         Some(told) => (told.error_code, told.node_id),

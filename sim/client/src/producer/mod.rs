@@ -21,9 +21,9 @@ use crate::network::{Completion, Metadata, NetworkClient, TopicSlot};
 use crate::timeout;
 
 use accumulator::{Accumulator, Slot};
-use batch::{Stop, bound};
+use batch::{AppendError, bound};
 use idempotence::Idempotence;
-use sender::Context;
+use sender::PendingRequest;
 use transaction::Transactions;
 
 pub use batch::ProducerRecord;
@@ -40,7 +40,7 @@ pub use transaction::TransactionState;
 #[derive(Clone, Debug)]
 pub struct Producer {
     config: ProducerConfig,
-    network: NetworkClient<Context>,
+    network: NetworkClient<PendingRequest>,
     accumulator: Accumulator,
     idempotence: Option<Idempotence>,
     transactions: Option<Transactions>,
@@ -50,7 +50,7 @@ pub struct Producer {
     out_of_memory: bool,
     metadata_version: u64,
     deliveries: Vec<Delivery>,
-    completions: Vec<Completion<Context>>,
+    completions: Vec<Completion<PendingRequest>>,
     wake_at: Option<Time>,
     /// Only records have been added since the last poll, so polling can wait until `wake_at`.
     settled: bool,
@@ -89,7 +89,7 @@ pub struct DeliveryError {
 
 /// The reason the producer did not accept a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Refusal {
+pub enum SendError {
     /// The topic's partitions are not known yet. Try again; Kafka's `send` would block.
     NoMetadata,
     /// `buffer.memory` is used up. Try again; Kafka's `send` would block.
@@ -158,23 +158,23 @@ impl Producer {
     /// in a transaction.
     ///
     /// # Errors
-    /// A [`Refusal`], whose variant says whether to retry.
+    /// A [`SendError`], whose variant says whether to retry.
     pub fn send(
         &mut self,
         now: Now,
         io: &mut Io<'_>,
         topic: TopicSlot,
         record: &ProducerRecord<'_>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), SendError> {
         // Leave `settled` false on an early return, which may need a metadata request.
         let settled = std::mem::take(&mut self.settled);
         let partitions = self.partitions_to_send_to(topic)?;
         let bound = record.size_bound();
         if self.is_too_large(bound) {
-            return Err(Refusal::Failed(ErrorCode::MessageTooLarge));
+            return Err(SendError::Failed(ErrorCode::MessageTooLarge));
         }
         if record.partition.is_some_and(|p| usize::try_from(p).is_ok_and(|p| p >= partitions)) {
-            return Err(Refusal::Failed(ErrorCode::UnknownTopicOrPartition));
+            return Err(SendError::Failed(ErrorCode::UnknownTopicOrPartition));
         }
         let metadata = self.network.metadata();
         let slot = self.accumulator.choose_partition(metadata, topic, partitions, record, io.rng);
@@ -189,7 +189,7 @@ impl Producer {
         if taken.is_ok() {
             self.add_to_transaction(slot);
         }
-        taken.map(|_| ()).map_err(|_| Refusal::BufferFull)
+        taken.map(|_| ()).map_err(|_| SendError::BufferFull)
     }
 
     fn add_to_transaction(&mut self, slot: Slot) {
@@ -214,13 +214,13 @@ impl Producer {
         series: &dyn Series,
         first: u64,
         end: u64,
-    ) -> (u64, Option<Refusal>) {
+    ) -> (u64, Option<SendError>) {
         let settled = std::mem::take(&mut self.settled);
         let partitions = match self.partitions_to_send_to(topic) {
             Ok(partitions) => partitions,
             Err(refusal) => return (first, Some(refusal)),
         };
-        let too_large = Some(Refusal::Failed(ErrorCode::MessageTooLarge));
+        let too_large = Some(SendError::Failed(ErrorCode::MessageTooLarge));
         // Check before choosing a partition, which draws a random number.
         if self.is_too_large(bound(series.value(series.place(first), 0).len())) {
             return (first, too_large);
@@ -235,21 +235,21 @@ impl Producer {
             self.wake_at = timeout::first([self.wake_at, self.accumulator.first_due()]);
         }
         self.settled = settled && stop.is_none() && !self.out_of_memory;
-        self.out_of_memory = stop == Some(Stop::BufferFull);
+        self.out_of_memory = stop == Some(AppendError::BufferFull);
         if next > first {
             self.add_to_transaction(slot);
         }
         let refusal = match stop {
             None => None,
-            Some(Stop::BufferFull) => Some(Refusal::BufferFull),
-            Some(Stop::TooLarge) => too_large,
+            Some(AppendError::BufferFull) => Some(SendError::BufferFull),
+            Some(AppendError::TooLarge) => too_large,
         };
         (next, refusal)
     }
 
     /// Returns the first record in `first..end` that requires an immediate poll, or `end` if none does.
     /// Earlier records can be submitted as late as the next input or [`Producer::poll_timeout`].
-    pub fn first_to_matter(
+    pub fn first_needing_poll(
         &self,
         now: Now,
         topic: TopicSlot,
@@ -260,7 +260,7 @@ impl Producer {
         if !self.settled || self.out_of_memory {
             return first;
         }
-        self.accumulator.first_to_matter(now, topic, series, first, end)
+        self.accumulator.first_needing_poll(now, topic, series, first, end)
     }
 
     /// Returns true if a record of `bound` bytes could never be sent.
@@ -270,12 +270,12 @@ impl Producer {
     }
 
     /// Returns a topic's partition count, or the reason it cannot accept records now.
-    fn partitions_to_send_to(&mut self, topic: TopicSlot) -> Result<usize, Refusal> {
+    fn partitions_to_send_to(&mut self, topic: TopicSlot) -> Result<usize, SendError> {
         if let Some(error) = self.fatal {
-            return Err(Refusal::Failed(error));
+            return Err(SendError::Failed(error));
         }
         if let Some(TransactionState::AbortableError(error)) = self.transaction_state() {
-            return Err(Refusal::Failed(error));
+            return Err(SendError::Failed(error));
         }
         let metadata = self.network.metadata();
         if let Some(partitions) = metadata.partition_count(topic) {
@@ -286,7 +286,7 @@ impl Producer {
             // The error may clear before the next record, for example after an ACL change.
             self.network.metadata_mut().request_update();
         }
-        Err(error.map_or(Refusal::NoMetadata, Refusal::Failed))
+        Err(error.map_or(SendError::NoMetadata, SendError::Failed))
     }
 
     /// Disables lingering from now on. Records can still be added.
@@ -355,7 +355,7 @@ impl Producer {
         if let Some(transactions) = &mut self.transactions {
             transactions.commit_in_doubt |= transactions.is_committing() && transactions.in_flight;
         }
-        self.fail_for_good(error);
+        self.fail_fatally(error);
         self.network.close(io);
         self.settled = false;
         self.wake_at = None;
@@ -404,7 +404,7 @@ impl Producer {
         self.init_producer_id(now, io);
         self.follow_leaders();
         let committing = self.transactions.as_ref().is_some_and(Transactions::is_committing);
-        self.accumulator.hurry(self.flushing || self.out_of_memory || committing);
+        self.accumulator.set_skip_linger(self.flushing || self.out_of_memory || committing);
         self.drive_transaction(now, io);
         while self.send_batches(now, io) {}
         self.wake_at = self.next_wake(now);

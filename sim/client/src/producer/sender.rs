@@ -12,22 +12,22 @@ use crate::network::{Completion, Failure, LeaderHint, Outgoing, TopicSlot};
 use super::accumulator::Slot;
 use super::batch::{BatchId, ProducerBatch, Sequence};
 use super::idempotence::InitProducerId;
-use super::transaction::Ask;
+use super::transaction::TxnRequest;
 use super::{Delivery, DeliveryError, Producer};
 
 /// A request in flight, with the state needed to handle its response.
 #[derive(Clone, Debug)]
-pub(super) enum Context {
-    Produce(Vec<Sent>),
+pub(super) enum PendingRequest {
+    Produce(Vec<InFlightBatch>),
     /// A non-transactional idempotent producer's request for an id.
     InitProducerId,
     /// A transactional producer's coordinator request.
-    Coordinator(Ask),
+    Coordinator(TxnRequest),
 }
 
 /// A batch in a request in flight.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Sent {
+pub(super) struct InFlightBatch {
     id: BatchId,
     slot: Slot,
     /// The topic id at send time. The topic may be recreated before the response arrives.
@@ -39,15 +39,15 @@ pub(super) struct Sent {
 
 /// The result of one attempt to send a batch.
 #[derive(Clone, Copy, Debug)]
-struct Answer {
+struct BatchResult {
     error: Option<ErrorCode>,
     base_offset: Offset,
     log_start_offset: Offset,
 }
 
-impl Answer {
-    fn error(error: ErrorCode) -> Answer {
-        Answer { error: Some(error), base_offset: Offset::UNKNOWN, log_start_offset: Offset::UNKNOWN }
+impl BatchResult {
+    fn error(error: ErrorCode) -> BatchResult {
+        BatchResult { error: Some(error), base_offset: Offset::UNKNOWN, log_start_offset: Offset::UNKNOWN }
     }
 }
 
@@ -68,7 +68,7 @@ impl Producer {
             return;
         }
         let Some(api_version) = self.network.version(node, ApiKey::InitProducerId) else {
-            self.fail_for_good(ErrorCode::UnsupportedVersion);
+            self.fail_fatally(ErrorCode::UnsupportedVersion);
             return;
         };
         idempotence.init = InitProducerId::InFlight;
@@ -81,13 +81,13 @@ impl Producer {
             api: ApiKey::InitProducerId,
             api_version,
             body: Box::new(RequestKind::InitProducerId(body)),
-            context: Context::InitProducerId,
+            context: PendingRequest::InitProducerId,
             timeout: self.config.network.request_timeout,
         };
         self.network.send(now, io, node, request);
     }
 
-    fn producer_id_told(&mut self, now: Now, response: Option<InitProducerIdResponse>) {
+    fn handle_init_producer_id(&mut self, now: Now, response: Option<InitProducerIdResponse>) {
         let Some(idempotence) = &mut self.idempotence else { return };
         let retry = InitProducerId::Needed { from: now.mono + self.config.network.retry.initial };
         let Some(response) = response else {
@@ -100,12 +100,12 @@ impl Producer {
                 ProducerEpoch(response.producer_epoch),
             ),
             Some(error) if error.is_retriable() => idempotence.init = retry,
-            Some(error) => self.fail_for_good(error),
+            Some(error) => self.fail_fatally(error),
         }
     }
 
     /// Stops the producer and fails all batches.
-    pub(super) fn fail_for_good(&mut self, error: ErrorCode) {
+    pub(super) fn fail_fatally(&mut self, error: ErrorCode) {
         self.fatal = Some(error);
         for id in self.accumulator.batch_ids() {
             self.give_up(id, error);
@@ -187,7 +187,7 @@ impl Producer {
         let api_version = if explicit { api_version.min(11) } else { api_version };
         // With few topics, a linear search is faster than a map.
         let mut topics: Vec<(TopicSlot, Vec<PartitionProduceData>)> = Vec::with_capacity(1);
-        let mut batches: Vec<Sent> = Vec::with_capacity(1);
+        let mut batches: Vec<InFlightBatch> = Vec::with_capacity(1);
         let mut size = 0;
         for slot in waiting.iter().copied() {
             let Some((leader, epoch)) = self.network.metadata().leader(slot.topic, slot.partition as i32)
@@ -214,7 +214,7 @@ impl Producer {
             batch.sent.get_or_insert(now.mono);
             let sequence = batch.sequence.zip(batch.last_sequence());
             let topic_id = self.network.metadata().topic(slot.topic).id;
-            batches.push(Sent { id, slot, topic_id, sequence });
+            batches.push(InFlightBatch { id, slot, topic_id, sequence });
             let data =
                 PartitionProduceData::default().with_index(slot.partition as i32).with_records(Some(records));
             match topics.iter_mut().find(|(topic, _)| *topic == slot.topic) {
@@ -231,13 +231,16 @@ impl Producer {
         if self.config.acks == 0 {
             self.network.send_unanswered(now, io, node, api_version, body);
             for sent in batches {
-                let answer =
-                    Answer { error: None, base_offset: Offset::UNKNOWN, log_start_offset: Offset::UNKNOWN };
+                let answer = BatchResult {
+                    error: None,
+                    base_offset: Offset::UNKNOWN,
+                    log_start_offset: Offset::UNKNOWN,
+                };
                 self.answered(now, io, sent, answer);
             }
         } else {
             let timeout = self.config.network.request_timeout;
-            let context = Context::Produce(batches);
+            let context = PendingRequest::Produce(batches);
             let request = Outgoing { api: ApiKey::Produce, api_version, body, context, timeout };
             self.network.send(now, io, node, request);
         }
@@ -277,25 +280,27 @@ impl Producer {
         )
     }
 
-    pub(super) fn complete(&mut self, now: Now, io: &mut Io<'_>, completion: Completion<Context>) {
+    pub(super) fn complete(&mut self, now: Now, io: &mut Io<'_>, completion: Completion<PendingRequest>) {
         let Completion { context, outcome, api_version, .. } = completion;
         match (context, outcome.map(|response| *response)) {
-            (Context::Coordinator(ask), outcome) => self.coordinator_answered(now, ask, outcome),
-            (Context::InitProducerId, Ok(ResponseKind::InitProducerId(response))) => {
-                self.producer_id_told(now, Some(response));
+            (PendingRequest::Coordinator(txn_request), outcome) => {
+                self.handle_coordinator_response(now, txn_request, outcome)
             }
-            (Context::InitProducerId, Err(_)) => self.producer_id_told(now, None),
-            (Context::Produce(sent), Ok(ResponseKind::Produce(response))) => {
+            (PendingRequest::InitProducerId, Ok(ResponseKind::InitProducerId(response))) => {
+                self.handle_init_producer_id(now, Some(response));
+            }
+            (PendingRequest::InitProducerId, Err(_)) => self.handle_init_producer_id(now, None),
+            (PendingRequest::Produce(sent), Ok(ResponseKind::Produce(response))) => {
                 self.produced(now, io, sent, response, api_version);
             }
             (_, Ok(_)) => unreachable!("the network client rejects mismatched responses"),
-            (Context::Produce(sent), Err(failure)) => {
+            (PendingRequest::Produce(sent), Err(failure)) => {
                 let error = match failure {
                     Failure::Disconnected => ErrorCode::NetworkException,
                     Failure::TimedOut => ErrorCode::RequestTimedOut,
                 };
                 for sent in sent {
-                    self.answered(now, io, sent, Answer::error(error));
+                    self.answered(now, io, sent, BatchResult::error(error));
                 }
             }
         }
@@ -305,20 +310,20 @@ impl Producer {
         &mut self,
         now: Now,
         io: &mut Io<'_>,
-        mut unanswered: Vec<Sent>,
+        mut unanswered: Vec<InFlightBatch>,
         response: ProduceResponse,
         api_version: i16,
     ) {
         for topic in response.responses {
             for partition in topic.partition_responses {
-                let here = |sent: &Sent| {
+                let here = |sent: &InFlightBatch| {
                     sent.slot.partition as i32 == partition.index
                         && self.is_topic(sent, api_version, topic.topic_id, &topic.name)
                 };
                 let Some(at) = unanswered.iter().position(here) else { continue };
                 let sent = unanswered.remove(at);
                 self.follow_hint(&sent, &partition, &response.node_endpoints);
-                let answer = Answer {
+                let answer = BatchResult {
                     error: ErrorCode::try_from_code(partition.error_code),
                     base_offset: Offset(partition.base_offset),
                     log_start_offset: Offset(partition.log_start_offset),
@@ -327,11 +332,11 @@ impl Producer {
             }
         }
         for sent in unanswered {
-            self.answered(now, io, sent, Answer::error(ErrorCode::UnknownServerError));
+            self.answered(now, io, sent, BatchResult::error(ErrorCode::UnknownServerError));
         }
     }
 
-    fn is_topic(&self, sent: &Sent, api_version: i16, id: Uuid, name: &TopicName) -> bool {
+    fn is_topic(&self, sent: &InFlightBatch, api_version: i16, id: Uuid, name: &TopicName) -> bool {
         if api_version >= 13 {
             sent.topic_id == id
         } else {
@@ -340,7 +345,12 @@ impl Producer {
     }
 
     /// Applies the leader hint that came with an error (KIP-951).
-    fn follow_hint(&mut self, sent: &Sent, response: &PartitionProduceResponse, endpoints: &[NodeEndpoint]) {
+    fn follow_hint(
+        &mut self,
+        sent: &InFlightBatch,
+        response: &PartitionProduceResponse,
+        endpoints: &[NodeEndpoint],
+    ) {
         let leader = &response.current_leader;
         let current = self.network.metadata().topic(sent.slot.topic).id == sent.topic_id;
         if !current || leader.leader_id.0 < 0 || leader.leader_epoch < 0 {
@@ -359,7 +369,7 @@ impl Producer {
     }
 
     /// Completes, splits, retries or fails a batch after an attempt.
-    fn answered(&mut self, now: Now, io: &mut Io<'_>, sent: Sent, answer: Answer) {
+    fn answered(&mut self, now: Now, io: &mut Io<'_>, sent: InFlightBatch, answer: BatchResult) {
         self.accumulator.queue_mut(sent.slot).muted = false;
         let Some(batch) = self.accumulator.batch_mut(sent.id) else {
             // The batch was already reported as failed, but a late ack still advances the sequence.

@@ -46,7 +46,7 @@ impl Bench<Producer> {
         assert_eq!(self.deliveries(), [(partition as i32, vec![u64::MAX], Ok(Offset(0)))]);
     }
 
-    fn try_send(&mut self, partition: usize, token: u64, value: &[u8]) -> Result<(), Refusal> {
+    fn try_send(&mut self, partition: usize, token: u64, value: &[u8]) -> Result<(), SendError> {
         let partitions = self.machine.metadata().partition_count(TOPIC).unwrap();
         let key =
             (0u32..).map(u32::to_be_bytes).find(|k| partition_for_key(k, partitions) == partition).unwrap();
@@ -123,7 +123,7 @@ fn failed(error: ErrorCode, ambiguous: bool) -> Result<Offset, DeliveryError> {
 }
 
 #[test]
-fn batch_lingers_then_goes_with_all_that_the_broker_leads() {
+fn batch_lingers_then_shares_a_request_to_its_leader() {
     let mut bench = bench(4, &[("linger.ms", "5")]);
     bench.send(0, 1);
     bench.run_until(millis(3));
@@ -173,11 +173,11 @@ fn request_is_no_larger_than_max_request_size() {
     assert_eq!(bench.waiting(), 2);
     assert_eq!(partitions(&bench.request()).len(), 2);
     assert_eq!(partitions(&bench.request()).len(), 2);
-    assert_eq!(bench.try_send(0, 9, &[0; 1_000]), Err(Refusal::Failed(ErrorCode::MessageTooLarge)));
+    assert_eq!(bench.try_send(0, 9, &[0; 1_000]), Err(SendError::Failed(ErrorCode::MessageTooLarge)));
 }
 
 #[test]
-fn buffer_memory_is_refused_and_hurries_what_is_there() {
+fn full_buffer_rejects_records_and_skips_linger() {
     let config = [
         ("buffer.memory", "2000"),
         ("batch.size", "1000"),
@@ -187,7 +187,7 @@ fn buffer_memory_is_refused_and_hurries_what_is_there() {
     let mut bench = bench(1, &config);
     bench.try_send(0, 1, &[0; 800]).unwrap();
     bench.try_send(0, 2, &[0; 800]).unwrap();
-    assert_eq!(bench.try_send(0, 3, &[0; 800]), Err(Refusal::BufferFull));
+    assert_eq!(bench.try_send(0, 3, &[0; 800]), Err(SendError::BufferFull));
     bench.settle();
     // Nothing lingers while the application waits for memory.
     assert_eq!(bench.waiting(), 2);
@@ -240,7 +240,7 @@ fn one_in_flight_keeps_order_without_idempotence() {
 }
 
 #[test]
-fn failed_batches_go_again_in_their_order_one_at_a_time() {
+fn failed_batches_are_retried_in_order_one_at_a_time() {
     let mut bench = bench(1, &[("linger.ms", "0"), ("batch.size", "0")]);
     bench.prime(0);
     for token in 0..3 {
@@ -413,7 +413,7 @@ fn sent_without_answer_is_ambiguous() {
 }
 
 #[test]
-fn delivery_timeout_in_flight_is_ambiguous_and_a_late_answer_goes_unheard() {
+fn delivery_timeout_in_flight_is_ambiguous_and_ignores_a_late_response() {
     let config = [("delivery.timeout.ms", "2000"), ("request.timeout.ms", "1900"), ("linger.ms", "100")];
     let mut bench = bench(1, &config);
     bench.send(0, 1);
@@ -460,7 +460,7 @@ fn refusal_of_the_only_attempt_is_definite_but_not_after_a_lost_one() {
 }
 
 #[test]
-fn leader_that_steps_down_after_the_append_leaves_doubt() {
+fn leader_change_after_append_is_ambiguous() {
     let mut bench = bench(1, &[("retries", "0"), ("linger.ms", "0")]);
     for (token, error, ambiguous) in [
         (1, ErrorCode::NotLeaderOrFollower, true),
@@ -605,7 +605,7 @@ fn second_batch_under_a_new_epoch_waits_until_the_broker_knows_it() {
 }
 
 #[test]
-fn silence_until_the_delivery_timeout_does_not_number_anew_what_is_in_flight() {
+fn delivery_timeout_does_not_renumber_in_flight_batches() {
     let mut bench = bench(1, &ONE_EACH_FOR_A_SECOND);
     bench.prime(0);
     bench.send(0, 1);
@@ -625,7 +625,7 @@ fn silence_until_the_delivery_timeout_does_not_number_anew_what_is_in_flight() {
 }
 
 #[test]
-fn gap_of_an_only_attempt_is_closed_by_the_epoch() {
+fn gap_from_a_first_attempt_bumps_the_epoch() {
     let config = [("delivery.timeout.ms", "1000"), ("request.timeout.ms", "900"), ("linger.ms", "100")];
     let mut bench = bench(1, &config);
     bench.send(0, 1);
@@ -639,12 +639,12 @@ fn gap_of_an_only_attempt_is_closed_by_the_epoch() {
 }
 
 #[test]
-fn fatal_error_leaves_doubt_about_what_is_in_flight_alone() {
+fn fatal_error_is_ambiguous_only_for_in_flight_batches() {
     let mut bench = bench(1, &[("linger.ms", "0"), ("batch.size", "0")]);
     bench.send(0, 1);
     bench.send(0, 2);
     assert_eq!(bench.waiting(), 1);
-    bench.machine.fail_for_good(ErrorCode::ClusterAuthorizationFailed);
+    bench.machine.fail_fatally(ErrorCode::ClusterAuthorizationFailed);
     let error = |ambiguous| failed(ErrorCode::ClusterAuthorizationFailed, ambiguous);
     assert_eq!(bench.deliveries(), [(0, vec![1], error(true)), (0, vec![2], error(false))]);
 }
@@ -681,7 +681,7 @@ fn sticky_partition_changes_with_each_batch() {
 }
 
 #[test]
-fn idle_producer_costs_nothing_but_metadata() {
+fn idle_producer_only_refreshes_metadata() {
     let mut bench = bench(1, &[]);
     bench.world.sent.clear();
     bench.run_until(Time::ZERO + Span::from_secs(299));

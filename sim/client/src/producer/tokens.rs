@@ -82,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn even_distances_make_one_run() {
+    fn evenly_spaced_tokens_form_one_run() {
         let mut tokens = Tokens::default();
         [5, 8, 11, 14, 14, 14].into_iter().for_each(|token| tokens.push(token));
         tokens.extend(TokenRun { first: 14, step: 0, count: 3 });

@@ -39,7 +39,7 @@ pub enum TransactionState {
 
 /// A request to a coordinator.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Ask {
+pub(super) enum TxnRequest {
     FindCoordinator(CoordinatorType),
     InitProducerId,
     AddPartitions(Vec<Slot>),
@@ -54,15 +54,16 @@ pub(super) enum CoordinatorType {
     Transaction = 1,
 }
 
-impl Ask {
+impl TxnRequest {
     /// Returns the coordinator that serves this request, or `None` if any broker can.
     pub fn coordinator(&self) -> Option<CoordinatorType> {
         match self {
-            Ask::FindCoordinator(_) => None,
-            Ask::CommitOffsets => Some(CoordinatorType::Group),
-            Ask::InitProducerId | Ask::AddPartitions(_) | Ask::AddOffsets | Ask::EndTxn { .. } => {
-                Some(CoordinatorType::Transaction)
-            }
+            TxnRequest::FindCoordinator(_) => None,
+            TxnRequest::CommitOffsets => Some(CoordinatorType::Group),
+            TxnRequest::InitProducerId
+            | TxnRequest::AddPartitions(_)
+            | TxnRequest::AddOffsets
+            | TxnRequest::EndTxn { .. } => Some(CoordinatorType::Transaction),
         }
     }
 }
@@ -80,7 +81,7 @@ pub(super) struct PendingOffsets {
 
 /// The action to take after a coordinator error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Verdict {
+enum ErrorAction {
     /// Retry after a backoff.
     Retry,
     /// Look up the coordinator again, then retry.
@@ -203,12 +204,12 @@ impl Transactions {
 
     /// Returns the next request to send. `idle` means no records are outstanding. A transaction that never
     /// reached a coordinator completes immediately.
-    pub fn next(&mut self, idle: bool) -> Option<Ask> {
+    pub fn next(&mut self, idle: bool) -> Option<TxnRequest> {
         if self.in_flight {
             return None;
         }
-        let ask = match self.state {
-            TransactionState::Initializing => Ask::InitProducerId,
+        let txn_request = match self.state {
+            TransactionState::Initializing => TxnRequest::InitProducerId,
             TransactionState::InTransaction | TransactionState::Committing | TransactionState::Aborting => {
                 self.next_in_transaction(idle)?
             }
@@ -217,18 +218,18 @@ impl Transactions {
             | TransactionState::AbortableError(_)
             | TransactionState::FatalError(_) => return None,
         };
-        match ask.coordinator() {
-            Some(kind) if self.coordinator(kind).is_none() => Some(Ask::FindCoordinator(kind)),
-            _ => Some(ask),
+        match txn_request.coordinator() {
+            Some(kind) if self.coordinator(kind).is_none() => Some(TxnRequest::FindCoordinator(kind)),
+            _ => Some(txn_request),
         }
     }
 
-    fn next_in_transaction(&mut self, idle: bool) -> Option<Ask> {
+    fn next_in_transaction(&mut self, idle: bool) -> Option<TxnRequest> {
         if !self.new.is_empty() {
-            return Some(Ask::AddPartitions(self.new.iter().copied().collect()));
+            return Some(TxnRequest::AddPartitions(self.new.iter().copied().collect()));
         }
         if let Some(offsets) = &self.offsets {
-            return Some(if offsets.added { Ask::CommitOffsets } else { Ask::AddOffsets });
+            return Some(if offsets.added { TxnRequest::CommitOffsets } else { TxnRequest::AddOffsets });
         }
         let commit = match self.state {
             TransactionState::Committing => true,
@@ -239,10 +240,10 @@ impl Transactions {
             return None;
         }
         if self.started && (self.implicit || !self.forgotten) {
-            return Some(Ask::EndTxn { commit });
+            return Some(TxnRequest::EndTxn { commit });
         }
         self.complete();
-        (self.state == TransactionState::Initializing).then_some(Ask::InitProducerId)
+        (self.state == TransactionState::Initializing).then_some(TxnRequest::InitProducerId)
     }
 
     pub fn coordinator(&self, kind: CoordinatorType) -> Option<NodeId> {
@@ -260,11 +261,11 @@ impl Transactions {
     }
 
     /// Marks a request as in flight.
-    pub fn asked(&mut self, ask: &Ask) {
+    pub fn asked(&mut self, txn_request: &TxnRequest) {
         self.in_flight = true;
-        match ask {
-            Ask::AddPartitions(_) => self.new_asked = true,
-            Ask::AddOffsets => {
+        match txn_request {
+            TxnRequest::AddPartitions(_) => self.new_asked = true,
+            TxnRequest::AddOffsets => {
                 if let Some(offsets) = &mut self.offsets {
                     offsets.asked = true;
                 }
@@ -274,23 +275,23 @@ impl Transactions {
     }
 
     /// Schedules a coordinator lookup and a retry after a request got no response.
-    pub fn unanswered(&mut self, ask: &Ask, retry_at: Time) {
+    pub fn unanswered(&mut self, txn_request: &TxnRequest, retry_at: Time) {
         self.retry_at = retry_at;
-        if let Some(kind) = ask.coordinator() {
+        if let Some(kind) = txn_request.coordinator() {
             self.set_coordinator(kind, None);
         }
-        self.commit_in_doubt |= *ask == Ask::EndTxn { commit: true };
+        self.commit_in_doubt |= *txn_request == TxnRequest::EndTxn { commit: true };
     }
 
     /// Applies a successful response.
-    pub fn done(&mut self, ask: &Ask) {
-        match ask {
-            Ask::FindCoordinator(_) => {}
-            Ask::InitProducerId => {
+    pub fn done(&mut self, txn_request: &TxnRequest) {
+        match txn_request {
+            TxnRequest::FindCoordinator(_) => {}
+            TxnRequest::InitProducerId => {
                 self.state = TransactionState::Ready;
                 (self.bump, self.forgotten) = (false, false);
             }
-            Ask::AddPartitions(added) => {
+            TxnRequest::AddPartitions(added) => {
                 for slot in added {
                     self.new.remove(slot);
                     self.partitions.insert(*slot);
@@ -298,7 +299,7 @@ impl Transactions {
                 self.new_asked = false;
                 self.started = true;
             }
-            Ask::AddOffsets => {
+            TxnRequest::AddOffsets => {
                 self.started = true;
                 if self.state == TransactionState::Aborting {
                     self.offsets = None;
@@ -306,8 +307,8 @@ impl Transactions {
                     offsets.added = true;
                 }
             }
-            Ask::CommitOffsets => self.offsets = None,
-            Ask::EndTxn { .. } => self.complete(),
+            TxnRequest::CommitOffsets => self.offsets = None,
+            TxnRequest::EndTxn { .. } => self.complete(),
         }
     }
 
@@ -328,47 +329,47 @@ impl Transactions {
     }
 
     /// Applies an error response. A retriable request is resent at `retry_at`.
-    pub fn refused(&mut self, ask: &Ask, error: ErrorCode, retry_at: Time) {
-        if *ask == (Ask::EndTxn { commit: true }) && !refuses_commit(error) {
+    pub fn refused(&mut self, txn_request: &TxnRequest, error: ErrorCode, retry_at: Time) {
+        if *txn_request == (TxnRequest::EndTxn { commit: true }) && !refuses_commit(error) {
             self.commit_in_doubt = true;
         }
-        let verdict = verdict(ask, error);
+        let verdict = verdict(txn_request, error);
         match verdict {
-            Verdict::Retry | Verdict::Moved => self.retry_at = retry_at,
-            Verdict::Abortable | Verdict::AbortableBump => {
-                let bump = verdict == Verdict::AbortableBump && !self.implicit;
-                let cannot_abort = *ask == Ask::EndTxn { commit: false };
+            ErrorAction::Retry | ErrorAction::Moved => self.retry_at = retry_at,
+            ErrorAction::Abortable | ErrorAction::AbortableBump => {
+                let bump = verdict == ErrorAction::AbortableBump && !self.implicit;
+                let cannot_abort = *txn_request == TxnRequest::EndTxn { commit: false };
                 self.bump |= bump;
                 self.forgotten |= error == ErrorCode::InvalidProducerIdMapping || (bump && cannot_abort);
-                self.undone(ask);
+                self.undone(txn_request);
                 if cannot_abort && !bump {
                     self.state = TransactionState::FatalError(error);
                 } else {
                     self.fail(error);
                 }
             }
-            Verdict::Fatal => {
+            ErrorAction::Fatal => {
                 let fenced = matches!(error, ErrorCode::InvalidProducerEpoch | ErrorCode::ProducerFenced);
                 let error = if fenced { ErrorCode::ProducerFenced } else { error };
                 self.state = TransactionState::FatalError(error);
             }
         }
-        if verdict == Verdict::Moved
-            && let Some(kind) = ask.coordinator()
+        if verdict == ErrorAction::Moved
+            && let Some(kind) = txn_request.coordinator()
         {
             self.set_coordinator(kind, None);
         }
     }
 
     /// Discards the pending state of a request that definitely failed.
-    fn undone(&mut self, ask: &Ask) {
-        match ask {
-            Ask::AddPartitions(_) => {
+    fn undone(&mut self, txn_request: &TxnRequest) {
+        match txn_request {
+            TxnRequest::AddPartitions(_) => {
                 self.new.clear();
                 self.new_asked = false;
             }
-            Ask::AddOffsets | Ask::CommitOffsets => self.offsets = None,
-            Ask::FindCoordinator(_) | Ask::InitProducerId | Ask::EndTxn { .. } => {}
+            TxnRequest::AddOffsets | TxnRequest::CommitOffsets => self.offsets = None,
+            TxnRequest::FindCoordinator(_) | TxnRequest::InitProducerId | TxnRequest::EndTxn { .. } => {}
         }
     }
 
@@ -405,9 +406,9 @@ impl Transactions {
 
     /// Returns true if a transaction's first request is briefly blocked while the previous transaction
     /// completes.
-    pub fn waits_for_last_end(&self, ask: &Ask, error: ErrorCode) -> bool {
+    pub fn awaits_previous_transaction(&self, txn_request: &TxnRequest, error: ErrorCode) -> bool {
         error == ErrorCode::ConcurrentTransactions
-            && matches!(ask, Ask::AddPartitions(_))
+            && matches!(txn_request, TxnRequest::AddPartitions(_))
             && self.partitions.is_empty()
     }
 }
@@ -436,16 +437,16 @@ fn refuses_commit(error: ErrorCode) -> bool {
     )
 }
 
-fn verdict(ask: &Ask, error: ErrorCode) -> Verdict {
-    match (error, ask) {
-        (ErrorCode::NotCoordinator | ErrorCode::CoordinatorNotAvailable, _) => Verdict::Moved,
-        (ErrorCode::RequestTimedOut, Ask::CommitOffsets) => Verdict::Moved,
-        (error, _) if is_retriable(error) => Verdict::Retry,
-        (ErrorCode::TransactionAbortable, _) => Verdict::Abortable,
-        (ErrorCode::UnknownProducerId | ErrorCode::InvalidProducerIdMapping, ask)
-            if *ask != Ask::InitProducerId =>
+fn verdict(txn_request: &TxnRequest, error: ErrorCode) -> ErrorAction {
+    match (error, txn_request) {
+        (ErrorCode::NotCoordinator | ErrorCode::CoordinatorNotAvailable, _) => ErrorAction::Moved,
+        (ErrorCode::RequestTimedOut, TxnRequest::CommitOffsets) => ErrorAction::Moved,
+        (error, _) if is_retriable(error) => ErrorAction::Retry,
+        (ErrorCode::TransactionAbortable, _) => ErrorAction::Abortable,
+        (ErrorCode::UnknownProducerId | ErrorCode::InvalidProducerIdMapping, txn_request)
+            if *txn_request != TxnRequest::InitProducerId =>
         {
-            Verdict::AbortableBump
+            ErrorAction::AbortableBump
         }
         (
             ErrorCode::FencedInstanceId
@@ -454,15 +455,17 @@ fn verdict(ask: &Ask, error: ErrorCode) -> Verdict {
             | ErrorCode::StaleMemberEpoch
             | ErrorCode::FencedMemberEpoch
             | ErrorCode::GroupAuthorizationFailed,
-            Ask::CommitOffsets | Ask::AddOffsets | Ask::FindCoordinator(CoordinatorType::Group),
-        ) => Verdict::Abortable,
+            TxnRequest::CommitOffsets
+            | TxnRequest::AddOffsets
+            | TxnRequest::FindCoordinator(CoordinatorType::Group),
+        ) => ErrorAction::Abortable,
         // These errors are per partition, but the coordinator adds all partitions or none.
         (
             ErrorCode::TopicAuthorizationFailed
             | ErrorCode::OperationNotAttempted
             | ErrorCode::InvalidTopicException,
-            Ask::AddPartitions(_),
-        ) => Verdict::Abortable,
-        _ => Verdict::Fatal,
+            TxnRequest::AddPartitions(_),
+        ) => ErrorAction::Abortable,
+        _ => ErrorAction::Fatal,
     }
 }

@@ -15,7 +15,7 @@ use super::app::App;
 use super::config::{ClientConfig, HostedClients, Rate, Share, WorkloadConfig, check_percent, transactional};
 use super::kind::{ClientContext, Kind, Misfit, ProducerRole, one, topic_name};
 use super::namespace::Namespace;
-use super::schedule::{Schedule, Turns};
+use super::schedule::{Schedule, TransactionSchedule};
 use super::transactor::Transactor;
 use super::view::ClientView;
 use super::writer::{Output, Writer};
@@ -166,7 +166,7 @@ impl BankWorkload {
 #[derive(Clone, Debug)]
 pub(super) struct Bank {
     plan: BankWorkload,
-    turns: Turns,
+    turns: TransactionSchedule,
     transactor: Transactor,
     /// Abort the open transaction once its records are written.
     abort: bool,
@@ -184,7 +184,7 @@ impl Bank {
         let schedule = Schedule { start_at: plan.start_at, rate: plan.rate, index, of: plan.share.of };
         Ok(Bank {
             plan: plan.clone(),
-            turns: Turns::new(schedule, process.stop_at, from),
+            turns: TransactionSchedule::new(schedule, process.stop_at, from),
             transactor: Transactor::new(writer),
             abort: false,
         })
@@ -207,7 +207,7 @@ impl App for Bank {
             self.transactor.writer.handle(now, input, io);
         }
         self.advance(now, io);
-        self.turns.look(now.mono);
+        self.turns.check_stop(now.mono);
         while self.transactor.is_ready()
             && let Some((number, intended)) = self.turns.take(now.mono)
         {
@@ -226,7 +226,7 @@ impl App for Bank {
     }
 
     fn is_stopped(&self) -> bool {
-        self.turns.stopped && self.transactor.is_at_rest()
+        self.turns.stopped && self.transactor.is_idle()
     }
 
     fn show(&self, view: &mut ClientView) {

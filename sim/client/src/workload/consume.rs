@@ -139,7 +139,7 @@ pub(super) struct Reader {
 #[derive(Clone, Debug)]
 enum Role {
     /// Manual assignment as consumer `index` out of `of`. `seen` counts the partitions discovered so far.
-    Alone { index: u32, of: u32, seen: usize },
+    Standalone { index: u32, of: u32, seen: usize },
     /// Group assignment. `manual` is set if `enable.auto.commit` is off.
     Member { manual: Option<Box<Committer>> },
 }
@@ -164,7 +164,7 @@ impl Reader {
     ) -> Result<Reader, OpenError> {
         let config = plan.consumer_config(index)?;
         let role = match &config.group {
-            None => Role::Alone { index, of: plan.share.of, seen: 0 },
+            None => Role::Standalone { index, of: plan.share.of, seen: 0 },
             Some(group) => {
                 let config = Some(group.clone()).filter(|group| !group.auto_commit);
                 let manual = config
@@ -196,7 +196,7 @@ impl App for Reader {
 
     fn step(&mut self, now: Now, input: Option<Input>, io: &mut Io<'_>) {
         self.source.step(now, input, io);
-        if let Role::Alone { index, of, seen } = &mut self.role {
+        if let Role::Standalone { index, of, seen } = &mut self.role {
             self.source.assign(|partition| partition as u32 % *of == *index, seen);
         }
         self.report(now, io);
@@ -234,7 +234,7 @@ impl App for Reader {
     }
 
     fn is_stopped(&self) -> bool {
-        matches!(self.role, Role::Alone { .. }) || self.source.is_closed()
+        matches!(self.role, Role::Standalone { .. }) || self.source.is_closed()
     }
 
     fn show(&self, view: &mut ClientView) {

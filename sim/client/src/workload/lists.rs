@@ -19,7 +19,7 @@ use super::config::{
 use super::kind::{ClientContext, ConsumerRole, Kind, Misfit, ProducerRole, one, topic_name};
 use super::namespace::Namespace;
 use super::node::conn_of;
-use super::schedule::{Schedule, Turns};
+use super::schedule::{Schedule, TransactionSchedule};
 use super::source::Source;
 use super::transactor::Transactor;
 use super::view::ClientView;
@@ -176,18 +176,18 @@ const MAX_APPENDS: u64 = 4;
 #[derive(Clone, Debug)]
 pub(super) struct Lists {
     plan: ListsWorkload,
-    turns: Turns,
+    turns: TransactionSchedule,
     source: Source,
     /// The number of partitions discovered so far.
     seen: usize,
     transactor: Transactor,
     /// Set while the open transaction waits for its writes.
-    then: Option<Then>,
+    then: Option<AfterWrites>,
 }
 
 /// The way a transaction ends once its records are written.
 #[derive(Clone, Copy, Debug)]
-enum Then {
+enum AfterWrites {
     /// Poll again, then commit. The transaction's own writes are in the log by now, but must not be visible.
     ReadAndCommit,
     Abort,
@@ -205,7 +205,7 @@ impl Lists {
         let schedule = Schedule { start_at: plan.start_at, rate: plan.rate, index, of: plan.share.of };
         Ok(Lists {
             plan: plan.clone(),
-            turns: Turns::new(schedule, process.stop_at, from),
+            turns: TransactionSchedule::new(schedule, process.stop_at, from),
             source: Source::new(process, plan.consumer_config()?, plan.first_consumer + index, &plan.topic)?,
             seen: 0,
             transactor: Transactor::new(writer),
@@ -234,7 +234,7 @@ impl App for Lists {
         self.source.assign(|_| true, &mut self.seen);
         self.source.report(io);
         self.advance(now, io);
-        self.turns.look(now.mono);
+        self.turns.check_stop(now.mono);
         while self.transactor.is_ready()
             && let Some((number, intended)) = self.turns.take(now.mono)
         {
@@ -259,7 +259,7 @@ impl App for Lists {
     }
 
     fn is_stopped(&self) -> bool {
-        self.turns.stopped && self.transactor.is_at_rest()
+        self.turns.stopped && self.transactor.is_idle()
     }
 
     fn show(&self, view: &mut ClientView) {
@@ -275,10 +275,10 @@ impl Lists {
             && self.transactor.writer.outstanding() == 0
             && let Some(then) = self.then.take()
         {
-            if let Then::ReadAndCommit = then {
+            if let AfterWrites::ReadAndCommit = then {
                 self.source.read(now, io, &mut |_, _, _, _| {});
             }
-            self.transactor.end(now, io, matches!(then, Then::ReadAndCommit));
+            self.transactor.end(now, io, matches!(then, AfterWrites::ReadAndCommit));
             self.transactor.poll(now, io);
         }
     }
@@ -297,7 +297,11 @@ impl Lists {
             self.transactor.writer.send(now, io, output, Content::Append);
         }
         // Half of the transactions end at once, the others when their records are in the log.
-        self.then = io.rng.chance(1, 2).then_some(if abort { Then::Abort } else { Then::ReadAndCommit });
+        self.then = io.rng.chance(1, 2).then_some(if abort {
+            AfterWrites::Abort
+        } else {
+            AfterWrites::ReadAndCommit
+        });
         if self.then.is_none() {
             self.transactor.end(now, io, !abort);
         }

@@ -68,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn every_kind_moves_all_its_names() {
+    fn every_kind_prefixes_all_its_names() {
         let cases = [
             ("kind = 'produce'\ntopic = 'orders'\nrate = '1/s'", "trial-1-orders - - -"),
             ("kind = 'consume'\ntopic = 'orders'", "trial-1-orders - - -"),

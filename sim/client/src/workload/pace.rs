@@ -86,15 +86,15 @@ pub struct Timetable {
     start_at: Time,
     runs: Arc<Runs>,
     /// After the last run, either repeat or continue at a steady rate, which may be zero.
-    then: Then,
+    then: Tail,
     /// The producer's index among `of` producers, which take turns.
     index: u64,
     of: u64,
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Then {
-    Again,
+enum Tail {
+    Repeat,
     Steady(Rate),
 }
 
@@ -211,12 +211,12 @@ impl Timetable {
     pub fn new(pace: &Pace, start_at: Time, index: u32, of: u32) -> Option<Timetable> {
         let (runs, then) = match pace {
             Pace::Unlimited => return None,
-            Pace::Steady(rate) => (Runs::default(), Then::Steady(lowest_terms(*rate))),
+            Pace::Steady(rate) => (Runs::default(), Tail::Steady(lowest_terms(*rate))),
             Pace::Stages(stages) => {
                 let last = stages.last().expect("a validated pace has at least one stage").to;
-                (Runs::of(stages), Then::Steady(lowest_terms(last)))
+                (Runs::of(stages), Tail::Steady(lowest_terms(last)))
             }
-            Pace::Cycle(stages) => (Runs::of(stages), Then::Again),
+            Pace::Cycle(stages) => (Runs::of(stages), Tail::Repeat),
         };
         Some(Timetable { start_at, runs: Arc::new(runs), then, index: index.into(), of: of.into() })
     }
@@ -236,17 +236,17 @@ impl Timetable {
     fn stretch(&self, global: u64) -> (Time, u64) {
         let Runs { records, length, .. } = *self.runs;
         let (after, end) = match self.then {
-            Then::Again => {
+            Tail::Repeat => {
                 let (cycle, nth) = (global / records, global % records);
                 let (run, end) = self.runs.find(nth);
                 (length.times(cycle) + run.intended(nth), global.saturating_add(end - nth))
             }
-            Then::Steady(_) if global < records => {
+            Tail::Steady(_) if global < records => {
                 let (run, end) = self.runs.find(global);
                 (run.intended(global), end)
             }
-            Then::Steady(rate) if rate.records == 0 => return (Time::MAX, u64::MAX),
-            Then::Steady(rate) => (length + after(rate, global - records), u64::MAX),
+            Tail::Steady(rate) if rate.records == 0 => return (Time::MAX, u64::MAX),
+            Tail::Steady(rate) => (length + after(rate, global - records), u64::MAX),
         };
         (self.start_at + after, end)
     }
@@ -256,12 +256,12 @@ impl Timetable {
         let wait = from.since(self.start_at);
         let Runs { records, length, .. } = *self.runs;
         let global = match self.then {
-            Then::Again => {
+            Tail::Repeat => {
                 let cycles = wait.0 / length.0;
                 cycles.saturating_mul(records).saturating_add(self.runs.before(Span(wait.0 % length.0)))
             }
-            Then::Steady(_) if wait < length => self.runs.before(wait),
-            Then::Steady(rate) => records.saturating_add(records_before(rate, wait - length)),
+            Tail::Steady(_) if wait < length => self.runs.before(wait),
+            Tail::Steady(rate) => records.saturating_add(records_before(rate, wait - length)),
         };
         global.saturating_sub(self.index).div_ceil(self.of)
     }
@@ -327,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn what_sends_nothing_or_too_much_is_refused() {
+    fn empty_or_excessive_pace_is_rejected() {
         let refused = |pace: Pace| pace.check().unwrap_err().to_string();
         let nothing = "config pace: no records would be sent; use a rate above zero";
         assert_eq!(refused(Pace::Steady(rate(0, 1))), nothing);
@@ -367,7 +367,7 @@ mod tests {
 
         /// The times reported for a batch match its records' times to within a nanosecond.
         #[test]
-        fn a_batch_tells_each_records_time(
+        fn batch_reports_each_records_time(
             stages in stages(), cycle: bool, of in 1u32..4, index in 0u32..4,
             first in 0u64..50, step in 1u64..4, count in 1u32..100,
         ) {

@@ -13,7 +13,7 @@ use trial_wire::{ErrorCode, StrBytes, TopicName};
 
 use crate::errors;
 use crate::network::TopicSlot;
-use crate::producer::{Delivery, Producer, ProducerConfig, ProducerRecord, Refusal};
+use crate::producer::{Delivery, Producer, ProducerConfig, ProducerRecord, SendError};
 use crate::properties::invalid;
 use crate::timeout;
 
@@ -185,13 +185,13 @@ pub(super) struct Load {
 
 #[derive(Clone, Copy, Debug)]
 struct Blocked {
-    made: Made,
+    made: GeneratedRecord,
     /// The `max.block.ms` deadline.
     until: Time,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Made {
+struct GeneratedRecord {
     sequence: u64,
     key: Option<[u8; 8]>,
     timestamp: i64,
@@ -291,7 +291,7 @@ impl Load {
             };
             match self.send(now, io, made) {
                 Ok(()) => {}
-                Err(Refusal::Failed(error)) => self.refused(io, made, error),
+                Err(SendError::Failed(error)) => self.refused(io, made, error),
                 Err(_) if until <= now.mono => self.refused(io, made, ErrorCode::RequestTimedOut),
                 Err(_) => {
                     self.blocked = Some(Blocked { made, until });
@@ -305,7 +305,7 @@ impl Load {
         RecordId { producer: self.number, sequence }
     }
 
-    fn make(&mut self, now: Now, io: &mut Io<'_>) -> Made {
+    fn make(&mut self, now: Now, io: &mut Io<'_>) -> GeneratedRecord {
         let sequence = self.next;
         let intended = self.next_intended;
         self.next += 1;
@@ -323,10 +323,10 @@ impl Load {
             acks: self.producer.config().acks,
             content: Content::Plain,
         });
-        Made { sequence, key, timestamp: now.wall_ms }
+        GeneratedRecord { sequence, key, timestamp: now.wall_ms }
     }
 
-    fn send(&mut self, now: Now, io: &mut Io<'_>, made: Made) -> Result<(), Refusal> {
+    fn send(&mut self, now: Now, io: &mut Io<'_>, made: GeneratedRecord) -> Result<(), SendError> {
         let id = self.id(made.sequence).to_header(self.mark);
         let record = ProducerRecord {
             timestamp: made.timestamp,
@@ -340,7 +340,7 @@ impl Load {
     }
 
     /// Reports a record that the producer never accepted.
-    fn refused(&mut self, io: &mut Io<'_>, made: Made, error: ErrorCode) {
+    fn refused(&mut self, io: &mut Io<'_>, made: GeneratedRecord, error: ErrorCode) {
         self.outstanding -= 1;
         io.history(ClientEvent::SendFailed {
             producer: self.number,

@@ -38,21 +38,21 @@ impl Schedule {
 
 /// Steps through a client's scheduled transactions until it is stopped.
 #[derive(Clone, Debug)]
-pub(super) struct Turns {
+pub(super) struct TransactionSchedule {
     schedule: Schedule,
     next: u64,
     stop_at: Option<Time>,
     pub stopped: bool,
 }
 
-impl Turns {
+impl TransactionSchedule {
     /// Starts at the first transaction scheduled at or after `from`.
-    pub fn new(schedule: Schedule, stop_at: Option<Time>, from: Time) -> Turns {
-        Turns { schedule, next: schedule.first_from(from), stop_at, stopped: false }
+    pub fn new(schedule: Schedule, stop_at: Option<Time>, from: Time) -> TransactionSchedule {
+        TransactionSchedule { schedule, next: schedule.first_from(from), stop_at, stopped: false }
     }
 
     /// Stops once `stop_at` is reached.
-    pub fn look(&mut self, now: Time) {
+    pub fn check_stop(&mut self, now: Time) {
         self.stopped |= self.stop_at.is_some_and(|stop_at| stop_at <= now);
     }
 
@@ -101,7 +101,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn first_from_is_the_first(
+        fn first_from_finds_the_earliest_record(
             start in 0u64..1_000, from in 0u64..10_000, records in 1u64..50, per in 1u64..50, of in 1u32..5, index in 0u32..5,
         ) {
             let index = index % of;

@@ -120,7 +120,7 @@ impl Setup {
                 if self.admin.metadata().broker_count() >= self.plan.brokers as usize {
                     self.create(now);
                 } else {
-                    self.look_again(now, io);
+                    self.refresh_metadata(now, io);
                 }
             }
             Stage::Creating => {
@@ -148,13 +148,13 @@ impl Setup {
                 }
             }
             Stage::AwaitLeaders if self.all_led() => self.stage = Stage::Done,
-            Stage::AwaitLeaders => self.look_again(now, io),
+            Stage::AwaitLeaders => self.refresh_metadata(now, io),
             Stage::Done => {}
         }
     }
 
     /// Requests a metadata refresh unless one is pending.
-    fn look_again(&mut self, now: Now, io: &mut Io<'_>) {
+    fn refresh_metadata(&mut self, now: Now, io: &mut Io<'_>) {
         if !self.admin.metadata().update_requested() {
             self.admin.metadata_mut().request_update();
             self.admin.poll(now, io);

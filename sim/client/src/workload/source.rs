@@ -260,12 +260,12 @@ impl Source {
                     io.history(ClientEvent::PositionReset { consumer, tp, from, to });
                 }
                 ConsumerEvent::NoPosition { index } => {
-                    self.complain(io, index, "no position and no reset policy");
+                    self.trace_error(io, index, "no position and no reset policy");
                 }
                 ConsumerEvent::Damaged { index, offset } => {
-                    self.complain(io, index, &format!("damaged batch at offset {offset}"));
+                    self.trace_error(io, index, &format!("damaged batch at offset {offset}"));
                 }
-                ConsumerEvent::Refused { index, error } => self.complain(io, index, errors::name(error)),
+                ConsumerEvent::Refused { index, error } => self.trace_error(io, index, errors::name(error)),
                 ConsumerEvent::Assigned { epoch, partitions } => {
                     (self.epoch, self.settled) = (Some(epoch), true);
                     let (group, partitions) = (self.group_id(), self.tps(&partitions));
@@ -326,7 +326,7 @@ impl Source {
         self.group.clone().expect("group events require a group")
     }
 
-    fn complain(&self, io: &mut Io<'_>, index: usize, what: &str) {
+    fn trace_error(&self, io: &mut Io<'_>, index: usize, what: &str) {
         let what = format!("consumer {}: {}: {what}", self.number, self.tp(index));
         io.trace(TraceEvent::ClientError { what });
     }

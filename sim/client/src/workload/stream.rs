@@ -11,7 +11,7 @@ use trial_wire::{ErrorCode, StrBytes, TopicName};
 use crate::errors;
 use crate::network::TopicSlot;
 use crate::producer::{
-    Delivery, Producer, ProducerConfig, ProducerRecord, Refusal, Series, TokenRun, Tokens, TransactionState,
+    Delivery, Producer, ProducerConfig, ProducerRecord, SendError, Series, TokenRun, Tokens, TransactionState,
 };
 use crate::properties::invalid;
 use crate::timeout;
@@ -172,7 +172,7 @@ impl Plan {
 }
 
 /// The series of records currently offered to the producer.
-struct Supply<'a> {
+struct RecordSeries<'a> {
     plan: &'a Plan,
     /// The number of the first record.
     next: u64,
@@ -182,7 +182,7 @@ struct Supply<'a> {
     now: Time,
 }
 
-impl Series for Supply<'_> {
+impl Series for RecordSeries<'_> {
     fn at(&self, n: u64) -> Time {
         match &self.plan.timetable {
             Some(timetable) => timetable.intended(n).max(self.free_since),
@@ -396,9 +396,13 @@ impl Stream {
                 let first = if self.makes_one_by_one() {
                     self.next
                 } else {
-                    let supply =
-                        Supply { plan: &self.plan, next: self.next, free_since: now.mono, now: now.mono };
-                    self.producer.first_to_matter(now, self.topic, &supply, self.next, end)
+                    let supply = RecordSeries {
+                        plan: &self.plan,
+                        next: self.next,
+                        free_since: now.mono,
+                        now: now.mono,
+                    };
+                    self.producer.first_needing_poll(now, self.topic, &supply, self.next, end)
                 };
                 Some(timetable.intended(first)).filter(|at| first < end && *at < Time::MAX)
             }
@@ -451,8 +455,8 @@ impl Stream {
                     }
                     continue;
                 }
-                Some(Refusal::Failed(error)) => error,
-                Some(Refusal::NoMetadata | Refusal::BufferFull) => {
+                Some(SendError::Failed(error)) => error,
+                Some(SendError::NoMetadata | SendError::BufferFull) => {
                     let blocked = self.blocked.get_or_insert(Blocked { key: None, since: now.mono });
                     if blocked.since + self.config.max_block > now.mono {
                         break;
@@ -482,13 +486,13 @@ impl Stream {
 
     /// Submits a limited number of records before `end`. Returns the number accepted, and the error if the
     /// next one was rejected.
-    fn send(&mut self, now: Now, free_since: Time, end: u64, io: &mut Io<'_>) -> (u64, Option<Refusal>) {
+    fn send(&mut self, now: Now, free_since: Time, end: u64, io: &mut Io<'_>) -> (u64, Option<SendError>) {
         let Stream { plan, next, .. } = self;
         let blocked = self.blocked.take();
         if plan.workload.keys == Keys::None {
             let end = if blocked.is_some() { *next + 1 } else { end.min(*next + AT_ONCE_MAX) };
             let intended = blocked.map_or(now.mono, |blocked| blocked.since);
-            let supply = Supply { plan, next: *next, free_since, now: intended };
+            let supply = RecordSeries { plan, next: *next, free_since, now: intended };
             let (after, refusal) = self.producer.send_series(now, io, self.topic, &supply, *next, end);
             if after == *next {
                 self.blocked = blocked;

@@ -115,7 +115,7 @@ fn everything_sent_is_acknowledged_and_read_once() {
 }
 
 #[test]
-fn restarted_process_goes_on_above_the_numbers_that_were_used() {
+fn restarted_process_does_not_reuse_sequence_numbers() {
     let workloads = vec![produce(Share { first_number: 11, index: 0, count: 1, of: 2 }, &[])];
     let mut bench = bench(serving(), workloads.clone());
     bench.run_until(seconds(2));

@@ -19,14 +19,14 @@ use super::writer::Writer;
 #[derive(Clone, Debug)]
 pub(super) struct Transactor {
     pub writer: Writer,
-    open: Option<Open>,
+    open: Option<OpenTransaction>,
     /// The time at which to initialize the producer. A replacement backs off first.
     initialize_at: Option<Time>,
     restarted: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Open {
+struct OpenTransaction {
     id: TransactionId,
     since: Time,
     ending: Option<Ending>,
@@ -80,7 +80,7 @@ impl Transactor {
     }
 
     /// Returns true if no transaction is open and no record is outstanding.
-    pub fn is_at_rest(&self) -> bool {
+    pub fn is_idle(&self) -> bool {
         self.open.is_none() && self.writer.outstanding() == 0
     }
 
@@ -106,7 +106,7 @@ impl Transactor {
         self.writer.producer_mut().begin_transaction();
         self.writer.take_failed();
         let id = TransactionId { producer: self.writer.number(), number };
-        self.open = Some(Open { id, since: now.mono, ending: None, in_doubt: None });
+        self.open = Some(OpenTransaction { id, since: now.mono, ending: None, in_doubt: None });
         io.history(ClientEvent::Transaction(TransactionEvent::Begun { id, consumer }));
         id
     }
@@ -180,7 +180,7 @@ impl Transactor {
         }
     }
 
-    fn ended(&mut self, io: &mut Io<'_>, open: Open, outcome: TransactionOutcome) {
+    fn ended(&mut self, io: &mut Io<'_>, open: OpenTransaction, outcome: TransactionOutcome) {
         self.open = None;
         io.history(ClientEvent::Transaction(TransactionEvent::Ended { id: open.id, outcome }));
     }

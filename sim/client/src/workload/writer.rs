@@ -8,7 +8,7 @@ use trial_wire::{ErrorCode, StrBytes, TopicName};
 
 use crate::errors;
 use crate::network::TopicSlot;
-use crate::producer::{Delivery, Producer, ProducerConfig, ProducerRecord, Refusal};
+use crate::producer::{Delivery, Producer, ProducerConfig, ProducerRecord, SendError};
 
 use super::config::ClientConfig;
 
@@ -140,8 +140,8 @@ impl Writer {
                 self.outstanding += 1;
                 return;
             }
-            Err(Refusal::Failed(error)) => error,
-            Err(Refusal::NoMetadata | Refusal::BufferFull) => ErrorCode::RequestTimedOut,
+            Err(SendError::Failed(error)) => error,
+            Err(SendError::NoMetadata | SendError::BufferFull) => ErrorCode::RequestTimedOut,
         };
         self.failed = true;
         io.history(ClientEvent::SendFailed {

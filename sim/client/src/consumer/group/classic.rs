@@ -23,13 +23,13 @@ use crate::network::{Failure, TopicSlot};
 use super::assignor::{self, Assignor};
 use super::coordinator::is_coordinator_gone;
 use super::embedded::{self, Subscription};
-use super::handover::Then;
-use super::{Group, GroupConfig, Joined, Membership, Question};
+use super::revocation::AfterRevocation;
+use super::{Group, GroupConfig, GroupRequest, MemberIdAndEpoch, Membership};
 
 /// The protocol type that marks a classic group as a consumer group.
 const PROTOCOL_TYPE: &str = "consumer";
 /// Extra time allowed for a JoinGroup request beyond the rebalance timeout.
-const JOIN_LAPSE: Span = Span::from_secs(5);
+const JOIN_TIMEOUT_MARGIN: Span = Span::from_secs(5);
 
 /// Membership state under the classic protocol.
 #[derive(Clone, Debug)]
@@ -49,9 +49,9 @@ pub(super) struct Classic {
     failures: u32,
     heartbeat: Heartbeat,
     /// The topics sent in the last JoinGroup.
-    told: Vec<TopicName>,
+    joined_topics: Vec<TopicName>,
     /// Leader only: the members and their subscriptions, kept until SyncGroup is sent.
-    elected: Option<Election>,
+    elected: Option<LeaderInfo>,
     /// Leader only: the partition counts used for the assignment. A change triggers a rebalance.
     counts: Option<BTreeMap<TopicName, usize>>,
     /// The assignment from SyncGroup, kept until the application polls.
@@ -59,7 +59,7 @@ pub(super) struct Classic {
     /// The previous assignment and its generation, for the sticky assignor.
     last: Option<(Vec<TopicPartition>, i32)>,
     /// The member id for a LeaveGroup that has yet to be sent.
-    farewell: Option<StrBytes>,
+    pending_leave: Option<StrBytes>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -84,7 +84,7 @@ struct Heartbeat {
 
 /// The leader-only part of a JoinGroup response.
 #[derive(Clone, Debug)]
-struct Election {
+struct LeaderInfo {
     members: Vec<JoinGroupResponseMember>,
     /// The coordinator keeps the existing assignment (KIP-814).
     skip: bool,
@@ -102,22 +102,22 @@ impl Classic {
             retry_at: Time::ZERO,
             failures: 0,
             heartbeat: Heartbeat::default(),
-            told: Vec::new(),
+            joined_topics: Vec::new(),
             elected: None,
             counts: None,
             synced: None,
             last: None,
-            farewell: None,
+            pending_leave: None,
         }
     }
 
     /// Returns the identity to use in requests, or `None` outside a generation.
-    pub fn joined(&self) -> Option<Joined> {
+    pub fn joined(&self) -> Option<MemberIdAndEpoch> {
         (self.generation >= 0).then(|| self.identity())
     }
 
-    fn identity(&self) -> Joined {
-        Joined { epoch: self.generation, member_id: self.member_id.clone() }
+    fn identity(&self) -> MemberIdAndEpoch {
+        MemberIdAndEpoch { epoch: self.generation, member_id: self.member_id.clone() }
     }
 
     /// Returns true if the member has its assignment and is not rejoining.
@@ -151,26 +151,26 @@ impl Classic {
 
     /// Leaves the group because the application stopped polling. A static member sends no LeaveGroup
     /// (KIP-345).
-    pub fn leave_late(&mut self, is_static: bool) {
-        if self.beats() {
-            self.farewell = (!is_static).then(|| self.member_id.clone());
+    pub fn leave_on_poll_timeout(&mut self, is_static: bool) {
+        if self.sends_heartbeats() {
+            self.pending_leave = (!is_static).then(|| self.member_id.clone());
             self.reset(true);
         }
     }
 
-    fn beats(&self) -> bool {
+    fn sends_heartbeats(&self) -> bool {
         matches!(self.state, State::Joined | State::Syncing | State::Stable)
     }
 
-    fn joins(&self) -> bool {
+    fn should_join(&self) -> bool {
         self.rejoin && self.prepared && matches!(self.state, State::Unjoined | State::Stable)
     }
 
     /// Returns the time at which the next request is due.
     pub fn deadline(&self) -> Option<Time> {
         let Heartbeat { next_at, in_flight, session_ends } = self.heartbeat;
-        let beat = self.beats().then_some(if in_flight { session_ends } else { next_at });
-        self.joins().then_some(self.retry_at).into_iter().chain(beat).min()
+        let beat = self.sends_heartbeats().then_some(if in_flight { session_ends } else { next_at });
+        self.should_join().then_some(self.retry_at).into_iter().chain(beat).min()
     }
 }
 
@@ -217,7 +217,7 @@ impl Consumer {
         let stays =
             |index: &usize| topics.as_ref().is_some_and(|topics| topics.contains(&self.topic_name(*index)));
         let given_up = self.owned().filter(|index| !stays(index)).collect();
-        self.give_up(now, given_up, true, Then::Join);
+        self.begin_revocation(now, given_up, true, AfterRevocation::Join);
         true
     }
 
@@ -231,7 +231,7 @@ impl Consumer {
         let owned = self.owned_partitions();
         let revoked = owned.difference(&target).map(|tp| self.indexes[tp]).collect();
         let added = target.difference(&owned).copied().collect();
-        self.give_up(now, revoked, false, Then::Adopt(added));
+        self.begin_revocation(now, revoked, false, AfterRevocation::Adopt(added));
     }
 
     /// Takes ownership of newly assigned partitions. If any were revoked, rejoins so that a second rebalance
@@ -267,20 +267,20 @@ impl Consumer {
 
     /// Sends any group requests that are due.
     pub(super) fn drive_classic(&mut self, now: Now, io: &mut Io<'_>) {
-        if let Some(member_id) = self.classic().farewell.clone()
+        if let Some(member_id) = self.classic().pending_leave.clone()
             && self.send_leave(now, io, member_id)
         {
-            self.classic().farewell = None;
+            self.classic().pending_leave = None;
         }
         if self.group_mut().closing.is_none() {
-            if self.classic().joins() && self.classic().retry_at <= now.mono {
+            if self.classic().should_join() && self.classic().retry_at <= now.mono {
                 self.join(now, io);
             }
             if self.classic().state == State::Joined {
                 self.sync(now, io);
             }
         }
-        if self.classic().beats() {
+        if self.classic().sends_heartbeats() {
             self.beat(now, io);
         }
     }
@@ -305,8 +305,9 @@ impl Consumer {
             let last = classic.last.as_ref().filter(|_| *assignor == Assignor::Sticky);
             let subscription = Subscription {
                 topics: group.topics.clone(),
-                user_data: last
-                    .map(|(partitions, generation)| embedded::encode_memory(partitions, *generation)),
+                user_data: last.map(|(partitions, generation)| {
+                    embedded::encode_sticky_user_data(partitions, *generation)
+                }),
                 owned: owned.clone(),
                 generation: classic.generation,
             };
@@ -322,17 +323,17 @@ impl Consumer {
             .with_group_instance_id(config.instance_id.clone())
             .with_protocol_type(StrBytes::from_static_str(PROTOCOL_TYPE))
             .with_protocols(protocols.collect());
-        let timeout = request_timeout.max(config.max_poll_interval + JOIN_LAPSE);
+        let timeout = request_timeout.max(config.max_poll_interval + JOIN_TIMEOUT_MARGIN);
         let topics = group.topics.clone();
         let classic = self.classic();
         classic.state = State::Joining;
         classic.counts = None;
-        classic.told = topics;
+        classic.joined_topics = topics;
         let message = (ApiKey::JoinGroup, RequestKind::JoinGroup(body));
-        self.ask_coordinator_for(now, io, coordinator, message, Question::Join, timeout);
+        self.ask_coordinator_for(now, io, coordinator, message, GroupRequest::Join, timeout);
     }
 
-    pub(super) fn join_answered(&mut self, now: Now, io: &mut Io<'_>, response: JoinGroupResponse) {
+    pub(super) fn handle_join_group(&mut self, now: Now, io: &mut Io<'_>, response: JoinGroupResponse) {
         if self.classic().state != State::Joining {
             return;
         }
@@ -378,7 +379,7 @@ impl Consumer {
         };
         let leads = response.leader == classic.member_id;
         classic.elected =
-            leads.then_some(Election { members: response.members, skip: response.skip_assignment });
+            leads.then_some(LeaderInfo { members: response.members, skip: response.skip_assignment });
     }
 
     /// Schedules another join attempt after JoinGroup or SyncGroup fails.
@@ -400,7 +401,7 @@ impl Consumer {
     fn sync(&mut self, now: Now, io: &mut Io<'_>) {
         let Some(coordinator) = self.coordinator(now, io, ApiKey::SyncGroup) else { return };
         let mut assignments = Vec::new();
-        if let Some(Election { members, skip }) = self.classic().elected.clone() {
+        if let Some(LeaderInfo { members, skip }) = self.classic().elected.clone() {
             let Some(elected) = self.assign_all(&members) else { return };
             if !skip {
                 assignments = elected;
@@ -421,7 +422,7 @@ impl Consumer {
         classic.state = State::Syncing;
         classic.elected = None;
         let message = (ApiKey::SyncGroup, RequestKind::SyncGroup(body));
-        self.ask_coordinator(now, io, coordinator, message, Question::Sync(joined));
+        self.ask_coordinator(now, io, coordinator, message, GroupRequest::Sync(joined));
     }
 
     /// Leader only: assigns the partitions of all subscribed topics. Returns `None` until their metadata is
@@ -462,18 +463,18 @@ impl Consumer {
         Some(assignments.collect())
     }
 
-    pub(super) fn sync_answered(
+    pub(super) fn handle_sync_group(
         &mut self,
         now: Now,
         io: &mut Io<'_>,
-        joined: Joined,
+        joined: MemberIdAndEpoch,
         response: SyncGroupResponse,
     ) {
         let (group, classic) = self.classic_and_group();
         if classic.state != State::Syncing || classic.identity() != joined {
             return;
         }
-        let resubscribed = classic.told != group.topics;
+        let resubscribed = classic.joined_topics != group.topics;
         let classic = self.classic();
         match ErrorCode::try_from_code(response.error_code) {
             None => {
@@ -520,15 +521,15 @@ impl Consumer {
         heartbeat.in_flight = true;
         heartbeat.next_at = next_at;
         let message = (ApiKey::Heartbeat, RequestKind::Heartbeat(body));
-        self.ask_coordinator(now, io, coordinator, message, Question::Heartbeat(joined));
+        self.ask_coordinator(now, io, coordinator, message, GroupRequest::Heartbeat(joined));
     }
 
     /// Handles the outcome of a Heartbeat request.
-    pub(super) fn heartbeat_answered(
+    pub(super) fn handle_heartbeat(
         &mut self,
         now: Now,
         io: &mut Io<'_>,
-        joined: Joined,
+        joined: MemberIdAndEpoch,
         outcome: Result<Option<ErrorCode>, Option<Failure>>,
     ) {
         let session_ends = now.mono + self.group_mut().config.session_timeout;
@@ -586,7 +587,7 @@ impl Consumer {
             body.with_members(vec![MemberIdentity::default().with_member_id(member_id)])
         };
         let message = (ApiKey::LeaveGroup, RequestKind::LeaveGroup(body));
-        self.ask_coordinator(now, io, coordinator, message, Question::Leave);
+        self.ask_coordinator(now, io, coordinator, message, GroupRequest::Leave);
         true
     }
 }

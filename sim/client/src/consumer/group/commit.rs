@@ -11,7 +11,7 @@ use crate::consumer::partition::Position;
 use crate::consumer::{Consumer, ConsumerEvent};
 use crate::errors;
 
-use super::{GroupProtocol, Joined, Membership, Question, Stint};
+use super::{GroupProtocol, GroupRequest, MemberIdAndEpoch, Membership, Ownership};
 
 /// Identifies an offset commit within a consumer. Ids start at 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -28,7 +28,7 @@ pub(super) struct Commits {
 
 #[derive(Clone, Debug)]
 struct Commit {
-    offsets: Vec<(Stint, Position)>,
+    offsets: Vec<(Ownership, Position)>,
     /// Retry on transient errors.
     retry: bool,
     /// This is an auto-commit.
@@ -38,9 +38,9 @@ struct Commit {
     failures: u32,
     in_flight: bool,
     /// The outcome of at least one attempt is unknown.
-    doubtful: bool,
+    in_doubt: bool,
     /// The epoch last reported to the application.
-    told: Option<i32>,
+    reported_epoch: Option<i32>,
 }
 
 impl Commits {
@@ -77,15 +77,15 @@ impl Consumer {
         self.begin_commit(now, offsets, false, false, self.config.default_api_timeout)
     }
 
-    fn stint(&self, index: usize) -> Stint {
-        Stint { index, number: self.partitions[index].stint }
+    fn ownership(&self, index: usize) -> Ownership {
+        Ownership { index, number: self.partitions[index].ownership }
     }
 
-    fn positions_of(&self, offsets: &[(usize, Offset)]) -> Vec<(Stint, Position)> {
+    fn positions_of(&self, offsets: &[(usize, Offset)]) -> Vec<(Ownership, Position)> {
         let position = |(index, offset): &(usize, Offset)| {
             let known = self.partitions[*index].position.filter(|position| position.offset == *offset);
             let unknown = Position { offset: *offset, offset_epoch: LeaderEpoch::NONE };
-            (self.stint(*index), known.unwrap_or(unknown))
+            (self.ownership(*index), known.unwrap_or(unknown))
         };
         offsets.iter().map(position).collect()
     }
@@ -93,7 +93,7 @@ impl Consumer {
     fn begin_commit(
         &mut self,
         now: Now,
-        offsets: Vec<(Stint, Position)>,
+        offsets: Vec<(Ownership, Position)>,
         retry: bool,
         auto: bool,
         timeout: Span,
@@ -109,8 +109,8 @@ impl Consumer {
             retry_at: now.mono,
             failures: 0,
             in_flight: false,
-            doubtful: false,
-            told: None,
+            in_doubt: false,
+            reported_epoch: None,
         };
         commits.pending.insert(id, commit);
         self.wake_at = Some(now.mono);
@@ -118,8 +118,8 @@ impl Consumer {
     }
 
     /// Returns the consumed position of every owned partition.
-    fn consumed(&self) -> Vec<(Stint, Position)> {
-        let position = |index| Some((self.stint(index), self.partitions[index].position?));
+    fn consumed(&self) -> Vec<(Ownership, Position)> {
+        let position = |index| Some((self.ownership(index), self.partitions[index].position?));
         self.owned().filter_map(position).collect()
     }
 
@@ -182,35 +182,39 @@ impl Consumer {
                 }
             };
             let Some(coordinator) = self.coordinator(now, io, ApiKey::OffsetCommit) else { return };
-            self.tell_commit(id, joined.epoch);
+            self.report_commit(id, joined.epoch);
             let body = self.commit_request(&joined, &offsets);
             let commit = self.group_mut().commits.pending.get_mut(&id).expect("checked above");
             commit.in_flight = true;
             let message = (ApiKey::OffsetCommit, RequestKind::OffsetCommit(body));
-            self.ask_coordinator(now, io, coordinator, message, Question::Commit(id, joined));
+            self.ask_coordinator(now, io, coordinator, message, GroupRequest::Commit(id, joined));
         }
     }
 
     /// Returns the identity to commit with, or the error that prevents the commit.
-    fn may_commit(&mut self, offsets: &[(Stint, Position)]) -> Result<Joined, ErrorCode> {
+    fn may_commit(&mut self, offsets: &[(Ownership, Position)]) -> Result<MemberIdAndEpoch, ErrorCode> {
         let group = self.group_mut();
         let Some(joined) = group.joined() else { return Err(ErrorCode::UnknownMemberId) };
         let rebalancing = matches!(&group.membership, Membership::Classic(classic) if !classic.is_stable());
-        if rebalancing || !offsets.iter().all(|(stint, _)| self.is_current(*stint)) {
+        if rebalancing || !offsets.iter().all(|(ownership, _)| self.is_current(*ownership)) {
             return Err(ErrorCode::RebalanceInProgress);
         }
         Ok(joined)
     }
 
-    fn commit_request(&mut self, joined: &Joined, offsets: &[(Stint, Position)]) -> OffsetCommitRequest {
+    fn commit_request(
+        &mut self,
+        joined: &MemberIdAndEpoch,
+        offsets: &[(Ownership, Position)],
+    ) -> OffsetCommitRequest {
         let mut topics: BTreeMap<TopicName, Vec<OffsetCommitRequestPartition>> = BTreeMap::new();
-        for (stint, position) in offsets {
+        for (ownership, position) in offsets {
             let partition = OffsetCommitRequestPartition::default()
-                .with_partition_index(self.partitions[stint.index].partition)
+                .with_partition_index(self.partitions[ownership.index].partition)
                 .with_committed_offset(position.offset.0)
                 .with_committed_leader_epoch(position.offset_epoch.0)
                 .with_committed_metadata(Some(Default::default()));
-            topics.entry(self.topic_name(stint.index)).or_default().push(partition);
+            topics.entry(self.topic_name(ownership.index)).or_default().push(partition);
         }
         let topics = topics.into_iter().map(|(name, partitions)| {
             OffsetCommitRequestTopic::default().with_name(name).with_partitions(partitions)
@@ -225,30 +229,33 @@ impl Consumer {
     }
 
     /// Reports a commit to the application before it can take effect or fail.
-    fn tell_commit(&mut self, id: CommitId, epoch: i32) {
+    fn report_commit(&mut self, id: CommitId, epoch: i32) {
         let commit = self.group_mut().commits.pending.get_mut(&id).expect("the commit is pending");
-        if commit.told != Some(epoch) {
-            commit.told = Some(epoch);
-            let offsets =
-                commit.offsets.iter().map(|(stint, position)| (stint.index, position.offset)).collect();
+        if commit.reported_epoch != Some(epoch) {
+            commit.reported_epoch = Some(epoch);
+            let offsets = commit
+                .offsets
+                .iter()
+                .map(|(ownership, position)| (ownership.index, position.offset))
+                .collect();
             self.events.push(ConsumerEvent::Committing { commit: id, epoch, offsets });
         }
     }
 
     fn end_commit(&mut self, id: CommitId, result: Result<(), ErrorCode>) {
-        if self.group_mut().commits.pending[&id].told.is_none() {
+        if self.group_mut().commits.pending[&id].reported_epoch.is_none() {
             let epoch = self.group_mut().joined().map_or(-1, |joined| joined.epoch);
-            self.tell_commit(id, epoch);
+            self.report_commit(id, epoch);
         }
         let group = self.group_mut();
         let commit = group.commits.pending.remove(&id).expect("checked above");
         // A revocation may be waiting for this commit.
-        group.nudge = true;
+        group.wake_application = true;
         match result {
             Ok(()) => {
-                for (stint, position) in &commit.offsets {
-                    if self.is_current(*stint) {
-                        self.partitions[stint.index].committed = Some(position.offset);
+                for (ownership, position) in &commit.offsets {
+                    if self.is_current(*ownership) {
+                        self.partitions[ownership.index].committed = Some(position.offset);
                     }
                 }
                 self.events.push(ConsumerEvent::Committed { commit: id });
@@ -256,7 +263,7 @@ impl Consumer {
             Err(error) => self.events.push(ConsumerEvent::CommitFailed {
                 commit: id,
                 error: errors::name(error),
-                ambiguous: commit.doubtful,
+                ambiguous: commit.in_doubt,
             }),
         }
     }
@@ -266,17 +273,17 @@ impl Consumer {
         let ids: Vec<CommitId> = self.group_mut().commits.pending.keys().copied().collect();
         for id in ids {
             let commit = self.group_mut().commits.pending.get_mut(&id).expect("checked above");
-            commit.doubtful |= commit.in_flight;
+            commit.in_doubt |= commit.in_flight;
             self.end_commit(id, Err(error));
         }
     }
 
-    pub(super) fn commit_answered(
+    pub(super) fn handle_offset_commit(
         &mut self,
         now: Now,
         io: &mut Io<'_>,
         id: CommitId,
-        joined: Joined,
+        joined: MemberIdAndEpoch,
         response: OffsetCommitResponse,
     ) {
         let codes = || response.topics.iter().flat_map(|topic| &topic.partitions).map(|p| p.error_code);
@@ -307,13 +314,13 @@ impl Consumer {
                 ErrorCode::UnknownMemberId if unchanged => classic.reset(true),
                 ErrorCode::IllegalGeneration if unchanged => classic.reset(false),
                 ErrorCode::FencedInstanceId if unchanged => {
-                    self.commit_refused(now, io, id, error, partly, false);
+                    self.handle_commit_error(now, io, id, error, partly, false);
                     return self.fail_group(error);
                 }
                 _ => {}
             }
         }
-        let passes = matches!(
+        let retriable = matches!(
             error,
             ErrorCode::CoordinatorLoadInProgress
                 | ErrorCode::UnknownTopicOrPartition
@@ -321,24 +328,24 @@ impl Consumer {
                 | ErrorCode::CoordinatorNotAvailable
                 | ErrorCode::RequestTimedOut
         ) || (stale && self.group_mut().config.protocol == GroupProtocol::Consumer);
-        self.commit_refused(now, io, id, error, unclear || partly, passes);
+        self.handle_commit_error(now, io, id, error, unclear || partly, retriable);
     }
 
     /// Handles a failed commit attempt. `unclear` means it may still have taken effect.
-    pub(super) fn commit_refused(
+    pub(super) fn handle_commit_error(
         &mut self,
         now: Now,
         io: &mut Io<'_>,
         id: CommitId,
         error: ErrorCode,
         unclear: bool,
-        passes: bool,
+        retriable: bool,
     ) {
         let retry = self.config.network.retry;
         let Some(commit) = self.group_mut().commits.pending.get_mut(&id) else { return };
         commit.in_flight = false;
-        commit.doubtful |= unclear;
-        if passes && commit.retry {
+        commit.in_doubt |= unclear;
+        if retriable && commit.retry {
             commit.retry_at = now.mono + retry.wait(commit.failures, io.rng);
             commit.failures += 1;
         } else {

@@ -125,7 +125,7 @@ mod tests {
     use crate::consumer::ConsumerConfig;
 
     #[test]
-    fn without_a_group_its_configs_are_taken_but_automatic_commits() {
+    fn only_auto_commit_requires_a_group() {
         let read = |value: &str| {
             let given = [("enable.auto.commit", value), ("session.timeout.ms", "10000")];
             let given = given.map(|(key, value)| (key.to_owned(), value.to_owned()));

@@ -4,10 +4,10 @@ use trial_node::{Endpoint, Io, NodeId, Now, Time};
 use trial_wire::messages::{FindCoordinatorRequest, FindCoordinatorResponse};
 use trial_wire::{ApiKey, ErrorCode, RequestKind};
 
-use crate::consumer::{Consumer, Context};
+use crate::consumer::{Consumer, PendingRequest};
 use crate::network::Outgoing;
 
-use super::Question;
+use super::GroupRequest;
 
 /// The FindCoordinator key type for groups.
 const GROUP: i8 = 0;
@@ -101,7 +101,7 @@ impl Consumer {
             api: ApiKey::FindCoordinator,
             api_version,
             body: Box::new(RequestKind::FindCoordinator(body)),
-            context: Context::Group(Question::Coordinator),
+            context: PendingRequest::Group(GroupRequest::Coordinator),
             timeout,
         };
         self.network.send(now, io, node, request);
@@ -116,7 +116,7 @@ impl Consumer {
     }
 
     /// Handles a FindCoordinator response, or `None` if the request failed.
-    pub(super) fn coordinator_told(
+    pub(super) fn handle_find_coordinator(
         &mut self,
         now: Now,
         io: &mut Io<'_>,
@@ -140,7 +140,7 @@ impl Consumer {
         }
         let Ok(port) = u16::try_from(response.port) else { return self.not_found(now, io) };
         let endpoint = Endpoint { host: response.host, port };
-        let node = self.network.connect_apart(NodeId(response.node_id.0), endpoint);
+        let node = self.network.connect_dedicated(NodeId(response.node_id.0), endpoint);
         let coordinator = &mut self.group_mut().coordinator;
         *coordinator = Coordinator { node: Some(node), ..Coordinator::default() };
     }

@@ -85,7 +85,7 @@ pub(super) fn decode_assignment(bytes: &Bytes) -> Result<Vec<TopicPartition>, Re
 }
 
 /// Encodes the sticky assignor's user data: the previous assignment and its generation.
-pub(super) fn encode_memory(partitions: &[TopicPartition], generation: i32) -> Bytes {
+pub(super) fn encode_sticky_user_data(partitions: &[TopicPartition], generation: i32) -> Bytes {
     let mut out = Vec::new();
     put_partitions(&mut out, partitions);
     out.extend_from_slice(&generation.to_be_bytes());
@@ -96,7 +96,7 @@ pub(super) fn encode_memory(partitions: &[TopicPartition], generation: i32) -> B
 ///
 /// # Errors
 /// [`ReadError`] if the bytes are malformed.
-pub(super) fn decode_memory(bytes: &Bytes) -> Result<(Vec<TopicPartition>, i32), ReadError> {
+pub(super) fn decode_sticky_user_data(bytes: &Bytes) -> Result<(Vec<TopicPartition>, i32), ReadError> {
     let mut reader = Reader::new(bytes);
     let partitions = partitions(&mut reader)?;
     // Very old clients write no generation.
@@ -177,7 +177,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_written_is_read(
+        fn encoding_round_trips(
             topics in proptest::collection::vec("[a-z.]{1,20}", 0..5),
             user_data in proptest::option::of(proptest::collection::vec(any::<u8>(), 0..20)),
             owned in any_partitions(),
@@ -188,20 +188,20 @@ mod tests {
                 Subscription { topics, user_data: user_data.map(Bytes::from), owned: owned.clone(), generation };
             prop_assert_eq!(Subscription::decode(&subscription.encode()), Ok(subscription));
             prop_assert_eq!(decode_assignment(&encode_assignment(&owned)), Ok(owned.clone()));
-            prop_assert_eq!(decode_memory(&encode_memory(&owned, generation)), Ok((owned, generation)));
+            prop_assert_eq!(decode_sticky_user_data(&encode_sticky_user_data(&owned, generation)), Ok((owned, generation)));
         }
 
         #[test]
-        fn nonsense_is_an_error_and_no_panic(bytes in proptest::collection::vec(any::<u8>(), 0..60)) {
+        fn malformed_input_does_not_panic(bytes in proptest::collection::vec(any::<u8>(), 0..60)) {
             let bytes = Bytes::from(bytes);
             prop_assert!(Subscription::decode(&bytes).is_err() || bytes.len() >= 10);
             prop_assert!(decode_assignment(&bytes).is_err() || bytes.is_empty() || bytes.len() >= 6);
-            prop_assert!(decode_memory(&bytes).is_err() || bytes.len() >= 4);
+            prop_assert!(decode_sticky_user_data(&bytes).is_err() || bytes.len() >= 4);
         }
     }
 
     #[test]
-    fn older_versions_are_read_as_far_as_they_go() {
+    fn older_versions_decode() {
         let subscription = Subscription {
             topics: vec![TopicName(StrBytes::from_static_str("a"))],
             user_data: Some(Bytes::from_static(b"x")),

@@ -12,9 +12,9 @@ mod commit;
 mod config;
 mod coordinator;
 mod embedded;
-mod handover;
 mod offsets;
 mod reconcile;
+mod revocation;
 
 use std::collections::BTreeSet;
 
@@ -24,14 +24,14 @@ use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes, TopicNa
 use crate::network::{Failure, Outgoing, TopicSlot};
 
 use super::partition::{Assigned, FetchState};
-use super::{Consumer, ConsumerEvent, Context};
+use super::{Consumer, ConsumerEvent, PendingRequest};
 
 use classic::Classic;
 use commit::Commits;
 use coordinator::Coordinator;
-use handover::{GivingUp, Then};
 use offsets::CommittedOffsets;
 use reconcile::Reconciler;
+use revocation::{AfterRevocation, Revocation};
 
 pub use assignor::Assignor;
 pub use commit::CommitId;
@@ -64,14 +64,14 @@ pub(super) struct Group {
     coordinator: Coordinator,
     membership: Membership,
     /// The member's identity at its last assignment.
-    last_joined: Option<Joined>,
-    giving_up: Option<GivingUp>,
+    last_joined: Option<MemberIdAndEpoch>,
+    revocation: Option<Revocation>,
     committed: CommittedOffsets,
     commits: Commits,
     /// The deadline for the next [`Consumer::take`]; `None` before the first call.
     poll_by: Option<Time>,
     /// Wake the application, because the next step can only run when it polls.
-    nudge: bool,
+    wake_application: bool,
     failed: bool,
     closing: Option<Closing>,
 }
@@ -92,7 +92,7 @@ struct Closing {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum CloseStage {
     /// Revoking partitions and waiting for commits.
-    GivingUp,
+    Revocation,
     /// The leave request is in flight.
     Leaving,
     Closed,
@@ -100,21 +100,21 @@ enum CloseStage {
 
 /// A group request in flight, with the state needed to handle its response.
 #[derive(Clone, Debug)]
-pub(super) enum Question {
+pub(super) enum GroupRequest {
     Coordinator,
     Join,
-    Sync(Joined),
-    Heartbeat(Joined),
+    Sync(MemberIdAndEpoch),
+    Heartbeat(MemberIdAndEpoch),
     Leave,
     /// ConsumerGroupHeartbeat, tagged with the membership counter.
     Reconcile(u64),
-    Committed(Vec<Stint>),
-    Commit(CommitId, Joined),
+    Committed(Vec<Ownership>),
+    Commit(CommitId, MemberIdAndEpoch),
 }
 
 /// The member id and epoch sent in group requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Joined {
+pub(super) struct MemberIdAndEpoch {
     /// The generation, or the member epoch of KIP-848.
     epoch: i32,
     member_id: StrBytes,
@@ -123,7 +123,7 @@ pub(super) struct Joined {
 /// One period of owning a partition. `number` increases each time the partition is assigned back to the
 /// consumer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Stint {
+pub(super) struct Ownership {
     index: usize,
     number: u32,
 }
@@ -140,11 +140,11 @@ impl Group {
             coordinator: Coordinator::default(),
             membership,
             last_joined: None,
-            giving_up: None,
+            revocation: None,
             committed: CommittedOffsets::default(),
             commits: Commits::default(),
             poll_by: None,
-            nudge: false,
+            wake_application: false,
             failed: false,
             closing: None,
         }
@@ -160,7 +160,7 @@ impl Group {
     }
 
     /// Returns the current member id and epoch, or `None` if the consumer is not a member.
-    fn joined(&self) -> Option<Joined> {
+    fn joined(&self) -> Option<MemberIdAndEpoch> {
         match &self.membership {
             Membership::Classic(classic) => classic.joined(),
             Membership::Consumer(reconciler) => reconciler.joined(),
@@ -185,7 +185,7 @@ impl Consumer {
         group.topics.dedup();
         match &mut group.membership {
             Membership::Classic(classic) => classic.request_rejoin(),
-            Membership::Consumer(reconciler) => reconciler.tell_everything(),
+            Membership::Consumer(reconciler) => reconciler.request_full_heartbeat(),
         }
     }
 
@@ -210,8 +210,10 @@ impl Consumer {
     /// no assignment yet.
     pub fn group_metadata(&self) -> Option<GroupMetadata> {
         let group = self.group.as_ref()?;
-        let Joined { epoch, member_id } =
-            group.last_joined.clone().unwrap_or(Joined { epoch: -1, member_id: StrBytes::default() });
+        let MemberIdAndEpoch { epoch, member_id } = group
+            .last_joined
+            .clone()
+            .unwrap_or(MemberIdAndEpoch { epoch: -1, member_id: StrBytes::default() });
         Some(GroupMetadata {
             group_id: group.config.group_id.clone(),
             generation: epoch,
@@ -234,10 +236,10 @@ impl Consumer {
         if group.closing.is_some() {
             return;
         }
-        group.closing = Some(Closing { deadline: now.mono + CLOSE_TIMEOUT, stage: CloseStage::GivingUp });
-        if group.giving_up.is_none() {
+        group.closing = Some(Closing { deadline: now.mono + CLOSE_TIMEOUT, stage: CloseStage::Revocation });
+        if group.revocation.is_none() {
             let owned = self.owned().collect();
-            self.give_up(now, owned, true, Then::Leave);
+            self.begin_revocation(now, owned, true, AfterRevocation::Leave);
         }
         self.wake_at = Some(now.mono);
     }
@@ -266,28 +268,28 @@ impl Consumer {
         if !group.is_subscribed() {
             return true;
         }
-        let asking = group.giving_up.as_ref().is_some_and(GivingUp::is_with_owner);
+        let asking = group.revocation.as_ref().is_some_and(Revocation::awaits_application);
         if group.failed || group.closing.is_some() || asking {
             return false;
         }
         // A late member has normally left already. If its process was frozen, it finds out here.
         if group.poll_is_late(now) {
-            self.leave_late(now);
+            self.leave_on_poll_timeout(now);
         }
         let group = self.group_mut();
         group.poll_by = Some(now.mono + group.config.max_poll_interval);
-        group.nudge = false;
+        group.wake_application = false;
         self.auto_commit_if_due(now);
         self.rebalance(now);
-        !self.group_mut().giving_up.as_ref().is_some_and(GivingUp::is_with_owner)
+        !self.group_mut().revocation.as_ref().is_some_and(Revocation::awaits_application)
     }
 
     /// Advances the rebalance until it has to wait for the coordinator or the application.
     fn rebalance(&mut self, now: Now) {
         loop {
-            self.advance_giving_up(now);
+            self.advance_revocation(now);
             let group = self.group_mut();
-            if group.giving_up.is_some() {
+            if group.revocation.is_some() {
                 return;
             }
             let goes_on = match &group.membership {
@@ -301,11 +303,11 @@ impl Consumer {
     }
 
     /// Leaves the group because the application exceeded `max.poll.interval.ms`.
-    fn leave_late(&mut self, now: Now) {
+    fn leave_on_poll_timeout(&mut self, now: Now) {
         let group = self.group_mut();
         match &mut group.membership {
-            Membership::Classic(classic) => classic.leave_late(group.config.instance_id.is_some()),
-            Membership::Consumer(reconciler) => reconciler.leave_late(now),
+            Membership::Classic(classic) => classic.leave_on_poll_timeout(group.config.instance_id.is_some()),
+            Membership::Consumer(reconciler) => reconciler.leave_on_poll_timeout(now),
         }
     }
 
@@ -316,7 +318,7 @@ impl Consumer {
             return self.drive_close(now, io);
         }
         if group.poll_is_late(now) {
-            self.leave_late(now);
+            self.leave_on_poll_timeout(now);
         }
         self.keep_coordinator(now, io);
         match &self.group_mut().membership {
@@ -330,10 +332,10 @@ impl Consumer {
 
     fn drive_close(&mut self, now: Now, io: &mut Io<'_>) {
         let Some(Closing { deadline, stage }) = self.group_mut().closing else { return };
-        self.advance_giving_up(now);
+        self.advance_revocation(now);
         let group = self.group_mut();
-        let pending = group.giving_up.is_some() || !group.commits.is_empty();
-        let done = stage == CloseStage::GivingUp && !pending && {
+        let pending = group.revocation.is_some() || !group.commits.is_empty();
+        let done = stage == CloseStage::Revocation && !pending && {
             let leaving = self.leave(now, io);
             if leaving.is_some()
                 && let Some(closing) = &mut self.group_mut().closing
@@ -375,7 +377,7 @@ impl Consumer {
     /// now waiting on another timer or an input.
     pub(super) fn group_deadline(&mut self, now: Now) -> Option<Time> {
         let group = self.group.as_mut()?;
-        if std::mem::take(&mut group.nudge) {
+        if std::mem::take(&mut group.wake_application) {
             return Some(now.mono);
         }
         let closing = group.closing.map(|closing| closing.deadline);
@@ -397,61 +399,63 @@ impl Consumer {
     }
 
     /// Handles the outcome of a group request.
-    pub(super) fn group_answered(
+    pub(super) fn handle_group_response(
         &mut self,
         now: Now,
         io: &mut Io<'_>,
-        question: Question,
+        group_request: GroupRequest,
         outcome: Result<ResponseKind, Failure>,
     ) {
-        if outcome.is_err() && !matches!(question, Question::Coordinator) {
+        if outcome.is_err() && !matches!(group_request, GroupRequest::Coordinator) {
             self.group_mut().coordinator.forget();
         }
-        match (question, outcome) {
-            (Question::Coordinator, Ok(ResponseKind::FindCoordinator(response))) => {
-                self.coordinator_told(now, io, Some(response));
+        match (group_request, outcome) {
+            (GroupRequest::Coordinator, Ok(ResponseKind::FindCoordinator(response))) => {
+                self.handle_find_coordinator(now, io, Some(response));
             }
-            (Question::Coordinator, _) => self.coordinator_told(now, io, None),
-            (Question::Join, Ok(ResponseKind::JoinGroup(response))) => self.join_answered(now, io, response),
-            (Question::Join, _) => self.join_failed(now, io, None),
-            (Question::Sync(joined), Ok(ResponseKind::SyncGroup(response))) => {
-                self.sync_answered(now, io, joined, response);
+            (GroupRequest::Coordinator, _) => self.handle_find_coordinator(now, io, None),
+            (GroupRequest::Join, Ok(ResponseKind::JoinGroup(response))) => {
+                self.handle_join_group(now, io, response)
             }
-            (Question::Sync(_), _) => self.join_failed(now, io, None),
-            (Question::Heartbeat(joined), Ok(ResponseKind::Heartbeat(response))) => {
+            (GroupRequest::Join, _) => self.join_failed(now, io, None),
+            (GroupRequest::Sync(joined), Ok(ResponseKind::SyncGroup(response))) => {
+                self.handle_sync_group(now, io, joined, response);
+            }
+            (GroupRequest::Sync(_), _) => self.join_failed(now, io, None),
+            (GroupRequest::Heartbeat(joined), Ok(ResponseKind::Heartbeat(response))) => {
                 let error = ErrorCode::try_from_code(response.error_code);
-                self.heartbeat_answered(now, io, joined, Ok(error));
+                self.handle_heartbeat(now, io, joined, Ok(error));
             }
-            (Question::Heartbeat(joined), outcome) => {
-                self.heartbeat_answered(now, io, joined, Err(outcome.err()));
+            (GroupRequest::Heartbeat(joined), outcome) => {
+                self.handle_heartbeat(now, io, joined, Err(outcome.err()));
             }
-            (Question::Leave, _) => {
+            (GroupRequest::Leave, _) => {
                 if self.group_mut().closing.is_some_and(|closing| closing.stage == CloseStage::Leaving) {
                     self.end_close(io);
                 }
             }
-            (Question::Reconcile(number), Ok(ResponseKind::ConsumerGroupHeartbeat(response))) => {
-                self.reconciler_answered(now, io, number, Some(response));
+            (GroupRequest::Reconcile(number), Ok(ResponseKind::ConsumerGroupHeartbeat(response))) => {
+                self.handle_consumer_heartbeat(now, io, number, Some(response));
             }
-            (Question::Reconcile(number), _) => self.reconciler_answered(now, io, number, None),
-            (Question::Committed(asked), Ok(ResponseKind::OffsetFetch(response))) => {
-                self.committed_told(now, io, asked, Some(response));
+            (GroupRequest::Reconcile(number), _) => self.handle_consumer_heartbeat(now, io, number, None),
+            (GroupRequest::Committed(asked), Ok(ResponseKind::OffsetFetch(response))) => {
+                self.handle_offset_fetch(now, io, asked, Some(response));
             }
-            (Question::Committed(asked), _) => self.committed_told(now, io, asked, None),
-            (Question::Commit(id, joined), Ok(ResponseKind::OffsetCommit(response))) => {
-                self.commit_answered(now, io, id, joined, response);
+            (GroupRequest::Committed(asked), _) => self.handle_offset_fetch(now, io, asked, None),
+            (GroupRequest::Commit(id, joined), Ok(ResponseKind::OffsetCommit(response))) => {
+                self.handle_offset_commit(now, io, id, joined, response);
             }
-            (Question::Commit(id, _), outcome) => {
+            (GroupRequest::Commit(id, _), outcome) => {
                 let timed_out = matches!(outcome, Err(Failure::TimedOut));
                 let error = if timed_out { ErrorCode::RequestTimedOut } else { ErrorCode::NetworkException };
-                self.commit_refused(now, io, id, error, true, true);
+                self.handle_commit_error(now, io, id, error, true, true);
             }
         }
     }
 
     /// Gives up on the group after a fatal error.
     fn fail_group(&mut self, error: ErrorCode) {
-        self.group_mut().giving_up = None;
+        self.group_mut().revocation = None;
         self.lose_all();
         self.fail_commits(error);
         self.group_mut().failed = true;
@@ -470,7 +474,7 @@ impl Consumer {
         match self.partitions.get_mut(index) {
             None => self.partitions.push(assigned),
             Some(old) => {
-                assigned.stint = old.stint + 1;
+                assigned.ownership = old.ownership + 1;
                 assigned.asking = old.asking;
                 assigned.source = old.source;
                 let leader = assigned.leader.map(|(leader, _)| leader);
@@ -494,7 +498,7 @@ impl Consumer {
         assigned.position = None;
         assigned.committed = None;
         self.fetched.retain(|fetched| fetched.index != index);
-        self.to_ask.remove(&index);
+        self.pending_lookups.remove(&index);
         self.dirty.push(index);
         self.group_mut().committed.forget(index);
     }
@@ -529,10 +533,10 @@ impl Consumer {
         io: &mut Io<'_>,
         (node, api_version): (NodeId, i16),
         (api, body): (ApiKey, RequestKind),
-        question: Question,
+        group_request: GroupRequest,
     ) {
         let timeout = self.config.network.request_timeout;
-        self.ask_coordinator_for(now, io, (node, api_version), (api, body), question, timeout);
+        self.ask_coordinator_for(now, io, (node, api_version), (api, body), group_request, timeout);
     }
 
     /// Like [`Consumer::ask_coordinator`], with an explicit timeout.
@@ -542,10 +546,10 @@ impl Consumer {
         io: &mut Io<'_>,
         (node, api_version): (NodeId, i16),
         (api, body): (ApiKey, RequestKind),
-        question: Question,
+        group_request: GroupRequest,
         timeout: Span,
     ) {
-        let context = Context::Group(question);
+        let context = PendingRequest::Group(group_request);
         let body = Box::new(body);
         let request = Outgoing { api, api_version, body, context, timeout };
         self.network.send(now, io, node, request);

@@ -12,7 +12,7 @@ use crate::consumer::Consumer;
 use crate::consumer::partition::{FetchState, Position};
 
 use super::coordinator::is_coordinator_gone;
-use super::{GroupProtocol, Question, Stint};
+use super::{GroupProtocol, GroupRequest, Ownership};
 
 /// Tracks the partitions that are waiting for their committed offset.
 #[derive(Clone, Debug, Default)]
@@ -62,7 +62,7 @@ impl Consumer {
         for index in waiting {
             let assigned = &self.partitions[index];
             topics.entry(self.topic_name(index)).or_default().push(assigned.partition);
-            asked.push(Stint { index, number: assigned.stint });
+            asked.push(Ownership { index, number: assigned.ownership });
         }
         let topics = topics.into_iter().map(|(name, partitions)| {
             OffsetFetchRequestTopics::default().with_name(name).with_partition_indexes(partitions)
@@ -79,15 +79,15 @@ impl Consumer {
         // KIP-447: wait for pending transactional offset commits.
         let body = OffsetFetchRequest::default().with_groups(vec![body]).with_require_stable(true);
         let message = (ApiKey::OffsetFetch, RequestKind::OffsetFetch(body));
-        self.ask_coordinator(now, io, coordinator, message, Question::Committed(asked));
+        self.ask_coordinator(now, io, coordinator, message, GroupRequest::Committed(asked));
     }
 
     /// Handles an OffsetFetch response, or `None` if the request failed.
-    pub(super) fn committed_told(
+    pub(super) fn handle_offset_fetch(
         &mut self,
         now: Now,
         io: &mut Io<'_>,
-        asked: Vec<Stint>,
+        asked: Vec<Ownership>,
         response: Option<OffsetFetchResponse>,
     ) {
         self.group_mut().committed.asking = false;
@@ -107,8 +107,8 @@ impl Consumer {
                 }
             }
         }
-        let missing = asked.iter().any(|stint| {
-            self.is_current(*stint) && self.group_mut().committed.waiting.contains(&stint.index)
+        let missing = asked.iter().any(|ownership| {
+            self.is_current(*ownership) && self.group_mut().committed.waiting.contains(&ownership.index)
         });
         let retry = self.config.network.retry;
         let committed = &mut self.group_mut().committed;
@@ -121,21 +121,23 @@ impl Consumer {
     }
 
     /// Returns true if the consumer still owns the partition and never lost it in between.
-    pub(super) fn is_current(&self, stint: Stint) -> bool {
-        let assigned = &self.partitions[stint.index];
-        assigned.owned && assigned.stint == stint.number
+    pub(super) fn is_current(&self, ownership: Ownership) -> bool {
+        let assigned = &self.partitions[ownership.index];
+        assigned.owned && assigned.ownership == ownership.number
     }
 
     fn partition_committed(
         &mut self,
-        asked: &[Stint],
+        asked: &[Ownership],
         topic: &TopicName,
         told: &OffsetFetchResponsePartitions,
     ) {
         let slot = self.network.metadata().slot_by_name(topic);
         let index = slot.and_then(|slot| self.indexes.get(&(slot, told.partition_index)).copied());
-        let stint = asked.iter().find(|stint| Some(stint.index) == index);
-        let Some(Stint { index, .. }) = stint.copied().filter(|stint| self.is_current(*stint)) else {
+        let ownership = asked.iter().find(|ownership| Some(ownership.index) == index);
+        let Some(Ownership { index, .. }) =
+            ownership.copied().filter(|ownership| self.is_current(*ownership))
+        else {
             return;
         };
         // Partition errors are transient: a transaction is still open (UNSTABLE_OFFSET_COMMIT), or the
@@ -154,7 +156,7 @@ impl Consumer {
         if offset_epoch != LeaderEpoch::NONE {
             // The log may have been truncated since the commit (KIP-320).
             self.partitions[index].state = FetchState::AwaitValidation;
-            self.to_ask.insert(index);
+            self.pending_lookups.insert(index);
         }
     }
 }

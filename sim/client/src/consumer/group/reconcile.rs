@@ -14,8 +14,8 @@ use crate::consumer::Consumer;
 use crate::network::TopicSlot;
 
 use super::coordinator::is_coordinator_gone;
-use super::handover::Then;
-use super::{Group, Joined, Membership, Question};
+use super::revocation::AfterRevocation;
+use super::{Group, GroupRequest, MemberIdAndEpoch, Membership};
 
 /// Special member epochs for joining and leaving.
 const JOIN: i32 = 0;
@@ -38,13 +38,13 @@ pub(super) struct Reconciler {
     in_flight: bool,
     failures: u32,
     /// The next heartbeat includes all fields, not just changes.
-    everything: bool,
+    send_full: bool,
     /// The next heartbeat lists the owned partitions.
     acknowledge: bool,
     /// The target assignment, until it is reconciled.
     target: Option<BTreeSet<(Uuid, i32)>>,
     /// A leave heartbeat is due because the application stopped polling.
-    farewell: bool,
+    pending_leave: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,29 +66,30 @@ impl Reconciler {
             next_at: Time::ZERO,
             in_flight: false,
             failures: 0,
-            everything: true,
+            send_full: true,
             acknowledge: false,
             target: None,
-            farewell: false,
+            pending_leave: false,
         }
     }
 
     /// Returns the identity to use in requests, or `None` if not a member.
-    pub fn joined(&self) -> Option<Joined> {
-        (self.state == State::Member).then(|| Joined { epoch: self.epoch, member_id: self.member_id.clone() })
+    pub fn joined(&self) -> Option<MemberIdAndEpoch> {
+        (self.state == State::Member)
+            .then(|| MemberIdAndEpoch { epoch: self.epoch, member_id: self.member_id.clone() })
     }
 
     /// Schedules an immediate full heartbeat after the subscription changes.
-    pub fn tell_everything(&mut self) {
-        self.everything = true;
+    pub fn request_full_heartbeat(&mut self) {
+        self.send_full = true;
         self.next_at = Time::ZERO;
     }
 
     /// Leaves the group because the application stopped polling.
-    pub fn leave_late(&mut self, now: Now) {
+    pub fn leave_on_poll_timeout(&mut self, now: Now) {
         if self.state != State::Out {
             self.out(now);
-            self.farewell = true;
+            self.pending_leave = true;
         }
     }
 
@@ -99,7 +100,7 @@ impl Reconciler {
         self.in_flight = false;
         self.failures = 0;
         self.next_at = now.mono;
-        self.everything = true;
+        self.send_full = true;
         self.acknowledge = false;
         self.target = None;
     }
@@ -154,7 +155,7 @@ impl Consumer {
         }
         let revoked = owned.difference(&known).map(|tp| self.indexes[tp]).collect();
         let added = known.difference(&owned).copied().collect();
-        self.give_up(now, revoked, true, Then::Adopt(added));
+        self.begin_revocation(now, revoked, true, AfterRevocation::Adopt(added));
         true
     }
 
@@ -173,8 +174,8 @@ impl Consumer {
 
     /// Sends any heartbeat that is due.
     pub(super) fn drive_reconciler(&mut self, now: Now, io: &mut Io<'_>) {
-        if self.reconciler().farewell && self.send_reconciler_leave(now, io) {
-            self.reconciler().farewell = false;
+        if self.reconciler().pending_leave && self.send_reconciler_leave(now, io) {
+            self.reconciler().pending_leave = false;
         }
         if self.reconciler().deadline().is_none_or(|at| at > now.mono) {
             return;
@@ -193,23 +194,23 @@ impl Consumer {
             .with_member_epoch(reconciler.epoch)
             .with_instance_id(config.instance_id.clone())
             .with_rebalance_timeout_ms(-1);
-        if reconciler.everything {
+        if reconciler.send_full {
             body = body
                 .with_rebalance_timeout_ms(config.max_poll_interval.as_millis() as i32)
                 .with_subscribed_topic_names(Some(group.topics.clone()))
                 .with_server_assignor(config.remote_assignor.clone());
         }
-        if reconciler.everything || reconciler.acknowledge {
+        if reconciler.send_full || reconciler.acknowledge {
             body = body.with_topic_partitions(Some(has));
         }
         let number = reconciler.number;
         let reconciler = self.reconciler();
         reconciler.in_flight = true;
-        reconciler.everything = false;
+        reconciler.send_full = false;
         reconciler.acknowledge = false;
         reconciler.next_at = now.mono + reconciler.interval;
         let message = (ApiKey::ConsumerGroupHeartbeat, RequestKind::ConsumerGroupHeartbeat(body));
-        self.ask_coordinator(now, io, coordinator, message, Question::Reconcile(number));
+        self.ask_coordinator(now, io, coordinator, message, GroupRequest::Reconcile(number));
     }
 
     fn owned_by_topic(&self) -> Vec<TopicPartitions> {
@@ -226,7 +227,7 @@ impl Consumer {
     }
 
     /// Handles a heartbeat response, or `None` if the request failed.
-    pub(super) fn reconciler_answered(
+    pub(super) fn handle_consumer_heartbeat(
         &mut self,
         now: Now,
         io: &mut Io<'_>,
@@ -248,7 +249,7 @@ impl Consumer {
             (Some(ErrorCode::FencedMemberEpoch | ErrorCode::UnknownMemberId), _) => reconciler.out(now),
             (Some(error), _) => {
                 // The coordinator may have missed this heartbeat, so resend all fields.
-                reconciler.everything = true;
+                reconciler.send_full = true;
                 reconciler.next_at = now.mono + retry.wait(reconciler.failures, io.rng);
                 reconciler.failures += 1;
                 if is_coordinator_gone(error) {
@@ -268,7 +269,7 @@ impl Consumer {
         reconciler.failures = 0;
         reconciler.interval = Span::from_millis(response.heartbeat_interval_ms.max(0) as u64);
         // Immediately report any changes made while this heartbeat was in flight.
-        let more = reconciler.everything || reconciler.acknowledge;
+        let more = reconciler.send_full || reconciler.acknowledge;
         reconciler.next_at = if more { now.mono } else { now.mono + reconciler.interval };
         if let Some(assignment) = response.assignment {
             let partitions = assignment
@@ -306,7 +307,7 @@ impl Consumer {
             .with_instance_id(instance_id)
             .with_rebalance_timeout_ms(-1);
         let message = (ApiKey::ConsumerGroupHeartbeat, RequestKind::ConsumerGroupHeartbeat(body));
-        self.ask_coordinator(now, io, coordinator, message, Question::Leave);
+        self.ask_coordinator(now, io, coordinator, message, GroupRequest::Leave);
         true
     }
 }

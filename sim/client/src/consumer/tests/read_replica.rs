@@ -14,7 +14,7 @@ fn sent_on() -> (Bench<Consumer>, Waiting) {
 }
 
 #[test]
-fn the_leader_is_asked_again_when_metadata_would_be() {
+fn read_replica_expires_after_metadata_max_age() {
     let (mut bench, request) = sent_on();
     bench.tell_records(&request, 8, vec![data(batch(10, 2, 0))]);
     assert_eq!(bench.take(), [(0, 10), (0, 11)]);
@@ -46,7 +46,7 @@ fn a_replica_that_is_behind_or_gone_sends_the_consumer_back_to_the_leader() {
 }
 
 #[test]
-fn the_leader_of_another_epoch_is_asked_first() {
+fn new_leader_epoch_clears_the_read_replica() {
     let (mut bench, request) = sent_on();
     bench.world.cluster.elect(0, 0);
     bench.tell_records(&request, 8, vec![refused(ErrorCode::FencedLeaderEpoch)]);

@@ -5,7 +5,7 @@ use std::ops::Range;
 use trial_node::Now;
 
 use crate::network::TopicSlot;
-use crate::producer::batch::{Limits, Stop, bound};
+use crate::producer::batch::{AppendError, Limits, bound};
 use crate::producer::series::Series;
 
 use super::{Accumulator, Slot, TopicQueues};
@@ -20,7 +20,7 @@ impl Accumulator {
         series: &dyn Series,
         first: u64,
         end: u64,
-    ) -> (u64, Option<Stop>) {
+    ) -> (u64, Option<AppendError>) {
         let (after, stop) = self.fill_last(now, slot, series, first..end);
         if after > first || stop.is_some() {
             return (after, stop);
@@ -30,7 +30,7 @@ impl Accumulator {
         let place = template.map_or(place, |template| self.templates.place(template));
         let bound = bound(series.value(place, 0).len());
         if self.begin(slot, series.at(first), bound, template).is_err() {
-            return (first, Some(Stop::BufferFull));
+            return (first, Some(AppendError::BufferFull));
         }
         self.fill_last(now, slot, series, first..first + 1)
     }
@@ -42,7 +42,7 @@ impl Accumulator {
         slot: Slot,
         series: &dyn Series,
         next: Range<u64>,
-    ) -> (u64, Option<Stop>) {
+    ) -> (u64, Option<AppendError>) {
         let TopicQueues { queues, ratio, sticky } = &mut self.topics[slot.topic.0];
         let last = queues[slot.partition].waiting.back().copied().and_then(|id| self.batches.get_mut(id));
         let Some(last) = last.filter(|last| last.is_open()) else { return (next.start, None) };
@@ -57,7 +57,7 @@ impl Accumulator {
 
     /// Returns the first record in `first..end` that may make a batch due or switch partitions, or `end` if
     /// there is none.
-    pub fn first_to_matter(
+    pub fn first_needing_poll(
         &self,
         now: Now,
         topic: TopicSlot,
@@ -75,6 +75,6 @@ impl Accumulator {
         let mut sticky = sticky.clone();
         let largest = self.config.max_request_size.min(self.config.buffer_memory);
         let mut limits = Limits { batch_size: self.config.batch_size, largest, ratio, sticky: &mut sticky };
-        batch.first_to_matter(now, series, first..end, &mut limits, &self.templates)
+        batch.first_needing_poll(now, series, first..end, &mut limits, &self.templates)
     }
 }

@@ -15,7 +15,7 @@ const TIMESTAMP_GROWS_MS: i64 = 64;
 
 /// The reason a record of a series was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::producer) enum Stop {
+pub(in crate::producer) enum AppendError {
     /// `buffer.memory` is used up.
     BufferFull,
     /// The record exceeds the maximum request size.
@@ -38,28 +38,28 @@ pub(in crate::producer) fn bound(value_len: usize) -> usize {
 }
 
 /// Tracks a batch's estimated size while it is filled.
-struct Gauge<'a, 'b> {
+struct SizeTracker<'a, 'b> {
     limits: &'a mut Limits<'b>,
     /// 0 for an empty batch, to match the partitioner's accounting.
     size: usize,
 }
 
-enum Next {
+enum Fit {
     Fits,
     /// The record must go into the next batch.
     Full,
     TooLarge,
 }
 
-impl Gauge<'_, '_> {
-    fn look(&self, value_len: usize) -> Next {
+impl SizeTracker<'_, '_> {
+    fn look(&self, value_len: usize) -> Fit {
         let bound = bound(value_len);
         if HEADER_LEN + bound > self.limits.largest {
-            Next::TooLarge
+            Fit::TooLarge
         } else if self.size > 0 && self.size + bound > self.limits.batch_size {
-            Next::Full
+            Fit::Full
         } else {
-            Next::Fits
+            Fit::Fits
         }
     }
 
@@ -74,9 +74,9 @@ impl Gauge<'_, '_> {
 }
 
 impl ProducerBatch {
-    fn gauge<'a, 'b>(&self, limits: &'a mut Limits<'b>) -> Gauge<'a, 'b> {
+    fn gauge<'a, 'b>(&self, limits: &'a mut Limits<'b>) -> SizeTracker<'a, 'b> {
         let size = if self.tokens.is_empty() { 0 } else { self.estimated_size(limits.ratio) };
-        Gauge { limits, size }
+        SizeTracker { limits, size }
     }
 
     /// Appends as many records as fit, closing the batch if none do. Returns the first record not appended,
@@ -88,7 +88,7 @@ impl ProducerBatch {
         next: Range<u64>,
         limits: &mut Limits<'_>,
         templates: &mut Templates,
-    ) -> (u64, Option<Stop>) {
+    ) -> (u64, Option<AppendError>) {
         let first = next.start;
         let same_size = self.end_of_same_size(now, series, first).min(next.end);
         if same_size <= first {
@@ -125,7 +125,7 @@ impl ProducerBatch {
         next: Range<u64>,
         limits: &mut Limits<'_>,
         templates: &mut Templates,
-    ) -> (u64, Option<Stop>, u64) {
+    ) -> (u64, Option<AppendError>, u64) {
         let mut gauge = self.gauge(limits);
         let before = self.tokens.len();
         let (mut records, mut payload, mut stop) = (before, 0, None);
@@ -137,10 +137,10 @@ impl ProducerBatch {
             let template = templates.get(template);
             let value_len = template.value_len(records);
             match gauge.look(value_len) {
-                Next::Fits => {}
-                Next::Full => break,
-                Next::TooLarge => {
-                    stop = Some(Stop::TooLarge);
+                Fit::Fits => {}
+                Fit::Full => break,
+                Fit::TooLarge => {
+                    stop = Some(AppendError::TooLarge);
                     break;
                 }
             }
@@ -164,7 +164,7 @@ impl ProducerBatch {
         series: &dyn Series,
         next: Range<u64>,
         limits: &mut Limits<'_>,
-    ) -> (u64, Option<Stop>, u64) {
+    ) -> (u64, Option<AppendError>, u64) {
         let mut gauge = self.gauge(limits);
         let mut payload = 0;
         // The timestamp of the records before `same_until`.
@@ -172,9 +172,9 @@ impl ProducerBatch {
         for n in next.clone() {
             let value = series.value(series.place(n), 0);
             match gauge.look(value.len()) {
-                Next::Fits => {}
-                Next::Full => return (n, None, payload),
-                Next::TooLarge => return (n, Some(Stop::TooLarge), payload),
+                Fit::Fits => {}
+                Fit::Full => return (n, None, payload),
+                Fit::TooLarge => return (n, Some(AppendError::TooLarge), payload),
             }
             if n >= same_until {
                 timestamp = wall_ms(now, series.at(n));
@@ -191,7 +191,7 @@ impl ProducerBatch {
 
     /// Returns the first record in `next` that would fill the batch, not fit into it, or follow a partition
     /// switch.
-    pub fn first_to_matter(
+    pub fn first_needing_poll(
         &self,
         now: Now,
         series: &dyn Series,
@@ -211,7 +211,7 @@ impl ProducerBatch {
                 Some((place, _)) => series.value(place, nth).len(),
                 None => series.value(series.place(n), 0).len(),
             };
-            if !matches!(gauge.look(value_len), Next::Fits) {
+            if !matches!(gauge.look(value_len), Fit::Fits) {
                 return n;
             }
             uncompressed = match template {

@@ -240,7 +240,7 @@ fn commit_of_an_old_generation_must_be_aborted() {
 }
 
 #[test]
-fn transaction_that_nobody_knows_of_ends_at_once() {
+fn empty_transaction_ends_immediately() {
     for version in [1, 2] {
         let mut bench = ready(version);
         bench.commit();
@@ -249,7 +249,7 @@ fn transaction_that_nobody_knows_of_ends_at_once() {
 }
 
 #[test]
-fn first_partitions_wait_a_little_for_the_end_of_the_last_transaction() {
+fn first_add_partitions_retries_quickly_on_concurrent_transactions() {
     let mut bench = ready(1);
     bench.send(0, 1);
     bench.partitions_added(&[0], Some(ErrorCode::ConcurrentTransactions));
@@ -272,11 +272,11 @@ fn fenced_producer_gives_up_and_knows_that_it_has_not_committed() {
     assert_eq!(bench.state(), TransactionState::FatalError(ErrorCode::ProducerFenced));
     assert!(!bench.machine.commit_in_doubt());
     let refused = bench.try_send(0, 2, b"value");
-    assert_eq!(refused, Err(Refusal::Failed(ErrorCode::ProducerFenced)));
+    assert_eq!(refused, Err(SendError::Failed(ErrorCode::ProducerFenced)));
 }
 
 #[test]
-fn commit_without_an_answer_is_asked_again_and_in_doubt() {
+fn unanswered_commit_is_retried_and_in_doubt() {
     let mut bench = ready(2);
     bench.send(0, 1);
     let write = bench.request();
@@ -311,7 +311,7 @@ fn failed_batch_aborts_the_transaction_and_raises_the_epoch() {
     let error = ErrorCode::InvalidRecord;
     assert_eq!(bench.state(), TransactionState::AbortableError(error));
     assert_eq!(bench.deliveries(), [(0, vec![1], failed(error, false)), (0, vec![2], failed(error, false))]);
-    assert_eq!(bench.try_send(0, 3, b"value"), Err(Refusal::Failed(error)));
+    assert_eq!(bench.try_send(0, 3, b"value"), Err(SendError::Failed(error)));
     bench.abort();
     let end = bench.end_txn(4, false, 3);
     bench.ended(&end, None, -1);

@@ -6,13 +6,13 @@ use trial_node::{
 
 use super::super::app::App;
 use super::super::config::ClientConfig;
+use super::super::counter::DurableCounter;
 use super::super::node::conn_of;
-use super::super::numbers::Numbers;
 use super::super::source::{Signal, Source};
 use super::super::transactor::Transactor;
 use super::super::view::ClientView;
 use super::super::writer::Writer;
-use super::{MAX_OUTSTANDING, PipelineWorkload, Work, copy};
+use super::{MAX_OUTSTANDING, PipelineWorkload, UncommittedOffsets, copy};
 
 /// Reads and writes inside a transaction until the commit interval ends. After an abort, it rereads the
 /// input.
@@ -26,9 +26,9 @@ pub(super) struct ExactlyOnce {
     index: u32,
     source: Source,
     transactor: Transactor,
-    records: Numbers,
-    transactions: Numbers,
-    work: Work,
+    records: DurableCounter,
+    transactions: DurableCounter,
+    work: UncommittedOffsets,
     /// The time at which to commit the open transaction.
     commit_at: Option<Time>,
     /// The transaction with which offsets are being committed.
@@ -58,9 +58,9 @@ impl ExactlyOnce {
             process: process.clone(),
             plan: plan.clone(),
             index,
-            records: Numbers::open(format!("records-{number}"), io)?,
-            transactions: Numbers::open(format!("transactions-{number}"), io)?,
-            work: Work::default(),
+            records: DurableCounter::open(format!("records-{number}"), io)?,
+            transactions: DurableCounter::open(format!("transactions-{number}"), io)?,
+            work: UncommittedOffsets::default(),
             commit_at: None,
             committing: None,
             revoking: false,
@@ -107,7 +107,7 @@ impl App for ExactlyOnce {
     }
 
     fn is_stopped(&self) -> bool {
-        self.stopped && self.source.is_closed() && self.transactor.is_at_rest()
+        self.stopped && self.source.is_closed() && self.transactor.is_idle()
     }
 
     fn show(&self, view: &mut ClientView) {
@@ -119,7 +119,7 @@ impl App for ExactlyOnce {
 impl ExactlyOnce {
     /// Returns true if all known input has been read, written and committed.
     fn has_caught_up(&self) -> bool {
-        !self.closing && self.transactor.is_at_rest() && self.source.has_caught_up()
+        !self.closing && self.transactor.is_idle() && self.source.has_caught_up()
     }
 
     /// Runs all work that is due, except reading.
@@ -147,7 +147,7 @@ impl ExactlyOnce {
             self.closing = true;
             self.source.close(now);
         } else if self.closing && !self.stopped && self.source.is_closed() {
-            self.begin_anew(io);
+            self.restart_instance(io);
         }
     }
 
@@ -244,21 +244,21 @@ impl ExactlyOnce {
             }));
         }
         match outcome {
-            TransactionOutcome::Committed => self.work = Work::default(),
+            TransactionOutcome::Committed => self.work = UncommittedOffsets::default(),
             TransactionOutcome::Aborted => self.work.rewind(&mut self.source, io),
             TransactionOutcome::Unknown { .. } => {
-                self.work = Work::default();
+                self.work = UncommittedOffsets::default();
                 self.in_doubt = true;
             }
         }
     }
 
     /// Starts a new instance after the old one has left the group.
-    fn begin_anew(&mut self, io: &mut Io<'_>) {
+    fn restart_instance(&mut self, io: &mut Io<'_>) {
         let source = source(&self.process, &self.plan, self.index);
         self.source = source.expect("this config was already accepted");
         self.closing = false;
-        self.work = Work::default();
+        self.work = UncommittedOffsets::default();
         io.history(ClientEvent::ClientStarted { consumers: true, first: self.source.number(), count: 1 });
     }
 }

@@ -19,9 +19,9 @@ use super::app::App;
 use super::config::{
     ClientConfig, HostedClients, Share, WorkloadConfig, consumer_config, number, transactional,
 };
+use super::counter::DurableCounter;
 use super::kind::{ClientContext, ConsumerRole, Kind, Misfit, Pipeline, ProducerRole, one, topic_name};
 use super::namespace::Namespace;
-use super::numbers::Numbers;
 use super::source::Source;
 use super::writer::{Output, Writer};
 
@@ -255,9 +255,9 @@ const MAX_OUTSTANDING: u64 = 1_000;
 
 /// The half-open range of offsets read but not yet committed, by partition index.
 #[derive(Clone, Debug, Default)]
-struct Work(BTreeMap<usize, (Offset, Offset)>);
+struct UncommittedOffsets(BTreeMap<usize, (Offset, Offset)>);
 
-impl Work {
+impl UncommittedOffsets {
     fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -288,7 +288,7 @@ impl Work {
 /// Writes a copy of the record's key and value.
 fn copy(
     writer: &mut Writer,
-    numbers: &mut Numbers,
+    numbers: &mut DurableCounter,
     now: Now,
     io: &mut Io<'_>,
     source: &TopicPartition,

@@ -7,12 +7,12 @@ use trial_wire::RecordRef;
 
 use super::super::app::App;
 use super::super::config::ClientConfig;
+use super::super::counter::DurableCounter;
 use super::super::node::conn_of;
-use super::super::numbers::Numbers;
 use super::super::source::{Signal, Source};
 use super::super::view::{ClientView, ProducerView};
 use super::super::writer::{Output, Writer};
-use super::{MAX_OUTSTANDING, PipelineWorkload, Semantics, Work, copy};
+use super::{MAX_OUTSTANDING, PipelineWorkload, Semantics, UncommittedOffsets, copy};
 use crate::consumer::CommitId;
 
 #[derive(Clone, Debug)]
@@ -21,10 +21,10 @@ pub(super) struct Plain {
     plan: PipelineWorkload,
     source: Source,
     writer: Writer,
-    records: Numbers,
-    work: Work,
+    records: DurableCounter,
+    work: UncommittedOffsets,
     /// At-most-once only: records held back until their offsets are committed.
-    held: Vec<Held>,
+    held: Vec<HeldRecord>,
     /// The time of the next commit.
     commit_at: Option<Time>,
     stage: Stage,
@@ -44,7 +44,7 @@ enum Stage {
 
 /// A record waiting to be written.
 #[derive(Clone, Debug)]
-struct Held {
+struct HeldRecord {
     index: usize,
     source: TopicPartition,
     offset: Offset,
@@ -52,9 +52,9 @@ struct Held {
     value: Option<Vec<u8>>,
 }
 
-impl Held {
-    fn new(index: usize, source: &TopicPartition, record: &RecordRef<'_>) -> Held {
-        Held {
+impl HeldRecord {
+    fn new(index: usize, source: &TopicPartition, record: &RecordRef<'_>) -> HeldRecord {
+        HeldRecord {
             index,
             source: source.clone(),
             offset: Offset(record.offset),
@@ -78,8 +78,8 @@ impl Plain {
             source: Source::new(process, plan.consumer_config(index)?, consumer, &plan.from)?,
             writer: Writer::new(process, plan.producer_config(index)?, number, &plan.to)?,
             plan: plan.clone(),
-            records: Numbers::open(format!("records-{number}"), io)?,
-            work: Work::default(),
+            records: DurableCounter::open(format!("records-{number}"), io)?,
+            work: UncommittedOffsets::default(),
             held: Vec::new(),
             commit_at: None,
             stage: Stage::Reading,
@@ -128,7 +128,7 @@ impl App for Plain {
     }
 
     fn is_stopped(&self) -> bool {
-        self.stopped && self.source.is_closed() && self.is_at_rest()
+        self.stopped && self.source.is_closed() && self.is_idle()
     }
 
     fn show(&self, view: &mut ClientView) {
@@ -145,10 +145,10 @@ impl App for Plain {
 impl Plain {
     /// Returns true if all known input has been read, written and committed.
     fn has_caught_up(&self) -> bool {
-        self.is_at_rest() && self.source.has_caught_up()
+        self.is_idle() && self.source.has_caught_up()
     }
 
-    fn is_at_rest(&self) -> bool {
+    fn is_idle(&self) -> bool {
         self.work.is_empty() && self.stage == Stage::Reading && self.writer.outstanding() == 0
     }
 
@@ -204,7 +204,7 @@ impl Plain {
                 }
                 Signal::Committed(commit, true) if self.stage == Stage::Committing(commit) => {
                     self.stage = Stage::Reading;
-                    self.work = Work::default();
+                    self.work = UncommittedOffsets::default();
                     self.write_held(now, io);
                 }
                 Signal::Committed(commit, false) if self.stage == Stage::Committing(commit) => {
@@ -242,7 +242,7 @@ impl Plain {
             let polled = self.source.read(now, io, &mut |io, index, tp, record| {
                 work.add(index, record.offset);
                 match &mut held {
-                    Some(held) => held.push(Held::new(index, tp, record)),
+                    Some(held) => held.push(HeldRecord::new(index, tp, record)),
                     None => copy(writer, records, now, io, tp, record),
                 }
             });

@@ -109,7 +109,7 @@ fn fenced_pipeline_leaves_and_another_instance_goes_on() {
 }
 
 #[test]
-fn pipeline_whose_commit_is_in_doubt_goes_on_where_its_group_says() {
+fn in_doubt_commit_resumes_from_committed_offsets() {
     let mut bench = bench_of(Semantics::ExactlyOnce, 2);
     bench.run_until(seconds(2));
     // The first error is ambiguous; the second says that nothing was committed.
@@ -125,7 +125,7 @@ fn pipeline_whose_commit_is_in_doubt_goes_on_where_its_group_says() {
 }
 
 #[test]
-fn member_that_was_thrown_out_aborts_and_reads_again() {
+fn removed_member_aborts_and_rereads() {
     let mut bench = bench_of(Semantics::ExactlyOnce, 2);
     bench.run_until(seconds(2));
     bench.world.cluster.group.throw_out = true;
@@ -170,7 +170,7 @@ fn revoked_partitions_are_committed_first() {
 }
 
 #[test]
-fn others_commit_before_or_after_they_write() {
+fn non_transactional_pipelines_commit_before_or_after_writing() {
     for semantics in [Semantics::AtLeastOnce, Semantics::AtMostOnce] {
         let mut bench = bench_of(semantics, 2);
         bench.run_until(seconds(4));
@@ -201,7 +201,7 @@ fn others_commit_before_or_after_they_write() {
 }
 
 #[test]
-fn pipeline_starts_again_under_numbers_that_it_has_not_used() {
+fn restarted_pipeline_does_not_reuse_numbers() {
     let mut bench = bench_of(Semantics::ExactlyOnce, 2);
     bench.run_until(seconds(2) + Span::from_millis(30));
     let numbers = |history: &[ClientEvent]| -> Vec<u64> {

@@ -53,7 +53,7 @@ fn acked(measures: &[Measure]) -> Vec<Time> {
 }
 
 #[test]
-fn stream_tells_when_each_record_was_intended() {
+fn stream_reports_intended_send_times() {
     let step = |rate, seconds| Stage::steady(Rate::per_second(rate), Span::from_secs(seconds));
     let plan = StreamWorkload {
         share: Share::whole(0, 3),
@@ -129,7 +129,7 @@ fn stalled_stream_falls_behind_its_pace() {
 }
 
 #[test]
-fn refused_records_are_told_together() {
+fn rejected_records_are_reported_together() {
     let config = [("max.request.size", "100")];
     let plan = stream(Pace::Unlimited, &config);
     let mut bench = bench(serving(), vec![Arc::new(plan)]);
@@ -145,7 +145,7 @@ fn refused_records_are_told_together() {
 }
 
 #[test]
-fn transactions_are_committed_every_so_often() {
+fn transactions_are_committed_periodically() {
     let plan = StreamWorkload {
         transaction: Some(Span::from_millis(100)),
         ..stream(Pace::Steady(Rate::per_second(1_000)), &[])

@@ -77,7 +77,7 @@ fn bank_transfers_between_partitions_and_aborts_its_share() {
 }
 
 #[test]
-fn fenced_bank_begins_anew() {
+fn fenced_bank_client_restarts() {
     let mut bench = bench(transactional(), vec![bank(0)]);
     bench.run_until(seconds(2));
     let id = StrBytes::from_static_str("bank-0");
@@ -93,7 +93,7 @@ fn fenced_bank_begins_anew() {
 }
 
 #[test]
-fn commit_without_answer_is_given_up_as_unknown() {
+fn unanswered_commit_ends_as_unknown() {
     let mut bench = bench(transactional(), vec![bank(0)]);
     bench.run_until(seconds(2));
     bench.history();

@@ -73,7 +73,7 @@ impl Member {
         if assignor == Assignor::Sticky {
             // An eager member revokes everything before it joins, so its previous assignment is in the user
             // data.
-            let memory = user_data.and_then(|data| embedded::decode_memory(&data).ok());
+            let memory = user_data.and_then(|data| embedded::decode_sticky_user_data(&data).ok());
             (owned, generation) = memory.unwrap_or((Vec::new(), -1));
         }
         Member { id, instance_id, topics: topics.into_iter().collect(), owned, generation }
@@ -101,7 +101,7 @@ pub(super) fn assign(
         Assignor::Sticky => sticky::assign(&ranked, counts),
         Assignor::CooperativeSticky => {
             let mut assigned = sticky::assign(&ranked, counts);
-            sticky::hold_back_what_moves(&ranked, &mut assigned);
+            sticky::withhold_moving_partitions(&ranked, &mut assigned);
             assigned
         }
     };

@@ -72,7 +72,7 @@ fn move_one(members: &[&Member], assigned: &mut [Vec<TopicPartition>]) -> bool {
 
 /// Withholds partitions that another member still owns, as CooperativeStickyAssignor does. They are assigned
 /// once the owner has revoked them and rejoined.
-pub(super) fn hold_back_what_moves(members: &[&Member], assigned: &mut [Vec<TopicPartition>]) {
+pub(super) fn withhold_moving_partitions(members: &[&Member], assigned: &mut [Vec<TopicPartition>]) {
     for (index, partitions) in assigned.iter_mut().enumerate() {
         let others_have = |tp: &TopicPartition| {
             members.iter().enumerate().any(|(other, member)| other != index && member.owned.contains(tp))

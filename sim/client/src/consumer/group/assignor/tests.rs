@@ -39,7 +39,7 @@ fn range_divides_each_topic() {
 }
 
 #[test]
-fn round_robin_goes_round() {
+fn round_robin_alternates_between_members() {
     let members = [member("a", &[0], &[]), member("b", &[0, 1], &[]), member("c", &[0, 1], &[])];
     let assigned = assign(Assignor::RoundRobin, &members, &counts(&[4, 3]));
     assert_eq!(shown(&assigned), ["t0-0 t0-3", "t0-1 t1-0 t1-2", "t0-2 t1-1"]);
@@ -66,7 +66,7 @@ fn sticky_moves_no_more_than_it_must() {
 }
 
 #[test]
-fn of_two_claims_the_one_of_the_later_generation_counts() {
+fn later_generation_wins_conflicting_claims() {
     let mut members = [member("a", &[0], &[(0, 0), (0, 1)]), member("b", &[0], &[(0, 0), (0, 2)])];
     members[1].generation = 2;
     let assigned = assign(Assignor::Sticky, &members, &counts(&[4]));
@@ -74,7 +74,7 @@ fn of_two_claims_the_one_of_the_later_generation_counts() {
 }
 
 #[test]
-fn what_moves_is_nobodys_for_a_generation() {
+fn moving_partition_is_unassigned_for_one_generation() {
     let members = [member("a", &[0], &[(0, 0), (0, 1), (0, 2), (0, 3)]), member("b", &[0], &[])];
     let assigned = assign(Assignor::CooperativeSticky, &members, &counts(&[5]));
     assert_eq!(shown(&assigned), ["t0-0 t0-1 t0-2", "t0-4"]);
@@ -134,7 +134,7 @@ proptest! {
     }
 
     #[test]
-    fn nobody_could_take_from_who_has_two_more((members, counts) in any_group()) {
+    fn sticky_assignment_is_balanced((members, counts) in any_group()) {
         let assigned = assign(Assignor::Sticky, &members, &counts);
         for (taker, has) in members.iter().zip(&assigned) {
             for rich in assigned.iter().filter(|rich| rich.len() >= has.len() + 2) {
@@ -144,7 +144,7 @@ proptest! {
     }
 
     #[test]
-    fn sticky_changes_nothing_that_is_even_already((mut members, counts) in any_group()) {
+    fn sticky_keeps_a_balanced_assignment((mut members, counts) in any_group()) {
         let first = assign(Assignor::Sticky, &members, &counts);
         for (member, partitions) in members.iter_mut().zip(&first) {
             member.owned = partitions.clone();
@@ -167,7 +167,7 @@ proptest! {
     }
 
     #[test]
-    fn cooperation_ends_where_stickiness_would((mut members, counts) in any_group()) {
+    fn cooperative_sticky_converges((mut members, counts) in any_group()) {
         // Each round, members own their new partitions plus those they were not asked to revoke.
         for round in 0..3 {
             let assigned = assign(Assignor::CooperativeSticky, &members, &counts);

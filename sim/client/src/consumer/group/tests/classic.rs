@@ -144,7 +144,7 @@ fn member_joins_syncs_and_reads_from_the_committed_offsets() {
 }
 
 #[test]
-fn leader_assigns_for_all_and_calls_for_another_rebalance_when_partitions_are_added() {
+fn leader_assigns_and_rebalances_when_partitions_are_added() {
     let mut bench = bench(&[MANUAL]);
     bench.tell_coordinator(1);
     let (request, join) = bench.join();
@@ -177,7 +177,7 @@ fn leader_assigns_for_all_and_calls_for_another_rebalance_when_partitions_are_ad
 }
 
 #[test]
-fn eager_rebalance_gives_everything_up_first() {
+fn eager_rebalance_revokes_everything_first() {
     let mut bench = member(&[], "range", &[0, 1]);
     bench.tell_records(0, 10, 5);
     bench.machine.holds = true;
@@ -210,7 +210,7 @@ fn eager_rebalance_gives_everything_up_first() {
 }
 
 #[test]
-fn cooperative_rebalance_gives_up_only_what_moves_and_joins_again() {
+fn cooperative_rebalance_revokes_only_moving_partitions_and_rejoins() {
     let mut bench = member(&[COOPERATIVE, MANUAL], "cooperative-sticky", &[0, 1]);
     bench.beat(Some(ErrorCode::RebalanceInProgress));
     assert_eq!(bench.events(), []);
@@ -237,7 +237,7 @@ fn cooperative_rebalance_gives_up_only_what_moves_and_joins_again() {
 }
 
 #[test]
-fn member_that_is_unknown_has_lost_everything_and_joins_anew() {
+fn unknown_member_loses_its_partitions_and_rejoins() {
     for (error, member_id) in [(ErrorCode::UnknownMemberId, ""), (ErrorCode::IllegalGeneration, "m")] {
         for config in [&[][..], &[COOPERATIVE]] {
             let protocol = if config.is_empty() { "range" } else { "cooperative-sticky" };
@@ -282,7 +282,7 @@ fn coordinator_that_has_moved_is_found_again() {
 }
 
 #[test]
-fn coordinator_that_loads_is_asked_again_later() {
+fn loading_coordinator_is_retried() {
     let mut bench = bench(&[]);
     bench.tell_coordinator(1);
     let (request, _) = bench.join();
@@ -293,7 +293,7 @@ fn coordinator_that_loads_is_asked_again_later() {
 }
 
 #[test]
-fn application_that_does_not_call_leaves_the_group() {
+fn poll_timeout_leaves_the_group() {
     let mut bench = member(&[MANUAL, ("max.poll.interval.ms", "10000")], "range", &[0]);
     bench.machine.busy = true;
     let generation = bench.machine.consumer.group_metadata().unwrap().generation;
@@ -317,7 +317,7 @@ fn application_that_does_not_call_leaves_the_group() {
 }
 
 #[test]
-fn closing_commits_gives_up_and_leaves() {
+fn close_commits_revokes_and_leaves() {
     let mut bench = member(&[], "range", &[0]);
     bench.tell_records(0, 10, 5);
     bench.app(|app, now| app.consumer.close(now));
@@ -334,7 +334,7 @@ fn closing_commits_gives_up_and_leaves() {
 }
 
 #[test]
-fn static_member_that_closes_says_nothing() {
+fn static_member_closes_without_leaving() {
     let mut bench = member(&[MANUAL, ("group.instance.id", "i")], "range", &[0]);
     bench.app(|app, now| app.consumer.close(now));
     assert!(bench.machine.consumer.is_closed());
@@ -343,7 +343,7 @@ fn static_member_that_closes_says_nothing() {
 }
 
 #[test]
-fn member_thrown_out_while_it_gives_up_learns_of_it_afterwards() {
+fn removal_during_revocation_is_reported_afterwards() {
     let mut bench = member(&[MANUAL, COOPERATIVE], "cooperative-sticky", &[0, 1]);
     bench.machine.holds = true;
     bench.beat(Some(ErrorCode::RebalanceInProgress));

@@ -37,7 +37,7 @@ fn failed(commit: u64, error: &'static str, ambiguous: bool) -> ConsumerEvent {
 }
 
 #[test]
-fn commit_tells_generation_and_leader_epoch() {
+fn commit_carries_generation_and_leader_epoch() {
     let mut bench = manual();
     assert_eq!(bench.machine.consumer.committed(0), Some(Offset(10)));
     bench.tell_records(0, 10, 5);
@@ -51,7 +51,7 @@ fn commit_tells_generation_and_leader_epoch() {
 }
 
 #[test]
-fn commit_is_tried_again_and_a_later_one_does_not_overtake_it() {
+fn commit_retries_keep_their_order() {
     let mut bench = manual();
     bench.app(|app, now| app.consumer.commit(now, &[(0, Offset(11))]));
     bench.app(|app, now| app.consumer.commit(now, &[(0, Offset(12))]));
@@ -98,7 +98,7 @@ fn commit_of_a_former_member_fails_for_certain() {
 }
 
 #[test]
-fn auto_commit_tells_what_was_taken_before() {
+fn auto_commit_sends_consumed_positions() {
     let mut bench = member(&[("auto.commit.interval.ms", "2000")]);
     bench.tell_records(0, 10, 5);
     bench.run_for(Span::from_millis(2_100));
@@ -114,7 +114,7 @@ fn auto_commit_tells_what_was_taken_before() {
 }
 
 #[test]
-fn application_that_is_busy_commits_nothing_by_itself() {
+fn auto_commit_requires_polling() {
     let mut bench = member(&[("auto.commit.interval.ms", "1000")]);
     bench.machine.busy = true;
     bench.run_for(Span::from_millis(2_500));
@@ -124,7 +124,7 @@ fn application_that_is_busy_commits_nothing_by_itself() {
 }
 
 #[test]
-fn seek_before_the_committed_offset_is_known_counts() {
+fn seek_overrides_a_pending_offset_fetch() {
     let mut bench = bench(&[]);
     bench.tell_coordinator(1);
     let (request, ()) = bench.next(|body| matches!(body, RequestKind::JoinGroup(_)).then_some(()));

@@ -88,7 +88,7 @@ fn member_joins_under_its_own_id_and_acknowledges_what_it_gets() {
 }
 
 #[test]
-fn what_is_taken_away_is_given_up_before_the_rest_is_acknowledged() {
+fn revocation_completes_before_acknowledgement() {
     let mut bench = member(&[], &[0, 1]);
     bench.tell_records(0, 10, 5);
     bench.machine.holds = true;
@@ -117,7 +117,7 @@ fn what_is_taken_away_is_given_up_before_the_rest_is_acknowledged() {
 }
 
 #[test]
-fn fenced_member_has_lost_everything_and_joins_anew_under_its_id() {
+fn fenced_member_loses_its_partitions_and_rejoins_with_the_same_id() {
     for error in [ErrorCode::FencedMemberEpoch, ErrorCode::UnknownMemberId] {
         let mut bench = member(&[MANUAL], &[0, 1]);
         let id = bench.machine.consumer.group_metadata().unwrap().member_id;
@@ -133,7 +133,7 @@ fn fenced_member_has_lost_everything_and_joins_anew_under_its_id() {
 }
 
 #[test]
-fn heartbeat_without_an_answer_is_said_again_in_full() {
+fn unanswered_heartbeat_is_resent_in_full() {
     let mut bench = member(&[MANUAL], &[0]);
     bench.run_for(Span::from_secs(5));
     bench.heartbeat_848();
@@ -167,7 +167,7 @@ fn commit_with_a_stale_epoch_is_sent_again_with_the_new_one() {
 }
 
 #[test]
-fn application_that_does_not_call_leaves_and_comes_back() {
+fn member_leaves_on_poll_timeout_and_rejoins() {
     let mut bench = member(&[MANUAL, ("max.poll.interval.ms", "8000")], &[0]);
     bench.machine.busy = true;
     bench.run_for(Span::from_secs(5));
@@ -186,7 +186,7 @@ fn application_that_does_not_call_leaves_and_comes_back() {
 }
 
 #[test]
-fn closing_leaves_for_good_or_for_a_while() {
+fn close_leaves_permanently_unless_static() {
     for (config, epoch) in [(&[MANUAL][..], -1), (&[MANUAL, ("group.instance.id", "i")], -2)] {
         let mut bench = member(config, &[0]);
         bench.app(|app, now| app.consumer.close(now));
@@ -199,7 +199,7 @@ fn closing_leaves_for_good_or_for_a_while() {
 }
 
 #[test]
-fn refusal_is_told() {
+fn fatal_error_is_reported() {
     let mut bench = bench(&[PROTOCOL]);
     bench.tell_coordinator(1);
     let (request, _) = bench.heartbeat_848();

@@ -6,7 +6,7 @@ use trial_node::{Io, Now, TopicPartition};
 use trial_wire::{Batches, ErrorCode, RequestKind};
 
 use crate::network::TopicSlot;
-use crate::producer::{Producer, ProducerConfig, ProducerRecord, Refusal};
+use crate::producer::{Producer, ProducerConfig, ProducerRecord, SendError};
 use crate::testing::Machine;
 use crate::timeout;
 
@@ -62,7 +62,7 @@ impl Machine for OneByOne {
                 token: self.next,
             };
             let refusal = self.producer.send(now, io, self.topic, &record).err();
-            self.blocked = matches!(refusal, Some(Refusal::NoMetadata | Refusal::BufferFull));
+            self.blocked = matches!(refusal, Some(SendError::NoMetadata | SendError::BufferFull));
             if self.blocked {
                 break;
             }
@@ -194,7 +194,7 @@ fn values(bench: &Bench<ClientNode>, rate: Rate) -> Vec<Bytes> {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
     #[test]
-    fn stream_sends_what_one_record_after_the_other_sends(case in case(), reuse: bool) {
+    fn bulk_path_matches_sending_records_one_at_a_time(case in case(), reuse: bool) {
         let mut cluster = Cluster { serve: true, ..Cluster::new(3, "orders", case.partitions) };
         cluster.produce_latency = Span::from_micros(case.latency_us);
         cluster.produce_errors = case.errors;

@@ -6,7 +6,7 @@ use trial_node::{DiskError, HaltReason, Io};
 /// An increasing counter that reserves its values on disk in blocks. A restart skips the rest of the current
 /// block.
 #[derive(Clone, Debug)]
-pub(super) struct Numbers {
+pub(super) struct DurableCounter {
     /// The reservation file, which holds one byte per reserved block.
     path: String,
     next: u64,
@@ -16,13 +16,13 @@ pub(super) struct Numbers {
 
 const BLOCK: u64 = 1_024;
 
-impl Numbers {
+impl DurableCounter {
     /// Resumes after the last block reserved in `path`.
-    pub fn open(path: String, io: &mut Io<'_>) -> Result<Numbers, DiskError> {
+    pub fn open(path: String, io: &mut Io<'_>) -> Result<DurableCounter, DiskError> {
         let file = io.disk.open(&path, true)?;
         let next = io.disk.len(file) * BLOCK;
         io.disk.close(file);
-        Ok(Numbers { path, next, reserved: next })
+        Ok(DurableCounter { path, next, reserved: next })
     }
 
     /// Returns the next value. Halts the process if the reservation fails.

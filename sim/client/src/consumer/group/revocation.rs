@@ -13,10 +13,10 @@ use super::{GroupProtocol, Membership};
 
 /// A revocation in progress.
 #[derive(Clone, Debug)]
-pub(super) struct GivingUp {
+pub(super) struct Revocation {
     partitions: Vec<usize>,
     stage: Stage,
-    then: Then,
+    then: AfterRevocation,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,12 +24,12 @@ enum Stage {
     /// Waits for a commit.
     Committing(CommitId),
     /// Waits for [`Consumer::revoked`].
-    WithOwner,
+    AwaitApplication,
 }
 
 /// The step that follows a revocation.
 #[derive(Clone, Debug)]
-pub(super) enum Then {
+pub(super) enum AfterRevocation {
     /// Send JoinGroup.
     Join,
     /// Take ownership of the newly assigned partitions.
@@ -38,9 +38,9 @@ pub(super) enum Then {
     Leave,
 }
 
-impl GivingUp {
-    pub fn is_with_owner(&self) -> bool {
-        self.stage == Stage::WithOwner
+impl Revocation {
+    pub fn awaits_application(&self) -> bool {
+        self.stage == Stage::AwaitApplication
     }
 }
 
@@ -52,14 +52,22 @@ impl Consumer {
     pub fn revoked(&mut self, now: Now) {
         let group = self.group_mut();
         // A fatal group error may have cancelled the revocation.
-        let Some(giving_up) = group.giving_up.take_if(|giving_up| giving_up.is_with_owner()) else { return };
-        group.nudge = true;
-        self.given_up(now, giving_up);
+        let Some(revocation) = group.revocation.take_if(|revocation| revocation.awaits_application()) else {
+            return;
+        };
+        group.wake_application = true;
+        self.given_up(now, revocation);
         self.wake_at = Some(now.mono);
     }
 
     /// Starts revoking `partitions`, which may be empty, and stops fetching them.
-    pub(super) fn give_up(&mut self, now: Now, partitions: Vec<usize>, commit: bool, then: Then) {
+    pub(super) fn begin_revocation(
+        &mut self,
+        now: Now,
+        partitions: Vec<usize>,
+        commit: bool,
+        then: AfterRevocation,
+    ) {
         // Like the Java consumer, mark them before committing so that no records are returned in between.
         for index in &partitions {
             self.partitions[*index].revoking = true;
@@ -69,39 +77,39 @@ impl Consumer {
         match commit {
             Some(commit) => {
                 let stage = Stage::Committing(commit);
-                self.group_mut().giving_up = Some(GivingUp { partitions, stage, then });
+                self.group_mut().revocation = Some(Revocation { partitions, stage, then });
             }
-            None => self.ask_owner(now, partitions, then),
+            None => self.notify_revoking(now, partitions, then),
         }
     }
 
     /// Continues the revocation once its commit has succeeded or failed.
-    pub(super) fn advance_giving_up(&mut self, now: Now) {
+    pub(super) fn advance_revocation(&mut self, now: Now) {
         let group = self.group_mut();
-        let Some(GivingUp { stage: Stage::Committing(commit), .. }) = group.giving_up else { return };
+        let Some(Revocation { stage: Stage::Committing(commit), .. }) = group.revocation else { return };
         if group.commits.is_pending(commit) {
             return;
         }
-        let GivingUp { partitions, then, .. } = group.giving_up.take().expect("checked above");
-        self.ask_owner(now, partitions, then);
+        let Revocation { partitions, then, .. } = group.revocation.take().expect("checked above");
+        self.notify_revoking(now, partitions, then);
     }
 
-    fn ask_owner(&mut self, now: Now, partitions: Vec<usize>, then: Then) {
+    fn notify_revoking(&mut self, now: Now, partitions: Vec<usize>, then: AfterRevocation) {
         let is_member = self.group_mut().joined().is_some();
         if !is_member {
             // A member that was removed from the group loses all its partitions.
             self.lose_all();
         }
-        let giving_up = GivingUp { partitions, stage: Stage::WithOwner, then };
-        if is_member && !giving_up.partitions.is_empty() {
-            self.events.push(ConsumerEvent::Revoking { partitions: giving_up.partitions.clone() });
-            self.group_mut().giving_up = Some(giving_up);
+        let revocation = Revocation { partitions, stage: Stage::AwaitApplication, then };
+        if is_member && !revocation.partitions.is_empty() {
+            self.events.push(ConsumerEvent::Revoking { partitions: revocation.partitions.clone() });
+            self.group_mut().revocation = Some(revocation);
         } else {
-            self.given_up(now, giving_up);
+            self.given_up(now, revocation);
         }
     }
 
-    fn given_up(&mut self, now: Now, GivingUp { partitions, then, .. }: GivingUp) {
+    fn given_up(&mut self, now: Now, Revocation { partitions, then, .. }: Revocation) {
         for index in &partitions {
             if self.partitions[*index].owned {
                 self.disown(*index);
@@ -110,24 +118,25 @@ impl Consumer {
         if self.group_mut().closing.is_some() {
             let rest: Vec<usize> = self.owned().collect();
             if !rest.is_empty() {
-                self.give_up(now, rest, true, Then::Leave);
+                self.begin_revocation(now, rest, true, AfterRevocation::Leave);
             }
             return;
         }
         let given_up = !partitions.is_empty();
         match then {
             // The member was removed during revocation. Report its partitions as lost before rejoining.
-            Then::Join if self.group_mut().joined().is_none() && self.owned().next().is_some() => {}
-            Then::Join => {
+            AfterRevocation::Join if self.group_mut().joined().is_none() && self.owned().next().is_some() => {
+            }
+            AfterRevocation::Join => {
                 if let Membership::Classic(classic) = &mut self.group_mut().membership {
                     classic.prepared();
                 }
             }
-            Then::Adopt(partitions) => match self.group_mut().config.protocol {
+            AfterRevocation::Adopt(partitions) => match self.group_mut().config.protocol {
                 GroupProtocol::Classic => self.adopt_classic(now, given_up, &partitions),
                 GroupProtocol::Consumer => self.adopt_reconciled(now, &partitions),
             },
-            Then::Leave => {}
+            AfterRevocation::Leave => {}
         }
     }
 }
