@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn every_kind_comes() {
+    fn every_kind_is_generated() {
         let plan = Nemesis { end: Span::from_secs(2_000), ..busy() }.plan(1).unwrap();
         for kind in kinds() {
             assert!(plan.entries.iter().any(|entry| entry.fault.kind() == kind), "{kind:?}");

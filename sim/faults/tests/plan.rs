@@ -56,7 +56,7 @@ fn design_example_is_read() {
 }
 
 #[test]
-fn every_fault_and_target_is_written_as_it_was_read() {
+fn faults_and_targets_round_trip() {
     let golden = expect_file!["golden/every_fault.toml"];
     let plan = plan(include_str!("golden/every_fault.toml"));
     let written = plan.to_toml();
@@ -96,7 +96,7 @@ fn every_fault_has_a_sentence() {
 }
 
 #[test]
-fn what_makes_no_sense_says_so() {
+fn invalid_plans_have_clear_errors() {
     let cases = [
         "[[fault]]\nat = \"20s\"\nfor = \"1s\"\n",
         "[[fault]]\nat = \"20s\"\nkill = \"broker-0\"\npause = \"broker-1\"\n",
@@ -173,7 +173,7 @@ fn roles_become_names_and_the_resolved_plan_replays() {
 }
 
 #[test]
-fn targets_that_stand_for_nobody_say_why() {
+fn unresolvable_targets_report_the_reason() {
     let resolve = |target: Target| target.resolve(&Cluster);
     let unknown = resolve(Target::Host("broker-9".to_owned())).unwrap_err();
     assert_eq!(unknown.to_string(), "there is no host called \"broker-9\"");

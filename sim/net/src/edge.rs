@@ -98,14 +98,14 @@ mod tests {
     }
 
     #[test]
-    fn a_version_of_api_versions_that_nobody_knows_is_a_request() {
+    fn unknown_api_versions_version_is_accepted() {
         let taken = request(frame(18, 99, &[0, 1, b'x', 0, 1, 2, 3])).expect("the input is valid");
         assert_eq!((taken.correlation_id, taken.api_version, taken.client_id.as_str()), (7, 99, "x"));
         assert_eq!(*taken.body, RequestKind::ApiVersions(ApiVersionsRequest::default()));
     }
 
     #[test]
-    fn what_is_not_served_is_refused() {
+    fn unsupported_requests_are_rejected() {
         // Unsupported: CreateDelegationToken, Vote on this listener, Metadata v99 and Produce v2.
         for (api, version) in [(38, 3), (52, 2), (3, 99), (0, 2)] {
             let refused = request(frame(api, version, &[0xff, 0xff, 0]));
@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_malformed_is_refused() {
+    fn malformed_requests_are_rejected() {
         for bytes in [&b""[..], &[0, 3], &[0xff; 40], &[0, 3, 0, 12, 0, 0, 0, 1, 0, 5, b'a']] {
             assert!(request(Bytes::copy_from_slice(bytes)).is_err(), "{bytes:?}");
         }

@@ -149,7 +149,7 @@ fn the_same_seed_is_the_same_run() {
 }
 
 #[test]
-fn what_a_partition_holds_arrives_when_it_has_healed() {
+fn held_messages_arrive_after_a_partition_heals() {
     let mut engine = on_turmoil(&[(50, 1), (150, 2), (160, 3)]);
     run(&mut engine, 100);
     let partition = Fault::Partition(Links::Around(server()));
@@ -177,7 +177,7 @@ fn a_one_way_partition_lets_the_other_direction_through() {
 }
 
 #[test]
-fn who_is_killed_is_missed_at_once_and_refuses() {
+fn killed_host_closes_and_refuses_connections() {
     let mut engine = on_turmoil(&[(50, 1), (150, 2), (250, 3)]);
     run(&mut engine, 100);
     apply(&mut engine, &Fault::Kill(server()));
@@ -190,7 +190,7 @@ fn who_is_killed_is_missed_at_once_and_refuses() {
 }
 
 #[test]
-fn who_has_no_power_is_silent_and_then_knows_no_connection() {
+fn powered_off_host_is_silent_then_resets_connections() {
     let mut engine = on_turmoil(&[(50, 1), (150, 2), (6_000, 3)]);
     run(&mut engine, 100);
     apply(&mut engine, &Fault::PowerOff(server()));
@@ -202,7 +202,7 @@ fn who_has_no_power_is_silent_and_then_knows_no_connection() {
 }
 
 #[test]
-fn who_is_paused_takes_what_came_when_it_goes_on() {
+fn paused_host_handles_queued_inputs_on_resume() {
     let mut engine = on_turmoil(&[(50, 1), (150, 2)]);
     run(&mut engine, 100);
     apply(&mut engine, &Fault::Pause(server()));
@@ -236,7 +236,7 @@ fn a_process_that_stops_slowly_starts_again_when_it_has_stopped() {
 }
 
 #[test]
-fn what_an_engine_cannot_do_is_refused() {
+fn unsupported_faults_are_rejected() {
     let mut engine = on_turmoil(&[]);
     let slow: ResolvedFault = Fault::SlowDisk { on: server(), factor: 2 };
     assert!(matches!(engine.apply(&slow, &mut Ignore), Err(FaultError::Refused { .. })));

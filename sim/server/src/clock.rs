@@ -71,14 +71,14 @@ mod tests {
     }
 
     #[test]
-    fn an_idle_cluster_goes_on_to_now() {
+    fn idle_cluster_advances_to_now() {
         assert_eq!(pace(ms(5_000), ms(1_000), None), (ms(5_000), false));
         assert_eq!(pace(ms(5_000), ms(1_000), Some(ms(4_999))), (ms(5_000), false));
         assert_eq!(pace(ms(5_000), ms(1_000), Some(ms(9_000))), (ms(5_000), false));
     }
 
     #[test]
-    fn a_busy_cluster_goes_in_steps_and_a_lag_is_given_up() {
+    fn busy_cluster_advances_in_steps_and_drops_excess_lag() {
         assert_eq!(pace(ms(1_050), ms(1_000), Some(ms(1_000))), (ms(1_010), false));
         assert_eq!(pace(ms(1_111), ms(1_000), Some(ms(1_000))), (ms(1_010), true));
         assert_eq!(pace(ms(5_000), ms(1_000), Some(ms(2_000))), (ms(2_010), true));
@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn a_scaled_second_is_waited_for_so_much_longer() {
+    fn time_scale_stretches_waits() {
         let clock = Clock::new(ms(1_000), TimeScale(500));
         let wait = clock.wait(ms(2_000));
         assert!(wait <= Duration::from_secs(2) && wait > Duration::from_millis(1_500), "{wait:?}");

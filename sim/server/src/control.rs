@@ -27,30 +27,30 @@ use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 
 use crate::order::{FaultId, Order};
-use crate::server::ACCEPT_AGAIN;
+use crate::server::ACCEPT_BACKOFF;
 use crate::socket::Event;
 
 /// Maximum body size. A typical fault is a few hundred bytes.
 const BODY_MAX: usize = 64 << 10;
 /// Timeout for reading a request's headers, and again for its body.
-const SLOW: Duration = Duration::from_secs(10);
+const READ_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(crate) fn is_local(address: &SocketAddr) -> bool {
     address.ip().is_loopback()
 }
 
 /// Serves the control API until the task is aborted.
-pub(crate) async fn attend(listener: TcpListener, events: Sender<Event>) {
+pub(crate) async fn serve(listener: TcpListener, events: Sender<Event>) {
     loop {
         let Ok((stream, _)) = listener.accept().await else {
-            tokio::time::sleep(ACCEPT_AGAIN).await;
+            tokio::time::sleep(ACCEPT_BACKOFF).await;
             continue;
         };
         let events = events.clone();
         tokio::spawn(async move {
             let service = service_fn(|request| answer(request, &events));
             let mut http = hyper::server::conn::http1::Builder::new();
-            http.timer(TokioTimer::new()).header_read_timeout(SLOW);
+            http.timer(TokioTimer::new()).header_read_timeout(READ_TIMEOUT);
             // A client that disconnects early is not an error.
             drop(http.serve_connection(TokioIo::new(stream), service).await);
         });
@@ -58,8 +58,8 @@ pub(crate) async fn attend(listener: TcpListener, events: Sender<Event>) {
 }
 
 /// A parsed control API request.
-enum Wish {
-    Look,
+enum ControlRequest {
+    GetState,
     Order(Order),
     Stop,
 }
@@ -68,9 +68,9 @@ async fn answer(
     request: Request<Incoming>,
     events: &Sender<Event>,
 ) -> Result<Response<Full<Bytes>>, Infallible> {
-    let (status, body) = match wish(request).await {
-        Err(nonsense) => return Ok(nonsense.answer()),
-        Ok(wish) => match carry_out(wish, events).await {
+    let (status, body) = match parse(request).await {
+        Err(bad_request) => return Ok(bad_request.answer()),
+        Ok(control_request) => match execute(control_request, events).await {
             Some(Ok(body)) => (StatusCode::OK, body),
             Some(Err(why)) => (StatusCode::BAD_REQUEST, error(&why)),
             None => (StatusCode::SERVICE_UNAVAILABLE, error("the session has ended")),
@@ -80,19 +80,19 @@ async fn answer(
 }
 
 /// Forwards a request to the cluster thread. Returns `None` if that thread has stopped serving.
-async fn carry_out(wish: Wish, events: &Sender<Event>) -> Option<Result<String, String>> {
-    match wish {
-        Wish::Look => {
+async fn execute(control_request: ControlRequest, events: &Sender<Event>) -> Option<Result<String, String>> {
+    match control_request {
+        ControlRequest::GetState => {
             let (answer, shown) = oneshot::channel();
-            events.send(Event::Look { answer }).ok()?;
+            events.send(Event::GetState { answer }).ok()?;
             shown.await.ok().map(Ok)
         }
-        Wish::Order(order) => {
+        ControlRequest::Order(order) => {
             let (answer, done) = oneshot::channel();
             events.send(Event::Order { order, answer }).ok()?;
             done.await.ok()
         }
-        Wish::Stop => {
+        ControlRequest::Stop => {
             events.send(Event::Stop).ok()?;
             Some(Ok(json!({ "stopping": true }).to_string()))
         }
@@ -100,21 +100,21 @@ async fn carry_out(wish: Wish, events: &Sender<Event>) -> Option<Result<String, 
 }
 
 /// An invalid HTTP request.
-struct Nonsense {
+struct BadRequest {
     status: StatusCode,
     what: String,
     /// Value of the `Allow` header, if the method was wrong.
     allowed: Option<&'static str>,
 }
 
-impl Nonsense {
-    fn new(status: StatusCode, what: impl Into<String>) -> Nonsense {
-        Nonsense { status, what: what.into(), allowed: None }
+impl BadRequest {
+    fn new(status: StatusCode, what: impl Into<String>) -> BadRequest {
+        BadRequest { status, what: what.into(), allowed: None }
     }
 
-    fn method(path: &str, allowed: &'static str) -> Nonsense {
+    fn method(path: &str, allowed: &'static str) -> BadRequest {
         let what = format!("{path} takes {allowed}");
-        Nonsense { status: StatusCode::METHOD_NOT_ALLOWED, what, allowed: Some(allowed) }
+        BadRequest { status: StatusCode::METHOD_NOT_ALLOWED, what, allowed: Some(allowed) }
     }
 
     fn answer(self) -> Response<Full<Bytes>> {
@@ -127,37 +127,37 @@ impl Nonsense {
 }
 
 /// Validates and routes an HTTP request.
-async fn wish(request: Request<Incoming>) -> Result<Wish, Nonsense> {
+async fn parse(request: Request<Incoming>) -> Result<ControlRequest, BadRequest> {
     if request.headers().contains_key(ORIGIN) {
-        return Err(Nonsense::new(
+        return Err(BadRequest::new(
             StatusCode::FORBIDDEN,
             "requests from web pages are not allowed; remove the Origin header",
         ));
     }
     let path = request.uri().path().to_owned();
     match (request.method(), path.as_str()) {
-        (&Method::GET, "/state") => Ok(Wish::Look),
+        (&Method::GET, "/state") => Ok(ControlRequest::GetState),
         (&Method::POST, "/fault") => {
             let body = Limited::new(request.into_body(), BODY_MAX).collect();
-            let Ok(Ok(body)) = tokio::time::timeout(SLOW, body).await else {
+            let Ok(Ok(body)) = tokio::time::timeout(READ_TIMEOUT, body).await else {
                 let what = format!("the request body is incomplete or larger than {BODY_MAX} bytes");
-                return Err(Nonsense::new(StatusCode::BAD_REQUEST, what));
+                return Err(BadRequest::new(StatusCode::BAD_REQUEST, what));
             };
             match String::from_utf8(body.to_bytes().into()) {
-                Ok(fault) => Ok(Wish::Order(Order::Fault(fault))),
-                Err(_) => Err(Nonsense::new(StatusCode::BAD_REQUEST, "the body is not UTF-8")),
+                Ok(fault) => Ok(ControlRequest::Order(Order::Fault(fault))),
+                Err(_) => Err(BadRequest::new(StatusCode::BAD_REQUEST, "the body is not UTF-8")),
             }
         }
-        (&Method::POST, "/heal") => Ok(Wish::Order(Order::HealAll)),
-        (&Method::POST, "/stop") => Ok(Wish::Stop),
-        (_, "/state") => Err(Nonsense::method(&path, "GET")),
-        (_, "/fault" | "/heal" | "/stop") => Err(Nonsense::method(&path, "POST")),
+        (&Method::POST, "/heal") => Ok(ControlRequest::Order(Order::HealAll)),
+        (&Method::POST, "/stop") => Ok(ControlRequest::Stop),
+        (_, "/state") => Err(BadRequest::method(&path, "GET")),
+        (_, "/fault" | "/heal" | "/stop") => Err(BadRequest::method(&path, "POST")),
         (method, path) => match path.strip_prefix("/fault/").map(str::parse) {
-            Some(Ok(id)) if method == Method::DELETE => Ok(Wish::Order(Order::Heal(FaultId(id)))),
-            Some(Ok(_)) => Err(Nonsense::method(path, "DELETE")),
+            Some(Ok(id)) if method == Method::DELETE => Ok(ControlRequest::Order(Order::Heal(FaultId(id)))),
+            Some(Ok(_)) => Err(BadRequest::method(path, "DELETE")),
             _ => {
                 let known = "GET /state, POST /fault, DELETE /fault/ID, POST /heal and POST /stop";
-                Err(Nonsense::new(
+                Err(BadRequest::new(
                     StatusCode::NOT_FOUND,
                     format!("unknown path {path}; the routes are {known}"),
                 ))

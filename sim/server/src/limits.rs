@@ -29,43 +29,47 @@ const ADDRESSES: usize = 1000;
 
 /// Counts a connection against its listener's limits until dropped.
 #[derive(Debug)]
-pub(crate) struct Seat {
-    _of_broker: OwnedSemaphorePermit,
-    _of_address: OwnedSemaphorePermit,
+pub(crate) struct ConnectionPermit {
+    _per_broker: OwnedSemaphorePermit,
+    _per_ip: OwnedSemaphorePermit,
 }
 
 /// Enforces the connection limits of one listener.
 #[derive(Debug)]
-pub(crate) struct Seats {
+pub(crate) struct ConnectionLimiter {
     limits: Limits,
-    of_broker: Arc<Semaphore>,
-    of_addresses: BTreeMap<IpAddr, Arc<Semaphore>>,
+    per_broker: Arc<Semaphore>,
+    per_ip: BTreeMap<IpAddr, Arc<Semaphore>>,
 }
 
-impl Seats {
-    pub(crate) fn new(limits: Limits) -> Seats {
-        let of_broker = Arc::new(semaphore(limits.connections));
-        Seats { limits, of_broker, of_addresses: BTreeMap::new() }
+impl ConnectionLimiter {
+    pub(crate) fn new(limits: Limits) -> ConnectionLimiter {
+        let per_broker = Arc::new(semaphore(limits.connections));
+        ConnectionLimiter { limits, per_broker, per_ip: BTreeMap::new() }
     }
 
     /// Waits until the listener is below `max.connections`.
     pub(crate) async fn one(&self) -> OwnedSemaphorePermit {
-        self.of_broker.clone().acquire_owned().await.expect("the semaphore is never closed")
+        self.per_broker.clone().acquire_owned().await.expect("the semaphore is never closed")
     }
 
     /// Admits a connection from the given address.
     ///
     /// # Errors
     /// The address has reached `max.connections.per.ip`.
-    pub(crate) fn take(&mut self, of_broker: OwnedSemaphorePermit, from: IpAddr) -> Result<Seat, String> {
+    pub(crate) fn take(
+        &mut self,
+        per_broker: OwnedSemaphorePermit,
+        from: IpAddr,
+    ) -> Result<ConnectionPermit, String> {
         let most = self.limits.connections_per_ip;
-        if self.of_addresses.len() >= ADDRESSES {
+        if self.per_ip.len() >= ADDRESSES {
             // Each live permit holds a reference to its address's semaphore.
-            self.of_addresses.retain(|_, places| Arc::strong_count(places) > 1);
+            self.per_ip.retain(|_, places| Arc::strong_count(places) > 1);
         }
-        let places = self.of_addresses.entry(from).or_insert_with(|| Arc::new(semaphore(most)));
+        let places = self.per_ip.entry(from).or_insert_with(|| Arc::new(semaphore(most)));
         match places.clone().try_acquire_owned() {
-            Ok(of_address) => Ok(Seat { _of_broker: of_broker, _of_address: of_address }),
+            Ok(ip_permit) => Ok(ConnectionPermit { _per_broker: per_broker, _per_ip: ip_permit }),
             Err(_) => Err(format!("{from} already has {most} connections (max.connections.per.ip)")),
         }
     }
@@ -79,8 +83,8 @@ fn semaphore(places: usize) -> Semaphore {
 mod tests {
     use super::*;
 
-    fn seats(connections: usize, connections_per_ip: usize) -> Seats {
-        Seats::new(Limits { connections, connections_per_ip, ..Limits::NONE })
+    fn limiter(connections: usize, connections_per_ip: usize) -> ConnectionLimiter {
+        ConnectionLimiter::new(Limits { connections, connections_per_ip, ..Limits::NONE })
     }
 
     fn from(last: u16) -> IpAddr {
@@ -90,35 +94,35 @@ mod tests {
 
     #[tokio::test]
     async fn an_address_gets_its_share_and_no_more() {
-        let mut seats = seats(10, 2);
-        let first = seats.take(seats.one().await, from(1)).expect("it is the first");
-        let second = seats.take(seats.one().await, from(1));
-        let why = seats.take(seats.one().await, from(1)).expect_err("it is the third");
+        let mut limiter = limiter(10, 2);
+        let first = limiter.take(limiter.one().await, from(1)).expect("it is the first");
+        let second = limiter.take(limiter.one().await, from(1));
+        let why = limiter.take(limiter.one().await, from(1)).expect_err("it is the third");
         assert_eq!(why, "127.0.0.1 already has 2 connections (max.connections.per.ip)");
-        assert!(seats.take(seats.one().await, from(2)).is_ok());
+        assert!(limiter.take(limiter.one().await, from(2)).is_ok());
         drop(first);
-        assert!(seats.take(seats.one().await, from(1)).is_ok());
+        assert!(limiter.take(limiter.one().await, from(1)).is_ok());
         drop(second);
-        assert_eq!(seats.of_broker.available_permits(), 10);
+        assert_eq!(limiter.per_broker.available_permits(), 10);
     }
 
     #[tokio::test]
-    async fn a_full_broker_lets_nobody_in_until_somebody_goes() {
-        let mut seats = seats(1, 5);
-        let only = seats.take(seats.one().await, from(1)).expect("there is room");
-        assert!(seats.of_broker.clone().try_acquire_owned().is_err());
+    async fn full_listener_waits_for_a_disconnect() {
+        let mut limiter = limiter(1, 5);
+        let only = limiter.take(limiter.one().await, from(1)).expect("there is room");
+        assert!(limiter.per_broker.clone().try_acquire_owned().is_err());
         drop(only);
-        assert!(seats.take(seats.one().await, from(1)).is_ok());
+        assert!(limiter.take(limiter.one().await, from(1)).is_ok());
     }
 
     #[tokio::test]
     async fn addresses_without_connections_are_forgotten() {
-        let mut seats = seats(usize::MAX, usize::MAX);
-        let stays = seats.take(seats.one().await, from(0)).expect("there is room");
+        let mut limiter = limiter(usize::MAX, usize::MAX);
+        let stays = limiter.take(limiter.one().await, from(0)).expect("there is room");
         for last in 1..=2000 {
-            assert!(seats.take(seats.one().await, from(last)).is_ok());
+            assert!(limiter.take(limiter.one().await, from(last)).is_ok());
         }
-        assert!(seats.of_addresses.len() <= ADDRESSES);
-        assert!(seats.of_addresses.contains_key(&from(0)), "it has {stays:?}");
+        assert!(limiter.per_ip.len() <= ADDRESSES);
+        assert!(limiter.per_ip.contains_key(&from(0)), "it has {stays:?}");
     }
 }

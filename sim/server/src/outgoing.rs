@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_encoded_leaves_what_was_there() {
+    fn encode_error_leaves_the_buffer_unchanged() {
         let mut out = Outgoing::default();
         out.put(&fetched(&[20_000])).expect("it can be encoded");
         let before = out.len();
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn memory_is_used_again_unless_it_is_much() {
+    fn buffer_is_reused_unless_oversized() {
         let mut out = Outgoing::default();
         out.put(&fetched(&[1000])).expect("it can be encoded");
         let first = out.take();

@@ -8,7 +8,7 @@ use trial_wire::frame::encode_request_frame;
 
 use crate::cluster::Cluster;
 use crate::limits::Limits;
-use crate::socket::{Event, Link, PeerId, Queued};
+use crate::socket::{Event, PeerId, Queued, SocketHandle};
 use crate::tally::Tally;
 use trial_net::edge::is_answered;
 
@@ -19,13 +19,13 @@ const UNREAD_MAX: u64 = 1 << 20;
 #[derive(Debug)]
 struct Peer {
     conn: ConnId,
-    link: Link,
+    link: SocketHandle,
     /// Budget held by each request awaiting a response, in order.
-    owed: VecDeque<u32>,
+    in_flight: VecDeque<u32>,
     /// Budget held by each request that gets no response.
     silent: VecDeque<u32>,
     /// Number of upcoming responses to drop, because we sent their requests on the client's behalf.
-    unasked: usize,
+    login_responses: usize,
 }
 
 /// The simulated listeners that external clients are connected to.
@@ -77,18 +77,18 @@ impl Peers {
                 self.tally.connections += 1;
                 let mut to = doors.brokers[broker].clone();
                 let certified = subject.zip(doors.certified);
-                if let Some((_, door)) = &certified {
-                    to.port = door.port;
+                if let Some((_, certificate_login)) = &certified {
+                    to.port = certificate_login.port;
                 }
                 let Some(conn) = cluster.connect(&to) else {
                     self.tally.ended += 1;
                     return true;
                 };
-                let (owed, silent) = Default::default();
+                let (in_flight, silent) = Default::default();
                 self.by_conn.insert(conn, peer);
-                self.peers.insert(peer, Peer { conn, link, owed, silent, unasked: 0 });
-                if let Some((subject, door)) = certified {
-                    self.introduce(peer, (door.login)(&subject), cluster);
+                self.peers.insert(peer, Peer { conn, link, in_flight, silent, login_responses: 0 });
+                if let Some((subject, certificate_login)) = certified {
+                    self.log_in(peer, (certificate_login.login)(&subject), cluster);
                 }
             }
             Event::Refused { why } => {
@@ -107,7 +107,7 @@ impl Peers {
                 self.close(peer, cluster);
             }
             // The HTTP client may have disconnected.
-            Event::Look { answer } => drop(answer.send(cluster.state())),
+            Event::GetState { answer } => drop(answer.send(cluster.state())),
             Event::Order { order, answer } => drop(answer.send(cluster.order(&order))),
             Event::Stop => return false,
         }
@@ -115,7 +115,7 @@ impl Peers {
     }
 
     /// Logs in on the client's behalf.
-    fn introduce(&mut self, id: PeerId, requests: [Request; 2], cluster: &mut impl Cluster) {
+    fn log_in(&mut self, id: PeerId, requests: [Request; 2], cluster: &mut impl Cluster) {
         let Some(peer) = self.peers.get_mut(&id) else { return };
         for request in requests {
             let (correlation_id, version) = (request.correlation_id, request.api_version);
@@ -123,7 +123,7 @@ impl Peers {
             encode_request_frame(correlation_id, version, &request.client_id, &request.body, &mut frame)
                 .and_then(|()| cluster.request(peer.conn, request, frame.split_off(4).freeze()))
                 .expect("login requests are encodable");
-            peer.unasked += 1;
+            peer.login_responses += 1;
         }
     }
 
@@ -137,7 +137,7 @@ impl Peers {
         }
         self.tally.requests += 1;
         if answered {
-            peer.owed.push_back(cost);
+            peer.in_flight.push_back(cost);
         } else {
             peer.silent.push_back(cost);
             if peer.silent.len() == 1 {
@@ -154,12 +154,12 @@ impl Peers {
                 Input::Response { conn, response } => {
                     let peer = self.by_conn.get(&conn).and_then(|id| self.peers.get_mut(id));
                     let Some(peer) = peer else { continue };
-                    if peer.unasked > 0 {
-                        peer.unasked -= 1;
+                    if peer.login_responses > 0 {
+                        peer.login_responses -= 1;
                         continue;
                     }
                     self.tally.responses += 1;
-                    let cost = peer.owed.pop_front().expect("a request is answered once");
+                    let cost = peer.in_flight.pop_front().expect("a request is answered once");
                     peer.link.respond(response, cost);
                 }
                 Input::Closed { conn, .. } => {

@@ -16,19 +16,19 @@ use crate::advertised::Advertised;
 use crate::clock::{Clock, TimeScale};
 use crate::cluster::Cluster;
 use crate::control;
-use crate::limits::Seats;
+use crate::limits::ConnectionLimiter;
 use crate::peers::{Doors, Peers};
-use crate::socket::{Event, Manner, PeerId, attend, queue, tell};
+use crate::socket::{Event, ListenerOptions, PeerId, notify, queue, serve_socket};
 use crate::tally::Tally;
 use crate::tls::Tls;
 
 /// Shorter waits are polled, because a sleep would overshoot.
-const NEAR: Duration = Duration::from_micros(100);
+const SLEEP_MIN: Duration = Duration::from_micros(100);
 const SLEEP_MAX: Duration = Duration::from_secs(1);
 /// Maximum number of socket events handled before the cluster runs again.
 const EVENTS_AT_ONCE: usize = 1000;
 /// Retry delay after a failed accept, which usually means file descriptors ran out.
-pub(crate) const ACCEPT_AGAIN: Duration = Duration::from_millis(100);
+pub(crate) const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 /// The conventional exit code for SIGINT.
 const INTERRUPTED: i32 = 128 + 2;
 
@@ -141,7 +141,7 @@ impl Server {
         }
         let listener = listen(&self.runtime, address)?;
         let bound = listener.local_addr().map_err(ListenError::Start)?;
-        self.runtime.spawn(control::attend(listener, self.to_owner.clone()));
+        self.runtime.spawn(control::serve(listener, self.to_owner.clone()));
         Ok(bound)
     }
 
@@ -207,7 +207,7 @@ impl Server {
 
     /// Waits up to `wait` for the next socket event.
     fn next(&self, wait: Duration) -> Option<Event> {
-        if wait < NEAR {
+        if wait < SLEEP_MIN {
             return self.events.try_recv().ok();
         }
         match self.events.recv_timeout(wait.min(SLEEP_MAX)) {
@@ -222,24 +222,24 @@ impl Server {
         let advertised = Arc::new(Advertised::new(&self.doors, &self.addresses));
         let limits = self.doors.limits;
         let before_login = limits.before_login;
-        let manner = Manner { advertised, tls: self.tls.clone(), queue: queue(), before_login };
+        let options = ListenerOptions { advertised, tls: self.tls.clone(), queue: queue(), before_login };
         let last_peer = Arc::new(AtomicU64::new(0));
         let listeners = self.listeners.drain(..).enumerate();
         let accepting = listeners.map(|(broker, listener)| {
-            let (events, manner, last_peer) = (self.to_owner.clone(), manner.clone(), last_peer.clone());
+            let (events, options, last_peer) = (self.to_owner.clone(), options.clone(), last_peer.clone());
             self.runtime.spawn(async move {
-                let mut seats = Seats::new(limits);
+                let mut limiter = ConnectionLimiter::new(limits);
                 loop {
-                    let seat = seats.one().await;
+                    let permit = limiter.one().await;
                     match listener.accept().await {
-                        Ok((stream, from)) => match seats.take(seat, from.ip()) {
-                            Ok(seat) => {
+                        Ok((stream, from)) => match limiter.take(permit, from.ip()) {
+                            Ok(permit) => {
                                 let peer = PeerId(last_peer.fetch_add(1, Ordering::Relaxed));
-                                attend(stream, (peer, broker, seat), manner.clone(), events.clone());
+                                serve_socket(stream, (peer, broker, permit), options.clone(), events.clone());
                             }
-                            Err(why) => tell(&events, Event::Refused { why }),
+                            Err(why) => notify(&events, Event::Refused { why }),
                         },
-                        Err(_) => tokio::time::sleep(ACCEPT_AGAIN).await,
+                        Err(_) => tokio::time::sleep(ACCEPT_BACKOFF).await,
                     }
                 }
             })

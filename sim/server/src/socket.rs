@@ -17,7 +17,7 @@ use trial_wire::message::MessageError;
 use trial_wire::{ApiKey, RequestKind, ResponseKind};
 
 use crate::advertised::Advertised;
-use crate::limits::Seat;
+use crate::limits::ConnectionPermit;
 use crate::order::Order;
 use crate::outgoing::Outgoing;
 use crate::tls::Tls;
@@ -36,7 +36,7 @@ const FETCH_MAX: usize = 55 << 20;
 /// Upper bound on decoded bytes per wire byte. A 1-byte empty name becomes a 32-byte string, a 3-byte entry
 /// becomes a 100-byte struct, and a growing `Vec` may double that. Records are not decoded, so they do not
 /// expand.
-const READ_FROM_BYTE: usize = 128;
+const DECODE_EXPANSION_MAX: usize = 128;
 /// Memory limit for all requests queued for the cluster (Kafka's `queued.max.request.bytes`). A larger
 /// request waits until the queue is empty.
 const QUEUED_MAX: u32 = 512 << 20;
@@ -45,7 +45,7 @@ const IDLE_MAX: Duration = Duration::from_secs(600);
 /// Read buffer size.
 const READ: usize = 64 << 10;
 /// Cap on the initial allocation for a large request. Fits any typical Produce request.
-const AT_ONCE: usize = 2 << 20;
+const PREALLOCATE_MAX: usize = 2 << 20;
 /// Responses are batched up to this size before writing.
 const WRITE: usize = 64 << 10;
 
@@ -60,7 +60,7 @@ pub(crate) type Queued = OwnedSemaphorePermit;
 #[derive(Debug)]
 pub(crate) enum Event {
     /// A client connected. `subject` comes from its TLS certificate, if any.
-    Opened { peer: PeerId, broker: usize, subject: Option<String>, link: Link },
+    Opened { peer: PeerId, broker: usize, subject: Option<String>, link: SocketHandle },
     /// A connection failed the TLS handshake or exceeded a limit.
     Refused { why: String },
     /// A request arrived.
@@ -70,7 +70,7 @@ pub(crate) enum Event {
     /// The socket closed or became unusable.
     Closed { peer: PeerId, refused: Option<String> },
     /// The control API requested the cluster state.
-    Look { answer: oneshot::Sender<String> },
+    GetState { answer: oneshot::Sender<String> },
     /// The control API sent a command.
     Order { order: Order, answer: oneshot::Sender<Result<String, String>> },
     /// The server should stop.
@@ -80,7 +80,7 @@ pub(crate) enum Event {
 /// The cluster thread's handle to a socket. Dropping it closes the socket after pending responses are
 /// written.
 #[derive(Debug)]
-pub(crate) struct Link {
+pub(crate) struct SocketHandle {
     responses: tasks::UnboundedSender<(Response, u32)>,
     budget: Arc<Semaphore>,
     login: Arc<Login>,
@@ -125,7 +125,7 @@ impl Login {
     }
 }
 
-impl Link {
+impl SocketHandle {
     /// Queues a response. Its request's `cost` is released once it is written, or now if the socket has
     /// closed.
     pub(crate) fn respond(&self, response: Response, cost: u32) {
@@ -145,7 +145,7 @@ impl Link {
 
 /// Settings and state shared by all listeners.
 #[derive(Clone, Debug)]
-pub(crate) struct Manner {
+pub(crate) struct ListenerOptions {
     /// The brokers' real addresses.
     pub(crate) advertised: Arc<Advertised>,
     pub(crate) tls: Option<Tls>,
@@ -161,27 +161,27 @@ pub(crate) fn queue() -> Arc<Semaphore> {
 }
 
 /// Serves a socket accepted on `broker`'s listener, starting with the TLS handshake if configured.
-pub(crate) fn attend(
+pub(crate) fn serve_socket(
     stream: TcpStream,
-    (peer, broker, seat): (PeerId, usize, Seat),
-    manner: Manner,
+    (peer, broker, permit): (PeerId, usize, ConnectionPermit),
+    options: ListenerOptions,
     events: mpsc::Sender<Event>,
 ) {
     // Nagle's algorithm would add 40 ms of delay. This only fails if the socket is already closed.
     if stream.set_nodelay(true).is_err() {
         return;
     }
-    let Some(tls) = manner.tls.clone() else {
-        return open(stream.into_split(), (peer, broker, None), seat, manner, events);
+    let Some(tls) = options.tls.clone() else {
+        return open(stream.into_split(), (peer, broker, None), permit, options, events);
     };
     tokio::spawn(async move {
         match tls.accept(stream).await {
             Ok((stream, subject)) => {
-                open(tokio::io::split(stream), (peer, broker, subject), seat, manner, events);
+                open(tokio::io::split(stream), (peer, broker, subject), permit, options, events);
             }
             Err((why, stream)) => {
                 // Count the rejection before the client sees the socket close.
-                tell(&events, Event::Refused { why });
+                notify(&events, Event::Refused { why });
                 drop(stream);
             }
         }
@@ -192,16 +192,16 @@ pub(crate) fn attend(
 fn open(
     (reading, writing): (impl AsyncRead + Unpin + Send + 'static, impl AsyncWrite + Unpin + Send + 'static),
     (peer, broker, subject): (PeerId, usize, Option<String>),
-    seat: Seat,
-    manner: Manner,
+    permit: ConnectionPermit,
+    options: ListenerOptions,
     events: mpsc::Sender<Event>,
 ) {
-    let Manner { advertised, queue, before_login, .. } = manner;
+    let ListenerOptions { advertised, queue, before_login, .. } = options;
     let (responses, taken) = tasks::unbounded_channel();
     let budget = Arc::new(Semaphore::new(IN_PROGRESS_MAX as usize));
     let before_login = before_login.filter(|_| subject.is_none());
     let login = Arc::new(Login::new(before_login.is_some()));
-    let incoming = Incoming {
+    let incoming = RequestReader {
         peer,
         events: events.clone(),
         budget: budget.clone(),
@@ -209,7 +209,7 @@ fn open(
         login: login.clone(),
         before_login: before_login.unwrap_or(REQUEST_MAX),
     };
-    let link = Link { responses, budget: budget.clone(), login };
+    let link = SocketHandle { responses, budget: budget.clone(), login };
     // The server may already have stopped.
     if events.send(Event::Opened { peer, broker, subject, link }).is_err() {
         return;
@@ -217,28 +217,28 @@ fn open(
     let reader = tokio::spawn(async move {
         let end = incoming.read(reading).await;
         let refused = end.err().map(|refused| refused.to_string());
-        tell(&incoming.events, Event::Closed { peer, refused });
+        notify(&incoming.events, Event::Closed { peer, refused });
     });
     tokio::spawn(async move {
         // The socket is closed however this ends.
         match write(writing, taken, &advertised, &budget).await {
             // The cluster thread dropped its handle, or the client stopped reading.
-            Ok(()) | Err(Unwritten::Socket) => {}
-            Err(Unwritten::Response(error)) => tell(&events, Event::Unsent { why: error.to_string() }),
+            Ok(()) | Err(WriteError::Socket) => {}
+            Err(WriteError::Response(error)) => notify(&events, Event::Unsent { why: error.to_string() }),
         }
         reader.abort();
-        tell(&events, Event::Closed { peer, refused: None });
-        drop(seat);
+        notify(&events, Event::Closed { peer, refused: None });
+        drop(permit);
     });
 }
 
 /// Sends an event to the cluster thread, if it is still serving.
-pub(crate) fn tell(events: &mpsc::Sender<Event>, event: Event) {
+pub(crate) fn notify(events: &mpsc::Sender<Event>, event: Event) {
     drop(events.send(event));
 }
 
 /// State of a socket's reader task.
-struct Incoming {
+struct RequestReader {
     peer: PeerId,
     events: mpsc::Sender<Event>,
     budget: Arc<Semaphore>,
@@ -248,7 +248,7 @@ struct Incoming {
     before_login: usize,
 }
 
-impl Incoming {
+impl RequestReader {
     /// Reads requests until the socket closes.
     async fn read(&self, mut socket: impl AsyncRead + Unpin) -> Result<(), Refused> {
         let mut received = BytesMut::with_capacity(READ);
@@ -265,7 +265,7 @@ impl Incoming {
                 let place = self.queue.clone().acquire_many_owned(within(expected, 1, QUEUED_MAX)).await;
                 let Ok(queued) = place else { return Ok(()) };
                 let request = edge::request(frame.clone())?;
-                unpaid = at_most(&frame, &request).saturating_sub(expected);
+                unpaid = memory_max(&frame, &request).saturating_sub(expected);
                 if let RequestKind::SaslHandshake(handshake) = &*request.body {
                     self.login.choose(&handshake.mechanism);
                 }
@@ -293,17 +293,17 @@ impl Incoming {
 fn expected(frame: &[u8]) -> usize {
     let is_produce =
         frame.first_chunk().is_some_and(|api| i16::from_be_bytes(*api) == ApiKey::Produce as i16);
-    if is_produce { frame.len() } else { frame.len().saturating_mul(READ_FROM_BYTE) }
+    if is_produce { frame.len() } else { frame.len().saturating_mul(DECODE_EXPANSION_MAX) }
 }
 
 /// Upper bound on the memory used by a decoded request and its response, in bytes.
-fn at_most(frame: &[u8], request: &Request) -> usize {
+fn memory_max(frame: &[u8], request: &Request) -> usize {
     match &*request.body {
         RequestKind::Produce(produce) => {
             let partitions = produce.topic_data.iter().flat_map(|topic| &topic.partition_data);
             let records: usize =
                 partitions.filter_map(|partition| partition.records.as_ref()).map(Bytes::len).sum();
-            records + (frame.len() - records).saturating_mul(READ_FROM_BYTE)
+            records + (frame.len() - records).saturating_mul(DECODE_EXPANSION_MAX)
         }
         RequestKind::Fetch(fetch) => {
             let records = usize::try_from(fetch.max_bytes).unwrap_or(0).min(FETCH_MAX);
@@ -324,7 +324,7 @@ fn make_room(received: &mut BytesMut) {
     let frame = received.first_chunk().map_or(0, |length| 4 + u32::from_be_bytes(*length) as usize);
     let wanted = if frame > READ {
         // Grow as data arrives, so that a length prefix alone cannot exhaust memory.
-        frame.min(AT_ONCE.max(2 * received.len()))
+        frame.min(PREALLOCATE_MAX.max(2 * received.len()))
     } else if received.capacity() - received.len() < READ / 8 {
         received.len() + READ
     } else {
@@ -339,7 +339,7 @@ fn make_room(received: &mut BytesMut) {
 
 /// The reason the writer stopped early.
 #[derive(Debug)]
-enum Unwritten {
+enum WriteError {
     /// A write failed or timed out.
     Socket,
     /// A response could not be encoded.
@@ -352,13 +352,13 @@ async fn write(
     mut responses: tasks::UnboundedReceiver<(Response, u32)>,
     advertised: &Advertised,
     budget: &Semaphore,
-) -> Result<(), Unwritten> {
+) -> Result<(), WriteError> {
     let mut out = Outgoing::default();
     while let Some((mut response, cost)) = responses.recv().await {
         let mut paid = cost as usize;
         loop {
             advertised.translate(&mut response.body);
-            out.put(&response).map_err(Unwritten::Response)?;
+            out.put(&response).map_err(WriteError::Response)?;
             if out.len() >= WRITE {
                 break;
             }
@@ -381,10 +381,10 @@ async fn write(
 }
 
 /// Awaits a write, subject to the idle timeout.
-async fn taken(written: impl Future<Output = io::Result<()>>) -> Result<(), Unwritten> {
+async fn taken(written: impl Future<Output = io::Result<()>>) -> Result<(), WriteError> {
     match timeout(IDLE_MAX, written).await {
         Ok(Ok(())) => Ok(()),
-        Ok(Err(_)) | Err(_) => Err(Unwritten::Socket),
+        Ok(Err(_)) | Err(_) => Err(WriteError::Socket),
     }
 }
 
@@ -399,21 +399,21 @@ mod tests {
     };
 
     use super::*;
-    use crate::limits::{Limits, Seats};
+    use crate::limits::{ConnectionLimiter, Limits};
 
-    fn incoming(peer: u64, events: mpsc::Sender<Event>, queue: Arc<Semaphore>) -> Incoming {
+    fn incoming(peer: u64, events: mpsc::Sender<Event>, queue: Arc<Semaphore>) -> RequestReader {
         let budget = Arc::new(Semaphore::new(IN_PROGRESS_MAX as usize));
         let (peer, login) = (PeerId(peer), Arc::new(Login::new(false)));
-        Incoming { peer, events, budget, queue, login, before_login: 0 }
+        RequestReader { peer, events, budget, queue, login, before_login: 0 }
     }
 
     /// Opens a connection and returns the client's end.
     async fn opened(before_login: Option<usize>, events: mpsc::Sender<Event>) -> tokio::io::DuplexStream {
         let (client, socket) = tokio::io::duplex(1 << 10);
-        let manner = Manner { advertised: Arc::default(), tls: None, queue: queue(), before_login };
-        let mut seats = Seats::new(Limits::NONE);
-        let seat = seats.take(seats.one().await, [127, 0, 0, 1].into()).expect("there is room");
-        open(tokio::io::split(socket), (PeerId(1), 0, None), seat, manner, events);
+        let options = ListenerOptions { advertised: Arc::default(), tls: None, queue: queue(), before_login };
+        let mut limiter = ConnectionLimiter::new(Limits::NONE);
+        let permit = limiter.take(limiter.one().await, [127, 0, 0, 1].into()).expect("there is room");
+        open(tokio::io::split(socket), (PeerId(1), 0, None), permit, options, events);
         client
     }
 
@@ -430,11 +430,11 @@ mod tests {
     }
 
     #[test]
-    fn a_request_costs_what_is_read_from_it() {
+    fn request_cost_covers_its_decoded_size() {
         let of = |version, body: &RequestKind| {
             let frame = frame(version, body).split_off(4).freeze();
             let request = edge::request(frame.clone()).expect("the input is valid");
-            (frame.len(), expected(&frame), at_most(&frame, &request))
+            (frame.len(), expected(&frame), memory_max(&frame, &request))
         };
         let auth = SaslAuthenticateRequest::default().with_auth_bytes(Bytes::from(vec![0; 1000]));
         let (length, before, after) = of(2, &RequestKind::SaslAuthenticate(auth));
@@ -456,7 +456,7 @@ mod tests {
     }
 
     #[test]
-    fn all_connections_share_the_queue_and_what_is_larger_waits_until_it_is_alone() {
+    fn oversized_request_waits_for_the_shared_queue_to_empty() {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("it starts");
         let (events, taken) = mpsc::channel();
         let queue = queue();
@@ -491,7 +491,7 @@ mod tests {
     }
 
     #[test]
-    fn the_next_waits_for_a_request_that_became_more_than_was_expected() {
+    fn underestimated_request_delays_the_next() {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("it starts");
         let (events, taken) = mpsc::channel();
         let incoming = incoming(1, events, queue());
@@ -517,10 +517,10 @@ mod tests {
     }
 
     #[test]
-    fn a_response_that_cannot_be_encoded_ends_its_connection_and_is_told() {
+    fn encode_error_closes_the_connection_and_is_reported() {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("it starts");
         let (events, taken) = mpsc::channel();
-        let respond = |link: &Link, correlation_id, api_version| {
+        let respond = |link: &SocketHandle, correlation_id, api_version| {
             let body = Box::new(ResponseKind::Metadata(MetadataResponse::default()));
             link.respond(Response { correlation_id, api_version, body }, COST_MIN);
         };
@@ -538,7 +538,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_response_does_not_wait_for_the_next_one_in_the_buffers_of_tls() {
+    async fn responses_are_flushed_through_tls() {
         let (mut client, socket) = tokio::io::duplex(1 << 10);
         let (responses, taken) = tasks::unbounded_channel();
         let writer = tokio::spawn(async move {
@@ -563,7 +563,7 @@ mod tests {
     }
 
     #[test]
-    fn who_has_not_logged_in_sends_nothing_large() {
+    fn large_requests_are_rejected_before_login() {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("it starts");
         let (small, large) = (frame(9, &records(1, 100)), frame(9, &records(1, 1000)));
         let sent = |mechanisms: &[&'static str], steps: &[i16]| {
@@ -629,7 +629,7 @@ mod tests {
         received.extend_from_slice(&vec![0; room - 200]);
         make_room(&mut received);
         assert!(received.capacity() >= received.len() + READ);
-        for (promised, room) in [(100_000, 100_004), (REQUEST_MAX, AT_ONCE)] {
+        for (promised, room) in [(100_000, 100_004), (REQUEST_MAX, PREALLOCATE_MAX)] {
             let length = u32::try_from(promised).expect("it fits").to_be_bytes();
             let mut received = BytesMut::from(&length[..]);
             make_room(&mut received);

@@ -33,7 +33,7 @@ pub enum TlsError {
     },
     /// The key does not match the certificate.
     #[error("{key}: the key does not match the certificate in {cert}", key = key.display(), cert = cert.display())]
-    OtherKey {
+    MismatchedKey {
         /// The key file.
         key: PathBuf,
         /// The certificate file.
@@ -89,7 +89,7 @@ impl Tls {
         })?;
         let config = config.with_single_cert(certificates(cert)?, private).map_err(|error| match error {
             rustls::Error::InconsistentKeys(InconsistentKeys::KeyMismatch) => {
-                TlsError::OtherKey { key: key.to_owned(), cert: cert.to_owned() }
+                TlsError::MismatchedKey { key: key.to_owned(), cert: cert.to_owned() }
             }
             error => error.into(),
         })?;

@@ -62,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn wall_clock_jumps_drifts_and_is_set_right() {
+    fn wall_clock_jumps_drifts_and_resets() {
         let mut clock = WallClock::new(1_000);
         let second = Time(1_000_000_000);
         assert_eq!(clock.now(second).wall_ms, 2_000);

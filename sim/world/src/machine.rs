@@ -75,7 +75,7 @@ pub(crate) struct Machine {
     pub(crate) ports: Vec<u16>,
     pub(crate) profile: MachineProfile,
     /// True if the profile has CPU costs.
-    pub(crate) computes: bool,
+    pub(crate) has_cpu_costs: bool,
     pub(crate) state: HostState,
     /// True if the host is driven externally.
     pub(crate) outside: bool,
@@ -106,8 +106,8 @@ pub(crate) struct Machine {
     pub(crate) busy: Busy,
     pub(crate) step_epoch: u32,
     /// Deferred effects of the running step, and their message sizes.
-    pub(crate) unpaid: Vec<Effect>,
-    pub(crate) unpaid_sizes: Vec<u32>,
+    pub(crate) deferred: Vec<Effect>,
+    pub(crate) deferred_sizes: Vec<u32>,
 
     pub(crate) node_rng: Rng,
     pub(crate) net_rng: Rng,
@@ -132,7 +132,7 @@ impl Machine {
             name,
             ports,
             profile,
-            computes: profile.cpu != CpuProfile::default(),
+            has_cpu_costs: profile.cpu != CpuProfile::default(),
             state: HostState::Down,
             outside: false,
             holds: Holds::default(),
@@ -153,8 +153,8 @@ impl Machine {
             timer_fired: false,
             busy: Busy::No,
             step_epoch: 0,
-            unpaid: Vec::new(),
-            unpaid_sizes: Vec::new(),
+            deferred: Vec::new(),
+            deferred_sizes: Vec::new(),
             node_rng,
             net_rng,
             disk_rng,
@@ -233,8 +233,8 @@ impl Machine {
 
     /// Clears all process state except the inbox.
     pub(crate) fn forget_process(&mut self) {
-        self.unpaid.clear();
-        self.unpaid_sizes.clear();
+        self.deferred.clear();
+        self.deferred_sizes.clear();
         self.busy = Busy::No;
         self.step_epoch += 1;
         self.timer_at = None;
@@ -245,7 +245,7 @@ impl Machine {
     }
 
     /// Discards the device's backlog after a power loss.
-    pub(crate) fn device_is_idle(&mut self) {
+    pub(crate) fn clear_device_backlog(&mut self) {
         self.device_free_at = Time::ZERO;
     }
 }
@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn who_writes_faster_than_the_device_waits_once_it_is_too_far_ahead() {
+    fn writer_is_throttled_when_the_backlog_is_full() {
         let disk = DiskProfile {
             device_bytes_per_s: 1_000_000,
             ahead_max: Span::from_millis(10),

@@ -74,7 +74,7 @@ impl Sim {
     pub(crate) fn switch_off(&mut self, host: u32) {
         let machine = &mut self.machines[host as usize];
         machine.disk.lose_power(&mut machine.disk_rng);
-        machine.device_is_idle();
+        machine.clear_device_backlog();
         machine.writes_back = false;
         machine.disk_epoch += 1;
         for (pipe, epoch) in machine.nic.switch_off() {

@@ -120,7 +120,7 @@ impl<N: Node> World<N> {
             // Do not charge the node for observers' reads.
             machine.disk.take_usage();
         }
-        let cpu = if machine.computes { machine.profile.cpu.input(&input, bytes) } else { Span::ZERO };
+        let cpu = if machine.has_cpu_costs { machine.profile.cpu.input(&input, bytes) } else { Span::ZERO };
         let node = self.nodes[h].as_mut().expect("a running host has a node");
         let mut disk = machine.disk.for_node();
         let mut io = Io {
@@ -161,8 +161,8 @@ impl<N: Node> World<N> {
             return self.carry_out(host, observer);
         }
         let machine = &mut self.sim.machines[h];
-        std::mem::swap(&mut machine.unpaid, &mut self.effects);
-        std::mem::swap(&mut machine.unpaid_sizes, &mut self.sizes);
+        std::mem::swap(&mut machine.deferred, &mut self.effects);
+        std::mem::swap(&mut machine.deferred_sizes, &mut self.sizes);
         if stalled {
             machine.busy = Busy::Stalled(cost);
         } else {
@@ -192,7 +192,7 @@ impl<N: Node> World<N> {
         }
         let machine = &mut self.sim.machines[host as usize];
         let mut cost = cpu_in;
-        if machine.computes {
+        if machine.has_cpu_costs {
             for (effect, size) in self.effects.iter().zip(&self.sizes) {
                 cost += machine.profile.cpu.effect(effect, *size);
             }
@@ -252,8 +252,8 @@ impl<N: Node> World<N> {
     pub(crate) fn carry_out_paid(&mut self, host: u32, observer: &mut impl Observer<N>) {
         let machine = &mut self.sim.machines[host as usize];
         machine.busy = Busy::No;
-        std::mem::swap(&mut machine.unpaid, &mut self.effects);
-        std::mem::swap(&mut machine.unpaid_sizes, &mut self.sizes);
+        std::mem::swap(&mut machine.deferred, &mut self.effects);
+        std::mem::swap(&mut machine.deferred_sizes, &mut self.sizes);
         self.carry_out(host, observer);
     }
 

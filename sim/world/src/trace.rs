@@ -377,7 +377,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_kept_apart_is_hashed_as_if_it_were_copied() {
+    fn zero_copy_hash_matches_copied_hash() {
         let mut copied = run(&[1, 2]);
         copied.begin(Time(3), 1, Kind::SendResponse, 4, 5).extend_from_slice(b"one-two-three");
         copied.finish(Time(3));

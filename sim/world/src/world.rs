@@ -150,14 +150,14 @@ impl<N: Node> World<N> {
                 return Ok(RunEnd::Reached);
             };
             self.sim.now = at;
-            if let Some(host) = self.happen(event, observer) {
+            if let Some(host) = self.dispatch(event, observer) {
                 self.wake(host, observer);
             }
         }
     }
 
     /// Handles an event. Returns the host that may now have an input ready.
-    fn happen(&mut self, event: Event, observer: &mut impl Observer<N>) -> Option<u32> {
+    fn dispatch(&mut self, event: Event, observer: &mut impl Observer<N>) -> Option<u32> {
         let sim = &mut self.sim;
         match event {
             Event::Arrive { pipe, epoch } => sim.on_arrive(pipe, epoch),

@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn large_records_are_sent_from_where_they_are() {
+    fn large_records_are_not_copied() {
         let records = Bytes::from(vec![7; 100_000]);
         let requests = [produce(&records), request(MetadataRequest::default()), produce(&records.slice(..9))];
         let (mut whole, mut frames) = (Frames::default(), Frames::default());

@@ -28,12 +28,12 @@ pub(super) struct End {
     /// The remote endpoint; `None` for an accepted connection.
     pub(super) to: Option<Endpoint>,
     /// Requests awaiting a response, in order; `None` for an accepted connection.
-    pub(super) asked: Option<VecDeque<Question>>,
+    pub(super) in_flight: Option<VecDeque<InFlightRequest>>,
 }
 
 /// A request awaiting its response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Question {
+pub(super) struct InFlightRequest {
     pub(super) correlation_id: i32,
     pub(super) api: ApiKey,
     pub(super) version: i16,

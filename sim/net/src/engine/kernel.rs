@@ -23,9 +23,9 @@ const PIECES: usize = 64;
 /// Read size, unless a larger frame is known to be arriving.
 const READ: usize = 64 << 10;
 /// Cap on a frame's initial allocation, whatever length it claims.
-const TRUSTED: usize = 1 << 20;
+const PREALLOCATE_MAX: usize = 1 << 20;
 /// Retry delay after a failed accept.
-const ACCEPT_AGAIN: Duration = Duration::from_millis(100);
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 
 /// The sockets of one host.
 pub trait Stack: 'static {
@@ -171,7 +171,7 @@ async fn end(tasks: &RefCell<JoinSet<()>>) {
 }
 
 impl<S: Stack> Running<S> {
-    fn tell(&self, event: Event) {
+    fn notify(&self, event: Event) {
         // The driver may already have been dropped.
         drop(self.kernel.events.send(event));
     }
@@ -182,19 +182,19 @@ impl<S: Stack> Running<S> {
             Ok(listener) => listener,
             Err(error) => {
                 return running
-                    .tell(Event::Broken { host, what: format!("cannot listen on {port}: {error}") });
+                    .notify(Event::Broken { host, what: format!("cannot listen on {port}: {error}") });
             }
         };
-        let of_task = running.clone();
+        let shared = running.clone();
         running.listening.borrow_mut().spawn_local(async move {
             loop {
                 match S::accept(&listener).await {
                     Ok(stream) => {
-                        let (socket, end) = Socket::new(&of_task.kernel.ids);
-                        of_task.tell(Event::Accepted { host, process, port, socket });
-                        Running::spawn(&of_task, Some(stream), end, None);
+                        let (socket, end) = Socket::new(&shared.kernel.ids);
+                        shared.notify(Event::Accepted { host, process, port, socket });
+                        Running::spawn(&shared, Some(stream), end, None);
                     }
-                    Err(_) => tokio::time::sleep(ACCEPT_AGAIN).await,
+                    Err(_) => tokio::time::sleep(ACCEPT_BACKOFF).await,
                 }
             }
         });
@@ -202,19 +202,19 @@ impl<S: Stack> Running<S> {
 
     /// Spawns a task to serve a connection, connecting first if there is no stream yet.
     fn spawn(running: &Rc<Self>, stream: Option<S::Stream>, end: SocketEnd, to: Option<Endpoint>) {
-        let of_task = running.clone();
+        let shared = running.clone();
         let mut tasks = running.connected.borrow_mut();
         while tasks.try_join_next().is_some() {}
         tasks.spawn_local(async move {
             let stream = match (stream, &to) {
                 (Some(stream), _) => stream,
-                (None, Some(to)) => match of_task.connect(end.id, to).await {
+                (None, Some(to)) => match shared.connect(end.id, to).await {
                     Some(stream) => stream,
                     None => return,
                 },
                 (None, None) => return,
             };
-            Running::attend(&of_task, stream, end, to).await;
+            Running::serve(&shared, stream, end, to).await;
         });
     }
 
@@ -222,25 +222,25 @@ impl<S: Stack> Running<S> {
         let host = self.kernel.host;
         match self.kernel.stack.connect(to).await {
             Ok(stream) => {
-                self.tell(Event::Connected { host, socket });
+                self.notify(Event::Connected { host, socket });
                 Some(stream)
             }
             Err(error) => {
                 let timed_out = error.kind() == ErrorKind::TimedOut;
                 let reason = if timed_out { CloseReason::TimedOut } else { CloseReason::Refused };
-                self.tell(Event::Closed { host, socket, reason });
+                self.notify(Event::Closed { host, socket, reason });
                 None
             }
         }
     }
 
-    async fn attend(running: &Rc<Self>, stream: S::Stream, end: SocketEnd, to: Option<Endpoint>) {
+    async fn serve(running: &Rc<Self>, stream: S::Stream, end: SocketEnd, to: Option<Endpoint>) {
         let SocketEnd { id, pieces, window } = end;
         let (reading, writing) = split(stream);
-        let of_task = running.clone();
+        let shared = running.clone();
         let reader = running.connected.borrow_mut().spawn_local(async move {
-            let host = of_task.kernel.host;
-            of_task.tell(match of_task.read(reading, id, &window, to).await {
+            let host = shared.kernel.host;
+            shared.notify(match shared.read(reading, id, &window, to).await {
                 Ok(reason) => Event::Closed { host, socket: id, reason },
                 Err(what) => Event::Garbled { host, socket: id, what },
             });
@@ -271,13 +271,13 @@ impl<S: Stack> Running<S> {
                 let permits =
                     window.acquire_many(cost(frame.len())).await.map_err(|error| error.to_string())?;
                 permits.forget();
-                self.tell(Event::Frame { host: self.kernel.host, socket, frame });
+                self.notify(Event::Frame { host: self.kernel.host, socket, frame });
             }
             // Logs keep references into this buffer, so fill it before allocating another.
             let room = received.capacity() - received.len();
             let missing = missing(&received);
             if missing > READ && missing > room {
-                received.reserve(missing.min(TRUSTED.max(received.len())));
+                received.reserve(missing.min(PREALLOCATE_MAX.max(received.len())));
             } else if room < READ / 8 {
                 received.reserve(READ);
             }
@@ -413,7 +413,7 @@ mod tests {
     }
 
     #[test]
-    fn who_sends_more_than_the_node_takes_is_held_back() {
+    fn fast_sender_gets_backpressure() {
         let runtime = tokio::runtime::Builder::new_current_thread().build().expect("it needs nothing");
         LocalSet::new().block_on(&runtime, async {
             let (mut far, mut told, socket, _calls) = connected();
@@ -438,7 +438,7 @@ mod tests {
     }
 
     #[test]
-    fn who_writes_as_the_other_end_goes_is_told() {
+    fn failed_write_reports_the_close() {
         let runtime = tokio::runtime::Builder::new_current_thread().build().expect("it needs nothing");
         LocalSet::new().block_on(&runtime, async {
             let (far, mut told, socket, _calls) = connected();

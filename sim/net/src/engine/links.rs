@@ -22,12 +22,12 @@ impl Link {
 
 /// The active faults on one link. They may overlap.
 #[derive(Clone, Debug, Default)]
-struct Strain {
+struct LinkFaults {
     cuts: [u32; 2],
     delays: Vec<(Span, Span)>,
 }
 
-impl Strain {
+impl LinkFaults {
     fn link(&self) -> Link {
         Link {
             cut: self.cuts.map(|cuts| cuts > 0),
@@ -41,31 +41,31 @@ impl Strain {
 #[derive(Clone, Debug, Default)]
 pub struct Links {
     /// Indexed by the higher host id, then the lower.
-    strains: Vec<Vec<Strain>>,
+    faults: Vec<Vec<LinkFaults>>,
 }
 
 impl Links {
     /// Adds the links for a new host.
     pub fn add_host(&mut self) {
-        self.strains.push(vec![Strain::default(); self.strains.len()]);
+        self.faults.push(vec![LinkFaults::default(); self.faults.len()]);
     }
 
     /// Adds or removes a cut in one direction. Returns both hosts, lower id first, and the new link state.
     pub fn cut(&mut self, from: u32, to: u32, more: bool) -> (u32, u32, Link) {
-        let cuts = &mut self.strain(from, to).cuts[usize::from(from > to)];
+        let cuts = &mut self.faults_mut(from, to).cuts[usize::from(from > to)];
         *cuts = if more { *cuts + 1 } else { cuts.saturating_sub(1) };
         self.link(from, to)
     }
 
     /// Adds a delay in both directions. Returns the same as [`Links::cut`].
     pub fn delay(&mut self, a: u32, b: u32, delay: Span, jitter: Span) -> (u32, u32, Link) {
-        self.strain(a, b).delays.push((delay, jitter));
+        self.faults_mut(a, b).delays.push((delay, jitter));
         self.link(a, b)
     }
 
     /// Removes a delay. Returns the same as [`Links::cut`].
     pub fn end_delay(&mut self, a: u32, b: u32, delay: Span, jitter: Span) -> (u32, u32, Link) {
-        let delays = &mut self.strain(a, b).delays;
+        let delays = &mut self.faults_mut(a, b).delays;
         if let Some(index) = delays.iter().position(|d| *d == (delay, jitter)) {
             delays.swap_remove(index);
         }
@@ -73,11 +73,11 @@ impl Links {
     }
 
     fn link(&mut self, a: u32, b: u32) -> (u32, u32, Link) {
-        (a.min(b), a.max(b), self.strain(a, b).link())
+        (a.min(b), a.max(b), self.faults_mut(a, b).link())
     }
 
-    fn strain(&mut self, a: u32, b: u32) -> &mut Strain {
-        &mut self.strains[a.max(b) as usize][a.min(b) as usize]
+    fn faults_mut(&mut self, a: u32, b: u32) -> &mut LinkFaults {
+        &mut self.faults[a.max(b) as usize][a.min(b) as usize]
     }
 }
 

@@ -11,7 +11,7 @@ use trial_world::{HostId, HostState, Kind, Observer, Step, StepInput, WorldError
 
 use super::driver::Driver;
 use super::fabric::Fabric;
-use super::host::{End, Host, Question, Waiting};
+use super::host::{End, Host, InFlightRequest, Waiting};
 use super::kernel::{Call, Socket};
 use crate::edge;
 
@@ -60,7 +60,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
                 }
                 h.last_conn += 1;
                 let conn = ConnId(h.last_conn);
-                h.ends.insert(conn, End { socket, to: None, asked: None });
+                h.ends.insert(conn, End { socket, to: None, in_flight: None });
                 let input = Input::Accepted { conn, port };
                 (input, StepInput::Accepted(conn, port), Kind::Accepted, conn.0, u64::from(port))
             }
@@ -201,11 +201,13 @@ impl<N: Node, F: Fabric> Driver<N, F> {
                     let frame = frames.take();
                     // A node may not know yet that a connection is gone.
                     let Some(end) = h.ends.get_mut(conn) else { continue };
-                    match (&mut end.asked, &message) {
-                        (Some(asked), Message::Request(request)) => asked.extend(question(request)),
+                    match (&mut end.in_flight, &message) {
+                        (Some(in_flight), Message::Request(request)) => {
+                            in_flight.extend(expected_response(request))
+                        }
                         (None, Message::Response(_)) => {}
-                        (asked, _) => {
-                            let what = if asked.is_some() { "response" } else { "request" };
+                        (in_flight, _) => {
+                            let what = if in_flight.is_some() { "response" } else { "request" };
                             let (at, host) = (self.now, h.name.clone());
                             self.failed.get_or_insert(WorldError::WrongEnd { at, host, conn: conn.0, what });
                             continue;
@@ -215,7 +217,8 @@ impl<N: Node, F: Fabric> Driver<N, F> {
                 }
                 Effect::Connect { conn, to } => {
                     let (socket, end) = Socket::new(&self.to_driver.ids);
-                    h.ends.insert(conn, End { socket, to: Some(to.clone()), asked: Some(VecDeque::new()) });
+                    h.ends
+                        .insert(conn, End { socket, to: Some(to.clone()), in_flight: Some(VecDeque::new()) });
                     h.call(Call::Connect { socket: end, to });
                 }
                 Effect::Close { conn } => h.ends.remove(conn),
@@ -236,9 +239,9 @@ impl<N: Node, F: Fabric> Driver<N, F> {
 }
 
 /// Returns the in-flight entry for a request, unless it gets no response.
-fn question(request: &Request) -> Option<Question> {
+fn expected_response(request: &Request) -> Option<InFlightRequest> {
     let Request { correlation_id, api_version, body, .. } = request;
-    edge::is_answered(request).then(|| Question {
+    edge::is_answered(request).then(|| InFlightRequest {
         correlation_id: *correlation_id,
         api: request_api(body),
         version: *api_version,
@@ -247,18 +250,20 @@ fn question(request: &Request) -> Option<Question> {
 
 /// Decodes a frame: a request on an accepted connection, otherwise a response.
 fn decoded(conn: ConnId, end: &mut End, frame: Bytes) -> Result<(Input, StepInput), String> {
-    let Some(asked) = &mut end.asked else {
+    let Some(in_flight) = &mut end.in_flight else {
         let request = edge::read_request(frame, None).map_err(|refused| refused.to_string())?;
         let summary = StepInput::Request(conn, request_api(&request.body));
         return Ok((Input::Request { conn, request }, summary));
     };
-    let question = asked.pop_front().ok_or_else(|| format!("unexpected response on {conn:?}"))?;
+    let expected_response =
+        in_flight.pop_front().ok_or_else(|| format!("unexpected response on {conn:?}"))?;
     let (correlation_id, body) =
-        decode_response_frame(question.api, question.version, frame).map_err(|error| error.to_string())?;
-    if correlation_id != question.correlation_id {
-        return Err(format!("got response {correlation_id} on {conn:?}, expected {question:?}"));
+        decode_response_frame(expected_response.api, expected_response.version, frame)
+            .map_err(|error| error.to_string())?;
+    if correlation_id != expected_response.correlation_id {
+        return Err(format!("got response {correlation_id} on {conn:?}, expected {expected_response:?}"));
     }
     let summary = StepInput::Response(conn, response_api(&body));
-    let response = Response { correlation_id, api_version: question.version, body: Box::new(body) };
+    let response = Response { correlation_id, api_version: expected_response.version, body: Box::new(body) };
     Ok((Input::Response { conn, response }, summary))
 }

@@ -31,23 +31,23 @@ pub struct Tcp {
     names: Vec<String>,
     /// Each host's kernel; `None` while powered off.
     kernels: Vec<Option<UnboundedSender<Call>>>,
-    book: Book,
+    book: AddressBook,
 }
 
 /// Maps simulated endpoints to real listener addresses.
-type Book = Rc<RefCell<BTreeMap<Endpoint, SocketAddr>>>;
+type AddressBook = Rc<RefCell<BTreeMap<Endpoint, SocketAddr>>>;
 
 /// The sockets of one host.
 pub struct Sockets {
     host: String,
-    book: Book,
+    book: AddressBook,
 }
 
 /// A listener that removes itself from the address book on drop.
 pub struct Listener {
     listener: TcpListener,
     at: Endpoint,
-    book: Book,
+    book: AddressBook,
 }
 
 impl Drop for Listener {
@@ -97,7 +97,7 @@ impl Tcp {
             began: Instant::now(),
             names: Vec::new(),
             kernels: Vec::new(),
-            book: Book::default(),
+            book: AddressBook::default(),
         })
     }
 

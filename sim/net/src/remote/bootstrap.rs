@@ -72,7 +72,7 @@ mod tests {
     }
 
     #[test]
-    fn lists_are_read_as_people_write_them() {
+    fn parses_common_list_formats() {
         assert_eq!(read("kafka-1"), ["kafka-1:9092"]);
         assert_eq!(read(" a:1, b:2 ,,c:3\n d ; a:1,"), ["a:1", "b:2", "c:3", "d:9092"]);
         assert_eq!(read("[::1]:9093,::1,[fe80::1%eth0]"), ["::1:9093", "::1:9092", "fe80::1%eth0:9092"]);
@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_address_is_named() {
+    fn invalid_addresses_are_reported() {
         let wrong = |list: &str| bootstrap(list).expect_err("the input is invalid");
         assert_eq!(wrong(" , "), "no brokers given; use a comma-separated list of HOST:PORT");
         assert_eq!(

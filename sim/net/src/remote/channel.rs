@@ -16,25 +16,25 @@ use trial_wire::messages::{
 use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes, api};
 
 use super::connect::{Stream, reach, secure};
-use super::error::{Obstacle, of_tls};
+use super::error::{ConnectFailure, classify_tls_error};
 use super::security::{Login, Security};
 use super::tls::ClientTls;
 
 /// Timeout for each setup step: connect, TLS handshake and first response.
-pub(super) const PATIENCE: Duration = Duration::from_secs(5);
+pub(super) const SETUP_TIMEOUT: Duration = Duration::from_secs(5);
 /// Timeout for diagnostic probes.
-const PROBE: Duration = Duration::from_secs(2);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Request timeout.
 const REQUEST_MAX: Duration = Duration::from_secs(40);
 const CLIENT_ID: &str = "trial";
 
 /// The reason a request got no valid response.
 #[derive(Debug)]
-enum NoAnswer {
+enum ExchangeError {
     /// The peer closed the connection.
     Closed,
     /// The request timed out.
-    Silent(Duration),
+    TimedOut(Duration),
     /// The peer sent these bytes instead of a frame.
     Garbled(Bytes),
     /// The message could not be encoded or decoded.
@@ -53,30 +53,33 @@ pub(super) struct Channel {
 
 impl Channel {
     /// Connects and authenticates.
-    pub async fn open(to: &Endpoint, security: &Security) -> Result<Channel, Obstacle> {
-        let stream = reach(to, PATIENCE).await?;
+    pub async fn open(to: &Endpoint, security: &Security) -> Result<Channel, ConnectFailure> {
+        let stream = reach(to, SETUP_TIMEOUT).await?;
         let tls = security.tls.as_ref();
-        let secured = timeout(PATIENCE, secure(to, stream, tls)).await;
-        let stream = match secured.unwrap_or(Err(Obstacle::Silent(PATIENCE))) {
-            Err(Obstacle::NoTls | Obstacle::Silent(_)) => {
-                let plain = Channel::begin(reach(to, PROBE).await.map(Stream::Plain)?, PROBE).await;
+        let secured = timeout(SETUP_TIMEOUT, secure(to, stream, tls)).await;
+        let stream = match secured.unwrap_or(Err(ConnectFailure::TimedOut(SETUP_TIMEOUT))) {
+            Err(ConnectFailure::NoTls | ConnectFailure::TimedOut(_)) => {
+                let plain =
+                    Channel::begin(reach(to, PROBE_TIMEOUT).await.map(Stream::Plain)?, PROBE_TIMEOUT).await;
                 let closed = || {
-                    Obstacle::Tls(
+                    ConnectFailure::Tls(
                         "the peer did not respond; check that this is a Kafka client port".to_owned(),
                     )
                 };
-                return Err(plain.map_or_else(|_| closed(), |_| Obstacle::NoTls));
+                return Err(plain.map_or_else(|_| closed(), |_| ConnectFailure::NoTls));
             }
             stream => stream?,
         };
-        let mut channel = match Channel::begin(stream, PATIENCE).await {
+        let mut channel = match Channel::begin(stream, SETUP_TIMEOUT).await {
             Ok(channel) => channel,
-            Err(why) if tls.is_none() && speaks_tls(to, &why).await => return Err(Obstacle::WantsTls),
-            Err(why) => return Err(why.obstacle(tls)),
+            Err(why) if tls.is_none() && speaks_tls(to, &why).await => {
+                return Err(ConnectFailure::TlsRequired);
+            }
+            Err(why) => return Err(why.cause(tls)),
         };
         if channel.version(ApiKey::Metadata).is_err() {
             let what = "this is the port of a KRaft controller; use the port of a broker";
-            return Err(Obstacle::Version(what.to_owned()));
+            return Err(ConnectFailure::Version(what.to_owned()));
         }
         match &security.login {
             Some(login) => channel.log_in(login).await?,
@@ -88,7 +91,7 @@ impl Channel {
                 if answer.is_err()
                     && let Some(mechanisms) = mechanisms(to, tls).await
                 {
-                    return Err(Obstacle::WantsLogin(mechanisms));
+                    return Err(ConnectFailure::SaslRequired(mechanisms));
                 }
                 answer?;
             }
@@ -97,22 +100,22 @@ impl Channel {
     }
 
     /// Performs the ApiVersions exchange.
-    async fn begin(stream: Stream, patience: Duration) -> Result<Channel, NoAnswer> {
+    async fn begin(stream: Stream, time_limit: Duration) -> Result<Channel, ExchangeError> {
         let about = ApiVersionsResponse::default();
         let mut channel = Channel { stream, received: BytesMut::new(), correlation_id: 0, about };
         let request = ApiVersionsRequest::default()
             .with_client_software_name(StrBytes::from_static_str("trial"))
             .with_client_software_version(StrBytes::from_static_str(env!("CARGO_PKG_VERSION")));
         let version = api::latest(ApiKey::ApiVersions);
-        let mut answer = channel.exchange(version, &request.into(), patience).await;
+        let mut answer = channel.exchange(version, &request.into(), time_limit).await;
         // An older broker replies in version 0, which may not decode as the latest version (KIP-511).
         let is_old = match &answer {
             Ok(ResponseKind::ApiVersions(about)) => about.error_code == ErrorCode::UnsupportedVersion.code(),
-            Err(NoAnswer::Malformed(_)) => true,
+            Err(ExchangeError::Malformed(_)) => true,
             _ => false,
         };
         if is_old {
-            answer = channel.exchange(0, &ApiVersionsRequest::default().into(), patience).await;
+            answer = channel.exchange(0, &ApiVersionsRequest::default().into(), time_limit).await;
         }
         match answer? {
             ResponseKind::ApiVersions(about) => channel.about = about,
@@ -122,7 +125,7 @@ impl Channel {
     }
 
     /// The highest version of an API that both sides support.
-    pub fn version(&self, key: ApiKey) -> Result<i16, Obstacle> {
+    pub fn version(&self, key: ApiKey) -> Result<i16, ConnectFailure> {
         let theirs = self.about.api_keys.iter().find(|theirs| theirs.api_key == key as i16);
         let ours = api::lookup(key).expect("we only send known APIs").versions;
         // Version 10 and later identify topics by id.
@@ -130,80 +133,80 @@ impl Channel {
         let version = theirs.map(|theirs| (theirs.min_version, theirs.max_version.min(newest)));
         match version {
             Some((least, version)) if version >= least.max(ours.min) => Ok(version),
-            _ => Err(Obstacle::Version(format!(
+            _ => Err(ConnectFailure::Version(format!(
                 "the broker does not support {key:?} in a version that Trial speaks ({ours}); Kafka 2.1 and newer do"
             ))),
         }
     }
 
     /// Sends a request in the highest common version and waits for the response.
-    pub async fn ask(&mut self, body: &RequestKind) -> Result<ResponseKind, Obstacle> {
+    pub async fn ask(&mut self, body: &RequestKind) -> Result<ResponseKind, ConnectFailure> {
         let version = self.version(request_api(body))?;
-        self.exchange(version, body, REQUEST_MAX).await.map_err(|why| why.obstacle(None))
+        self.exchange(version, body, REQUEST_MAX).await.map_err(|why| why.cause(None))
     }
 
     async fn exchange(
         &mut self,
         version: i16,
         body: &RequestKind,
-        patience: Duration,
-    ) -> Result<ResponseKind, NoAnswer> {
+        time_limit: Duration,
+    ) -> Result<ResponseKind, ExchangeError> {
         self.correlation_id += 1;
         let mut frame = BytesMut::new();
         encode_request_frame(self.correlation_id, version, CLIENT_ID, body, &mut frame)
-            .map_err(|error| NoAnswer::Malformed(error.to_string()))?;
+            .map_err(|error| ExchangeError::Malformed(error.to_string()))?;
         let answer = async {
-            self.stream.write_all(&frame).await.map_err(NoAnswer::Io)?;
-            self.stream.flush().await.map_err(NoAnswer::Io)?;
+            self.stream.write_all(&frame).await.map_err(ExchangeError::Io)?;
+            self.stream.flush().await.map_err(ExchangeError::Io)?;
             self.receive().await
         };
-        let answer = timeout(patience, answer).await.unwrap_or(Err(NoAnswer::Silent(patience)))?;
+        let answer = timeout(time_limit, answer).await.unwrap_or(Err(ExchangeError::TimedOut(time_limit)))?;
         let (correlation_id, body) = decode_response_frame(request_api(body), version, answer)
-            .map_err(|error| NoAnswer::Malformed(error.to_string()))?;
+            .map_err(|error| ExchangeError::Malformed(error.to_string()))?;
         if correlation_id != self.correlation_id {
-            return Err(NoAnswer::Malformed("the response has the wrong correlation id".to_owned()));
+            return Err(ExchangeError::Malformed("the response has the wrong correlation id".to_owned()));
         }
         Ok(body)
     }
 
-    async fn receive(&mut self) -> Result<Bytes, NoAnswer> {
+    async fn receive(&mut self) -> Result<Bytes, ExchangeError> {
         loop {
             match split(&mut self.received, FRAME_MAX) {
                 Ok(Some(frame)) => return Ok(frame),
                 Ok(None) => {}
-                Err(_) => return Err(NoAnswer::Garbled(self.received.split().freeze())),
+                Err(_) => return Err(ExchangeError::Garbled(self.received.split().freeze())),
             }
             match self.stream.read_buf(&mut self.received).await {
-                Ok(0) => return Err(NoAnswer::Closed),
+                Ok(0) => return Err(ExchangeError::Closed),
                 Ok(_) => {}
-                Err(error) => return Err(NoAnswer::Io(error)),
+                Err(error) => return Err(ExchangeError::Io(error)),
             }
         }
     }
 
-    async fn log_in(&mut self, login: &Login) -> Result<(), Obstacle> {
+    async fn log_in(&mut self, login: &Login) -> Result<(), ConnectFailure> {
         let Login { mechanism, username, password } = login;
         let name = StrBytes::from_static_str(mechanism.name());
-        let ResponseKind::SaslHandshake(shaken) =
+        let ResponseKind::SaslHandshake(handshake) =
             self.ask(&SaslHandshakeRequest::default().with_mechanism(name).into()).await?
         else {
             unreachable!("response type matches the request");
         };
-        match ErrorCode::try_from_code(shaken.error_code) {
+        match ErrorCode::try_from_code(handshake.error_code) {
             None => {}
-            Some(ErrorCode::IllegalSaslState) => return Err(Obstacle::NoLogin),
+            Some(ErrorCode::IllegalSaslState) => return Err(ConnectFailure::NoSasl),
             Some(_) => {
-                let offered = shaken.mechanisms.iter().map(ToString::to_string).collect();
-                return Err(Obstacle::Mechanism(mechanism.name().to_owned(), offered));
+                let offered = handshake.mechanisms.iter().map(ToString::to_string).collect();
+                return Err(ConnectFailure::Mechanism(mechanism.name().to_owned(), offered));
             }
         }
         let mut nonce = [0; 16];
         let random = tokio_rustls::rustls::crypto::ring::default_provider().secure_random.fill(&mut nonce);
-        random.map_err(|_| Obstacle::Io("cannot get random bytes from the OS".to_owned()))?;
+        random.map_err(|_| ConnectFailure::Io("cannot get random bytes from the OS".to_owned()))?;
         let nonce = || format!("{:032x}", u128::from_be_bytes(nonce));
         let mut client =
             SaslClient::new(*mechanism, username, password, nonce).expect("the mechanism was validated");
-        let refused = |why: &str| Obstacle::Login(username.clone(), why.to_owned());
+        let refused = |why: &str| ConnectFailure::Login(username.clone(), why.to_owned());
         let mut token = Some(client.first());
         while let Some(bytes) = token {
             let request = SaslAuthenticateRequest::default().with_auth_bytes(bytes);
@@ -211,7 +214,7 @@ impl Channel {
                 Ok(ResponseKind::SaslAuthenticate(answer)) => answer,
                 Ok(_) => unreachable!("response type matches the request"),
                 // A broker may reject a login by closing the connection.
-                Err(Obstacle::NotKafka(_)) => return Err(refused("")),
+                Err(ConnectFailure::NotKafka(_)) => return Err(refused("")),
                 Err(other) => return Err(other),
             };
             if answer.error_code != 0 {
@@ -223,20 +226,24 @@ impl Channel {
     }
 }
 
-impl NoAnswer {
-    fn obstacle(self, tls: Option<&ClientTls>) -> Obstacle {
+impl ExchangeError {
+    fn cause(self, tls: Option<&ClientTls>) -> ConnectFailure {
         match self {
-            NoAnswer::Closed => Obstacle::NotKafka("it closed the connection without responding".to_owned()),
-            NoAnswer::Silent(waited) => Obstacle::NotKafka(format!(
+            ExchangeError::Closed => {
+                ConnectFailure::NotKafka("it closed the connection without responding".to_owned())
+            }
+            ExchangeError::TimedOut(waited) => ConnectFailure::NotKafka(format!(
                 "it accepted the connection but did not respond within {} s",
                 waited.as_secs()
             )),
-            NoAnswer::Garbled(bytes) => Obstacle::NotKafka(describe(&bytes)),
-            NoAnswer::Malformed(what) => Obstacle::NotKafka(what),
-            NoAnswer::Io(error) => match of_tls(&error, tls.is_some_and(ClientTls::shows_certificate)) {
-                Some(obstacle) => obstacle,
-                None => NoAnswer::Closed.obstacle(tls),
-            },
+            ExchangeError::Garbled(bytes) => ConnectFailure::NotKafka(describe(&bytes)),
+            ExchangeError::Malformed(what) => ConnectFailure::NotKafka(what),
+            ExchangeError::Io(error) => {
+                match classify_tls_error(&error, tls.is_some_and(ClientTls::has_certificate)) {
+                    Some(cause) => cause,
+                    None => ExchangeError::Closed.cause(tls),
+                }
+            }
         }
     }
 }
@@ -255,28 +262,30 @@ fn describe(bytes: &[u8]) -> String {
 }
 
 /// Checks whether a port that failed in plaintext expects TLS.
-async fn speaks_tls(to: &Endpoint, instead: &NoAnswer) -> bool {
+async fn speaks_tls(to: &Endpoint, instead: &ExchangeError) -> bool {
     match instead {
         // A TLS alert, in any version.
-        NoAnswer::Garbled(bytes) if bytes.starts_with(&[0x15, 3]) => return true,
-        NoAnswer::Garbled(_) | NoAnswer::Malformed(_) => return false,
-        NoAnswer::Closed | NoAnswer::Silent(_) | NoAnswer::Io(_) => {}
+        ExchangeError::Garbled(bytes) if bytes.starts_with(&[0x15, 3]) => return true,
+        ExchangeError::Garbled(_) | ExchangeError::Malformed(_) => return false,
+        ExchangeError::Closed | ExchangeError::TimedOut(_) | ExchangeError::Io(_) => {}
     }
-    let Ok(stream) = reach(to, PROBE).await else { return false };
-    let tls = ClientTls::trusting_anybody();
-    match timeout(PROBE, secure(to, stream, Some(&tls))).await {
+    let Ok(stream) = reach(to, PROBE_TIMEOUT).await else { return false };
+    let tls = ClientTls::without_verification();
+    match timeout(PROBE_TIMEOUT, secure(to, stream, Some(&tls))).await {
         Ok(Ok(_)) => true,
         // Even a failed handshake shows that the port uses TLS.
-        Ok(Err(Obstacle::ClientCertificate(_) | Obstacle::Tls(_) | Obstacle::Certificate(_))) => true,
+        Ok(Err(
+            ConnectFailure::ClientCertificate(_) | ConnectFailure::Tls(_) | ConnectFailure::Certificate(_),
+        )) => true,
         _ => false,
     }
 }
 
 /// Returns the port's SASL mechanisms, or `None` if it does not use SASL.
 async fn mechanisms(to: &Endpoint, tls: Option<&ClientTls>) -> Option<Vec<String>> {
-    let stream = reach(to, PROBE).await.ok()?;
-    let stream = timeout(PROBE, secure(to, stream, tls)).await.ok()?.ok()?;
-    let mut channel = Channel::begin(stream, PROBE).await.ok()?;
+    let stream = reach(to, PROBE_TIMEOUT).await.ok()?;
+    let stream = timeout(PROBE_TIMEOUT, secure(to, stream, tls)).await.ok()?.ok()?;
+    let mut channel = Channel::begin(stream, PROBE_TIMEOUT).await.ok()?;
     // Requesting an unknown mechanism makes the broker list the enabled ones.
     let request = SaslHandshakeRequest::default().with_mechanism(StrBytes::from_static_str("NONE"));
     match channel.ask(&request.into()).await.ok()? {

@@ -13,7 +13,7 @@ use tokio::time::timeout;
 use tokio_rustls::client::TlsStream;
 use trial_node::Endpoint;
 
-use super::error::{Obstacle, of_tls};
+use super::error::{ConnectFailure, classify_tls_error};
 use super::tls::ClientTls;
 
 /// A single-threaded Tokio runtime that does not wait for pending DNS lookups when dropped.
@@ -57,10 +57,10 @@ pub enum Stream {
 pub(super) async fn connect(
     to: &Endpoint,
     tls: Option<&ClientTls>,
-    patience: Duration,
-) -> Result<Stream, Obstacle> {
-    let set_up = async { secure(to, reach(to, patience).await?, tls).await };
-    timeout(patience, set_up).await.unwrap_or(Err(Obstacle::Silent(patience)))
+    time_limit: Duration,
+) -> Result<Stream, ConnectFailure> {
+    let set_up = async { secure(to, reach(to, time_limit).await?, tls).await };
+    timeout(time_limit, set_up).await.unwrap_or(Err(ConnectFailure::TimedOut(time_limit)))
 }
 
 /// Performs the TLS handshake, if TLS is configured.
@@ -68,36 +68,36 @@ pub(super) async fn secure(
     to: &Endpoint,
     stream: TcpStream,
     tls: Option<&ClientTls>,
-) -> Result<Stream, Obstacle> {
+) -> Result<Stream, ConnectFailure> {
     let Some(tls) = tls else { return Ok(Stream::Plain(stream)) };
     match tls.connect(&to.host, stream).await {
         Ok(stream) => Ok(Stream::Tls(Box::new(stream))),
-        Err(error) => Err(of_tls(&error, tls.shows_certificate()).unwrap_or(Obstacle::NoTls)),
+        Err(error) => Err(classify_tls_error(&error, tls.has_certificate()).unwrap_or(ConnectFailure::NoTls)),
     }
 }
 
 /// Resolves the host and tries each address in order.
-pub(super) async fn reach(to: &Endpoint, patience: Duration) -> Result<TcpStream, Obstacle> {
-    let addresses = match timeout(patience, lookup_host((to.host.as_str(), to.port))).await {
+pub(super) async fn reach(to: &Endpoint, time_limit: Duration) -> Result<TcpStream, ConnectFailure> {
+    let addresses = match timeout(time_limit, lookup_host((to.host.as_str(), to.port))).await {
         Ok(Ok(addresses)) => addresses.collect::<Vec<_>>(),
-        Ok(Err(error)) => return Err(Obstacle::UnknownHost(error.to_string())),
-        Err(_) => return Err(Obstacle::UnknownHost("DNS lookup timed out".to_owned())),
+        Ok(Err(error)) => return Err(ConnectFailure::UnknownHost(error.to_string())),
+        Err(_) => return Err(ConnectFailure::UnknownHost("DNS lookup timed out".to_owned())),
     };
     // Split the timeout so that one unresponsive address cannot use all of it.
-    let each = patience / addresses.len().max(1) as u32;
-    let mut obstacle = Obstacle::UnknownHost("no addresses found".to_owned());
+    let each = time_limit / addresses.len().max(1) as u32;
+    let mut cause = ConnectFailure::UnknownHost("no addresses found".to_owned());
     for address in addresses {
-        obstacle = match timeout(each, TcpStream::connect(address)).await {
+        cause = match timeout(each, TcpStream::connect(address)).await {
             Ok(Ok(stream)) => {
-                stream.set_nodelay(true).map_err(|error| Obstacle::Io(error.to_string()))?;
+                stream.set_nodelay(true).map_err(|error| ConnectFailure::Io(error.to_string()))?;
                 return Ok(stream);
             }
-            Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused => Obstacle::Refused,
-            Ok(Err(error)) => Obstacle::Io(error.to_string()),
-            Err(_) => Obstacle::Silent(each),
+            Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused => ConnectFailure::Refused,
+            Ok(Err(error)) => ConnectFailure::Io(error.to_string()),
+            Err(_) => ConnectFailure::TimedOut(each),
         };
     }
-    Err(obstacle)
+    Err(cause)
 }
 
 impl AsyncRead for Stream {

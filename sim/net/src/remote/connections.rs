@@ -17,7 +17,7 @@ use super::software::Software;
 /// Timeout for a change to take effect, such as new topics getting leaders or a group becoming empty.
 pub(super) const CHANGE_MAX: Duration = Duration::from_secs(30);
 /// Delay between polls.
-pub(super) const AGAIN: Duration = Duration::from_millis(100);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Unwraps a response as the expected API.
 macro_rules! answer {
@@ -49,15 +49,15 @@ impl Connections {
         security: &Security,
     ) -> Result<(ClusterLook, Connections), ClusterError> {
         let mut first = first_of(bootstrap, security).await?;
-        let lost = |obstacle| {
-            let error = ConnectError { to: first.0.clone(), obstacle };
+        let lost = |cause| {
+            let error = ConnectError { to: first.0.clone(), cause };
             ClusterError::Lost { what: "fetch cluster metadata".to_owned(), error }
         };
         let metadata = first.1.ask(&MetadataRequest::default().with_topics(None).into()).await;
         let ResponseKind::Metadata(metadata) = metadata.map_err(lost)? else {
             unreachable!("response type matches the request")
         };
-        let look = looked(&metadata, Software::of(&first.1.about));
+        let look = cluster_info(&metadata, Software::of(&first.1.about));
         let mut connections = Connections {
             security: security.clone(),
             brokers: look.brokers.iter().map(|broker| (broker.id, broker.endpoint.clone())).collect(),
@@ -68,10 +68,7 @@ impl Connections {
         for (broker, to) in connections.brokers.clone() {
             let security = security.clone();
             others.spawn(async move {
-                (
-                    broker,
-                    Channel::open(&to, &security).await.map_err(|obstacle| ConnectError { to, obstacle }),
-                )
+                (broker, Channel::open(&to, &security).await.map_err(|cause| ConnectError { to, cause }))
             });
         }
         let mut unreachable = BTreeMap::new();
@@ -98,8 +95,8 @@ impl Connections {
             Some(to) => to.clone(),
             None => self.brokers.values().next().expect("a cluster has a broker").clone(),
         };
-        let lost = |obstacle| {
-            let error = ConnectError { to: to.clone(), obstacle };
+        let lost = |cause| {
+            let error = ConnectError { to: to.clone(), cause };
             ClusterError::Lost { what: what.to_owned(), error }
         };
         if let Some(mut channel) = self.open.remove(&broker)
@@ -167,7 +164,7 @@ async fn first_of(bootstrap: &[Endpoint], security: &Security) -> Result<(Endpoi
     for (at, to) in bootstrap.iter().cloned().enumerate() {
         let security = security.clone();
         tasks.spawn(async move {
-            (at, Channel::open(&to, &security).await.map_err(|obstacle| ConnectError { to, obstacle }))
+            (at, Channel::open(&to, &security).await.map_err(|cause| ConnectError { to, cause }))
         });
     }
     let mut errors = BTreeMap::new();
@@ -180,7 +177,7 @@ async fn first_of(bootstrap: &[Endpoint], security: &Security) -> Result<(Endpoi
     Err(ClusterError::Unreachable(errors.into_values().collect()))
 }
 
-fn looked(metadata: &MetadataResponse, software: Software) -> ClusterLook {
+fn cluster_info(metadata: &MetadataResponse, software: Software) -> ClusterLook {
     let brokers = metadata.brokers.iter().map(|broker| BrokerLook {
         id: broker.node_id.0,
         endpoint: Endpoint::new(broker.host.clone(), u16::try_from(broker.port).unwrap_or(0)),

@@ -18,22 +18,22 @@ pub struct ConnectError {
     /// The broker's bootstrap or advertised address.
     pub to: Endpoint,
     /// The cause.
-    pub obstacle: Obstacle,
+    pub cause: ConnectFailure,
 }
 
 /// The cause of a connection failure.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Obstacle {
+pub enum ConnectFailure {
     /// The host name does not resolve.
     UnknownHost(String),
     /// Nothing is listening on the port.
     Refused,
     /// The connection timed out.
-    Silent(Duration),
+    TimedOut(Duration),
     /// Any other I/O error.
     Io(String),
     /// The port requires TLS, but the client uses plaintext.
-    WantsTls,
+    TlsRequired,
     /// The client uses TLS, but the port is plaintext.
     NoTls,
     /// The broker's certificate failed verification.
@@ -43,9 +43,9 @@ pub enum Obstacle {
     /// Any other TLS error.
     Tls(String),
     /// The broker requires SASL. Holds the enabled mechanisms, if known.
-    WantsLogin(Vec<String>),
+    SaslRequired(Vec<String>),
     /// The client uses SASL, but the port does not.
-    NoLogin,
+    NoSasl,
     /// The SASL mechanism is disabled. Holds the requested mechanism and the enabled ones.
     Mechanism(String, Vec<String>),
     /// Authentication failed. Holds the user name and the reason.
@@ -94,59 +94,59 @@ impl fmt::Display for ConnectError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Endpoint { host, port } = &self.to;
         match host.contains(':') {
-            true => write!(f, "[{}]:{port}: {}", host.as_str(), self.obstacle),
-            false => write!(f, "{}:{port}: {}", host.as_str(), self.obstacle),
+            true => write!(f, "[{}]:{port}: {}", host.as_str(), self.cause),
+            false => write!(f, "{}:{port}: {}", host.as_str(), self.cause),
         }
     }
 }
 
-impl fmt::Display for Obstacle {
+impl fmt::Display for ConnectFailure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Obstacle::UnknownHost(what) => {
+            ConnectFailure::UnknownHost(what) => {
                 write!(f, "cannot resolve the host name ({what}); check its spelling")
             }
-            Obstacle::Refused => f.write_str(
+            ConnectFailure::Refused => f.write_str(
                 "connection refused: nothing is listening; check the port and that the broker is running",
             ),
-            Obstacle::Silent(waited) => write!(
+            ConnectFailure::TimedOut(waited) => write!(
                 f,
                 "no answer within {} s; check the address and any firewalls",
                 waited.as_secs().max(1)
             ),
-            Obstacle::Io(what) => f.write_str(what),
-            Obstacle::WantsTls => {
+            ConnectFailure::Io(what) => f.write_str(what),
+            ConnectFailure::TlsRequired => {
                 f.write_str("this port requires TLS; set security.protocol to SSL, or to SASL_SSL if you use SASL")
             }
-            Obstacle::NoTls => f.write_str(
+            ConnectFailure::NoTls => f.write_str(
                 "this port does not use TLS; set security.protocol to PLAINTEXT, or to SASL_PLAINTEXT if you use SASL",
             ),
-            Obstacle::Certificate(what) => write!(f, "the broker's certificate {what}"),
-            Obstacle::ClientCertificate(what) => f.write_str(what),
-            Obstacle::Tls(what) => write!(f, "the TLS handshake failed: {what}"),
-            Obstacle::WantsLogin(mechanisms) => {
+            ConnectFailure::Certificate(what) => write!(f, "the broker's certificate {what}"),
+            ConnectFailure::ClientCertificate(what) => f.write_str(what),
+            ConnectFailure::Tls(what) => write!(f, "the TLS handshake failed: {what}"),
+            ConnectFailure::SaslRequired(mechanisms) => {
                 f.write_str("the broker requires authentication; set security.protocol to SASL_PLAINTEXT (SASL_SSL with TLS)")?;
                 match mechanisms.is_empty() {
                     true => f.write_str(", sasl.mechanism and sasl.jaas.config"),
                     false => write!(f, ", sasl.mechanism to one of {}, and sasl.jaas.config", mechanisms.join(", ")),
                 }
             }
-            Obstacle::NoLogin => f.write_str(
+            ConnectFailure::NoSasl => f.write_str(
                 "this port does not use SASL; set security.protocol to PLAINTEXT (SSL with TLS), or use another port",
             ),
-            Obstacle::Mechanism(wanted, offered) => write!(
+            ConnectFailure::Mechanism(wanted, offered) => write!(
                 f,
                 "{wanted} is not enabled on this port; set sasl.mechanism to one of {}",
                 offered.join(", ")
             ),
-            Obstacle::Login(user, why) => {
+            ConnectFailure::Login(user, why) => {
                 write!(f, "authentication failed for {user:?}; check the user name, password and mechanism")?;
                 if why.is_empty() { Ok(()) } else { write!(f, " (the broker says: {why})") }
             }
-            Obstacle::NotKafka(what) => {
+            ConnectFailure::NotKafka(what) => {
                 write!(f, "not a Kafka client port: {what}; check the host and port")
             }
-            Obstacle::Version(what) => f.write_str(what),
+            ConnectFailure::Version(what) => f.write_str(what),
         }
     }
 }
@@ -159,7 +159,7 @@ impl fmt::Display for ClusterError {
             ClusterError::Unreachable(errors) => match &errors[..] {
                 [one] => one.fmt(f),
                 // Report a shared cause only once.
-                [first, rest @ ..] if rest.iter().all(|error| error.obstacle == first.obstacle) => {
+                [first, rest @ ..] if rest.iter().all(|error| error.cause == first.cause) => {
                     let others: Vec<String> = rest.iter().map(|error| error.to.to_string()).collect();
                     write!(f, "{first} (same error for {})", others.join(", "))
                 }
@@ -181,27 +181,27 @@ impl fmt::Display for ClusterError {
 }
 
 /// Classifies a TLS error. Returns `None` if the peer might not be using TLS at all.
-pub(super) fn of_tls(error: &io::Error, shows_certificate: bool) -> Option<Obstacle> {
+pub(super) fn classify_tls_error(error: &io::Error, has_certificate: bool) -> Option<ConnectFailure> {
     let Some(known) = error.get_ref().and_then(|error| error.downcast_ref::<rustls::Error>()) else {
         return match error.kind() {
             io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset | io::ErrorKind::BrokenPipe => None,
-            _ => Some(Obstacle::Io(error.to_string())),
+            _ => Some(ConnectFailure::Io(error.to_string())),
         };
     };
     Some(match known {
         rustls::Error::InvalidMessage(InvalidMessage::InvalidContentType) => return None,
-        rustls::Error::InvalidCertificate(why) => Obstacle::Certificate(certificate(why)),
-        rustls::Error::AlertReceived(alert) => return Some(alerted(*alert, shows_certificate)),
-        other => Obstacle::Tls(other.to_string()),
+        rustls::Error::InvalidCertificate(why) => ConnectFailure::Certificate(certificate(why)),
+        rustls::Error::AlertReceived(alert) => return Some(alerted(*alert, has_certificate)),
+        other => ConnectFailure::Tls(other.to_string()),
     })
 }
 
 /// Explains a TLS alert from the broker.
-fn alerted(alert: AlertDescription, shows_certificate: bool) -> Obstacle {
+fn alerted(alert: AlertDescription, has_certificate: bool) -> ConnectFailure {
     use AlertDescription as Alert;
     match alert {
         // Java reports a missing certificate as a bad one.
-        Alert::CertificateRequired | Alert::BadCertificate if !shows_certificate => Obstacle::ClientCertificate(
+        Alert::CertificateRequired | Alert::BadCertificate if !has_certificate => ConnectFailure::ClientCertificate(
             "the broker requires a client certificate; add ssl.keystore.location and ssl.keystore.password".to_owned(),
         ),
         Alert::CertificateRequired
@@ -211,17 +211,17 @@ fn alerted(alert: AlertDescription, shows_certificate: bool) -> Obstacle {
         | Alert::CertificateExpired
         | Alert::CertificateRevoked
         | Alert::UnsupportedCertificate
-        | Alert::AccessDenied => Obstacle::ClientCertificate(format!(
+        | Alert::AccessDenied => ConnectFailure::ClientCertificate(format!(
             "the broker rejected the client certificate ({alert:?}); check ssl.keystore.location, and that the broker trusts \
              the certificate's issuer"
         )),
-        Alert::ProtocolVersion => Obstacle::Tls(
+        Alert::ProtocolVersion => ConnectFailure::Tls(
             "no common TLS version (1.2 or 1.3); check ssl.enabled.protocols".to_owned(),
         ),
-        Alert::HandshakeFailure => Obstacle::Tls(
+        Alert::HandshakeFailure => ConnectFailure::Tls(
             "the broker accepts none of the cipher suites, or requires a client certificate (ssl.keystore.location)".to_owned(),
         ),
-        other => Obstacle::Tls(format!("the broker sent the alert {other:?}")),
+        other => ConnectFailure::Tls(format!("the broker sent the alert {other:?}")),
     }
 }
 

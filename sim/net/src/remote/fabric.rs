@@ -15,7 +15,7 @@ use trial_node::{Endpoint, Time};
 
 use super::alarm::Alarm;
 use super::connect::{Reactor, Stream, connect};
-use super::error::{ConnectError, Obstacle, of_tls};
+use super::error::{ConnectError, ConnectFailure, classify_tls_error};
 use super::tls::ClientTls;
 use crate::engine::fabric::{Fabric, ToDriver};
 use crate::engine::kernel::{Call, Event, Kernel, Stack};
@@ -45,12 +45,12 @@ pub struct Remote {
 /// Recent connection errors, oldest first.
 type Errors = Rc<RefCell<VecDeque<ConnectError>>>;
 
-fn note(errors: &Errors, to: Endpoint, obstacle: Obstacle) {
+fn note(errors: &Errors, to: Endpoint, cause: ConnectFailure) {
     let mut errors = errors.borrow_mut();
     if errors.len() >= ERRORS_MAX {
         errors.pop_front();
     }
-    errors.push_back(ConnectError { to, obstacle });
+    errors.push_back(ConnectError { to, cause });
 }
 
 /// The sockets of one host.
@@ -72,12 +72,12 @@ impl Stack for Sockets {
     }
 
     async fn connect(&self, to: &Endpoint) -> io::Result<Stream> {
-        connect(to, self.tls.as_ref(), SETUP_MAX).await.map_err(|obstacle| {
-            let kind = match obstacle {
-                Obstacle::Silent(_) => ErrorKind::TimedOut,
+        connect(to, self.tls.as_ref(), SETUP_MAX).await.map_err(|cause| {
+            let kind = match cause {
+                ConnectFailure::TimedOut(_) => ErrorKind::TimedOut,
                 _ => ErrorKind::ConnectionRefused,
             };
-            note(&self.errors, to.clone(), obstacle);
+            note(&self.errors, to.clone(), cause);
             kind.into()
         })
     }
@@ -85,8 +85,8 @@ impl Stack for Sockets {
     /// In TLS 1.3, a rejected client certificate only shows up on the first read.
     fn lost(&self, to: &Endpoint, error: &io::Error) {
         let Some(tls) = &self.tls else { return };
-        if let Some(obstacle) = of_tls(error, tls.shows_certificate()) {
-            note(&self.errors, to.clone(), obstacle);
+        if let Some(cause) = classify_tls_error(error, tls.has_certificate()) {
+            note(&self.errors, to.clone(), cause);
         }
     }
 }
@@ -193,7 +193,7 @@ impl Fabric for Remote {
 
     fn garbled(&mut self, peer: Option<&Endpoint>, what: String) -> Result<(), String> {
         let peer = peer.ok_or("unexpected inbound connection on a client host")?;
-        note(&self.errors, peer.clone(), Obstacle::NotKafka(what));
+        note(&self.errors, peer.clone(), ConnectFailure::NotKafka(what));
         Ok(())
     }
 }

@@ -8,11 +8,11 @@ use trial_wire::messages::{
 };
 use trial_wire::{ApiKey, ErrorCode, StrBytes};
 
-use super::connections::{AGAIN, CHANGE_MAX, Connections, answer};
+use super::connections::{CHANGE_MAX, Connections, POLL_INTERVAL, answer};
 use super::error::ClusterError;
 
 /// The member epoch that signals leaving the group (KIP-848).
-const LEAVES: i32 = -1;
+const LEAVE_EPOCH: i32 = -1;
 
 impl Connections {
     pub async fn groups(&mut self) -> Result<Vec<String>, ClusterError> {
@@ -60,7 +60,7 @@ impl Connections {
                 Some(error) if error.is_retriable() && Instant::now() < deadline => {}
                 _ => return Err(self.refused(what, code, None)),
             }
-            sleep(AGAIN).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 
@@ -122,7 +122,7 @@ impl Connections {
             let request = ConsumerGroupHeartbeatRequest::default()
                 .with_group_id(group.clone())
                 .with_member_id(member.member_id)
-                .with_member_epoch(LEAVES);
+                .with_member_epoch(LEAVE_EPOCH);
             self.ask(coordinator, what, &request.into()).await?;
         }
         Ok(())

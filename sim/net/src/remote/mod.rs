@@ -28,7 +28,7 @@ mod trust;
 
 pub use bootstrap::bootstrap;
 pub use cluster::{BrokerLook, ClusterAdmin, ClusterLook, LogDir, NewTopic, TopicLook, look};
-pub use error::{ClusterError, ConnectError, Obstacle};
+pub use error::{ClusterError, ConnectError, ConnectFailure};
 pub use fabric::Remote;
 pub use security::{ClientProperties, PropertiesError, Property, Security};
 pub use software::Software;

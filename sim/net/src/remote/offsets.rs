@@ -103,10 +103,10 @@ impl Connections {
         let mut tries = 0;
         loop {
             match self.ask_committed_offsets(group).await {
-                Err(error) if is_settling(&error) && tries < SETTLES.0 => tries += 1,
+                Err(error) if is_coordinator_starting(&error) && tries < COORDINATOR_RETRIES.0 => tries += 1,
                 outcome => return outcome,
             }
-            tokio::time::sleep(SETTLES.1).await;
+            tokio::time::sleep(COORDINATOR_RETRIES.1).await;
         }
     }
 
@@ -114,10 +114,10 @@ impl Connections {
         let mut tries = 0;
         loop {
             match self.ask_to_commit_offsets(group, offsets).await {
-                Err(error) if is_settling(&error) && tries < SETTLES.0 => tries += 1,
+                Err(error) if is_coordinator_starting(&error) && tries < COORDINATOR_RETRIES.0 => tries += 1,
                 outcome => return outcome,
             }
-            tokio::time::sleep(SETTLES.1).await;
+            tokio::time::sleep(COORDINATOR_RETRIES.1).await;
         }
     }
 
@@ -202,10 +202,10 @@ impl Connections {
 }
 
 /// Retry count and delay while the coordinator starts up, as it must for a cluster's first group.
-const SETTLES: (u32, Duration) = (100, Duration::from_millis(100));
+const COORDINATOR_RETRIES: (u32, Duration) = (100, Duration::from_millis(100));
 
 /// Returns true if the coordinator is not ready yet.
-fn is_settling(error: &ClusterError) -> bool {
+fn is_coordinator_starting(error: &ClusterError) -> bool {
     use ErrorCode::{CoordinatorLoadInProgress, CoordinatorNotAvailable, NotCoordinator};
     let codes = [CoordinatorLoadInProgress, CoordinatorNotAvailable, NotCoordinator];
     matches!(error, ClusterError::Refused { code: Some(code), .. } if codes.contains(code))

@@ -218,7 +218,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_escaped_is_read(key in "[^\\x00]{1,9}", value in "[^\\x00]{0,20}") {
+        fn escapes_round_trip(key in "[^\\x00]{1,9}", value in "[^\\x00]{0,20}") {
             let escape = |text: &str| -> String {
                 text.encode_utf16().map(|unit| format!("\\u{unit:04x}")).collect()
             };
@@ -227,7 +227,7 @@ mod tests {
         }
 
         #[test]
-        fn any_bytes_are_read_without_harm(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
+        fn arbitrary_bytes_do_not_panic(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
             if let Ok(entries) = parse(&bytes) {
                 prop_assert!(entries.iter().all(|entry| entry.line >= 1));
             }

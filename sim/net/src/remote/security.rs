@@ -12,7 +12,7 @@ use super::bootstrap::bootstrap;
 use super::certificates::{IdentitySettings, Trust, read};
 use super::properties::{self, Entry, Malformed};
 use super::tls::{ClientTls, Suites, Versions};
-use super::trust::Checked;
+use super::trust::Verification;
 
 /// A client's TLS and SASL settings. Defaults to `PLAINTEXT`.
 #[derive(Clone, Debug, Default)]
@@ -134,7 +134,7 @@ impl ClientProperties {
 }
 
 /// Property prefixes that this module handles.
-const OURS: [&str; 4] = ["security.", "ssl.", "sasl.", "enable.ssl."];
+const SECURITY_PREFIXES: [&str; 4] = ["security.", "ssl.", "sasl.", "enable.ssl."];
 
 /// Known properties, for spelling suggestions.
 const KNOWN: [&str; 29] = [
@@ -170,7 +170,7 @@ const KNOWN: [&str; 29] = [
 ];
 
 /// Ignored prefixes, which only matter to a JVM or to unsupported mechanisms.
-const WITHOUT_EFFECT: [&str; 16] = [
+const IGNORED_PREFIXES: [&str; 16] = [
     "sasl.kerberos.",
     "sasl.login.connect.",
     "sasl.login.read.",
@@ -228,10 +228,10 @@ impl Reader {
         {
             return Err(at(entry, "config providers are not supported here; write the value itself"));
         }
-        let is_ours = |name: &str| OURS.iter().any(|begin| name.starts_with(begin));
+        let is_ours = |name: &str| SECURITY_PREFIXES.iter().any(|begin| name.starts_with(begin));
         let mut rest = BTreeMap::new();
         for (name, entry) in self.0 {
-            if WITHOUT_EFFECT.iter().any(|begin| name.starts_with(begin)) {
+            if IGNORED_PREFIXES.iter().any(|begin| name.starts_with(begin)) {
                 continue;
             }
             if is_ours(&name) {
@@ -315,20 +315,20 @@ impl Reader {
             Some(entry) => Suites::parse(&entry.value).map_err(|what| at(entry, what))?,
         };
         let checked = match (&verifies, &names) {
-            (Some(entry), _) if entry.value.eq_ignore_ascii_case("false") => Checked::Nothing,
+            (Some(entry), _) if entry.value.eq_ignore_ascii_case("false") => Verification::Nothing,
             (Some(entry), _) if !entry.value.eq_ignore_ascii_case("true") => {
                 return Err(at(entry, "write true or false"));
             }
             (_, Some(entry)) => match entry.value.to_ascii_lowercase().as_str() {
-                "" | "none" => Checked::Signer,
-                "https" => Checked::All,
+                "" | "none" => Verification::Signer,
+                "https" => Verification::All,
                 _ => {
                     return Err(at(entry, "use https, or an empty value to skip host name verification"));
                 }
             },
-            _ => Checked::All,
+            _ => Verification::All,
         };
-        let authorities = if checked == Checked::Nothing { Vec::new() } else { trust.open()? };
+        let authorities = if checked == Verification::Nothing { Vec::new() } else { trust.open()? };
         let (identity, line) = match identity {
             None => (None, 0),
             Some(settings) => (Some(settings.open()?), settings.entry.line),

@@ -16,7 +16,7 @@ use tokio_rustls::rustls::{
 };
 
 use super::store::Identity;
-use super::trust::{Checked, Verifier};
+use super::trust::{Verification, Verifier};
 
 /// `ssl.enabled.protocols`.
 pub(super) struct Versions(Vec<&'static SupportedProtocolVersion>);
@@ -75,7 +75,7 @@ impl Suites {
 #[derive(Clone)]
 pub struct ClientTls {
     connector: TlsConnector,
-    shows_certificate: bool,
+    has_certificate: bool,
 }
 
 impl fmt::Debug for ClientTls {
@@ -88,7 +88,7 @@ impl ClientTls {
     /// Trusts certificates signed by `authorities`, and presents `identity` if the broker asks for one.
     pub(super) fn new(
         authorities: Vec<CertificateDer<'static>>,
-        checked: Checked,
+        checked: Verification,
         identity: Option<Identity>,
         Versions(versions): &Versions,
         Suites(suites): &Suites,
@@ -99,7 +99,7 @@ impl ClientTls {
         let config = config
             .map_err(|_| "no suite in ssl.cipher.suites works with ssl.enabled.protocols".to_owned())?;
         let config = config.dangerous().with_custom_certificate_verifier(Arc::new(verifier));
-        let shows_certificate = identity.is_some();
+        let has_certificate = identity.is_some();
         let config = match identity {
             None => config.with_no_client_auth(),
             Some(Identity { chain, key }) => {
@@ -116,18 +116,18 @@ impl ClientTls {
                 })?
             }
         };
-        Ok(ClientTls { connector: TlsConnector::from(Arc::new(config)), shows_certificate })
+        Ok(ClientTls { connector: TlsConnector::from(Arc::new(config)), has_certificate })
     }
 
     /// Disables verification. Only for probes, which send no secrets.
-    pub(super) fn trusting_anybody() -> ClientTls {
-        ClientTls::new(vec![], Checked::Nothing, None, &Versions::default(), &Suites::default())
+    pub(super) fn without_verification() -> ClientTls {
+        ClientTls::new(vec![], Verification::Nothing, None, &Versions::default(), &Suites::default())
             .expect("the defaults are valid")
     }
 
     /// Returns true if a client certificate is configured.
-    pub(super) fn shows_certificate(&self) -> bool {
-        self.shows_certificate
+    pub(super) fn has_certificate(&self) -> bool {
+        self.has_certificate
     }
 
     /// Performs the handshake. `host` is a name or an IP address.

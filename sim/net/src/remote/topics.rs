@@ -8,7 +8,7 @@ use trial_wire::messages::{CreateTopicsRequest, DeleteTopicsRequest, MetadataReq
 use trial_wire::{ApiKey, ErrorCode, RequestKind, StrBytes, TopicName};
 
 use super::cluster::NewTopic;
-use super::connections::{AGAIN, CHANGE_MAX, Connections, answer, text};
+use super::connections::{CHANGE_MAX, Connections, POLL_INTERVAL, answer, text};
 use super::error::ClusterError;
 
 impl Connections {
@@ -49,7 +49,7 @@ impl Connections {
                 );
                 return Err(ClusterError::Refused { what: format!("create topic {waits}"), code: None, why });
             }
-            sleep(AGAIN).await;
+            sleep(POLL_INTERVAL).await;
         }
         Ok(())
     }

@@ -42,7 +42,7 @@ pub(super) struct Untrusted {
 
 /// The checks to run on a broker's certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Checked {
+pub(super) enum Verification {
     /// Verify the chain and the host name.
     All,
     /// Verify only the chain (empty `ssl.endpoint.identification.algorithm`).
@@ -56,7 +56,7 @@ pub(super) enum Checked {
 pub(super) struct Verifier {
     authorities: Vec<CertificateDer<'static>>,
     roots: RootCertStore,
-    checked: Checked,
+    checked: Verification,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
@@ -64,7 +64,7 @@ impl Verifier {
     /// Trusts `authorities` and any certificate they have signed.
     pub fn new(
         authorities: Vec<CertificateDer<'static>>,
-        checked: Checked,
+        checked: Verification,
         algorithms: WebPkiSupportedAlgorithms,
     ) -> Verifier {
         let mut roots = RootCertStore::empty();
@@ -84,7 +84,7 @@ impl Verifier {
             return check_time(&read, now);
         }
         if read.tbs_certificate().version() == Version::V1 || is_authority(&read) {
-            return self.check_by_hand(&read, between, now, CHAIN_MAX);
+            return self.check_chain(&read, between, now, CHAIN_MAX);
         }
         let certificate = ParsedCertificate::try_from(certificate)?;
         let algorithms = self.algorithms.all;
@@ -92,7 +92,7 @@ impl Verifier {
     }
 
     /// Walks the chain of a certificate that `webpki` rejects as a server certificate.
-    fn check_by_hand(
+    fn check_chain(
         &self,
         certificate: &Certificate,
         between: &[CertificateDer<'_>],
@@ -107,7 +107,7 @@ impl Verifier {
         }
         let mut between_read = between.iter().filter_map(|signer| parsed(signer).ok());
         match between_read.find(|signer| is_authority(signer) && signs(signer)) {
-            Some(signer) if longest > 0 => self.check_by_hand(&signer, between, now, longest - 1),
+            Some(signer) if longest > 0 => self.check_chain(&signer, between, now, longest - 1),
             _ => Err(CertificateError::UnknownIssuer.into()),
         }
     }
@@ -150,7 +150,7 @@ impl ServerCertVerifier for Verifier {
         _ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        if self.checked != Checked::Nothing {
+        if self.checked != Verification::Nothing {
             self.check_signer(end_entity, intermediates, now).map_err(|error| match error {
                 Error::InvalidCertificate(CertificateError::UnknownIssuer) => {
                     let issuer = parsed(end_entity).map(|read| read.tbs_certificate().issuer().to_string());
@@ -160,7 +160,7 @@ impl ServerCertVerifier for Verifier {
                 error => error,
             })?;
         }
-        if self.checked == Checked::All {
+        if self.checked == Verification::All {
             check_name(end_entity, server_name)?;
         }
         Ok(ServerCertVerified::assertion())
@@ -285,7 +285,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_star_stands_for_one_part_of_a_name() {
+    fn wildcard_matches_one_label() {
         assert!(covers("Kafka-1.example.com", "kafka-1.example.com"));
         assert!(covers("*.example.com", "kafka-1.example.com."));
         assert!(!covers("*.example.com", "a.b.example.com"));

@@ -109,7 +109,7 @@ pub fn replay<R: Read, C: Cluster>(
             Entry::Outcome(outcome) => ending = Ending::Whole(outcome),
             input => {
                 inputs += 1;
-                if let Err(what) = put_in(input, cluster, brokers) {
+                if let Err(what) = apply_input(input, cluster, brokers) {
                     let checkpoint = first_difference(&checkpoints, cluster);
                     return Err(ReplayError::Parted { at: cluster.now(), input: inputs, what, checkpoint });
                 }
@@ -120,7 +120,7 @@ pub fn replay<R: Read, C: Cluster>(
 }
 
 /// Applies one input. Fails if the cluster does not accept it as it did in the recording.
-fn put_in(input: Entry, cluster: &mut impl Cluster, brokers: &[Endpoint]) -> Result<(), String> {
+fn apply_input(input: Entry, cluster: &mut impl Cluster, brokers: &[Endpoint]) -> Result<(), String> {
     match input {
         Entry::Connect { conn, broker, port, .. } => {
             let Some(to) = brokers.get(broker as usize) else {

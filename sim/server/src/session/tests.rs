@@ -65,7 +65,7 @@ fn read(bytes: &[u8]) -> (Vec<Entry>, Option<SessionError>) {
 
 proptest! {
     #[test]
-    fn what_is_written_is_read(header in any::<String>(), entries in vec(entry(), 0..20)) {
+    fn entries_round_trip(header in any::<String>(), entries in vec(entry(), 0..20)) {
         let (found, error) = read(&file(&header, &entries).0);
         prop_assert!(error.is_none(), "{error:?}");
         prop_assert_eq!(&found[0], &Entry::Header(header));
@@ -73,7 +73,7 @@ proptest! {
     }
 
     #[test]
-    fn of_a_file_that_is_cut_all_whole_entries_are_read(
+    fn truncated_file_yields_all_complete_entries(
         entries in vec(entry(), 1..10),
         cut in any::<prop::sample::Index>(),
     ) {
@@ -91,7 +91,7 @@ proptest! {
     }
 
     #[test]
-    fn a_bit_that_has_flipped_is_found(
+    fn bit_flips_are_detected(
         entries in vec(entry(), 1..10),
         place in any::<prop::sample::Index>(),
         bit in 0..8_u8,
@@ -106,7 +106,7 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_are_read_without_harm(bytes in vec(any::<u8>(), 0..200)) {
+    fn arbitrary_bytes_do_not_panic(bytes in vec(any::<u8>(), 0..200)) {
         let start = [&MAGIC[..], &VERSION.to_be_bytes()].concat();
         read(&bytes);
         read(&[start, bytes].concat());
@@ -114,7 +114,7 @@ proptest! {
 }
 
 #[test]
-fn what_is_no_session_is_told_apart() {
+fn invalid_files_have_distinct_errors() {
     let error = |bytes: &[u8]| read(bytes).1.expect("the input is invalid").to_string();
     assert_eq!(error(b"name = \"x\"\n"), "not a recorded session: it does not begin with \"TRIALSES\"");
     assert_eq!(error(b"TRIALSES\0\0\0\x09"), "unsupported session format version 9; expected version 1");

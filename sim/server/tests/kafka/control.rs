@@ -5,7 +5,7 @@ use std::net::{SocketAddr, TcpStream};
 
 use trial_server::{Doors, Server};
 
-use super::{Running, brokers};
+use super::{TestServer, brokers};
 
 /// Sends a request; returns the status and the body.
 pub fn ask(control: SocketAddr, line: &str, headers: &str, body: &str) -> (u16, String) {
@@ -23,8 +23,8 @@ pub fn ask(control: SocketAddr, line: &str, headers: &str, body: &str) -> (u16, 
 }
 
 #[test]
-fn an_operator_sees_the_cluster_and_is_obeyed() {
-    let server = Running::start();
+fn control_api_returns_state_and_runs_commands() {
+    let server = TestServer::start();
     let ask = |line: &str, body: &str| ask(server.control, line, "", body);
     let (status, state) = ask("GET /state", "");
     assert!(status == 200 && state.starts_with("{\"time_ns\":"), "{status} {state}");
@@ -36,13 +36,13 @@ fn an_operator_sees_the_cluster_and_is_obeyed() {
     assert_eq!(ask("GET /fault/x", "").0, 404);
     assert_eq!(ask("POST /fault", &"x".repeat(1 << 17)).0, 400);
     assert_eq!(ask("POST /stop", ""), (200, "{\"stopping\":true}".to_owned()));
-    let Running { server, .. } = server;
+    let TestServer { server, .. } = server;
     server.join().expect("the order ends it");
 }
 
 #[test]
-fn web_pages_have_no_say() {
-    let server = Running::start();
+fn requests_with_an_origin_are_rejected() {
+    let server = TestServer::start();
     let (status, _) = ask(server.control, "POST /stop", "Origin: http://evil.example\r\n", "");
     assert_eq!(status, 403);
     assert_eq!(ask(server.control, "GET /state", "", "").0, 200, "it still runs");
@@ -50,7 +50,7 @@ fn web_pages_have_no_say() {
 }
 
 #[test]
-fn the_line_is_for_this_machine_only() {
+fn control_api_is_loopback_only() {
     let server =
         Server::bind(SocketAddr::from(([127, 0, 0, 1], 0)), Doors::open(brokers())).expect("ports are free");
     let error = server.control(SocketAddr::from(([0, 0, 0, 0], 0))).expect_err("everybody could reach it");

@@ -9,13 +9,13 @@ use rcgen::{
     date_time_ymd,
 };
 use trial_net::remote::{
-    ClientProperties, ClusterAdmin, ClusterError, NewTopic, Obstacle, Security, bootstrap, look,
+    ClientProperties, ClusterAdmin, ClusterError, ConnectFailure, NewTopic, Security, bootstrap, look,
 };
 use trial_node::Endpoint;
 use trial_server::{Doors, TimeScale, Tls};
 use trial_wire::ErrorCode;
 
-use super::{Plain, Running, brokers};
+use super::{TestCluster, TestServer, brokers};
 
 fn at(address: SocketAddr) -> Endpoint {
     Endpoint::new(address.ip().to_string(), address.port())
@@ -27,11 +27,11 @@ fn security(properties: &str) -> Security {
 }
 
 /// Returns the reason a connection to `to` fails.
-fn obstacle(to: SocketAddr, properties: &str) -> Obstacle {
+fn cause(to: SocketAddr, properties: &str) -> ConnectFailure {
     match look(&[at(to)], &security(properties)) {
         Err(ClusterError::Unreachable(errors)) => {
             assert_eq!(errors[0].to, at(to));
-            errors[0].obstacle.clone()
+            errors[0].cause.clone()
         }
         other => panic!("{other:?}"),
     }
@@ -42,8 +42,8 @@ fn topic(name: &str, replication_factor: i16) -> NewTopic {
 }
 
 #[test]
-fn a_guest_sees_the_cluster_and_leaves_nothing_behind() {
-    let server = Running::start();
+fn admin_inspects_the_cluster_and_cleans_up() {
+    let server = TestServer::start();
     let list: Vec<Endpoint> = server.addresses.iter().copied().map(at).collect();
     let mut admin = ClusterAdmin::connect(&list[1..2], &Security::default()).expect("it is a cluster");
     let seen = admin.look();
@@ -84,31 +84,31 @@ const LOGIN: &str =
     "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username=alice\nsasl.password=secret\n";
 
 /// A cluster that requires SASL, in which alice is denied by default.
-fn private_cluster() -> Plain {
+fn private_cluster() -> TestCluster {
     let properties = [
         ("sasl.enabled.mechanisms", "PLAIN"),
         ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
         ("super.users", "User:root"),
     ];
-    Plain::with(&properties, &[("alice", "secret"), ("root", "secret")])
+    TestCluster::with(&properties, &[("alice", "secret"), ("root", "secret")])
 }
 
-fn private_doors() -> Doors {
+fn private_listeners() -> Doors {
     let clients = (1..=3).map(|id| Endpoint::new(format!("broker-{id}"), 9094)).collect();
     Doors { other_ports: vec![9092], ..Doors::open(clients) }
 }
 
 #[test]
-fn who_is_not_let_in_is_told_why() {
-    let server = Running::at(private_doors(), |server| {
+fn auth_failures_report_the_reason() {
+    let server = TestServer::at(private_listeners(), |server| {
         server.run(&mut private_cluster(), TimeScale::default()).expect("the cluster keeps running")
     });
     let to = server.addresses[0];
     let mechanisms = vec!["PLAIN".to_owned()];
-    assert_eq!(obstacle(to, ""), Obstacle::WantsLogin(mechanisms.clone()));
+    assert_eq!(cause(to, ""), ConnectFailure::SaslRequired(mechanisms.clone()));
     let scram = LOGIN.replace("PLAIN\n", "SCRAM-SHA-256\n");
-    assert_eq!(obstacle(to, &scram), Obstacle::Mechanism("SCRAM-SHA-256".to_owned(), mechanisms));
-    let wrong = obstacle(to, &LOGIN.replace("secret", "Secret")).to_string();
+    assert_eq!(cause(to, &scram), ConnectFailure::Mechanism("SCRAM-SHA-256".to_owned(), mechanisms));
+    let wrong = cause(to, &LOGIN.replace("secret", "Secret")).to_string();
     assert!(
         wrong.starts_with("authentication failed for \"alice\"; check the user name, password"),
         "{wrong}"
@@ -125,14 +125,14 @@ fn who_is_not_let_in_is_told_why() {
     );
     server.end();
 
-    let open = Running::start();
-    assert_eq!(obstacle(open.addresses[0], LOGIN), Obstacle::NoLogin);
+    let open = TestServer::start();
+    assert_eq!(cause(open.addresses[0], LOGIN), ConnectFailure::NoSasl);
     open.end();
 }
 
 /// Options for a TLS test cluster.
 #[derive(Clone, Copy, Default)]
-pub struct Made {
+pub struct TlsOptions {
     pub expired: bool,
     /// Issue the certificate for this host instead of 127.0.0.1.
     pub name: Option<&'static str>,
@@ -145,7 +145,7 @@ pub struct Made {
 }
 
 /// Starts a TLS cluster. Also returns the path of its CA certificate.
-pub fn secured(folder: &Path, made: Made) -> (Running, String) {
+pub fn secured(folder: &Path, made: TlsOptions) -> (TestServer, String) {
     let key = || KeyPair::generate().expect("there is randomness");
     let mut params = CertificateParams::new(vec![]).expect("no names");
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
@@ -172,33 +172,33 @@ pub fn secured(folder: &Path, made: Made) -> (Running, String) {
     std::fs::write(file("key"), key.serialize_pem()).expect("it can be written");
     std::fs::write(file("ca"), if made.own { signed } else { authority.pem() }).expect("it can be written");
     let tls = Tls::open(&file("crt"), &file("key"), None).expect("the files are good");
-    let doors = if made.login { private_doors() } else { Doors::open(brokers()) };
-    let server = Running::at(doors, move |server| {
+    let doors = if made.login { private_listeners() } else { Doors::open(brokers()) };
+    let server = TestServer::at(doors, move |server| {
         server.speak_tls(tls);
-        let mut cluster = if made.login { private_cluster() } else { Plain::new() };
+        let mut cluster = if made.login { private_cluster() } else { TestCluster::new() };
         server.run(&mut cluster, TimeScale::default()).expect("the cluster keeps running")
     });
     (server, format!("security.protocol=SSL\nssl.ca.location={}\n", file("ca").display()))
 }
 
 #[test]
-fn certificates_count_as_they_do_for_java() {
+fn certificate_verification_matches_java() {
     let folder = tempfile::tempdir().expect("a folder for the test");
-    let told = |made: Made, more: &str| {
+    let told = |made: TlsOptions, more: &str| {
         let (server, trusting) = secured(folder.path(), made);
         let seen = look(&[at(server.addresses[0])], &security(&format!("{trusting}{more}")));
         server.end();
         seen.err().map(|error| error.to_string().split_once(": ").expect("an address is first").1.to_owned())
     };
     let any_name = "ssl.endpoint.identification.algorithm=\n";
-    assert_eq!(told(Made::default(), ""), None);
-    assert_eq!(told(Made { own: true, ..Made::default() }, ""), None);
-    let expired = Made { expired: true, ..Made::default() };
+    assert_eq!(told(TlsOptions::default(), ""), None);
+    assert_eq!(told(TlsOptions { own: true, ..TlsOptions::default() }, ""), None);
+    let expired = TlsOptions { expired: true, ..TlsOptions::default() };
     let expected = "the broker's certificate has expired (2020-02-29T00:00:00Z); renew it on the broker";
     assert_eq!(told(expired, ""), Some(expected.to_owned()));
-    assert_eq!(told(Made { own: true, ..expired }, any_name), Some(expected.to_owned()));
+    assert_eq!(told(TlsOptions { own: true, ..expired }, any_name), Some(expected.to_owned()));
     for common in [false, true] {
-        let other = Made { name: Some("kafka.example"), common, ..Made::default() };
+        let other = TlsOptions { name: Some("kafka.example"), common, ..TlsOptions::default() };
         let expected = "the broker's certificate is for kafka.example, not this address";
         assert!(told(other, "").is_some_and(|told| told.starts_with(expected)), "{:?}", told(other, ""));
         assert_eq!(told(other, any_name), None);
@@ -206,29 +206,29 @@ fn certificates_count_as_they_do_for_java() {
 }
 
 #[test]
-fn whoever_speaks_another_way_than_the_port_is_told() {
+fn security_protocol_mismatch_is_diagnosed() {
     let folder = tempfile::tempdir().expect("a folder for the test");
-    let (server, trusting) = secured(folder.path(), Made::default());
+    let (server, trusting) = secured(folder.path(), TlsOptions::default());
     let to = server.addresses[0];
-    assert_eq!(obstacle(to, ""), Obstacle::WantsTls);
+    assert_eq!(cause(to, ""), ConnectFailure::TlsRequired);
     let nobody =
         include_str!("../../src/remote/store/samples/client.pem").replace('\r', "").replace('\n', " ");
     let untrusting = format!("security.protocol=SSL\nssl.ca.pem={nobody}\n");
-    let untrusted = obstacle(to, &untrusting).to_string();
+    let untrusted = cause(to, &untrusting).to_string();
     assert!(
         untrusted
             .starts_with("the broker's certificate is signed by \"CN=rcgen self signed cert\", which is not"),
         "{untrusted}"
     );
     server.end();
-    let plain = Running::start();
-    assert_eq!(obstacle(plain.addresses[0], &trusting), Obstacle::NoTls);
+    let plain = TestServer::start();
+    assert_eq!(cause(plain.addresses[0], &trusting), ConnectFailure::NoTls);
     plain.end();
 }
 
 /// Starts a fake server that replies with `answer` and disconnects.
 #[allow(clippy::disallowed_methods, reason = "the fake server needs its own thread")]
-fn somebody(answer: &'static [u8]) -> SocketAddr {
+fn fake_server(answer: &'static [u8]) -> SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port is free");
     let address = listener.local_addr().expect("it has one");
     std::thread::spawn(move || {
@@ -243,8 +243,8 @@ fn somebody(answer: &'static [u8]) -> SocketAddr {
 }
 
 #[test]
-fn ports_that_are_no_kafka_are_told_apart() {
-    let told = |answer| obstacle(somebody(answer), "").to_string();
+fn non_kafka_ports_are_diagnosed() {
+    let told = |answer| cause(fake_server(answer), "").to_string();
     assert_eq!(
         told(b"HTTP/1.1 400 Bad Request\r\n\r\n"),
         "not a Kafka client port: it speaks HTTP; check the host and port"
@@ -254,17 +254,17 @@ fn ports_that_are_no_kafka_are_told_apart() {
     assert!(told(b"").contains("closed the connection without responding"));
     let closed =
         TcpListener::bind("127.0.0.1:0").and_then(|listener| listener.local_addr()).expect("a port is free");
-    assert_eq!(obstacle(closed, ""), Obstacle::Refused);
+    assert_eq!(cause(closed, ""), ConnectFailure::Refused);
     let unknown = look(&bootstrap("kafka..example").expect("it is an address"), &Security::default());
     let unknown = unknown.expect_err("there is no such host").to_string();
     assert!(unknown.starts_with("kafka..example:9092: cannot resolve the host name"), "{unknown}");
 }
 
 #[test]
-fn a_broker_that_calls_itself_otherwise_is_named() {
+fn unreachable_advertised_address_is_reported() {
     // The server only translates addresses of brokers it has listeners for.
-    let server = Running::at(Doors::open(brokers()[..2].to_vec()), |server| {
-        server.run(&mut Plain::new(), TimeScale::default()).expect("the cluster keeps running")
+    let server = TestServer::at(Doors::open(brokers()[..2].to_vec()), |server| {
+        server.run(&mut TestCluster::new(), TimeScale::default()).expect("the cluster keeps running")
     });
     let told = look(&[at(server.addresses[0])], &Security::default()).expect_err("broker-3 is out of reach");
     let told = told.to_string();

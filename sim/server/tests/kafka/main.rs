@@ -2,10 +2,10 @@
 
 mod control;
 mod look;
+mod quirks;
 mod remote;
 mod session;
 mod tls;
-mod traps;
 
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
@@ -33,18 +33,18 @@ use trial_wire::{BatchBuilder, Batches, RequestKind, ResponseKind, StrBytes, Top
 use trial_world::{HostId, HostSpec, Ignore, MachineProfile, World, WorldConfig};
 
 /// A three-broker cluster with no observer.
-struct Plain {
+struct TestCluster {
     world: World<Broker>,
     outside: HostId,
 }
 
-impl Plain {
-    fn new() -> Plain {
-        Plain::with(&[], &[])
+impl TestCluster {
+    fn new() -> TestCluster {
+        TestCluster::with(&[], &[])
     }
 
     /// Creates a cluster with the given broker properties and users.
-    fn with(properties: &[(&str, &str)], users: &[(&str, &str)]) -> Plain {
+    fn with(properties: &[(&str, &str)], users: &[(&str, &str)]) -> TestCluster {
         let map = |pairs: &[(&str, &str)]| -> BTreeMap<String, String> {
             pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
         };
@@ -67,17 +67,17 @@ impl Plain {
         let outside = world.add_outside("outside");
         (0..3).for_each(|host| world.start(HostId(host), &mut Ignore));
         world.run_until(Time::ZERO + Span::from_secs(5), &mut Ignore).expect("the cluster forms");
-        Plain { world, outside }
+        TestCluster { world, outside }
     }
 }
 
-impl Plain {
+impl TestCluster {
     fn outcome(&self) -> Outcome {
         Outcome { events: self.world.counters().events, hash: self.world.hash(), passed: true }
     }
 }
 
-impl Cluster for Plain {
+impl Cluster for TestCluster {
     type Error = trial_world::WorldError;
 
     fn now(&self) -> Time {
@@ -138,7 +138,7 @@ impl Cluster for Plain {
 }
 
 /// A server running on a background thread.
-struct Running {
+struct TestServer {
     addresses: Vec<SocketAddr>,
     control: SocketAddr,
     stop: Stop,
@@ -149,18 +149,18 @@ fn brokers() -> Vec<Endpoint> {
     (1..=3).map(|id| Endpoint::new(format!("broker-{id}"), 9092)).collect()
 }
 
-impl Running {
-    fn start() -> Running {
-        Running::with(|server| {
-            server.run(&mut Plain::new(), TimeScale::default()).expect("the cluster keeps running")
+impl TestServer {
+    fn start() -> TestServer {
+        TestServer::with(|server| {
+            server.run(&mut TestCluster::new(), TimeScale::default()).expect("the cluster keeps running")
         })
     }
 
     /// Starts a server that records its session to `file`.
-    fn recorded(file: PathBuf) -> Running {
-        Running::with(move |server| {
+    fn recorded(file: PathBuf) -> TestServer {
+        TestServer::with(move |server| {
             let journal = Journal::create(&file, "{}".to_owned()).expect("the file can be written");
-            let mut recorded = Recorded::new(Plain::new(), journal, brokers());
+            let mut recorded = Recorded::new(TestCluster::new(), journal, brokers());
             let tally = server.run(&mut recorded, TimeScale::default()).expect("the cluster keeps running");
             let (plain, journal) = recorded.end();
             assert!(journal.put(vec![Entry::Outcome(plain.outcome())]));
@@ -169,17 +169,17 @@ impl Running {
         })
     }
 
-    fn with(serve: impl FnOnce(&mut Server) -> Tally + Send + 'static) -> Running {
-        Running::at(Doors::open(brokers()), serve)
+    fn with(serve: impl FnOnce(&mut Server) -> Tally + Send + 'static) -> TestServer {
+        TestServer::at(Doors::open(brokers()), serve)
     }
 
     #[allow(clippy::disallowed_methods, reason = "the test is the client, and needs the server beside it")]
-    fn at(doors: Doors, serve: impl FnOnce(&mut Server) -> Tally + Send + 'static) -> Running {
+    fn at(doors: Doors, serve: impl FnOnce(&mut Server) -> Tally + Send + 'static) -> TestServer {
         let mut server = Server::bind(SocketAddr::from(([127, 0, 0, 1], 0)), doors).expect("ports are free");
         let control = server.control(SocketAddr::from(([127, 0, 0, 1], 0))).expect("a port is free");
         let (addresses, stop) = (server.addresses().to_vec(), server.stop());
         let server = std::thread::spawn(move || serve(&mut server));
-        Running { addresses, control, stop, server }
+        TestServer { addresses, control, stop, server }
     }
 
     fn client(&self, broker: usize) -> Client {
@@ -286,7 +286,7 @@ fn values(response: ResponseKind) -> Vec<String> {
 }
 
 /// Creates a single-partition topic and connects to its leader.
-fn with_topic(server: &Running, topic: &str) -> Client {
+fn with_topic(server: &TestServer, topic: &str) -> Client {
     let mut client = server.client(0);
     let wanted =
         CreatableTopic::default().with_name(name(topic)).with_num_partitions(1).with_replication_factor(3);
@@ -312,8 +312,8 @@ fn with_topic(server: &Running, topic: &str) -> Client {
 }
 
 #[test]
-fn what_is_produced_is_fetched() {
-    let server = Running::start();
+fn produced_records_can_be_fetched() {
+    let server = TestServer::start();
     let mut client = with_topic(&server, "orders");
     match client.ask(9, produce("orders", -1, &["a", "b"])) {
         ResponseKind::Produce(ProduceResponse { responses, .. }) => {
@@ -330,7 +330,7 @@ fn what_is_produced_is_fetched() {
 
 #[test]
 fn acks_0_gets_no_response_and_pipelined_requests_are_answered_in_order() {
-    let server = Running::start();
+    let server = TestServer::start();
     let mut client = with_topic(&server, "orders");
     for value in ["a", "b", "c"] {
         client.send(9, &produce("orders", 0, &[value]));
@@ -352,7 +352,7 @@ fn acks_0_gets_no_response_and_pipelined_requests_are_answered_in_order() {
 
 #[test]
 fn a_newer_client_is_told_our_versions() {
-    let server = Running::start();
+    let server = TestServer::start();
     let mut client = server.client(1);
     // Encode as version 4, then overwrite the version.
     let mut frame = BytesMut::new();
@@ -371,8 +371,8 @@ fn a_newer_client_is_told_our_versions() {
 }
 
 #[test]
-fn bytes_that_are_no_request_close_the_connection_and_nothing_else() {
-    let server = Running::start();
+fn invalid_bytes_close_only_their_connection() {
+    let server = TestServer::start();
     let mut bystander = server.client(0);
     let hostile: [&[u8]; 5] = [
         &[0xff; 64],
@@ -392,7 +392,7 @@ fn bytes_that_are_no_request_close_the_connection_and_nothing_else() {
 }
 
 #[test]
-fn ports_that_cannot_be_had_are_named() {
+fn bind_errors_name_the_address() {
     let taken = std::net::TcpListener::bind("127.0.0.1:0").expect("a port is free");
     let address = taken.local_addr().expect("it is bound");
     let brokers = |count: usize| vec![Endpoint::new("broker-1", 9092); count];

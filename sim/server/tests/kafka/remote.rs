@@ -12,15 +12,15 @@ use trial_client::{
     Share, WorkloadConfig,
 };
 use trial_net::engine::Driver;
-use trial_net::remote::{ClientProperties, ClusterAdmin, Obstacle, Remote, Security};
+use trial_net::remote::{ClientProperties, ClusterAdmin, ConnectFailure, Remote, Security};
 use trial_node::{ClientEvent, Effect, Endpoint, RunMark, Span, Time};
 use trial_wire::{StrBytes, TopicName};
 use trial_world::{
     Engine, HostId, HostSpec, Lifecycle, MachineProfile, Observer, RunEnd, Step, WorldConfig, WorldError,
 };
 
-use super::Running;
-use super::look::{Made, secured};
+use super::TestServer;
+use super::look::{TlsOptions, secured};
 
 /// Counts client events and stops the run once `wanted` records have been read.
 #[derive(Default)]
@@ -71,16 +71,16 @@ fn run(driver: &mut Driver<ClientNode, Remote>, seen: &mut Seen, for_ms: u64) ->
 }
 
 #[test]
-fn what_clients_write_to_a_cluster_they_read_there() {
-    let server = Running::start();
+fn clients_produce_and_consume() {
+    let server = TestServer::start();
     write_and_read(&server, &Security::default());
     server.end();
 }
 
 #[test]
-fn so_they_do_behind_tls_and_a_login() {
+fn clients_produce_and_consume_with_tls_and_sasl() {
     let folder = tempfile::tempdir().expect("a folder for the test");
-    let (server, trusting) = secured(folder.path(), Made { login: true, ..Made::default() });
+    let (server, trusting) = secured(folder.path(), TlsOptions { login: true, ..TlsOptions::default() });
     let login =
         "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.username=root\nsasl.password=secret\n";
     let properties = ClientProperties::parse(Path::new("client"), format!("{trusting}{login}").as_bytes());
@@ -89,8 +89,8 @@ fn so_they_do_behind_tls_and_a_login() {
 }
 
 #[test]
-fn groups_go_even_if_their_members_have_died() {
-    let server = Running::start();
+fn groups_with_dead_members_can_be_deleted() {
+    let server = TestServer::start();
     let names = ["classic", "consumer"];
     for protocol in names {
         let config = BTreeMap::from([("group.protocol".to_owned(), protocol.to_owned())]);
@@ -110,7 +110,7 @@ fn groups_go_even_if_their_members_have_died() {
 
 /// A client that creates a topic, produces to it and consumes from it.
 fn load(
-    server: &Running,
+    server: &TestServer,
     config: &BTreeMap<String, String>,
     group: Option<&'static str>,
     consumer: BTreeMap<String, String>,
@@ -147,7 +147,7 @@ fn load(
     client(bootstrap, workloads)
 }
 
-fn write_and_read(server: &Running, security: &Security) {
+fn write_and_read(server: &TestServer, security: &Security) {
     let config = security.client_configs();
     let mut driver = driver(load(server, &config, None, config.clone()), security);
     let mut seen = Seen { wanted: 500, ..Seen::default() };
@@ -168,7 +168,7 @@ fn write_and_read(server: &Running, security: &Security) {
 }
 
 #[test]
-fn why_a_broker_cannot_be_reached_is_known() {
+fn connection_errors_are_recorded() {
     let closed =
         TcpListener::bind("127.0.0.1:0").expect("a port is free").local_addr().expect("it has one").port();
     let setup = SetupWorkload { brokers: 1, topics: vec![], config: BTreeMap::new() };
@@ -178,5 +178,5 @@ fn why_a_broker_cannot_be_reached_is_known() {
         assert_eq!(run(&mut driver, &mut Seen::default(), 10), Ok(RunEnd::Reached));
     }
     let error = &driver.fabric().take_errors()[0];
-    assert_eq!((&error.to, &error.obstacle), (&to, &Obstacle::Refused));
+    assert_eq!((&error.to, &error.cause), (&to, &ConnectFailure::Refused));
 }

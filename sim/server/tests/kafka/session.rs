@@ -5,11 +5,11 @@ use std::fs;
 use trial_server::session::{Ending, ReplayError, Replayed, Session, SessionError, replay};
 
 use super::control::ask;
-use super::{Plain, Running, brokers, fetch, produce, values, with_topic};
+use super::{TestCluster, TestServer, brokers, fetch, produce, values, with_topic};
 
 /// Replays a session file on a new cluster.
-fn run(bytes: &[u8]) -> (Result<Replayed, ReplayError<trial_world::WorldError>>, Plain) {
-    let mut plain = Plain::new();
+fn run(bytes: &[u8]) -> (Result<Replayed, ReplayError<trial_world::WorldError>>, TestCluster) {
+    let mut plain = TestCluster::new();
     let mut session = Session::open(bytes).expect("it is a session");
     (replay(&mut session, &mut plain, &brokers()), plain)
 }
@@ -19,7 +19,7 @@ fn run(bytes: &[u8]) -> (Result<Replayed, ReplayError<trial_world::WorldError>>,
 fn session() -> Vec<u8> {
     let folder = tempfile::tempdir().expect("a folder for the test");
     let file = folder.path().join("session");
-    let server = Running::recorded(file.clone());
+    let server = TestServer::recorded(file.clone());
     let mut bystander = server.client(0);
     bystander.metadata("payments");
     let mut client = with_topic(&server, "orders");
@@ -36,7 +36,7 @@ fn session() -> Vec<u8> {
 }
 
 #[test]
-fn a_session_runs_again_to_the_same_hash() {
+fn replay_gives_the_same_hash() {
     let bytes = session();
     for _ in 0..3 {
         let (replayed, plain) = run(&bytes);
@@ -72,7 +72,7 @@ fn entry(payload: &[u8]) -> Vec<u8> {
 }
 
 #[test]
-fn a_session_that_goes_back_or_goes_on_after_its_outcome_is_damaged_there() {
+fn out_of_order_entries_are_reported_as_damage() {
     let bytes = session();
     let close = |at: u64| entry(&[&[4][..], &at.to_be_bytes(), &[0; 8]].concat());
     let whole = run(&bytes).0.expect("it is the same cluster").inputs;

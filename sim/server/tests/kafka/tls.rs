@@ -16,7 +16,7 @@ use trial_wire::frame::{encode_request_frame, split};
 use trial_wire::messages::ApiVersionsRequest;
 use trial_wire::{RequestKind, StrBytes};
 
-use super::{Plain, Running, brokers};
+use super::{TestCluster, TestServer, brokers};
 
 type Authority = CertifiedIssuer<'static, KeyPair>;
 
@@ -54,12 +54,12 @@ fn login(subject: &str) -> [Request; 2] {
     })
 }
 
-fn serve(tls: Tls) -> Running {
+fn serve(tls: Tls) -> TestServer {
     let mut doors = Doors::open(brokers());
     doors.certified = Some(Certified { port: 9092, login });
-    Running::at(doors, move |server| {
+    TestServer::at(doors, move |server| {
         server.speak_tls(tls);
-        server.run(&mut Plain::new(), TimeScale::default()).expect("the cluster keeps running")
+        server.run(&mut TestCluster::new(), TimeScale::default()).expect("the cluster keeps running")
     })
 }
 
@@ -98,7 +98,7 @@ fn config(
 }
 
 #[test]
-fn who_has_a_certificate_is_known_and_who_has_none_is_closed() {
+fn client_certificate_is_required_and_identifies_the_client() {
     let folder = tempfile::tempdir().expect("a folder for the test");
     let at = |name: &str| folder.path().join(name);
     let authority = authority();
@@ -128,7 +128,7 @@ fn who_has_a_certificate_is_known_and_who_has_none_is_closed() {
 }
 
 #[test]
-fn files_that_are_no_certificates_are_named() {
+fn invalid_certificate_files_are_reported() {
     let folder = tempfile::tempdir().expect("a folder for the test");
     let at = |name: &str| folder.path().join(name);
     certificate(&authority(), "a", folder.path());

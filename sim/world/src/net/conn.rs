@@ -57,7 +57,7 @@ pub(crate) enum Flow {
     /// ACKs are arriving.
     Clear,
     /// An ACK is missing and the retransmission timer is running. New data is still sent.
-    Doubt,
+    AwaitingAck,
     /// Data was lost or the timer has expired `attempt` times. No new data is sent until a retransmission
     /// succeeds.
     Backoff { attempt: u32 },

@@ -77,7 +77,7 @@ impl Sim {
     fn enqueue(&mut self, pipe: u32, segment: Segment) {
         let (conn, end) = self.net.pipe(pipe);
         let p = &conn.pipes[end];
-        let sends = conn.established && matches!(p.flow, Flow::Clear | Flow::Doubt);
+        let sends = conn.established && matches!(p.flow, Flow::Clear | Flow::AwaitingAck);
         if sends && p.waiting.is_empty() && self.fits(p.in_window, segment.bytes) {
             self.transmit(pipe, segment);
         } else {
@@ -95,7 +95,7 @@ impl Sim {
             let (conn, end) = self.net.pipe(pipe);
             let p = &conn.pipes[end];
             let Some(segment) = p.waiting.front().copied() else { return };
-            let sends = conn.established && matches!(p.flow, Flow::Clear | Flow::Doubt);
+            let sends = conn.established && matches!(p.flow, Flow::Clear | Flow::AwaitingAck);
             if !sends || !self.fits(p.in_window, segment.bytes) {
                 return;
             }
@@ -216,7 +216,7 @@ impl Sim {
         if self.net.is_cut(to, from) && self.net.pipe(pipe).0.epoch == epoch {
             let p = self.net.pipe_mut(pipe);
             if p.flow == Flow::Clear {
-                p.flow = Flow::Doubt;
+                p.flow = Flow::AwaitingAck;
                 self.arm_retransmission(pipe, 0);
             }
         }
@@ -227,7 +227,7 @@ impl Sim {
     pub(crate) fn consumed(&mut self, pipe: u32, bytes: u32) {
         let p = self.net.pipe_mut(pipe);
         p.in_window -= bytes;
-        if p.waiting.is_empty() || p.window_opens || !matches!(p.flow, Flow::Clear | Flow::Doubt) {
+        if p.waiting.is_empty() || p.window_opens || !matches!(p.flow, Flow::Clear | Flow::AwaitingAck) {
             return;
         }
         p.window_opens = true;
@@ -306,7 +306,7 @@ impl Sim {
             !self.net.is_cut(from, to) && !self.net.is_cut(to, from) && !self.machines[to as usize].is_off();
         let attempt = match p.flow {
             Flow::Clear | Flow::Dead => return None,
-            Flow::Doubt => 0,
+            Flow::AwaitingAck => 0,
             Flow::Backoff { attempt } => attempt,
         };
         if gets_through {

@@ -59,7 +59,7 @@ fn same_seed_same_hash_other_seed_other_hash() {
 }
 
 #[test]
-fn wire_of_bytes_gives_the_same_hash() {
+fn bytes_mode_gives_the_same_hash() {
     let mut typed = busy_world(WorldConfig::new(7), false);
     let mut bytes = busy_world(WorldConfig { wire: Wire::Bytes, ..WorldConfig::new(7) }, false);
     assert_eq!(finish(&mut typed, &mut Ignore), finish(&mut bytes, &mut Ignore));
@@ -69,7 +69,7 @@ fn wire_of_bytes_gives_the_same_hash() {
 }
 
 #[test]
-fn clone_and_original_go_on_alike() {
+fn clone_behaves_like_the_original() {
     let mut original = busy_world(WorldConfig::new(7), false);
     original.run_until(at(8_000), &mut Ignore).unwrap();
     let mut branch = original.clone();
@@ -150,7 +150,7 @@ impl Observer<Probe> for Stopper {
 }
 
 #[test]
-fn a_run_that_is_broken_off_at_every_step_goes_on_as_if_it_had_not_been() {
+fn stopping_at_every_step_does_not_change_the_run() {
     let mut whole = busy_world(WorldConfig::new(7), false);
     let mut pieces = busy_world(WorldConfig::new(7), false);
     run(&mut whole, 100_000);

@@ -25,7 +25,7 @@ fn partition() -> ResolvedFault {
 }
 
 #[test]
-fn what_a_partition_holds_arrives_at_the_next_retransmission_after_it_heals() {
+fn blocked_data_arrives_on_the_first_retransmission_after_healing() {
     let script =
         [(0, Do::Connect("server")), (20_000, Do::Send(1)), (30_000, Do::Send(1)), (700_000, Do::Send(1))];
     let (mut world, client, server) = pair(WorldConfig::new(1), &script);
@@ -42,7 +42,7 @@ fn what_a_partition_holds_arrives_at_the_next_retransmission_after_it_heals() {
 }
 
 #[test]
-fn what_is_on_the_way_when_the_network_is_cut_is_lost_and_sent_again() {
+fn in_flight_data_is_retransmitted_after_a_partition() {
     let script = [(0, Do::Connect("server")), (20_000, Do::Send(1))];
     let (mut world, _, server) = pair(WorldConfig::new(1), &script);
     run(&mut world, 20_050);
@@ -169,7 +169,7 @@ fn clock_skew_shows_on_the_wall_clock_only() {
 }
 
 #[test]
-fn what_the_world_cannot_do_is_an_error_and_changes_nothing() {
+fn invalid_faults_fail_without_side_effects() {
     let (mut world, _, _) = pair(WorldConfig::new(1), &[]);
     let before = world.hash();
     let unknown = Fault::Kill(hosts(&["client", "nobody"]));

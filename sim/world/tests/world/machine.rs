@@ -27,7 +27,7 @@ fn file_len(world: &mut World<Probe>, host: trial_world::HostId) -> Option<u64> 
 }
 
 #[test]
-fn busy_node_answers_when_its_step_is_paid_and_takes_the_next_then() {
+fn busy_node_finishes_its_step_before_responding_or_reading() {
     let script = [(0, Do::Connect("server")), (1_000, Do::Send(1)), (1_100, Do::Send(1))];
     let (mut world, client, server) = pair_with(WorldConfig::new(1), &script, slow_sync(), syncing());
     run(&mut world, SEC);
@@ -64,7 +64,7 @@ fn stalled_fsync_returns_when_the_fault_heals() {
 }
 
 #[test]
-fn slow_disk_takes_so_many_times_as_long() {
+fn slow_disk_multiplies_disk_time() {
     let script = [(0, Do::Connect("server")), (1_000, Do::Send(1))];
     let (mut world, client, _) = pair_with(WorldConfig::new(1), &script, slow_sync(), syncing());
     let slow = Fault::SlowDisk { on: Hosts::new(vec!["server".to_owned()]), factor: 20 };

@@ -34,7 +34,7 @@ fn messages_of_a_connection_keep_their_order_whatever_the_latency() {
 }
 
 #[test]
-fn nobody_listening_refuses_after_a_round_trip() {
+fn closed_port_refuses_after_a_round_trip() {
     let script = [(0, Do::Connect("nowhere")), (1_000, Do::Connect("server"))];
     let (mut world, client, server) = pair(WorldConfig::new(1), &script);
     world.kill(server, &mut Ignore);
@@ -65,7 +65,7 @@ fn killed_process_resets_its_connections_and_a_machine_without_power_is_silent()
 }
 
 #[test]
-fn host_that_lost_power_answers_what_it_does_not_know_with_a_reset() {
+fn rebooted_host_resets_unknown_connections() {
     let script = [(0, Do::Connect("server")), (20_000, Do::Send(1))];
     let (mut world, client, server) = pair(WorldConfig::new(1), &script);
     run(&mut world, 10_000);

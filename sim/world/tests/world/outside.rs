@@ -76,7 +76,7 @@ fn the_same_calls_give_the_same_hash_and_every_call_counts() {
 }
 
 #[test]
-fn a_request_that_its_version_cannot_express_is_the_callers_mistake() {
+fn unencodable_request_returns_an_error() {
     let (mut world, _, outside) = world(Config::default());
     let conn = connect(&mut world, outside);
     let before = world.hash();
@@ -117,7 +117,7 @@ fn a_partition_holds_back_what_is_sent_and_what_arrives() {
 }
 
 #[test]
-fn the_death_of_the_server_is_told() {
+fn server_crash_resets_the_connection() {
     let (mut world, server, outside) = world(Config::default());
     let conn = connect(&mut world, outside);
     run(&mut world, 1_000);
@@ -161,7 +161,7 @@ fn an_outside_host_can_be_killed_and_paused() {
 }
 
 #[test]
-fn the_next_event_says_how_far_nothing_happens() {
+fn next_event_reports_the_end_of_idle_time() {
     let (mut world, _, outside) = world(Config::default());
     assert_eq!(world.next_event(), None);
     connect(&mut world, outside);

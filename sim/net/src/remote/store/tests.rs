@@ -54,7 +54,7 @@ fn pem_in_one_line_is_pem() {
 }
 
 #[test]
-fn what_does_not_open_says_why() {
+fn unreadable_stores_report_the_reason() {
     assert_eq!(open(JKS, Some("wrong"), KEY), Err(StoreError::StorePassword));
     assert_eq!(open(JKS, STORE, None), Err(StoreError::KeyPassword));
     assert_eq!(open(JKS_TRUST, STORE, KEY), Err(StoreError::Empty("private key")));
@@ -82,7 +82,7 @@ fn what_does_not_open_says_why() {
 
 proptest::proptest! {
     #[test]
-    fn damaged_stores_do_no_harm(which in 0_usize..5, at in 0_usize..4000, byte: u8, cut in 0_usize..4000) {
+    fn corrupt_stores_do_not_panic(which in 0_usize..5, at in 0_usize..4000, byte: u8, cut in 0_usize..4000) {
         let mut store = [JKS, JKS_TRUST, P12_TRUST, IDENTITY, ENCRYPTED][which].to_vec();
         let at = at % store.len();
         store[at] = byte;

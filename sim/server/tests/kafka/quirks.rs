@@ -17,7 +17,7 @@ fn answer(client: &mut Client, api: i16, version: i16, rest: &[u8]) -> Option<Ve
 /// KIP-511: the response uses a v0 header and body, and lists only the versions of ApiVersions itself.
 #[test]
 fn an_unknown_version_of_api_versions_gets_a_body_that_everybody_can_read() {
-    let server = Running::start();
+    let server = TestServer::start();
     let told = answer(&mut server.client(0), 18, 99, &[0, 2, b'x', 2, b'1', 0]);
     let expected: [&[u8]; 3] = [&[0, 0, 0, 7], &[0, 35], &[0, 0, 0, 1, 0, 18, 0, 0, 0, 4]];
     assert_eq!(told, Some(expected.concat()));
@@ -28,7 +28,7 @@ fn an_unknown_version_of_api_versions_gets_a_body_that_everybody_can_read() {
 /// although v0 to v2 are rejected (KAFKA-18659).
 #[test]
 fn api_versions_keeps_the_old_header_and_offers_old_produce() {
-    let server = Running::start();
+    let server = TestServer::start();
     let told = answer(&mut server.client(0), 18, 4, &[0, 2, b'x', 2, b'1', 0]).expect("it is answered");
     assert_eq!(told[..6], [0, 0, 0, 7, 0, 0], "the error follows the correlation id, no tags between them");
     // The list is sorted by API key, so Produce is first: key, versions, no tags.
@@ -41,8 +41,8 @@ fn api_versions_keeps_the_old_header_and_offers_old_produce() {
 /// Tagged fields with default values must be omitted: old librdkafka treats an empty `node_endpoints` as an
 /// error.
 #[test]
-fn tagged_fields_are_written_only_if_they_say_something() {
-    let server = Running::start();
+fn default_tagged_fields_are_omitted() {
+    let server = TestServer::start();
     let mut client = with_topic(&server, "orders");
     let id = client.metadata("orders").topics[0].topic_id;
     // Fetch v16: no wait, no session, one partition, no rack, no tags.
@@ -71,8 +71,8 @@ fn tagged_fields_are_written_only_if_they_say_something() {
 
 /// Metadata reports a live broker as the controller, not necessarily the quorum leader.
 #[test]
-fn metadata_names_a_controller_that_lives() {
-    let server = Running::start();
+fn metadata_reports_a_live_controller() {
+    let server = TestServer::start();
     let mut client = server.client(0);
     for _ in 0..5 {
         let told = client.metadata("nothing");
