@@ -9,12 +9,13 @@ use crate::violation::Findings;
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "served-checksum",
-    about: "Whatever a disk has done to it, every batch that a broker sends, to clients and to followers, fits its checksum.",
+    about: "Every batch that a broker sends to clients or followers has a valid checksum, even after disk \
+            corruption.",
     source: "Kafka documentation, Record Batch: crc; KIP-98",
 };
 
 /// Verifies every batch in a fetch response.
-pub(crate) fn judge(at: Time, broker: NodeId, response: &FetchResponse, out: &mut Findings) {
+pub(crate) fn check(at: Time, broker: NodeId, response: &FetchResponse, out: &mut Findings) {
     let partitions =
         response.responses.iter().flat_map(|topic| topic.partitions.iter().map(move |p| (topic, p)));
     for (topic, partition) in partitions {
@@ -23,7 +24,7 @@ pub(crate) fn judge(at: Time, broker: NodeId, response: &FetchResponse, out: &mu
             let named =
                 if topic.topic.is_empty() { topic.topic_id.to_string() } else { topic.topic.to_string() };
             let place = format!("of {named}-{}", partition.partition_index);
-            out.report(at, vec![format!("broker {} sent what is damaged {place}: {error}", broker.0)]);
+            out.report(at, vec![format!("broker {} sent a corrupt batch {place}: {error}", broker.0)]);
         }
     }
 }
@@ -43,7 +44,7 @@ mod tests {
             .with_topic(TopicName(StrBytes::from_static_str("orders")))
             .with_partitions(vec![data]);
         let mut out = Findings::default();
-        judge(Time::ZERO, NodeId(1), &FetchResponse::default().with_responses(vec![topic]), &mut out);
+        check(Time::ZERO, NodeId(1), &FetchResponse::default().with_responses(vec![topic]), &mut out);
         for violation in out.violations() {
             assert!(violation.evidence[0].contains("of orders-3"), "{violation:?}");
         }
@@ -51,7 +52,7 @@ mod tests {
     }
 
     #[test]
-    fn fires_when_what_is_sent_does_not_fit_its_checksum() {
+    fn detects_a_served_batch_with_a_bad_checksum() {
         let mut batch = BatchBuilder::new(Compression::None);
         batch.push(0, None, Some(b"value"), &[]);
         let good = batch.build().bytes().to_vec();

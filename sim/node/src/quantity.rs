@@ -13,9 +13,8 @@ pub struct QuantityError {
     pub wanted: &'static str,
 }
 
-const SPAN: &str = "a length of time, such as \"250ms\", \"1.5s\" or \"2m\" (units: ns, us, ms, s, m, h)";
-const SIGNED_SPAN: &str =
-    "a length of time with a sign, such as \"-5s\" or \"250ms\" (units: ns, us, ms, s, m, h)";
+const SPAN: &str = "a duration, such as \"250ms\", \"1.5s\" or \"2m\" (units: ns, us, ms, s, m, h)";
+const SIGNED_SPAN: &str = "a signed duration, such as \"-5s\" or \"250ms\" (units: ns, us, ms, s, m, h)";
 const BANDWIDTH: &str =
     "a bandwidth, such as \"10MB/s\" or \"1Gbit/s\" (units: B/s, kB/s, MB/s, GB/s, kbit/s, Mbit/s, Gbit/s)";
 
@@ -142,7 +141,7 @@ macro_rules! as_text {
     ($(#[$doc:meta])* $module:ident, $type:ty, $parse:ident, $format:ident, $wanted:ident) => {
         $(#[$doc])*
         pub mod $module {
-            #[allow(unused_imports, reason = "one of the forms is of a foreign type")]
+            #[allow(unused_imports, reason = "only some expansions use the import")]
             use super::*;
             use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
@@ -246,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_span_says_what_would_be() {
+    fn invalid_spans_show_the_expected_format() {
         for text in ["", "20", "s", "1.s", ".5s", "1,5s", "20 sec", "-1s", "0.5ns", "1.2.3s", "999999999999h"]
         {
             let error = parse_span(text).unwrap_err();
@@ -267,7 +266,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_written_is_read_back(n in any::<u64>(), signed in any::<i64>(), bandwidth in 1..u64::MAX / 8) {
+        fn quantities_round_trip(n in any::<u64>(), signed in any::<i64>(), bandwidth in 1..u64::MAX / 8) {
             prop_assert_eq!(parse_span(&format_span(Span(n))), Ok(Span(n)));
             if signed != i64::MIN {
                 prop_assert_eq!(parse_signed_span(&format_signed_span(signed)), Ok(signed));

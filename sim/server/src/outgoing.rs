@@ -87,7 +87,7 @@ impl Buf for Pieces {
     }
 
     fn advance(&mut self, mut count: usize) {
-        self.remaining = self.remaining.checked_sub(count).expect("no more was written than there was");
+        self.remaining = self.remaining.checked_sub(count).expect("cannot advance past the end");
         while let Some(piece) = self.pieces.front_mut() {
             if count < piece.len() {
                 return piece.advance(count);
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_encoded_leaves_what_was_there() {
+    fn encode_error_leaves_the_buffer_unchanged() {
         let mut out = Outgoing::default();
         out.put(&fetched(&[20_000])).expect("it can be encoded");
         let before = out.len();
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn memory_is_used_again_unless_it_is_much() {
+    fn buffer_is_reused_unless_oversized() {
         let mut out = Outgoing::default();
         out.put(&fetched(&[1000])).expect("it can be encoded");
         let first = out.take();

@@ -73,7 +73,7 @@ impl Sim {
     /// Cuts a machine's power.
     pub(crate) fn switch_off(&mut self, host: u32) {
         let machine = &mut self.machines[host as usize];
-        machine.device_is_idle();
+        machine.clear_device_backlog();
         machine.writes_back = false;
         machine.disk_epoch += 1;
         for (pipe, epoch) in machine.nic.switch_off() {

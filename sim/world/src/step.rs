@@ -121,7 +121,7 @@ impl<N: Node> World<N> {
             // Do not charge the node for observers' reads.
             machine.core.disk.take_usage();
         }
-        let cpu = if machine.computes { machine.profile.cpu.input(&input, bytes) } else { Span::ZERO };
+        let cpu = if machine.has_cpu_costs { machine.profile.cpu.input(&input, bytes) } else { Span::ZERO };
         let node = self.nodes[h].as_mut().expect("a running host has a node");
         let mut disk = machine.core.disk.for_node();
         let mut io = Io {
@@ -152,7 +152,7 @@ impl<N: Node> World<N> {
         }
         let (cost, stalled) = self.step_cost(host, cpu_in);
         let done = if stalled { Time::MAX } else { now + cost };
-        let node = self.nodes[h].as_ref().expect("a node that was called is there");
+        let node = self.nodes[h].as_ref().expect("the node just took a step");
         let disk = &mut self.sim.machines[h].core.disk;
         let step = Step { at: now, done, host: HostId(host), input, effects: &self.effects, node, disk };
         if observer.step(step) == ControlFlow::Break(()) {
@@ -162,8 +162,8 @@ impl<N: Node> World<N> {
             return self.carry_out(host, observer);
         }
         let machine = &mut self.sim.machines[h];
-        std::mem::swap(&mut machine.unpaid, &mut self.effects);
-        std::mem::swap(&mut machine.unpaid_sizes, &mut self.sizes);
+        std::mem::swap(&mut machine.deferred, &mut self.effects);
+        std::mem::swap(&mut machine.deferred_sizes, &mut self.sizes);
         if stalled {
             machine.busy = Busy::Stalled(cost);
         } else {
@@ -193,7 +193,7 @@ impl<N: Node> World<N> {
         }
         let machine = &mut self.sim.machines[host as usize];
         let mut cost = cpu_in;
-        if machine.computes {
+        if machine.has_cpu_costs {
             for (effect, size) in self.effects.iter().zip(&self.sizes) {
                 cost += machine.profile.cpu.effect(effect, *size);
             }
@@ -253,8 +253,8 @@ impl<N: Node> World<N> {
     pub(crate) fn carry_out_paid(&mut self, host: u32, observer: &mut impl Observer<N>) {
         let machine = &mut self.sim.machines[host as usize];
         machine.busy = Busy::No;
-        std::mem::swap(&mut machine.unpaid, &mut self.effects);
-        std::mem::swap(&mut machine.unpaid_sizes, &mut self.sizes);
+        std::mem::swap(&mut machine.deferred, &mut self.effects);
+        std::mem::swap(&mut machine.deferred_sizes, &mut self.sizes);
         self.carry_out(host, observer);
     }
 

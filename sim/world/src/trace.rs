@@ -239,7 +239,7 @@ impl TraceHash {
 
 /// Appends a value's `Display` text.
 pub(crate) fn put_text(out: &mut BytesMut, what: &impl fmt::Display) {
-    write!(out, "{what}").expect("a buffer grows");
+    write!(out, "{what}").expect("writing to a buffer cannot fail");
 }
 
 /// Encodes a client history event for hashing.
@@ -383,7 +383,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_kept_apart_is_hashed_as_if_it_were_copied() {
+    fn zero_copy_hash_matches_copied_hash() {
         let mut copied = run(&[1, 2]);
         copied.begin(Time(3), 1, Kind::SendResponse, 4, 5).extend_from_slice(b"one-two-three");
         copied.finish(Time(3));

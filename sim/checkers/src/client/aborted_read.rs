@@ -3,13 +3,13 @@
 use trial_node::{Offset, RecordId, Time, TopicPartition};
 
 use crate::client::transactions::State;
-use crate::client::{Concerns, Event, History, Seen};
+use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "aborted-read",
-    about: "A consumer with isolation.level=read_committed never reads a record of a transaction that was aborted.",
+    about: "A read_committed consumer never reads a record from an aborted transaction.",
     source: "KIP-98; Jepsen's Kafka workload: aborted read",
 };
 
@@ -28,11 +28,16 @@ pub(crate) struct AbortedRead {
 }
 
 impl ClientProperty for AbortedRead {
-    fn concerns(&self) -> Concerns {
-        Concerns::POLLED_TRANSACTED
+    fn concerns(&self) -> EventKinds {
+        EventKinds::POLLED_TRANSACTIONAL
     }
 
-    fn event(&mut self, &Seen { at, event, sent, .. }: &Seen<'_>, history: &History, _: &mut Findings) {
+    fn event(
+        &mut self,
+        &ObservedEvent { at, event, sent, .. }: &ObservedEvent<'_>,
+        history: &History,
+        _: &mut Findings,
+    ) {
         let Event::Polled { consumer, tp, offset, id: Some(id) } = event else { return };
         let Some(transaction) = sent.and_then(|sent| history.transaction_of(sent)) else {
             return;

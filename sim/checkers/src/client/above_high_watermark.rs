@@ -8,12 +8,12 @@ use crate::violation::Findings;
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "above-high-watermark",
-    about: "No consumer reads an offset that is above every high watermark that any replica of the partition has had.",
+    about: "No consumer reads past the highest high watermark that any replica of the partition has reached.",
     source: "Kafka documentation, Replication",
 };
 
 /// Checks a poll against the partition's highest known high watermark.
-pub(crate) fn judge(at: Time, event: &ClientEvent, model: &mut ClusterModel, out: &mut Findings) {
+pub(crate) fn check(at: Time, event: &ClientEvent, model: &mut ClusterModel, out: &mut Findings) {
     let ClientEvent::Polled { consumer, tp, records } = event else { return };
     let (Some(last), Some(committed)) = (records.last(), model.committed_end(tp)) else { return };
     if last.offset >= committed {

@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 
 use trial_node::{Content, Time};
 
-use crate::client::{Concerns, History};
+use crate::client::{EventKinds, History};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "conservation",
-    about: "The sides of all transfers between accounts that can be read with isolation.level=read_committed at the end add \
-            up to nothing.",
+    about: "At the end of the run, the debits and credits of all bank transfers visible with read_committed \
+            sum to zero.",
     source: "Jepsen's bank workload",
 };
 
@@ -19,8 +19,8 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 pub(crate) struct Conservation;
 
 impl ClientProperty for Conservation {
-    fn concerns(&self) -> Concerns {
-        Concerns::NONE
+    fn concerns(&self) -> EventKinds {
+        EventKinds::NONE
     }
 
     fn finish(&mut self, at: Time, history: &History, out: &mut Findings) {
@@ -30,8 +30,7 @@ impl ClientProperty for Conservation {
             topics.map(|(slot, _)| history.partition(slot).0.topic.as_str()).collect();
         for topic in topics {
             if !history.is_topic_audited(topic) {
-                let what =
-                    format!("{topic} could not be read to its end: nobody knows what its sides add up to");
+                let what = format!("{topic} could not be read to the end, so its balance cannot be checked");
                 out.report(at, vec![what]);
                 continue;
             }
@@ -45,7 +44,7 @@ impl ClientProperty for Conservation {
             if sum != 0 {
                 out.report(
                     at,
-                    vec![format!("the {sides} sides of transfers in {topic} add up to {sum}, not to 0")],
+                    vec![format!("the {sides} debits and credits in {topic} sum to {sum}, expected 0")],
                 );
             }
         }

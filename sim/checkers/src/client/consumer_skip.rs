@@ -2,14 +2,13 @@
 
 use trial_node::{ClientEvent, Offset, RecordId, Time};
 
-use crate::client::{Concerns, Event, History, Seen};
+use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "consumer-skip",
-    about: "A consumer that goes on from one offset to a later one passes no offset that holds a record, nor does the reset \
-            of a position.",
+    about: "A consumer never skips a record, either while polling or when its position is reset.",
     source: "Jepsen's Kafka workload: poll skip",
 };
 
@@ -29,11 +28,16 @@ pub(crate) struct ConsumerSkip {
 }
 
 impl ClientProperty for ConsumerSkip {
-    fn concerns(&self) -> Concerns {
-        Concerns::POLLED_ODD.and(Concerns::OTHER)
+    fn concerns(&self) -> EventKinds {
+        EventKinds::POLLED_UNEXPECTED.and(EventKinds::OTHER)
     }
 
-    fn event(&mut self, &Seen { at, event, slot, .. }: &Seen<'_>, history: &History, _: &mut Findings) {
+    fn event(
+        &mut self,
+        &ObservedEvent { at, event, slot, .. }: &ObservedEvent<'_>,
+        history: &History,
+        _: &mut Findings,
+    ) {
         let (consumer, from, to) = match event {
             Event::Polled { consumer, offset, .. } => (consumer, history.position(consumer, slot), offset),
             Event::Single(ClientEvent::PositionReset { consumer, from, to, .. })
@@ -44,7 +48,7 @@ impl ClientProperty for ConsumerSkip {
             _ => return,
         };
         if let Some(from) = from.filter(|from| *from < to) {
-            let from = from.max(history.partition(slot).1.gone.below).min(to);
+            let from = from.max(history.partition(slot).1.removable.below).min(to);
             self.gaps.push(Gap { at, consumer, slot, from, to });
         }
     }
@@ -56,7 +60,7 @@ impl ClientProperty for ConsumerSkip {
             // Uncommitted records take up offsets but are not delivered. Excuse them even for a
             // `read_uncommitted` consumer, because we can only be sure of what the log kept.
             let shown = |id: Option<RecordId>| id.is_some_and(|id| !history.may_be_hidden(id));
-            let compacted = |offset: Offset| partition.gone.superseded.contains(&offset);
+            let compacted = |offset: Offset| partition.removable.superseded.contains(&offset);
             let read = (gap.from.0..end)
                 .find(|offset| shown(partition.value(Offset(*offset))) && !compacted(Offset(*offset)));
             let mut unread = partition.acked.range(gap.from..gap.to);
@@ -68,11 +72,11 @@ impl ClientProperty for ConsumerSkip {
                     gap.at,
                     vec![
                         format!(
-                            "consumer {} went on from {name} offset {} to {}",
+                            "consumer {} skipped from {name} offset {} to {}",
                             gap.consumer, gap.from, gap.to
                         ),
                         format!(
-                            "offset {offset} holds a record, {}",
+                            "offset {offset} holds a record that was {}",
                             if read.is_some() { "read at another time" } else { "acknowledged" }
                         ),
                     ],

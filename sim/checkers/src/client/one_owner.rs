@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use trial_node::{ClientEvent, GroupEvent, Time, TopicPartition};
 use trial_wire::StrBytes;
 
-use crate::client::{Concerns, Event, History, Seen};
+use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "one-owner",
-    about: "In one generation (classic protocol) or member epoch (KIP-848) of a group at most one consumer is assigned a \
-            partition. One that does not know yet that it was thrown out belongs to an earlier one.",
+    about: "A partition is assigned to at most one group member per generation (classic protocol) or member \
+            epoch (KIP-848). A member that has not yet noticed its removal belongs to an earlier epoch.",
     source: "Kafka documentation, Consumer groups; KIP-848",
 };
 
@@ -23,11 +23,16 @@ pub(crate) struct OneOwner {
 }
 
 impl ClientProperty for OneOwner {
-    fn concerns(&self) -> Concerns {
-        Concerns::OTHER
+    fn concerns(&self) -> EventKinds {
+        EventKinds::OTHER
     }
 
-    fn event(&mut self, &Seen { at, event, .. }: &Seen<'_>, _: &History, out: &mut Findings) {
+    fn event(
+        &mut self,
+        &ObservedEvent { at, event, .. }: &ObservedEvent<'_>,
+        _: &History,
+        out: &mut Findings,
+    ) {
         match event {
             Event::Single(ClientEvent::Group(GroupEvent::Assigned {
                 consumer,

@@ -1,14 +1,14 @@
 //! Checks that `read_committed` consumers never see records of an open transaction.
 
 use crate::client::transactions::State;
-use crate::client::{Concerns, Event, History, Seen};
+use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "read-before-commit",
-    about: "A consumer with isolation.level=read_committed reads no record before its producer has asked to commit the \
-            transaction, nor does a transaction read what it has written itself.",
+    about: "A read_committed consumer never reads a record before its producer requests the commit, and a \
+            transaction never reads its own writes.",
     source: "KIP-98; Jepsen's Kafka workload: precommitted read",
 };
 
@@ -16,11 +16,16 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 pub(crate) struct ReadBeforeCommit;
 
 impl ClientProperty for ReadBeforeCommit {
-    fn concerns(&self) -> Concerns {
-        Concerns::POLLED_TRANSACTED
+    fn concerns(&self) -> EventKinds {
+        EventKinds::POLLED_TRANSACTIONAL
     }
 
-    fn event(&mut self, &Seen { at, event, sent, .. }: &Seen<'_>, history: &History, out: &mut Findings) {
+    fn event(
+        &mut self,
+        &ObservedEvent { at, event, sent, .. }: &ObservedEvent<'_>,
+        history: &History,
+        out: &mut Findings,
+    ) {
         let Event::Polled { consumer, tp, offset, id: Some(id) } = event else { return };
         let Some(transaction) = sent.and_then(|sent| history.transaction_of(sent)) else {
             return;

@@ -1,12 +1,12 @@
 //! Checks that consumers never see a record that was rejected or never sent.
 
-use crate::client::{Concerns, Event, History, Seen, Sent};
+use crate::client::{Event, EventKinds, History, ObservedEvent, SentRecord};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "refused-read",
-    about: "A record whose send failed for certain is never read, and nothing is read that was never sent.",
+    about: "Consumers never read a record that was not sent or whose send definitely failed.",
     source: "Jepsen's Kafka workload: aborted read",
 };
 
@@ -14,17 +14,22 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 pub(crate) struct RefusedRead;
 
 impl ClientProperty for RefusedRead {
-    fn concerns(&self) -> Concerns {
-        Concerns::POLLED_ODD.and(Concerns::FAILED)
+    fn concerns(&self) -> EventKinds {
+        EventKinds::POLLED_UNEXPECTED.and(EventKinds::FAILED)
     }
 
-    fn event(&mut self, &Seen { at, event, sent, .. }: &Seen<'_>, history: &History, out: &mut Findings) {
+    fn event(
+        &mut self,
+        &ObservedEvent { at, event, sent, .. }: &ObservedEvent<'_>,
+        history: &History,
+        out: &mut Findings,
+    ) {
         // Check on the failure or the read, whichever comes second.
         match event {
             Event::Polled { consumer, tp, offset, id: Some(id) } => {
                 let what = match sent {
                     None => "was never sent",
-                    Some(sent) if sent.refused => "failed for certain",
+                    Some(sent) if sent.refused => "definitely failed",
                     Some(_) => return,
                 };
                 out.report(
@@ -36,12 +41,13 @@ impl ClientProperty for RefusedRead {
                 );
             }
             Event::Failed { id, error, ambiguous: false } => {
-                let Some((slot, offset)) = sent.and_then(Sent::read) else { return };
+                let Some((slot, offset)) = sent.and_then(SentRecord::read) else { return };
                 let (tp, _) = history.partition(slot);
                 out.report(
                     at,
                     vec![format!(
-                        "record {} of producer {} failed for certain ({error}), but was read at {tp} offset {offset} before",
+                        "record {} of producer {} definitely failed ({error}), but had already been read at \
+                         {tp} offset {offset}",
                         id.sequence, id.producer
                     )],
                 );

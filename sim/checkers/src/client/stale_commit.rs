@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use trial_node::{ClientEvent, GroupEvent, Time, TopicPartition};
 use trial_wire::StrBytes;
 
-use crate::client::{Concerns, Event, History, Seen};
+use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "stale-commit",
-    about: "A group's coordinator accepts no offset of a partition that, when the commit was sent, had already been assigned \
-            to another member: offsets are committed from the current generation only, in transactions, too.",
+    about: "The group coordinator rejects an offset commit sent after the partition was assigned to another \
+            member. Only the current generation can commit, including in transactions.",
     source: "KIP-447; KIP-848; Kafka documentation, Consumer groups",
 };
 
@@ -40,11 +40,16 @@ pub(crate) struct StaleCommit {
 }
 
 impl ClientProperty for StaleCommit {
-    fn concerns(&self) -> Concerns {
-        Concerns::OTHER
+    fn concerns(&self) -> EventKinds {
+        EventKinds::OTHER
     }
 
-    fn event(&mut self, &Seen { at, event, .. }: &Seen<'_>, _: &History, out: &mut Findings) {
+    fn event(
+        &mut self,
+        &ObservedEvent { at, event, .. }: &ObservedEvent<'_>,
+        _: &History,
+        out: &mut Findings,
+    ) {
         if let Event::Single(ClientEvent::ClientStarted { consumers: true, first, count }) = event {
             // Commit numbers start over when a process restarts.
             self.pending.retain(|(consumer, _), _| !(*first..first + count).contains(consumer));
@@ -78,7 +83,7 @@ impl ClientProperty for StaleCommit {
                 out.report(
                     at,
                     vec![
-                        format!("a commit of {tp} by consumer {consumer} with epoch {epoch} was accepted"),
+                        format!("a stale offset commit for {tp} by consumer {consumer} with epoch {epoch} was accepted"),
                         format!(
                             "consumer {owner} has had the partition since {since}, in epoch {owner_epoch}"
                         ),

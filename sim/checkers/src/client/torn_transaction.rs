@@ -3,14 +3,14 @@
 use trial_node::Time;
 
 use crate::client::transactions::State;
-use crate::client::{Concerns, History};
+use crate::client::{EventKinds, History};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "torn-transaction",
-    about: "When everything is over, either all records of a transaction can be read with isolation.level=read_committed or \
-            none, whatever its client knows of its end.",
+    about: "At the end of the run, either all or none of a transaction's records are visible with \
+            read_committed, whether or not the client learned the outcome.",
     source: "KIP-98, atomic writes to several partitions",
 };
 
@@ -18,8 +18,8 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 pub(crate) struct TornTransaction;
 
 impl ClientProperty for TornTransaction {
-    fn concerns(&self) -> Concerns {
-        Concerns::NONE
+    fn concerns(&self) -> EventKinds {
+        EventKinds::NONE
     }
 
     fn finish(&mut self, at: Time, history: &History, out: &mut Findings) {
@@ -38,7 +38,7 @@ impl ClientProperty for TornTransaction {
                     // A record only counts as missing if the audit read its partition to the end.
                     (None, Some((slot, offset))) if audited(slot) => {
                         // Compaction may have legitimately removed the record.
-                        if !history.partition(slot).1.gone.has(offset) {
+                        if !history.partition(slot).1.removable.has(offset) {
                             missing.push(id);
                         }
                     }

@@ -5,14 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use trial_node::Time;
 
 use crate::client::transactions::State;
-use crate::client::{Concerns, Event, History, Seen, Sent};
+use crate::client::{Event, EventKinds, History, ObservedEvent, SentRecord};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "write-read-cycle",
-    about: "No transaction reads, directly or through others, what was written by one that has read what it wrote itself. \
-            (The order of writes is left out: Kafka does not isolate them.)",
+    about: "Transactions never read each other's writes in a cycle, directly or indirectly. Write order is \
+            not checked, because Kafka does not isolate writes.",
     source: "Adya, G1c; Jepsen's Kafka workload",
 };
 
@@ -23,14 +23,19 @@ pub(crate) struct WriteReadCycle {
 }
 
 impl ClientProperty for WriteReadCycle {
-    fn concerns(&self) -> Concerns {
-        Concerns::POLLED_TRANSACTED
+    fn concerns(&self) -> EventKinds {
+        EventKinds::POLLED_TRANSACTIONAL
     }
 
-    fn event(&mut self, &Seen { event, sent, .. }: &Seen<'_>, history: &History, _: &mut Findings) {
+    fn event(
+        &mut self,
+        &ObservedEvent { event, sent, .. }: &ObservedEvent<'_>,
+        history: &History,
+        _: &mut Findings,
+    ) {
         let Event::Polled { consumer, .. } = event else { return };
         let Some(reader) = history.transactions().reading(consumer) else { return };
-        if let Some(writer) = sent.and_then(Sent::transaction) {
+        if let Some(writer) = sent.and_then(SentRecord::transaction) {
             self.readers.entry(writer).or_default().insert(reader);
         }
     }

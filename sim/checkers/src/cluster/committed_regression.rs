@@ -2,14 +2,14 @@
 
 use trial_node::{LeaderEpoch, Time};
 
-use crate::model::{Change, ClusterModel, News, PerSlot};
+use crate::model::{Change, ClusterModel, PerSlot, ReplicaChanges};
 use crate::violation::Findings;
 use crate::{ClusterProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "committed-regression",
-    about: "The leader of the highest epoch never ends below the true high watermark, the highest that any replica \
-            claimed; and no leader's own high watermark goes back within its epoch.",
+    about: "The newest leader's log never ends below the true high watermark (the highest any replica has \
+            reported), and a leader's high watermark never decreases within its epoch.",
     source: "KIP-101; KAFKA-3428",
 };
 
@@ -19,8 +19,8 @@ pub(crate) struct CommittedRegression {
 }
 
 impl ClusterProperty for CommittedRegression {
-    fn concerns(&self) -> News {
-        News::LEADS
+    fn concerns(&self) -> ReplicaChanges {
+        ReplicaChanges::LEADERSHIP
     }
 
     fn changed(&mut self, at: Time, _: &ClusterModel, change: &Change<'_>, out: &mut Findings) {

@@ -2,14 +2,14 @@
 
 use trial_node::Time;
 
-use crate::model::{Change, ClusterModel, News};
+use crate::model::{Change, ClusterModel, ReplicaChanges};
 use crate::violation::Findings;
 use crate::{ClusterProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "elr-completeness",
-    about: "When a leader advances its high watermark, every replica that the controller calls eligible to lead without being \
-            in sync holds all records below it.",
+    about: "When a leader advances its high watermark, every eligible leader replica (ELR) has all records \
+            below it.",
     source: "KIP-966",
 };
 
@@ -17,8 +17,8 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 pub(crate) struct ElrCompleteness;
 
 impl ClusterProperty for ElrCompleteness {
-    fn concerns(&self) -> News {
-        News::CLAIMS
+    fn concerns(&self) -> ReplicaChanges {
+        ReplicaChanges::HIGH_WATERMARK
     }
 
     fn changed(&mut self, at: Time, model: &ClusterModel, change: &Change<'_>, out: &mut Findings) {

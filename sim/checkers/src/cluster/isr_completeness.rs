@@ -2,14 +2,14 @@
 
 use trial_node::{NodeId, Time};
 
-use crate::model::{Change, ClusterModel, News};
+use crate::model::{Change, ClusterModel, ReplicaChanges};
 use crate::violation::Findings;
 use crate::{ClusterProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "isr-completeness",
-    about: "When a leader advances its high watermark, every member of its ISR holds all records below it, those \
-            included that the controller has just let in.",
+    about: "When a leader advances its high watermark, every ISR member has all records below it, including \
+            members the controller has only just added.",
     source: "KIP-497, KIP-841; Kafka documentation, Replication",
 };
 
@@ -17,8 +17,8 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 pub(crate) struct IsrCompleteness;
 
 impl ClusterProperty for IsrCompleteness {
-    fn concerns(&self) -> News {
-        News::CLAIMS
+    fn concerns(&self) -> ReplicaChanges {
+        ReplicaChanges::HIGH_WATERMARK
     }
 
     fn changed(&mut self, at: Time, model: &ClusterModel, change: &Change<'_>, out: &mut Findings) {

@@ -2,13 +2,13 @@
 
 use trial_node::Time;
 
-use crate::model::{Change, ClusterModel, News, first_difference, show};
+use crate::model::{Change, ClusterModel, ReplicaChanges, first_difference, show};
 use crate::violation::Findings;
 use crate::{ClusterProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "leader-completeness",
-    about: "A replica that begins to lead holds every record that was ever committed.",
+    about: "A new leader has every record that was ever committed.",
     source: "KIP-101, KIP-279; Raft (Ongaro 2014) §3.6",
 };
 
@@ -16,8 +16,8 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 pub(crate) struct LeaderCompleteness;
 
 impl ClusterProperty for LeaderCompleteness {
-    fn concerns(&self) -> News {
-        News::BEGINS
+    fn concerns(&self) -> ReplicaChanges {
+        ReplicaChanges::BECAME_LEADER
     }
 
     fn changed(&mut self, at: Time, _: &ClusterModel, change: &Change<'_>, out: &mut Findings) {
@@ -32,11 +32,16 @@ impl ClusterProperty for LeaderCompleteness {
                 at,
                 vec![
                     format!(
-                        "broker {} leads {} in epoch {} with log end offset {}; committed is everything below {}",
-                        change.broker, change.name, now.head.leader_epoch, now.head.log_end_offset, committed.end
+                        "broker {} leads {} in epoch {} with log end offset {}; records are committed up to \
+                         offset {}",
+                        change.broker,
+                        change.name,
+                        now.head.leader_epoch,
+                        now.head.log_end_offset,
+                        committed.end
                     ),
                     format!("its log has {}", show(here)),
-                    format!("committed was {}", show(there)),
+                    format!("the committed log has {}", show(there)),
                 ],
             );
         }

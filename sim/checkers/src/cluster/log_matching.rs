@@ -2,13 +2,14 @@
 
 use trial_node::{Offset, Time};
 
-use crate::model::{Change, ClusterModel, Head, PerReplica, first_difference, show};
+use crate::model::{Change, ClusterModel, PerReplica, ReplicaState, first_difference, show};
 use crate::violation::Findings;
 use crate::{ClusterProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "log-matching",
-    about: "A replica holds everything below its high watermark, and there it is what every other replica holds, or held.",
+    about: "A replica has every record below its high watermark, and these match what every other replica \
+            has or had.",
     source: "KIP-101; KAFKA-1211",
 };
 
@@ -21,7 +22,7 @@ pub(crate) struct LogMatching {
 impl ClusterProperty for LogMatching {
     fn changed(&mut self, at: Time, _: &ClusterModel, change: &Change<'_>, out: &mut Findings) {
         let Change { before, now, committed, .. } = change;
-        let ends = |head: &Head| (head.high_watermark, head.log_end_offset);
+        let ends = |head: &ReplicaState| (head.high_watermark, head.log_end_offset);
         if now.head.high_watermark > now.head.log_end_offset && ends(&now.head) != ends(before) {
             out.report(
                 at,
@@ -49,7 +50,7 @@ impl ClusterProperty for LogMatching {
                         change.broker, change.name, now.head.high_watermark
                     ),
                     format!("its log has {}", show(here)),
-                    format!("committed was {}", show(there)),
+                    format!("the committed log has {}", show(there)),
                 ],
             );
         }

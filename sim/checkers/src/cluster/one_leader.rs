@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use trial_node::{LeaderEpoch, NodeId, Time};
 
-use crate::model::{Change, ClusterModel, News, Slot};
+use crate::model::{Change, ClusterModel, ReplicaChanges, Slot};
 use crate::violation::Findings;
 use crate::{ClusterProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "one-leader",
-    about: "No two brokers lead one partition in one leader epoch.",
+    about: "A partition has at most one leader per leader epoch.",
     source: "KIP-101; KIP-631",
 };
 
@@ -20,8 +20,8 @@ pub(crate) struct OneLeader {
 }
 
 impl ClusterProperty for OneLeader {
-    fn concerns(&self) -> News {
-        News::BEGINS
+    fn concerns(&self) -> ReplicaChanges {
+        ReplicaChanges::BECAME_LEADER
     }
 
     fn changed(&mut self, at: Time, _: &ClusterModel, change: &Change<'_>, out: &mut Findings) {

@@ -3,12 +3,12 @@
 use trial_node::view::MetadataView;
 use trial_node::{LeaderEpoch, NodeId, Offset};
 
-use crate::testing::{Fake, batch, evidence, only};
+use crate::testing::{FakeBroker, batch, evidence, only};
 
 #[test]
-fn two_leaders_and_two_votes_in_one_epoch_are_found() {
+fn detects_two_leaders_and_two_votes_in_one_epoch() {
     let mut checkers = only("quorum-one-leader");
-    let (mut one, mut two) = (Fake::new(1), Fake::new(2));
+    let (mut one, mut two) = (FakeBroker::new(1), FakeBroker::new(2));
     one.quorum_step(&mut checkers, |n| (n.quorum.epoch, n.quorum.is_leader) = (LeaderEpoch(4), true));
     two.quorum_step(&mut checkers, |n| (n.quorum.epoch, n.quorum.leader) = (LeaderEpoch(4), Some(NodeId(1))));
     two.quorum_step(&mut checkers, |n| n.quorum.voted_for = Some(NodeId(1)));
@@ -16,17 +16,14 @@ fn two_leaders_and_two_votes_in_one_epoch_are_found() {
     two.quorum_step(&mut checkers, |n| (n.quorum.is_leader, n.quorum.voted_for) = (true, Some(NodeId(2))));
     assert_eq!(
         evidence(&checkers),
-        [
-            "epoch 4: node 2 says that 2 leads, but 1 was its leader",
-            "node 2 voted for 1 and for 2 in epoch 4"
-        ]
+        ["epoch 4: node 2 reports leader 2, but the leader was 1", "node 2 voted for 1 and for 2 in epoch 4"]
     );
 }
 
 #[test]
-fn an_epoch_or_high_watermark_that_goes_back_is_found() {
+fn detects_an_epoch_or_high_watermark_that_goes_back() {
     let mut checkers = only("quorum-monotonic");
-    let mut one = Fake::new(1);
+    let mut one = FakeBroker::new(1);
     one.quorum_step(&mut checkers, |n| {
         n.quorum_batches = vec![batch(0, 1, 1), batch(1, 1, 2)];
         (n.quorum.epoch, n.quorum.high_watermark) = (LeaderEpoch(3), Some(Offset(2)));
@@ -34,7 +31,7 @@ fn an_epoch_or_high_watermark_that_goes_back_is_found() {
     checkers.broker_down(NodeId(1), false);
     one.quorum_step(&mut checkers, |n| n.quorum.high_watermark = None);
     one.quorum_step(&mut checkers, |n| n.quorum.high_watermark = Some(Offset(2)));
-    assert!(checkers.violations().is_empty(), "a restarted node learns its high watermark anew");
+    assert!(checkers.violations().is_empty(), "a restarted node relearns its high watermark");
     one.quorum_step(&mut checkers, |n| n.quorum.high_watermark = Some(Offset(1)));
     one.quorum_step(&mut checkers, |n| n.quorum.epoch = LeaderEpoch(2));
     assert_eq!(
@@ -47,9 +44,9 @@ fn an_epoch_or_high_watermark_that_goes_back_is_found() {
 }
 
 #[test]
-fn committed_metadata_that_changes_is_found() {
+fn detects_committed_metadata_that_changes() {
     let mut checkers = only("quorum-committed");
-    let (mut one, mut two) = (Fake::new(1), Fake::new(2));
+    let (mut one, mut two) = (FakeBroker::new(1), FakeBroker::new(2));
     let log = vec![batch(0, 1, 1), batch(1, 1, 2)];
     one.quorum_step(&mut checkers, |n| {
         n.quorum_batches = log.clone();
@@ -64,16 +61,16 @@ fn committed_metadata_that_changes_is_found() {
     assert_eq!(
         evidence(&checkers),
         [
-            "node 2 cut its log to 1, but everything below 2 was committed there",
-            "node 2 (leader, epoch 2, high watermark 2) differs from what is committed below 2"
+            "node 2 truncated its log to 1, but everything below 2 was committed there",
+            "node 2 (leader, epoch 2, high watermark 2) differs from the committed log below offset 2"
         ]
     );
 }
 
 #[test]
-fn different_metadata_at_one_offset_is_found() {
+fn detects_different_metadata_at_one_offset() {
     let mut checkers = only("metadata-agreement");
-    let (mut one, mut two) = (Fake::new(1), Fake::new(2));
+    let (mut one, mut two) = (FakeBroker::new(1), FakeBroker::new(2));
     let at = |offset, digest| MetadataView { offset: Offset(offset), digest };
     one.quorum_step(&mut checkers, |n| n.metadata = at(5, 77));
     two.quorum_step(&mut checkers, |n| n.metadata = at(4, 76));

@@ -4,19 +4,19 @@ use trial_node::view::{BatchView, TransactionState};
 use trial_node::{Time, TopicPartition};
 
 use crate::PropertyInfo;
-use crate::transaction::decisions::{Current, Decisions};
+use crate::transaction::decisions::{Decisions, LoggedTransaction};
 use crate::violation::Findings;
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "transaction-registered",
-    about: "When a transaction's first record in a partition is committed, the coordinator has that partition on its list, and \
-            an open transaction of that very producer epoch: else nobody would ever write a marker, and the transaction would \
-            hang, or end as another one does (KIP-890).",
+    about: "When a transaction's first record in a partition is committed, the coordinator has an open \
+            transaction with the same producer epoch that includes that partition. Otherwise the \
+            transaction would hang without a marker, or take another transaction's outcome.",
     source: "KIP-890",
 };
 
 /// Checks a committed batch that opens a transaction in its partition.
-pub(crate) fn judge(
+pub(crate) fn check(
     at: Time,
     name: &TopicPartition,
     batch: &BatchView,
@@ -34,8 +34,9 @@ pub(crate) fn judge(
         )
     };
     // Ending a transaction may already have bumped the epoch (KIP-360).
-    let of_epoch =
-        |t: &Current| t.state != TransactionState::Ongoing || t.producer_epoch == batch.producer_epoch;
+    let of_epoch = |t: &LoggedTransaction| {
+        t.state != TransactionState::Ongoing || t.producer_epoch == batch.producer_epoch
+    };
     if current.is_some_and(|t| !is_over(t.state) && of_epoch(t) && t.partitions.contains(name)) {
         return;
     }
@@ -52,7 +53,8 @@ pub(crate) fn judge(
         at,
         vec![
             format!(
-                "producer {} epoch {} has begun a transaction in {name} at offset {}, which is not registered",
+                "producer {} epoch {} began a transaction in {name} at offset {}, but it is not registered \
+                 with the coordinator",
                 batch.producer_id, batch.producer_epoch, batch.base_offset
             ),
             known,

@@ -70,12 +70,12 @@ impl Batches {
 
     /// Appends a newly created batch.
     fn push(&mut self, id: BatchId, batch: ProducerBatch) {
-        debug_assert!(self.0.back().is_none_or(|(last, _)| *last < id), "ids go up");
+        debug_assert!(self.0.back().is_none_or(|(last, _)| *last < id), "batch ids must increase");
         self.0.push_back((id, batch));
     }
 
     fn last_mut(&mut self) -> &mut ProducerBatch {
-        &mut self.0.back_mut().expect("one was just added").1
+        &mut self.0.back_mut().expect("a batch was just pushed").1
     }
 
     fn remove(&mut self, id: BatchId) -> Option<ProducerBatch> {
@@ -114,7 +114,7 @@ pub(super) struct Accumulator {
     free: usize,
     last_id: u64,
     /// Ignore `linger.ms`, because the application is waiting for a flush or for memory.
-    hurried: bool,
+    skip_linger: bool,
 }
 
 impl Accumulator {
@@ -129,7 +129,7 @@ impl Accumulator {
             due: Deadlines::default(),
             expiry: Deadlines::default(),
             last_id: 0,
-            hurried: false,
+            skip_linger: false,
         }
     }
 
@@ -271,7 +271,9 @@ impl Accumulator {
             let first = self.batches.get(*id).expect("queued batches exist");
             if first.attempts > 0 {
                 first.retry_at
-            } else if self.hurried || queue.waiting.len() > 1 || first.is_full(self.config.batch_size, ratio)
+            } else if self.skip_linger
+                || queue.waiting.len() > 1
+                || first.is_full(self.config.batch_size, ratio)
             {
                 first.created
             } else {
@@ -292,9 +294,9 @@ impl Accumulator {
     }
 
     /// Turns lingering off (`true`) or back on.
-    pub fn hurry(&mut self, hurried: bool) {
-        if self.hurried != hurried {
-            self.hurried = hurried;
+    pub fn set_skip_linger(&mut self, skip_linger: bool) {
+        if self.skip_linger != skip_linger {
+            self.skip_linger = skip_linger;
             for slot in self.waiting_slots().collect::<Vec<_>>() {
                 self.reschedule(slot);
             }
@@ -341,20 +343,20 @@ impl Accumulator {
 
     /// Estimates a batch's encoded size.
     pub fn estimated_size(&self, id: BatchId) -> usize {
-        let batch = self.batches.get(id).expect("only batches that exist are asked about");
+        let batch = self.batches.get(id).expect("the batch exists");
         batch.estimated_size(&self.topics[batch.slot.topic.0].ratio)
     }
 
     /// Encodes a batch.
     pub fn build(&mut self, id: BatchId) -> bytes::Bytes {
-        let batch = self.batches.get_mut(id).expect("only batches that exist are sent");
+        let batch = self.batches.get_mut(id).expect("the batch exists");
         batch.build(&mut self.topics[batch.slot.topic.0].ratio, &mut self.templates)
     }
 
     /// Requeues a batch after a failed attempt: in sequence order if the producer is idempotent, otherwise at
     /// the front.
     pub fn reenqueue(&mut self, id: BatchId) {
-        let batch = self.batches.get_mut(id).expect("only batches that exist are sent");
+        let batch = self.batches.get_mut(id).expect("the batch exists");
         batch.queued = true;
         let (slot, sequence) = (batch.slot, batch.sequence);
         let TopicQueues { queues, .. } = &mut self.topics[slot.topic.0];

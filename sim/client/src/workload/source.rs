@@ -176,9 +176,9 @@ impl Source {
                 current = Some((index, io.effects.len(), tp.clone()));
                 io.history(ClientEvent::Polled { consumer: number, tp, records: Vec::new() });
             }
-            let (_, at, tp) = current.as_ref().expect("it was just made");
+            let (_, at, tp) = current.as_ref().expect("set above");
             let Effect::History(ClientEvent::Polled { records, .. }) = &mut io.effects[*at] else {
-                unreachable!("that is where the event was put")
+                unreachable!("the Polled event was pushed at this index")
             };
             let id = record.headers.find(RecordId::HEADER.as_bytes()).flatten();
             let id = id.and_then(|id| RecordId::from_header(id, mark));
@@ -260,12 +260,12 @@ impl Source {
                     io.history(ClientEvent::PositionReset { consumer, tp, from, to });
                 }
                 ConsumerEvent::NoPosition { index } => {
-                    self.complain(io, index, "no position and no reset policy");
+                    self.trace_error(io, index, "no position and no reset policy");
                 }
                 ConsumerEvent::Damaged { index, offset } => {
-                    self.complain(io, index, &format!("damaged batch at offset {offset}"));
+                    self.trace_error(io, index, &format!("damaged batch at offset {offset}"));
                 }
-                ConsumerEvent::Refused { index, error } => self.complain(io, index, errors::name(error)),
+                ConsumerEvent::Refused { index, error } => self.trace_error(io, index, errors::name(error)),
                 ConsumerEvent::Assigned { epoch, partitions } => {
                     (self.epoch, self.settled) = (Some(epoch), true);
                     let (group, partitions) = (self.group_id(), self.tps(&partitions));
@@ -323,10 +323,10 @@ impl Source {
     }
 
     fn group_id(&self) -> StrBytes {
-        self.group.clone().expect("only members of a group hear of it")
+        self.group.clone().expect("group events require a group")
     }
 
-    fn complain(&self, io: &mut Io<'_>, index: usize, what: &str) {
+    fn trace_error(&self, io: &mut Io<'_>, index: usize, what: &str) {
         let what = format!("consumer {}: {}: {what}", self.number, self.tp(index));
         io.trace(TraceEvent::ClientError { what });
     }

@@ -11,7 +11,7 @@ use trial_wire::{ErrorCode, StrBytes, TopicName};
 use crate::errors;
 use crate::network::TopicSlot;
 use crate::producer::{
-    Delivery, Producer, ProducerConfig, ProducerRecord, Refusal, Series, TokenRun, Tokens, TransactionState,
+    Delivery, Producer, ProducerConfig, ProducerRecord, SendError, Series, TokenRun, Tokens, TransactionState,
 };
 use crate::properties::invalid;
 use crate::timeout;
@@ -88,10 +88,12 @@ impl StreamWorkload {
         self.pace.check()?;
         self.keys.check()?;
         match self.transaction {
-            Some(Span::ZERO) => Err(invalid("transaction", "must take some time".to_owned())),
+            Some(Span::ZERO) => {
+                Err(invalid("transaction", "the duration must be greater than zero".to_owned()))
+            }
             Some(_) => transactional(&self.config, "stream", index),
             None if self.config.contains_key("transactional.id") => {
-                let what = "say how long a transaction is to be open".to_owned();
+                let what = "requires a transaction duration".to_owned();
                 Err(invalid("transactional.id", what))
             }
             None => ProducerConfig::from_properties(&self.config),
@@ -170,7 +172,7 @@ impl Plan {
 }
 
 /// The series of records currently offered to the producer.
-struct Supply<'a> {
+struct RecordSeries<'a> {
     plan: &'a Plan,
     /// The number of the first record.
     next: u64,
@@ -180,7 +182,7 @@ struct Supply<'a> {
     now: Time,
 }
 
-impl Series for Supply<'_> {
+impl Series for RecordSeries<'_> {
     fn at(&self, n: u64) -> Time {
         match &self.plan.timetable {
             Some(timetable) => timetable.intended(n).max(self.free_since),
@@ -394,9 +396,13 @@ impl Stream {
                 let first = if self.makes_one_by_one() {
                     self.next
                 } else {
-                    let supply =
-                        Supply { plan: &self.plan, next: self.next, free_since: now.mono, now: now.mono };
-                    self.producer.first_to_matter(now, self.topic, &supply, self.next, end)
+                    let supply = RecordSeries {
+                        plan: &self.plan,
+                        next: self.next,
+                        free_since: now.mono,
+                        now: now.mono,
+                    };
+                    self.producer.first_needing_poll(now, self.topic, &supply, self.next, end)
                 };
                 Some(timetable.intended(first)).filter(|at| first < end && *at < Time::MAX)
             }
@@ -449,8 +455,8 @@ impl Stream {
                     }
                     continue;
                 }
-                Some(Refusal::Failed(error)) => error,
-                Some(Refusal::NoMetadata | Refusal::BufferFull) => {
+                Some(SendError::Failed(error)) => error,
+                Some(SendError::NoMetadata | SendError::BufferFull) => {
                     let blocked = self.blocked.get_or_insert(Blocked { key: None, since: now.mono });
                     if blocked.since + self.config.max_block > now.mono {
                         break;
@@ -480,13 +486,13 @@ impl Stream {
 
     /// Submits a limited number of records before `end`. Returns the number accepted, and the error if the
     /// next one was rejected.
-    fn send(&mut self, now: Now, free_since: Time, end: u64, io: &mut Io<'_>) -> (u64, Option<Refusal>) {
+    fn send(&mut self, now: Now, free_since: Time, end: u64, io: &mut Io<'_>) -> (u64, Option<SendError>) {
         let Stream { plan, next, .. } = self;
         let blocked = self.blocked.take();
         if plan.workload.keys == Keys::None {
             let end = if blocked.is_some() { *next + 1 } else { end.min(*next + AT_ONCE_MAX) };
             let intended = blocked.map_or(now.mono, |blocked| blocked.since);
-            let supply = Supply { plan, next: *next, free_since, now: intended };
+            let supply = RecordSeries { plan, next: *next, free_since, now: intended };
             let (after, refusal) = self.producer.send_series(now, io, self.topic, &supply, *next, end);
             if after == *next {
                 self.blocked = blocked;
@@ -532,7 +538,7 @@ impl Stream {
             let intended = self.plan.intended(&tokens);
             match outcome {
                 Ok(base_offset) => {
-                    let sent = sent.expect("what is acknowledged was sent");
+                    let sent = sent.expect("an acknowledged batch was sent");
                     io.measure(Measure::Acked { producer, tp, base_offset, intended, sent, payload, size });
                 }
                 Err(error) => {
@@ -617,7 +623,7 @@ impl Stream {
         self.producer.close(error, io);
         self.report(io);
         let producer = Producer::new(self.config.clone(), self.client_id.clone(), self.bootstrap.clone());
-        self.producer = producer.expect("the same configs made one before");
+        self.producer = producer.expect("this config was already accepted");
         self.topic = self.producer.topic(&self.plan.workload.topic);
         let number = self.transaction.map_or(0, |open| open.number + 1);
         let initialize_at = now.mono + self.config.network.retry.initial;

@@ -8,7 +8,7 @@ use trial_wire::{ErrorCode, StrBytes, TopicName};
 
 use crate::errors;
 use crate::network::TopicSlot;
-use crate::producer::{Delivery, Producer, ProducerConfig, ProducerRecord, Refusal};
+use crate::producer::{Delivery, Producer, ProducerConfig, ProducerRecord, SendError};
 
 use super::config::ClientConfig;
 
@@ -140,8 +140,8 @@ impl Writer {
                 self.outstanding += 1;
                 return;
             }
-            Err(Refusal::Failed(error)) => error,
-            Err(Refusal::NoMetadata | Refusal::BufferFull) => ErrorCode::RequestTimedOut,
+            Err(SendError::Failed(error)) => error,
+            Err(SendError::NoMetadata | SendError::BufferFull) => ErrorCode::RequestTimedOut,
         };
         self.failed = true;
         io.history(ClientEvent::SendFailed {
@@ -160,7 +160,7 @@ impl Writer {
         let commit_in_doubt = self.producer.commit_in_doubt();
         self.report(io);
         let producer = Producer::new(self.config.clone(), self.client_id.clone(), self.bootstrap.clone());
-        self.producer = producer.expect("the same configs made one before");
+        self.producer = producer.expect("this config was already accepted");
         self.topic = self.producer.topic(&self.topic_name);
         commit_in_doubt
     }

@@ -17,14 +17,14 @@ use super::software::Software;
 /// Timeout for a change to take effect, such as new topics getting leaders or a group becoming empty.
 pub(super) const CHANGE_MAX: Duration = Duration::from_secs(30);
 /// Delay between polls.
-pub(super) const AGAIN: Duration = Duration::from_millis(100);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Unwraps a response as the expected API.
 macro_rules! answer {
     ($answer:expr, $api:ident) => {
         match $answer {
             trial_wire::ResponseKind::$api(answer) => answer,
-            _ => unreachable!("an answer is of the API that was asked"),
+            _ => unreachable!("response type matches the request"),
         }
     };
 }
@@ -49,15 +49,15 @@ impl Connections {
         security: &Security,
     ) -> Result<(ClusterLook, Connections), ClusterError> {
         let mut first = first_of(bootstrap, security).await?;
-        let lost = |obstacle| {
-            let error = ConnectError { to: first.0.clone(), obstacle };
-            ClusterError::Lost { what: "look at the cluster".to_owned(), error }
+        let lost = |cause| {
+            let error = ConnectError { to: first.0.clone(), cause };
+            ClusterError::Lost { what: "fetch cluster metadata".to_owned(), error }
         };
         let metadata = first.1.ask(&MetadataRequest::default().with_topics(None).into()).await;
         let ResponseKind::Metadata(metadata) = metadata.map_err(lost)? else {
-            unreachable!("an answer is of the API that was asked")
+            unreachable!("response type matches the request")
         };
-        let look = looked(&metadata, Software::of(&first.1.about));
+        let look = cluster_info(&metadata, Software::of(&first.1.about));
         let mut connections = Connections {
             security: security.clone(),
             brokers: look.brokers.iter().map(|broker| (broker.id, broker.endpoint.clone())).collect(),
@@ -68,15 +68,12 @@ impl Connections {
         for (broker, to) in connections.brokers.clone() {
             let security = security.clone();
             others.spawn(async move {
-                (
-                    broker,
-                    Channel::open(&to, &security).await.map_err(|obstacle| ConnectError { to, obstacle }),
-                )
+                (broker, Channel::open(&to, &security).await.map_err(|cause| ConnectError { to, cause }))
             });
         }
         let mut unreachable = BTreeMap::new();
         while let Some(opened) = others.join_next().await {
-            match opened.expect("nobody cancels it, and it does not panic") {
+            match opened.expect("the connect task does not panic") {
                 (broker, Ok(channel)) => drop(connections.open.insert(broker, channel)),
                 (broker, Err(error)) => drop(unreachable.insert(broker, error)),
             }
@@ -98,8 +95,8 @@ impl Connections {
             Some(to) => to.clone(),
             None => self.brokers.values().next().expect("a cluster has a broker").clone(),
         };
-        let lost = |obstacle| {
-            let error = ConnectError { to: to.clone(), obstacle };
+        let lost = |cause| {
+            let error = ConnectError { to: to.clone(), cause };
             ClusterError::Lost { what: what.to_owned(), error }
         };
         if let Some(mut channel) = self.open.remove(&broker)
@@ -133,7 +130,7 @@ impl Connections {
     }
 
     pub async fn log_dirs(&mut self) -> Result<Vec<LogDir>, ClusterError> {
-        let what = "ask for free space";
+        let what = "check free disk space";
         let mut dirs = Vec::new();
         for broker in self.brokers.keys().copied().collect::<Vec<_>>() {
             let request = DescribeLogDirsRequest::default().with_topics(None);
@@ -167,12 +164,12 @@ async fn first_of(bootstrap: &[Endpoint], security: &Security) -> Result<(Endpoi
     for (at, to) in bootstrap.iter().cloned().enumerate() {
         let security = security.clone();
         tasks.spawn(async move {
-            (at, Channel::open(&to, &security).await.map_err(|obstacle| ConnectError { to, obstacle }))
+            (at, Channel::open(&to, &security).await.map_err(|cause| ConnectError { to, cause }))
         });
     }
     let mut errors = BTreeMap::new();
     while let Some(opened) = tasks.join_next().await {
-        match opened.expect("nobody cancels it, and it does not panic") {
+        match opened.expect("the connect task does not panic") {
             (at, Ok(channel)) => return Ok((bootstrap[at].clone(), channel)),
             (at, Err(error)) => drop(errors.insert(at, error)),
         }
@@ -180,7 +177,7 @@ async fn first_of(bootstrap: &[Endpoint], security: &Security) -> Result<(Endpoi
     Err(ClusterError::Unreachable(errors.into_values().collect()))
 }
 
-fn looked(metadata: &MetadataResponse, software: Software) -> ClusterLook {
+fn cluster_info(metadata: &MetadataResponse, software: Software) -> ClusterLook {
     let brokers = metadata.brokers.iter().map(|broker| BrokerLook {
         id: broker.node_id.0,
         endpoint: Endpoint::new(broker.host.clone(), u16::try_from(broker.port).unwrap_or(0)),
@@ -203,42 +200,38 @@ fn looked(metadata: &MetadataResponse, software: Software) -> ClusterLook {
 fn why(code: Option<ErrorCode>, message: Option<&str>, security: &Security, brokers: usize) -> String {
     let user = match &security.login {
         Some(login) => format!("User:{}", login.username),
-        None if security.tls.is_some() => "the user of this client's certificate".to_owned(),
+        None if security.tls.is_some() => "the client certificate's principal".to_owned(),
         None => "User:ANONYMOUS".to_owned(),
     };
     let hint = match code {
         Some(ErrorCode::TopicAuthorizationFailed) => {
             format!(
-                "{user} may not; allow it the operations Create, Delete, Describe, Read and Write on this topic or its prefix"
+                "{user} is not authorized; grant Create, Delete, Describe, Read and Write on this topic or its prefix"
             )
         }
         Some(ErrorCode::GroupAuthorizationFailed) => {
-            format!(
-                "{user} may not; allow it the operations Read, Describe and Delete on this group or its prefix"
-            )
+            format!("{user} is not authorized; grant Read, Describe and Delete on this group or its prefix")
         }
         Some(ErrorCode::ClusterAuthorizationFailed) => {
-            format!("{user} may not; allow it the operation Describe on the cluster (Create for new topics)")
+            format!("{user} is not authorized; grant Describe on the cluster (Create for new topics)")
         }
         Some(ErrorCode::TopicAlreadyExists) => {
-            "it exists already; choose another name, or delete it".to_owned()
+            "it already exists; choose another name, or delete it".to_owned()
         }
         Some(ErrorCode::InvalidReplicationFactor) => {
             format!(
-                "the cluster has {brokers} broker{}; use at most as many replicas",
+                "the cluster has {brokers} broker{}; lower the replication factor",
                 if brokers == 1 { "" } else { "s" }
             )
         }
-        Some(ErrorCode::NonEmptyGroup) => "it still has members; stop them, and delete it again".to_owned(),
-        Some(ErrorCode::PolicyViolation) => "the cluster has a policy against it".to_owned(),
+        Some(ErrorCode::NonEmptyGroup) => "it still has members; stop them and try again".to_owned(),
+        Some(ErrorCode::PolicyViolation) => "a cluster policy forbids it".to_owned(),
         _ => String::new(),
     };
     match (hint.is_empty(), message) {
         (false, Some(message)) => format!("{hint} (the cluster says: {message})"),
         (false, None) => hint,
         (true, Some(message)) => message.to_owned(),
-        (true, None) => {
-            code.map_or_else(|| "an error that is not known here".to_owned(), |code| format!("{code:?}"))
-        }
+        (true, None) => code.map_or_else(|| "unknown error code".to_owned(), |code| format!("{code:?}")),
     }
 }

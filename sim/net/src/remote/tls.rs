@@ -16,7 +16,7 @@ use tokio_rustls::rustls::{
 };
 
 use super::store::Identity;
-use super::trust::{Checked, Verifier};
+use super::trust::{Verification, Verifier};
 
 /// `ssl.enabled.protocols`.
 pub(super) struct Versions(Vec<&'static SupportedProtocolVersion>);
@@ -36,7 +36,7 @@ impl Versions {
                 "TLSV1.3" => versions.push(&TLS13),
                 "TLSV1.2" => versions.push(&TLS12),
                 "TLSV1" | "TLSV1.0" | "TLSV1.1" | "SSLV3" => {}
-                _ => return Err(format!("{name:?} is none of TLSv1.2, TLSv1.3")),
+                _ => return Err(format!("{name:?} is not one of TLSv1.2, TLSv1.3")),
             }
         }
         match versions.is_empty() {
@@ -65,7 +65,7 @@ impl Suites {
             all.iter().filter(|suite| wanted.contains(&name(suite).as_str())).copied().collect();
         if found.is_empty() {
             let all: Vec<String> = all.iter().map(name).collect();
-            return Err(format!("none of these is supported; there are {}", all.join(", ")));
+            return Err(format!("none of these is supported; choose from {}", all.join(", ")));
         }
         Ok(Suites(found))
     }
@@ -75,7 +75,7 @@ impl Suites {
 #[derive(Clone)]
 pub struct ClientTls {
     connector: TlsConnector,
-    shows_certificate: bool,
+    has_certificate: bool,
 }
 
 impl fmt::Debug for ClientTls {
@@ -88,7 +88,7 @@ impl ClientTls {
     /// Trusts certificates signed by `authorities`, and presents `identity` if the broker asks for one.
     pub(super) fn new(
         authorities: Vec<CertificateDer<'static>>,
-        checked: Checked,
+        checked: Verification,
         identity: Option<Identity>,
         Versions(versions): &Versions,
         Suites(suites): &Suites,
@@ -96,37 +96,38 @@ impl ClientTls {
         let provider = Arc::new(CryptoProvider { cipher_suites: suites.clone(), ..default_provider() });
         let verifier = Verifier::new(authorities, checked, provider.signature_verification_algorithms);
         let config = ClientConfig::builder_with_provider(provider).with_protocol_versions(versions);
-        let config = config.map_err(|_| "ssl.cipher.suites has none for ssl.enabled.protocols".to_owned())?;
+        let config = config
+            .map_err(|_| "no suite in ssl.cipher.suites works with ssl.enabled.protocols".to_owned())?;
         let config = config.dangerous().with_custom_certificate_verifier(Arc::new(verifier));
-        let shows_certificate = identity.is_some();
+        let has_certificate = identity.is_some();
         let config = match identity {
             None => config.with_no_client_auth(),
             Some(Identity { chain, key }) => {
                 config.with_client_auth_cert(chain, key).map_err(|error| match error {
                     rustls::Error::InconsistentKeys(InconsistentKeys::KeyMismatch) => {
-                        "the key is not the certificate's".to_owned()
+                        "the key does not match the certificate".to_owned()
                     }
                     rustls::Error::General(_) => {
-                        "the key is not the certificate's, or none that is supported: RSA of \
-                                                  2048 bits and more, ECDSA on P-256 and P-384, Ed25519"
+                        "the key does not match the certificate or is unsupported; use RSA with \
+                                                  at least 2048 bits, ECDSA P-256 or P-384, or Ed25519"
                             .to_owned()
                     }
                     error => format!("certificate and key cannot be used: {error}"),
                 })?
             }
         };
-        Ok(ClientTls { connector: TlsConnector::from(Arc::new(config)), shows_certificate })
+        Ok(ClientTls { connector: TlsConnector::from(Arc::new(config)), has_certificate })
     }
 
     /// Disables verification. Only for probes, which send no secrets.
-    pub(super) fn trusting_anybody() -> ClientTls {
-        ClientTls::new(vec![], Checked::Nothing, None, &Versions::default(), &Suites::default())
-            .expect("the defaults fit together")
+    pub(super) fn without_verification() -> ClientTls {
+        ClientTls::new(vec![], Verification::Nothing, None, &Versions::default(), &Suites::default())
+            .expect("the defaults are valid")
     }
 
     /// Returns true if a client certificate is configured.
-    pub(super) fn shows_certificate(&self) -> bool {
-        self.shows_certificate
+    pub(super) fn has_certificate(&self) -> bool {
+        self.has_certificate
     }
 
     /// Performs the handshake. `host` is a name or an IP address.

@@ -22,17 +22,17 @@ fn credential() -> ScramCredential {
 }
 
 #[test]
-fn the_client_says_what_the_rfc_says() {
+fn client_matches_the_rfc_example() {
     let mut client = ScramClient::new(ScramMechanism::Sha256, USER, PASSWORD, CLIENT_NONCE.to_owned());
     assert_eq!(text(&client.first()), CLIENT_FIRST);
-    let proof = client.step(SERVER_FIRST.as_bytes()).expect("it is an answer").expect("the proof is due");
+    let proof = client.step(SERVER_FIRST.as_bytes()).expect("a valid reply").expect("the proof is due");
     assert_eq!(text(&proof), CLIENT_FINAL);
     assert_eq!(client.clone().step(SERVER_FINAL.as_bytes()), Ok(None));
     assert!(client.step(b"v=AAAA").is_err(), "a server that does not know the credential");
 }
 
 #[test]
-fn the_server_says_what_the_rfc_says() {
+fn server_matches_the_rfc_example() {
     let mut server = ScramServer::new(ScramMechanism::Sha256, SERVER_NONCE.to_owned());
     let known = |user: &str| (user == USER).then(credential);
     let first = server.step(CLIENT_FIRST.as_bytes(), known);
@@ -52,27 +52,31 @@ fn both_ends_agree_with_every_mechanism() {
         let mut server = ScramServer::new(mechanism, "srv".to_owned());
         let mut client = ScramClient::new(mechanism, "a,b=c", "päss,w=rd", "cli".to_owned());
         let known = |user: &str| (user == "a,b=c").then(|| credential.clone());
-        let Ok(Step::Continue(answer)) = server.step(&client.first(), known) else { panic!("it goes on") };
-        let proof = client.step(&answer).expect("it is an answer").expect("the proof is due");
-        let Ok(Step::Done { token, principal }) = server.step(&proof, known) else { panic!("it is over") };
+        let Ok(Step::Continue(answer)) = server.step(&client.first(), known) else {
+            panic!("the exchange continues")
+        };
+        let proof = client.step(&answer).expect("a valid reply").expect("the proof is due");
+        let Ok(Step::Done { token, principal }) = server.step(&proof, known) else {
+            panic!("the exchange is complete")
+        };
         assert_eq!(client.step(&token), Ok(None));
         assert_eq!(principal, KafkaPrincipal::user("a,b=c"));
     }
 }
 
 #[test]
-fn a_wrong_password_proves_nothing() {
+fn a_wrong_password_is_rejected() {
     let mut server = ScramServer::new(ScramMechanism::Sha256, SERVER_NONCE.to_owned());
     let mut client = ScramClient::new(ScramMechanism::Sha256, USER, "pencils", CLIENT_NONCE.to_owned());
     let Ok(Step::Continue(answer)) = server.step(&client.first(), |_| Some(credential())) else {
-        panic!("it goes on")
+        panic!("the exchange continues")
     };
-    let proof = client.step(&answer).expect("it is an answer").expect("the proof is due");
+    let proof = client.step(&answer).expect("a valid reply").expect("the proof is due");
     assert_eq!(server.step(&proof, |_| None), Err(Refusal::Credentials));
 }
 
 #[test]
-fn strangers_and_impostors_are_refused() {
+fn unknown_users_and_impersonation_are_rejected() {
     let mut server = ScramServer::new(ScramMechanism::Sha256, SERVER_NONCE.to_owned());
     assert_eq!(server.step(CLIENT_FIRST.as_bytes(), |_| None), Err(Refusal::Credentials));
     let mut server = ScramServer::new(ScramMechanism::Sha256, SERVER_NONCE.to_owned());
@@ -81,7 +85,7 @@ fn strangers_and_impostors_are_refused() {
 }
 
 #[test]
-fn a_client_does_not_fall_for_another_nonce_or_few_iterations() {
+fn client_rejects_a_wrong_nonce_or_too_few_iterations() {
     let client = ScramClient::new(ScramMechanism::Sha256, USER, PASSWORD, CLIENT_NONCE.to_owned());
     for wrong in ["r=other,s=QQ==,i=4096", "r=rOprNGfwEbeRWgbNEkqOx,s=QQ==,i=4095", "e=unknown-user"] {
         assert!(client.clone().step(wrong.as_bytes()).is_err(), "{wrong}");

@@ -2,10 +2,10 @@
 
 mod control;
 mod look;
+mod quirks;
 mod remote;
 mod session;
 mod tls;
-mod traps;
 
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
@@ -33,18 +33,18 @@ use trial_wire::{BatchBuilder, Batches, RequestKind, ResponseKind, StrBytes, Top
 use trial_world::{HostId, HostSpec, Ignore, MachineProfile, World, WorldConfig};
 
 /// A three-broker cluster with no observer.
-struct Plain {
+struct TestCluster {
     world: World<Broker>,
     outside: HostId,
 }
 
-impl Plain {
-    fn new() -> Plain {
-        Plain::with(&[], &[])
+impl TestCluster {
+    fn new() -> TestCluster {
+        TestCluster::with(&[], &[])
     }
 
     /// Creates a cluster with the given broker properties and users.
-    fn with(properties: &[(&str, &str)], users: &[(&str, &str)]) -> Plain {
+    fn with(properties: &[(&str, &str)], users: &[(&str, &str)]) -> TestCluster {
         let map = |pairs: &[(&str, &str)]| -> BTreeMap<String, String> {
             pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
         };
@@ -67,17 +67,17 @@ impl Plain {
         let outside = world.add_outside("outside");
         (0..3).for_each(|host| world.start(HostId(host), &mut Ignore));
         world.run_until(Time::ZERO + Span::from_secs(5), &mut Ignore).expect("the cluster forms");
-        Plain { world, outside }
+        TestCluster { world, outside }
     }
 }
 
-impl Plain {
+impl TestCluster {
     fn outcome(&self) -> Outcome {
         Outcome { events: self.world.counters().events, hash: self.world.hash(), passed: true }
     }
 }
 
-impl Cluster for Plain {
+impl Cluster for TestCluster {
     type Error = trial_world::WorldError;
 
     fn now(&self) -> Time {
@@ -138,7 +138,7 @@ impl Cluster for Plain {
 }
 
 /// A server running on a background thread.
-struct Running {
+struct TestServer {
     addresses: Vec<SocketAddr>,
     control: SocketAddr,
     stop: Stop,
@@ -149,19 +149,19 @@ fn brokers() -> Vec<Endpoint> {
     (1..=3).map(|id| Endpoint::new(format!("broker-{id}"), 9092)).collect()
 }
 
-impl Running {
-    fn start() -> Running {
-        Running::with(|server| {
-            server.run(&mut Plain::new(), TimeScale::default()).expect("the cluster goes on")
+impl TestServer {
+    fn start() -> TestServer {
+        TestServer::with(|server| {
+            server.run(&mut TestCluster::new(), TimeScale::default()).expect("the cluster keeps running")
         })
     }
 
     /// Starts a server that records its session to `file`.
-    fn recorded(file: PathBuf) -> Running {
-        Running::with(move |server| {
+    fn recorded(file: PathBuf) -> TestServer {
+        TestServer::with(move |server| {
             let journal = Journal::create(&file, "{}".to_owned()).expect("the file can be written");
-            let mut recorded = Recorded::new(Plain::new(), journal, brokers());
-            let tally = server.run(&mut recorded, TimeScale::default()).expect("the cluster goes on");
+            let mut recorded = Recorded::new(TestCluster::new(), journal, brokers());
+            let tally = server.run(&mut recorded, TimeScale::default()).expect("the cluster keeps running");
             let (plain, journal) = recorded.end();
             assert!(journal.put(vec![Entry::Outcome(plain.outcome())]));
             journal.close().expect("the file can be written");
@@ -169,22 +169,22 @@ impl Running {
         })
     }
 
-    fn with(serve: impl FnOnce(&mut Server) -> Tally + Send + 'static) -> Running {
-        Running::at(Doors::open(brokers()), serve)
+    fn with(serve: impl FnOnce(&mut Server) -> Tally + Send + 'static) -> TestServer {
+        TestServer::at(Doors::open(brokers()), serve)
     }
 
     #[allow(clippy::disallowed_methods, reason = "the test is the client, and needs the server beside it")]
-    fn at(doors: Doors, serve: impl FnOnce(&mut Server) -> Tally + Send + 'static) -> Running {
+    fn at(doors: Doors, serve: impl FnOnce(&mut Server) -> Tally + Send + 'static) -> TestServer {
         let mut server = Server::bind(SocketAddr::from(([127, 0, 0, 1], 0)), doors).expect("ports are free");
         let control = server.control(SocketAddr::from(([127, 0, 0, 1], 0))).expect("a port is free");
         let (addresses, stop) = (server.addresses().to_vec(), server.stop());
         let server = std::thread::spawn(move || serve(&mut server));
-        Running { addresses, control, stop, server }
+        TestServer { addresses, control, stop, server }
     }
 
     fn client(&self, broker: usize) -> Client {
         let socket = TcpStream::connect(self.addresses[broker]).expect("the server listens");
-        socket.set_read_timeout(Some(Duration::from_secs(30))).expect("it is no zero");
+        socket.set_read_timeout(Some(Duration::from_secs(30))).expect("the value is nonzero");
         Client { socket, received: BytesMut::new(), correlation_id: 100 }
     }
 
@@ -206,7 +206,7 @@ impl Client {
         let mut frame = BytesMut::new();
         encode_request_frame(self.correlation_id, version, "test", body, &mut frame)
             .expect("it can be encoded");
-        self.socket.write_all(&frame).expect("the socket stands");
+        self.socket.write_all(&frame).expect("the socket is open");
         self.correlation_id
     }
 
@@ -277,7 +277,7 @@ fn values(response: ResponseKind) -> Vec<String> {
     let mut values = Vec::new();
     for batch in Batches::new(records) {
         let batch = batch.expect("a whole batch");
-        for record in batch.records(1 << 20).expect("they are whole") {
+        for record in batch.records(1 << 20).expect("the data is complete") {
             let value = record.value.expect("it has a value");
             values.push(String::from_utf8(value.to_vec()).expect("it is text"));
         }
@@ -286,7 +286,7 @@ fn values(response: ResponseKind) -> Vec<String> {
 }
 
 /// Creates a single-partition topic and connects to its leader.
-fn with_topic(server: &Running, topic: &str) -> Client {
+fn with_topic(server: &TestServer, topic: &str) -> Client {
     let mut client = server.client(0);
     let wanted =
         CreatableTopic::default().with_name(name(topic)).with_num_partitions(1).with_replication_factor(3);
@@ -312,8 +312,8 @@ fn with_topic(server: &Running, topic: &str) -> Client {
 }
 
 #[test]
-fn what_is_produced_is_fetched() {
-    let server = Running::start();
+fn produced_records_can_be_fetched() {
+    let server = TestServer::start();
     let mut client = with_topic(&server, "orders");
     match client.ask(9, produce("orders", -1, &["a", "b"])) {
         ResponseKind::Produce(ProduceResponse { responses, .. }) => {
@@ -330,7 +330,7 @@ fn what_is_produced_is_fetched() {
 
 #[test]
 fn acks_0_gets_no_response_and_pipelined_requests_are_answered_in_order() {
-    let server = Running::start();
+    let server = TestServer::start();
     let mut client = with_topic(&server, "orders");
     for value in ["a", "b", "c"] {
         client.send(9, &produce("orders", 0, &[value]));
@@ -352,14 +352,14 @@ fn acks_0_gets_no_response_and_pipelined_requests_are_answered_in_order() {
 
 #[test]
 fn a_newer_client_is_told_our_versions() {
-    let server = Running::start();
+    let server = TestServer::start();
     let mut client = server.client(1);
     // Encode as version 4, then overwrite the version.
     let mut frame = BytesMut::new();
     let body = RequestKind::ApiVersions(ApiVersionsRequest::default());
     encode_request_frame(5, 4, "test", &body, &mut frame).expect("it can be encoded");
     frame[6..8].copy_from_slice(&99_i16.to_be_bytes());
-    client.socket.write_all(&frame).expect("the socket stands");
+    client.socket.write_all(&frame).expect("the socket is open");
     let frame = client.frame().expect("the server answers");
     let api = request_api(&body);
     let (correlation_id, response) = decode_response_frame(api, 0, frame).expect("version 0 is spoken");
@@ -371,8 +371,8 @@ fn a_newer_client_is_told_our_versions() {
 }
 
 #[test]
-fn bytes_that_are_no_request_close_the_connection_and_nothing_else() {
-    let server = Running::start();
+fn invalid_bytes_close_only_their_connection() {
+    let server = TestServer::start();
     let mut bystander = server.client(0);
     let hostile: [&[u8]; 5] = [
         &[0xff; 64],
@@ -383,7 +383,7 @@ fn bytes_that_are_no_request_close_the_connection_and_nothing_else() {
     ];
     for bytes in hostile {
         let mut client = server.client(0);
-        client.socket.write_all(bytes).expect("the socket stands");
+        client.socket.write_all(bytes).expect("the socket is open");
         assert_eq!(client.frame(), None, "{bytes:?}");
     }
     assert_eq!(bystander.metadata("nothing").brokers.len(), 3);
@@ -392,7 +392,7 @@ fn bytes_that_are_no_request_close_the_connection_and_nothing_else() {
 }
 
 #[test]
-fn ports_that_cannot_be_had_are_named() {
+fn bind_errors_name_the_address() {
     let taken = std::net::TcpListener::bind("127.0.0.1:0").expect("a port is free");
     let address = taken.local_addr().expect("it is bound");
     let brokers = |count: usize| vec![Endpoint::new("broker-1", 9092); count];
@@ -402,6 +402,7 @@ fn ports_that_cannot_be_had_are_named() {
     let error = Server::bind(last, Doors::open(brokers(2))).expect_err("there is no port 65536").to_string();
     assert!(error.contains("65535"), "{error}");
     let any = SocketAddr::from(([0, 0, 0, 0], 0));
-    let error = Server::bind(any, Doors::open(brokers(1))).expect_err("it is nowhere").to_string();
-    assert!(error.contains("a particular one"), "{error}");
+    let error =
+        Server::bind(any, Doors::open(brokers(1))).expect_err("the address is a wildcard").to_string();
+    assert!(error.contains("wildcard address"), "{error}");
 }
