@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use trial_checkers::PROPERTIES;
-use trial_client::{Corpus, Misfit, Rate, Workload, errors};
+use trial_client::{Corpus, InvalidField, Rate, Workload, errors};
 use trial_faults::{DiskPart, Fault, FaultPlan, Leadership, Repeats, Target};
 use trial_metadata::BootstrapFeatures;
 use trial_metadata::config::{ConfigDef, ConfigError, StaticConfig, TOPIC_CONFIGS, broker_configs};
@@ -211,7 +211,7 @@ impl Scenario {
             if let Some((key, what)) = self.conflicting_config(workload) {
                 return complain(key, what);
             }
-            if let Err(Misfit { needle, what }) = workload.check() {
+            if let Err(InvalidField { needle, what }) = workload.check() {
                 return complain(needle, what);
             }
             if let Some((needle, what)) = self.wrong_user(workload) {
@@ -221,7 +221,7 @@ impl Scenario {
             let corpus = Corpus::new(vec![bytes::Bytes::from_static(b"x")]);
             let told = client_workload(self, index, 0, ClientNumbers::default(), &corpus);
             match told.map(|told| told.check()) {
-                Err(Misfit { needle, what }) => return complain(needle, what),
+                Err(InvalidField { needle, what }) => return complain(needle, what),
                 Ok(Err(error)) => {
                     let needle = match &error {
                         trial_node::OpenError::Config { key, .. } => key.as_str(),
@@ -231,7 +231,7 @@ impl Scenario {
                 }
                 Ok(Ok(())) => {}
             }
-            if let Some(Misfit { needle, what }) = self.misfit(index) {
+            if let Some(InvalidField { needle, what }) = self.misfit(index) {
                 return complain(needle, what);
             }
         }
@@ -742,7 +742,9 @@ users = { alice = "secret" }"#;
         refused(
             "1000/s",
             "1000",
-            expect![[r#"s.toml:15: rate "1000": write records per time, as in "1000/s" or "3/10ms""#]],
+            expect![[
+                r#"s.toml:15: rate "1000": expected a count per time unit, such as "1000/s" or "3/10ms""#
+            ]],
         );
         refused(
             r#"acks = "all""#,
@@ -809,7 +811,9 @@ users = { alice = "secret" }"#;
         refused(
             "[[fault]]",
             &with("kind = \"pipeline\"\nfrom = \"orders\"\nto = \"orders\"\ngroup = \"g\""),
-            expect!["s.toml:20: a pipeline from orders to orders would read what it writes, for ever"],
+            expect![
+                "s.toml:20: a pipeline from orders to orders would loop forever; use two different topics"
+            ],
         );
         refused(
             "[[fault]]",
@@ -849,7 +853,7 @@ users = { alice = "secret" }"#;
         refused(
             "partitions = 6\nreplication_factor = 3",
             &format!("partitions = 1\nreplication_factor = 3\n[[workload]]\n{bank}"),
-            expect!["s.toml:14: orders: a transfer is between two partitions, and it has one"],
+            expect!["s.toml:14: orders: the bank workload needs a topic with at least 2 partitions"],
         );
         refused(
             "\"min.insync.replicas\" = 2",
@@ -883,7 +887,7 @@ users = { alice = "secret" }"#;
             "at = \"10s\"",
             "at = 10",
             expect![[
-                r#"s.toml:18: at: expected a length of time, such as "250ms", "1.5s" or "2m" (units: ns, us, ms, s, m, h); found 10"#
+                r#"s.toml:18: at: expected a duration, such as "250ms", "1.5s" or "2m" (units: ns, us, ms, s, m, h); found 10"#
             ]],
         );
         refused(
@@ -916,7 +920,7 @@ users = { alice = "secret" }"#;
             "config = { \"min.insync.replicas\" = 2 }",
             "config = { min.insync.replicas = 2 }",
             expect![[
-                r#"s.toml:7: the value of a config is text in quotes, a whole number, true or false; and a name with dots is in quotes, too, as in "linger.ms" = 5"#
+                r#"s.toml:7: a config value must be a quoted string, an integer, true or false; names with dots also need quotes, as in "linger.ms" = 5"#
             ]],
         );
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use trial_client::{Misfit, Pipeline, ProducerRole, Rate, Workload};
+use trial_client::{InvalidField, Pipeline, ProducerRole, Rate, Workload};
 use trial_metadata::config::{ConfigDef, broker_configs};
 use trial_node::Time;
 use trial_node::config::Value;
@@ -17,8 +17,8 @@ const TRANSACTION_TIMEOUT_MS: u64 = 60_000;
 /// The consumer's default `session.timeout.ms`.
 const SESSION_TIMEOUT_MS: u64 = 45_000;
 
-fn misfit(needle: &'static str, what: String) -> Option<Misfit> {
-    Some(Misfit { needle, what })
+fn misfit(needle: &'static str, what: String) -> Option<InvalidField> {
+    Some(InvalidField { needle, what })
 }
 
 /// Returns the text an error should point at: the key if the workload sets it, otherwise nothing.
@@ -52,7 +52,7 @@ impl Scenario {
     }
 
     /// Checks a workload against the cluster and the workloads before it.
-    pub(crate) fn misfit(&self, index: usize) -> Option<Misfit> {
+    pub(crate) fn misfit(&self, index: usize) -> Option<InvalidField> {
         let workload = self.workloads[index].get_ref();
         let before = || self.workloads[..index].iter().map(|workload| workload.get_ref());
         self.excessive_load(workload)
@@ -80,9 +80,9 @@ impl Scenario {
         Some((load * u128::from(rate.records) / u128::from(rate.per.0), text))
     }
 
-    fn excessive_load(&self, workload: &Workload) -> Option<Misfit> {
+    fn excessive_load(&self, workload: &Workload) -> Option<InvalidField> {
         let (planned, text) = self.planned(workload)?;
-        (planned > MOST_PLANNED).then(|| Misfit {
+        (planned > MOST_PLANNED).then(|| InvalidField {
             needle: "rate",
             what: format!("rate {text:?}: {planned} in total exceeds the limit of {MOST_PLANNED}"),
         })
@@ -92,7 +92,7 @@ impl Scenario {
         &self,
         workload: &Workload,
         mut before: impl Iterator<Item = &'a Workload>,
-    ) -> Option<Misfit> {
+    ) -> Option<InvalidField> {
         let topics = || self.topics.iter().map(|topic| topic.get_ref());
         let partitions = |name: &str| Some(topics().find(|topic| topic.name == name)?.partitions);
         if let Err(misfit) = workload.check_topics(&partitions) {
@@ -104,10 +104,12 @@ impl Scenario {
             "two pipelines from {} to {}: their outputs would be indistinguishable; use separate topics",
             pipeline.from, pipeline.to
         );
-        before.any(|other| other.pipeline().is_some_and(same)).then_some(Misfit { needle: "to =", what })
+        before
+            .any(|other| other.pipeline().is_some_and(same))
+            .then_some(InvalidField { needle: "to =", what })
     }
 
-    fn beyond_limits(&self, workload: &Workload) -> Option<Misfit> {
+    fn beyond_limits(&self, workload: &Workload) -> Option<InvalidField> {
         let transactional = workload.producer().filter(|producer| producer.transactional_id.is_some());
         if let Some(ProducerRole { config, .. }) = transactional {
             const TIMEOUT: &str = "transaction.timeout.ms";
@@ -156,7 +158,7 @@ impl Scenario {
 fn conflicting_ids<'a>(
     workload: &Workload,
     before: impl Iterator<Item = &'a Workload> + Clone,
-) -> Option<Misfit> {
+) -> Option<InvalidField> {
     let is_pipeline = |workload: &Workload| workload.pipeline().is_some();
     if let Some(own) = group(workload) {
         let shared =

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use trial_client::admin::{AdminCall, AlterConfig, AlterQuota, ConfigResource, ElectionType};
-use trial_faults::{Fault, Leadership, What, parse_partition};
+use trial_faults::{Fault, FaultAction, Leadership, parse_partition};
 use trial_metadata::config::{ConfigDef, TOPIC_CONFIGS, broker_configs};
 use trial_metadata::quota::QuotaKey;
 use trial_node::config::{Value, properties};
@@ -186,7 +186,7 @@ fn changes(config: &BTreeMap<String, Value>) -> Vec<AlterConfig> {
 pub fn calls(scenario: &Scenario) -> Vec<(Time, AdminCall)> {
     let plan = scenario.plan();
     let mut elections: BTreeMap<Time, Vec<TopicPartition>> = BTreeMap::new();
-    for moment in plan.schedule().into_iter().filter(|moment| moment.what == What::Inject) {
+    for moment in plan.schedule().into_iter().filter(|moment| moment.what == FaultAction::Inject) {
         if let Fault::TransferLeadership(Leadership::Partition(tp)) = &plan.entries[moment.entry].fault {
             elections.entry(moment.at).or_default().push(tp.clone());
         }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use trial_broker::BrokerConfig;
-use trial_client::{ClientContext, Corpus, Misfit, Rate, Workload, WorkloadConfig};
+use trial_client::{ClientContext, Corpus, InvalidField, Rate, Workload, WorkloadConfig};
 use trial_node::config::properties;
 use trial_node::{Endpoint, Time};
 use trial_wire::StrBytes;
@@ -85,7 +85,7 @@ pub fn client_workload(
     client: u32,
     numbers: ClientNumbers,
     corpus: &Corpus,
-) -> Result<Arc<dyn WorkloadConfig>, Misfit> {
+) -> Result<Arc<dyn WorkloadConfig>, InvalidField> {
     let workload = scenario.workloads[index].get_ref();
     workload.config(&ClientContext {
         client,

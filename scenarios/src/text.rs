@@ -127,7 +127,7 @@ fn key_before(text: &str, offset: usize) -> Option<String> {
 /// Prefixes a message with the key it concerns.
 pub fn of_key(key: Option<&str>, message: String) -> String {
     const SEVERAL: &str = "wanted exactly 1 element";
-    const RATE: &str = "records per time in quotes, as in \"1000/s\" or \"3/10ms\"";
+    const RATE: &str = "a count per time unit in quotes, as in \"1000/s\" or \"3/10ms\"";
     match key {
         Some("rate") if message.starts_with("expected text in quotes") => {
             format!("rate: {}", message.replace("text in quotes", RATE))

@@ -99,7 +99,7 @@ impl fmt::Display for Variant {
 
 impl Variants {
     /// Every combination, the default first.
-    pub(crate) fn all(&self) -> Vec<Variant> {
+    pub fn all(&self) -> Vec<Variant> {
         fn choices<T: Copy>(list: &[T]) -> Vec<Option<T>> {
             if list.is_empty() { vec![None] } else { list.iter().copied().map(Some).collect() }
         }

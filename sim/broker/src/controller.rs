@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 use bytes::Bytes;
 use trial_metadata::{ControllerConfig, ControllerResult, MetadataRecord, QuorumController};
 use trial_node::{Io, LeaderEpoch, Now, Offset, Time, TraceEvent};
-use trial_raft::{AppendError, Env, Raft};
+use trial_raft::{AppendError, Raft, RaftContext};
 use trial_wire::{ErrorCode, ResponseKind};
 
 use crate::apis::{ControllerContext, ControllerRequest};
@@ -204,7 +204,7 @@ impl Broker {
 /// Appends `values` in as many batches as needed. Returns the offset of the last record.
 fn append_in_parts(
     raft: &mut Raft<MetadataLog>,
-    env: &mut Env<'_>,
+    env: &mut RaftContext<'_>,
     epoch: LeaderEpoch,
     values: &[Bytes],
 ) -> Result<Offset, AppendError> {

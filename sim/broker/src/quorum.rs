@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use trial_node::path_in;
 use trial_node::{ConnId, Endpoint, Io, LeaderEpoch, NodeId, Now, OpenError, TraceEvent};
-use trial_raft::{Env, Output, Raft, RaftConfig, RequestId, RequestToken};
+use trial_raft::{Output, Raft, RaftConfig, RaftContext, RequestId, RequestToken};
 use trial_wire::RequestKind;
 
 use crate::channel::{ChannelId, Completion, Purpose};
@@ -81,8 +81,8 @@ impl Quorum {
 }
 
 /// Builds the context for a call into Raft.
-pub(crate) fn env<'a>(now: Now, io: &'a mut Io<'_>) -> Env<'a> {
-    Env { now, disk: &mut *io.disk, rng: &mut *io.rng }
+pub(crate) fn env<'a>(now: Now, io: &'a mut Io<'_>) -> RaftContext<'a> {
+    RaftContext { now, disk: &mut *io.disk, rng: &mut *io.rng }
 }
 
 impl Broker {

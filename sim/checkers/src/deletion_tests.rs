@@ -184,7 +184,7 @@ fn delete_records_justifies_only_the_requested_range() {
         let mut broker = FakeBroker::new(1);
         let log = vec![batch(0, 0, 10), batch(1, 0, 11), batch(2, 0, 12)];
         broker.step(&mut checkers, |r| (r.leader, r.batches, r.high_watermark) = (true, log, 3));
-        asked.iter().for_each(|offset| checkers.deletion_asked_for(&tp, *offset));
+        asked.iter().for_each(|offset| checkers.deletion_requested(&tp, *offset));
         if altered {
             checkers.retention_may_change(Some(&tp.topic));
         }
@@ -206,7 +206,7 @@ fn delete_all_does_not_cover_later_records() {
     for (broker, leads) in [(&mut leader, true), (&mut follower, false)] {
         broker.step(&mut checkers, |r| (r.leader, r.batches, r.high_watermark) = (leads, log(3), 3));
     }
-    checkers.deletion_asked_for(&tp, None);
+    checkers.deletion_requested(&tp, None);
     leader.step(&mut checkers, |r| r.log_start_offset = 2);
     follower.step(&mut checkers, |r| r.log_start_offset = 2);
     assert_eq!(evidence(&checkers), [""; 0]);

@@ -168,7 +168,7 @@ properties! {
 
 /// Returns true if the property needs only the client history and the final audit, with no access to broker
 /// internals.
-pub fn is_judged_by_clients(name: &str) -> bool {
+pub fn is_client_side(name: &str) -> bool {
     name == liveness::INFO.name || !client_properties(&|property| property == name).is_empty()
 }
 
@@ -354,19 +354,19 @@ impl Checkers {
 
     /// Records that a client other than a coordinator, such as an admin tool, asked a partition leader to end
     /// a transaction.
-    pub fn marker_asked_for(
+    pub fn marker_requested(
         &mut self,
         producer: (ProducerId, ProducerEpoch),
         commit: bool,
         tp: TopicPartition,
     ) {
-        self.transactions.marker_asked_for(producer, commit, tp);
+        self.transactions.marker_requested(producer, commit, tp);
     }
 
     /// Records an external request to delete records before `offset`. `None` means up to the high watermark
     /// at the time the leader handles it.
-    pub fn deletion_asked_for(&mut self, tp: &TopicPartition, offset: Option<Offset>) {
-        self.history.deletion_asked_for(tp, offset);
+    pub fn deletion_requested(&mut self, tp: &TopicPartition, offset: Option<Offset>) {
+        self.history.deletion_requested(tp, offset);
     }
 
     /// Records that an external client may have changed a topic's retention, or every topic's if `None`.
@@ -381,7 +381,7 @@ impl Checkers {
     }
 
     /// Starts checking fetch responses, because disks may return corrupt data from now on.
-    pub fn disks_are_harmed(&mut self) {
+    pub fn enable_checksum_checks(&mut self) {
         self.served = self.served.map(|_| true);
     }
 
@@ -441,7 +441,7 @@ impl Checkers {
     }
 
     /// Records that the run was interrupted, and skips the checks that need it to drain and recover.
-    pub fn broken_off(&mut self) {
+    pub fn interrupted(&mut self) {
         self.excused = vec![client::unseen::INFO.name, liveness::INFO.name];
     }
 

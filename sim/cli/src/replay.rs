@@ -39,7 +39,7 @@ pub fn replay(replay: &Replay) -> Result<bool> {
     let brokers = cluster.0.bootstrap();
     let replayed = match replay_session(&mut session, &mut cluster, &brokers) {
         Ok(replayed) => replayed,
-        Err(parted @ ReplayError::Parted { .. }) => {
+        Err(parted @ ReplayError::Diverged { .. }) => {
             complain!("{name}: DIVERGED: {parted}; {}", builds(&setting));
             return Ok(false);
         }

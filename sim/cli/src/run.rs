@@ -12,7 +12,7 @@ use trial_reports::{
     Distribution, GuestRecord, JunitAbortedRun, JunitRun, Latencies, OutsideTraffic, RunRecord, Series,
     Timeline, Transactions, Verdict,
 };
-use trial_runner::{EngineChoice, Finished, RunOptions, run_scenario};
+use trial_runner::{EngineChoice, Finished, RunOptions};
 use trial_scenarios::{Scenario, Variant};
 
 use crate::args::{Engine, GroupProtocol, Run, Seeds, VariantArgs, Wire};
@@ -281,7 +281,7 @@ fn one(engine: Engine, scenario: &Scenario, options: RunOptions, bar: bool) -> R
     } else {
         ProgressBar::hidden()
     };
-    let mut finished = run_scenario(engine, scenario.clone(), options, &mut |now, planned| {
+    let mut finished = trial_runner::run_scenario(engine, scenario.clone(), options, &mut |now, planned| {
         bar.set_length(planned.0 / 1_000_000_000);
         bar.set_position(now.0 / 1_000_000_000);
     })?;

@@ -10,7 +10,9 @@ use trial_reports::{RunRecord, Verdict};
 use trial_runner::DataDir;
 use trial_scenarios::Scenario;
 use trial_server::session::{Entry, Journal, Outcome, RecordError, Recorded};
-use trial_server::{Certified, Cluster, Doors, Limits, Order, Server, Tally, TimeScale, Tls};
+use trial_server::{
+    BrokerListeners, CertificateLogin, Cluster, ControlCommand, Limits, Server, ServerStats, TimeScale, Tls,
+};
 
 use crate::args::Serve;
 use crate::out::say;
@@ -49,9 +51,9 @@ pub fn serve(serve: &Serve) -> Result<bool> {
     // Holds the folder's lock until we return.
     let data = serve.data_dir.as_ref().map(|folder| keep_in(folder, &scenario, &mut cluster));
     let data = data.transpose().context("--data-dir")?;
-    let mut server = Server::bind(serve.listen, doors(&cluster)).context("--listen")?;
+    let mut server = Server::bind(serve.listen, broker_listeners(&cluster)).context("--listen")?;
     if let (Some(cert), Some(key)) = (&serve.tls_cert, &serve.tls_key) {
-        server.speak_tls(Tls::open(cert, key, serve.tls_client_ca.as_deref()).context("TLS")?);
+        server.enable_tls(Tls::open(cert, key, serve.tls_client_ca.as_deref()).context("TLS")?);
     }
     server.stop_on_signals().context("cannot install the signal handler")?;
     let control = serve.control.map(|address| server.control(address).context("--control")).transpose()?;
@@ -128,22 +130,23 @@ fn keep_in(folder: &Path, scenario: &Scenario, cluster: &mut Served) -> Result<D
 }
 
 /// Builds the listener configuration.
-fn doors(cluster: &Served) -> Doors {
-    let mut doors = Doors::open(cluster.0.bootstrap());
+fn broker_listeners(cluster: &Served) -> BrokerListeners {
+    let mut broker_listeners = BrokerListeners::open(cluster.0.bootstrap());
     let config = cluster.0.broker_config();
     // These configs are never negative.
     let size = |value: i32| usize::try_from(value).unwrap_or(usize::MAX);
-    doors.limits = Limits {
+    broker_listeners.limits = Limits {
         connections: size(config.max_connections),
         connections_per_ip: size(config.max_connections_per_ip),
         before_login: (!config.sasl_enabled_mechanisms.is_empty())
             .then(|| size(config.sasl_server_max_receive_size)),
     };
     if cluster.0.is_secured() {
-        doors.other_ports = vec![trial_broker::BROKER_PORT, trial_broker::TLS_PORT];
-        doors.certified = Some(Certified { port: trial_broker::TLS_PORT, login: trial_broker::tls_login });
+        broker_listeners.other_ports = vec![trial_broker::BROKER_PORT, trial_broker::TLS_PORT];
+        broker_listeners.certified =
+            Some(CertificateLogin { port: trial_broker::TLS_PORT, login: trial_broker::tls_login });
     }
-    doors
+    broker_listeners
 }
 
 /// Builds the session header from the flags and the wall clock.
@@ -172,7 +175,7 @@ fn run_server(
     mut cluster: Served,
     journal: Option<Journal>,
     serve: &Serve,
-) -> Result<(Served, Tally, Option<Journal>)> {
+) -> Result<(Served, ServerStats, Option<Journal>)> {
     let Some(journal) = journal else {
         let tally = server.run(&mut cluster, serve.time_scale)?;
         call_off(&mut cluster)?;
@@ -197,7 +200,7 @@ fn run_server(
 
 /// Cancels manual faults, which would otherwise keep the run going until they heal.
 pub fn call_off(cluster: &mut impl Cluster) -> Result<()> {
-    cluster.order(&Order::CallOff).map(drop).map_err(Error::msg)
+    cluster.execute(&ControlCommand::CancelManualFaults).map(drop).map_err(Error::msg)
 }
 
 fn unwritten(serve: &Serve) -> String {

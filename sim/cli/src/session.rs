@@ -7,7 +7,7 @@ use trial_node::{ConnId, Endpoint, Input, Request, Time};
 use trial_runner::{Run, RunError, RunOptions};
 use trial_scenarios::{GroupProtocol, Scenario, Variant};
 use trial_server::session::Checkpoint;
-use trial_server::{Cluster, FaultId, Order};
+use trial_server::{Cluster, ControlCommand, FaultId};
 use trial_wire::message::MessageError;
 
 /// The header of a recording. Together with the external input, it fully determines the session.
@@ -95,12 +95,12 @@ impl Cluster for Served {
         self.0.arrivals()
     }
 
-    fn order(&mut self, order: &Order) -> Result<String, String> {
+    fn execute(&mut self, order: &ControlCommand) -> Result<String, String> {
         let done = match order {
-            Order::Fault(fault) => self.0.inject_by_hand(fault),
-            Order::Heal(FaultId(id)) => self.0.heal_by_hand(*id),
-            Order::HealAll => self.0.heal_all_by_hand(),
-            Order::CallOff => self.0.call_off_by_hand(),
+            ControlCommand::Fault(fault) => self.0.inject_by_hand(fault),
+            ControlCommand::Heal(FaultId(id)) => self.0.heal_by_hand(*id),
+            ControlCommand::HealAll => self.0.heal_all_by_hand(),
+            ControlCommand::CancelManualFaults => self.0.call_off_by_hand(),
         };
         done.map(|done| done.to_string())
     }

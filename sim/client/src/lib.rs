@@ -17,11 +17,11 @@ pub mod workload;
 pub use admin::NewTopic;
 pub use workload::{
     App, AssignedPartition, BankEntry, BankWorkload, ClientConfig, ClientContext, ClientNode, ClientView,
-    ConsumeEntry, ConsumeWorkload, ConsumerRole, ConsumerView, Corpus, DrainWorkload, HostedClients, Keys,
-    Kind, ListsEntry, ListsWorkload, Misfit, Namespace, OperateWorkload, Pace, Pipeline, PipelineEntry,
-    PipelineWorkload, ProduceEntry, ProduceWorkload, ProducerRole, ProducerView, Rate, RateError, Semantics,
-    SetupWorkload, Share, Stage, StreamWorkload, Timetable, TransactionView, Workload, WorkloadConfig,
-    topic_name,
+    ConsumeEntry, ConsumeWorkload, ConsumerRole, ConsumerView, Corpus, DrainWorkload, HostedClients,
+    InvalidField, Keys, Kind, ListsEntry, ListsWorkload, Namespace, OperateWorkload, Pace, Pipeline,
+    PipelineEntry, PipelineWorkload, ProduceEntry, ProduceWorkload, ProducerRole, ProducerView, Rate,
+    RateError, Semantics, SetupWorkload, Share, Stage, StreamWorkload, Timetable, TransactionView, Workload,
+    WorkloadConfig, topic_name,
 };
 
 #[cfg(test)]

@@ -195,7 +195,7 @@ mod tests {
     use trial_wire::StrBytes;
 
     use super::*;
-    use crate::plan::What;
+    use crate::plan::FaultAction;
 
     fn busy() -> Nemesis {
         Nemesis {
@@ -249,9 +249,9 @@ mod tests {
                 prop_assert!(moment.at.0 >= nemesis.start.0);
                 let instant = plan.entries[moment.entry].fault.is_instant();
                 match moment.what {
-                    What::Inject if instant => {}
-                    What::Inject => lasting += 1,
-                    What::Heal => lasting -= 1,
+                    FaultAction::Inject if instant => {}
+                    FaultAction::Inject => lasting += 1,
+                    FaultAction::Heal => lasting -= 1,
                 }
                 prop_assert!((0..=at_once_max as i32).contains(&lasting));
             }

@@ -61,12 +61,12 @@ pub struct Moment {
     /// The repetition, counted from 0.
     pub repetition: u32,
     /// The action to take.
-    pub what: What,
+    pub what: FaultAction,
 }
 
 /// The action of a [`Moment`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum What {
+pub enum FaultAction {
     /// Heal what was injected.
     Heal,
     /// Resolve the targets and inject it.
@@ -126,19 +126,19 @@ impl<T> FaultPlan<T> {
             };
             for repetition in 0..repeats.times {
                 let at = Time::ZERO + fault.at + repeats.every.times(u64::from(repetition));
-                moments.push(Moment { at, entry, repetition, what: What::Inject });
+                moments.push(Moment { at, entry, repetition, what: FaultAction::Inject });
                 moments.extend(lasts.map(|lasts| Moment {
                     at: at + lasts,
                     entry,
                     repetition,
-                    what: What::Heal,
+                    what: FaultAction::Heal,
                 }));
             }
         }
         // Stable; a restart without a pause is injected and healed at one instant, in that order.
         moments.sort_by_key(|m| {
-            let instant_heal = m.what == What::Heal && self.entries[m.entry].lasts.is_none();
-            (m.at, if instant_heal { What::Inject } else { m.what })
+            let instant_heal = m.what == FaultAction::Heal && self.entries[m.entry].lasts.is_none();
+            (m.at, if instant_heal { FaultAction::Inject } else { m.what })
         });
         moments
     }

@@ -1,7 +1,7 @@
 //! Tests parsing, scheduling and resolving fault plans.
 
 use expect_test::{expect, expect_file};
-use trial_faults::{Fault, FaultEntry, FaultPlan, Hosts, Links, ResolveError, Roles, Target, What};
+use trial_faults::{Fault, FaultAction, FaultEntry, FaultPlan, Hosts, Links, ResolveError, Roles, Target};
 use trial_node::{Span, TopicPartition};
 use trial_wire::StrBytes;
 
@@ -138,13 +138,13 @@ fn schedule_repeats_and_heals_before_it_injects() {
     let schedule: Vec<_> =
         plan.schedule().iter().map(|m| (m.at.0 / 1_000_000_000, m.entry, m.repetition, m.what)).collect();
     let expected = [
-        (1, 0, 0, What::Inject),
-        (2, 2, 0, What::Inject),
-        (3, 0, 0, What::Heal),
-        (3, 0, 1, What::Inject),
-        (3, 1, 0, What::Inject),
-        (3, 1, 0, What::Heal),
-        (5, 0, 1, What::Heal),
+        (1, 0, 0, FaultAction::Inject),
+        (2, 2, 0, FaultAction::Inject),
+        (3, 0, 0, FaultAction::Heal),
+        (3, 0, 1, FaultAction::Inject),
+        (3, 1, 0, FaultAction::Inject),
+        (3, 1, 0, FaultAction::Heal),
+        (5, 0, 1, FaultAction::Heal),
     ];
     assert_eq!(schedule, expected);
     assert_eq!(plan.last_heal().0, 5_000_000_000);

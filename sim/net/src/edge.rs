@@ -130,7 +130,7 @@ mod tests {
         };
         assert!(refused(&[0x16, 0x03, 0x01, 0x02, 0x00]).contains("sent TLS to a plaintext port"));
         assert!(refused(b"GET / HTTP/1.1").contains("sent HTTP"));
-        assert!(refused(&[0xff; 8]).starts_with("a frame of -1 bytes"));
+        assert!(refused(&[0xff; 8]).starts_with("frame size -1"));
     }
 
     #[test]

@@ -9,7 +9,7 @@ use trial_wire::messages::{
 
 use crate::log::{OffsetAndEpoch, RaftError, ReplicatedLog};
 use crate::messages::{self, Status};
-use crate::output::Env;
+use crate::output::RaftContext;
 use crate::quorum_state::ElectionState;
 use crate::raft::{Raft, ResponseOutcome};
 use crate::role::Role;
@@ -22,7 +22,7 @@ impl<L: ReplicatedLog> Raft<L> {
     /// the rest of the response.
     pub(crate) fn handle_common_response(
         &mut self,
-        env: &mut Env<'_>,
+        ctx: &mut RaftContext<'_>,
         status: Status,
     ) -> Result<Option<ResponseOutcome>, RaftError> {
         let asked = self.election.epoch;
@@ -32,7 +32,7 @@ impl<L: ReplicatedLog> Raft<L> {
         {
             return Ok(Some(ResponseOutcome::Backoff));
         }
-        let transitioned = self.maybe_transition(env, status.leader, status.epoch)?;
+        let transitioned = self.maybe_transition(ctx, status.leader, status.epoch)?;
         Ok(match status.error {
             None if !transitioned || status.epoch == asked => None,
             _ if transitioned => Some(ResponseOutcome::Accepted),
@@ -44,7 +44,7 @@ impl<L: ReplicatedLog> Raft<L> {
 
     pub(crate) fn handle_vote_request(
         &mut self,
-        env: &mut Env<'_>,
+        ctx: &mut RaftContext<'_>,
         version: i16,
         request: &VoteRequest,
     ) -> Result<VoteResponse, RaftError> {
@@ -77,14 +77,14 @@ impl<L: ReplicatedLog> Raft<L> {
             return Ok(messages::vote_response(&self.config, version, self.status(error), false));
         }
         if epoch > self.election.epoch {
-            self.become_unattached(env, epoch)?;
+            self.become_unattached(ctx, epoch)?;
         }
         let granted = self.can_grant_vote(candidate, end, pre_vote);
         if granted && !pre_vote && self.election.voted.is_none() {
             // Reset the election timer to give the candidate time to win. Its chances are as good as ours.
-            let election_deadline = Some(self.random_election_deadline(env));
+            let election_deadline = Some(self.random_election_deadline(ctx));
             let election = ElectionState { voted: Some(candidate), ..self.election };
-            self.set_role(env, election, Role::Unattached { election_deadline })?;
+            self.set_role(ctx, election, Role::Unattached { election_deadline })?;
         }
         Ok(messages::vote_response(&self.config, version, self.status(None), granted))
     }
@@ -106,7 +106,7 @@ impl<L: ReplicatedLog> Raft<L> {
 
     pub(crate) fn handle_vote_response(
         &mut self,
-        env: &mut Env<'_>,
+        ctx: &mut RaftContext<'_>,
         from: NodeId,
         response: &VoteResponse,
     ) -> Result<ResponseOutcome, RaftError> {
@@ -114,7 +114,7 @@ impl<L: ReplicatedLog> Raft<L> {
         else {
             return Ok(ResponseOutcome::Backoff);
         };
-        if let Some(handled) = self.handle_common_response(env, status)? {
+        if let Some(handled) = self.handle_common_response(ctx, status)? {
             return Ok(handled);
         }
         // A role change drops all requests in flight, so this response belongs to the current election.
@@ -128,7 +128,7 @@ impl<L: ReplicatedLog> Raft<L> {
 
     pub(crate) fn handle_begin_request(
         &mut self,
-        env: &mut Env<'_>,
+        ctx: &mut RaftContext<'_>,
         version: i16,
         request: &BeginQuorumEpochRequest,
     ) -> Result<BeginQuorumEpochResponse, RaftError> {
@@ -146,7 +146,7 @@ impl<L: ReplicatedLog> Raft<L> {
             (!self.is_addressed_to_self(request.voter_id.0)).then_some(ErrorCode::InvalidVoterKey)
         });
         if error.is_none() {
-            self.maybe_transition(env, Some(leader), epoch)?;
+            self.maybe_transition(ctx, Some(leader), epoch)?;
         }
         Ok(messages::begin_response(&self.config, version, self.status(error)))
     }
@@ -165,20 +165,20 @@ impl<L: ReplicatedLog> Raft<L> {
 
     pub(crate) fn handle_begin_response(
         &mut self,
-        env: &mut Env<'_>,
+        ctx: &mut RaftContext<'_>,
         from: NodeId,
         response: &BeginQuorumEpochResponse,
     ) -> Result<ResponseOutcome, RaftError> {
         let Some(status) = messages::begin_result(response).filter(|_| response.error_code == 0) else {
             return Ok(ResponseOutcome::Backoff);
         };
-        if let Some(handled) = self.handle_common_response(env, status)? {
+        if let Some(handled) = self.handle_common_response(ctx, status)? {
             return Ok(handled);
         }
         if let Role::Leader(leader) = &mut self.role
             && let Some(voter) = leader.voter_mut(from)
         {
-            voter.last_contact = Some(env.now.mono);
+            voter.last_contact = Some(ctx.now.mono);
         }
         Ok(ResponseOutcome::Accepted)
     }
@@ -187,7 +187,7 @@ impl<L: ReplicatedLog> Raft<L> {
 
     pub(crate) fn handle_end_request(
         &mut self,
-        env: &mut Env<'_>,
+        ctx: &mut RaftContext<'_>,
         version: i16,
         request: &EndQuorumEpochRequest,
     ) -> Result<EndQuorumEpochResponse, RaftError> {
@@ -203,12 +203,12 @@ impl<L: ReplicatedLog> Raft<L> {
         let epoch = LeaderEpoch(partition.leader_epoch);
         let error = self.check_leader_request(leader, epoch);
         if error.is_none() {
-            self.maybe_transition(env, Some(leader), epoch)?;
+            self.maybe_transition(ctx, Some(leader), epoch)?;
             let (position, successors) =
                 messages::successor_position(version, partition, self.config.node_id);
             let backoff = successor_backoff(self.config.election_backoff_max, position, successors);
             if let Role::Follower(follower) = &mut self.role {
-                follower.fetch_deadline = env.now.mono + backoff;
+                follower.fetch_deadline = ctx.now.mono + backoff;
                 // The leader has resigned, so there is no reason to deny pre-votes any more.
                 follower.has_fetched = false;
             }
@@ -218,14 +218,14 @@ impl<L: ReplicatedLog> Raft<L> {
 
     pub(crate) fn handle_end_response(
         &mut self,
-        env: &mut Env<'_>,
+        ctx: &mut RaftContext<'_>,
         from: NodeId,
         response: &EndQuorumEpochResponse,
     ) -> Result<ResponseOutcome, RaftError> {
         let Some(status) = messages::end_result(response).filter(|_| response.error_code == 0) else {
             return Ok(ResponseOutcome::Backoff);
         };
-        if let Some(handled) = self.handle_common_response(env, status)? {
+        if let Some(handled) = self.handle_common_response(ctx, status)? {
             return Ok(handled);
         }
         if let Role::Resigned { unacknowledged, .. } = &mut self.role {

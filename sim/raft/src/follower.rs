@@ -7,7 +7,7 @@ use trial_wire::{ApiKey, Batches, ErrorCode, StrBytes, api};
 
 use crate::log::{OffsetAndEpoch, RaftError, ReplicatedLog};
 use crate::messages::{self, METADATA_TOPIC};
-use crate::output::Env;
+use crate::output::RaftContext;
 use crate::peers::RequestType;
 use crate::raft::{Raft, ResponseOutcome};
 use crate::role::{Follower, Role};
@@ -15,8 +15,8 @@ use crate::role::{Follower, Role};
 impl<L: ReplicatedLog> Raft<L> {
     /// Sends the next fetch unless one is in flight. If the leader is unresponsive, tries a random voter,
     /// which may know of a new leader.
-    pub(crate) fn poll_follower(&mut self, env: &mut Env<'_>) -> Result<(), RaftError> {
-        let now = env.now.mono;
+    pub(crate) fn poll_follower(&mut self, ctx: &mut RaftContext<'_>) -> Result<(), RaftError> {
+        let now = ctx.now.mono;
         let Role::Follower(follower) = &mut self.role else {
             return Ok(());
         };
@@ -26,40 +26,40 @@ impl<L: ReplicatedLog> Raft<L> {
         let leader = self.election.leader.expect("a follower knows its leader");
         let given_up = follower.fetch_deadline <= now;
         if given_up && let Some(partial) = follower.snapshot.take() {
-            self.snapshots.abandon(env.disk, partial)?;
+            self.snapshots.abandon(ctx.disk, partial)?;
         }
         let Role::Follower(Follower { snapshot, .. }) = &self.role else {
             return Ok(());
         };
         if let Some(partial) = snapshot {
-            let (id, position) = (partial.id, partial.position(env.disk));
+            let (id, position) = (partial.id, partial.position(ctx.disk));
             if self.peers.is_ready(leader, now) {
                 let body = messages::fetch_snapshot_request(&self.config, self.election.epoch, id, position);
-                self.send(env, leader, RequestType::FetchSnapshot, ApiKey::FetchSnapshot, body.into());
+                self.send(ctx, leader, RequestType::FetchSnapshot, ApiKey::FetchSnapshot, body.into());
             }
             return Ok(());
         }
         let to = if !given_up && self.peers.is_ready(leader, now) {
             Some(leader)
         } else {
-            self.peers.any_ready(now, env.rng)
+            self.peers.any_ready(now, ctx.rng)
         };
         if let Some(to) = to {
-            self.send_fetch(env, to);
+            self.send_fetch(ctx, to);
         }
         Ok(())
     }
 
-    pub(crate) fn send_fetch(&mut self, env: &Env<'_>, to: NodeId) {
+    pub(crate) fn send_fetch(&mut self, ctx: &RaftContext<'_>, to: NodeId) {
         let version = api::latest(ApiKey::Fetch);
         let (epoch, end) = (self.election.epoch, self.log_end());
         let body = messages::fetch_request(&self.config, version, epoch, end, self.high_watermark);
-        self.send(env, to, RequestType::Fetch, ApiKey::Fetch, body.into());
+        self.send(ctx, to, RequestType::Fetch, ApiKey::Fetch, body.into());
     }
 
     pub(crate) fn handle_fetch_response(
         &mut self,
-        env: &mut Env<'_>,
+        ctx: &mut RaftContext<'_>,
         from: NodeId,
         response: &FetchResponse,
     ) -> Result<ResponseOutcome, RaftError> {
@@ -67,7 +67,7 @@ impl<L: ReplicatedLog> Raft<L> {
         else {
             return Ok(ResponseOutcome::Backoff);
         };
-        if let Some(handled) = self.handle_common_response(env, status)? {
+        if let Some(handled) = self.handle_common_response(ctx, status)? {
             return Ok(handled);
         }
         let Role::Follower(_) = &self.role else {
@@ -80,32 +80,32 @@ impl<L: ReplicatedLog> Raft<L> {
         let snapshot = &partition.snapshot_id;
         if diverging.epoch >= 0 {
             let end = OffsetAndEpoch::new(Offset(diverging.end_offset), LeaderEpoch(diverging.epoch));
-            self.truncate_to_end_offset(env, end)?;
+            self.truncate_to_end_offset(ctx, end)?;
         } else if snapshot.epoch >= 0 && snapshot.end_offset >= 0 {
             let id = OffsetAndEpoch::new(Offset(snapshot.end_offset), LeaderEpoch(snapshot.epoch));
             let possible = id.epoch <= self.election.epoch && self.is_ahead_of_log(id);
             if !possible || self.snapshots.contains(id) {
                 return Ok(ResponseOutcome::Backoff);
             }
-            let partial = self.snapshots.begin(env.disk, id)?;
+            let partial = self.snapshots.begin(ctx.disk, id)?;
             if let Role::Follower(follower) = &mut self.role {
                 follower.snapshot = Some(partial);
             }
         } else {
             let records = partition.records.clone().unwrap_or_default();
-            if !records.is_empty() && !self.append_as_follower(env, records)? {
+            if !records.is_empty() && !self.append_as_follower(ctx, records)? {
                 return Ok(ResponseOutcome::Backoff);
             }
             if partition.high_watermark >= 0 {
                 self.advance_high_watermark(Offset(partition.high_watermark).min(self.log.end_offset()));
             }
         }
-        self.fetched_from_leader(env);
+        self.fetched_from_leader(ctx);
         Ok(ResponseOutcome::Accepted)
     }
 
-    fn fetched_from_leader(&mut self, env: &Env<'_>) {
-        let deadline = env.now.mono + self.config.fetch_timeout;
+    fn fetched_from_leader(&mut self, ctx: &RaftContext<'_>) {
+        let deadline = ctx.now.mono + self.config.fetch_timeout;
         if let Role::Follower(follower) = &mut self.role {
             follower.fetch_deadline = deadline;
             follower.has_fetched = true;
@@ -114,7 +114,7 @@ impl<L: ReplicatedLog> Raft<L> {
 
     /// Appends batches up to the first corrupt or out-of-order one (KAFKA-18723), and returns true if there
     /// were any. Voters flush, because the leader treats the next fetch offset as durable.
-    fn append_as_follower(&mut self, env: &mut Env<'_>, records: Bytes) -> Result<bool, RaftError> {
+    fn append_as_follower(&mut self, ctx: &mut RaftContext<'_>, records: Bytes) -> Result<bool, RaftError> {
         let end = self.log_end();
         let (mut next, mut epoch) = (end.offset.0, end.epoch.0);
         let mut valid_bytes = 0;
@@ -134,9 +134,9 @@ impl<L: ReplicatedLog> Raft<L> {
         if valid_bytes == 0 {
             return Ok(false);
         }
-        self.log.append(env.disk, records.slice(..valid_bytes))?;
+        self.log.append(ctx.disk, records.slice(..valid_bytes))?;
         if self.is_voter() {
-            self.log.flush(env.disk)?;
+            self.log.flush(ctx.disk)?;
         }
         self.changed = true;
         Ok(true)
@@ -144,7 +144,11 @@ impl<L: ReplicatedLog> Raft<L> {
 
     /// Truncates the part of the log that diverges from the leader's. If the leader also lacks the new last
     /// epoch, the next fetch truncates further.
-    fn truncate_to_end_offset(&mut self, env: &mut Env<'_>, end: OffsetAndEpoch) -> Result<(), RaftError> {
+    fn truncate_to_end_offset(
+        &mut self,
+        ctx: &mut RaftContext<'_>,
+        end: OffsetAndEpoch,
+    ) -> Result<(), RaftError> {
         let local = self.end_offset_for_epoch(end.epoch);
         let offset = if end.epoch == LeaderEpoch(0) || local.epoch == end.epoch {
             local.offset.min(end.offset)
@@ -164,7 +168,7 @@ impl<L: ReplicatedLog> Raft<L> {
         if offset >= from {
             return Ok(());
         }
-        self.log.truncate_to(env.disk, offset)?;
+        self.log.truncate_to(ctx.disk, offset)?;
         self.truncations += 1;
         self.changed = true;
         let tp = TopicPartition::new(StrBytes::from_static_str(METADATA_TOPIC), 0);
@@ -174,7 +178,7 @@ impl<L: ReplicatedLog> Raft<L> {
 
     pub(crate) fn handle_fetch_snapshot_response(
         &mut self,
-        env: &mut Env<'_>,
+        ctx: &mut RaftContext<'_>,
         response: &FetchSnapshotResponse,
     ) -> Result<ResponseOutcome, RaftError> {
         let Some((status, partition)) =
@@ -184,14 +188,14 @@ impl<L: ReplicatedLog> Raft<L> {
         };
         let gone = matches!(status.error, Some(ErrorCode::SnapshotNotFound | ErrorCode::PositionOutOfRange));
         let epoch = self.election.epoch;
-        if let Some(handled) = self.handle_common_response(env, status)? {
+        if let Some(handled) = self.handle_common_response(ctx, status)? {
             if gone
                 && status.epoch == epoch
                 && let Role::Follower(follower) = &mut self.role
                 && let Some(partial) = follower.snapshot.take()
             {
                 // The leader has a newer snapshot by now. The next fetch returns its id.
-                self.snapshots.abandon(env.disk, partial)?;
+                self.snapshots.abandon(ctx.disk, partial)?;
                 return Ok(ResponseOutcome::Accepted);
             }
             return Ok(handled);
@@ -203,19 +207,19 @@ impl<L: ReplicatedLog> Raft<L> {
             Offset(partition.snapshot_id.end_offset),
             LeaderEpoch(partition.snapshot_id.epoch),
         );
-        let fits = id == partial.id && partition.position == partial.position(env.disk);
+        let fits = id == partial.id && partition.position == partial.position(ctx.disk);
         if !fits || partition.unaligned_records.is_empty() {
             return Ok(ResponseOutcome::Backoff);
         }
-        partial.append(env.disk, partition.unaligned_records.clone())?;
-        if partial.position(env.disk) >= partition.size {
-            self.complete_snapshot(env)?;
+        partial.append(ctx.disk, partition.unaligned_records.clone())?;
+        if partial.position(ctx.disk) >= partition.size {
+            self.complete_snapshot(ctx)?;
         }
-        self.fetched_from_leader(env);
+        self.fetched_from_leader(ctx);
         Ok(ResponseOutcome::Accepted)
     }
 
-    fn complete_snapshot(&mut self, env: &mut Env<'_>) -> Result<(), RaftError> {
+    fn complete_snapshot(&mut self, ctx: &mut RaftContext<'_>) -> Result<(), RaftError> {
         let Role::Follower(Follower { snapshot, .. }) = &mut self.role else {
             return Ok(());
         };
@@ -223,8 +227,8 @@ impl<L: ReplicatedLog> Raft<L> {
             return Ok(());
         };
         let id = partial.id;
-        self.snapshots.freeze(env.disk, partial)?;
-        self.truncate_to_latest_snapshot(env.disk)?;
+        self.snapshots.freeze(ctx.disk, partial)?;
+        self.truncate_to_latest_snapshot(ctx.disk)?;
         self.advance_high_watermark(id.offset);
         Ok(())
     }

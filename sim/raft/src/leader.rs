@@ -11,7 +11,7 @@ use trial_wire::{BatchBuilder, Compression, ErrorCode};
 
 use crate::log::{OffsetAndEpoch, RaftError, ReplicatedLog};
 use crate::messages;
-use crate::output::{AppendError, Env, Output, RequestToken};
+use crate::output::{AppendError, Output, RaftContext, RequestToken};
 use crate::raft::{Raft, ValidOffset};
 use crate::role::{HeldFetch, PendingBatch, Replica, Role};
 
@@ -27,7 +27,7 @@ impl<L: ReplicatedLog> Raft<L> {
     /// Adds records to the pending batch, first writing that batch out if they do not fit.
     pub(crate) fn enqueue(
         &mut self,
-        env: &mut Env<'_>,
+        ctx: &mut RaftContext<'_>,
         epoch: LeaderEpoch,
         values: &[Bytes],
     ) -> Result<Offset, AppendError> {
@@ -45,10 +45,10 @@ impl<L: ReplicatedLog> Raft<L> {
         }
         let full = |pending: &PendingBatch| pending.builder.uncompressed_size() + size > BATCH_BYTES_MAX;
         if leader.pending.as_ref().is_some_and(full) {
-            self.write_pending(env)?;
+            self.write_pending(ctx)?;
         }
         let end = self.log.end_offset();
-        let write_at = env.now.mono + self.config.append_linger;
+        let write_at = ctx.now.mono + self.config.append_linger;
         let Role::Leader(leader) = &mut self.role else {
             panic!("writing a batch does not end a leadership");
         };
@@ -58,36 +58,40 @@ impl<L: ReplicatedLog> Raft<L> {
             PendingBatch { builder, next_offset: end, write_at }
         });
         for value in values {
-            pending.builder.push(env.now.wall_ms, None, Some(value), &[]);
+            pending.builder.push(ctx.now.wall_ms, None, Some(value), &[]);
             pending.next_offset += 1;
         }
         Ok(pending.next_offset + -1)
     }
 
-    pub(crate) fn write_pending(&mut self, env: &mut Env<'_>) -> Result<(), RaftError> {
+    pub(crate) fn write_pending(&mut self, ctx: &mut RaftContext<'_>) -> Result<(), RaftError> {
         let Role::Leader(leader) = &mut self.role else {
             return Ok(());
         };
         match leader.pending.take() {
-            Some(pending) => self.write_as_leader(env, pending.builder.build().bytes().clone()),
+            Some(pending) => self.write_as_leader(ctx, pending.builder.build().bytes().clone()),
             None => Ok(()),
         }
     }
 
     /// Appends and flushes a batch. The leader only counts towards the majority after the flush.
-    pub(crate) fn write_as_leader(&mut self, env: &mut Env<'_>, batch: Bytes) -> Result<(), RaftError> {
-        self.log.append(env.disk, batch)?;
-        self.log.flush(env.disk)?;
+    pub(crate) fn write_as_leader(
+        &mut self,
+        ctx: &mut RaftContext<'_>,
+        batch: Bytes,
+    ) -> Result<(), RaftError> {
+        self.log.append(ctx.disk, batch)?;
+        self.log.flush(ctx.disk)?;
         self.changed = true;
         let end = self.log.end_offset();
         if let Role::Leader(leader) = &mut self.role {
             leader.flushed = end;
         }
-        self.answer_held(env, |held| held.offset < end)?;
-        self.maybe_commit(env)
+        self.answer_held(ctx, |held| held.offset < end)?;
+        self.maybe_commit(ctx)
     }
 
-    fn maybe_commit(&mut self, env: &mut Env<'_>) -> Result<(), RaftError> {
+    fn maybe_commit(&mut self, ctx: &mut RaftContext<'_>) -> Result<(), RaftError> {
         let majority = self.config.majority();
         let Role::Leader(leader) = &mut self.role else {
             return Ok(());
@@ -96,13 +100,13 @@ impl<L: ReplicatedLog> Raft<L> {
             return Ok(());
         };
         self.advance_high_watermark(high_watermark);
-        self.answer_held(env, |held| held.high_watermark < high_watermark.0)
+        self.answer_held(ctx, |held| held.high_watermark < high_watermark.0)
     }
 
     /// Responds to the held fetches that match `due`.
     pub(crate) fn answer_held(
         &mut self,
-        env: &mut Env<'_>,
+        ctx: &mut RaftContext<'_>,
         due: impl Fn(&HeldFetch) -> bool,
     ) -> Result<(), RaftError> {
         let Role::Leader(leader) = &mut self.role else {
@@ -114,7 +118,7 @@ impl<L: ReplicatedLog> Raft<L> {
         let (due, still_held) = std::mem::take(&mut leader.held).into_iter().partition::<Vec<_>, _>(due);
         leader.held = still_held;
         for held in due {
-            let partition = self.read_for_fetch(env, &held)?;
+            let partition = self.read_for_fetch(ctx, &held)?;
             let body = messages::fetch_response(&self.config, held.api_version, self.status(None), partition);
             self.outputs.push_back(Output::Response { token: held.token, body: body.into() });
         }
@@ -135,7 +139,7 @@ impl<L: ReplicatedLog> Raft<L> {
     /// Returns the response to a fetch, or `None` if the fetch is held.
     pub(crate) fn handle_fetch_request(
         &mut self,
-        env: &mut Env<'_>,
+        ctx: &mut RaftContext<'_>,
         token: RequestToken,
         version: i16,
         request: &FetchRequest,
@@ -166,10 +170,10 @@ impl<L: ReplicatedLog> Raft<L> {
             last_fetched_epoch: partition.last_fetched_epoch,
             max_bytes: request.max_bytes.min(partition.partition_max_bytes),
             high_watermark: if version >= 18 { partition.high_watermark } else { i64::MAX },
-            deadline: env.now.mono + wait,
+            deadline: ctx.now.mono + wait,
         };
         if let Some(replica) = replica {
-            self.record_fetch(env, replica, &fetch)?;
+            self.record_fetch(ctx, replica, &fetch)?;
         }
         let has_updates = |partition: &fetch_response::PartitionData| {
             partition.records.as_ref().is_some_and(|records| !records.is_empty())
@@ -177,7 +181,7 @@ impl<L: ReplicatedLog> Raft<L> {
                 || partition.snapshot_id.epoch >= 0
                 || partition.high_watermark > fetch.high_watermark
         };
-        let partition = self.read_for_fetch(env, &fetch)?;
+        let partition = self.read_for_fetch(ctx, &fetch)?;
         if wait == Span::ZERO || has_updates(&partition) {
             return Ok(Some(messages::fetch_response(&self.config, version, self.status(None), partition)));
         }
@@ -188,27 +192,32 @@ impl<L: ReplicatedLog> Raft<L> {
     }
 
     /// Updates a replica's progress. A fetch implies that everything before its offset is flushed.
-    fn record_fetch(&mut self, env: &mut Env<'_>, id: NodeId, fetch: &HeldFetch) -> Result<(), RaftError> {
+    fn record_fetch(
+        &mut self,
+        ctx: &mut RaftContext<'_>,
+        id: NodeId,
+        fetch: &HeldFetch,
+    ) -> Result<(), RaftError> {
         let valid = self.validate(fetch.offset, LeaderEpoch(fetch.last_fetched_epoch)) == ValidOffset::Valid;
         let end = self.log.end_offset();
         let Role::Leader(leader) = &mut self.role else {
             return Ok(());
         };
-        leader.check_quorum(&self.config, id, env.now.mono);
+        leader.check_quorum(&self.config, id, ctx.now.mono);
         if !valid {
             if let Some(voter) = leader.voter_mut(id) {
-                voter.last_contact = Some(env.now.mono);
+                voter.last_contact = Some(ctx.now.mono);
             }
             return Ok(());
         }
         match leader.voter_mut(id) {
             Some(voter) => {
-                voter.fetched(env.now, fetch.offset, end);
-                self.maybe_commit(env)
+                voter.fetched(ctx.now, fetch.offset, end);
+                self.maybe_commit(ctx)
             }
             None => {
                 let observer = leader.observers.entry(id).or_insert_with(|| Replica::new(id));
-                observer.fetched(env.now, fetch.offset, end);
+                observer.fetched(ctx.now, fetch.offset, end);
                 Ok(())
             }
         }
@@ -216,7 +225,7 @@ impl<L: ReplicatedLog> Raft<L> {
 
     fn read_for_fetch(
         &self,
-        env: &mut Env<'_>,
+        ctx: &mut RaftContext<'_>,
         fetch: &HeldFetch,
     ) -> Result<fetch_response::PartitionData, RaftError> {
         let known = match &self.role {
@@ -236,7 +245,7 @@ impl<L: ReplicatedLog> Raft<L> {
             ValidOffset::Valid => {
                 let max_bytes = u32::try_from(fetch.max_bytes).unwrap_or(0);
                 if fetch.offset < self.log.end_offset() {
-                    partition.records = Some(self.log.read(env.disk, fetch.offset, max_bytes)?);
+                    partition.records = Some(self.log.read(ctx.disk, fetch.offset, max_bytes)?);
                 }
             }
             ValidOffset::Diverging(end) => {
@@ -255,7 +264,7 @@ impl<L: ReplicatedLog> Raft<L> {
 
     pub(crate) fn handle_fetch_snapshot_request(
         &mut self,
-        env: &mut Env<'_>,
+        ctx: &mut RaftContext<'_>,
         version: i16,
         request: &FetchSnapshotRequest,
     ) -> Result<FetchSnapshotResponse, RaftError> {
@@ -279,7 +288,7 @@ impl<L: ReplicatedLog> Raft<L> {
             error = Some(ErrorCode::SnapshotNotFound);
         }
         if error.is_none() {
-            match self.snapshots.read_chunk(env.disk, id, asked.position, request.max_bytes)? {
+            match self.snapshots.read_chunk(ctx.disk, id, asked.position, request.max_bytes)? {
                 Some((size, chunk)) => {
                     partition.size = size;
                     partition.position = asked.position;
@@ -292,9 +301,9 @@ impl<L: ReplicatedLog> Raft<L> {
             && let Role::Leader(leader) = &mut self.role
         {
             let replica = NodeId(request.replica_id.0);
-            leader.check_quorum(&self.config, replica, env.now.mono);
+            leader.check_quorum(&self.config, replica, ctx.now.mono);
             if let Some(voter) = leader.voter_mut(replica) {
-                voter.last_contact = Some(env.now.mono);
+                voter.last_contact = Some(ctx.now.mono);
             }
         }
         Ok(messages::fetch_snapshot_response(&self.config, version, self.status(error), partition))

@@ -33,5 +33,5 @@ mod transition;
 pub use config::RaftConfig;
 pub use log::{OffsetAndEpoch, RaftError, ReplicatedLog};
 pub use messages::{METADATA_TOPIC, METADATA_TOPIC_ID};
-pub use output::{AppendError, Committed, Env, Output, RequestId, RequestToken, SnapshotError};
+pub use output::{AppendError, Committed, Output, RaftContext, RequestId, RequestToken, SnapshotError};
 pub use raft::Raft;

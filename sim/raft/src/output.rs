@@ -7,7 +7,7 @@ use trial_wire::{RequestKind, ResponseKind};
 use crate::log::{OffsetAndEpoch, RaftError};
 
 /// The time, disk and randomness available during one call.
-pub struct Env<'a> {
+pub struct RaftContext<'a> {
     /// The current time.
     pub now: Now,
     /// The node's disk.

@@ -5,7 +5,7 @@ use trial_wire::{ApiKey, api};
 
 use crate::log::{RaftError, ReplicatedLog};
 use crate::messages;
-use crate::output::{Env, Output};
+use crate::output::{Output, RaftContext};
 use crate::peers::RequestType;
 use crate::raft::Raft;
 use crate::role::{Leader, Role};
@@ -19,118 +19,118 @@ enum Next {
 
 impl<L: ReplicatedLog> Raft<L> {
     /// Runs all work that is due. Called after every input.
-    pub(crate) fn poll(&mut self, env: &mut Env<'_>) -> Result<(), RaftError> {
-        while let Some((to, id)) = self.peers.expire(env.now.mono) {
-            self.peers.pause(to, env.now.mono + self.config.retry_backoff);
+    pub(crate) fn poll(&mut self, ctx: &mut RaftContext<'_>) -> Result<(), RaftError> {
+        while let Some((to, id)) = self.peers.expire(ctx.now.mono) {
+            self.peers.pause(to, ctx.now.mono + self.config.retry_backoff);
             self.outputs.push_back(Output::RequestTimedOut { to, id });
         }
-        while self.poll_role(env)? == Next::Again {}
+        while self.poll_role(ctx)? == Next::Again {}
         self.deadline = self.next_deadline();
         Ok(())
     }
 
-    fn poll_role(&mut self, env: &mut Env<'_>) -> Result<Next, RaftError> {
-        let now = env.now.mono;
+    fn poll_role(&mut self, ctx: &mut RaftContext<'_>) -> Result<Next, RaftError> {
+        let now = ctx.now.mono;
         match &self.role {
             Role::Unattached { election_deadline } => {
                 if !self.shutting_down && election_deadline.is_some_and(|deadline| deadline <= now) {
-                    self.become_prospective(env)?;
+                    self.become_prospective(ctx)?;
                     return Ok(Next::Again);
                 }
                 if !self.peers.any_in_flight()
-                    && let Some(to) = self.peers.any_ready(now, env.rng)
+                    && let Some(to) = self.peers.any_ready(now, ctx.rng)
                 {
-                    self.send_fetch(env, to);
+                    self.send_fetch(ctx, to);
                 }
             }
             Role::Prospective(election) => {
                 if election.is_won(&self.config) {
-                    self.become_candidate(env)?;
+                    self.become_candidate(ctx)?;
                     return Ok(Next::Again);
                 }
                 if election.is_lost(&self.config) || election.deadline <= now {
-                    self.give_up_pre_vote(env)?;
+                    self.give_up_pre_vote(ctx)?;
                     return Ok(Next::Again);
                 }
-                self.send_votes(env, true);
+                self.send_votes(ctx, true);
             }
             Role::Candidate(election) => {
                 if election.is_won(&self.config) {
-                    self.become_leader(env)?;
+                    self.become_leader(ctx)?;
                     return Ok(Next::Again);
                 }
                 if election.deadline <= now {
-                    self.become_prospective(env)?;
+                    self.become_prospective(ctx)?;
                     return Ok(Next::Again);
                 }
                 // A candidate that has lost waits for its deadline, since another may be winning.
                 if !election.is_lost(&self.config) {
-                    self.send_votes(env, false);
+                    self.send_votes(ctx, false);
                 }
             }
             Role::Leader(leader) => {
                 if leader.check_quorum_deadline.is_some_and(|deadline| deadline <= now) {
-                    self.become_resigned(env)?;
+                    self.become_resigned(ctx)?;
                     return Ok(Next::Again);
                 }
-                self.poll_leader(env)?;
+                self.poll_leader(ctx)?;
             }
             Role::Follower(follower) => {
                 if self.is_voter() && !self.shutting_down && follower.fetch_deadline <= now {
-                    self.become_prospective(env)?;
+                    self.become_prospective(ctx)?;
                     return Ok(Next::Again);
                 }
-                self.poll_follower(env)?;
+                self.poll_follower(ctx)?;
             }
             Role::Resigned { election_deadline, .. } => {
                 if !self.shutting_down && *election_deadline <= now {
                     // A former leader cannot follow anyone in its own epoch, so move to the next one.
                     let next = self.next_epoch()?;
-                    self.become_unattached(env, next)?;
+                    self.become_unattached(ctx, next)?;
                     return Ok(Next::Again);
                 }
-                self.send_end_epochs(env);
+                self.send_end_epochs(ctx);
             }
         }
         Ok(Next::Wait)
     }
 
-    fn poll_leader(&mut self, env: &mut Env<'_>) -> Result<(), RaftError> {
-        let now = env.now.mono;
+    fn poll_leader(&mut self, ctx: &mut RaftContext<'_>) -> Result<(), RaftError> {
+        let now = ctx.now.mono;
         let Role::Leader(leader) = &self.role else {
             return Ok(());
         };
         let lingered = leader.pending.as_ref().is_some_and(|pending| pending.write_at <= now);
         let expired = leader.held.iter().any(|held| held.deadline <= now);
         if lingered {
-            self.write_pending(env)?;
+            self.write_pending(ctx)?;
         }
         if expired {
-            self.answer_held(env, |held| held.deadline <= now)?;
+            self.answer_held(ctx, |held| held.deadline <= now)?;
         }
-        self.send_begin_epochs(env);
+        self.send_begin_epochs(ctx);
         Ok(())
     }
 
-    fn send_votes(&mut self, env: &mut Env<'_>, pre_vote: bool) {
+    fn send_votes(&mut self, ctx: &mut RaftContext<'_>, pre_vote: bool) {
         let (Role::Prospective(election) | Role::Candidate(election)) = &self.role else {
             return;
         };
-        let unasked = |id: &NodeId| !election.has_answered(*id) && self.peers.is_ready(*id, env.now.mono);
+        let unasked = |id: &NodeId| !election.has_answered(*id) && self.peers.is_ready(*id, ctx.now.mono);
         let to: Vec<NodeId> = self.peers.ids().filter(unasked).collect();
         let end = self.log_end();
         for to in to {
             let body = messages::vote_request(&self.config, to, self.election.epoch, end, pre_vote);
-            self.send(env, to, RequestType::Vote, ApiKey::Vote, body.into());
+            self.send(ctx, to, RequestType::Vote, ApiKey::Vote, body.into());
         }
     }
 
     /// Sends BeginQuorumEpoch to voters that have not fetched or acknowledged the leader recently.
-    fn send_begin_epochs(&mut self, env: &mut Env<'_>) {
+    fn send_begin_epochs(&mut self, ctx: &mut RaftContext<'_>) {
         let Role::Leader(leader) = &self.role else {
             return;
         };
-        let now = env.now.mono;
+        let now = ctx.now.mono;
         let period = Leader::begin_epoch_period(&self.config);
         let silent = |id: &NodeId| {
             leader.voters.iter().any(|voter| {
@@ -140,20 +140,20 @@ impl<L: ReplicatedLog> Raft<L> {
         let to: Vec<NodeId> = self.peers.ids().filter(silent).collect();
         for to in to {
             let body = messages::begin_request(&self.config, to, self.election.epoch);
-            self.send(env, to, RequestType::BeginQuorumEpoch, ApiKey::BeginQuorumEpoch, body.into());
+            self.send(ctx, to, RequestType::BeginQuorumEpoch, ApiKey::BeginQuorumEpoch, body.into());
         }
     }
 
-    fn send_end_epochs(&mut self, env: &mut Env<'_>) {
+    fn send_end_epochs(&mut self, ctx: &mut RaftContext<'_>) {
         let Role::Resigned { unacknowledged, preferred, .. } = &self.role else {
             return;
         };
-        let ready = |id: &NodeId| self.peers.is_ready(*id, env.now.mono);
+        let ready = |id: &NodeId| self.peers.is_ready(*id, ctx.now.mono);
         let to: Vec<NodeId> = unacknowledged.iter().copied().filter(ready).collect();
         let version = api::latest(ApiKey::EndQuorumEpoch);
         let body = messages::end_request(&self.config, version, self.election.epoch, preferred);
         for to in to {
-            self.send(env, to, RequestType::EndQuorumEpoch, ApiKey::EndQuorumEpoch, body.clone().into());
+            self.send(ctx, to, RequestType::EndQuorumEpoch, ApiKey::EndQuorumEpoch, body.clone().into());
         }
     }
 

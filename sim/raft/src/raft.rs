@@ -10,7 +10,7 @@ use trial_wire::{ApiKey, Batch, ErrorCode, RequestKind, ResponseKind, StrBytes, 
 use crate::config::RaftConfig;
 use crate::log::{OffsetAndEpoch, RaftError, ReplicatedLog};
 use crate::messages::Status;
-use crate::output::{AppendError, Committed, Env, Output, RequestId, RequestToken, SnapshotError};
+use crate::output::{AppendError, Committed, Output, RaftContext, RequestId, RequestToken, SnapshotError};
 use crate::peers::{Peers, RequestType};
 use crate::quorum_state::{self, ElectionState};
 use crate::role::{Election, Role};
@@ -60,10 +60,10 @@ impl<L: ReplicatedLog> Raft<L> {
     /// # Errors
     /// [`OpenError`] if the configuration is invalid, the disk fails, or a file has damage that a crash
     /// cannot explain.
-    pub fn open(config: RaftConfig, log: L, env: &mut Env<'_>) -> Result<Raft<L>, OpenError> {
+    pub fn open(config: RaftConfig, log: L, ctx: &mut RaftContext<'_>) -> Result<Raft<L>, OpenError> {
         config.check()?;
-        let election = quorum_state::read(&config, env.disk)?;
-        let snapshots = Snapshots::open(&config.folder, env.disk)?;
+        let election = quorum_state::read(&config, ctx.disk)?;
+        let snapshots = Snapshots::open(&config.folder, ctx.disk)?;
         let folder = config.folder.clone();
         let mut raft = Raft {
             peers: Peers::new(&config),
@@ -79,15 +79,15 @@ impl<L: ReplicatedLog> Raft<L> {
             changed: true,
             shutting_down: false,
         };
-        raft.start(env).map_err(|error| match error {
+        raft.start(ctx).map_err(|error| match error {
             RaftError::Disk(error) => OpenError::Disk(error),
             RaftError::Log { what } => OpenError::Corrupt { path: folder, what },
         })?;
         Ok(raft)
     }
 
-    fn start(&mut self, env: &mut Env<'_>) -> Result<(), RaftError> {
-        self.reconcile_log_with_snapshots(env.disk)?;
+    fn start(&mut self, ctx: &mut RaftContext<'_>) -> Result<(), RaftError> {
+        self.reconcile_log_with_snapshots(ctx.disk)?;
         let found = self.election;
         let own = self.config.node_id;
         let log_epoch = self.log_end().epoch;
@@ -98,32 +98,32 @@ impl<L: ReplicatedLog> Raft<L> {
             // with different ones at the same offset and epoch. It must not vote for another node in this
             // epoch either.
             Role::Resigned {
-                election_deadline: self.random_election_deadline(env),
+                election_deadline: self.random_election_deadline(ctx),
                 unacknowledged: Vec::new(),
                 preferred: Vec::new(),
             }
         } else if found.epoch >= log_epoch && found.leader.is_none() && found.voted == Some(own) {
-            Role::Candidate(Election::new(own, self.random_election_deadline(env)))
+            Role::Candidate(Election::new(own, self.random_election_deadline(ctx)))
         } else {
-            Role::Unattached { election_deadline: Some(self.random_election_deadline(env)) }
+            Role::Unattached { election_deadline: Some(self.random_election_deadline(ctx)) }
         };
         self.role = role;
         if found.epoch < log_epoch {
-            self.set_role(env, ElectionState::unknown_leader(log_epoch), self.role.clone())?;
+            self.set_role(ctx, ElectionState::unknown_leader(log_epoch), self.role.clone())?;
         }
         if let Some(leader) = self.election.leader.filter(|leader| *leader != own)
             && self.config.is_voter(leader)
         {
-            self.become_follower(env, leader, self.election.epoch)?;
+            self.become_follower(ctx, leader, self.election.epoch)?;
         }
         // Always report the initial leader and epoch, even if they did not change.
         let (leader, epoch) = self.leader_and_epoch();
         self.outputs.retain(|output| !matches!(output, Output::LeaderChanged { .. }));
         self.outputs.push_front(Output::LeaderChanged { leader, epoch });
         if self.is_only_voter() {
-            self.become_prospective(env)?;
+            self.become_prospective(ctx)?;
         }
-        self.poll(env)
+        self.poll(ctx)
     }
 
     /// Aligns the log start with the end of the latest snapshot, or with 0. This finishes any snapshot
@@ -152,35 +152,35 @@ impl<L: ReplicatedLog> Raft<L> {
     /// Panics on any other API.
     pub fn handle_request(
         &mut self,
-        env: &mut Env<'_>,
+        ctx: &mut RaftContext<'_>,
         token: RequestToken,
         api_version: i16,
         body: &RequestKind,
     ) -> Result<(), RaftError> {
         let response: ResponseKind = match body {
-            RequestKind::Vote(request) => self.handle_vote_request(env, api_version, request)?.into(),
+            RequestKind::Vote(request) => self.handle_vote_request(ctx, api_version, request)?.into(),
             RequestKind::BeginQuorumEpoch(request) => {
-                self.handle_begin_request(env, api_version, request)?.into()
+                self.handle_begin_request(ctx, api_version, request)?.into()
             }
             RequestKind::EndQuorumEpoch(request) => {
-                self.handle_end_request(env, api_version, request)?.into()
+                self.handle_end_request(ctx, api_version, request)?.into()
             }
             RequestKind::Fetch(request) => {
-                match self.handle_fetch_request(env, token, api_version, request)? {
+                match self.handle_fetch_request(ctx, token, api_version, request)? {
                     Some(response) => response.into(),
-                    None => return self.poll(env),
+                    None => return self.poll(ctx),
                 }
             }
             RequestKind::FetchSnapshot(request) => {
-                self.handle_fetch_snapshot_request(env, api_version, request)?.into()
+                self.handle_fetch_snapshot_request(ctx, api_version, request)?.into()
             }
             RequestKind::DescribeQuorum(request) => {
-                self.handle_describe_request(env.now, api_version, request).into()
+                self.handle_describe_request(ctx.now, api_version, request).into()
             }
             _ => panic!("not a quorum request"),
         };
         self.outputs.push_back(Output::Response { token, body: response });
-        self.poll(env)
+        self.poll(ctx)
     }
 
     /// Drops a held request whose connection has closed.
@@ -196,7 +196,7 @@ impl<L: ReplicatedLog> Raft<L> {
     /// [`RaftError`]: the node must halt.
     pub fn handle_response(
         &mut self,
-        env: &mut Env<'_>,
+        ctx: &mut RaftContext<'_>,
         id: RequestId,
         body: ResponseKind,
     ) -> Result<(), RaftError> {
@@ -205,26 +205,26 @@ impl<L: ReplicatedLog> Raft<L> {
         };
         let handled = match (request_type, body) {
             (RequestType::Vote, ResponseKind::Vote(response)) => {
-                self.handle_vote_response(env, from, &response)?
+                self.handle_vote_response(ctx, from, &response)?
             }
             (RequestType::BeginQuorumEpoch, ResponseKind::BeginQuorumEpoch(response)) => {
-                self.handle_begin_response(env, from, &response)?
+                self.handle_begin_response(ctx, from, &response)?
             }
             (RequestType::EndQuorumEpoch, ResponseKind::EndQuorumEpoch(response)) => {
-                self.handle_end_response(env, from, &response)?
+                self.handle_end_response(ctx, from, &response)?
             }
             (RequestType::Fetch, ResponseKind::Fetch(response)) => {
-                self.handle_fetch_response(env, from, &response)?
+                self.handle_fetch_response(ctx, from, &response)?
             }
             (RequestType::FetchSnapshot, ResponseKind::FetchSnapshot(response)) => {
-                self.handle_fetch_snapshot_response(env, &response)?
+                self.handle_fetch_snapshot_response(ctx, &response)?
             }
             _ => ResponseOutcome::Backoff,
         };
         if handled == ResponseOutcome::Backoff {
-            self.peers.pause(from, env.now.mono + self.config.retry_backoff);
+            self.peers.pause(from, ctx.now.mono + self.config.retry_backoff);
         }
-        self.poll(env)
+        self.poll(ctx)
     }
 
     /// Fails an outgoing request because its connection was refused, reset, closed or not established in
@@ -232,20 +232,20 @@ impl<L: ReplicatedLog> Raft<L> {
     ///
     /// # Errors
     /// [`RaftError`]: the node must halt.
-    pub fn handle_failure(&mut self, env: &mut Env<'_>, id: RequestId) -> Result<(), RaftError> {
+    pub fn handle_failure(&mut self, ctx: &mut RaftContext<'_>, id: RequestId) -> Result<(), RaftError> {
         let Some((from, _)) = self.peers.answered(id) else {
             return Ok(());
         };
-        self.peers.pause(from, env.now.mono + self.config.retry_backoff);
-        self.poll(env)
+        self.peers.pause(from, ctx.now.mono + self.config.retry_backoff);
+        self.poll(ctx)
     }
 
     /// Runs the work due at [`Raft::poll_timeout`]. Safe to call early.
     ///
     /// # Errors
     /// [`RaftError`]: the node must halt.
-    pub fn handle_timeout(&mut self, env: &mut Env<'_>) -> Result<(), RaftError> {
-        self.poll(env)
+    pub fn handle_timeout(&mut self, ctx: &mut RaftContext<'_>) -> Result<(), RaftError> {
+        self.poll(ctx)
     }
 
     /// The next instant at which [`Raft::handle_timeout`] has something to do.
@@ -273,12 +273,12 @@ impl<L: ReplicatedLog> Raft<L> {
     /// [`AppendError`]; nothing was appended.
     pub fn append(
         &mut self,
-        env: &mut Env<'_>,
+        ctx: &mut RaftContext<'_>,
         epoch: LeaderEpoch,
         values: &[Bytes],
     ) -> Result<Offset, AppendError> {
-        let last = self.enqueue(env, epoch, values)?;
-        self.poll(env)?;
+        let last = self.enqueue(ctx, epoch, values)?;
+        self.poll(ctx)?;
         Ok(last)
     }
 
@@ -287,12 +287,12 @@ impl<L: ReplicatedLog> Raft<L> {
     ///
     /// # Errors
     /// [`RaftError`]: the node must halt.
-    pub fn resign(&mut self, env: &mut Env<'_>, epoch: LeaderEpoch) -> Result<(), RaftError> {
+    pub fn resign(&mut self, ctx: &mut RaftContext<'_>, epoch: LeaderEpoch) -> Result<(), RaftError> {
         if !self.is_leader() || self.election.epoch != epoch || self.is_only_voter() {
             return Ok(());
         }
-        self.become_resigned(env)?;
-        self.poll(env)
+        self.become_resigned(ctx)?;
+        self.poll(ctx)
     }
 
     /// Prepares to stop: resigns like [`Raft::resign`] and starts no more elections. The caller can halt once
@@ -300,9 +300,9 @@ impl<L: ReplicatedLog> Raft<L> {
     ///
     /// # Errors
     /// [`RaftError`]: the node must halt.
-    pub fn shut_down(&mut self, env: &mut Env<'_>) -> Result<(), RaftError> {
+    pub fn shut_down(&mut self, ctx: &mut RaftContext<'_>) -> Result<(), RaftError> {
         self.shutting_down = true;
-        self.resign(env, self.election.epoch)
+        self.resign(ctx, self.election.epoch)
     }
 
     /// Returns the known leader, which may be this node, and the current epoch.
@@ -483,13 +483,13 @@ impl<L: ReplicatedLog> Raft<L> {
 
     pub(crate) fn send(
         &mut self,
-        env: &Env<'_>,
+        ctx: &RaftContext<'_>,
         to: NodeId,
         request_type: RequestType,
         api: ApiKey,
         body: RequestKind,
     ) {
-        let id = self.peers.sent(to, request_type, env.now.mono + self.config.request_timeout);
+        let id = self.peers.sent(to, request_type, ctx.now.mono + self.config.request_timeout);
         self.outputs.push_back(Output::Request { to, id, api_version: api::latest(api), body });
     }
 

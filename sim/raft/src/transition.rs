@@ -7,29 +7,29 @@ use trial_wire::{ControlRecord, ErrorCode};
 
 use crate::log::{RaftError, ReplicatedLog};
 use crate::messages;
-use crate::output::{Env, Output};
+use crate::output::{Output, RaftContext};
 use crate::quorum_state::{self, ElectionState};
 use crate::raft::Raft;
 use crate::role::{Election, Follower, Leader, Role};
 
 impl<L: ReplicatedLog> Raft<L> {
     /// Returns a random deadline between one and two election timeouts from now.
-    pub(crate) fn random_election_deadline(&self, env: &mut Env<'_>) -> Time {
+    pub(crate) fn random_election_deadline(&self, ctx: &mut RaftContext<'_>) -> Time {
         let timeout = self.config.election_timeout;
-        env.now.mono + timeout + Span(env.rng.below(timeout.0))
+        ctx.now.mono + timeout + Span(ctx.rng.below(timeout.0))
     }
 
     /// Persists the election state, then switches role.
     pub(crate) fn set_role(
         &mut self,
-        env: &mut Env<'_>,
+        ctx: &mut RaftContext<'_>,
         election: ElectionState,
         role: Role,
     ) -> Result<(), RaftError> {
         assert!(election.epoch >= self.election.epoch, "the epoch must not decrease");
         let before = self.leader_and_epoch();
         if election != self.election {
-            quorum_state::write(&self.config, env.disk, &election)?;
+            quorum_state::write(&self.config, ctx.disk, &election)?;
             self.election = election;
         }
         let left = std::mem::replace(&mut self.role, role);
@@ -37,7 +37,7 @@ impl<L: ReplicatedLog> Raft<L> {
         self.changed = true;
         match left {
             Role::Follower(Follower { snapshot: Some(partial), .. }) => {
-                self.snapshots.abandon(env.disk, partial)?;
+                self.snapshots.abandon(ctx.disk, partial)?;
             }
             Role::Leader(leader) => {
                 let status = self.status(Some(ErrorCode::NotLeaderOrFollower));
@@ -58,7 +58,7 @@ impl<L: ReplicatedLog> Raft<L> {
     /// Moves to an epoch with no known leader, keeping the current deadline.
     pub(crate) fn become_unattached(
         &mut self,
-        env: &mut Env<'_>,
+        ctx: &mut RaftContext<'_>,
         epoch: LeaderEpoch,
     ) -> Result<(), RaftError> {
         let election_deadline = match &self.role {
@@ -67,27 +67,27 @@ impl<L: ReplicatedLog> Raft<L> {
             Role::Prospective(election) | Role::Candidate(election) => Some(election.deadline),
             Role::Follower(follower) => Some(follower.fetch_deadline),
             Role::Resigned { election_deadline, .. } => Some(*election_deadline),
-            Role::Leader(_) => Some(self.random_election_deadline(env)),
+            Role::Leader(_) => Some(self.random_election_deadline(ctx)),
         };
-        self.set_role(env, ElectionState::unknown_leader(epoch), Role::Unattached { election_deadline })
+        self.set_role(ctx, ElectionState::unknown_leader(epoch), Role::Unattached { election_deadline })
     }
 
     /// Starts a pre-vote.
-    pub(crate) fn become_prospective(&mut self, env: &mut Env<'_>) -> Result<(), RaftError> {
-        let deadline = self.random_election_deadline(env);
+    pub(crate) fn become_prospective(&mut self, ctx: &mut RaftContext<'_>) -> Result<(), RaftError> {
+        let deadline = self.random_election_deadline(ctx);
         let role = Role::Prospective(Election::new(self.config.node_id, deadline));
-        self.set_role(env, self.election, role)?;
+        self.set_role(ctx, self.election, role)?;
         self.trace(TraceEvent::QuorumElectionStarted { epoch: self.election.epoch, pre_vote: true });
         Ok(())
     }
 
     /// Abandons the pre-vote. Follows this epoch's leader if one is known, and otherwise waits to try again.
-    pub(crate) fn give_up_pre_vote(&mut self, env: &mut Env<'_>) -> Result<(), RaftError> {
+    pub(crate) fn give_up_pre_vote(&mut self, ctx: &mut RaftContext<'_>) -> Result<(), RaftError> {
         if let Some(leader) = self.election.leader.filter(|leader| *leader != self.config.node_id) {
-            return self.become_follower(env, leader, self.election.epoch);
+            return self.become_follower(ctx, leader, self.election.epoch);
         }
-        let election_deadline = Some(self.random_election_deadline(env));
-        self.set_role(env, self.election, Role::Unattached { election_deadline })
+        let election_deadline = Some(self.random_election_deadline(ctx));
+        self.set_role(ctx, self.election, Role::Unattached { election_deadline })
     }
 
     /// Returns the epoch for the next election.
@@ -97,18 +97,18 @@ impl<L: ReplicatedLog> Raft<L> {
     }
 
     /// Starts a new epoch and votes for this node.
-    pub(crate) fn become_candidate(&mut self, env: &mut Env<'_>) -> Result<(), RaftError> {
+    pub(crate) fn become_candidate(&mut self, ctx: &mut RaftContext<'_>) -> Result<(), RaftError> {
         let epoch = self.next_epoch()?;
-        let deadline = self.random_election_deadline(env);
+        let deadline = self.random_election_deadline(ctx);
         let election = ElectionState { epoch, leader: None, voted: Some(self.config.node_id) };
-        self.set_role(env, election, Role::Candidate(Election::new(self.config.node_id, deadline)))?;
+        self.set_role(ctx, election, Role::Candidate(Election::new(self.config.node_id, deadline)))?;
         self.trace(TraceEvent::QuorumElectionStarted { epoch, pre_vote: false });
         Ok(())
     }
 
     /// Becomes leader and writes the epoch's first record immediately, because nothing can be committed
     /// without it.
-    pub(crate) fn become_leader(&mut self, env: &mut Env<'_>) -> Result<(), RaftError> {
+    pub(crate) fn become_leader(&mut self, ctx: &mut RaftContext<'_>) -> Result<(), RaftError> {
         let Role::Candidate(count) = &self.role else {
             panic!("only a candidate is elected");
         };
@@ -116,8 +116,8 @@ impl<L: ReplicatedLog> Raft<L> {
         let epoch = self.election.epoch;
         let election = ElectionState { leader: Some(self.config.node_id), ..self.election };
         let epoch_start = self.log.end_offset();
-        let leader = Leader::new(&self.config, epoch_start, env.now.mono);
-        self.set_role(env, election, Role::Leader(leader))?;
+        let leader = Leader::new(&self.config, epoch_start, ctx.now.mono);
+        self.set_role(ctx, election, Role::Leader(leader))?;
         self.trace(TraceEvent::QuorumLeaderElected { epoch });
 
         let voter = |id: NodeId| Voter::default().with_voter_id(id.0);
@@ -125,13 +125,13 @@ impl<L: ReplicatedLog> Raft<L> {
             .with_leader_id(self.config.node_id.0.into())
             .with_voters(self.config.voters.iter().map(|(id, _)| voter(*id)).collect())
             .with_granting_voters(granted.into_iter().map(voter).collect());
-        let batch = ControlRecord::LeaderChange(change).batch(epoch_start.0, epoch.0, env.now.wall_ms);
-        self.write_as_leader(env, batch.bytes().clone())
+        let batch = ControlRecord::LeaderChange(change).batch(epoch_start.0, epoch.0, ctx.now.wall_ms);
+        self.write_as_leader(ctx, batch.bytes().clone())
     }
 
     pub(crate) fn become_follower(
         &mut self,
-        env: &mut Env<'_>,
+        ctx: &mut RaftContext<'_>,
         leader: NodeId,
         epoch: LeaderEpoch,
     ) -> Result<(), RaftError> {
@@ -139,24 +139,24 @@ impl<L: ReplicatedLog> Raft<L> {
         let voted = self.election.voted.filter(|_| epoch == self.election.epoch);
         let election = ElectionState { epoch, leader: Some(leader), voted };
         let role = Role::Follower(Follower {
-            fetch_deadline: env.now.mono + self.config.fetch_timeout,
+            fetch_deadline: ctx.now.mono + self.config.fetch_timeout,
             has_fetched: false,
             snapshot: None,
         });
-        self.set_role(env, election, role)?;
+        self.set_role(ctx, election, role)?;
         self.trace(TraceEvent::QuorumLeaderFollowed { epoch, leader });
         Ok(())
     }
 
     /// Resigns and ranks the successors to notify, most caught-up first.
-    pub(crate) fn become_resigned(&mut self, env: &mut Env<'_>) -> Result<(), RaftError> {
+    pub(crate) fn become_resigned(&mut self, ctx: &mut RaftContext<'_>) -> Result<(), RaftError> {
         let Role::Leader(leader) = &self.role else {
             panic!("only a leader resigns");
         };
         let preferred = leader.preferred_successors();
-        let election_deadline = self.random_election_deadline(env);
+        let election_deadline = self.random_election_deadline(ctx);
         let role = Role::Resigned { election_deadline, unacknowledged: preferred.clone(), preferred };
-        self.set_role(env, self.election, role)?;
+        self.set_role(ctx, self.election, role)?;
         self.trace(TraceEvent::QuorumLeaderResigned { epoch: self.election.epoch });
         Ok(())
     }
@@ -164,7 +164,7 @@ impl<L: ReplicatedLog> Raft<L> {
     /// Adopts the epoch and leader reported by another node if they are new. Returns true if it did.
     pub(crate) fn maybe_transition(
         &mut self,
-        env: &mut Env<'_>,
+        ctx: &mut RaftContext<'_>,
         leader: Option<NodeId>,
         epoch: LeaderEpoch,
     ) -> Result<bool, RaftError> {
@@ -172,11 +172,11 @@ impl<L: ReplicatedLog> Raft<L> {
         let newer = epoch > self.election.epoch;
         match leader {
             Some(leader) if newer || (epoch == self.election.epoch && self.election.leader.is_none()) => {
-                self.become_follower(env, leader, epoch)?;
+                self.become_follower(ctx, leader, epoch)?;
                 Ok(true)
             }
             None if newer => {
-                self.become_unattached(env, epoch)?;
+                self.become_unattached(ctx, epoch)?;
                 Ok(true)
             }
             _ => Ok(false),

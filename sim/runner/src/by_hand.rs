@@ -1,7 +1,7 @@
 //! Manual control of a live run: inspects its state, and injects and heals faults.
 
 use serde_json::{Map, Value, json};
-use trial_faults::{Fault, FaultEntry, FaultPlan, Leadership, What};
+use trial_faults::{Fault, FaultAction, FaultEntry, FaultPlan, Leadership};
 use trial_node::{Span, Time};
 use trial_scenarios::{
     KnownNames, NO_SLOW_DISK, OUTSIDE, culprit, explain, log_dirs, of_key, plan, too_often,
@@ -78,7 +78,8 @@ impl Run {
         let mut healed = Vec::new();
         while let Some(active) = self.active.first() {
             let (entry, repetition) = (active.moment.entry, active.moment.repetition);
-            self.moments.retain(|m| (m.entry, m.repetition, m.what) != (entry, repetition, What::Heal));
+            self.moments
+                .retain(|m| (m.entry, m.repetition, m.what) != (entry, repetition, FaultAction::Heal));
             healed.push(self.heal_entry(0)?);
         }
         Ok(json!({ "healed": healed }))
@@ -99,7 +100,7 @@ impl Run {
         for (id, entry) in self.plan.entries.iter_mut().enumerate().skip(self.planned) {
             let mut last = Time::ZERO + entry.at;
             if let Some(repeats) = &mut entry.repeats {
-                let next = self.moments.iter().find(|m| (m.entry, m.what) == (id, What::Inject));
+                let next = self.moments.iter().find(|m| (m.entry, m.what) == (id, FaultAction::Inject));
                 repeats.times = next.map_or(repeats.times, |next| next.repetition);
                 last += repeats.every.times(u64::from(repeats.times - 1));
             }
@@ -178,7 +179,7 @@ impl Run {
             .map(|active| {
                 let of_fault = |m: &&trial_faults::Moment| {
                     (m.entry, m.repetition, m.what)
-                        == (active.moment.entry, active.moment.repetition, What::Heal)
+                        == (active.moment.entry, active.moment.repetition, FaultAction::Heal)
                 };
                 json!({
                     "id": active.moment.entry,
@@ -192,7 +193,7 @@ impl Run {
         let planned: Vec<Value> = self
             .moments
             .iter()
-            .filter(|moment| moment.what == What::Inject)
+            .filter(|moment| moment.what == FaultAction::Inject)
             .map(|moment| {
                 let what = self.plan.entries[moment.entry].fault.to_string();
                 json!({ "id": moment.entry, "what": what, "at_ns": moment.at.0 })
@@ -381,7 +382,7 @@ mod tests {
         let refused = |text| served().inject_by_hand(text).expect_err("invalid input");
         assert_eq!(
             refused(r#"{"pause": "broker-1", "for": 10}"#),
-            "fault: for: expected a length of time, such as \"250ms\", \"1.5s\" or \"2m\" (units: ns, us, ms, s, m, h); found 10"
+            "fault: for: expected a duration, such as \"250ms\", \"1.5s\" or \"2m\" (units: ns, us, ms, s, m, h); found 10"
         );
         let unknown = refused(r#"{"pauze": "broker-1"}"#);
         assert!(unknown.starts_with("fault: unknown field `pauze`, expected one of `kill`"), "{unknown}");

@@ -2,7 +2,7 @@
 
 use trial_node::{Span, Time};
 use trial_scenarios::{Scenario, plan};
-use trial_world::{Engine, HostId, HostSpec, Ignore, MachineProfile, World, WorldConfig, WorldError};
+use trial_world::{HostControl, HostId, HostSpec, Ignore, MachineProfile, World, WorldConfig, WorldError};
 
 use crate::hosts::{self, HostPlan};
 use crate::member::{Member, MemberConfig};
@@ -31,7 +31,7 @@ pub fn formed(
             MemberConfig::Client(_) => Vec::new(),
         };
         let host = world.add_host(HostSpec { name, ports, profile, config });
-        Engine::start(&mut world, host, &mut Ignore);
+        world.start(host, &mut Ignore);
         host
     };
     for broker in hosts::brokers(&idle) {

@@ -182,10 +182,10 @@ impl AdminChanges {
 
     fn tell(self, checkers: &mut Checkers) {
         for (producer, commit, tp) in self.markers {
-            checkers.marker_asked_for(producer, commit, tp);
+            checkers.marker_requested(producer, commit, tp);
         }
         for (tp, before) in self.deletions {
-            checkers.deletion_asked_for(&tp, before);
+            checkers.deletion_requested(&tp, before);
         }
         for topic in self.retention {
             checkers.retention_may_change(topic.as_ref());

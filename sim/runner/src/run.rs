@@ -7,7 +7,7 @@ use trial_broker::BrokerConfig;
 use trial_checkers::{Checkers, ClusterState, Load, pending};
 use trial_client::{ClientView, Corpus};
 use trial_faults::{
-    Fault, FaultEntry, FaultPlan, Hosts, Leadership, Moment, ResolveError, ResolvedFault, Target, What,
+    Fault, FaultAction, FaultEntry, FaultPlan, Hosts, Leadership, Moment, ResolveError, ResolvedFault, Target,
 };
 use trial_node::view::{BrokerView, CoordinatorEntry};
 use trial_node::{ClientEvent, NodeId, Offset, Span, Time, TopicPartition};
@@ -367,8 +367,8 @@ impl<E: Engine<Member>> Run<E> {
     pub(crate) fn pass(&mut self, moment: Moment, progress: &mut dyn FnMut(Time)) -> Result<(), RunError> {
         self.advance(moment.at, progress)?;
         match moment.what {
-            What::Inject => self.inject(moment),
-            What::Heal => self.heal(moment),
+            FaultAction::Inject => self.inject(moment),
+            FaultAction::Heal => self.heal(moment),
         }
     }
 
@@ -412,7 +412,7 @@ impl<E: Engine<Member>> Run<E> {
             _ => entry.lasts,
         };
         if fault.kind().harms_disks() {
-            self.watch.checkers.disks_are_harmed();
+            self.watch.checkers.enable_checksum_checks();
         }
         // The operator's admin client requests partition leadership transfers on its own schedule.
         if !matches!(fault, Fault::TransferLeadership(Leadership::Partition(_))) {

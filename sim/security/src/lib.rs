@@ -13,5 +13,5 @@ pub mod scram;
 
 pub use jaas::{JaasConfig, JaasError};
 pub use principal::KafkaPrincipal;
-pub use sasl::{Credentials, Refusal, SaslClient, SaslMechanism, SaslServer, Step};
+pub use sasl::{Credentials, SaslClient, SaslError, SaslMechanism, SaslServer, Step};
 pub use scram::{ScramCredential, ScramMechanism};

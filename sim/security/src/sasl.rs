@@ -50,7 +50,7 @@ pub trait Credentials {
 /// An authentication failure. Clients display these messages, which match Kafka's and never reveal whether a
 /// user exists.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
+pub enum SaslError {
     /// The credentials are wrong or the message is malformed.
     #[error("invalid credentials")]
     Credentials,
@@ -106,8 +106,8 @@ impl SaslServer {
     /// Handles the client's next token.
     ///
     /// # Errors
-    /// [`Refusal`] if authentication fails, which ends the exchange.
-    pub fn step(&mut self, token: &[u8], credentials: &dyn Credentials) -> Result<Step, Refusal> {
+    /// [`SaslError`] if authentication fails, which ends the exchange.
+    pub fn step(&mut self, token: &[u8], credentials: &dyn Credentials) -> Result<Step, SaslError> {
         match self {
             SaslServer::Plain => plain(token, credentials),
             SaslServer::Scram(server) => {
@@ -120,29 +120,29 @@ impl SaslServer {
 }
 
 /// Verifies a PLAIN token: authorization id, username and password, separated by NUL bytes.
-fn plain(token: &[u8], credentials: &dyn Credentials) -> Result<Step, Refusal> {
-    let text = std::str::from_utf8(token).map_err(|_| Refusal::Credentials)?;
+fn plain(token: &[u8], credentials: &dyn Credentials) -> Result<Step, SaslError> {
+    let text = std::str::from_utf8(token).map_err(|_| SaslError::Credentials)?;
     let parts: Vec<&str> = text.split('\0').collect();
-    let [authorization_id, username, password] = parts[..] else { return Err(Refusal::Credentials) };
+    let [authorization_id, username, password] = parts[..] else { return Err(SaslError::Credentials) };
     if username.is_empty() {
-        return Err(Refusal::NoUsername);
+        return Err(SaslError::NoUsername);
     }
     if password.is_empty() {
-        return Err(Refusal::NoPassword);
+        return Err(SaslError::NoPassword);
     }
     if credentials.password(username) != Some(password) {
-        return Err(Refusal::Password);
+        return Err(SaslError::Password);
     }
     if !authorization_id.is_empty() && authorization_id != username {
-        return Err(Refusal::Impersonation);
+        return Err(SaslError::Impersonation);
     }
     Ok(Step::Done { token: Bytes::new(), principal: KafkaPrincipal::user(username) })
 }
 
-fn external(token: &[u8]) -> Result<Step, Refusal> {
-    let name = std::str::from_utf8(token).map_err(|_| Refusal::Credentials)?;
+fn external(token: &[u8]) -> Result<Step, SaslError> {
+    let name = std::str::from_utf8(token).map_err(|_| SaslError::Credentials)?;
     let text = StrBytes::from_string(format!("{}:{name}", KafkaPrincipal::USER));
-    let principal = KafkaPrincipal::parse(&text).ok_or(Refusal::Credentials)?;
+    let principal = KafkaPrincipal::parse(&text).ok_or(SaslError::Credentials)?;
     Ok(Step::Done { token: Bytes::new(), principal })
 }
 
@@ -209,7 +209,7 @@ mod tests {
         }
     }
 
-    fn plain(token: &str) -> Result<Step, Refusal> {
+    fn plain(token: &str) -> Result<Step, SaslError> {
         SaslServer::new(SaslMechanism::Plain, String::new).step(token.as_bytes(), &Alice)
     }
 
@@ -226,13 +226,13 @@ mod tests {
 
     #[test]
     fn plain_rejects_invalid_credentials() {
-        assert_eq!(plain("\0alice\0Secret"), Err(Refusal::Password));
-        assert_eq!(plain("\0bob\0secret"), Err(Refusal::Password));
-        assert_eq!(plain("bob\0alice\0secret"), Err(Refusal::Impersonation));
-        assert_eq!(plain("\0\0secret"), Err(Refusal::NoUsername));
-        assert_eq!(plain("\0alice\0"), Err(Refusal::NoPassword));
-        assert_eq!(plain("alice secret"), Err(Refusal::Credentials));
-        assert_eq!(plain("\0alice\0secret\0"), Err(Refusal::Credentials));
+        assert_eq!(plain("\0alice\0Secret"), Err(SaslError::Password));
+        assert_eq!(plain("\0bob\0secret"), Err(SaslError::Password));
+        assert_eq!(plain("bob\0alice\0secret"), Err(SaslError::Impersonation));
+        assert_eq!(plain("\0\0secret"), Err(SaslError::NoUsername));
+        assert_eq!(plain("\0alice\0"), Err(SaslError::NoPassword));
+        assert_eq!(plain("alice secret"), Err(SaslError::Credentials));
+        assert_eq!(plain("\0alice\0secret\0"), Err(SaslError::Credentials));
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 
 use trial_wire::{ResponseKind, StrBytes};
 
-use crate::peers::Doors;
+use crate::peers::BrokerListeners;
 
 /// Maps each broker's simulated host and port to its real address.
 #[derive(Clone, Debug, Default)]
@@ -15,11 +15,11 @@ pub(crate) struct Advertised {
 
 impl Advertised {
     /// `addresses` holds one real address per broker, in broker order.
-    pub(crate) fn new(doors: &Doors, addresses: &[SocketAddr]) -> Advertised {
+    pub(crate) fn new(broker_listeners: &BrokerListeners, addresses: &[SocketAddr]) -> Advertised {
         let mut known = BTreeMap::new();
-        for (broker, address) in doors.brokers.iter().zip(addresses) {
+        for (broker, address) in broker_listeners.brokers.iter().zip(addresses) {
             let host = StrBytes::from_string(address.ip().to_string());
-            for port in doors.other_ports.iter().chain([&broker.port]) {
+            for port in broker_listeners.other_ports.iter().chain([&broker.port]) {
                 known.insert((broker.host.clone(), *port), (host.clone(), address.port()));
             }
         }
@@ -68,7 +68,7 @@ mod tests {
     fn advertised() -> Advertised {
         let brokers = [Endpoint::new("broker-1", 9092), Endpoint::new("broker-2", 9092)];
         let at = |port| SocketAddr::from(([127, 0, 0, 1], port));
-        Advertised::new(&Doors::open(brokers.to_vec()), &[at(4001), at(4002)])
+        Advertised::new(&BrokerListeners::open(brokers.to_vec()), &[at(4001), at(4002)])
     }
 
     #[test]

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use trial_node::{ConnId, Endpoint, Input, Request, Time};
 use trial_wire::message::MessageError;
 
-use crate::order::Order;
+use crate::order::ControlCommand;
 use crate::session::Checkpoint;
 
 /// A cluster that runs in virtual time and accepts external clients.
@@ -48,7 +48,7 @@ pub trait Cluster {
     ///
     /// # Errors
     /// The reason the command was rejected. The cluster is unchanged.
-    fn order(&mut self, order: &Order) -> Result<String, String>;
+    fn execute(&mut self, order: &ControlCommand) -> Result<String, String>;
 
     /// The cluster state as JSON, for the control API.
     fn state(&self) -> String;

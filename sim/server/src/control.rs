@@ -26,7 +26,7 @@ use serde_json::json;
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 
-use crate::order::{FaultId, Order};
+use crate::order::{ControlCommand, FaultId};
 use crate::server::ACCEPT_BACKOFF;
 use crate::socket::Event;
 
@@ -60,7 +60,7 @@ pub(crate) async fn serve(listener: TcpListener, events: Sender<Event>) {
 /// A parsed control API request.
 enum ControlRequest {
     GetState,
-    Order(Order),
+    ControlCommand(ControlCommand),
     Stop,
 }
 
@@ -87,9 +87,9 @@ async fn execute(control_request: ControlRequest, events: &Sender<Event>) -> Opt
             events.send(Event::GetState { answer }).ok()?;
             shown.await.ok().map(Ok)
         }
-        ControlRequest::Order(order) => {
+        ControlRequest::ControlCommand(order) => {
             let (answer, done) = oneshot::channel();
-            events.send(Event::Order { order, answer }).ok()?;
+            events.send(Event::ControlCommand { order, answer }).ok()?;
             done.await.ok()
         }
         ControlRequest::Stop => {
@@ -144,16 +144,18 @@ async fn parse(request: Request<Incoming>) -> Result<ControlRequest, BadRequest>
                 return Err(BadRequest::new(StatusCode::BAD_REQUEST, what));
             };
             match String::from_utf8(body.to_bytes().into()) {
-                Ok(fault) => Ok(ControlRequest::Order(Order::Fault(fault))),
+                Ok(fault) => Ok(ControlRequest::ControlCommand(ControlCommand::Fault(fault))),
                 Err(_) => Err(BadRequest::new(StatusCode::BAD_REQUEST, "the body is not UTF-8")),
             }
         }
-        (&Method::POST, "/heal") => Ok(ControlRequest::Order(Order::HealAll)),
+        (&Method::POST, "/heal") => Ok(ControlRequest::ControlCommand(ControlCommand::HealAll)),
         (&Method::POST, "/stop") => Ok(ControlRequest::Stop),
         (_, "/state") => Err(BadRequest::method(&path, "GET")),
         (_, "/fault" | "/heal" | "/stop") => Err(BadRequest::method(&path, "POST")),
         (method, path) => match path.strip_prefix("/fault/").map(str::parse) {
-            Some(Ok(id)) if method == Method::DELETE => Ok(ControlRequest::Order(Order::Heal(FaultId(id)))),
+            Some(Ok(id)) if method == Method::DELETE => {
+                Ok(ControlRequest::ControlCommand(ControlCommand::Heal(FaultId(id))))
+            }
             Some(Ok(_)) => Err(BadRequest::method(path, "DELETE")),
             _ => {
                 let known = "GET /state, POST /fault, DELETE /fault/ID, POST /heal and POST /stop";

@@ -6,7 +6,7 @@ pub struct FaultId(pub u64);
 
 /// An operator command, executed immediately.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Order {
+pub enum ControlCommand {
     /// Inject a fault: JSON in the form of a scenario's `[[fault]]`, without `at`.
     Fault(String),
     /// Heal one active fault.
@@ -15,5 +15,5 @@ pub enum Order {
     HealAll,
     /// Heal all manually injected faults and cancel their repeats. Sent when the session ends, since no
     /// operator is left to heal them.
-    CallOff,
+    CancelManualFaults,
 }

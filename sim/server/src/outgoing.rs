@@ -5,7 +5,7 @@ use std::io::IoSlice;
 
 use bytes::{Buf, Bytes, BytesMut};
 use trial_node::Response;
-use trial_wire::frame::encode_response_frame_around;
+use trial_wire::frame::encode_response_frame_vectored;
 use trial_wire::message::MessageError;
 
 /// Maximum buffer capacity kept for reuse.
@@ -30,7 +30,13 @@ impl Outgoing {
     pub(crate) fn put(&mut self, response: &Response) -> Result<(), MessageError> {
         let (frames, apart) = (self.frames.len(), self.apart.len());
         let Response { correlation_id, api_version, body, .. } = response;
-        encode_response_frame_around(*correlation_id, *api_version, body, &mut self.frames, &mut self.apart)?;
+        encode_response_frame_vectored(
+            *correlation_id,
+            *api_version,
+            body,
+            &mut self.frames,
+            &mut self.apart,
+        )?;
         let records: usize = self.apart[apart..].iter().map(|(_, records)| records.len()).sum();
         self.len += self.frames.len() - frames + records;
         Ok(())

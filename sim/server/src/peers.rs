@@ -9,7 +9,7 @@ use trial_wire::frame::encode_request_frame;
 use crate::cluster::Cluster;
 use crate::limits::Limits;
 use crate::socket::{Event, PeerId, Queued, SocketHandle};
-use crate::tally::Tally;
+use crate::tally::ServerStats;
 use trial_net::edge::is_answered;
 
 /// Unread bytes at the broker above which an `acks=0` client gets backpressure. Such requests have no
@@ -30,30 +30,30 @@ struct Peer {
 
 /// The simulated listeners that external clients are connected to.
 #[derive(Clone, Debug)]
-pub struct Doors {
+pub struct BrokerListeners {
     /// Each broker's advertised client endpoint.
     pub brokers: Vec<Endpoint>,
     /// Other ports that brokers advertise.
     pub other_ports: Vec<u16>,
     /// Login for clients with a TLS certificate, if the cluster identifies clients.
-    pub certified: Option<Certified>,
+    pub certified: Option<CertificateLogin>,
     /// Limits for each broker's listener.
     pub limits: Limits,
 }
 
 /// Passes the subject of a client's TLS certificate to the broker.
 #[derive(Clone, Copy, Debug)]
-pub struct Certified {
+pub struct CertificateLogin {
     /// The broker port that trusts the subject it is given.
     pub port: u16,
     /// Builds the two login requests for a subject. Their responses are not forwarded to the client.
     pub login: fn(&str) -> [Request; 2],
 }
 
-impl Doors {
+impl BrokerListeners {
     /// Uses one listener per broker, with no limits and no certificate login.
-    pub fn open(brokers: Vec<Endpoint>) -> Doors {
-        Doors { brokers, other_ports: Vec::new(), certified: None, limits: Limits::NONE }
+    pub fn open(brokers: Vec<Endpoint>) -> BrokerListeners {
+        BrokerListeners { brokers, other_ports: Vec::new(), certified: None, limits: Limits::NONE }
     }
 }
 
@@ -66,17 +66,22 @@ pub(crate) struct Peers {
     silent: Vec<PeerId>,
     /// Queue permits of the requests submitted since the cluster last ran.
     queued: Vec<Queued>,
-    pub(crate) tally: Tally,
+    pub(crate) tally: ServerStats,
 }
 
 impl Peers {
     /// Applies a socket event to the cluster. Returns false if the server should stop.
-    pub(crate) fn take(&mut self, event: Event, doors: &Doors, cluster: &mut impl Cluster) -> bool {
+    pub(crate) fn take(
+        &mut self,
+        event: Event,
+        broker_listeners: &BrokerListeners,
+        cluster: &mut impl Cluster,
+    ) -> bool {
         match event {
             Event::Opened { peer, broker, subject, link } => {
                 self.tally.connections += 1;
-                let mut to = doors.brokers[broker].clone();
-                let certified = subject.zip(doors.certified);
+                let mut to = broker_listeners.brokers[broker].clone();
+                let certified = subject.zip(broker_listeners.certified);
                 if let Some((_, certificate_login)) = &certified {
                     to.port = certificate_login.port;
                 }
@@ -108,7 +113,7 @@ impl Peers {
             }
             // The HTTP client may have disconnected.
             Event::GetState { answer } => drop(answer.send(cluster.state())),
-            Event::Order { order, answer } => drop(answer.send(cluster.order(&order))),
+            Event::ControlCommand { order, answer } => drop(answer.send(cluster.execute(&order))),
             Event::Stop => return false,
         }
         true

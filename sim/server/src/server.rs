@@ -17,9 +17,9 @@ use crate::clock::{Clock, TimeScale};
 use crate::cluster::Cluster;
 use crate::control;
 use crate::limits::ConnectionLimiter;
-use crate::peers::{Doors, Peers};
+use crate::peers::{BrokerListeners, Peers};
 use crate::socket::{Event, ListenerOptions, PeerId, notify, queue, serve_socket};
-use crate::tally::Tally;
+use crate::tally::ServerStats;
 use crate::tls::Tls;
 
 /// Shorter waits are polled, because a sleep would overshoot.
@@ -66,7 +66,7 @@ pub enum ListenError {
 #[derive(Debug)]
 pub struct Server {
     runtime: Runtime,
-    doors: Doors,
+    broker_listeners: BrokerListeners,
     tls: Option<Tls>,
     addresses: Vec<SocketAddr>,
     listeners: Vec<TcpListener>,
@@ -91,8 +91,8 @@ impl Server {
     ///
     /// # Errors
     /// [`ListenError`].
-    pub fn bind(first: SocketAddr, doors: Doors) -> Result<Server, ListenError> {
-        let brokers = &doors.brokers;
+    pub fn bind(first: SocketAddr, broker_listeners: BrokerListeners) -> Result<Server, ListenError> {
+        let brokers = &broker_listeners.brokers;
         if first.ip().is_unspecified() {
             return Err(ListenError::Unspecified(first));
         }
@@ -112,7 +112,7 @@ impl Server {
         let addresses = listeners.iter().map(TcpListener::local_addr).collect::<io::Result<Vec<_>>>();
         let addresses = addresses.map_err(ListenError::Start)?;
         let (to_owner, events) = mpsc::channel();
-        Ok(Server { runtime, doors, tls: None, addresses, listeners, events, to_owner })
+        Ok(Server { runtime, broker_listeners, tls: None, addresses, listeners, events, to_owner })
     }
 
     /// The listener addresses, one per broker.
@@ -126,7 +126,7 @@ impl Server {
     }
 
     /// Requires TLS on all broker listeners.
-    pub fn speak_tls(&mut self, tls: Tls) {
+    pub fn enable_tls(&mut self, tls: Tls) {
         self.tls = Some(tls);
     }
 
@@ -170,7 +170,7 @@ impl Server {
     ///
     /// # Errors
     /// The simulation cannot continue.
-    pub fn run<C: Cluster>(&mut self, cluster: &mut C, scale: TimeScale) -> Result<Tally, C::Error> {
+    pub fn run<C: Cluster>(&mut self, cluster: &mut C, scale: TimeScale) -> Result<ServerStats, C::Error> {
         let accepting = self.accept();
         let mut peers = Peers::default();
         let end = self.serve(cluster, scale, &mut peers);
@@ -198,7 +198,7 @@ impl Server {
             // Deliver arrivals before handling the event, to match the order in a replay.
             peers.deliver(cluster);
             for event in std::iter::once(event).chain(self.events.try_iter().take(EVENTS_AT_ONCE)) {
-                if !peers.take(event, &self.doors, cluster) {
+                if !peers.take(event, &self.broker_listeners, cluster) {
                     return Ok(());
                 }
             }
@@ -219,8 +219,8 @@ impl Server {
 
     /// Spawns an accept loop for each listener.
     fn accept(&mut self) -> Vec<JoinHandle<()>> {
-        let advertised = Arc::new(Advertised::new(&self.doors, &self.addresses));
-        let limits = self.doors.limits;
+        let advertised = Arc::new(Advertised::new(&self.broker_listeners, &self.addresses));
+        let limits = self.broker_listeners.limits;
         let before_login = limits.before_login;
         let options = ListenerOptions { advertised, tls: self.tls.clone(), queue: queue(), before_login };
         let last_peer = Arc::new(AtomicU64::new(0));

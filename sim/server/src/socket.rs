@@ -18,7 +18,7 @@ use trial_wire::{ApiKey, RequestKind, ResponseKind};
 
 use crate::advertised::Advertised;
 use crate::limits::ConnectionPermit;
-use crate::order::Order;
+use crate::order::ControlCommand;
 use crate::outgoing::Outgoing;
 use crate::tls::Tls;
 use trial_net::edge::{self, Refused};
@@ -72,7 +72,7 @@ pub(crate) enum Event {
     /// The control API requested the cluster state.
     GetState { answer: oneshot::Sender<String> },
     /// The control API sent a command.
-    Order { order: Order, answer: oneshot::Sender<Result<String, String>> },
+    ControlCommand { order: ControlCommand, answer: oneshot::Sender<Result<String, String>> },
     /// The server should stop.
     Stop,
 }
@@ -601,7 +601,8 @@ mod tests {
                 }
             }
         };
-        let refused = format!("a frame of {} bytes is not between 0 and 500", large.len() - 4);
+        let refused =
+            format!("frame size {} is outside the allowed range of 0 to 500 bytes", large.len() - 4);
         let cases: [(&[&str], &[i16], bool); 8] = [
             (&[], &[], false),
             (&["PLAIN"], &[], false),

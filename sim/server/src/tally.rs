@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 /// Totals over a server's lifetime.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Tally {
+pub struct ServerStats {
     /// Connections accepted.
     pub connections: u64,
     /// Requests forwarded to the cluster.
@@ -22,7 +22,7 @@ pub struct Tally {
 /// Cap on distinct reasons, since a hostile client could generate any number.
 const REASONS_MAX: usize = 100;
 
-impl Tally {
+impl ServerStats {
     /// Counts a rejected connection.
     pub(crate) fn refuse(&mut self, why: String) {
         count(&mut self.refused, why);

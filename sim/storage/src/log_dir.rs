@@ -158,7 +158,7 @@ pub fn write_checkpoint<'a>(
 ///
 /// # Errors
 /// Fails on a disk error.
-pub fn distrust(disk: &mut dyn Disk, dir: &str, path: &str) -> Result<(), DiskError> {
+pub fn clear_recovery_point(disk: &mut dyn Disk, dir: &str, path: &str) -> Result<(), DiskError> {
     let Some(key) = path.rsplit('/').find_map(partition_of) else { return Ok(()) };
     let mut recovery_points = read_checkpoint(disk, dir, CheckpointFile::RecoveryPoint)?;
     recovery_points.remove(&key);

@@ -6,8 +6,8 @@ use kafka_protocol::messages::{ApiKey, RequestKind, ResponseKind};
 use kafka_protocol::protocol::StrBytes;
 
 use crate::message::{
-    MessageError, decode_request, decode_response, encode_request, encode_request_around, encode_response,
-    encode_response_around, request_api, response_api,
+    MessageError, decode_request, decode_response, encode_request, encode_request_vectored, encode_response,
+    encode_response_vectored, request_api, response_api,
 };
 use crate::primitive::{ReadError, Reader};
 
@@ -141,7 +141,7 @@ pub fn encode_request_frame(
 ///
 /// # Errors
 /// See [`MessageError`]. `out` and `apart` are left unchanged.
-pub fn encode_request_frame_around(
+pub fn encode_request_frame_vectored(
     correlation_id: i32,
     version: i16,
     client_id: &str,
@@ -151,7 +151,7 @@ pub fn encode_request_frame_around(
 ) -> Result<(), MessageError> {
     let before = apart.len();
     let result = request_frame(correlation_id, version, client_id, body, out, |out| {
-        encode_request_around(body, version, out, apart)?;
+        encode_request_vectored(body, version, out, apart)?;
         Ok(apart[before..].iter().map(|(_, records)| records.len()).sum())
     });
     if result.is_err() {
@@ -207,7 +207,7 @@ pub fn encode_response_frame(
 ///
 /// # Errors
 /// See [`MessageError`]. `out` and `apart` are left unchanged.
-pub fn encode_response_frame_around(
+pub fn encode_response_frame_vectored(
     correlation_id: i32,
     version: i16,
     body: &ResponseKind,
@@ -216,7 +216,7 @@ pub fn encode_response_frame_around(
 ) -> Result<(), MessageError> {
     let before = apart.len();
     let result = response_frame(correlation_id, version, body, out, |out| {
-        encode_response_around(body, version, out, apart)?;
+        encode_response_vectored(body, version, out, apart)?;
         Ok(apart[before..].iter().map(|(_, records)| records.len()).sum())
     });
     if result.is_err() {

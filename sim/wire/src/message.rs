@@ -111,7 +111,7 @@ pub fn encode_request(body: &RequestKind, version: i16, out: &mut BytesMut) -> R
 ///
 /// # Errors
 /// See [`encode_request`].
-pub fn encode_request_around(
+pub fn encode_request_vectored(
     body: &RequestKind,
     version: i16,
     out: &mut BytesMut,
@@ -140,7 +140,7 @@ pub fn encode_response(body: &ResponseKind, version: i16, out: &mut BytesMut) ->
 ///
 /// # Errors
 /// See [`encode_request`].
-pub fn encode_response_around(
+pub fn encode_response_vectored(
     body: &ResponseKind,
     version: i16,
     out: &mut BytesMut,

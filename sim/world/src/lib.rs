@@ -1,6 +1,6 @@
 //! The deterministic simulator: runs nodes on simulated machines and a simulated network, in virtual time.
 //!
-//! How to use it:
+//! Usage:
 //! 1. [`World::new`] with a [`WorldConfig`]; [`World::add_host`] for each machine; [`World::set_link`] where links differ;
 //! 2. [`HostControl::start`] the hosts;
 //! 3. [`World::run_until`] an instant, with an [`Observer`] that sees every step; between two calls [`Engine::apply`] and

@@ -22,7 +22,7 @@ impl Messages {
         self.places[place as usize] = match std::mem::replace(send, Effect::Close { conn: ConnId(0) }) {
             Effect::Send { conn, message: Message::Request(request) } => Input::Request { conn, request },
             Effect::Send { conn, message: Message::Response(response) } => Input::Response { conn, response },
-            other => unreachable!("{other:?} sends nothing"),
+            _ => unreachable!("the effect is not a send"),
         };
         place
     }

@@ -8,7 +8,7 @@ use trial_node::{Effect, Input, Io, Message, Node, Span, Time};
 use trial_wire::ApiKey;
 use trial_wire::api::lookup;
 use trial_wire::message::{
-    MessageError, decode_request, decode_response, encode_request, encode_response, encode_response_around,
+    MessageError, decode_request, decode_response, encode_request, encode_response, encode_response_vectored,
     request_api, request_overhead, response_api, response_overhead,
 };
 
@@ -342,7 +342,7 @@ impl Sim {
                 self.counters.rpcs += 1;
                 (Kind::Response, StepInput::Response(end.id, response_api(&response.body)))
             }
-            other => unreachable!("{other:?} is not a message"),
+            _ => unreachable!("the input is not a message"),
         };
         self.trace.event(self.now, end.host, kind, end.id.0, serial);
         Some(summary)
@@ -386,7 +386,7 @@ pub(crate) fn hash_message(
                 encode_response(&response.body, version, out)?;
                 *response.body = decode_response(api, version, Bytes::copy_from_slice(&out[start..]))?;
             } else {
-                encode_response_around(&response.body, version, out, apart)?;
+                encode_response_vectored(&response.body, version, out, apart)?;
             }
             let apart: usize = apart.iter().map(|(_, records)| records.len()).sum();
             out.len() - start + apart + response_overhead(api, version)

@@ -126,7 +126,9 @@ macro_rules! answers {
     ($parts:expr, $kind:ident) => {
         $parts.into_iter().map(|part| match part {
             trial_wire::ResponseKind::$kind(response) => response,
-            other => unreachable!("unexpected response type: {other:?}"),
+            other => {
+                unreachable!("unexpected response type: {:?}", trial_wire::message::response_api(&other))
+            }
         })
     };
 }

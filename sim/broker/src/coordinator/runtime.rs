@@ -411,7 +411,7 @@ impl<C: Coordinator> Runtime<C> {
                 trial_coordinator::Output::Respond { call, body } => {
                     self.outputs.push_back(Output::Respond { call, body });
                 }
-                other => panic!("a resigning coordinator may only respond, but emitted {other:?}"),
+                _ => panic!("a resigning coordinator may only respond"),
             }
         }
     }

@@ -247,7 +247,7 @@ impl ReplicaManager {
         directory.checkpoints = Checkpoints::default();
         if let DiskError::Corrupt { path, .. } = &error {
             // Best effort: the directory is going offline anyway.
-            drop(log_dir::distrust(ctx.disk, &directory.path, path));
+            drop(log_dir::clear_recovery_point(ctx.disk, &directory.path, path));
         }
         self.after.directory_is_offline(directory, error);
         let there = self.partitions.iter().filter(|(_, partition)| partition.directory == index);

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use trial_node::{Span, Time};
-use trial_security::{Credentials, KafkaPrincipal, Refusal, SaslMechanism, SaslServer, Step};
+use trial_security::{Credentials, KafkaPrincipal, SaslError, SaslMechanism, SaslServer, Step};
 use trial_wire::api::lookup;
 use trial_wire::messages::{
     SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse,
@@ -198,7 +198,7 @@ impl Session {
                     .with_session_lifetime_ms(if self.knows_lifetime { lifetime_ms } else { 0 });
                 AuthAction::Respond(response.into())
             }
-            Err(Refusal::Credentials) => {
+            Err(SaslError::Credentials) => {
                 let again = if self.known.is_some() { "re-authentication" } else { "authentication" };
                 let name = mechanism.name();
                 refuse(format!(

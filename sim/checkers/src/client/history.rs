@@ -330,7 +330,7 @@ impl History {
     }
 
     /// Records an external request to delete records before `offset`, or all records if `None`.
-    pub(crate) fn deletion_asked_for(&mut self, tp: &TopicPartition, offset: Option<Offset>) {
+    pub(crate) fn deletion_requested(&mut self, tp: &TopicPartition, offset: Option<Offset>) {
         self.removable_by_name(tp).1.asked_for(offset);
     }
 

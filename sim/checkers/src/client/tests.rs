@@ -379,14 +379,14 @@ fn lost_records_are_listed_regardless_of_acks() {
 
 #[test]
 fn an_interrupted_run_skips_recovery_checks() {
-    for (broken_off, violated) in [(false, 2), (true, 0)] {
+    for (interrupted, violated) in [(false, 2), (true, 0)] {
         let names = ["unseen-after-heal", "liveness"].map(str::to_owned);
         let mut checkers = Checkers::new(Some(&names)).expect("the properties exist");
         for event in [reset(-1, 0), invoked(0), acked(0, 0)] {
             checkers.client_event(Time(0), &event);
         }
-        if broken_off {
-            checkers.broken_off();
+        if interrupted {
+            checkers.interrupted();
         }
         checkers.finish(Time(2), &["a transaction is open".to_owned()]);
         assert_eq!(checkers.violations().len(), violated);
@@ -395,7 +395,7 @@ fn an_interrupted_run_skips_recovery_checks() {
 
 #[test]
 fn identifies_client_side_properties() {
-    let judged = |name| crate::is_judged_by_clients(name);
+    let judged = |name| crate::is_client_side(name);
     assert!(judged("lost-write") && judged("exactly-once") && judged("liveness"));
     assert!(!judged("log-matching") && !judged("above-high-watermark") && !judged("nonsense"));
 }

@@ -47,8 +47,8 @@ impl TransactionChecks {
         }
     }
 
-    /// See [`Checkers::marker_asked_for`](crate::Checkers::marker_asked_for).
-    pub(crate) fn marker_asked_for(
+    /// See [`Checkers::marker_requested`](crate::Checkers::marker_requested).
+    pub(crate) fn marker_requested(
         &mut self,
         producer: (ProducerId, ProducerEpoch),
         commit: bool,

@@ -316,7 +316,7 @@ fn a_marker_that_an_administrator_asked_for_needs_no_decision() {
     coordinator(&mut checkers, &mut one, TransactionState::Ongoing, &["orders"]);
     append(&mut checkers, &mut two, in_transaction(0, false), false);
     let orders = TopicPartition::new("orders", 0);
-    checkers.marker_asked_for((PRODUCER, ProducerEpoch(0)), false, orders);
+    checkers.marker_requested((PRODUCER, ProducerEpoch(0)), false, orders);
     append(&mut checkers, &mut two, in_transaction(1, true), false);
     assert_eq!(evidence(&checkers), nothing());
 }

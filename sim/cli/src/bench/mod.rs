@@ -11,7 +11,7 @@ use std::time::SystemTime;
 
 use anyhow::{Context, Result, bail, ensure};
 use trial_bench::machines::{self, MachineKind};
-use trial_bench::question::{self, Answer, Question};
+use trial_bench::question::{Answer, Question};
 use trial_bench::session::{Session, Timing};
 use trial_bench::{openmessaging, settings, simulated};
 use trial_node::Span;
@@ -102,7 +102,7 @@ fn load_real(bench: &Bench, plan: &mut Plan, at: Option<&str>, kind: TargetKind)
     let share = bench.share.map_or((0, 1), |(part, of)| (part - 1, of));
     let engine = cluster.engine()?;
     let mut session = Session::new(engine, cluster.bootstrap.clone(), plan.loads.clone(), timing, share);
-    let answer = session.ask(&plan.question, !bench.no_reuse, &mut onlooker);
+    let answer = session.ask(&plan.question, !bench.no_reuse, &mut progress);
     let obstacle = session.engine.fabric().take_errors().pop();
     let answer = match (answer, obstacle) {
         (Err(error), Some(obstacle)) => return Err(anyhow::Error::from(error).context(obstacle.to_string())),
@@ -158,7 +158,7 @@ fn simulate(bench: &Bench, plan: &Plan) -> Result<BenchRecord> {
     let simulated = simulated::form(&plan.cluster, &plan.loads, machine, bench.seed)?;
     let timing = timing(bench, plan, SIMULATED);
     let mut session = Session::new(simulated.world, simulated.bootstrap, plan.loads.clone(), timing, (0, 1));
-    let answer = session.ask(&plan.question, !bench.no_reuse, &mut onlooker)?;
+    let answer = session.ask(&plan.question, !bench.no_reuse, &mut progress)?;
     progress.done();
     let target = Target {
         kind: TargetKind::Simulated,

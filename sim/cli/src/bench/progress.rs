@@ -51,7 +51,7 @@ impl TerminalProgress {
     }
 }
 
-impl ProgressListener for Onlooker {
+impl ProgressListener for TerminalProgress {
     fn interval(&mut self, stage: &Stage, phase: Phase, latest: &[BenchInterval]) {
         let per_s = |of: fn(&BenchInterval) -> u64| {
             latest

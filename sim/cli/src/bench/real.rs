@@ -71,7 +71,7 @@ impl RemoteCluster {
 
     /// Describes the cluster for the report.
     pub fn name(&self) -> String {
-        let look = self.admin.look();
+        let look = self.admin.info();
         let at: Vec<String> =
             self.bootstrap.iter().map(|at| format!("{}:{}", at.host.as_str(), at.port)).collect();
         format!("{} at {}, {}", look.software, at.join(","), counted(look.brokers.len()))
@@ -79,7 +79,7 @@ impl RemoteCluster {
 
     /// The number of brokers.
     pub fn brokers(&self) -> u32 {
-        self.admin.look().brokers.len() as u32
+        self.admin.info().brokers.len() as u32
     }
 
     /// The clients' authentication configs.
@@ -90,7 +90,7 @@ impl RemoteCluster {
     /// Creates the loads' topics, unless `--topic` names an existing one.
     pub fn prepare(&mut self, bench: &Bench, loads: &mut [Load], longest: Span) -> Result<()> {
         if let Some(topic) = &bench.topic {
-            let known = &self.admin.look().topics;
+            let known = &self.admin.info().topics;
             let Some(found) = known.iter().find(|known| known.name == *topic) else {
                 let near = trial_node::nearest(topic, known.iter().map(|known| known.name.as_str()));
                 let near = near.map_or(String::new(), |near| format!("; did you mean {near}?"));

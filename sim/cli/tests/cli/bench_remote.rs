@@ -80,15 +80,12 @@ fn setup_errors_fail_fast_and_leave_nothing_behind() {
     let closed = closed.to_string();
     let cases: [(&[&str], &str); 9] = [
         (&["--bootstrap", "no-such-host.invalid:9092"], "check its spelling"),
-        (&["--bootstrap", &closed], "nothing listens on this port"),
+        (&["--bootstrap", &closed], "nothing is listening"),
         (&["--bootstrap", "127.0.0.1:ninety"], "--bootstrap"),
-        (&["--bootstrap", &open.bootstrap, "--command-config", "tls"], "does not speak TLS"),
+        (&["--bootstrap", &open.bootstrap, "--command-config", "tls"], "does not use TLS"),
         (&["--bootstrap", &secure.bootstrap, "--command-config", "wrong"], "password"),
-        (
-            &["--bootstrap", &secure.bootstrap, "--command-config", "bob"],
-            "User:bob may not; allow it the operations",
-        ),
-        (&["--bootstrap", &secure.bootstrap], "wants a login"),
+        (&["--bootstrap", &secure.bootstrap, "--command-config", "bob"], "User:bob is not authorized; grant"),
+        (&["--bootstrap", &secure.bootstrap], "requires authentication"),
         (&["--bootstrap", &open.bootstrap, "--replication-factor", "4"], "replication factor"),
         (&["--bootstrap", &open.bootstrap, "--topic", "missing"], "no such topic"),
     ];

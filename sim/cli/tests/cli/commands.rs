@@ -216,7 +216,7 @@ fn log_dump_prints_all_files_and_exits_1_on_corruption() {
         assert_eq!(code, Some(1), "{complaint}");
         assert!(complaint.contains(damaged), "{complaint}");
     }
-    for (wrong, why) in [(other.as_str(), "not a file of a log"), ("nowhere.log", "No such file")] {
+    for (wrong, why) in [(other.as_str(), "unknown file type"), ("nowhere.log", "No such file")] {
         let (code, complaint) = dumped(&[wrong, &torn, &empty]);
         assert_eq!(code, Some(2), "{complaint}");
         assert!(complaint.contains(why) && complaint.contains(&torn), "{complaint}");
@@ -268,7 +268,7 @@ fn lists_are_complete() {
         assert!(configs.contains(line), "{line}");
     }
     let file = trial(&["list", "leader-crash"]);
-    assert_eq!(text(&file.stdout), include_str!("../../../scenarios/catalog/leader-crash.toml"));
+    assert_eq!(text(&file.stdout), include_str!("../../../../scenarios/catalog/leader-crash.toml"));
 }
 
 #[test]
@@ -378,7 +378,7 @@ fn engines_reject_unsupported_scenarios() {
     refused(
         &["run", "one-way-partition", "--engine", "tcp"],
         expect![
-            "error: engine tcp: fault at 20.000s, cut the network from [leader of orders-0] to all others: the loopback interface of this machine has no links to cut or to delay"
+            "error: engine tcp: fault at 20.000s, cut the network from [leader of orders-0] to all others: loopback connections cannot be partitioned or delayed"
         ],
     );
     let report = folder("refused").join("reports/slow-disk");

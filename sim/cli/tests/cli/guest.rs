@@ -1,6 +1,6 @@
 //! End-to-end tests of `trial run --bootstrap` against a `trial serve` child process.
 
-use std::io::{BufRead, BufReader, Write};
+use std::io::Write;
 use std::net::TcpListener;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
@@ -177,9 +177,9 @@ fn a_command_is_never_run_for_a_simulated_cluster() {
 fn setup_errors_are_reported_quickly() {
     let closed = TcpListener::bind("127.0.0.1:0").expect("a port is free").local_addr().expect("it has one");
     let error = refused("closed", SCENARIO, &["--bootstrap", &closed.to_string()]);
-    assert!(error.contains("connection refused: nothing listens on this port"), "{error}");
+    assert!(error.contains("connection refused: nothing is listening"), "{error}");
     let error = refused("no-address", SCENARIO, &["--bootstrap-server", "a:b"]);
-    assert!(error.contains("--bootstrap: \"a:b\" is no broker's address"), "{error}");
+    assert!(error.contains("--bootstrap: \"a:b\" is not a valid broker address"), "{error}");
 
     let folder = folder("unfit");
     let cluster = Cluster::serve(&folder, &[]);

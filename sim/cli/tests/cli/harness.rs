@@ -56,7 +56,7 @@ impl Cluster {
     /// Lists the non-internal topics.
     pub fn topics(&self, properties: &str) -> Vec<String> {
         let admin = self.admin(properties);
-        admin.look().topics.iter().filter(|topic| !topic.internal).map(|topic| topic.name.clone()).collect()
+        admin.info().topics.iter().filter(|topic| !topic.internal).map(|topic| topic.name.clone()).collect()
     }
 
     #[track_caller]

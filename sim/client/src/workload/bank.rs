@@ -13,7 +13,7 @@ use crate::properties::invalid;
 
 use super::app::App;
 use super::config::{ClientConfig, HostedClients, Rate, Share, WorkloadConfig, check_percent, transactional};
-use super::kind::{ClientContext, Kind, Misfit, ProducerRole, one, topic_name};
+use super::kind::{ClientContext, InvalidField, Kind, ProducerRole, one, topic_name};
 use super::namespace::Namespace;
 use super::schedule::{Schedule, TransactionSchedule};
 use super::transactor::Transactor;
@@ -77,10 +77,10 @@ impl Kind for BankEntry {
         true
     }
 
-    fn check_topics(&self, partitions: &dyn Fn(&str) -> Option<u32>) -> Result<(), Misfit> {
+    fn check_topics(&self, partitions: &dyn Fn(&str) -> Option<u32>) -> Result<(), InvalidField> {
         if partitions(&self.topic).is_some_and(|count| count < 2) {
             let what = format!("{}: the bank workload needs a topic with at least 2 partitions", self.topic);
-            return Err(Misfit { needle: "topic", what });
+            return Err(InvalidField { needle: "topic", what });
         }
         Ok(())
     }
@@ -90,7 +90,7 @@ impl Kind for BankEntry {
         namespace.move_transactional_id(&mut self.config, TRANSACTIONAL_ID);
     }
 
-    fn config(&self, context: &ClientContext<'_>) -> Result<Arc<dyn WorkloadConfig>, Misfit> {
+    fn config(&self, context: &ClientContext<'_>) -> Result<Arc<dyn WorkloadConfig>, InvalidField> {
         Ok(Arc::new(BankWorkload {
             topic: topic_name(&self.topic),
             share: Share::one(context.first_producer, context.client, self.clients),

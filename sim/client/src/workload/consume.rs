@@ -13,7 +13,7 @@ use crate::timeout;
 
 use super::app::App;
 use super::config::{ClientConfig, HostedClients, Share, WorkloadConfig, consumer_config, number};
-use super::kind::{ClientContext, ConsumerRole, Kind, Misfit, one, topic_name};
+use super::kind::{ClientContext, ConsumerRole, InvalidField, Kind, one, topic_name};
 use super::namespace::Namespace;
 use super::source::{Signal, Source};
 use super::view::ClientView;
@@ -61,7 +61,7 @@ impl Kind for ConsumeEntry {
         namespace.move_topic(&mut self.topic);
     }
 
-    fn config(&self, context: &ClientContext<'_>) -> Result<Arc<dyn WorkloadConfig>, Misfit> {
+    fn config(&self, context: &ClientContext<'_>) -> Result<Arc<dyn WorkloadConfig>, InvalidField> {
         Ok(Arc::new(ConsumeWorkload {
             topic: topic_name(&self.topic),
             share: Share::one(context.first_consumer, context.client, self.clients),

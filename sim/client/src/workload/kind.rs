@@ -116,7 +116,7 @@ pub trait Kind: fmt::Debug {
     ///
     /// # Errors
     /// The first invalid field.
-    fn check(&self) -> Result<(), Misfit> {
+    fn check(&self) -> Result<(), InvalidField> {
         Ok(())
     }
 
@@ -124,7 +124,7 @@ pub trait Kind: fmt::Debug {
     ///
     /// # Errors
     /// The field that names an unsuitable topic.
-    fn check_topics(&self, _partitions: &dyn Fn(&str) -> Option<u32>) -> Result<(), Misfit> {
+    fn check_topics(&self, _partitions: &dyn Fn(&str) -> Option<u32>) -> Result<(), InvalidField> {
         Ok(())
     }
 
@@ -136,21 +136,21 @@ pub trait Kind: fmt::Debug {
     ///
     /// # Errors
     /// If the rate cannot be parsed.
-    fn config(&self, context: &ClientContext<'_>) -> Result<Arc<dyn WorkloadConfig>, Misfit>;
+    fn config(&self, context: &ClientContext<'_>) -> Result<Arc<dyn WorkloadConfig>, InvalidField>;
 }
 
 /// An invalid field in a workload entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Misfit {
+pub struct InvalidField {
     /// Text to search for in the entry to locate the error; empty if the field is absent.
     pub needle: &'static str,
     /// A message that describes the problem and the fix.
     pub what: String,
 }
 
-impl From<RateError> for Misfit {
-    fn from(error: RateError) -> Misfit {
-        Misfit { needle: "rate", what: error.to_string() }
+impl From<RateError> for InvalidField {
+    fn from(error: RateError) -> InvalidField {
+        InvalidField { needle: "rate", what: error.to_string() }
     }
 }
 

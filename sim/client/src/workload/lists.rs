@@ -16,7 +16,7 @@ use super::app::App;
 use super::config::{
     ClientConfig, HostedClients, Rate, Share, WorkloadConfig, check_percent, consumer_config, transactional,
 };
-use super::kind::{ClientContext, ConsumerRole, Kind, Misfit, ProducerRole, one, topic_name};
+use super::kind::{ClientContext, ConsumerRole, InvalidField, Kind, ProducerRole, one, topic_name};
 use super::namespace::Namespace;
 use super::node::conn_of;
 use super::schedule::{Schedule, TransactionSchedule};
@@ -87,7 +87,7 @@ impl Kind for ListsEntry {
         namespace.move_transactional_id(&mut self.producer, TRANSACTIONAL_ID);
     }
 
-    fn config(&self, context: &ClientContext<'_>) -> Result<Arc<dyn WorkloadConfig>, Misfit> {
+    fn config(&self, context: &ClientContext<'_>) -> Result<Arc<dyn WorkloadConfig>, InvalidField> {
         Ok(Arc::new(ListsWorkload {
             topic: topic_name(&self.topic),
             share: Share::one(context.first_producer, context.client, self.clients),

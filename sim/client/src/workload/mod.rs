@@ -27,7 +27,9 @@ pub use bank::{BankEntry, BankWorkload};
 pub use config::{ClientConfig, Corpus, HostedClients, Keys, Rate, RateError, Share, WorkloadConfig};
 pub use consume::{ConsumeEntry, ConsumeWorkload};
 pub use drain::DrainWorkload;
-pub use kind::{ClientContext, ConsumerRole, Kind, Misfit, Pipeline, ProducerRole, Workload, topic_name};
+pub use kind::{
+    ClientContext, ConsumerRole, InvalidField, Kind, Pipeline, ProducerRole, Workload, topic_name,
+};
 pub use lists::{ListsEntry, ListsWorkload};
 pub use namespace::Namespace;
 pub use node::ClientNode;

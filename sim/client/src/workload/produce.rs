@@ -19,7 +19,7 @@ use crate::timeout;
 
 use super::app::App;
 use super::config::{ClientConfig, Corpus, HostedClients, Keys, Rate, Share, WorkloadConfig};
-use super::kind::{ClientContext, Kind, Misfit, ProducerRole, one, topic_name};
+use super::kind::{ClientContext, InvalidField, Kind, ProducerRole, one, topic_name};
 use super::namespace::Namespace;
 use super::schedule::Schedule;
 use super::view::{ClientView, ProducerView};
@@ -76,14 +76,14 @@ impl Kind for ProduceEntry {
         Some(self.value_bytes)
     }
 
-    fn check(&self) -> Result<(), Misfit> {
+    fn check(&self) -> Result<(), InvalidField> {
         if !(1..=1_000_000).contains(&self.value_bytes) {
             let what = format!("value_bytes = {}: must be from 1 to 1000000", self.value_bytes);
-            return Err(Misfit { needle: "value_bytes", what });
+            return Err(InvalidField { needle: "value_bytes", what });
         }
         if self.keys == Some(0) {
             let what = "keys = 0: must be at least 1; omit `keys` to send records without keys".to_owned();
-            return Err(Misfit { needle: "keys", what });
+            return Err(InvalidField { needle: "keys", what });
         }
         Ok(())
     }
@@ -92,7 +92,7 @@ impl Kind for ProduceEntry {
         namespace.move_topic(&mut self.topic);
     }
 
-    fn config(&self, context: &ClientContext<'_>) -> Result<Arc<dyn WorkloadConfig>, Misfit> {
+    fn config(&self, context: &ClientContext<'_>) -> Result<Arc<dyn WorkloadConfig>, InvalidField> {
         Ok(Arc::new(ProduceWorkload {
             topic: topic_name(&self.topic),
             share: Share::one(context.first_producer, context.client, self.clients),

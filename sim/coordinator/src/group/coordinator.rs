@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use trial_node::view::CoordinatorEntry;
 use trial_node::{LeaderEpoch, Offset, Time, TraceEvent};
+use trial_wire::message::request_api;
 use trial_wire::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
 
@@ -161,7 +162,7 @@ impl Coordinator for GroupCoordinator {
                 );
                 ctx.out.respond_once_committed(call, response);
             }
-            other => unreachable!("unexpected request for a group coordinator: {other:?}"),
+            other => unreachable!("unexpected request for a group coordinator: {:?}", request_api(&other)),
         }
     }
 

@@ -1,5 +1,6 @@
 //! Turns a prepared response into an error response.
 
+use trial_wire::message::response_api;
 use trial_wire::messages::{
     ConsumerGroupDescribeResponse, ConsumerGroupHeartbeatResponse, DeleteGroupsResponse,
     DescribeGroupsResponse, HeartbeatResponse, JoinGroupResponse, LeaveGroupResponse, ListGroupsResponse,
@@ -88,7 +89,7 @@ pub(super) fn refuse(body: &ResponseKind, error: ErrorCode) -> ResponseKind {
             });
             ConsumerGroupDescribeResponse::default().with_groups(groups.collect()).into()
         }
-        other => unreachable!("unexpected group coordinator response: {other:?}"),
+        other => unreachable!("unexpected group coordinator response: {:?}", response_api(other)),
     }
 }
 

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use trial_node::view::{CoordinatorEntry, TransactionState};
 use trial_node::{LeaderEpoch, Offset, ProducerId, Time, TopicPartition};
+use trial_wire::message::request_api;
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
 
 use super::add_partitions::Batch;
@@ -377,7 +378,7 @@ impl Coordinator for TransactionCoordinator {
             RequestKind::EndTxn(_) => self.answer(Caller::EndTxn { call, version }, Err(LOADING)),
             RequestKind::DescribeTransactions(body) => self.describe_transactions(call, body),
             RequestKind::ListTransactions(body) => self.list_transactions(env, call, body),
-            other => panic!("unexpected request for a transaction coordinator: {other:?}"),
+            other => panic!("unexpected request for a transaction coordinator: {:?}", request_api(&other)),
         }
     }
 

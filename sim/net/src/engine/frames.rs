@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use bytes::{Bytes, BytesMut};
 use trial_node::{Message, Request, Response};
-use trial_wire::frame::{encode_request_frame, encode_request_frame_around, encode_response_frame};
+use trial_wire::frame::{encode_request_frame, encode_request_frame_vectored, encode_response_frame};
 use trial_wire::message::MessageError;
 
 /// Allocation size for everything in a frame except large records.
@@ -46,7 +46,7 @@ impl Frames {
         }
         let Request { correlation_id, api_version, client_id, body } = request;
         let (out, apart) = (&mut self.buffer, &mut self.apart);
-        encode_request_frame_around(*correlation_id, *api_version, client_id, body, out, apart)?;
+        encode_request_frame_vectored(*correlation_id, *api_version, client_id, body, out, apart)?;
         let mut between = self.buffer.split().freeze();
         let (mut bytes, mut done, before) = (between.len(), 0, self.pieces.len());
         for (position, records) in self.apart.drain(..) {

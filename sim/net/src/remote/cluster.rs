@@ -11,20 +11,20 @@ use trial_node::Endpoint;
 
 /// A snapshot of cluster metadata.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ClusterLook {
+pub struct ClusterInfo {
     /// The cluster id; empty if there is none.
     pub cluster_id: String,
     /// The inferred Kafka release.
     pub software: Software,
     /// The brokers, sorted by id. All are reachable.
-    pub brokers: Vec<BrokerLook>,
+    pub brokers: Vec<BrokerInfo>,
     /// The topics visible to this client, sorted by name.
-    pub topics: Vec<TopicLook>,
+    pub topics: Vec<TopicInfo>,
 }
 
 /// Metadata for one broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct BrokerLook {
+pub struct BrokerInfo {
     /// The broker id.
     pub id: i32,
     /// The advertised address.
@@ -35,7 +35,7 @@ pub struct BrokerLook {
 
 /// Metadata for one topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TopicLook {
+pub struct TopicInfo {
     /// The topic name.
     pub name: String,
     /// Number of partitions.
@@ -80,13 +80,13 @@ pub struct LogDir {
 ///
 /// # Errors
 /// [`ClusterError`].
-pub fn look(bootstrap: &[Endpoint], security: &Security) -> Result<ClusterLook, ClusterError> {
-    Ok(ClusterAdmin::connect(bootstrap, security)?.look)
+pub fn inspect(bootstrap: &[Endpoint], security: &Security) -> Result<ClusterInfo, ClusterError> {
+    Ok(ClusterAdmin::connect(bootstrap, security)?.info)
 }
 
 /// An admin client for setup and cleanup around a run. All methods block.
 pub struct ClusterAdmin {
-    look: ClusterLook,
+    info: ClusterInfo,
     pub(super) connections: Connections,
     pub(super) runtime: Reactor,
 }
@@ -98,13 +98,13 @@ impl ClusterAdmin {
     /// [`ClusterError`] if no bootstrap broker is usable, or an advertised broker is unreachable.
     pub fn connect(bootstrap: &[Endpoint], security: &Security) -> Result<ClusterAdmin, ClusterError> {
         let runtime = Reactor::new().map_err(|error| ClusterError::Io(error.to_string()))?;
-        let (look, connections) = runtime.block_on(Connections::open(bootstrap, security))?;
-        Ok(ClusterAdmin { look, connections, runtime })
+        let (info, connections) = runtime.block_on(Connections::open(bootstrap, security))?;
+        Ok(ClusterAdmin { info, connections, runtime })
     }
 
     /// The metadata fetched on connect.
-    pub fn look(&self) -> &ClusterLook {
-        &self.look
+    pub fn info(&self) -> &ClusterInfo {
+        &self.info
     }
 
     /// Creates topics and waits until every partition has a leader. If one topic fails, the others are

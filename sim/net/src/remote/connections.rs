@@ -9,7 +9,7 @@ use trial_wire::messages::{DescribeLogDirsRequest, MetadataRequest, MetadataResp
 use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes};
 
 use super::channel::Channel;
-use super::cluster::{BrokerLook, ClusterLook, LogDir, TopicLook};
+use super::cluster::{BrokerInfo, ClusterInfo, LogDir, TopicInfo};
 use super::error::{ClusterError, ConnectError};
 use super::security::Security;
 use super::software::Software;
@@ -47,7 +47,7 @@ impl Connections {
     pub async fn open(
         bootstrap: &[Endpoint],
         security: &Security,
-    ) -> Result<(ClusterLook, Connections), ClusterError> {
+    ) -> Result<(ClusterInfo, Connections), ClusterError> {
         let mut first = first_of(bootstrap, security).await?;
         let lost = |cause| {
             let error = ConnectError { to: first.0.clone(), cause };
@@ -57,10 +57,10 @@ impl Connections {
         let ResponseKind::Metadata(metadata) = metadata.map_err(lost)? else {
             unreachable!("response type matches the request")
         };
-        let look = cluster_info(&metadata, Software::of(&first.1.about));
+        let info = cluster_info(&metadata, Software::of(&first.1.about));
         let mut connections = Connections {
             security: security.clone(),
-            brokers: look.brokers.iter().map(|broker| (broker.id, broker.endpoint.clone())).collect(),
+            brokers: info.brokers.iter().map(|broker| (broker.id, broker.endpoint.clone())).collect(),
             controller: metadata.controller_id.0,
             open: BTreeMap::new(),
         };
@@ -80,7 +80,7 @@ impl Connections {
         }
         match unreachable.pop_first() {
             Some((broker, error)) => Err(ClusterError::Advertised { broker, error }),
-            None => Ok((look, connections)),
+            None => Ok((info, connections)),
         }
     }
 
@@ -177,13 +177,13 @@ async fn first_of(bootstrap: &[Endpoint], security: &Security) -> Result<(Endpoi
     Err(ClusterError::Unreachable(errors.into_values().collect()))
 }
 
-fn cluster_info(metadata: &MetadataResponse, software: Software) -> ClusterLook {
-    let brokers = metadata.brokers.iter().map(|broker| BrokerLook {
+fn cluster_info(metadata: &MetadataResponse, software: Software) -> ClusterInfo {
+    let brokers = metadata.brokers.iter().map(|broker| BrokerInfo {
         id: broker.node_id.0,
         endpoint: Endpoint::new(broker.host.clone(), u16::try_from(broker.port).unwrap_or(0)),
         rack: broker.rack.as_ref().map(|rack| text(Some(rack))),
     });
-    let topics = metadata.topics.iter().map(|topic| TopicLook {
+    let topics = metadata.topics.iter().map(|topic| TopicInfo {
         name: text(topic.name.as_deref()),
         partitions: topic.partitions.len() as u32,
         replicas: topic.partitions.first().map_or(0, |partition| partition.replica_nodes.len() as u32),
@@ -193,7 +193,7 @@ fn cluster_info(metadata: &MetadataResponse, software: Software) -> ClusterLook 
     let (mut brokers, mut topics) = (brokers.collect::<Vec<_>>(), topics.collect::<Vec<_>>());
     brokers.sort_unstable_by_key(|broker| broker.id);
     topics.sort_unstable_by(|a, b| a.name.cmp(&b.name));
-    ClusterLook { cluster_id: text(metadata.cluster_id.as_ref()), software, brokers, topics }
+    ClusterInfo { cluster_id: text(metadata.cluster_id.as_ref()), software, brokers, topics }
 }
 
 /// Explains a Kafka error and suggests a fix.

@@ -2,7 +2,7 @@
 //!
 //! - [`Remote`] is the fabric on which a [`Driver`](crate::engine::Driver) runs Trial's clients against it.
 //! - [`bootstrap`] and [`ClientProperties`] parse standard Kafka connection settings.
-//! - [`look`] quickly checks that the cluster is reachable and describes it.
+//! - [`inspect`] quickly checks that the cluster is reachable and describes it.
 //! - [`ClusterAdmin`] creates and cleans up topics, and reports free disk space.
 //! - [`ClusterError`] and [`ConnectError`] explain failures to the user.
 
@@ -27,7 +27,7 @@ mod topics;
 mod trust;
 
 pub use bootstrap::bootstrap;
-pub use cluster::{BrokerLook, ClusterAdmin, ClusterLook, LogDir, NewTopic, TopicLook, look};
+pub use cluster::{BrokerInfo, ClusterAdmin, ClusterInfo, LogDir, NewTopic, TopicInfo, inspect};
 pub use error::{ClusterError, ConnectError, ConnectFailure};
 pub use fabric::Remote;
 pub use security::{ClientProperties, PropertiesError, Property, Security};

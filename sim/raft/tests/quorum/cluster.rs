@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use trial_node::{LeaderEpoch, NodeId, Now, Offset, Rng, Span, Time};
 use trial_raft::{
-    AppendError, Committed, Env, OffsetAndEpoch, Output, Raft, RaftError, ReplicatedLog, RequestId,
+    AppendError, Committed, OffsetAndEpoch, Output, Raft, RaftContext, RaftError, ReplicatedLog, RequestId,
     RequestToken, SnapshotError,
 };
 use trial_wire::{Batches, RequestKind, ResponseKind};
@@ -241,21 +241,21 @@ impl Cluster {
                 node.last_token += 1;
                 let token = RequestToken(node.last_token);
                 node.tokens.insert(token, (from, incarnation, id));
-                self.step(to, |raft, env| raft.handle_request(env, token, version, &body));
+                self.step(to, |raft, ctx| raft.handle_request(ctx, token, version, &body));
             }
             Event::Response { to, incarnation, id, body } if self.is_alive(to, incarnation) => {
                 // This step does the most disk operations, so crash it more often.
                 if matches!(body, ResponseKind::FetchSnapshot(_)) {
                     self.dies_one_in = 20;
                 }
-                self.step(to, |raft, env| raft.handle_response(env, id, body));
+                self.step(to, |raft, ctx| raft.handle_response(ctx, id, body));
             }
             Event::Failure { to, incarnation, id } if self.is_alive(to, incarnation) => {
-                self.step(to, |raft, env| raft.handle_failure(env, id));
+                self.step(to, |raft, ctx| raft.handle_failure(ctx, id));
             }
             Event::Timeout { node, incarnation } if self.is_alive(node, incarnation) => {
                 self.nodes[node].timer = None;
-                self.step(node, |raft, env| raft.handle_timeout(env));
+                self.step(node, |raft, ctx| raft.handle_timeout(ctx));
             }
             Event::Response { .. } | Event::Failure { .. } | Event::Timeout { .. } => {}
             Event::Restart { node } => {
@@ -336,9 +336,9 @@ impl Cluster {
             }
             _ => {
                 if self.nodes[victim].raft.as_ref().is_some_and(Raft::is_leader) {
-                    self.step(victim, |raft, env| {
+                    self.step(victim, |raft, ctx| {
                         let (_, epoch) = raft.leader_and_epoch();
-                        raft.resign(env, epoch)
+                        raft.resign(ctx, epoch)
                     });
                 }
             }
@@ -370,8 +370,8 @@ impl Cluster {
         node.truncations = 0;
         let log = TestLog::open(&mut node.disk);
         let now = Now { mono: self.now, wall_ms: self.now.0 as i64 / 1_000_000 };
-        let env = &mut Env { now, disk: &mut node.disk, rng: &mut node.rng };
-        node.raft = Some(Raft::open(config, log, env).unwrap());
+        let ctx = &mut RaftContext { now, disk: &mut node.disk, rng: &mut node.rng };
+        node.raft = Some(Raft::open(config, log, ctx).unwrap());
         self.after_step(index);
     }
 
@@ -387,9 +387,9 @@ impl Cluster {
                 (0..count).map(|_| Bytes::from(self.rng.next_u64().to_string())).collect();
             let incarnation = self.nodes[index].incarnation;
             let mut appended = None;
-            self.step(index, |raft, env| {
+            self.step(index, |raft, ctx| {
                 let (_, epoch) = raft.leader_and_epoch();
-                match raft.append(env, epoch, &values) {
+                match raft.append(ctx, epoch, &values) {
                     Ok(offset) => appended = Some((epoch, offset)),
                     Err(AppendError::Fatal(error)) => return Err(error),
                     Err(error) => panic!("{error}"),
@@ -430,7 +430,7 @@ impl Cluster {
     fn step(
         &mut self,
         index: usize,
-        what: impl FnOnce(&mut Raft<TestLog>, &mut Env<'_>) -> Result<(), RaftError>,
+        what: impl FnOnce(&mut Raft<TestLog>, &mut RaftContext<'_>) -> Result<(), RaftError>,
     ) {
         let dies = !self.quiet && self.rng.chance(1, self.dies_one_in);
         self.dies_one_in = 400;
@@ -439,7 +439,7 @@ impl Cluster {
         let Some(raft) = &mut node.raft else { return };
         node.disk.fuse = fuse;
         let now = Now { mono: self.now, wall_ms: self.now.0 as i64 / 1_000_000 };
-        let done = what(raft, &mut Env { now, disk: &mut node.disk, rng: &mut node.rng });
+        let done = what(raft, &mut RaftContext { now, disk: &mut node.disk, rng: &mut node.rng });
         if node.disk.is_dead() {
             self.crash(index, true);
             let after = Span::from_millis(self.rng.between(1, 2_000));

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use trial_node::{LeaderEpoch, NodeId, Offset, Span};
-use trial_raft::{AppendError, Env, Output, RequestToken};
+use trial_raft::{AppendError, Output, RaftContext, RequestToken};
 use trial_wire::messages::{BrokerId, DescribeQuorumRequest, describe_quorum_request};
 use trial_wire::{Batch, Batches, ControlRecord, ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName};
 
@@ -204,8 +204,8 @@ fn begin_quorum_epoch_is_resent_until_acknowledged() {
     let told = begun(&mut member);
     assert_eq!(told.iter().map(|(to, _)| *to).collect::<Vec<_>>(), [2, 3]);
     member.respond(told[0].1, begin_response(1, 1));
-    let env = &mut Env { now: member.now, disk: &mut member.disk, rng: &mut member.rng };
-    member.raft.handle_failure(env, told[1].1).unwrap();
+    let ctx = &mut RaftContext { now: member.now, disk: &mut member.disk, rng: &mut member.rng };
+    member.raft.handle_failure(ctx, told[1].1).unwrap();
     member.sleep(20);
     let again = begun(&mut member);
     assert_eq!(again.iter().map(|(to, _)| *to).collect::<Vec<_>>(), [3]);
@@ -237,8 +237,8 @@ fn records_linger_together() {
 fn appends_are_refused() {
     let mut member = Member::leader_of_three();
     let append = |member: &mut Member, epoch, value: Bytes| {
-        let env = &mut Env { now: member.now, disk: &mut member.disk, rng: &mut member.rng };
-        member.raft.append(env, LeaderEpoch(epoch), &[value])
+        let ctx = &mut RaftContext { now: member.now, disk: &mut member.disk, rng: &mut member.rng };
+        member.raft.append(ctx, LeaderEpoch(epoch), &[value])
     };
     let small = Bytes::from_static(b"a");
     let stale =

@@ -3,8 +3,8 @@
 use bytes::Bytes;
 use trial_node::{Endpoint, LeaderEpoch, NodeId, Now, Offset, Rng, Time, TraceEvent};
 use trial_raft::{
-    Env, METADATA_TOPIC, METADATA_TOPIC_ID, Output, Raft, RaftConfig, RaftError, ReplicatedLog, RequestId,
-    RequestToken,
+    METADATA_TOPIC, METADATA_TOPIC_ID, Output, Raft, RaftConfig, RaftContext, RaftError, ReplicatedLog,
+    RequestId, RequestToken,
 };
 use trial_wire::messages::*;
 use trial_wire::{ApiKey, BatchBuilder, Compression, RequestKind, ResponseKind, StrBytes, api};
@@ -73,7 +73,7 @@ impl Member {
         }
         let mut rng = Rng::named(1, "member");
         let now = Now { mono: Time(1_000 * MS), wall_ms: 1_000 };
-        let raft = Raft::open(config, log, &mut Env { now, disk: &mut disk, rng: &mut rng }).unwrap();
+        let raft = Raft::open(config, log, &mut RaftContext { now, disk: &mut disk, rng: &mut rng }).unwrap();
         disk.operations.clear();
         Member { raft, disk, rng, now, tokens: 0 }
     }
@@ -114,8 +114,8 @@ impl Member {
     pub fn restart(&mut self) {
         let log = TestLog::open(&mut self.disk);
         let config = self.raft.config().clone();
-        let env = &mut Env { now: self.now, disk: &mut self.disk, rng: &mut self.rng };
-        self.raft = Raft::open(config, log, env).unwrap();
+        let ctx = &mut RaftContext { now: self.now, disk: &mut self.disk, rng: &mut self.rng };
+        self.raft = Raft::open(config, log, ctx).unwrap();
     }
 
     pub fn epoch(&self) -> i32 {
@@ -169,8 +169,8 @@ impl Member {
         };
         self.tokens += 1;
         let token = RequestToken(self.tokens);
-        let env = &mut Env { now: self.now, disk: &mut self.disk, rng: &mut self.rng };
-        self.raft.handle_request(env, token, version, &body).unwrap();
+        let ctx = &mut RaftContext { now: self.now, disk: &mut self.disk, rng: &mut self.rng };
+        self.raft.handle_request(ctx, token, version, &body).unwrap();
         token
     }
 
@@ -196,8 +196,8 @@ impl Member {
     }
 
     pub fn try_respond(&mut self, id: RequestId, body: impl Into<ResponseKind>) -> Result<(), RaftError> {
-        let env = &mut Env { now: self.now, disk: &mut self.disk, rng: &mut self.rng };
-        self.raft.handle_response(env, id, body.into())
+        let ctx = &mut RaftContext { now: self.now, disk: &mut self.disk, rng: &mut self.rng };
+        self.raft.handle_response(ctx, id, body.into())
     }
 
     pub fn respond(&mut self, id: RequestId, body: impl Into<ResponseKind>) {
@@ -207,21 +207,21 @@ impl Member {
     pub fn append(&mut self, values: &[&'static str]) -> Offset {
         let values: Vec<Bytes> = values.iter().map(|value| Bytes::from_static(value.as_bytes())).collect();
         let epoch = LeaderEpoch(self.epoch());
-        let env = &mut Env { now: self.now, disk: &mut self.disk, rng: &mut self.rng };
-        self.raft.append(env, epoch, &values).unwrap()
+        let ctx = &mut RaftContext { now: self.now, disk: &mut self.disk, rng: &mut self.rng };
+        self.raft.append(ctx, epoch, &values).unwrap()
     }
 
     pub fn resign(&mut self) {
         let epoch = LeaderEpoch(self.epoch());
-        let env = &mut Env { now: self.now, disk: &mut self.disk, rng: &mut self.rng };
-        self.raft.resign(env, epoch).unwrap();
+        let ctx = &mut RaftContext { now: self.now, disk: &mut self.disk, rng: &mut self.rng };
+        self.raft.resign(ctx, epoch).unwrap();
     }
 
     pub fn sleep(&mut self, ms: u64) {
         self.now.mono.0 += ms * MS;
         self.now.wall_ms += ms as i64;
-        let env = &mut Env { now: self.now, disk: &mut self.disk, rng: &mut self.rng };
-        self.raft.handle_timeout(env).unwrap();
+        let ctx = &mut RaftContext { now: self.now, disk: &mut self.disk, rng: &mut self.rng };
+        self.raft.handle_timeout(ctx).unwrap();
     }
 
     pub fn sleep_until_timeout(&mut self) {

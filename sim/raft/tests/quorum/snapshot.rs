@@ -339,8 +339,8 @@ fn a_log_without_the_snapshot_before_it_does_not_open() {
     member.disk.remove("__cluster_metadata-0/00000000000000000005-0000000002.checkpoint").unwrap();
     let log = crate::log::TestLog::open(&mut member.disk);
     let config = member.raft.config().clone();
-    let env = &mut trial_raft::Env { now: member.now, disk: &mut member.disk, rng: &mut member.rng };
-    let error = trial_raft::Raft::open(config, log, env).unwrap_err();
+    let ctx = &mut trial_raft::RaftContext { now: member.now, disk: &mut member.disk, rng: &mut member.rng };
+    let error = trial_raft::Raft::open(config, log, ctx).unwrap_err();
     assert_eq!(
         error.to_string(),
         "__cluster_metadata-0: the log begins at offset 5 but no snapshot ends there"

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use trial_node::{Disk, NodeId, Now, OpenError, Rng};
-use trial_raft::{Env, Raft, RaftConfig};
+use trial_raft::{Raft, RaftConfig, RaftContext};
 
 use crate::disk::TestDisk;
 use crate::log::TestLog;
@@ -18,7 +18,7 @@ fn write(disk: &mut TestDisk, content: &'static str) {
 fn open(config: RaftConfig, disk: &mut TestDisk) -> Result<Raft<TestLog>, OpenError> {
     let log = TestLog::open(disk);
     let mut rng = Rng::named(1, "state");
-    Raft::open(config, log, &mut Env { now: Now::default(), disk, rng: &mut rng })
+    Raft::open(config, log, &mut RaftContext { now: Now::default(), disk, rng: &mut rng })
 }
 
 #[test]

@@ -227,8 +227,8 @@ fn a_candidate_that_loses_waits_and_asks_again() {
 fn a_failed_vote_request_is_retried_after_backoff() {
     let mut member = voter(InitialState { log: &[], state: Some((1, -1, 1)) });
     let (ask, _) = member.request_to(2);
-    let env = &mut trial_raft::Env { now: member.now, disk: &mut member.disk, rng: &mut member.rng };
-    member.raft.handle_failure(env, ask).unwrap();
+    let ctx = &mut trial_raft::RaftContext { now: member.now, disk: &mut member.disk, rng: &mut member.rng };
+    member.raft.handle_failure(ctx, ask).unwrap();
     assert_eq!(member.requests(), []);
     assert_eq!(member.raft.poll_timeout(), Some(member.now.mono + Span::from_millis(20)));
     member.sleep(20);
@@ -313,8 +313,8 @@ fn end_quorum_epoch_is_resent_until_acknowledged() {
     }
     assert_eq!(asked.iter().map(|(to, _)| to.0).collect::<Vec<_>>(), [3, 2]);
     member.respond(asked[0].1, end_response(1));
-    let env = &mut trial_raft::Env { now: member.now, disk: &mut member.disk, rng: &mut member.rng };
-    member.raft.handle_failure(env, asked[1].1).unwrap();
+    let ctx = &mut trial_raft::RaftContext { now: member.now, disk: &mut member.disk, rng: &mut member.rng };
+    member.raft.handle_failure(ctx, asked[1].1).unwrap();
     member.sleep(20);
     let again: Vec<_> = member.requests().into_iter().map(|(to, ..)| to.0).collect();
     assert_eq!(again, [2]);
@@ -356,8 +356,8 @@ fn a_single_voter_elects_itself() {
 #[test]
 fn a_voter_that_is_about_to_stop_begins_no_election() {
     let mut member = Member::leader_of_three();
-    let env = &mut trial_raft::Env { now: member.now, disk: &mut member.disk, rng: &mut member.rng };
-    member.raft.shut_down(env).unwrap();
+    let ctx = &mut trial_raft::RaftContext { now: member.now, disk: &mut member.disk, rng: &mut member.rng };
+    member.raft.shut_down(ctx).unwrap();
     assert!(!member.raft.is_leader());
     member.outputs();
     member.sleep(10_000);
@@ -395,7 +395,7 @@ fn the_maximum_epoch_is_rejected() {
     let mut member = Member::start(config(1, 3), InitialState { log: &[], state: Some((i32::MAX, 1, 1)) });
     let deadline = member.raft.poll_timeout().unwrap();
     member.now.mono = deadline;
-    let env = &mut trial_raft::Env { now: member.now, disk: &mut member.disk, rng: &mut member.rng };
-    let error = member.raft.handle_timeout(env).unwrap_err();
+    let ctx = &mut trial_raft::RaftContext { now: member.now, disk: &mut member.disk, rng: &mut member.rng };
+    let error = member.raft.handle_timeout(ctx).unwrap_err();
     assert!(error.to_string().contains("no epoch follows 2147483647"), "{error}");
 }

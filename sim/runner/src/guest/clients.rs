@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use trial_client::{
-    ClientConfig, ClientContext, ConsumeWorkload, Corpus, Misfit, Share, WorkloadConfig, topic_name,
+    ClientConfig, ClientContext, ConsumeWorkload, Corpus, InvalidField, Share, WorkloadConfig, topic_name,
 };
 use trial_node::{Endpoint, RunMark, Time};
 use trial_scenarios::Scenario;
@@ -45,7 +45,7 @@ impl ClientSettings {
         &self,
         scenario: &Scenario,
         corpus: &mut dyn FnMut(u32) -> Corpus,
-    ) -> Result<Vec<HostPlan>, Misfit> {
+    ) -> Result<Vec<HostPlan>, InvalidField> {
         let mut names = host_names(scenario).into_iter();
         let mut hosts = Vec::new();
         for (workload, numbers) in scenario.workloads.iter().zip(ClientNumbers::of(scenario).0) {

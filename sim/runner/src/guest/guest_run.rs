@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use trial_faults::{Fault, FaultEntry, Hosts, Moment, Roles, What};
+use trial_faults::{Fault, FaultAction, FaultEntry, Hosts, Moment, Roles};
 use trial_net::engine::Driver;
 use trial_net::remote::{ClusterAdmin, ClusterError, Remote};
 use trial_node::{Offset, Span, Time, TopicPartition};
 use trial_reports::{Expectation, FaultSpan, RunRecord, Verdict};
-use trial_world::{Engine, HostId, HostSpec, Ignore, MachineProfile, Observer};
+use trial_world::{Engine, HostControl, HostId, HostSpec, Ignore, MachineProfile, Observer, Platform};
 
 use crate::hosts::{self, HostPlan};
 use crate::member::Member;
@@ -121,7 +121,7 @@ impl GuestRun<'_> {
             Err(stop) => return Err(stop),
         }
         if self.broken_off {
-            self.run.watch.checkers.broken_off();
+            self.run.watch.checkers.interrupted();
         }
         self.run.watch.checkers.healed(self.run.plan.last_heal());
         self.run.watch.checkers.finish(self.run.world.now(), &pending);
@@ -167,7 +167,7 @@ impl GuestRun<'_> {
     fn pass(&mut self, moment: Moment) -> Result<(), Stop> {
         let entry = self.run.plan.entries[moment.entry].clone();
         match (&entry.fault, moment.what) {
-            (Fault::Exec(commands), What::Inject) => {
+            (Fault::Exec(commands), FaultAction::Inject) => {
                 let (now, span) = (self.run.world.now(), self.run.spans.len());
                 self.listener.say(&entry.fault.to_string());
                 self.run.spans.push(FaultSpan {
@@ -183,15 +183,15 @@ impl GuestRun<'_> {
                 let failed = self.commands.inject(started, commands, entry.lasts.is_some(), span);
                 failed.into_iter().for_each(|event| self.take(event));
             }
-            (Fault::Exec(_), What::Heal) => self.commands.heal(self.run.world.now(), moment),
-            (fault, What::Inject) => {
+            (Fault::Exec(_), FaultAction::Heal) => self.commands.heal(self.run.world.now(), moment),
+            (fault, FaultAction::Inject) => {
                 let clients = Clients(&self.run.world);
                 let fault = fault.resolve(&clients);
                 let at = moment.at;
                 let fault = fault.map_err(|error| RunError::Fault { at, what: error.to_string() })?;
                 self.run.strike(moment, fault)?;
             }
-            (_, What::Heal) => self.run.heal(moment)?,
+            (_, FaultAction::Heal) => self.run.heal(moment)?,
         }
         Ok(())
     }

@@ -150,12 +150,12 @@ fn either(started: Result<Task, Ended>, span: usize) -> (Option<Task>, Option<Co
 
 #[cfg(all(test, unix))]
 mod tests {
-    use trial_faults::What;
+    use trial_faults::FaultAction;
 
     use super::*;
 
     fn moment(entry: usize) -> Moment {
-        Moment { at: Time::ZERO, entry, repetition: 0, what: What::Inject }
+        Moment { at: Time::ZERO, entry, repetition: 0, what: FaultAction::Inject }
     }
 
     /// Waits for `count` events and returns them as text: a command's result, or `over`.

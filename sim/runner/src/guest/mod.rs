@@ -126,7 +126,7 @@ pub fn run_on_cluster(
     listener: &mut dyn GuestProgress,
 ) -> Result<Finished, GuestError> {
     let mut admin = ClusterAdmin::connect(&options.bootstrap, &options.security)?;
-    let look = admin.look().clone();
+    let look = admin.info().clone();
     let bootstrap = options.bootstrap.iter().map(written).collect::<Vec<_>>().join(",");
     listener.say(&format!("{} at {bootstrap}", look.software));
     let namespace = Namespace { prefix: prefix(options.mark), existing: options.existing.clone() };

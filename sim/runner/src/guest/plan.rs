@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use trial_client::{Kind, Namespace};
 use trial_faults::{Fault, FaultEntry, FaultPlan, Target};
 use trial_metadata::config::{ConfigLink, TOPIC_CONFIGS};
-use trial_net::remote::{ClusterLook, NewTopic, TopicLook};
+use trial_net::remote::{ClusterInfo, NewTopic, TopicInfo};
 use trial_node::config::{Value, properties};
 use trial_node::quantity::format_span;
 use trial_node::{Span, nearest};
@@ -42,7 +42,7 @@ impl Plan {
     ///
     /// # Errors
     /// A message explaining why the scenario cannot run there and how to fix it.
-    pub fn new(mut scenario: Scenario, namespace: &Namespace, look: &ClusterLook) -> Result<Plan, String> {
+    pub fn new(mut scenario: Scenario, namespace: &Namespace, look: &ClusterInfo) -> Result<Plan, String> {
         check_protocol(&scenario, look)?;
         let existing = existing_topics(&scenario, namespace, look)?;
         let mut skipped = skipped_settings(&scenario);
@@ -93,8 +93,8 @@ impl Plan {
 fn existing_topics(
     scenario: &Scenario,
     namespace: &Namespace,
-    look: &ClusterLook,
-) -> Result<BTreeMap<String, TopicLook>, String> {
+    look: &ClusterInfo,
+) -> Result<BTreeMap<String, TopicInfo>, String> {
     let mut existing = BTreeMap::new();
     for name in &namespace.existing {
         let known = || scenario.topics.iter().map(|topic| topic.get_ref().name.as_str());
@@ -139,7 +139,7 @@ pub(super) fn retention_risk(topic: &str, configs: &BTreeMap<String, String>, ru
 }
 
 /// Rejects a group protocol that the cluster does not support.
-fn check_protocol(scenario: &Scenario, look: &ClusterLook) -> Result<(), String> {
+fn check_protocol(scenario: &Scenario, look: &ClusterInfo) -> Result<(), String> {
     let wanted = scenario.variant().group_protocol.filter(|protocol| *protocol != GroupProtocol::Classic);
     let release = look.software.release.and_then(|release| {
         let (major, minor) = release.split_once('.')?;
@@ -217,7 +217,7 @@ fn judge_by_clients(scenario: &mut Scenario, skipped: &mut Vec<String>) -> Resul
         CheckerSelection::All => PROPERTIES.iter().map(|property| property.name.to_owned()).collect(),
         CheckerSelection::Named(names) => names.clone(),
     };
-    let is_judged = |name: &String| trial_checkers::is_judged_by_clients(name);
+    let is_judged = |name: &String| trial_checkers::is_client_side(name);
     let (judged, not_judged): (Vec<String>, Vec<String>) = wanted.into_iter().partition(is_judged);
     if judged.is_empty() && !not_judged.is_empty() {
         return Err(format!(
@@ -253,7 +253,7 @@ fn new_topic(
     topic: &mut Topic,
     namespace: &Namespace,
     defaults: &BTreeMap<String, Value>,
-    look: &ClusterLook,
+    look: &ClusterInfo,
     skipped: &mut Vec<String>,
 ) -> Result<NewTopic, String> {
     let (name, brokers) = (namespace.topic(&topic.name), look.brokers.len());
@@ -294,15 +294,15 @@ fn new_topic(
 
 #[cfg(test)]
 mod tests {
-    use trial_net::remote::{BrokerLook, Software};
+    use trial_net::remote::{BrokerInfo, Software};
     use trial_node::Endpoint;
     use trial_scenarios::catalog;
 
     use super::*;
 
-    fn look(brokers: i32, release: &'static str) -> ClusterLook {
-        let broker = |id| BrokerLook { id, endpoint: Endpoint::new("kafka", 9092), rack: None };
-        ClusterLook {
+    fn look(brokers: i32, release: &'static str) -> ClusterInfo {
+        let broker = |id| BrokerInfo { id, endpoint: Endpoint::new("kafka", 9092), rack: None };
+        ClusterInfo {
             cluster_id: String::new(),
             software: Software { release: Some(release), or_newer: false, zookeeper: false },
             brokers: (1..=brokers).map(broker).collect(),
@@ -310,7 +310,7 @@ mod tests {
         }
     }
 
-    fn plan(scenario: &str, look: &ClusterLook) -> Result<Plan, String> {
+    fn plan(scenario: &str, look: &ClusterInfo) -> Result<Plan, String> {
         let scenario = catalog::load(scenario).expect("it is in the catalog").expect("valid input");
         Plan::new(scenario, &Namespace { prefix: "trial-1-".to_owned(), existing: Default::default() }, look)
     }
@@ -372,7 +372,7 @@ mod tests {
     #[test]
     fn rejects_a_cluster_that_is_too_small_or_too_old() {
         let refused =
-            |scenario: &str, look: &ClusterLook| plan(scenario, look).err().expect("it does not fit");
+            |scenario: &str, look: &ClusterInfo| plan(scenario, look).err().expect("it does not fit");
         let small = refused("leader-crash", &look(1, "4.1"));
         assert_eq!(
             small,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use trial_client::{Kind, Rate};
-use trial_net::remote::{ClusterLook, LogDir};
+use trial_net::remote::{ClusterInfo, LogDir};
 use trial_reports::words::bytes;
 use trial_scenarios::Scenario;
 
@@ -49,7 +49,7 @@ pub(super) fn planned(scenario: &Scenario) -> u64 {
 
 /// Returns an error message if a broker lacks space for its share of `planned` bytes. Brokers that do not
 /// report free space are assumed to have enough.
-pub(super) fn lacking(planned: u64, look: &ClusterLook, dirs: &[LogDir]) -> Option<String> {
+pub(super) fn lacking(planned: u64, look: &ClusterInfo, dirs: &[LogDir]) -> Option<String> {
     let each = planned / (look.brokers.len() as u64).max(1);
     look.brokers.iter().find_map(|broker| {
         let of_broker = dirs.iter().filter(|dir| dir.broker == broker.id);
@@ -69,7 +69,7 @@ pub(super) fn lacking(planned: u64, look: &ClusterLook, dirs: &[LogDir]) -> Opti
 
 #[cfg(test)]
 mod tests {
-    use trial_net::remote::{BrokerLook, Software};
+    use trial_net::remote::{BrokerInfo, Software};
     use trial_node::Endpoint;
 
     use super::*;
@@ -100,8 +100,8 @@ group = "billing"
 
     #[test]
     fn a_broker_without_room_is_named() {
-        let broker = |id| BrokerLook { id, endpoint: Endpoint::new("kafka", 9092), rack: None };
-        let look = ClusterLook {
+        let broker = |id| BrokerInfo { id, endpoint: Endpoint::new("kafka", 9092), rack: None };
+        let look = ClusterInfo {
             cluster_id: String::new(),
             software: Software { release: None, or_newer: false, zookeeper: false },
             brokers: vec![broker(1), broker(2)],

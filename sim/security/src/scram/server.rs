@@ -4,7 +4,7 @@ use bytes::Bytes;
 
 use super::message::{ClientFinal, ClientFirst};
 use super::{MIN_ITERATIONS, ScramCredential, ScramMechanism, base64, xor};
-use crate::{KafkaPrincipal, Refusal, Step};
+use crate::{KafkaPrincipal, SaslError, Step};
 
 /// The server's state during one SCRAM exchange, in which it answers two client messages.
 #[derive(Clone, Debug)]
@@ -44,19 +44,19 @@ impl ScramServer {
     /// Handles the client's next message. `credential_of` looks up a user's credential.
     ///
     /// # Errors
-    /// [`Refusal`] if authentication fails, which ends the exchange.
+    /// [`SaslError`] if authentication fails, which ends the exchange.
     pub fn step(
         &mut self,
         message: &[u8],
         credential_of: impl FnOnce(&str) -> Option<ScramCredential>,
-    ) -> Result<Step, Refusal> {
-        let text = std::str::from_utf8(message).map_err(|_| Refusal::Credentials)?;
+    ) -> Result<Step, SaslError> {
+        let text = std::str::from_utf8(message).map_err(|_| SaslError::Credentials)?;
         match std::mem::replace(&mut self.state, State::Done) {
             State::First { nonce } => self.first(text, &nonce, credential_of),
             State::Final { username, credential, gs2_header, nonce, transcript } => {
                 self.last(text, &username, &credential, &gs2_header, &nonce, &transcript)
             }
-            State::Done => Err(Refusal::Credentials),
+            State::Done => Err(SaslError::Credentials),
         }
     }
 
@@ -65,14 +65,14 @@ impl ScramServer {
         text: &str,
         nonce: &str,
         credential_of: impl FnOnce(&str) -> Option<ScramCredential>,
-    ) -> Result<Step, Refusal> {
-        let first = ClientFirst::parse(text).ok_or(Refusal::Credentials)?;
+    ) -> Result<Step, SaslError> {
+        let first = ClientFirst::parse(text).ok_or(SaslError::Credentials)?;
         if first.authorization_id.as_ref().is_some_and(|id| *id != first.username) {
-            return Err(Refusal::Impersonation);
+            return Err(SaslError::Impersonation);
         }
-        let credential = credential_of(&first.username).ok_or(Refusal::Credentials)?;
+        let credential = credential_of(&first.username).ok_or(SaslError::Credentials)?;
         if credential.iterations < MIN_ITERATIONS {
-            return Err(Refusal::Credentials);
+            return Err(SaslError::Credentials);
         }
         let nonce = format!("{}{nonce}", first.nonce);
         let answer = format!("r={nonce},s={},i={}", base64(&credential.salt), credential.iterations);
@@ -94,15 +94,15 @@ impl ScramServer {
         gs2_header: &str,
         nonce: &str,
         transcript: &str,
-    ) -> Result<Step, Refusal> {
-        let last = ClientFinal::parse(text).ok_or(Refusal::Credentials)?;
+    ) -> Result<Step, SaslError> {
+        let last = ClientFinal::parse(text).ok_or(SaslError::Credentials)?;
         let mechanism = self.mechanism;
         let auth_message = format!("{transcript},{}", last.without_proof);
         let signature = mechanism.hmac(&credential.stored_key, auth_message.as_bytes());
         let proves = last.proof.len() == signature.len()
             && mechanism.hash(&xor(&last.proof, &signature)) == credential.stored_key;
         if last.nonce != nonce || last.channel_binding != gs2_header.as_bytes() || !proves {
-            return Err(Refusal::Credentials);
+            return Err(SaslError::Credentials);
         }
         let own = mechanism.hmac(&credential.server_key, auth_message.as_bytes());
         let token = Bytes::from(format!("v={}", base64(&own)));

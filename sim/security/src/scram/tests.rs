@@ -1,5 +1,5 @@
 use super::*;
-use crate::{KafkaPrincipal, Refusal, Step};
+use crate::{KafkaPrincipal, SaslError, Step};
 
 fn text(bytes: &Bytes) -> &str {
     std::str::from_utf8(bytes).expect("messages are text")
@@ -40,7 +40,7 @@ fn server_matches_the_rfc_example() {
     let done = server.step(CLIENT_FINAL.as_bytes(), known);
     let token = Bytes::from_static(SERVER_FINAL.as_bytes());
     assert_eq!(done, Ok(Step::Done { token, principal: KafkaPrincipal::user(USER) }));
-    assert_eq!(server.step(CLIENT_FINAL.as_bytes(), known), Err(Refusal::Credentials), "only once");
+    assert_eq!(server.step(CLIENT_FINAL.as_bytes(), known), Err(SaslError::Credentials), "only once");
 }
 
 /// RFC 5802's example uses SHA-1, so SHA-512 is tested by running our client against our server.
@@ -72,16 +72,16 @@ fn a_wrong_password_is_rejected() {
         panic!("the exchange continues")
     };
     let proof = client.step(&answer).expect("a valid reply").expect("the proof is due");
-    assert_eq!(server.step(&proof, |_| None), Err(Refusal::Credentials));
+    assert_eq!(server.step(&proof, |_| None), Err(SaslError::Credentials));
 }
 
 #[test]
 fn unknown_users_and_impersonation_are_rejected() {
     let mut server = ScramServer::new(ScramMechanism::Sha256, SERVER_NONCE.to_owned());
-    assert_eq!(server.step(CLIENT_FIRST.as_bytes(), |_| None), Err(Refusal::Credentials));
+    assert_eq!(server.step(CLIENT_FIRST.as_bytes(), |_| None), Err(SaslError::Credentials));
     let mut server = ScramServer::new(ScramMechanism::Sha256, SERVER_NONCE.to_owned());
     let first = b"n,a=root,n=user,r=abc";
-    assert_eq!(server.step(first, |_| Some(credential())), Err(Refusal::Impersonation));
+    assert_eq!(server.step(first, |_| Some(credential())), Err(SaslError::Impersonation));
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use bytes::{Buf, BufMut, Bytes};
 use trial_node::{ConnId, Time};
 
-use crate::order::{FaultId, Order};
+use crate::order::{ControlCommand, FaultId};
 
 /// An entry in a session file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,11 +38,11 @@ pub enum Entry {
         conn: ConnId,
     },
     /// An operator command was executed.
-    Order {
+    ControlCommand {
         /// The virtual time.
         at: Time,
         /// The command.
-        order: Order,
+        order: ControlCommand,
     },
     /// A trace hash checkpoint.
     Checkpoint(Checkpoint),
@@ -89,7 +89,7 @@ const OUTCOME: u8 = 8;
 const FAULT: u8 = 1;
 const HEAL: u8 = 2;
 const HEAL_ALL: u8 = 3;
-const CALL_OFF: u8 = 4;
+const CANCEL_MANUAL_FAULTS: u8 = 4;
 
 impl Entry {
     /// The time at which the entry applies to the cluster; `None` for bookkeeping entries.
@@ -98,7 +98,7 @@ impl Entry {
             Entry::Connect { at, .. }
             | Entry::Request { at, .. }
             | Entry::Close { at, .. }
-            | Entry::Order { at, .. }
+            | Entry::ControlCommand { at, .. }
             | Entry::End { at } => Some(*at),
             Entry::Header(_) | Entry::Checkpoint(_) | Entry::Outcome(_) => None,
         }
@@ -130,20 +130,20 @@ impl Entry {
                 out.put_u64(at.0);
                 out.put_u64(conn.0);
             }
-            Entry::Order { at, order } => {
+            Entry::ControlCommand { at, order } => {
                 out.put_u8(ORDER);
                 out.put_u64(at.0);
                 match order {
-                    Order::Fault(fault) => {
+                    ControlCommand::Fault(fault) => {
                         out.put_u8(FAULT);
                         out.put_slice(fault.as_bytes());
                     }
-                    Order::Heal(FaultId(id)) => {
+                    ControlCommand::Heal(FaultId(id)) => {
                         out.put_u8(HEAL);
                         out.put_u64(id);
                     }
-                    Order::HealAll => out.put_u8(HEAL_ALL),
-                    Order::CallOff => out.put_u8(CALL_OFF),
+                    ControlCommand::HealAll => out.put_u8(HEAL_ALL),
+                    ControlCommand::CancelManualFaults => out.put_u8(CANCEL_MANUAL_FAULTS),
                 }
             }
             Entry::Checkpoint(Checkpoint { event, at, hash }) => {
@@ -193,14 +193,14 @@ impl Entry {
             ORDER => {
                 let at = at(payload)?;
                 let order = match payload.try_get_u8()? {
-                    FAULT => text(payload).map(Order::Fault),
-                    HEAL => Some(Order::Heal(FaultId(payload.try_get_u64()?))),
-                    HEAL_ALL => Some(Order::HealAll),
-                    CALL_OFF => Some(Order::CallOff),
+                    FAULT => text(payload).map(ControlCommand::Fault),
+                    HEAL => Some(ControlCommand::Heal(FaultId(payload.try_get_u64()?))),
+                    HEAL_ALL => Some(ControlCommand::HealAll),
+                    CANCEL_MANUAL_FAULTS => Some(ControlCommand::CancelManualFaults),
                     _ => None,
                 };
                 match order {
-                    Some(order) => Entry::Order { at, order },
+                    Some(order) => Entry::ControlCommand { at, order },
                     None => return Ok(None),
                 }
             }

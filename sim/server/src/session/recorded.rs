@@ -9,7 +9,7 @@ use trial_wire::message::MessageError;
 use super::entry::{Checkpoint, Entry};
 use super::writer::Journal;
 use crate::cluster::Cluster;
-use crate::order::Order;
+use crate::order::ControlCommand;
 
 /// A fatal error while recording.
 #[derive(Debug)]
@@ -114,9 +114,9 @@ impl<C: Cluster> Cluster for Recorded<C> {
         self.cluster.arrivals()
     }
 
-    fn order(&mut self, order: &Order) -> Result<String, String> {
-        let done = self.cluster.order(order)?;
-        self.entries.push(Entry::Order { at: self.now(), order: order.clone() });
+    fn execute(&mut self, order: &ControlCommand) -> Result<String, String> {
+        let done = self.cluster.execute(order)?;
+        self.entries.push(Entry::ControlCommand { at: self.now(), order: order.clone() });
         Ok(done)
     }
 

@@ -47,7 +47,7 @@ pub enum ReplayError<E> {
             None => "all earlier checkpoints match".to_owned(),
         }
     )]
-    Parted {
+    Diverged {
         /// Time of the input.
         at: Time,
         /// The input's number, counting from 1.
@@ -111,7 +111,7 @@ pub fn replay<R: Read, C: Cluster>(
                 inputs += 1;
                 if let Err(what) = apply_input(input, cluster, brokers) {
                     let checkpoint = first_difference(&checkpoints, cluster);
-                    return Err(ReplayError::Parted { at: cluster.now(), input: inputs, what, checkpoint });
+                    return Err(ReplayError::Diverged { at: cluster.now(), input: inputs, what, checkpoint });
                 }
             }
         }
@@ -141,7 +141,7 @@ fn apply_input(input: Entry, cluster: &mut impl Cluster, brokers: &[Endpoint]) -
             cluster.close(conn);
             Ok(())
         }
-        Entry::Order { order, .. } => match cluster.order(&order) {
+        Entry::ControlCommand { order, .. } => match cluster.execute(&order) {
             Ok(_) => Ok(()),
             Err(refused) => Err(format!("a recorded command was rejected: {refused}")),
         },

@@ -7,14 +7,14 @@ use super::entry::{Checkpoint, Entry, Outcome};
 use super::reader::{Session, SessionError};
 use super::writer::put;
 use super::{Journal, MAGIC, VERSION};
-use crate::order::{FaultId, Order};
+use crate::order::{ControlCommand, FaultId};
 
-fn order() -> impl Strategy<Value = Order> {
+fn order() -> impl Strategy<Value = ControlCommand> {
     prop_oneof![
-        any::<String>().prop_map(Order::Fault),
-        any::<u64>().prop_map(|id| Order::Heal(FaultId(id))),
-        Just(Order::HealAll),
-        Just(Order::CallOff),
+        any::<String>().prop_map(ControlCommand::Fault),
+        any::<u64>().prop_map(|id| ControlCommand::Heal(FaultId(id))),
+        Just(ControlCommand::HealAll),
+        Just(ControlCommand::CancelManualFaults),
     ]
 }
 
@@ -27,7 +27,7 @@ fn entry() -> impl Strategy<Value = Entry> {
             .prop_map(|(at, conn, broker, port)| Entry::Connect { at, conn, broker, port }),
         (at.clone(), conn.clone(), frame).prop_map(|(at, conn, frame)| Entry::Request { at, conn, frame }),
         (at.clone(), conn).prop_map(|(at, conn)| Entry::Close { at, conn }),
-        (at.clone(), order()).prop_map(|(at, order)| Entry::Order { at, order }),
+        (at.clone(), order()).prop_map(|(at, order)| Entry::ControlCommand { at, order }),
         (any::<u64>(), at.clone(), any::<u128>())
             .prop_map(|(event, at, hash)| Entry::Checkpoint(Checkpoint { event, at, hash })),
         at.prop_map(|at| Entry::End { at }),

@@ -3,7 +3,7 @@
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 
-use trial_server::{Doors, Server};
+use trial_server::{BrokerListeners, Server};
 
 use super::{TestServer, brokers};
 
@@ -51,8 +51,8 @@ fn requests_with_an_origin_are_rejected() {
 
 #[test]
 fn control_api_is_loopback_only() {
-    let server =
-        Server::bind(SocketAddr::from(([127, 0, 0, 1], 0)), Doors::open(brokers())).expect("ports are free");
+    let server = Server::bind(SocketAddr::from(([127, 0, 0, 1], 0)), BrokerListeners::open(brokers()))
+        .expect("ports are free");
     let error = server.control(SocketAddr::from(([0, 0, 0, 0], 0))).expect_err("everybody could reach it");
     assert!(error.to_string().contains("a loopback address"), "{error}");
 }

@@ -1,7 +1,7 @@
 //! Tests the server with raw Kafka requests over real sockets.
 
 mod control;
-mod look;
+mod inspect;
 mod quirks;
 mod remote;
 mod session;
@@ -18,7 +18,7 @@ use bytes::{Bytes, BytesMut};
 use trial_broker::{Broker, BrokerConfig};
 use trial_node::{ConnId, Endpoint, Input, NodeId, Request, Span, Time};
 use trial_server::session::{Checkpoint, Entry, Journal, Outcome, Recorded};
-use trial_server::{Cluster, Doors, FaultId, Order, Server, Stop, Tally, TimeScale};
+use trial_server::{BrokerListeners, Cluster, ControlCommand, FaultId, Server, ServerStats, Stop, TimeScale};
 use trial_wire::frame::{decode_response_frame, encode_request_frame, split};
 use trial_wire::message::{MessageError, request_api};
 use trial_wire::messages::create_topics_request::CreatableTopic;
@@ -30,7 +30,7 @@ use trial_wire::messages::{
     FetchResponse, MetadataRequest, MetadataResponse, ProduceRequest, ProduceResponse,
 };
 use trial_wire::{BatchBuilder, Batches, RequestKind, ResponseKind, StrBytes, TopicName};
-use trial_world::{HostId, HostSpec, Ignore, MachineProfile, World, WorldConfig};
+use trial_world::{HostControl, HostId, HostSpec, Ignore, MachineProfile, World, WorldConfig};
 
 /// A three-broker cluster with no observer.
 struct TestCluster {
@@ -112,15 +112,15 @@ impl Cluster for TestCluster {
         self.world.arrivals().into_iter().map(|arrival| arrival.input).collect()
     }
 
-    fn order(&mut self, order: &Order) -> Result<String, String> {
+    fn execute(&mut self, order: &ControlCommand) -> Result<String, String> {
         match order {
-            Order::Fault(host) => {
+            ControlCommand::Fault(host) => {
                 let host = self.world.find(host).ok_or_else(|| format!("there is no host {host:?}"))?;
                 self.world.kill(host, &mut Ignore);
                 Ok(format!("{{\"killed\":{}}}", host.0))
             }
-            Order::Heal(FaultId(id)) => Err(format!("there is no fault {id}")),
-            Order::HealAll | Order::CallOff => {
+            ControlCommand::Heal(FaultId(id)) => Err(format!("there is no fault {id}")),
+            ControlCommand::HealAll | ControlCommand::CancelManualFaults => {
                 (0..3).for_each(|host| self.world.start(HostId(host), &mut Ignore));
                 Ok("{}".to_owned())
             }
@@ -142,7 +142,7 @@ struct TestServer {
     addresses: Vec<SocketAddr>,
     control: SocketAddr,
     stop: Stop,
-    server: JoinHandle<Tally>,
+    server: JoinHandle<ServerStats>,
 }
 
 fn brokers() -> Vec<Endpoint> {
@@ -169,13 +169,17 @@ impl TestServer {
         })
     }
 
-    fn with(serve: impl FnOnce(&mut Server) -> Tally + Send + 'static) -> TestServer {
-        TestServer::at(Doors::open(brokers()), serve)
+    fn with(serve: impl FnOnce(&mut Server) -> ServerStats + Send + 'static) -> TestServer {
+        TestServer::at(BrokerListeners::open(brokers()), serve)
     }
 
     #[allow(clippy::disallowed_methods, reason = "the test is the client, and needs the server beside it")]
-    fn at(doors: Doors, serve: impl FnOnce(&mut Server) -> Tally + Send + 'static) -> TestServer {
-        let mut server = Server::bind(SocketAddr::from(([127, 0, 0, 1], 0)), doors).expect("ports are free");
+    fn at(
+        broker_listeners: BrokerListeners,
+        serve: impl FnOnce(&mut Server) -> ServerStats + Send + 'static,
+    ) -> TestServer {
+        let mut server =
+            Server::bind(SocketAddr::from(([127, 0, 0, 1], 0)), broker_listeners).expect("ports are free");
         let control = server.control(SocketAddr::from(([127, 0, 0, 1], 0))).expect("a port is free");
         let (addresses, stop) = (server.addresses().to_vec(), server.stop());
         let server = std::thread::spawn(move || serve(&mut server));
@@ -188,7 +192,7 @@ impl TestServer {
         Client { socket, received: BytesMut::new(), correlation_id: 100 }
     }
 
-    fn end(self) -> Tally {
+    fn end(self) -> ServerStats {
         self.stop.stop();
         self.server.join().expect("the server does not panic")
     }
@@ -396,13 +400,17 @@ fn bind_errors_name_the_address() {
     let taken = std::net::TcpListener::bind("127.0.0.1:0").expect("a port is free");
     let address = taken.local_addr().expect("it is bound");
     let brokers = |count: usize| vec![Endpoint::new("broker-1", 9092); count];
-    let error = Server::bind(address, Doors::open(brokers(1))).expect_err("it is taken").to_string();
+    let error =
+        Server::bind(address, BrokerListeners::open(brokers(1))).expect_err("it is taken").to_string();
     assert!(error.starts_with(&format!("cannot listen on {address}: ")), "{error}");
     let last = SocketAddr::from(([127, 0, 0, 1], 65_535));
-    let error = Server::bind(last, Doors::open(brokers(2))).expect_err("there is no port 65536").to_string();
+    let error = Server::bind(last, BrokerListeners::open(brokers(2)))
+        .expect_err("there is no port 65536")
+        .to_string();
     assert!(error.contains("65535"), "{error}");
     let any = SocketAddr::from(([0, 0, 0, 0], 0));
-    let error =
-        Server::bind(any, Doors::open(brokers(1))).expect_err("the address is a wildcard").to_string();
+    let error = Server::bind(any, BrokerListeners::open(brokers(1)))
+        .expect_err("the address is a wildcard")
+        .to_string();
     assert!(error.contains("wildcard address"), "{error}");
 }

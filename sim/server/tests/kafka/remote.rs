@@ -16,11 +16,12 @@ use trial_net::remote::{ClientProperties, ClusterAdmin, ConnectFailure, Remote, 
 use trial_node::{ClientEvent, Effect, Endpoint, RunMark, Span, Time};
 use trial_wire::{StrBytes, TopicName};
 use trial_world::{
-    Engine, HostId, HostSpec, Lifecycle, MachineProfile, Observer, RunEnd, Step, WorldConfig, WorldError,
+    Engine, HostControl, HostId, HostSpec, Lifecycle, MachineProfile, Observer, Platform, RunEnd, Step,
+    WorldConfig, WorldError,
 };
 
 use super::TestServer;
-use super::look::{TlsOptions, secured};
+use super::inspect::{TlsOptions, secured};
 
 /// Counts client events and stops the run once `wanted` records have been read.
 #[derive(Default)]

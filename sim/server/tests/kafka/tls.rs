@@ -11,7 +11,7 @@ use tokio_rustls::rustls::crypto::ring::default_provider;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use tokio_rustls::rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 use trial_node::Request;
-use trial_server::{Certified, Doors, TimeScale, Tls};
+use trial_server::{BrokerListeners, CertificateLogin, TimeScale, Tls};
 use trial_wire::frame::{encode_request_frame, split};
 use trial_wire::messages::ApiVersionsRequest;
 use trial_wire::{RequestKind, StrBytes};
@@ -55,10 +55,10 @@ fn login(subject: &str) -> [Request; 2] {
 }
 
 fn serve(tls: Tls) -> TestServer {
-    let mut doors = Doors::open(brokers());
-    doors.certified = Some(Certified { port: 9092, login });
-    TestServer::at(doors, move |server| {
-        server.speak_tls(tls);
+    let mut broker_listeners = BrokerListeners::open(brokers());
+    broker_listeners.certified = Some(CertificateLogin { port: 9092, login });
+    TestServer::at(broker_listeners, move |server| {
+        server.enable_tls(tls);
         server.run(&mut TestCluster::new(), TimeScale::default()).expect("the cluster keeps running")
     })
 }

@@ -118,7 +118,7 @@ fn cached_data_is_trusted_and_device_reads_are_verified() {
     }
 }
 
-/// After [`crate::log_dir::distrust`], the log has no recovery point. The next start truncates it at the
+/// After [`crate::log_dir::clear_recovery_point`], the log has no recovery point. The next start truncates it at the
 /// corruption and leaves only valid data.
 #[test]
 fn full_recovery_truncates_at_the_corruption() {

@@ -20,7 +20,7 @@ use super::config::{
     ClientConfig, HostedClients, Share, WorkloadConfig, consumer_config, number, transactional,
 };
 use super::counter::DurableCounter;
-use super::kind::{ClientContext, ConsumerRole, Kind, Misfit, Pipeline, ProducerRole, one, topic_name};
+use super::kind::{ClientContext, ConsumerRole, InvalidField, Kind, Pipeline, ProducerRole, one, topic_name};
 use super::namespace::Namespace;
 use super::source::Source;
 use super::writer::{Output, Writer};
@@ -90,28 +90,28 @@ impl Kind for PipelineEntry {
         Some(Pipeline { group: &self.group, from: &self.from, to: &self.to, semantics: self.semantics })
     }
 
-    fn check(&self) -> Result<(), Misfit> {
+    fn check(&self) -> Result<(), InvalidField> {
         let committed = ["enable.auto.commit", "auto.commit.interval.ms"];
         if let Some(needle) = committed.into_iter().find(|key| self.consumer.contains_key(*key)) {
             let what = format!("{needle}: a pipeline commits its own offsets; set `commit_interval` instead");
-            return Err(Misfit { needle, what });
+            return Err(InvalidField { needle, what });
         }
         match self.consumer.get("auto.offset.reset").map(Value::text) {
             Some(reset) if reset != "earliest" => {
                 let why = "a pipeline reads its topic from the beginning so that every record is checked; \
                            remove this setting";
                 let what = format!("auto.offset.reset = {reset:?}: {why}");
-                Err(Misfit { needle: "auto.offset.reset", what })
+                Err(InvalidField { needle: "auto.offset.reset", what })
             }
             _ => Ok(()),
         }
     }
 
-    fn check_topics(&self, _partitions: &dyn Fn(&str) -> Option<u32>) -> Result<(), Misfit> {
+    fn check_topics(&self, _partitions: &dyn Fn(&str) -> Option<u32>) -> Result<(), InvalidField> {
         if self.from == self.to {
             let what =
                 format!("a pipeline from {0} to {0} would loop forever; use two different topics", self.from);
-            return Err(Misfit { needle: "to =", what });
+            return Err(InvalidField { needle: "to =", what });
         }
         Ok(())
     }
@@ -125,7 +125,7 @@ impl Kind for PipelineEntry {
         self.group = namespace.id(&self.group);
     }
 
-    fn config(&self, context: &ClientContext<'_>) -> Result<Arc<dyn WorkloadConfig>, Misfit> {
+    fn config(&self, context: &ClientContext<'_>) -> Result<Arc<dyn WorkloadConfig>, InvalidField> {
         Ok(Arc::new(PipelineWorkload {
             from: topic_name(&self.from),
             to: topic_name(&self.to),

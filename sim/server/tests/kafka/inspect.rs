@@ -9,10 +9,10 @@ use rcgen::{
     date_time_ymd,
 };
 use trial_net::remote::{
-    ClientProperties, ClusterAdmin, ClusterError, ConnectFailure, NewTopic, Security, bootstrap, look,
+    ClientProperties, ClusterAdmin, ClusterError, ConnectFailure, NewTopic, Security, bootstrap, inspect,
 };
 use trial_node::Endpoint;
-use trial_server::{Doors, TimeScale, Tls};
+use trial_server::{BrokerListeners, TimeScale, Tls};
 use trial_wire::ErrorCode;
 
 use super::{TestCluster, TestServer, brokers};
@@ -28,7 +28,7 @@ fn security(properties: &str) -> Security {
 
 /// Returns the reason a connection to `to` fails.
 fn cause(to: SocketAddr, properties: &str) -> ConnectFailure {
-    match look(&[at(to)], &security(properties)) {
+    match inspect(&[at(to)], &security(properties)) {
         Err(ClusterError::Unreachable(errors)) => {
             assert_eq!(errors[0].to, at(to));
             errors[0].cause.clone()
@@ -46,13 +46,13 @@ fn admin_inspects_the_cluster_and_cleans_up() {
     let server = TestServer::start();
     let list: Vec<Endpoint> = server.addresses.iter().copied().map(at).collect();
     let mut admin = ClusterAdmin::connect(&list[1..2], &Security::default()).expect("it is a cluster");
-    let seen = admin.look();
+    let seen = admin.info();
     assert_eq!((seen.cluster_id.as_str(), seen.software.to_string().as_str()), ("net-test", "Kafka 4.0"));
     assert_eq!(seen.brokers.iter().map(|broker| broker.endpoint.clone()).collect::<Vec<_>>(), list);
     assert_eq!(seen.topics, []);
 
     admin.create_topics(&[topic("a", 3), topic("b", 1)]).expect("there is room");
-    let seen = look(&list, &Security::default()).expect("it is a cluster").topics;
+    let seen = inspect(&list, &Security::default()).expect("it is a cluster").topics;
     let seen: Vec<_> =
         seen.iter().map(|t| (t.name.as_str(), t.partitions, t.replicas, t.leaderless)).collect();
     assert_eq!(seen, [("a", 4, 3, 0), ("b", 4, 1, 0)]);
@@ -75,7 +75,7 @@ fn admin_inspects_the_cluster_and_cleans_up() {
     admin.delete_groups(&["nobody".to_owned()]).expect("there is nothing to do");
     assert_eq!(admin.groups(), Ok(vec![]));
     admin.delete_topics(&["a", "b", "c"].map(str::to_owned)).expect("the client owns them");
-    let seen = look(&list, &Security::default()).expect("it is a cluster");
+    let seen = inspect(&list, &Security::default()).expect("it is a cluster");
     assert_eq!(seen.topics, [], "not even the cluster's own topics came into being");
     server.end();
 }
@@ -93,9 +93,9 @@ fn private_cluster() -> TestCluster {
     TestCluster::with(&properties, &[("alice", "secret"), ("root", "secret")])
 }
 
-fn private_listeners() -> Doors {
+fn private_listeners() -> BrokerListeners {
     let clients = (1..=3).map(|id| Endpoint::new(format!("broker-{id}"), 9094)).collect();
-    Doors { other_ports: vec![9092], ..Doors::open(clients) }
+    BrokerListeners { other_ports: vec![9092], ..BrokerListeners::open(clients) }
 }
 
 #[test]
@@ -172,9 +172,9 @@ pub fn secured(folder: &Path, made: TlsOptions) -> (TestServer, String) {
     std::fs::write(file("key"), key.serialize_pem()).expect("it can be written");
     std::fs::write(file("ca"), if made.own { signed } else { authority.pem() }).expect("it can be written");
     let tls = Tls::open(&file("crt"), &file("key"), None).expect("the files are good");
-    let doors = if made.login { private_listeners() } else { Doors::open(brokers()) };
-    let server = TestServer::at(doors, move |server| {
-        server.speak_tls(tls);
+    let broker_listeners = if made.login { private_listeners() } else { BrokerListeners::open(brokers()) };
+    let server = TestServer::at(broker_listeners, move |server| {
+        server.enable_tls(tls);
         let mut cluster = if made.login { private_cluster() } else { TestCluster::new() };
         server.run(&mut cluster, TimeScale::default()).expect("the cluster keeps running")
     });
@@ -186,7 +186,7 @@ fn certificate_verification_matches_java() {
     let folder = tempfile::tempdir().expect("a folder for the test");
     let told = |made: TlsOptions, more: &str| {
         let (server, trusting) = secured(folder.path(), made);
-        let seen = look(&[at(server.addresses[0])], &security(&format!("{trusting}{more}")));
+        let seen = inspect(&[at(server.addresses[0])], &security(&format!("{trusting}{more}")));
         server.end();
         seen.err().map(|error| error.to_string().split_once(": ").expect("an address is first").1.to_owned())
     };
@@ -255,7 +255,7 @@ fn non_kafka_ports_are_diagnosed() {
     let closed =
         TcpListener::bind("127.0.0.1:0").and_then(|listener| listener.local_addr()).expect("a port is free");
     assert_eq!(cause(closed, ""), ConnectFailure::Refused);
-    let unknown = look(&bootstrap("kafka..example").expect("it is an address"), &Security::default());
+    let unknown = inspect(&bootstrap("kafka..example").expect("it is an address"), &Security::default());
     let unknown = unknown.expect_err("there is no such host").to_string();
     assert!(unknown.starts_with("kafka..example:9092: cannot resolve the host name"), "{unknown}");
 }
@@ -263,10 +263,11 @@ fn non_kafka_ports_are_diagnosed() {
 #[test]
 fn unreachable_advertised_address_is_reported() {
     // The server only translates addresses of brokers it has listeners for.
-    let server = TestServer::at(Doors::open(brokers()[..2].to_vec()), |server| {
+    let server = TestServer::at(BrokerListeners::open(brokers()[..2].to_vec()), |server| {
         server.run(&mut TestCluster::new(), TimeScale::default()).expect("the cluster keeps running")
     });
-    let told = look(&[at(server.addresses[0])], &Security::default()).expect_err("broker-3 is out of reach");
+    let told =
+        inspect(&[at(server.addresses[0])], &Security::default()).expect_err("broker-3 is out of reach");
     let told = told.to_string();
     assert!(
         told.starts_with("cannot reach broker 3 at its advertised address broker-3:9092: cannot resolve"),
