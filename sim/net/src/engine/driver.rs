@@ -42,8 +42,6 @@ pub struct Driver<N: Node, F> {
     pub(super) stopped: bool,
     /// Steps taken at the current instant, to detect livelock.
     pub(super) steps_now: u64,
-    /// True if the kernels may have work from the driver since their last pass.
-    pub(super) sockets_used: bool,
 }
 
 impl<N: Node, F: Fabric> Driver<N, F> {
@@ -67,7 +65,6 @@ impl<N: Node, F: Fabric> Driver<N, F> {
             failed: None,
             stopped: false,
             steps_now: 0,
-            sockets_used: false,
         }
     }
 
@@ -78,7 +75,6 @@ impl<N: Node, F: Fabric> Driver<N, F> {
 
     /// Queues a kernel event for its host.
     fn take_in(&mut self, event: Event) {
-        self.sockets_used = true;
         let (host, waiting) = match event {
             Event::Accepted { host, process, port, socket } => {
                 (host, Waiting::Accepted { process, port, socket })
@@ -172,8 +168,6 @@ impl<N: Node, F: Fabric> Engine<N> for Driver<N, F> {
 
     fn run_until(&mut self, until: Time, observer: &mut impl Observer<N>) -> Result<RunEnd, WorldError> {
         self.stopped = false;
-        // The caller may have started hosts or injected faults.
-        self.sockets_used = true;
         loop {
             self.steps_now = 0;
             self.step_all(observer);
@@ -185,10 +179,6 @@ impl<N: Node, F: Fabric> Engine<N> for Driver<N, F> {
             }
             if self.now >= until {
                 return Ok(RunEnd::Reached);
-            }
-            if !std::mem::take(&mut self.sockets_used) && self.fabric.idle() {
-                self.now = self.fabric.now();
-                continue;
             }
             let next = self.next_timeout().map_or(until, |at| at.min(until));
             match self.fabric.pass(next, &mut self.events) {

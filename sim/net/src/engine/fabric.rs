@@ -51,12 +51,6 @@ pub trait Fabric {
     /// The fabric has failed and the run cannot continue.
     fn pass(&mut self, until: Time, events: &mut UnboundedReceiver<Event>) -> Result<Option<Event>, String>;
 
-    /// Advances the clock a little without running the kernels, if nothing is in flight. Called instead of
-    /// [`Fabric::pass`] when no socket was used since the last pass. Returns false if a pass is needed anyway.
-    fn idle(&mut self) -> bool {
-        false
-    }
-
     /// Reports undecodable data from a peer. On `Ok`, the driver closes the connection.
     ///
     /// # Errors

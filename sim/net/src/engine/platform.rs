@@ -27,7 +27,6 @@ impl<N: Node, F: Fabric> Platform<N> for Driver<N, F> {
     }
 
     fn launch(&mut self, host: HostId, observer: &mut impl Observer<N>) -> Result<(), OpenError> {
-        self.sockets_used = true;
         self.event(host.0, Kind::Open, 0, 0);
         let h = &mut self.hosts[host.0 as usize];
         h.process += 1;

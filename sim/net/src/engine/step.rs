@@ -195,8 +195,6 @@ impl<N: Node, F: Fabric> Driver<N, F> {
         let mut frames = std::mem::take(&mut self.frames);
         let mut halted = None;
         for effect in effects.drain(..) {
-            self.sockets_used |=
-                !matches!(effect, Effect::Trace(_) | Effect::History(_) | Effect::Measure(_));
             let h = &mut self.hosts[host as usize];
             match effect {
                 Effect::Send { conn, message } => {

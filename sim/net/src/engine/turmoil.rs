@@ -45,10 +45,6 @@ pub struct Turmoil {
     /// Links that have been affected by faults.
     links: BTreeMap<(u32, u32), Link>,
     latency: (Span, Span),
-    /// The idle time that turmoil's own clock has not seen.
-    skipped: Duration,
-    /// True once the links were found empty, until the next step.
-    quiet: bool,
 }
 
 /// A kernel and its call channel, ready to start.
@@ -100,8 +96,6 @@ impl Turmoil {
             boots: Vec::new(),
             links: BTreeMap::new(),
             latency,
-            skipped: Duration::ZERO,
-            quiet: false,
         }
     }
 
@@ -111,23 +105,6 @@ impl Turmoil {
         let kernel = Kernel { host, stack: Sockets, events: to_driver.events, ids: to_driver.ids };
         *self.boots[host as usize].borrow_mut() = Some((kernel, taken));
         calls
-    }
-
-    /// Returns true if a link that is open in at least one direction carries a message.
-    fn has_traffic(&self) -> bool {
-        let host =
-            |ip| self.addresses.iter().position(|known| *known == ip).expect("links join known hosts") as u32;
-        let mut found = false;
-        self.sim.links(|mut links| {
-            found = links.any(|mut link| {
-                let (a, b) = link.pair();
-                link.next().is_some() && {
-                    let (a, b) = (host(a), host(b));
-                    self.links.get(&(a.min(b), a.max(b))).is_none_or(|link| link.cut != [true; 2])
-                }
-            });
-        });
-        found
     }
 
     fn pair(&self, a: u32, b: u32) -> (&str, &str) {
@@ -172,7 +149,7 @@ impl Fabric for Turmoil {
     }
 
     fn now(&self) -> Time {
-        Time(u64::try_from((self.sim.elapsed() + self.skipped).as_nanos()).expect("no run lasts 584 years"))
+        Time(u64::try_from(self.sim.elapsed().as_nanos()).expect("no run lasts 584 years"))
     }
 
     fn add_host(&mut self, name: &str, to_driver: ToDriver) -> UnboundedSender<Call> {
@@ -231,21 +208,11 @@ impl Fabric for Turmoil {
         }
     }
 
-    fn idle(&mut self) -> bool {
-        // Without latency, turmoil queues messages for delivery without showing them on their link.
-        self.quiet = self.quiet || (self.latency.0 > Span::ZERO && !self.has_traffic());
-        if self.quiet {
-            self.skipped += TICK;
-        }
-        self.quiet
-    }
-
     fn pass(
         &mut self,
         _until: Time,
         _events: &mut UnboundedReceiver<Event>,
     ) -> Result<Option<Event>, String> {
-        self.quiet = false;
         self.deliver_one_way();
         self.sim.step().map_err(|error| error.to_string())?;
         Ok(None)
