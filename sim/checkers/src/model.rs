@@ -116,6 +116,22 @@ pub(crate) struct Replica {
 pub(crate) struct Committed {
     pub(crate) batches: Batches,
     pub(crate) end: Offset,
+    /// The end of the prefix as last extended in each leader epoch.
+    ends: BTreeMap<LeaderEpoch, Offset>,
+}
+
+impl Committed {
+    fn extend(&mut self, log: &Batches, end: Offset, epoch: LeaderEpoch) {
+        self.batches.extend_from(log, self.end, end);
+        self.end = end;
+        self.ends.insert(epoch, end);
+    }
+
+    /// The end of the prefix that the leader of `epoch` must have. A leader that learns of its election late
+    /// cannot have what its successors have committed since.
+    pub(crate) fn end_as_of(&self, epoch: LeaderEpoch) -> Offset {
+        self.ends.range(..=epoch).map(|(_, end)| *end).max().unwrap_or(Offset::ZERO).min(self.end)
+    }
 }
 
 /// The part of a partition's log that predates the run: batches below `end` with a leader epoch no newer than
@@ -492,9 +508,8 @@ impl ClusterModel {
     /// replica. Call this after the properties have checked the change.
     pub(crate) fn commit(&mut self, claimed: Offset) {
         let Partition { replicas, committed, .. } = &mut self.partitions[self.found.slot.0 as usize];
-        let batches = &replicas.0[self.found.place].1.batches;
-        committed.batches.extend_from(batches, committed.end, claimed);
-        committed.end = claimed;
+        let replica = &replicas.0[self.found.place].1;
+        committed.extend(&replica.batches, claimed, replica.head.leader_epoch);
     }
 
     pub(crate) fn down(&mut self, node: NodeId, lost_power: bool) {
@@ -682,8 +697,7 @@ impl QuorumModel {
         let claimed = node.view.high_watermark.unwrap_or(Offset::ZERO);
         let claimed = claimed.min(node.batches.end(node.view.log_start_offset));
         if claimed > self.committed.end {
-            self.committed.batches.extend_from(&node.batches, self.committed.end, claimed);
-            self.committed.end = claimed;
+            self.committed.extend(&node.batches, claimed, node.view.epoch);
         }
     }
 

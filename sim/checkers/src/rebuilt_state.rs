@@ -54,7 +54,9 @@ impl State {
         });
         log.open_transactions(&mut |open| state.open.push(open));
         log.aborted_transactions(log.log_start_offset(), log.log_end_offset(), &mut |aborted| {
-            state.aborted.push(aborted);
+            // Compaction removes aborted records, so a rebuilt index may find a later first offset.
+            let first_offset = if log.config().compact { Offset::ZERO } else { aborted.first_offset };
+            state.aborted.push(AbortedTransactionView { first_offset, ..aborted });
         });
         let mut next = log.latest_epoch();
         while let Some((epoch, end)) = next.and_then(|epoch| log.end_offset_for_epoch(epoch)) {

@@ -113,10 +113,12 @@ impl ClientProperty for ExactlyOnce {
                 continue;
             }
             for ((slot, offset), input) in inputs(pipeline, history) {
-                let tp = history.partition(slot).0;
+                let (tp, partition) = history.partition(slot);
+                // Compaction or retention may remove an input after it was processed.
+                let may_have_existed = input.exists || partition.removable.has(offset);
                 let end = committed(pipeline, history, tp);
                 let what = match (pipeline.promise, input.outputs) {
-                    (_, outputs) if !input.exists && outputs > 0 => {
+                    (_, outputs) if !may_have_existed && outputs > 0 => {
                         "holds no record but has output".to_owned()
                     }
                     (Promise::ExactlyOnce | Promise::AtLeastOnce, 0)

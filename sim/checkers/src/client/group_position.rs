@@ -12,7 +12,7 @@ use crate::{ClientProperty, PropertyInfo};
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "group-position",
     about: "Once a group has an acknowledged commit, a partition's new owner resumes neither below that \
-            offset nor past the furthest offset read. A commit with an unknown outcome may take effect \
+            offset nor past the furthest offset read or reset to. A commit with an unknown outcome may take effect \
             late, so resuming from its offset onwards is also allowed.",
     source: "Kafka documentation, Consumer groups; KIP-447",
 };
@@ -40,6 +40,8 @@ pub(crate) struct GroupPosition {
     /// Assigned partitions for which the consumer has no position yet, with the group and its commits at the
     /// time of assignment.
     begins: BTreeMap<(u32, TopicPartition), (StrBytes, Committed)>,
+    /// The furthest position set by `auto.offset.reset`. A consumer may commit it without having read that far.
+    reset_to: BTreeMap<TopicPartition, Offset>,
 }
 
 impl ClientProperty for GroupPosition {
@@ -65,13 +67,18 @@ impl ClientProperty for GroupPosition {
             }
             Event::Single(ClientEvent::PositionReset { consumer, tp, from, to }) => {
                 let begins = self.begins.remove(&(*consumer, tp.clone()));
-                let Some((group, committed)) = begins.filter(|_| *from == Offset::UNKNOWN) else { return };
-                let Some(acked) = committed.acked else { return };
+                let Some((group, committed @ Committed { acked: Some(acked), .. })) =
+                    begins.filter(|_| *from == Offset::UNKNOWN)
+                else {
+                    let furthest = self.reset_to.entry(tp.clone()).or_insert(*to);
+                    *furthest = (*furthest).max(*to);
+                    return;
+                };
                 let least = committed.doubtful.map_or(acked, |doubtful| doubtful.min(acked));
                 let read_to = history.partition(slot).1.read_to;
                 let why = if *to < least {
                     format!("a commit of offset {acked} had been acknowledged")
-                } else if *to > read_to {
+                } else if *to > read_to && self.reset_to.get(tp).is_none_or(|reset| to > reset) {
                     format!("no consumer has read past offset {read_to}")
                 } else {
                     return;

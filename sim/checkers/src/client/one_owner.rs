@@ -18,8 +18,15 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 
 #[derive(Default)]
 pub(crate) struct OneOwner {
-    /// For each group and partition, the consumers that claim it and the last epoch in which each did.
-    owners: BTreeMap<(StrBytes, TopicPartition), BTreeMap<u32, i32>>,
+    /// For each group and partition, the consumers that claim it.
+    owners: BTreeMap<(StrBytes, TopicPartition), BTreeMap<u32, Claim>>,
+}
+
+struct Claim {
+    epoch: i32,
+    /// True once the partition was claimed in another epoch. A group that empties starts counting again, so
+    /// a later claim with the same number belongs to a different epoch.
+    superseded: bool,
 }
 
 impl ClientProperty for OneOwner {
@@ -41,7 +48,7 @@ impl ClientProperty for OneOwner {
                 partitions,
             })) => {
                 // The consumer keeps its existing partitions in the new epoch.
-                let of_consumer = |(key, owners): (&(StrBytes, TopicPartition), &BTreeMap<u32, i32>)| {
+                let of_consumer = |(key, owners): (&(StrBytes, TopicPartition), &BTreeMap<u32, Claim>)| {
                     (key.0 == *group && owners.contains_key(consumer)).then(|| key.1.clone())
                 };
                 let kept: Vec<TopicPartition> = self.owners.iter().filter_map(of_consumer).collect();
@@ -59,7 +66,9 @@ impl ClientProperty for OneOwner {
             })) => {
                 for (tp, _) in offsets {
                     let owners = self.owners.get(&(group.clone(), tp.clone()));
-                    if owners.is_some_and(|owners| owners.get(consumer).is_some_and(|known| known < epoch)) {
+                    if owners
+                        .is_some_and(|owners| owners.get(consumer).is_some_and(|known| known.epoch < *epoch))
+                    {
                         self.owns(at, (group, tp), (*consumer, *epoch), out);
                     }
                 }
@@ -93,7 +102,10 @@ impl OneOwner {
         out: &mut Findings,
     ) {
         let owners = self.owners.entry((group.clone(), tp.clone())).or_default();
-        if let Some((other, _)) = owners.iter().find(|(c, e)| **c != consumer && **e == epoch) {
+        if let Some((other, _)) = owners
+            .iter()
+            .find(|(other, claim)| **other != consumer && claim.epoch == epoch && !claim.superseded)
+        {
             out.report(
                 at,
                 vec![format!(
@@ -103,6 +115,7 @@ impl OneOwner {
                 )],
             );
         }
-        owners.insert(consumer, epoch);
+        owners.values_mut().for_each(|claim| claim.superseded |= claim.epoch != epoch);
+        owners.insert(consumer, Claim { epoch, superseded: false });
     }
 }

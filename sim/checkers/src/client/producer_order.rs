@@ -8,19 +8,30 @@ use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "producer-order",
-    about: "Within a partition, consumers read an idempotent producer's records in the order they were sent.",
+    about: "Within a partition, consumers read an idempotent producer's records in the order one process sent them.",
     source: "KIP-98; Kafka documentation, Guarantees",
 };
 
 #[derive(Default)]
 pub(crate) struct ProducerOrder {
-    /// The last sequence read, indexed by consumer, partition slot and producer.
+    /// The last sequence read, indexed by consumer, partition slot and process.
     last: Vec<Vec<Vec<Option<u64>>>>,
+    /// The processes of each producer. Each gets its own producer id, and Kafka orders records only within one.
+    producers: Vec<Processes>,
+    process_count: u32,
+}
+
+#[derive(Default)]
+struct Processes {
+    /// The first sequence and the number of each process that has sent a record, oldest first.
+    starts: Vec<(u64, u32)>,
+    /// True if the running process is in `starts`.
+    has_sent: bool,
 }
 
 impl ClientProperty for ProducerOrder {
     fn concerns(&self) -> EventKinds {
-        EventKinds::POLLED.and(EventKinds::OTHER)
+        EventKinds::POLLED.and(EventKinds::SENT).and(EventKinds::OTHER)
     }
 
     fn event(
@@ -35,8 +46,12 @@ impl ClientProperty for ProducerOrder {
                 if !sent.is_some_and(|s| s.idempotent) {
                     return;
                 }
+                let starts = &get_or_grow(&mut self.producers, producer).starts;
+                let Some(&(_, process)) = starts.iter().rfind(|(first, _)| *first <= sequence) else {
+                    return;
+                };
                 let of_consumer = get_or_grow(&mut self.last, consumer);
-                let last = get_or_grow(get_or_grow(of_consumer, slot), producer);
+                let last = get_or_grow(get_or_grow(of_consumer, slot), process);
                 let before = last.replace(sequence);
                 // A repeated record is left to the `duplicate` checker.
                 if let Some(before) = before.filter(|before| *before > sequence) {
@@ -54,6 +69,18 @@ impl ClientProperty for ProducerOrder {
             }
             Event::Single(ClientEvent::ClientStarted { consumers: true, first, count }) => {
                 self.last.iter_mut().skip(*first as usize).take(*count as usize).for_each(Vec::clear);
+            }
+            Event::Single(ClientEvent::ClientStarted { consumers: false, first, count }) => {
+                for producer in *first..first + count {
+                    get_or_grow(&mut self.producers, producer).has_sent = false;
+                }
+            }
+            Event::Single(ClientEvent::SendInvoked { id, .. }) => {
+                let processes = get_or_grow(&mut self.producers, id.producer);
+                if !std::mem::replace(&mut processes.has_sent, true) {
+                    processes.starts.push((id.sequence, self.process_count));
+                    self.process_count += 1;
+                }
             }
             _ => {}
         }

@@ -399,3 +399,18 @@ fn identifies_client_side_properties() {
     assert!(judged("lost-write") && judged("exactly-once") && judged("liveness"));
     assert!(!judged("log-matching") && !judged("above-high-watermark") && !judged("nonsense"));
 }
+
+#[test]
+fn order_is_checked_within_each_process() {
+    let restart = ClientEvent::ClientStarted { consumers: false, first: 0, count: 1 };
+    let sent = [invoked(0), invoked(1), restart, invoked(2), invoked(3)];
+    let read = |order: [u64; 4]| -> Vec<_> {
+        sent.iter().cloned().chain((0..).zip(order).map(|(offset, n)| polled(offset, n))).collect()
+    };
+    holds("producer-order", &read([0, 2, 1, 3]));
+    fires(
+        "producer-order",
+        &read([3, 0, 1, 2]),
+        "consumer 0 read record 2 of producer 0 at orders-0 offset 3, after its record 3",
+    );
+}

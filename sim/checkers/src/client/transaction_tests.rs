@@ -405,7 +405,16 @@ fn detects_a_group_resuming_at_the_wrong_offset() {
     let goes_on = |offset| format!("consumer 1 resumed at lists-0 offset {offset} for group billing");
     fires("group-position", &passes(&acked, 3), &[], &goes_on(3));
     fires("group-position", &passes(&acked, 7), &[], &goes_on(7));
+    // Retention moved a consumer to offset 7, which it may then commit.
+    let reset = ClientEvent::PositionReset { consumer: 0, tp: tp(0), from: Offset(0), to: Offset(7) };
+    holds("group-position", &with(vec![reset.clone()], &passes(&acked, 7)), &[]);
+    fires("group-position", &with(vec![reset], &passes(&acked, 8)), &[], &goes_on(8));
     // The consumer crashed before it learned the outcome.
     let died = ClientEvent::ClientStarted { consumers: true, first: 0, count: 1 };
     holds("group-position", &passes(&died, 0), &[]);
+}
+
+#[test]
+fn a_group_that_starts_again_may_reuse_an_epoch() {
+    holds("one-owner", &[assigned(0, 1), assigned(1, 2), revoked(1), assigned(1, 1)], &[]);
 }

@@ -8,7 +8,7 @@ use crate::{ClusterProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "leader-completeness",
-    about: "A new leader has every record that was ever committed.",
+    about: "A new leader has every record that was committed in its own or an earlier epoch.",
     source: "KIP-101, KIP-279; Raft (Ongaro 2014) §3.6",
 };
 
@@ -26,19 +26,16 @@ impl ClusterProperty for LeaderCompleteness {
         if !began || change.compacted {
             return;
         }
+        let end = committed.end_as_of(now.head.leader_epoch);
         let from = now.head.log_start_offset;
-        if let Some((here, there)) = first_difference(&now.batches, &committed.batches, from, committed.end) {
+        if let Some((here, there)) = first_difference(&now.batches, &committed.batches, from, end) {
             out.report(
                 at,
                 vec![
                     format!(
                         "broker {} leads {} in epoch {} with log end offset {}; records are committed up to \
                          offset {}",
-                        change.broker,
-                        change.name,
-                        now.head.leader_epoch,
-                        now.head.log_end_offset,
-                        committed.end
+                        change.broker, change.name, now.head.leader_epoch, now.head.log_end_offset, end
                     ),
                     format!("its log has {}", show(here)),
                     format!("the committed log has {}", show(there)),

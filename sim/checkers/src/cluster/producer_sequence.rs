@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use trial_node::view::BatchView;
-use trial_node::{ProducerEpoch, ProducerId, Time};
+use trial_node::{Offset, ProducerEpoch, ProducerId, Time};
 
 use crate::model::{Change, ClusterModel, PerReplica, ReplicaChanges, show};
 use crate::violation::Findings;
@@ -16,7 +16,8 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-98, idempotent producer",
 };
 
-type LastSequences = BTreeMap<ProducerId, (ProducerEpoch, i32)>;
+/// The epoch, sequence and offset of each producer's last record.
+type LastSequences = BTreeMap<ProducerId, (ProducerEpoch, i32, Offset)>;
 
 #[derive(Default)]
 pub(crate) struct ProducerSequence {
@@ -34,21 +35,31 @@ impl ClusterProperty for ProducerSequence {
             return;
         }
         let last = self.last.of(change);
-        // A replica whose log directory was offline may have been truncated in the meantime.
-        let reopened = || (!change.before.up).then(|| change.appended.first().map(|batch| batch.base_offset));
+        // A replica whose log directory was offline may have been truncated in the meantime. An empty one
+        // may be a new replica, on a broker that the partition left earlier.
+        let fresh = !change.before.up || change.before.log_end_offset <= change.before.log_start_offset;
+        let reopened = || fresh.then(|| change.appended.first().map(|batch| batch.base_offset));
         if let Some(cut) = change.truncated_to.or_else(|| reopened().flatten()) {
             // Truncated batches were checked when appended. Rebuild the producer state from the remaining
             // ones.
             last.clear();
             let left = change.now.batches.range(change.now.head.log_start_offset, cut);
             for batch in left.filter(|batch| is_sequenced(change, batch)) {
-                last.insert(batch.producer_id, (batch.producer_epoch, batch.last_sequence));
+                last.insert(
+                    batch.producer_id,
+                    (batch.producer_epoch, batch.last_sequence, batch.last_offset),
+                );
             }
         }
         for batch in change.appended.iter().filter(|batch| is_sequenced(change, batch)) {
-            let before = last.insert(batch.producer_id, (batch.producer_epoch, batch.last_sequence));
-            if before.is_some_and(|before| !follows(before, batch)) {
-                let (epoch, sequence) = before.expect("checked in the condition");
+            let before = last
+                .insert(batch.producer_id, (batch.producer_epoch, batch.last_sequence, batch.last_offset));
+            // A broker may forget a producer whose records have all expired, and then accept any sequence
+            // (KAFKA-7190).
+            if let Some((epoch, sequence, offset)) = before
+                && offset >= change.now.head.log_start_offset
+                && !follows((epoch, sequence), batch)
+            {
                 out.report(
                     at,
                     vec![

@@ -253,6 +253,13 @@ fn detects_gaps_and_repetitions_in_a_producers_sequence() {
         r.truncations = 1;
     });
     assert!(checkers.violations().is_empty(), "a transaction's marker takes no sequence number");
+
+    one.step(&mut checkers, |r| {
+        (r.batches, r.high_watermark) = ([&r.batches[..], &[batch(3, 0, 1)]].concat(), 4)
+    });
+    one.step(&mut checkers, |r| r.log_start_offset = 3);
+    one.step(&mut checkers, |r| r.batches.push(of(4, 0, 20)));
+    assert!(checkers.violations().is_empty(), "a producer whose records expired may be forgotten");
 }
 
 #[test]
@@ -262,4 +269,21 @@ fn detects_two_leaders_in_one_epoch() {
     assert!(checkers.violations().is_empty());
     two.step(&mut checkers, |r| r.leader = true);
     assert_eq!(evidence(&checkers), ["brokers 1 and 2 both lead orders-0 in epoch 0"]);
+}
+
+#[test]
+fn a_superseded_leader_needs_only_what_was_committed_before_it() {
+    for (kept, violations) in [(3, 0), (2, 1)] {
+        let mut checkers = only("leader-completeness");
+        let (mut one, mut two) = replicated(&mut checkers);
+        one.step(&mut checkers, |r| {
+            r.batches.push(batch(3, 2, 13));
+            (r.epoch, r.high_watermark) = (2, 4);
+        });
+        two.step(&mut checkers, |r| {
+            r.batches.truncate(kept);
+            (r.truncations, r.leader, r.epoch) = (1, true, 1);
+        });
+        assert_eq!(checkers.violations().len(), violations);
+    }
 }

@@ -40,7 +40,7 @@ impl QuorumProperty for QuorumCommitted {
         let began =
             now.is_leader && !(change.was_up && change.before.is_leader && change.before.epoch == now.epoch);
         let claimed = now.high_watermark.unwrap_or(Offset::ZERO);
-        let to = if began { committed.end } else { claimed.min(committed.end) };
+        let to = if began { committed.end_as_of(now.epoch) } else { claimed.min(committed.end) };
         if to <= *matched {
             return;
         }

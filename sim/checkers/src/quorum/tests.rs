@@ -80,3 +80,19 @@ fn detects_different_metadata_at_one_offset() {
     one.quorum_step(&mut checkers, |n| n.metadata = at(6, 2));
     assert_eq!(checkers.violations().len(), 1);
 }
+
+#[test]
+fn a_superseded_leader_needs_only_what_was_committed_before_it() {
+    for (epoch, violations) in [(1, 0), (3, 1)] {
+        let mut checkers = only("quorum-committed");
+        FakeBroker::new(1).quorum_step(&mut checkers, |n| {
+            n.quorum_batches = vec![batch(0, 2, 1)];
+            (n.quorum.epoch, n.quorum.is_leader, n.quorum.high_watermark) =
+                (LeaderEpoch(2), true, Some(Offset(1)));
+        });
+        FakeBroker::new(2).quorum_step(&mut checkers, |n| {
+            (n.quorum.epoch, n.quorum.is_leader) = (LeaderEpoch(epoch), true)
+        });
+        assert_eq!(checkers.violations().len(), violations);
+    }
+}
