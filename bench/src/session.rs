@@ -215,19 +215,20 @@ impl<E: Engine<Member>> Session<E> {
         self.produce(stage);
         let mut series: Vec<Vec<BenchInterval>> = vec![Vec::new(); self.loads.len()];
         let mut steady = warmup_max == Span::ZERO;
-        while !steady && self.engine.now().since(begun) < warmup_max && !progress.is_interrupted() {
+        // Even the shortest warm-up lasts until the first acknowledgement.
+        let mut silent = true;
+        while !steady && (silent || self.engine.now().since(begun) < warmup_max) && !progress.is_interrupted()
+        {
             self.interval(stage, Phase::WarmUp, &mut series, progress)?;
             let read = |load: &Load| stage.consumes && !load.groups.is_empty();
             steady =
                 series.iter().zip(&self.loads).all(|(series, load)| steady::is_steady(series, read(load)));
-            let waited = self.engine.now().since(begun);
-            if waited >= warmup_max.min(SILENCE_MAX)
-                && series.iter().flatten().all(|interval| interval.acked_records == 0)
-            {
+            silent = series.iter().flatten().all(|interval| interval.acked_records == 0);
+            if silent && self.engine.now().since(begun) >= SILENCE_MAX {
                 let last_error = self.meter.client_errors().last();
                 let last_error =
                     last_error.map_or(String::new(), |what| format!(" (last client error: {what})"));
-                return Err(SessionError::Silent { waited: warmup_max.min(SILENCE_MAX), last_error });
+                return Err(SessionError::Silent { waited: SILENCE_MAX, last_error });
             }
         }
         let (from, first) = (self.engine.now(), series.first().map_or(0, Vec::len));

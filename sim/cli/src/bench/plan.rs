@@ -77,6 +77,7 @@ impl Plan {
             }
             check(load)?;
         }
+        plan.check_back_pressure()?;
         if let Question::Sweep { of: Side::Consumer, setting, .. } = &plan.question {
             let config = Properties::from([(setting.clone(), String::new())]);
             if !is_known(&drain(config.clone())) {
@@ -239,7 +240,24 @@ impl Plan {
             load.producer.extend(login.clone());
             load.groups.iter_mut().for_each(|group| group.config.extend(login.clone()));
         }
+        self.check_back_pressure()?;
         self.loads.iter().try_for_each(check)
+    }
+
+    /// Rejects unthrottled runs with `acks=0`. Only acknowledgements hold a producer back, so such a run would
+    /// queue requests until memory runs out.
+    fn check_back_pressure(&self) -> Result<()> {
+        let swept = matches!(&self.question, Question::Sweep { setting, values, .. } if setting == "acks" && values.iter().any(|acks| acks == "0"));
+        for load in &self.loads {
+            let no_acks = swept || load.producer.get("acks").is_some_and(|acks| acks == "0");
+            let unthrottled =
+                load.pace == Pace::Unlimited || matches!(self.question, Question::HighestRate { .. });
+            ensure!(
+                !(no_acks && unthrottled),
+                "acks=0 needs a fixed --rate: without acknowledgements nothing shows when the cluster is full; use --acks 1 to find the highest rate"
+            );
+        }
+        Ok(())
     }
 }
 
