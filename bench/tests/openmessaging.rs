@@ -85,27 +85,27 @@ fn errors_give_the_location_and_a_fix() {
     expect![[r#"
         workloads/orders.yaml:16: unknown key `producer_rate`; did you mean `producerRate`?
         workloads/orders.yaml:6: unknown key `partitionPerTopic`; did you mean `partitionsPerTopic`?
-        workloads/orders.yaml:6: unknown key `sharding`; there are name, topics, partitionsPerTopic, keyDistributor, messageSize, useRandomizedPayloads, randomBytesRatio, randomizedPayloadPoolSize, payloadFile, subscriptionsPerTopic, producersPerTopic, consumerPerSubscription, producerRate, consumerBacklogSizeGB, backlogDrainRatio, testDurationMinutes, warmupDurationMinutes
-        workloads/orders.yaml:5: topics: missing; give a whole number from 1 to 1000000
+        workloads/orders.yaml:6: unknown key `sharding`; expected one of name, topics, partitionsPerTopic, keyDistributor, messageSize, useRandomizedPayloads, randomBytesRatio, randomizedPayloadPoolSize, payloadFile, subscriptionsPerTopic, producersPerTopic, consumerPerSubscription, producerRate, consumerBacklogSizeGB, backlogDrainRatio, testDurationMinutes, warmupDurationMinutes
+        workloads/orders.yaml:5: topics: missing; expected a whole number from 1 to 1000000
         workloads/orders.yaml:5: topics: expected a whole number from 1 to 1000000; found "two"
         workloads/orders.yaml:5: topics: expected one value; found a list
         workloads/orders.yaml:5: topics: expected a whole number from 1 to 1000000; found "0"
-        workloads/orders.yaml:6: `topics` is there already, in line 5; leave one out
-        workloads/orders.yaml:6: not YAML (mapping values are not allowed in this context); write fields as in `topics: 1`
-        workloads/orders.yaml:6: not YAML (simple key expect ':'); write fields as in `topics: 1`
+        workloads/orders.yaml:6: `topics` is already set on line 5; remove one
+        workloads/orders.yaml:6: invalid YAML (mapping values are not allowed in this context); expected fields like `topics: 1`
+        workloads/orders.yaml:6: invalid YAML (simple key expect ':'); expected fields like `topics: 1`
         workloads/orders.yaml:16: producerRate: expected a whole number from 0 to 2147483647; found "50k"
         workloads/orders.yaml:17: consumerBacklogSizeGB: a backlog needs a rate; set producerRate above 0
         workloads/orders.yaml:19: testDurationMinutes: expected minutes, such as 5 or 0.5; found "5m"
         workloads/orders.yaml:21: a second YAML document starts here; move it to a separate file
-        workloads/orders.yaml:7: keyDistributor: there is no "ROUND_ROBIN"; did you mean KEY_ROUND_ROBIN?
+        workloads/orders.yaml:7: keyDistributor: unknown value "ROUND_ROBIN"; did you mean KEY_ROUND_ROBIN?
         workloads/orders.yaml:10: payloadFile: payload/order.data has 64 bytes, but messageSize is 100; change one of them
         workloads/orders.yaml:9: messageSize: a producer sends at most 1048576 bytes; raise max.request.size in producerConfig
         workloads/orders.yaml: randomizedPayloadPoolSize: missing or 0; set the number of distinct payloads, e.g. 1000
         workloads/orders.yaml: payloadFile: missing; specify a file or set `useRandomizedPayloads: true`
         workloads/orders.yaml:10: payloadFile: payload/orders.data: there is no such file or folder; did you mean "payload/order.data"?
         kafka.yaml:2: driverClass: io.openmessaging.benchmark.driver.pulsar.PulsarBenchmarkDriver is not a Kafka driver; use a file from `driver-kafka`
-        kafka.yaml:4: unknown key `replicas`; there are name, driverClass, replicationFactor, topicConfig, commonConfig, producerConfig, consumerConfig, reset
-        kafka.yaml:23: not YAML (simple key expect ':'); write fields as in `topics: 1`
+        kafka.yaml:4: unknown key `replicas`; expected one of name, driverClass, replicationFactor, topicConfig, commonConfig, producerConfig, consumerConfig, reset
+        kafka.yaml:23: invalid YAML (simple key expect ':'); expected fields like `topics: 1`
         kafka.yaml:22: producerConfig: unknown config `linger.msec`; did you mean `linger.ms`?
         kafka.yaml:22: producerConfig: linger.ms: "10ms" is not a whole number from 0 to 2147483647
         kafka.yaml:22: producerConfig: \u must be followed by four hexadecimal digits; write \\ for a backslash
@@ -137,7 +137,7 @@ fn rejects_the_wrong_kind_of_file() {
         kafka.yaml: this is a driver file; also pass a workload file, e.g. from OpenMessaging's `workloads` folder
         kafka.yaml: this is a driver file; also pass a workload file, e.g. from OpenMessaging's `workloads` folder
         workloads/orders.yaml: expected a driver file, found a workload file; see OpenMessaging's `driver-kafka` folder
-        payload/order.data:1: unknown key `order`; there are name, topics, partitionsPerTopic, keyDistributor, messageSize, useRandomizedPayloads, randomBytesRatio, randomizedPayloadPoolSize, payloadFile, subscriptionsPerTopic, producersPerTopic, consumerPerSubscription, producerRate, consumerBacklogSizeGB, backlogDrainRatio, testDurationMinutes, warmupDurationMinutes
+        payload/order.data:1: unknown key `order`; expected one of name, topics, partitionsPerTopic, keyDistributor, messageSize, useRandomizedPayloads, randomBytesRatio, randomizedPayloadPoolSize, payloadFile, subscriptionsPerTopic, producersPerTopic, consumerPerSubscription, producerRate, consumerBacklogSizeGB, backlogDrainRatio, testDurationMinutes, warmupDurationMinutes
         workloads/order.yaml: there is no such file or folder; did you mean "workloads/orders.yaml"?
         workloads: is a folder; expected a file
         /dev/null: is a device or a pipe; save its data to a regular file first

@@ -105,7 +105,7 @@ fn rejects_unrelated_benchmarks() {
     };
     let refused = |sides: &[Side]| compare(sides).unwrap_err().to_string();
     let (acks, size) = (side("a", vec![named("acks", 1)]), side("b", vec![named("batch.size", 2)]));
-    expect![[r#"a and b have no run in common: "acks=1", "acks=2" there, "batch.size=1", "batch.size=2" here; compare two benchmarks of the same load"#]]
+    expect![[r#"a and b have no run in common: the first has "acks=1", "acks=2", the second has "batch.size=1", "batch.size=2"; compare two benchmarks of the same load"#]]
         .assert_eq(&refused(&[acks.clone(), size]));
     expect!["c: nothing was measured: It was interrupted before anything was measured."]
         .assert_eq(&refused(&[acks, side("c", vec![records::interrupted()])]));
@@ -238,12 +238,12 @@ fn parts_that_do_not_belong_together_are_refused() {
     ];
     expect![[r#"
         None: nothing to merge; pass each part's report folder
-        None: the share 2/2 is missing; there are 1 of 2
-        Some(1): the share 1/2 is there twice
-        Some(1): it is a part of 3, and others are parts of 2
-        None: the share 2/4000000000 and 3999999998 more is missing; there are 1 of 4000000000
+        None: missing share 2/2; found 1 of 2
+        Some(1): share 1/2 appears twice
+        Some(1): this part splits the load into 3 shares, but others split it into 2
+        None: missing share 2/4000000000 and 3999999998 more; found 1 of 4000000000
         Some(1): not part of a shared load; run each part with its share, e.g. --share 1/2
-        None: the parts ran together for 0 % of their measured time only, so their rates do not add up; start all of them at once
+        None: the parts overlapped for only 0 % of the measurement, so their rates cannot be added; start them at the same time
         Some(1): not part of a shared load; run each part with its share, e.g. --share 1/2
         Some(1): this part used different settings: producer linger.ms is 0, not 5
         Some(1): this part measured a different target: Apache Kafka at elsewhere:9092, not Apache Kafka at localhost:9092, 3 brokers

@@ -899,15 +899,15 @@ users = { alice = "secret" }"#;
             "rate = \"1000/s\"",
             "rate = 1000",
             expect![[
-                r#"s.toml:15: rate: expected records per time in quotes, as in "1000/s" or "3/10ms"; found 1000"#
+                r#"s.toml:15: rate: expected a count per time unit in quotes, as in "1000/s" or "3/10ms"; found 1000"#
             ]],
         );
         refused(
             "[[workload]]",
             "[[topic]]\nname = \"more\"\n[topic]",
-            expect![[
-                r#"s.toml:14: there is one already; each of several is written in double brackets, as in [[topic]]"#
-            ]],
+            expect![
+                "s.toml:14: this table appears twice; to repeat a table, use double brackets, as in [[topic]]"
+            ],
         );
         refused(
             "[[workload]]",

@@ -2,7 +2,9 @@
 
 use trial_node::{Span, Time};
 use trial_scenarios::{Scenario, plan};
-use trial_world::{HostControl, HostId, HostSpec, Ignore, MachineProfile, World, WorldConfig, WorldError};
+use trial_world::{
+    Engine, HostControl, HostId, HostSpec, Ignore, MachineProfile, World, WorldConfig, WorldError,
+};
 
 use crate::hosts::{self, HostPlan};
 use crate::member::{Member, MemberConfig};

@@ -11,7 +11,7 @@ use trial_disk::SimDisk;
 use trial_node::{DiskError, Span};
 use trial_scenarios::{Scenario, plan};
 use trial_storage::log_dir::META_PROPERTIES;
-use trial_world::HostId;
+use trial_world::{Engine, HostId};
 
 use crate::run::{Run, RunError};
 

@@ -11,7 +11,7 @@ use trial_scenarios::plan::{self, topic_name};
 use trial_scenarios::properties;
 use trial_wire::message::MessageError;
 use trial_wire::{RequestKind, TopicName};
-use trial_world::{HostId, World};
+use trial_world::{Engine, HostId, World};
 
 use crate::member::Member;
 use crate::run::{Run, RunError};

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use trial_node::{ConnId, Endpoint, Input, Request, Time};
 use trial_wire::message::MessageError;
 
-use crate::order::ControlCommand;
+use crate::command::ControlCommand;
 use crate::session::Checkpoint;
 
 /// A cluster that runs in virtual time and accepts external clients.

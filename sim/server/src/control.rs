@@ -26,7 +26,7 @@ use serde_json::json;
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 
-use crate::order::{ControlCommand, FaultId};
+use crate::command::{ControlCommand, FaultId};
 use crate::server::ACCEPT_BACKOFF;
 use crate::socket::Event;
 

@@ -13,23 +13,23 @@
 mod advertised;
 mod clock;
 mod cluster;
+mod command;
 mod control;
 mod limits;
-mod order;
 mod outgoing;
 mod peers;
 mod server;
 mod socket;
-mod tally;
+mod stats;
 mod tls;
 
 pub mod session;
 
 pub use clock::TimeScale;
 pub use cluster::Cluster;
+pub use command::{ControlCommand, FaultId};
 pub use limits::Limits;
-pub use order::{ControlCommand, FaultId};
 pub use peers::{BrokerListeners, CertificateLogin};
 pub use server::{ListenError, Server, Stop};
-pub use tally::ServerStats;
+pub use stats::ServerStats;
 pub use tls::{Tls, TlsError};

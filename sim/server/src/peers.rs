@@ -9,7 +9,7 @@ use trial_wire::frame::encode_request_frame;
 use crate::cluster::Cluster;
 use crate::limits::Limits;
 use crate::socket::{Event, PeerId, Queued, SocketHandle};
-use crate::tally::ServerStats;
+use crate::stats::ServerStats;
 use trial_net::edge::is_answered;
 
 /// Unread bytes at the broker above which an `acks=0` client gets backpressure. Such requests have no

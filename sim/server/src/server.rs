@@ -19,7 +19,7 @@ use crate::control;
 use crate::limits::ConnectionLimiter;
 use crate::peers::{BrokerListeners, Peers};
 use crate::socket::{Event, ListenerOptions, PeerId, notify, queue, serve_socket};
-use crate::tally::ServerStats;
+use crate::stats::ServerStats;
 use crate::tls::Tls;
 
 /// Shorter waits are polled, because a sleep would overshoot.

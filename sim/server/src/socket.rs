@@ -17,8 +17,8 @@ use trial_wire::message::MessageError;
 use trial_wire::{ApiKey, RequestKind, ResponseKind};
 
 use crate::advertised::Advertised;
+use crate::command::ControlCommand;
 use crate::limits::ConnectionPermit;
-use crate::order::ControlCommand;
 use crate::outgoing::Outgoing;
 use crate::tls::Tls;
 use trial_net::edge::{self, Refused};

@@ -7,7 +7,7 @@ use trial_node::{ConnId, Endpoint, Input, Io, Node, Now, OpenError, Request, Res
 use trial_wire::messages::{FetchRequest, FetchResponse, HeartbeatRequest, HeartbeatResponse};
 use trial_wire::messages::{fetch_request, fetch_response};
 use trial_wire::{RequestKind, ResponseKind, StrBytes};
-use trial_world::{HostControl, HostSpec, Ignore, MachineProfile, Wire, World, WorldConfig};
+use trial_world::{Engine, HostControl, HostSpec, Ignore, MachineProfile, Wire, World, WorldConfig};
 
 /// The API that the nodes call.
 #[derive(Clone, Copy)]

@@ -1,7 +1,7 @@
 //! Interface between the scenario runner and an engine.
 
 use trial_disk::SimDisk;
-use trial_faults::{Commands, Fault, ResolvedFault};
+use trial_faults::{Fault, ResolvedFault};
 use trial_node::{Node, Now, Time};
 
 use crate::config::{HostSpec, MachineProfile};
@@ -11,11 +11,11 @@ use crate::lifecycle::HostControl;
 use crate::machine::Work;
 use crate::observer::Observer;
 use crate::trace::{Checkpoint, EventRecord};
-use crate::world::{Counters, HostId, RunEnd, World};
+use crate::world::{Counters, HostId, RunEnd};
 
 /// Runs nodes, providing their disks, network, time and faults.
 ///
-/// [`World`] simulates all of these; other engines run the same nodes over sockets. On every engine, an
+/// [`World`](crate::World) simulates all of these; other engines run the same nodes over sockets. On every engine, an
 /// observer sees the same kinds of steps and lifecycle events and cannot influence them.
 pub trait Engine<N: Node>: HostControl<N> {
     /// The engine's name on the command line and in reports.
@@ -27,13 +27,17 @@ pub trait Engine<N: Node>: HostControl<N> {
     /// Returns the reason if this engine cannot inject the fault, regardless of its targets.
     fn refuses<T>(&self, fault: &Fault<T>) -> Option<&'static str>;
 
-    /// See [`World::add_host`].
+    /// Adds a powered-on machine with an empty disk, without starting its node.
+    ///
+    /// # Panics
+    /// If the name is already in use.
     fn add_host(&mut self, spec: HostSpec<N::Config>) -> HostId;
 
-    /// See [`World::run_until`].
+    /// Processes all events up to and including `until`, and advances the clock to it. If the observer stops
+    /// the run, the clock stays at the last step and the next call resumes there.
     ///
     /// # Errors
-    /// [`WorldError`]; the run cannot continue.
+    /// [`WorldError`] if a node has a bug. The run cannot continue.
     fn run_until(&mut self, until: Time, observer: &mut impl Observer<N>) -> Result<RunEnd, WorldError>;
 
     /// Injects a fault now. Faults may overlap: a host that two faults keep down starts when both have healed.
@@ -90,78 +94,9 @@ pub trait Engine<N: Node>: HostControl<N> {
     /// The checkpoints of the trace hash so far.
     fn checkpoints(&self) -> &[Checkpoint];
 
-    /// See [`World::record_events`].
+    /// Enables recording for events `first..=last`, to find where two runs diverge.
     fn record_events(&mut self, first: u64, last: u64);
 
     /// The events captured by [`Engine::record_events`].
     fn recorded(&self) -> &[EventRecord];
-}
-
-impl<N: Node> Engine<N> for World<N> {
-    const NAME: &'static str = "world";
-    const MODELS_COSTS: bool = true;
-
-    fn refuses<T>(&self, fault: &Fault<T>) -> Option<&'static str> {
-        matches!(fault, Fault::Exec(_)).then_some(Commands::REFUSED)
-    }
-
-    fn add_host(&mut self, spec: HostSpec<N::Config>) -> HostId {
-        World::add_host(self, spec)
-    }
-
-    fn run_until(&mut self, until: Time, observer: &mut impl Observer<N>) -> Result<RunEnd, WorldError> {
-        World::run_until(self, until, observer)
-    }
-
-    fn clocks(&self, host: HostId) -> Now {
-        World::clocks(self, host)
-    }
-
-    fn host_count(&self) -> usize {
-        World::host_count(self)
-    }
-
-    fn find(&self, name: &str) -> Option<HostId> {
-        World::find(self, name)
-    }
-
-    fn name(&self, host: HostId) -> &str {
-        World::name(self, host)
-    }
-
-    fn is_outside(&self, host: HostId) -> bool {
-        World::is_outside(self, host)
-    }
-
-    fn node(&self, host: HostId) -> Option<&N> {
-        World::node(self, host)
-    }
-
-    fn node_and_disk(&mut self, host: HostId) -> (Option<&N>, &mut SimDisk) {
-        World::node_and_disk(self, host)
-    }
-
-    fn work(&self, host: HostId) -> Option<(Work, MachineProfile)> {
-        Some((World::work(self, host), self.profile(host)))
-    }
-
-    fn counters(&self) -> Counters {
-        World::counters(self)
-    }
-
-    fn hash(&self) -> u128 {
-        World::hash(self)
-    }
-
-    fn checkpoints(&self) -> &[Checkpoint] {
-        World::checkpoints(self)
-    }
-
-    fn record_events(&mut self, first: u64, last: u64) {
-        World::record_events(self, first, last);
-    }
-
-    fn recorded(&self) -> &[EventRecord] {
-        World::recorded(self)
-    }
 }

@@ -1,14 +1,14 @@
 //! The deterministic simulator: runs nodes on simulated machines and a simulated network, in virtual time.
 //!
 //! Usage:
-//! 1. [`World::new`] with a [`WorldConfig`]; [`World::add_host`] for each machine; [`World::set_link`] where links differ;
+//! 1. [`World::new`] with a [`WorldConfig`]; [`Engine::add_host`] for each machine; [`World::set_link`] where links differ;
 //! 2. [`HostControl::start`] the hosts;
-//! 3. [`World::run_until`] an instant, with an [`Observer`] that sees every step; between two calls [`Engine::apply`] and
+//! 3. [`Engine::run_until`] an instant, with an [`Observer`] that sees every step; between two calls [`Engine::apply`] and
 //!    [`Engine::heal`] faults, look at nodes, or [`Clone`] the world to come back to this instant.
 //!
 //! External clients join through [`World::add_outside`].
 //!
-//! The same binary, configuration, seed and calls always give the same [`World::hash`]. Observers cannot
+//! The same binary, configuration, seed and calls always give the same [`Engine::hash`]. Observers cannot
 //! affect it.
 
 mod clock;

@@ -41,11 +41,6 @@ impl<N: Node> World<N> {
         self.add_machine(machine, None)
     }
 
-    /// Returns true for an outside host.
-    pub fn is_outside(&self, host: HostId) -> bool {
-        self.sim.machines[host.0 as usize].outside
-    }
-
     /// Opens a connection from an outside host. Returns `None` if the host is down.
     pub fn outside_connect(&mut self, host: HostId, to: &Endpoint) -> Option<ConnId> {
         let machine = self.outside_mut(host);

@@ -1,9 +1,11 @@
 //! The [`World`] type and its event loop.
 
 use trial_disk::SimDisk;
+use trial_faults::{Commands, Fault};
 use trial_node::{Effect, Node, Now, Time};
 
 use crate::config::{HostSpec, LinkProfile, MachineProfile, WorldConfig};
+use crate::engine::Engine;
 use crate::error::WorldError;
 use crate::lifecycle::HostControl;
 use crate::machine::{Machine, Work};
@@ -46,7 +48,7 @@ pub struct Counters {
     pub bytes: u64,
 }
 
-/// The reason [`World::run_until`] returned.
+/// The reason [`Engine::run_until`] returned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RunEnd {
     /// The requested time was reached.
@@ -95,16 +97,6 @@ impl<N: Node> World<N> {
         }
     }
 
-    /// Adds a powered-on machine with an empty disk, without starting its node.
-    ///
-    /// # Panics
-    /// If the name is already in use.
-    pub fn add_host(&mut self, spec: HostSpec<N::Config>) -> HostId {
-        let HostSpec { name, ports, profile, config } = spec;
-        let machine = Machine::new(self.config.seed, name, ports, profile, self.config.wall_start_ms);
-        self.add_machine(machine, Some(config))
-    }
-
     pub(crate) fn add_machine(&mut self, machine: Machine, config: Option<N::Config>) -> HostId {
         let id = self.nodes.len() as u32;
         let taken = self.sim.names.insert(machine.core.name.clone(), id);
@@ -128,33 +120,6 @@ impl<N: Node> World<N> {
     /// Schedules the host's node to start at `at`, unless it is already running by then.
     pub fn start_at(&mut self, host: HostId, at: Time) {
         self.sim.queue.schedule(at.max(self.sim.now), Event::Start { host: host.0 });
-    }
-
-    /// Processes all events up to and including `until`, and advances the clock to it. If the observer stops
-    /// the run, the clock stays at the last step and the next call resumes there.
-    ///
-    /// # Errors
-    /// [`WorldError`] if a node has a bug. The run cannot continue.
-    pub fn run_until(&mut self, until: Time, observer: &mut impl Observer<N>) -> Result<RunEnd, WorldError> {
-        if let Some(host) = self.stopped_at.take() {
-            self.wake(host, observer);
-        }
-        loop {
-            if let Some(error) = &self.failed {
-                return Err(error.clone());
-            }
-            if self.stopped_at.is_some() {
-                return Ok(RunEnd::Stopped);
-            }
-            let Some((at, event)) = self.sim.queue.pop_until(until) else {
-                self.sim.now = self.sim.now.max(until);
-                return Ok(RunEnd::Reached);
-            };
-            self.sim.now = at;
-            if let Some(host) = self.dispatch(event, observer) {
-                self.wake(host, observer);
-            }
-        }
     }
 
     /// Handles an event. Returns the host that may now have an input ready.
@@ -198,41 +163,9 @@ impl<N: Node> World<N> {
         self.sim.now
     }
 
-    /// A host's monotonic and wall clock readings.
-    pub fn clocks(&self, host: HostId) -> Now {
-        self.machine(host).core.clock.now(self.sim.now)
-    }
-
-    /// Number of hosts. Their ids are `0..host_count()`.
-    pub fn host_count(&self) -> usize {
-        self.nodes.len()
-    }
-
-    /// Looks up a host by name.
-    pub fn find(&self, name: &str) -> Option<HostId> {
-        self.sim.find(name).map(HostId)
-    }
-
-    /// A host's name.
-    pub fn name(&self, host: HostId) -> &str {
-        &self.machine(host).core.name
-    }
-
     /// A host's power and process state.
     pub fn state(&self, host: HostId) -> HostState {
         self.machine(host).core.state
-    }
-
-    /// A host's node, running or paused.
-    pub fn node(&self, host: HostId) -> Option<&N> {
-        self.nodes[host.0 as usize].as_ref()
-    }
-
-    /// A host's node and disk, for inspecting its logs through the views. These reads are not charged to the
-    /// node.
-    pub fn node_and_disk(&mut self, host: HostId) -> (Option<&N>, &mut SimDisk) {
-        let host = host.0 as usize;
-        (self.nodes[host].as_ref(), &mut self.sim.machines[host].core.disk)
     }
 
     /// Replaces a machine's disk. Call before its node first starts.
@@ -245,11 +178,6 @@ impl<N: Node> World<N> {
         self.configs[host.0 as usize] = Some(config);
     }
 
-    /// Totals for the run so far.
-    pub fn counters(&self) -> Counters {
-        Counters { events: self.sim.trace.events(), ..self.sim.counters }
-    }
-
     /// A host's resource usage so far.
     pub fn work(&self, host: HostId) -> Work {
         self.machine(host).work
@@ -260,27 +188,97 @@ impl<N: Node> World<N> {
         self.machine(host).profile
     }
 
-    /// The current trace hash.
-    pub fn hash(&self) -> u128 {
+    fn machine(&self, host: HostId) -> &Machine {
+        &self.sim.machines[host.0 as usize]
+    }
+}
+
+impl<N: Node> Engine<N> for World<N> {
+    const NAME: &'static str = "world";
+    const MODELS_COSTS: bool = true;
+
+    fn refuses<T>(&self, fault: &Fault<T>) -> Option<&'static str> {
+        matches!(fault, Fault::Exec(_)).then_some(Commands::REFUSED)
+    }
+
+    fn work(&self, host: HostId) -> Option<(Work, MachineProfile)> {
+        Some((World::work(self, host), self.profile(host)))
+    }
+
+    fn add_host(&mut self, spec: HostSpec<N::Config>) -> HostId {
+        let HostSpec { name, ports, profile, config } = spec;
+        let machine = Machine::new(self.config.seed, name, ports, profile, self.config.wall_start_ms);
+        self.add_machine(machine, Some(config))
+    }
+
+    fn run_until(&mut self, until: Time, observer: &mut impl Observer<N>) -> Result<RunEnd, WorldError> {
+        if let Some(host) = self.stopped_at.take() {
+            self.wake(host, observer);
+        }
+        loop {
+            if let Some(error) = &self.failed {
+                return Err(error.clone());
+            }
+            if self.stopped_at.is_some() {
+                return Ok(RunEnd::Stopped);
+            }
+            let Some((at, event)) = self.sim.queue.pop_until(until) else {
+                self.sim.now = self.sim.now.max(until);
+                return Ok(RunEnd::Reached);
+            };
+            self.sim.now = at;
+            if let Some(host) = self.dispatch(event, observer) {
+                self.wake(host, observer);
+            }
+        }
+    }
+
+    fn clocks(&self, host: HostId) -> Now {
+        self.machine(host).core.clock.now(self.sim.now)
+    }
+
+    fn host_count(&self) -> usize {
+        self.nodes.len()
+    }
+
+    fn find(&self, name: &str) -> Option<HostId> {
+        self.sim.find(name).map(HostId)
+    }
+
+    fn name(&self, host: HostId) -> &str {
+        &self.machine(host).core.name
+    }
+
+    fn is_outside(&self, host: HostId) -> bool {
+        self.sim.machines[host.0 as usize].outside
+    }
+
+    fn node(&self, host: HostId) -> Option<&N> {
+        self.nodes[host.0 as usize].as_ref()
+    }
+
+    fn node_and_disk(&mut self, host: HostId) -> (Option<&N>, &mut SimDisk) {
+        let host = host.0 as usize;
+        (self.nodes[host].as_ref(), &mut self.sim.machines[host].core.disk)
+    }
+
+    fn counters(&self) -> Counters {
+        Counters { events: self.sim.trace.events(), ..self.sim.counters }
+    }
+
+    fn hash(&self) -> u128 {
         self.sim.trace.hash()
     }
 
-    /// The checkpoints so far.
-    pub fn checkpoints(&self) -> &[Checkpoint] {
+    fn checkpoints(&self) -> &[Checkpoint] {
         self.sim.trace.checkpoints()
     }
 
-    /// Enables recording for events `first..=last`, to find where two runs diverge.
-    pub fn record_events(&mut self, first: u64, last: u64) {
+    fn record_events(&mut self, first: u64, last: u64) {
         self.sim.trace.record_events(first, last);
     }
 
-    /// The events captured by [`World::record_events`].
-    pub fn recorded(&self) -> &[EventRecord] {
+    fn recorded(&self) -> &[EventRecord] {
         self.sim.trace.recorded()
-    }
-
-    fn machine(&self, host: HostId) -> &Machine {
-        &self.sim.machines[host.0 as usize]
     }
 }

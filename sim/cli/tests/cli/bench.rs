@@ -91,7 +91,9 @@ fn invalid_arguments_fail_fast() {
     std::fs::write(folder.join("empty.txt"), "\n\n").expect("the write succeeds");
     std::fs::write(folder.join("bad.yaml"), "topics: 1\npartitionsPerTopik: 2\n")
         .expect("the write succeeds");
-    let cases: [(&[&str], &str); 9] = [
+    let cases: [(&[&str], &str); 11] = [
+        (&["--acks", "0"], "acks=0 needs a fixed --rate"),
+        (&["--sweep", "acks=0,1"], "acks=0 needs a fixed --rate"),
         (&["--rate", "fast"], "is not a rate"),
         (&["--size", "2MB"], "1 byte to 1 MB"),
         (&["--payload", "missing.txt"], "missing.txt"),
@@ -128,13 +130,17 @@ fn a_burst_is_measured_with_its_recovery() {
     ];
     let record = measured(&bench(&folder("bench-burst"), &arguments));
     assert_eq!(record.runs[0].measured_ns, 19_000_000_000);
-    assert!(record.answer.contains("Throughput peaks at 2.0"), "{}", record.answer);
+    assert!(record.answer.contains("Throughput peaks at 2,0"), "{}", record.answer);
 }
 
 #[test]
 fn acks_0_is_neither_called_acknowledged_nor_ranked() {
     let answer = |more: [&str; 2]| {
-        measured(&bench(&folder("bench-acks"), &[&SMALL[..], &more, &["--json"]].concat())).answer
+        measured(&bench(
+            &folder("bench-acks"),
+            &[&SMALL[..], &more, &["--rate", "1000/s", "--json"]].concat(),
+        ))
+        .answer
     };
     let alone = answer(["--acks", "0"]);
     assert!(alone.contains("are sent (acks=0) within"), "{alone}");

@@ -103,7 +103,7 @@ fn plaintext_to_a_tls_port_is_named() {
     std::fs::write(folder.join("cert.pem"), identity.cert.pem()).unwrap();
     std::fs::write(folder.join("key.pem"), identity.signing_key.serialize_pem()).unwrap();
     let cluster = Cluster::serve(&folder, &["--tls-cert", "cert.pem", "--tls-key", "key.pem"]);
-    assert_refused(&folder, &["--bootstrap", &cluster.bootstrap], "security.protocol=SSL");
+    assert_refused(&folder, &["--bootstrap", &cluster.bootstrap], "set security.protocol to SSL");
     let trust = folder.join("cert.pem").display().to_string();
     cluster.assert_empty(&format!(
         "security.protocol=SSL\nssl.truststore.type=PEM\nssl.truststore.location={trust}"
@@ -115,9 +115,8 @@ fn a_topic_that_takes_no_writes_is_named_and_removed() {
     let folder = folder("bench-silent");
     let cluster = Cluster::serve(&folder, &[]);
     // A compacted topic rejects records without keys.
-    let arguments =
-        ["--bootstrap", &cluster.bootstrap, "--topic-config", "cleanup.policy=compact", "--warmup", "5s"];
-    assert_refused(&folder, &arguments, "nothing was acknowledged within 5s");
+    let arguments = ["--bootstrap", &cluster.bootstrap, "--topic-config", "cleanup.policy=compact"];
+    assert_refused(&folder, &arguments, "INVALID_RECORD");
     cluster.assert_empty("");
 }
 
@@ -183,7 +182,7 @@ fn ctrl_c_reports_what_was_measured_and_cleans_up() {
         "--duration",
         "1h",
         "--warmup",
-        "0s",
+        "1ms",
         "--json",
         "--bootstrap",
         &cluster.bootstrap,
@@ -195,7 +194,7 @@ fn ctrl_c_reports_what_was_measured_and_cleans_up() {
             .end_offsets(&cluster.topics(""))
             .map_or(0, |ends| ends.values().map(|end| end.0).sum())
     };
-    while written() < 500 {
+    while written() < 2_500 {
         assert_eq!(process.try_wait().unwrap(), None);
         thread::sleep(std::time::Duration::from_millis(100));
     }

@@ -262,7 +262,7 @@ fn lists_are_complete() {
     expect_file!["../golden/checkers.txt"].assert_eq(&text(&list.stdout));
     let configs = text(&trial(&["list", "--configs"]).stdout);
     for line in [
-        "  default.replication.factor = \"1\"\n      the replication factor of ",
+        "  default.replication.factor = \"1\"\n      the replication factor for ",
         "  cleanup.policy = \"delete\"\n",
     ] {
         assert!(configs.contains(line), "{line}");
@@ -465,7 +465,11 @@ fn bad_input_exits_2_with_its_location() {
     let under_a_file = corpus.join("report");
     let output = trial(&["run", "leader-crash", "--report", under_a_file.to_str().unwrap()]);
     assert_eq!(output.status.code(), Some(2));
-    assert!(text(&output.stderr).contains("short.txt/report: cannot be created"), "{}", text(&output.stderr));
+    assert!(
+        text(&output.stderr).contains("choose another folder with --report DIR"),
+        "{}",
+        text(&output.stderr)
+    );
 }
 
 #[test]

@@ -89,7 +89,7 @@ fn conditions_decide_the_exit_code() {
         &["before", "nowhere"],
         2,
         expect![[r#"
-            error: nowhere: there is no such file or folder; give the folder of a report
+            error: nowhere: no such file or folder; pass a report folder
         "#]],
     );
 }

@@ -3,7 +3,7 @@
 use bytes::{Buf, BufMut, Bytes};
 use trial_node::{ConnId, Time};
 
-use crate::order::{ControlCommand, FaultId};
+use crate::command::{ControlCommand, FaultId};
 
 /// An entry in a session file.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -9,7 +9,7 @@ use trial_wire::message::MessageError;
 use super::entry::{Checkpoint, Entry};
 use super::writer::Journal;
 use crate::cluster::Cluster;
-use crate::order::ControlCommand;
+use crate::command::ControlCommand;
 
 /// A fatal error while recording.
 #[derive(Debug)]

@@ -7,7 +7,7 @@ use super::entry::{Checkpoint, Entry, Outcome};
 use super::reader::{Session, SessionError};
 use super::writer::put;
 use super::{Journal, MAGIC, VERSION};
-use crate::order::{ControlCommand, FaultId};
+use crate::command::{ControlCommand, FaultId};
 
 fn order() -> impl Strategy<Value = ControlCommand> {
     prop_oneof![

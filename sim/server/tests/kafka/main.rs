@@ -30,7 +30,7 @@ use trial_wire::messages::{
     FetchResponse, MetadataRequest, MetadataResponse, ProduceRequest, ProduceResponse,
 };
 use trial_wire::{BatchBuilder, Batches, RequestKind, ResponseKind, StrBytes, TopicName};
-use trial_world::{HostControl, HostId, HostSpec, Ignore, MachineProfile, World, WorldConfig};
+use trial_world::{Engine, HostControl, HostId, HostSpec, Ignore, MachineProfile, World, WorldConfig};
 
 /// A three-broker cluster with no observer.
 struct TestCluster {

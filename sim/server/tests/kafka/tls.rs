@@ -121,8 +121,8 @@ fn client_certificate_is_required_and_identifies_the_client() {
     assert_eq!(
         tally.refused.keys().map(String::as_str).collect::<Vec<_>>(),
         [
-            "TLS: the client sent plaintext; set its security.protocol to SSL (or SASL_SSL)",
-            "TLS: the client did not present the required certificate"
+            "TLS: the client did not present the required certificate",
+            "TLS: the client sent plaintext; set its security.protocol to SSL (or SASL_SSL)"
         ]
     );
 }

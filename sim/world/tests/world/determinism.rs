@@ -4,8 +4,8 @@ use std::ops::ControlFlow;
 
 use trial_node::{Disk as _, Span, Time};
 use trial_world::{
-    DiskProfile, HostControl, HostId, Ignore, Latency, Lifecycle, LinkProfile, MachineProfile, Observer,
-    RunEnd, Step, Wire, World, WorldConfig, diff_checkpoints, diff_events,
+    DiskProfile, Engine, HostControl, HostId, Ignore, Latency, Lifecycle, LinkProfile, MachineProfile,
+    Observer, RunEnd, Step, Wire, World, WorldConfig, diff_checkpoints, diff_events,
 };
 
 use crate::probe::{Config, Do, Probe, at, log, run, spec};

@@ -2,7 +2,7 @@
 
 use trial_node::{Signal, Span};
 use trial_world::{
-    HostControl, HostState, Ignore, Latency, LinkProfile, MachineProfile, WorldConfig, WorldError,
+    Engine, HostControl, HostState, Ignore, Latency, LinkProfile, MachineProfile, WorldConfig, WorldError,
 };
 
 use crate::probe::{Config, Do, at, log, pair, pair_with, run, spec};

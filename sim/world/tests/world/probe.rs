@@ -6,7 +6,9 @@ use trial_node::{
 };
 use trial_wire::messages::{DeleteGroupsRequest, DeleteGroupsResponse, GroupId};
 use trial_wire::{RequestKind, ResponseKind, StrBytes};
-use trial_world::{HostControl, HostId, HostSpec, Ignore, MachineProfile, RunEnd, World, WorldConfig};
+use trial_world::{
+    Engine, HostControl, HostId, HostSpec, Ignore, MachineProfile, RunEnd, World, WorldConfig,
+};
 
 /// An action in a probe's script.
 #[derive(Clone, Copy, Debug)]
