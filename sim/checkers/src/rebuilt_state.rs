@@ -33,7 +33,7 @@ impl State {
     /// Captures the state of `log`, leaving out producers that may or may not have been dropped. These are
     /// expired producers, which the broker only removes periodically (old timestamps expire a producer from
     /// its first record), and producers whose records all precede the log start, which recovery never reads.
-    fn of(log: &UnifiedLog, now: Now) -> State {
+    fn of(log: &UnifiedLog, now: Now, cleaned_to: Offset) -> State {
         let forgotten = now.wall_ms.saturating_sub(log.config().producer_id_expiration_ms);
         let mut state = State {
             ends: (log.log_start_offset(), log.log_end_offset()),
@@ -54,8 +54,8 @@ impl State {
         });
         log.open_transactions(&mut |open| state.open.push(open));
         log.aborted_transactions(log.log_start_offset(), log.log_end_offset(), &mut |aborted| {
-            // Compaction removes aborted records, so a rebuilt index may find a later first offset.
-            let first_offset = if log.config().compact { Offset::ZERO } else { aborted.first_offset };
+            // Below `cleaned_to` compaction has removed aborted records, which a rebuilt index cannot know of.
+            let first_offset = aborted.first_offset.max(cleaned_to);
             state.aborted.push(AbortedTransactionView { first_offset, ..aborted });
         });
         let mut next = log.latest_epoch();
@@ -115,7 +115,9 @@ pub(crate) fn check(now: Now, node: NodeId, live: &UnifiedLog, disk: &mut dyn Di
     let folder = live.folder();
     let evidence = match UnifiedLog::open(disk, folder, options, now.wall_ms) {
         Err(error) => vec![error.to_string()],
-        Ok((again, _)) => State::of(live, now).differences(&State::of(&again, now)),
+        Ok((again, _)) => {
+            State::of(live, now, live.cleaned_to()).differences(&State::of(&again, now, live.cleaned_to()))
+        }
     };
     if !evidence.is_empty() {
         let mut lines =

@@ -115,7 +115,10 @@ impl ClientProperty for ExactlyOnce {
             for ((slot, offset), input) in inputs(pipeline, history) {
                 let (tp, partition) = history.partition(slot);
                 // Compaction or retention may remove an input after it was processed.
-                let may_have_existed = input.exists || partition.removable.has(offset);
+                let transaction = || history.transaction_of(history.sent(partition.value(offset)?)?);
+                let may_have_existed = input.exists
+                    || (partition.removable.has(offset)
+                        && transaction().is_none_or(|t| t.state != State::Aborted));
                 let end = committed(pipeline, history, tp);
                 let what = match (pipeline.promise, input.outputs) {
                     (_, outputs) if !may_have_existed && outputs > 0 => {

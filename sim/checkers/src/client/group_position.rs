@@ -41,7 +41,9 @@ pub(crate) struct GroupPosition {
     /// time of assignment.
     begins: BTreeMap<(u32, TopicPartition), (StrBytes, Committed)>,
     /// The furthest position set by `auto.offset.reset`. A consumer may commit it without having read that far.
-    reset_to: BTreeMap<TopicPartition, Offset>,
+    reset_to: BTreeMap<(StrBytes, TopicPartition), Offset>,
+    /// The group of each consumer that has had an assignment.
+    groups: BTreeMap<u32, StrBytes>,
 }
 
 impl ClientProperty for GroupPosition {
@@ -70,7 +72,8 @@ impl ClientProperty for GroupPosition {
                 let Some((group, committed @ Committed { acked: Some(acked), .. })) =
                     begins.filter(|_| *from == Offset::UNKNOWN)
                 else {
-                    let furthest = self.reset_to.entry(tp.clone()).or_insert(*to);
+                    let Some(group) = self.groups.get(consumer) else { return };
+                    let furthest = self.reset_to.entry((group.clone(), tp.clone())).or_insert(*to);
                     *furthest = (*furthest).max(*to);
                     return;
                 };
@@ -78,7 +81,9 @@ impl ClientProperty for GroupPosition {
                 let read_to = history.partition(slot).1.read_to;
                 let why = if *to < least {
                     format!("a commit of offset {acked} had been acknowledged")
-                } else if *to > read_to && self.reset_to.get(tp).is_none_or(|reset| to > reset) {
+                } else if *to > read_to
+                    && self.reset_to.get(&(group.clone(), tp.clone())).is_none_or(|reset| to > reset)
+                {
                     format!("no consumer has read past offset {read_to}")
                 } else {
                     return;
@@ -98,6 +103,7 @@ impl GroupPosition {
     fn group_event(&mut self, event: &GroupEvent) {
         match event {
             GroupEvent::Assigned { consumer, group, partitions, .. } => {
+                self.groups.insert(*consumer, group.clone());
                 for tp in partitions {
                     let key = (group.clone(), tp.clone());
                     let committed = self.committed.get(&key).copied().unwrap_or_default();

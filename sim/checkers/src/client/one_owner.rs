@@ -24,8 +24,8 @@ pub(crate) struct OneOwner {
 
 struct Claim {
     epoch: i32,
-    /// True once the partition was claimed in another epoch. A group that empties starts counting again, so
-    /// a later claim with the same number belongs to a different epoch.
+    /// True once the partition was claimed in a later epoch. A group that is deleted, or recreated under the
+    /// other protocol, starts counting again, and clients cannot see that. So the number may come up again.
     superseded: bool,
 }
 
@@ -115,7 +115,7 @@ impl OneOwner {
                 )],
             );
         }
-        owners.values_mut().for_each(|claim| claim.superseded |= claim.epoch != epoch);
+        owners.values_mut().for_each(|claim| claim.superseded |= claim.epoch < epoch);
         owners.insert(consumer, Claim { epoch, superseded: false });
     }
 }

@@ -16,7 +16,8 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 pub(crate) struct ProducerOrder {
     /// The last sequence read, indexed by consumer, partition slot and process.
     last: Vec<Vec<Vec<Option<u64>>>>,
-    /// The processes of each producer. Each gets its own producer id, and Kafka orders records only within one.
+    /// The processes of each producer. Kafka orders records only within one producer id, and a restart
+    /// without a transactional id gets a new one.
     producers: Vec<Processes>,
     process_count: u32,
 }
@@ -37,7 +38,7 @@ impl ClientProperty for ProducerOrder {
     fn event(
         &mut self,
         &ObservedEvent { at, event, slot, sent }: &ObservedEvent<'_>,
-        _: &History,
+        history: &History,
         out: &mut Findings,
     ) {
         match event {
@@ -46,8 +47,13 @@ impl ClientProperty for ProducerOrder {
                 if !sent.is_some_and(|s| s.idempotent) {
                     return;
                 }
+                // A transactional id keeps its order across restarts, because the new process fences the old.
+                let transactional = sent.is_some_and(|sent| history.transaction_of(sent).is_some());
                 let starts = &get_or_grow(&mut self.producers, producer).starts;
-                let Some(&(_, process)) = starts.iter().rfind(|(first, _)| *first <= sequence) else {
+                let Some(&(_, process)) = starts
+                    .iter()
+                    .rfind(|(first, _)| *first <= sequence && (!transactional || *first == starts[0].0))
+                else {
                     return;
                 };
                 let of_consumer = get_or_grow(&mut self.last, consumer);

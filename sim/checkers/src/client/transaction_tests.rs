@@ -407,8 +407,16 @@ fn detects_a_group_resuming_at_the_wrong_offset() {
     fires("group-position", &passes(&acked, 7), &[], &goes_on(7));
     // Retention moved a consumer to offset 7, which it may then commit.
     let reset = ClientEvent::PositionReset { consumer: 0, tp: tp(0), from: Offset(0), to: Offset(7) };
-    holds("group-position", &with(vec![reset.clone()], &passes(&acked, 7)), &[]);
-    fires("group-position", &with(vec![reset], &passes(&acked, 8)), &[], &goes_on(8));
+    holds("group-position", &with(vec![assigned(0, 1), reset.clone()], &passes(&acked, 7)), &[]);
+    fires("group-position", &with(vec![assigned(0, 1), reset.clone()], &passes(&acked, 8)), &[], &goes_on(8));
+    let other =
+        GroupEvent::Assigned { consumer: 0, group: "other".into(), epoch: 1, partitions: vec![tp(0)] };
+    fires(
+        "group-position",
+        &with(vec![ClientEvent::Group(other), reset], &passes(&acked, 7)),
+        &[],
+        &goes_on(7),
+    );
     // The consumer crashed before it learned the outcome.
     let died = ClientEvent::ClientStarted { consumers: true, first: 0, count: 1 };
     holds("group-position", &passes(&died, 0), &[]);
@@ -417,4 +425,64 @@ fn detects_a_group_resuming_at_the_wrong_offset() {
 #[test]
 fn a_group_that_starts_again_may_reuse_an_epoch() {
     holds("one-owner", &[assigned(0, 1), assigned(1, 2), revoked(1), assigned(1, 1)], &[]);
+    // A zombie's late claim from an older epoch excuses nothing.
+    let what =
+        "lists-0 was assigned to consumer 1 in epoch 2 of group billing; consumer 0 has it in the same epoch";
+    fires("one-owner", &[assigned(0, 2), assigned(2, 1), assigned(1, 2)], &[], what);
+}
+
+#[test]
+fn a_transactional_producer_keeps_its_order_across_restarts() {
+    let restart = ClientEvent::ClientStarted { consumers: false, first: 0, count: 1 };
+    let history = [
+        begun(0, 0, None),
+        sent(0, 0, Content::Plain),
+        restart,
+        begun(0, 1, None),
+        sent(0, 1, Content::Plain),
+        polled(0, 0, 0, 0, 1),
+        polled(0, 0, 1, 0, 0),
+    ];
+    fires(
+        "producer-order",
+        &history,
+        &[],
+        "consumer 0 read record 0 of producer 0 at lists-0 offset 1, after its record 1",
+    );
+}
+
+#[test]
+fn a_processed_input_may_be_compacted_away_unless_it_was_aborted() {
+    for (outcome, compacted, violations) in [
+        (TransactionOutcome::Committed, true, 0),
+        (TransactionOutcome::Committed, false, 1),
+        (TransactionOutcome::Aborted, true, 1),
+    ] {
+        let lists = TopicName("lists".into());
+        let pipeline = Pipeline {
+            group: "billing".to_owned(),
+            from: lists.clone(),
+            to: lists,
+            promise: Promise::AtMostOnce,
+        };
+        let mut checkers = only("exactly-once");
+        checkers.describe(Load { pipelines: vec![pipeline], ..Load::default() });
+        let output = sent(8, 0, Content::Copy { source: tp(0), offset: Offset(0) });
+        for event in [
+            begun(7, 0, None),
+            sent(7, 0, Content::Plain),
+            ended(7, 0, outcome),
+            polled(0, 0, 0, 7, 0),
+            output,
+        ] {
+            checkers.client_event(Time(1), &event);
+        }
+        let (_, removable) = checkers.history.removable_for(&tp(0), Default::default()).unwrap();
+        removable.superseded.extend(compacted.then_some(Offset(0)));
+        checkers.audit(AUDITOR);
+        checkers.client_event(Time(2), &polled(AUDITOR, 1, 0, 8, 0));
+        [0, 1].into_iter().for_each(|partition| checkers.audited(tp(partition)));
+        checkers.finish(Time(3), &[]);
+        assert_eq!(checkers.violations().len(), violations, "{:?}", evidence(&checkers));
+    }
 }
