@@ -135,9 +135,10 @@ impl<T> FaultPlan<T> {
                 }));
             }
         }
-        // Stable; a restart without a pause is injected and healed at one instant, in that order.
+        // Stable; a fault without a duration is injected and healed at one instant, in that order.
         moments.sort_by_key(|m| {
-            let instant_heal = m.what == FaultAction::Heal && self.entries[m.entry].lasts.is_none();
+            let instant_heal = m.what == FaultAction::Heal
+                && self.entries[m.entry].lasts.is_none_or(|lasts| lasts == Span::ZERO);
             (m.at, if instant_heal { FaultAction::Inject } else { m.what })
         });
         moments

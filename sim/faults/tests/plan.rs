@@ -204,3 +204,10 @@ fn every_single_target_is_visited() {
     plan.entries[4].fault.for_each_target(&mut |target| seen.push(target.to_string()));
     assert_eq!(seen, ["leader of orders-0", "all clients", "followers of orders-0"]);
 }
+
+#[test]
+fn a_fault_that_lasts_no_time_heals_after_it_is_injected() {
+    let plan: FaultPlan = toml::from_str("[[fault]]\nat = '1s'\nkill = 'broker-1'\nfor = '0s'").unwrap();
+    let actions: Vec<_> = plan.schedule().iter().map(|moment| moment.what).collect();
+    assert_eq!(actions, [FaultAction::Inject, FaultAction::Heal]);
+}
