@@ -22,7 +22,9 @@ impl Terms {
 
 /// Describes the worst interval of a burst or ramp, which percentiles over the whole run would hide.
 pub(crate) fn peak(run: &BenchRun) -> Option<String> {
-    let measured = || run.loads.iter().flat_map(|load| &load.series).filter(|interval| interval.measured);
+    // Only flags describe bursts and ramps, and flags describe one load.
+    let [load] = &run.loads[..] else { return None };
+    let measured = || load.series.iter().filter(|interval| interval.measured);
     let median = |interval: &BenchInterval| interval.produce_p50_ns;
     let calm = measured().find_map(median)?;
     let worst = measured().max_by_key(|interval| median(interval))?;
@@ -105,7 +107,7 @@ pub(crate) fn best_of(runs: &[BenchRun], terms: Terms) -> (Option<usize>, String
         candidates.iter().max_by_key(|(_, run)| acked(run))
     };
     let Some((place, run)) = best else {
-        return (None, "The load was too high for every value.".to_owned());
+        return (None, "The load was too high for every value that waits for acknowledgements.".to_owned());
     };
     let what = if at_a_rate {
         latencies_of(run, terms)
@@ -128,7 +130,9 @@ pub(crate) fn best_codec(runs: &[BenchRun]) -> (Option<usize>, String) {
     let sent = |run: &BenchRun| run.loads.iter().map(|load| load.batch_bytes).sum::<u64>();
     let per_s = |run: &BenchRun| acked_per_1000_s(run, bytes(run)) / 1_000;
     let percent = |run: &BenchRun| (u128::from(sent(run)) * 100 / u128::from(bytes(run).max(1))) as u64;
-    let fastest = runs.iter().map(per_s).max().unwrap_or(0);
+    // On a fast network no codec keeps up with `none`, so the bar is set by those that shrink the data.
+    let shrinks = |run: &&BenchRun| sent(run) < bytes(run);
+    let fastest = runs.iter().filter(shrinks).map(per_s).max().or(runs.iter().map(per_s).max()).unwrap_or(0);
     let fast_enough = runs.iter().enumerate().filter(|(_, run)| {
         bytes(run) > 0 && (!at_a_rate || was_reached(run)) && per_s(run) * 10 >= fastest * 8
     });
@@ -149,6 +153,9 @@ pub(crate) fn best_codec(runs: &[BenchRun]) -> (Option<usize>, String) {
             percent(smallest),
             bytes_rate(per_s(smallest))
         );
+    }
+    if let Some(none) = runs.iter().find(|run| run.name == "none" && !at_a_rate && per_s(run) > per_s(best)) {
+        answer += &format!("; uncompressed reaches {}", bytes_rate(per_s(none)));
     }
     (Some(place), answer + ".")
 }

@@ -75,7 +75,8 @@ impl HighestRate {
                 let run = &self.runs[best];
                 let bytes: u64 = run.loads.iter().map(|load| acked_per_1000_s(run, load.acked_bytes)).sum();
                 let (rate, bytes) = (rate_name(found), bytes_rate(bytes / 1_000));
-                let mut answer = format!("{} sustains {rate} ({bytes}){bound}", terms.target);
+                let at_least = if interrupted { "at least " } else { "" };
+                let mut answer = format!("{} sustains {at_least}{rate} ({bytes}){bound}", terms.target);
                 answer.extend(limit(&self.runs[0]).map(|resource| format!("; the limit is {resource}")));
                 let half = self.half.as_ref().filter(|half| was_reached(half));
                 answer.extend(half.map(|half| format!("; at half that rate, {}", latencies_of(half, terms))));
@@ -112,4 +113,39 @@ fn limit(run: &BenchRun) -> Option<String> {
     });
     let (permille, what) = parts.max()?;
     (permille >= BUSY).then(|| format!("the brokers' {what}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_reports::{LoadResult, RunState};
+
+    use super::*;
+
+    /// One second at `rate` records per second, each of which takes `rate` ms.
+    fn run(rate: u64) -> BenchRun {
+        let mut load = LoadResult { acked_records: rate, ..LoadResult::default() };
+        load.produce.record_n(rate * 1_000_000, rate);
+        BenchRun {
+            name: String::new(),
+            state: RunState::Sustained,
+            warmup_ns: 0,
+            measured_ns: 1_000_000_000,
+            loads: vec![load],
+            client_cpu_ns: None,
+            machines: Vec::new(),
+        }
+    }
+
+    #[test]
+    fn a_latency_bound_limits_the_rate_even_with_few_samples() {
+        let mut search = HighestRate::new(Stage::default(), Some(Span::from_millis(300)), run(900));
+        while let Some(stage) = search.next_stage() {
+            let [Pace::Steady(rate)] = &stage.paces[..] else { panic!("{stage:?}") };
+            search.record(run(rate.records / 1_000));
+        }
+        let answer = search.answer(Terms::KAFKA, false);
+        let found = answer.runs[answer.best.unwrap()].loads[0].acked_records;
+        assert!((285..=300).contains(&found), "{}", answer.answer);
+        assert_eq!(answer.runs.last().unwrap().loads[0].acked_records, found / 2);
+    }
 }

@@ -16,7 +16,7 @@ use crate::steady;
 
 /// Time allowed for a stage's clients to stop.
 const STOP_TIMEOUT: Span = Span::from_secs(20);
-/// A warm-up without a single acknowledgement in this time has failed.
+/// A stage without a single acknowledgement in this time has failed.
 const SILENCE_MAX: Span = Span::from_secs(15);
 
 /// The reason a benchmark cannot continue.
@@ -202,6 +202,17 @@ impl<E: Engine<Member>> Session<E> {
         self.run_stage(stage, Span::ZERO, End::Read { most }, progress)
     }
 
+    /// Returns true if the stage has had no acknowledgement yet, and fails once that has lasted too long.
+    fn check_silence(&self, begun: Time, series: &[Vec<BenchInterval>]) -> Result<bool, SessionError> {
+        let silent = series.iter().flatten().all(|interval| interval.acked_records == 0);
+        if silent && self.engine.now().since(begun) >= SILENCE_MAX {
+            let last_error = self.meter.client_errors().last();
+            let last_error = last_error.map_or(String::new(), |what| format!(" (last client error: {what})"));
+            return Err(SessionError::Silent { waited: SILENCE_MAX, last_error });
+        }
+        Ok(silent)
+    }
+
     fn run_stage(
         &mut self,
         stage: &Stage,
@@ -223,13 +234,7 @@ impl<E: Engine<Member>> Session<E> {
             let read = |load: &Load| stage.consumes && !load.groups.is_empty();
             steady =
                 series.iter().zip(&self.loads).all(|(series, load)| steady::is_steady(series, read(load)));
-            silent = series.iter().flatten().all(|interval| interval.acked_records == 0);
-            if silent && self.engine.now().since(begun) >= SILENCE_MAX {
-                let last_error = self.meter.client_errors().last();
-                let last_error =
-                    last_error.map_or(String::new(), |what| format!(" (last client error: {what})"));
-                return Err(SessionError::Silent { waited: SILENCE_MAX, last_error });
-            }
+            silent = self.check_silence(begun, &series)?;
         }
         let (from, first) = (self.engine.now(), series.first().map_or(0, Vec::len));
         let (cpu_before, work_before) = (progress.cpu_ns(), self.work());
@@ -241,6 +246,7 @@ impl<E: Engine<Member>> Session<E> {
         while self.engine.now() < latest && !progress.is_interrupted() {
             let left = latest.since(self.engine.now());
             self.interval(stage, Phase::Measured { left }, &mut series, progress)?;
+            self.check_silence(begun, &series)?;
             if matches!(end, End::Read { .. }) && series.iter().all(|load| has_caught_up(load)) {
                 break;
             }
@@ -452,15 +458,18 @@ impl<E: Engine<Member>> Session<E> {
         if clients.is_empty() {
             return Ok(());
         }
-        let names = clients.iter().map(|client| self.engine.name(client.host).to_owned()).collect();
+        let hosts =
+            Hosts::new(clients.iter().map(|client| self.engine.name(client.host).to_owned()).collect());
         // Applying only the first half of a restart acts as SIGTERM.
-        self.engine.apply(&Fault::Restart(Hosts::new(names)), &mut self.meter)?;
+        self.engine.apply(&Fault::Restart(hosts.clone()), &mut self.meter)?;
         let deadline = self.engine.now() + STOP_TIMEOUT;
         while clients.iter().any(|client| self.engine.node(client.host).is_some())
             && self.engine.now() < deadline
         {
             self.engine.run_until(self.engine.now() + Span::from_millis(20), &mut self.meter)?;
         }
+        // A client that is still draining its buffer would distort the next stage.
+        self.engine.apply(&Fault::Kill(hosts), &mut self.meter)?;
         Ok(())
     }
 

@@ -129,7 +129,7 @@ pub enum RunState {
 }
 
 /// The results of one workload.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct LoadResult {
     /// The workload's name; its topic's name by default.
     pub name: String,

@@ -74,9 +74,7 @@ pub fn report_folder(folder: &Path) -> Result<Vec<PathBuf>> {
     let is_missing = |folder: &&Path| !folder.as_os_str().is_empty() && !folder.exists();
     let missing = folder.ancestors().take_while(is_missing).map(Path::to_owned).collect();
     std::fs::create_dir_all(folder).map_err(unwritable)?;
-    let probe = folder.join(".trial-write-probe");
-    std::fs::write(&probe, b"").map_err(unwritable)?;
-    std::fs::remove_file(&probe).map_err(unwritable)?;
+    tempfile::tempfile_in(folder).map_err(unwritable)?;
     Ok(missing)
 }
 

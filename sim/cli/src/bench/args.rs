@@ -44,7 +44,7 @@ pub struct Bench {
     /// Machine profile for the simulated brokers.
     #[arg(long, value_name = "NAME", conflicts_with = "bootstrap", help_heading = "Target")]
     pub machine: Option<String>,
-    /// Number of brokers to simulate or serve.
+    /// Number of brokers to simulate or serve. A scenario file sets its own.
     #[arg(long, default_value_t = 3, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=99), help_heading = "Target")]
     pub brokers: u32,
     /// Set a config on the simulated or served brokers. Can be repeated.

@@ -45,9 +45,8 @@ pub fn bench(bench: &Bench) -> Result<bool> {
     let mut plan = Plan::new(bench)?;
     if let Some(folder) = report_folder(bench) {
         // Find out now that the report cannot be written, but leave no empty folder if the run fails.
-        for created in input::report_folder(&folder)? {
-            std::fs::remove_dir(created).ok();
-        }
+        let mut existing = folder.ancestors().filter(|folder| folder.exists());
+        input::report_folder(existing.next().unwrap_or(Path::new(".")))?;
     }
     let record = if let Some(address) = &bench.rabbitmq {
         rabbitmq::measure(bench, &plan, address)?

@@ -19,6 +19,8 @@ use crate::out::complain;
 
 /// The default value size.
 const VALUE_BYTES: u32 = 1_024;
+/// The largest backlog that an OpenMessaging workload may ask of a simulated cluster, in bytes.
+const SIMULATED_BACKLOG_MAX: u64 = 2 << 30;
 /// The period and length of bursts.
 const BURSTS: (Span, Span) = (Span::from_secs(10), Span::from_secs(1));
 
@@ -63,7 +65,9 @@ impl Plan {
                 )?;
                 Plan::of_openmessaging(bench, workload, driver.first().map(PathBuf::as_path))?
             }
-            _ => bail!("expected one scenario file (.toml), or a workload file and a driver file (.yaml)"),
+            _ => bail!(
+                "expected a scenario (.toml), or an OpenMessaging workload (.yaml) with an optional driver file"
+            ),
         };
         // These flags apply however the load was described.
         for load in &mut plan.loads {
@@ -112,7 +116,7 @@ impl Plan {
         let (mut loads, contents) = scenario::loads(&scenario, values).with_context(|| named.to_owned())?;
         let count = loads.len() as u64;
         for load in &mut loads {
-            if !bench.is_real() {
+            if !bench.is_real() && bench.backlog.is_none() {
                 for topic in &mut load.topics {
                     let given = std::mem::replace(&mut topic.config, short_retention());
                     topic.config.extend(given);
@@ -143,8 +147,15 @@ impl Plan {
     fn of_openmessaging(bench: &Bench, workload: &Path, driver: Option<&Path>) -> Result<Plan> {
         let described = Openmessaging::read(workload, driver)?;
         let real = bench.is_real();
+        let backlog = described.backlog.filter(|_| bench.rate.is_none()).map(|backlog| backlog.bytes);
+        ensure!(
+            real || bench.backlog.is_some() || backlog.is_none_or(|bytes| bytes <= SIMULATED_BACKLOG_MAX),
+            "{}: a simulated cluster holds its backlog in memory, 2 GiB at most; shorten it, as in --rate 100k/s --backlog 10s, or use --bootstrap",
+            workload.display()
+        );
+        let keeps = real || bench.backlog.is_some() || backlog.is_some();
         let topic = |(name, partitions): &(String, u32)| {
-            let mut config = if real { Properties::new() } else { short_retention() };
+            let mut config = if keeps { Properties::new() } else { short_retention() };
             config.extend(described.topic_config.clone());
             config.extend(described.real_topic_config.clone().into_iter().filter(|_| real));
             let replicas = described.replication_factor.map_or(3.min(bench.brokers), u32::from);
@@ -254,7 +265,7 @@ impl Plan {
                 load.pace == Pace::Unlimited || matches!(self.question, Question::HighestRate { .. });
             ensure!(
                 !(no_acks && unthrottled),
-                "acks=0 needs a fixed --rate: without acknowledgements nothing shows when the cluster is full; use --acks 1 to find the highest rate"
+                "acks=0 needs a fixed --rate, and no --max or --p99: without acknowledgements nothing shows when the cluster is full; use --acks 1 to find the highest rate"
             );
         }
         Ok(())

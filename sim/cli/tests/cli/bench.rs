@@ -91,7 +91,12 @@ fn invalid_arguments_fail_fast() {
     std::fs::write(folder.join("empty.txt"), "\n\n").expect("the write succeeds");
     std::fs::write(folder.join("bad.yaml"), "topics: 1\npartitionsPerTopik: 2\n")
         .expect("the write succeeds");
-    let cases: [(&[&str], &str); 11] = [
+    let cases: [(&[&str], &str); 13] = [
+        (&["leader-crash", "--replication-factor", "4"], "replication_factor = 4"),
+        (
+            &["--rate", "10/s", "--burst", "20/s", "--topic-config", "cleanup.policy=compact"],
+            "INVALID_RECORD",
+        ),
         (&["--acks", "0"], "acks=0 needs a fixed --rate"),
         (&["--sweep", "acks=0,1"], "acks=0 needs a fixed --rate"),
         (&["--rate", "fast"], "is not a rate"),
@@ -152,8 +157,10 @@ fn acks_0_is_neither_called_acknowledged_nor_ranked() {
 }
 
 #[test]
-fn flags_override_the_topics_of_a_file() {
-    let arguments = ["leader-crash", "--replication-factor", "4"];
-    let output = bench(&folder("bench-override"), &arguments);
-    assert!(text(&output.stderr).contains("replication_factor = 4"), "{output:?}");
+fn served_brokers_follow_the_flags() {
+    let arguments = [&SMALL[..], &["--serve", "--brokers", "2", "--rate", "100/s", "--json"]].concat();
+    let output = bench(&folder("bench-served"), &arguments);
+    let record: BenchRecord = serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"));
+    assert_eq!((record.target.kind, record.target.brokers), (TargetKind::Served, 2));
+    assert!(record.runs[0].loads[0].groups[0].read_records > 0);
 }

@@ -180,7 +180,7 @@ fn ctrl_c_reports_what_was_measured_and_cleans_up() {
     let mut command = trial_in(&folder);
     command.arg("bench").args(&SMALL[..10]).args([
         "--duration",
-        "1h",
+        "2m",
         "--warmup",
         "1ms",
         "--json",
