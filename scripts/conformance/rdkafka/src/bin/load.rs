@@ -2,10 +2,12 @@
 //!
 //! Arguments: bootstrap servers, topic, and one of
 //! `produce SIZE RECORDS` (MB/s, acks=all), `consume SIZE RECORDS` (MB/s), `sync SIZE RECORDS` (median round trip in µs,
-//! sending one record at a time with acks=all).
+//! sending one record at a time with acks=all), `paced SIZE RATE` (median µs from the intended send time to the
+//! acknowledgement, at RATE records per second on an existing topic).
 
 use std::collections::BTreeSet;
 use std::error::Error;
+use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
@@ -15,16 +17,17 @@ use rdkafka::consumer::{BaseConsumer, Consumer};
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::message::Message;
 use rdkafka::producer::{
-    BaseRecord, DefaultProducerContext, FutureProducer, FutureRecord, Producer, ThreadedProducer,
+    BaseRecord, DefaultProducerContext, DeliveryResult, FutureProducer, FutureRecord, Producer,
+    ProducerContext, ThreadedProducer,
 };
-use rdkafka::{Offset, TopicPartitionList};
+use rdkafka::{ClientContext, Offset, TopicPartitionList};
 
 const PARTITIONS: i32 = 6;
 
 fn main() -> Result<(), Box<dyn Error>> {
     let args: Vec<String> = std::env::args().skip(1).collect();
     let [servers, topic, what, size, records] = args.as_slice() else {
-        return Err("arguments: SERVERS TOPIC produce|consume|sync SIZE RECORDS".into());
+        return Err("arguments: SERVERS TOPIC produce|consume|sync|paced SIZE RECORDS".into());
     };
     let (size, records): (usize, usize) = (size.parse()?, records.parse()?);
     let mut config = ClientConfig::new();
@@ -83,10 +86,42 @@ fn main() -> Result<(), Box<dyn Error>> {
             println!("{}", times[times.len() / 2]);
             return Ok(());
         }
-        other => return Err(format!("{other}: produce, consume or sync").into()),
+        "paced" => {
+            config.set("linger.ms", "5").set("batch.size", "1000000").set("enable.idempotence", "true");
+            let producer: ThreadedProducer<Latencies> =
+                config.set("socket.nagle.disable", "true").create_with_context(Latencies::default())?;
+            let (payload, start) = (vec![b'x'; size], Instant::now());
+            for n in 0..records * 10 {
+                let intended = start + Duration::from_secs_f64(n as f64 / records as f64);
+                std::thread::sleep(intended.saturating_duration_since(Instant::now()));
+                let record = BaseRecord::<(), [u8], _>::with_opaque_to(topic, Box::new(intended));
+                producer.send(record.payload(&payload)).map_err(|(error, _)| error)?;
+            }
+            producer.flush(Duration::from_secs(30))?;
+            // The first three seconds are the warm-up.
+            let mut times = producer.context().0.lock().unwrap().split_off(records * 3);
+            times.sort_unstable();
+            println!("{}", times[times.len() / 2].as_micros());
+            return Ok(());
+        }
+        other => return Err(format!("{other}: produce, consume, sync or paced").into()),
     }
     println!("{:.1}", (size * records) as f64 / 1e6 / began.elapsed().as_secs_f64());
     Ok(())
+}
+
+#[derive(Default)]
+struct Latencies(Mutex<Vec<Duration>>);
+
+impl ClientContext for Latencies {}
+
+impl ProducerContext for Latencies {
+    type DeliveryOpaque = Box<Instant>;
+
+    fn delivery(&self, result: &DeliveryResult<'_>, intended: Box<Instant>) {
+        assert!(result.is_ok(), "a record failed");
+        self.0.lock().unwrap().push(intended.elapsed());
+    }
 }
 
 fn send(
