@@ -43,7 +43,7 @@ impl BrokerConfig {
             Some(host) => Ok(Endpoint::new(host.clone(), BROKER_PORT)),
             None => Err(OpenError::Config {
                 key: "controller.quorum.voters".to_owned(),
-                what: format!("node {} is not among them; a combined node has to be", self.node_id),
+                what: format!("node {} is missing; every combined node must be a voter", self.node_id),
             }),
         }
     }

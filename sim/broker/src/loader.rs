@@ -46,7 +46,7 @@ enum LoadError {
     Record { offset: i64, source: trial_metadata::RecordError },
     #[error("metadata log at offset {offset}: {source}")]
     Replay { offset: i64, source: trial_metadata::ReplayError },
-    #[error("metadata log at offset {offset}: a record without a value")]
+    #[error("metadata log at offset {offset}: a record has no value")]
     NoValue { offset: i64 },
 }
 

@@ -73,7 +73,7 @@ pub enum Output {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AppendError {
     /// This node is not the leader of the given epoch.
-    #[error("not the leader of epoch {epoch}; the epoch is {current} and its leader {leader:?}")]
+    #[error("this node does not lead epoch {epoch}; the current epoch is {current}, led by {leader:?}")]
     NotLeader {
         /// The epoch that the caller believes it leads.
         epoch: LeaderEpoch,
@@ -83,7 +83,7 @@ pub enum AppendError {
         leader: Option<NodeId>,
     },
     /// The records must be written atomically but do not fit in one batch.
-    #[error("{size} bytes of records exceed a batch's {max}")]
+    #[error("{size} bytes of records exceed the batch limit of {max}")]
     TooLarge {
         /// The records' size in bytes.
         size: usize,
@@ -107,7 +107,7 @@ pub enum SnapshotError {
         latest: OffsetAndEpoch,
     },
     /// The snapshot is past the high watermark, or no batch of its epoch ends at its offset.
-    #[error("snapshot {id} is not a committed end of a batch in the log")]
+    #[error("snapshot {id} does not end at a committed batch boundary")]
     NotInLog {
         /// The snapshot.
         id: OffsetAndEpoch,

@@ -18,7 +18,7 @@ pub enum JaasError {
     #[error("write it as: <login module> required username=\"<name>\" password=\"<password>\";")]
     Form,
     /// The login module is not supported.
-    #[error("login module {0:?}: there are PlainLoginModule and ScramLoginModule")]
+    #[error("login module {0:?}: use PlainLoginModule or ScramLoginModule")]
     Module(String),
     /// An option is missing.
     #[error("option {0} is missing")]

@@ -1,4 +1,4 @@
-//! A simulated machine: its power and process state, clock, input queue and disk timing.
+//! A simulated machine: a host plus its input queue, network card and disk timing.
 
 use std::collections::VecDeque;
 
@@ -189,7 +189,7 @@ impl Machine {
         true
     }
 
-    /// Clears all process state except the inbox.
+    /// Cancels the timer and the unfinished step of a process that has ended.
     pub(crate) fn forget_process(&mut self) {
         self.deferred.clear();
         self.deferred_sizes.clear();

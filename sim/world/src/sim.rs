@@ -70,7 +70,7 @@ impl Sim {
         }
     }
 
-    /// Cuts a machine's power.
+    /// Silences the connections and drops the pending disk work of a machine that lost power.
     pub(crate) fn switch_off(&mut self, host: u32) {
         let machine = &mut self.machines[host as usize];
         machine.clear_device_backlog();

@@ -178,16 +178,6 @@ impl<N: Node> World<N> {
         self.configs[host.0 as usize] = Some(config);
     }
 
-    /// A host's resource usage so far.
-    pub fn work(&self, host: HostId) -> Work {
-        self.machine(host).work
-    }
-
-    /// A host's machine profile.
-    pub fn profile(&self, host: HostId) -> MachineProfile {
-        self.machine(host).profile
-    }
-
     fn machine(&self, host: HostId) -> &Machine {
         &self.sim.machines[host.0 as usize]
     }
@@ -202,7 +192,7 @@ impl<N: Node> Engine<N> for World<N> {
     }
 
     fn work(&self, host: HostId) -> Option<(Work, MachineProfile)> {
-        Some((World::work(self, host), self.profile(host)))
+        Some((self.machine(host).work, self.machine(host).profile))
     }
 
     fn add_host(&mut self, spec: HostSpec<N::Config>) -> HostId {

@@ -63,7 +63,9 @@ pub struct TopicImage {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ReplayError {
     /// The record refers to an unregistered broker or broker epoch.
-    #[error("record names broker {broker_id} with epoch {broker_epoch}, which is not registered")]
+    #[error(
+        "a metadata record refers to broker {broker_id} with epoch {broker_epoch}, which is not registered"
+    )]
     UnknownBroker {
         /// The broker.
         broker_id: NodeId,
@@ -71,37 +73,37 @@ pub enum ReplayError {
         broker_epoch: i64,
     },
     /// The record names a topic that does not exist.
-    #[error("record names topic id {topic_id}, which does not exist")]
+    #[error("a metadata record refers to topic id {topic_id}, which does not exist")]
     UnknownTopic {
         /// The topic.
         topic_id: Uuid,
     },
     /// The record names a partition that does not exist.
-    #[error("record names partition {} of topic id {}, which does not exist", id.partition, id.topic_id)]
+    #[error("a metadata record refers to partition {} of topic id {}, which does not exist", id.partition, id.topic_id)]
     UnknownPartition {
         /// The partition.
         id: TopicIdPartition,
     },
     /// The record creates a topic whose name or id is taken.
-    #[error("record creates topic {}, whose name or id is taken", name.as_str())]
+    #[error("a metadata record creates topic {}, whose name or id is taken", name.as_str())]
     DuplicateTopic {
         /// The topic's name.
         name: TopicName,
     },
     /// The record removes an ACL that does not exist.
-    #[error("record removes the ACL {id}, which does not exist")]
+    #[error("a metadata record removes the ACL {id}, which does not exist")]
     UnknownAcl {
         /// The ACL.
         id: Uuid,
     },
     /// The record removes a credential that does not exist.
-    #[error("record removes a credential of user {}, which does not exist", name.as_str())]
+    #[error("a metadata record removes a credential of user {}, which does not exist", name.as_str())]
     UnknownCredential {
         /// The user.
         name: StrBytes,
     },
     /// The record allocates producer ids that were already allocated.
-    #[error("record sets the next producer id to {next_producer_id}, which is not above {before}")]
+    #[error("a metadata record sets the next producer id to {next_producer_id}, which is not above {before}")]
     ProducerIds {
         /// The next producer id in the record.
         next_producer_id: ProducerId,

@@ -21,7 +21,7 @@ pub enum RecordError {
         source: ReadError,
     },
     /// The frame's version is not 1.
-    #[error("metadata record frame version {version}, only 1 is supported")]
+    #[error("a metadata record has frame version {version}; only 1 is supported")]
     Frame {
         /// The frame's version.
         version: u32,

@@ -152,7 +152,15 @@ impl<N: Node, F: Fabric> Engine<N> for Driver<N, F> {
             Fault::SlowDisk { .. } | Fault::FsyncStall(_) => Some("it does not model disk latency"),
             Fault::LinkBandwidth { .. } => Some("it does not model bandwidth"),
             Fault::Exec(_) => Some(Commands::REFUSED),
-            _ => F::refuses(fault),
+            Fault::Kill(_)
+            | Fault::PowerOff(_)
+            | Fault::Restart(_)
+            | Fault::Pause(_)
+            | Fault::Partition(_)
+            | Fault::LinkDelay { .. }
+            | Fault::ClockSkew { .. }
+            | Fault::TransferLeadership(_)
+            | Fault::Disk { .. } => F::refuses(fault),
         }
     }
 

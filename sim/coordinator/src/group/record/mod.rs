@@ -50,7 +50,7 @@ pub enum RecordError {
     #[error(transparent)]
     Malformed(#[from] ReadError),
     /// The value has an unsupported version.
-    #[error("a value of version {version} for key {key}")]
+    #[error("record type {key} has unsupported value version {version}")]
     Version {
         /// The record type from the key.
         key: i16,
