@@ -859,7 +859,7 @@ users = { alice = "secret" }"#;
             "\"min.insync.replicas\" = 2",
             "\"group.consumer.session.timeout.ms\" = 3000",
             expect![
-                "s.toml:5: cluster.config: config group.consumer.min.session.timeout.ms: 45000 must not be above group.consumer.session.timeout.ms, which is 3000: change one of them"
+                "s.toml:5: cluster.config: config group.consumer.min.session.timeout.ms: 45000 must not exceed group.consumer.session.timeout.ms (3000); change one of them"
             ],
         );
     }

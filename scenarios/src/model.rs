@@ -31,6 +31,8 @@ pub struct Scenario {
     pub warmup: Span,
     /// Time allowed for recovery after `duration` and the last fault. Defaults to 180 s, which outlasts
     /// `delivery.timeout.ms` (120 s), when producers give up on the last in-doubt record.
+    /// Raise it to 400 s if a classic group's coordinator may lose power during a rebalance: a lost JoinGroup
+    /// takes 305 s to time out.
     #[serde(default = "three_minutes", with = "quantity::span")]
     pub settle: Span,
     /// The brokers.

@@ -76,7 +76,7 @@ pub fn pending(state: &ClusterState<'_>) -> Vec<String> {
             pending.push(format!("{name} has no leader"));
         } else if p.replicas.iter().any(|id| !p.isr.contains(id) && !state.struck.contains(id)) {
             let why = offline(state, p.replicas.iter().filter(|id| !p.isr.contains(id)));
-            pending.push(format!("{name} has in-sync replicas {} of {}{why}", ids(p.isr), ids(p.replicas)));
+            pending.push(format!("{name} has ISR [{}] but replicas [{}]{why}", ids(p.isr), ids(p.replicas)));
         } else if let Some(leader) = state.brokers.iter().find(|b| b.node_id() == p.leader) {
             let leads = leader.replica(p.id).is_some_and(|r| r.leader && r.leader_epoch == p.leader_epoch);
             if !leads {

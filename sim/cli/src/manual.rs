@@ -15,7 +15,7 @@ use crate::out::say;
 
 #[derive(Debug, Subcommand)]
 pub enum Manual {
-    /// Write man pages into an existing folder.
+    /// Write man pages into a folder.
     Pages { folder: PathBuf },
     /// Print the completion script for a shell.
     Completions { shell: Shell },
@@ -36,7 +36,8 @@ pub enum Manual {
 pub fn manual(part: &Manual) -> Result<bool> {
     let mut command = Arguments::command().disable_help_subcommand(true);
     match part {
-        Manual::Pages { folder } => clap_mangen::generate_to(command, folder)
+        Manual::Pages { folder } => std::fs::create_dir_all(folder)
+            .and_then(|()| clap_mangen::generate_to(command, folder))
             .with_context(|| format!("cannot write man pages to {}", folder.display()))?,
         Manual::Completions { shell } => {
             let mut script = Vec::new();

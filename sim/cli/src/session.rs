@@ -1,4 +1,5 @@
-//! The session header and cluster adapter shared by `trial serve` and `trial replay`.
+//! Code shared by `trial serve` and `trial replay`: the header of a recording, and the adapter that lets the
+//! server drive a run.
 
 use anyhow::{Context, Result};
 use bytes::Bytes;

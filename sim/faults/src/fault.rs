@@ -1,7 +1,6 @@
 //! The faults that can be injected.
 //!
-//! To add one, add a variant to [`Fault`]. The compiler then asks for its timeline text here, its row in
-//! `syntax.rs`, and its effect in `sim/world/src/faults.rs`.
+//! To add one, add a variant to [`Fault`]. The compiler asks for the rest; see `docs/contributing.md`.
 
 use std::fmt;
 

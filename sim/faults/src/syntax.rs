@@ -174,6 +174,7 @@ faults! {
         write: Fault::ClockSkew { on, offset, ppm } => ClockSkewForm { on, offset, ppm },
     }
     /// A preferred leader election runs. With `{ quorum = "controller" }`, the quorum leader resigns.
+    /// Takes no `for`.
     TransferLeadership {
         transfer_leadership: LeadershipForm<T>,
         example: r#"{ partition = "orders-0" }"#,

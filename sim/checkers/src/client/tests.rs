@@ -310,13 +310,13 @@ fn liveness_reports_what_is_pending() {
     (one.quorum.is_leader, one.quorum.epoch) = (true, LeaderEpoch(1));
     assert_eq!(
         state(&one, 2),
-        ["orders-0 has in-sync replicas 1 of 1,2", "2 records are neither acknowledged nor failed"]
+        ["orders-0 has ISR [1] but replicas [1,2]", "2 records are neither acknowledged nor failed"]
     );
     let mut two = FakeBroker::new(2);
     two.offline_log_dirs = vec!["/d1".to_owned()];
     assert_eq!(
         pending(&ClusterState { brokers: vec![&one, &two], ..ClusterState::default() })[0],
-        "orders-0 has in-sync replicas 1 of 1,2; broker 2 took its log directory /d1 offline after an I/O \
+        "orders-0 has ISR [1] but replicas [1,2]; broker 2 took its log directory /d1 offline after an I/O \
          error; restart the broker to bring it back"
     );
     let without_two =

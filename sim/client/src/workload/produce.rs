@@ -148,7 +148,7 @@ impl WorkloadConfig for ProduceWorkload {
         from: Time,
         _io: &mut Io<'_>,
     ) -> Result<Box<dyn App>, OpenError> {
-        Ok(Box::new(Load::new(process, self, client, from)?))
+        Ok(Box::new(ProduceApp::new(process, self, client, from)?))
     }
 }
 
@@ -166,7 +166,7 @@ impl ProduceWorkload {
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Load {
+pub(super) struct ProduceApp {
     number: u32,
     plan: ProduceWorkload,
     schedule: Schedule,
@@ -197,7 +197,7 @@ struct GeneratedRecord {
     timestamp: i64,
 }
 
-impl Load {
+impl ProduceApp {
     /// Creates producer `index` of the workload, with run-wide number `number`. Skips records scheduled
     /// before `from`.
     pub fn new(
@@ -205,13 +205,13 @@ impl Load {
         plan: &ProduceWorkload,
         (index, number): (u32, u32),
         from: Time,
-    ) -> Result<Load, OpenError> {
+    ) -> Result<ProduceApp, OpenError> {
         let client_id = StrBytes::from_string(format!("{}-producer-{number}", process.client_id.as_str()));
         let mut producer = Producer::new(plan.producer_config()?, client_id, process.bootstrap.clone())?;
         let topic = producer.topic(&plan.topic);
         let schedule = Schedule { start_at: plan.start_at, rate: plan.rate, index, of: plan.share.of };
         let next = schedule.first_from(from);
-        Ok(Load {
+        Ok(ProduceApp {
             number,
             plan: plan.clone(),
             schedule,
@@ -228,7 +228,7 @@ impl Load {
     }
 }
 
-impl App for Load {
+impl App for ProduceApp {
     fn owns(&self, conn: ConnId) -> bool {
         self.producer.owns(conn)
     }
@@ -275,7 +275,7 @@ impl App for Load {
     }
 }
 
-impl Load {
+impl ProduceApp {
     /// Stops generating records and flushes.
     fn finish(&mut self) {
         self.stopped = true;

@@ -95,7 +95,7 @@ pub enum ConfigError {
         expected: String,
     },
     /// The value exceeds a limit set by another config.
-    #[error("config {name}: {value} must not be above {limit}, which is {at_most}: change one of them")]
+    #[error("config {name}: {value} must not exceed {limit} ({at_most}); change one of them")]
     TooLarge {
         /// The config.
         name: &'static str,

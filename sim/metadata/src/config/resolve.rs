@@ -388,12 +388,12 @@ mod tests {
         let error = StaticConfig::parse([("replica.lag.time.max.ms", "400")]).unwrap_err();
         assert_eq!(
             error.to_string(),
-            "config replica.fetch.wait.max.ms: 500 must not be above replica.lag.time.max.ms, which is 400: change one of them"
+            "config replica.fetch.wait.max.ms: 500 must not exceed replica.lag.time.max.ms (400); change one of them"
         );
         let error = StaticConfig::parse([("group.consumer.session.timeout.ms", "3000")]).unwrap_err();
         assert_eq!(
             error.to_string(),
-            "config group.consumer.min.session.timeout.ms: 45000 must not be above group.consumer.session.timeout.ms, which is 3000: change one of them"
+            "config group.consumer.min.session.timeout.ms: 45000 must not exceed group.consumer.session.timeout.ms (3000); change one of them"
         );
     }
 }

@@ -118,7 +118,17 @@ impl Fabric for Tcp {
             Fault::Partition(_) | Fault::LinkDelay { .. } => {
                 Some("loopback connections cannot be partitioned or delayed")
             }
-            _ => None,
+            Fault::Kill(_)
+            | Fault::PowerOff(_)
+            | Fault::Restart(_)
+            | Fault::Pause(_)
+            | Fault::LinkBandwidth { .. }
+            | Fault::SlowDisk { .. }
+            | Fault::FsyncStall(_)
+            | Fault::ClockSkew { .. }
+            | Fault::TransferLeadership(_)
+            | Fault::Disk { .. }
+            | Fault::Exec(_) => None,
         }
     }
 

@@ -142,7 +142,17 @@ impl Fabric for Remote {
             Fault::Partition(_) | Fault::LinkDelay { .. } => {
                 Some("Trial cannot partition or delay the network to a real cluster")
             }
-            _ => None,
+            Fault::Kill(_)
+            | Fault::PowerOff(_)
+            | Fault::Restart(_)
+            | Fault::Pause(_)
+            | Fault::LinkBandwidth { .. }
+            | Fault::SlowDisk { .. }
+            | Fault::FsyncStall(_)
+            | Fault::ClockSkew { .. }
+            | Fault::TransferLeadership(_)
+            | Fault::Disk { .. }
+            | Fault::Exec(_) => None,
         }
     }
 

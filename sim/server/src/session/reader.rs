@@ -21,7 +21,9 @@ pub enum SessionError {
     #[error("not a recorded session: it does not begin with \"TRIALSES\"")]
     NoSession,
     /// The format version is not supported.
-    #[error("unsupported session format version {found}; expected version {VERSION}")]
+    #[error(
+        "unsupported session format version {found}; replay it with the version of Trial that recorded it"
+    )]
     Version {
         /// The file's version.
         found: u32,

@@ -104,7 +104,7 @@ fn main() -> Result<(), Box<dyn Error>> {
             println!("{}", times[times.len() / 2].as_micros());
             return Ok(());
         }
-        other => return Err(format!("{other}: produce, consume, sync or paced").into()),
+        other => return Err(format!("unknown mode {other:?}; use produce, consume, sync or paced").into()),
     }
     println!("{:.1}", (size * records) as f64 / 1e6 / began.elapsed().as_secs_f64());
     Ok(())
