@@ -20,12 +20,14 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 pub(crate) struct OneOwner {
     /// For each group and partition, the consumers that claim it.
     owners: BTreeMap<(StrBytes, TopicPartition), BTreeMap<u32, Claim>>,
+    /// The epoch of each consumer's latest assignment.
+    epochs: BTreeMap<u32, i32>,
 }
 
 struct Claim {
     epoch: i32,
-    /// True once the partition was claimed in a later epoch. A group that is deleted, or recreated under the
-    /// other protocol, starts counting again, and clients cannot see that. So the number may come up again.
+    /// True once the group is known to have left this epoch. A group that is deleted, or recreated under the
+    /// other protocol, starts counting again, so the number may come up a second time.
     superseded: bool,
 }
 
@@ -47,6 +49,13 @@ impl ClientProperty for OneOwner {
                 epoch,
                 partitions,
             })) => {
+                // A consumer's own epoch only falls if the group has started counting again.
+                if self.epochs.insert(*consumer, *epoch).is_some_and(|before| before > *epoch) {
+                    let of_group = self.owners.iter_mut().filter(|((of, _), _)| of == group);
+                    for claim in of_group.flat_map(|(_, owners)| owners.values_mut()) {
+                        claim.superseded |= claim.epoch > *epoch;
+                    }
+                }
                 // The consumer keeps its existing partitions in the new epoch.
                 let of_consumer = |(key, owners): (&(StrBytes, TopicPartition), &BTreeMap<u32, Claim>)| {
                     (key.0 == *group && owners.contains_key(consumer)).then(|| key.1.clone())

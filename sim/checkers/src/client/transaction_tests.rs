@@ -425,6 +425,7 @@ fn detects_a_group_resuming_at_the_wrong_offset() {
 #[test]
 fn a_group_that_starts_again_may_reuse_an_epoch() {
     holds("one-owner", &[assigned(0, 1), assigned(1, 2), revoked(1), assigned(1, 1)], &[]);
+    holds("one-owner", &[assigned(1, 2), assigned(0, 3), assigned(1, 1), assigned(1, 3)], &[]);
     // A zombie's late claim from an older epoch excuses nothing.
     let what =
         "lists-0 was assigned to consumer 1 in epoch 2 of group billing; consumer 0 has it in the same epoch";
