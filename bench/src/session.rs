@@ -356,6 +356,7 @@ impl<E: Engine<Member>> Session<E> {
         self.next.2 += 1;
         let name = format!("trial-bench-{kind}-{}", self.next.2);
         let config = ClientConfig {
+            behavior: trial_node::Behavior::default(),
             client_id: StrBytes::from_string(name.clone()),
             bootstrap: self.bootstrap.clone(),
             workloads: vec![workload],

@@ -29,7 +29,7 @@ pub(crate) fn count(n: u64) -> String {
 }
 
 /// Formats a count with a singular or plural noun: `1 fault`, `2 faults`.
-pub(crate) fn counted(n: u64, noun: &str) -> String {
+pub fn counted(n: u64, noun: &str) -> String {
     format!("{} {noun}{}", count(n), if n == 1 { "" } else { "s" })
 }
 

@@ -27,7 +27,7 @@ pub use bench::*;
 /// Formats numbers for display.
 pub mod words {
     pub use crate::bench::{bytes_rate, rate};
-    pub use crate::format::{bytes, span};
+    pub use crate::format::{bytes, counted, span};
 }
 pub use history::{history_edn, history_ndjson};
 pub use junit::{JunitAbortedRun, JunitRun, junit};

@@ -88,6 +88,15 @@ pub struct RunRecord {
     pub guest: Option<GuestRecord>,
     /// The violations, in the order in which they were found.
     pub violations: Vec<ViolationRecord>,
+    /// The known faults of Kafka that struck, and other known causes of violations, earliest first.
+    #[serde(default)]
+    pub causes: Vec<CauseRecord>,
+    /// Losses and duplicates that a setting allows. They are not violations.
+    #[serde(default)]
+    pub notes: Vec<Note>,
+    /// The names of the Kafka faults that were mended, or just `all`.
+    #[serde(default)]
+    pub mended: Vec<String>,
     /// The scenario's expectations and whether they were met.
     pub expectations: Vec<Expectation>,
     /// Names of the enabled checkers.
@@ -224,8 +233,67 @@ pub struct ViolationRecord {
     pub evidence: Vec<String>,
     /// The last trace lines before the violation.
     pub trace: Vec<String>,
-    /// True if the scenario expects this violation.
+    /// True if the scenario expects this violation or allows its cause.
     pub expected: bool,
+    /// The name of the violation's entry in [`RunRecord::causes`], if the cause is known.
+    #[serde(default)]
+    pub cause: Option<String>,
+}
+
+/// A known fault of Kafka, unclean election or power failure.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CauseRecord {
+    /// The name, as in `expect.allow`.
+    pub name: String,
+    /// The fault's number in `docs/found-in-kafka.md`, if it is a known fault of Kafka.
+    pub kafka_fault: Option<u8>,
+    /// A one-sentence description.
+    pub title: String,
+    /// The first occurrence, in ns of simulated time.
+    pub at_ns: u64,
+    /// The facts of the first few occurrences.
+    pub evidence: Vec<String>,
+    /// The number of occurrences.
+    pub count: u64,
+    /// The number of violations traced back to it.
+    pub violations: u64,
+    /// True if the scenario allows these violations.
+    pub allowed: bool,
+}
+
+impl CauseRecord {
+    /// Names the cause for a reader.
+    pub fn headline(&self) -> String {
+        let kind = if self.kafka_fault.is_some() { "known fault of Apache Kafka: " } else { "" };
+        format!("{kind}{}. {}", self.name, self.title)
+    }
+
+    /// Says what the cause did to the verdict and what the reader can do.
+    pub fn advice(&self) -> String {
+        let (name, violations) = (&self.name, crate::format::counted(self.violations, "violation"));
+        let harm = match (self.violations, self.allowed) {
+            (0, _) => "It caused no violation.".to_owned(),
+            (_, true) => format!("It caused {violations}, which the scenario allows."),
+            (_, false) => {
+                format!("It caused {violations}; to accept that, set [expect] allow = [\"{name}\"].")
+            }
+        };
+        match self.kafka_fault {
+            Some(number) => {
+                format!("{harm} Try a fix with --mend {name}; see docs/found-in-kafka.md, number {number}.")
+            }
+            None => harm,
+        }
+    }
+}
+
+/// Something that a setting allows, such as records that expired unread.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Note {
+    /// The number of records or events.
+    pub count: u64,
+    /// A sentence with the count and the setting.
+    pub what: String,
 }
 
 /// A scenario's expectation and its result.

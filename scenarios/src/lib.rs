@@ -5,6 +5,7 @@
 //! - [`corpus`]: record payloads.
 //! - [`plan`]: host names and client configs derived from a scenario.
 
+mod causes;
 mod check;
 mod consistency;
 mod model;
@@ -17,6 +18,7 @@ pub mod corpus;
 pub mod operate;
 pub mod plan;
 
+pub use causes::kafka_faults;
 pub use check::{KnownNames, NO_SLOW_DISK, ScenarioError, log_dirs, too_often};
 pub use corpus::CorpusError;
 pub use model::{CheckerSelection, Cluster, Expect, ExpectedPipeline, Machine, Network, Scenario, Topic};

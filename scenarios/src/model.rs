@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use toml::Spanned;
+use trial_checkers::CauseKind;
 use trial_client::Workload;
 use trial_faults::FaultEntry;
 use trial_node::config::Value;
-use trial_node::{Span, quantity};
+use trial_node::{Behavior, KafkaFault, Span, quantity};
 use trial_world::{CpuProfile, DiskProfile, MachineProfile};
 
 use crate::operate::AdminEntry;
@@ -67,6 +68,17 @@ pub struct Scenario {
     /// Expected results. By default, all checkers must pass.
     #[serde(default)]
     pub expect: Expect,
+    /// True when replaying a session that the first release recorded.
+    #[serde(skip)]
+    pub legacy: bool,
+}
+
+impl Scenario {
+    /// The behavior of the scenario's brokers and clients.
+    pub fn behavior(&self) -> Behavior {
+        let base = if self.legacy { Behavior::legacy() } else { Behavior::default() };
+        base.mending(self.cluster.mend.iter().copied())
+    }
 }
 
 /// The brokers of a scenario.
@@ -87,6 +99,9 @@ pub struct Cluster {
     /// Initial feature levels, by their Kafka names.
     #[serde(default)]
     pub features: BTreeMap<String, i16>,
+    /// Known faults of Apache Kafka to fix in brokers and clients, by name, or `"all"`.
+    #[serde(default, deserialize_with = "crate::causes::fault_list")]
+    pub mend: Vec<KafkaFault>,
 }
 
 /// The cost model of a broker's machine. Omitted costs are zero.
@@ -183,6 +198,13 @@ pub struct Expect {
     /// Properties this scenario is meant to violate. All of them must be violated, and no others.
     #[serde(default)]
     pub violations: Vec<String>,
+    /// Causes whose violations do not fail the run: `"power-loss"`, `"unclean-election"`, the name of a known
+    /// fault of Kafka, or `"kafka-faults"` for all of those faults.
+    #[serde(default, deserialize_with = "crate::causes::cause_list")]
+    pub allow: Vec<CauseKind>,
+    /// Known faults of Kafka that must strike unless they are mended. Their violations do not fail the run.
+    #[serde(default, deserialize_with = "crate::causes::fault_list")]
+    pub shows: Vec<KafkaFault>,
     /// Trace event kinds that must occur after the load starts.
     #[serde(default)]
     pub reached: Vec<String>,

@@ -51,6 +51,9 @@ pub fn leader_crash() -> RunRecord {
     let gaps = [(0, 2_112), (3, 2_207), (1, 412), (2, 388), (4, 401), (5, 397)];
     RunRecord {
         schema: SCHEMA.into(),
+        causes: Vec::new(),
+        notes: Vec::new(),
+        mended: Vec::new(),
         scenario: "leader-crash".into(),
         about: "The leader of orders-0 loses power under load; nothing acknowledged may be lost.".into(),
         engine: "world".into(),
@@ -122,6 +125,7 @@ pub fn unclean() -> RunRecord {
     record.verdict = Verdict::Fail;
     record.violations = [true, false]
         .map(|expected| ViolationRecord {
+            cause: None,
             property: if expected { "acked-record-lost" } else { "leader-completeness" }.into(),
             at_ns: 31 * S + 400 * MS,
             evidence: vec![

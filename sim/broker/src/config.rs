@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use trial_metadata::{BootstrapFeatures, ConfigError, StaticConfig};
-use trial_node::{Endpoint, NodeId, OpenError};
+use trial_node::{Behavior, Endpoint, NodeId, OpenError};
 use trial_security::acl::Acl;
 use trial_wire::StrBytes;
 
@@ -12,6 +12,8 @@ use crate::connections::{BROKER_PORT, CONTROLLER_PORT};
 /// The configuration of one combined node, broker and controller (`process.roles=broker,controller`).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BrokerConfig {
+    /// The cluster's behavior, which is not a Kafka config.
+    pub behavior: Behavior,
     /// `node.id`.
     pub node_id: NodeId,
     /// The cluster id. Nodes from other clusters are rejected.
@@ -60,7 +62,8 @@ impl BrokerConfig {
     /// [`OpenError::Config`] for the first unknown or invalid property.
     pub fn static_config(&self) -> Result<StaticConfig, OpenError> {
         let properties = self.properties.iter().map(|(name, value)| (name.as_str(), value.as_str()));
-        StaticConfig::parse(properties).map_err(|error| OpenError::Config {
+        let parsed = StaticConfig::parse(properties).map(|config| config.with_behavior(self.behavior));
+        parsed.map_err(|error| OpenError::Config {
             key: match &error {
                 ConfigError::Unknown { name, .. } => name.clone(),
                 ConfigError::Invalid { name, .. }

@@ -243,6 +243,7 @@ mod tests {
     /// Starts a single-node cluster with an active controller.
     fn only_node(test_io: &mut TestIo) -> Broker {
         let config = BrokerConfig {
+            behavior: trial_node::Behavior::default(),
             node_id: NodeId(0),
             cluster_id: StrBytes::from_static_str("trial"),
             voters: BTreeMap::from([(NodeId(0), StrBytes::from_static_str("broker-0"))]),

@@ -99,6 +99,7 @@ mod tests {
     #[test]
     fn a_clean_shutdown_needs_a_valid_marker_in_every_directory() {
         let config = BrokerConfig {
+            behavior: trial_node::Behavior::default(),
             node_id: NodeId(0),
             cluster_id: StrBytes::from_static_str("trial"),
             voters: BTreeMap::from([(NodeId(0), StrBytes::from_static_str("broker-0"))]),

@@ -19,7 +19,7 @@ pub(crate) const LISTENER: &str = "PLAINTEXT";
 #[derive(Clone, Debug)]
 pub(crate) struct PublishedMetadata {
     node_id: NodeId,
-    static_config: Arc<StaticConfig>,
+    pub static_config: Arc<StaticConfig>,
     pub image: MetadataImage,
     /// The offset of the next record to apply.
     pub next_offset: Offset,

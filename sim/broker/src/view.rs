@@ -1,11 +1,13 @@
 //! Gives observers read-only access to the broker between events.
 
+use trial_metadata::config::{broker_value, topic_value};
 use trial_node::view::{
     AbortedTransactionView, BatchView, BrokerView, CoordinatorEntry, CoordinatorView, LogRecordView,
     MetadataView, OpenTransactionView, PartitionView, QuorumView, ReplicaView,
 };
 use trial_node::{Disk, DiskError, NodeId, Offset, TopicIdPartition};
 use trial_storage::UnifiedLog;
+use trial_wire::TopicName;
 
 use crate::Broker;
 
@@ -19,6 +21,16 @@ impl Broker {
 impl BrokerView for Broker {
     fn node_id(&self) -> NodeId {
         self.config.node_id
+    }
+
+    fn config(&self, topic: Option<&TopicName>, name: &str) -> Option<String> {
+        let (properties, image, node) =
+            (&self.published.static_config, &self.published.image, self.node_id());
+        let value = match topic {
+            Some(topic) => topic_value(properties, image, node, topic, name),
+            None => broker_value(properties, image, node, name),
+        };
+        value.map(str::to_owned)
     }
 
     fn offline_log_dirs(&self) -> Vec<String> {

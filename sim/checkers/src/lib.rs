@@ -16,6 +16,7 @@
 //! [`Checkers::committed_offsets`], [`Checkers::at_rest`] for each log, and finally [`Checkers::finish`].
 //! [`Checkers::violations`] is available at any time.
 
+mod cause;
 mod chunked;
 mod client;
 mod cluster;
@@ -41,10 +42,12 @@ use std::collections::BTreeMap;
 use trial_node::view::BrokerView;
 use trial_node::{
     ClientEvent, Disk, DiskError, NodeId, Now, Offset, ProducerEpoch, ProducerId, Time, TopicPartition,
+    TraceEvent,
 };
 use trial_storage::UnifiedLog;
 use trial_wire::{ResponseKind, TopicName};
 
+pub use cause::{Cause, CauseKind};
 pub use liveness::{ClusterState, pending};
 pub use load::{Cleanup, Load, Pipeline, PipelineCounts, Promise};
 pub use lost::LostRecords;
@@ -341,6 +344,18 @@ impl Checkers {
             }
         }
         Ok(())
+    }
+
+    /// Takes note of a trace event that may explain later violations. It never hides one.
+    pub fn traced(&mut self, at: Time, event: &TraceEvent) {
+        if let TraceEvent::KafkaFault { fault, tp, what } = event {
+            self.findings.causes.add(at, CauseKind::Kafka(*fault), tp.as_ref(), what.clone());
+        }
+    }
+
+    /// Returns the known causes that occurred, whether or not they led to a violation.
+    pub fn causes(&self) -> impl Iterator<Item = (CauseKind, &Cause)> {
+        self.findings.causes.iter()
     }
 
     /// Records that a broker stopped. If `lost_power` is set, unsynced data may be lost.

@@ -105,6 +105,7 @@ impl FakeBroker {
     fn shown(&self, tp: TopicIdPartition) -> Option<ReplicaView<'_>> {
         let replica = self.replicas.get(&tp)?;
         Some(ReplicaView {
+            recovery_point: Offset::ZERO,
             topic: &self.topic,
             leader: replica.leader,
             leader_epoch: LeaderEpoch(replica.epoch),
@@ -169,6 +170,10 @@ impl BrokerView for FakeBroker {
     fn node_id(&self) -> NodeId {
         NodeId(self.id)
     }
+    fn config(&self, _: Option<&trial_wire::TopicName>, _: &str) -> Option<String> {
+        None
+    }
+
     fn offline_log_dirs(&self) -> Vec<String> {
         self.offline_log_dirs.clone()
     }

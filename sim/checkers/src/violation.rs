@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 
 use trial_node::Time;
 
+use crate::cause::{CauseKind, Causes, Scope};
+
 /// A violation of a property.
-#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
     /// The property's name.
     pub property: &'static str,
@@ -13,10 +15,12 @@ pub struct Violation {
     pub at: Time,
     /// The supporting facts, one per line.
     pub evidence: Vec<String>,
+    /// The known cause, if there is one.
+    pub cause: Option<CauseKind>,
 }
 
 impl Violation {
-    /// The number of violations kept per property. Further ones are only counted.
+    /// The number of violations kept per property and cause. Further ones are only counted.
     pub const MAX_PER_PROPERTY: u64 = 5;
 }
 
@@ -26,6 +30,7 @@ pub(crate) struct Findings {
     property: &'static str,
     violations: Vec<Violation>,
     counts: BTreeMap<&'static str, u64>,
+    pub(crate) causes: Causes,
 }
 
 impl Findings {
@@ -35,10 +40,18 @@ impl Findings {
     }
 
     pub(crate) fn report(&mut self, at: Time, evidence: Vec<String>) {
-        let count = self.counts.entry(self.property).or_default();
-        *count += 1;
-        if *count <= Violation::MAX_PER_PROPERTY {
-            self.violations.push(Violation { property: self.property, at, evidence });
+        self.report_in(Scope::Cluster, at, evidence);
+    }
+
+    /// Reports a violation that only causes within `scope` can explain.
+    pub(crate) fn report_in(&mut self, scope: Scope<'_>, at: Time, evidence: Vec<String>) {
+        let property = self.property;
+        *self.counts.entry(property).or_default() += 1;
+        let cause = self.causes.blame(property, at, scope);
+        // Limit each cause separately, so that explained violations never crowd out an unexplained one.
+        let alike = self.violations.iter().filter(|v| (v.property, v.cause) == (property, cause));
+        if (alike.count() as u64) < Violation::MAX_PER_PROPERTY {
+            self.violations.push(Violation { property, at, evidence, cause });
         }
     }
 

@@ -90,6 +90,12 @@ pub struct Run {
     pub wire: Wire,
     #[command(flatten)]
     pub variant: VariantArgs,
+    /// Fix these known faults of Apache Kafka (see `trial list --kafka-faults`), or `all` of them.
+    #[arg(long, value_name = "FAULT,...", value_delimiter = ',')]
+    pub mend: Vec<String>,
+    /// Behave like the first release, to find out why one of its sessions diverges.
+    #[arg(long, hide = true)]
+    pub legacy: bool,
     /// With --seeds: run every variant of the scenario with every seed.
     #[arg(long, requires = "seeds", conflicts_with_all = ["group_protocol", "transaction_version", "history"])]
     pub every_variant: bool,
@@ -159,6 +165,9 @@ pub struct List {
     /// List the supported broker and topic configs and their defaults instead.
     #[arg(long, conflicts_with_all = ["scenario", "checkers"])]
     pub configs: bool,
+    /// List the known faults of Apache Kafka that Trial reproduces instead.
+    #[arg(long, conflicts_with_all = ["scenario", "checkers", "configs"])]
+    pub kafka_faults: bool,
 }
 
 /// Flags that select a scenario variant.

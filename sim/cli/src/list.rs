@@ -14,6 +14,13 @@ pub fn list(list: &List) -> Result<bool> {
         }
         return Ok(true);
     }
+    if list.kafka_faults {
+        for fault in trial_node::KafkaFault::ALL {
+            say!("{:>2} {:<26} {}", *fault as u8, fault.name(), fault.title());
+        }
+        say!("\nSee one with `trial run kafka-NAME`; add `--mend NAME` to see what a fix would change.");
+        return Ok(true);
+    }
     if list.configs {
         let tables = [
             ("Brokers: [cluster] config, and broker_config of [[admin]]", trial_scenarios::broker_configs()),

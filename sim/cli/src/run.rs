@@ -55,7 +55,12 @@ fn run_scenario(run: &Run, suites: &mut Suites) -> Result<bool> {
         run.guest.is_real() || run.guest.topic.is_empty(),
         "--topic requires a real cluster; add --bootstrap HOST:PORT"
     );
+    ensure!(run.mend.is_empty() || !run.guest.is_real(), "--mend cannot change a real cluster; remove it");
     let mut scenario = input::scenario(&run.scenario)?;
+    scenario.legacy = run.legacy;
+    for name in &run.mend {
+        scenario.cluster.mend.extend(trial_scenarios::kafka_faults(name).context("--mend")?);
+    }
     if run.guest.is_real() {
         // A real cluster sets its own transaction version.
         scenario.variants.transaction_version.clear();
@@ -318,6 +323,12 @@ fn command(run: &Run, variant: Variant, seed: u64) -> String {
         Engine::Turmoil => command += " --engine turmoil",
         Engine::Tcp => command += " --engine tcp",
     }
+    for name in &run.mend {
+        command += &format!(" --mend {}", trial_node::dashed(name));
+    }
+    if run.legacy {
+        command += " --legacy";
+    }
     command += &run.guest.written();
     if run.wire == Wire::Bytes {
         command += " --wire bytes";
@@ -365,6 +376,7 @@ pub fn print_summary(record: &RunRecord, html: Option<PathBuf>) {
     if record.lost_records > 0 {
         say!("  lost          {} acknowledged records are not in the log at the end", record.lost_records);
     }
+    record.notes.iter().for_each(|note| say!("  allowed       {}", note.what));
     for (error, count) in &record.failures {
         say!("  failed        {count} with {error}");
     }
@@ -451,6 +463,11 @@ fn throughput(outside: &OutsideTraffic) -> Option<u64> {
 }
 
 fn print_failures(record: &RunRecord) {
+    for cause in &record.causes {
+        say!("  {:<14}{}", if cause.violations > 0 { "CAUSE" } else { "met" }, cause.headline());
+        cause.evidence.iter().for_each(|line| say!("                {line}"));
+        say!("                {}", cause.advice());
+    }
     for expectation in record.expectations.iter().filter(|e| !e.met) {
         say!("  EXPECTED      {}; found: {}", expectation.what, expectation.found);
     }
@@ -458,7 +475,8 @@ fn print_failures(record: &RunRecord) {
     for violation in &record.violations {
         let at = trial_node::Time(violation.at_ns);
         let note = if violation.expected { " (expected by the scenario)" } else { "" };
-        say!("  VIOLATION     {} at {at}{note}", violation.property);
+        let cause = violation.cause.as_ref().map_or(String::new(), |name| format!(", caused by {name}"));
+        say!("  VIOLATION     {} at {at}{cause}{note}", violation.property);
         violation.evidence.iter().for_each(|line| say!("                {line}"));
         // Print one trace per property; the report has them all.
         if !violation.expected && traced.insert(&violation.property) {
@@ -466,7 +484,10 @@ fn print_failures(record: &RunRecord) {
             violation.trace.iter().for_each(|line| say!("                  {line}"));
         }
     }
-    if record.expectations.iter().any(|e| !e.met) || !record.violations.is_empty() {
+    if record.expectations.iter().any(|e| !e.met)
+        || !record.violations.is_empty()
+        || !record.causes.is_empty()
+    {
         say!("");
     }
 }

@@ -164,6 +164,7 @@ fn setting(serve: &Serve) -> Result<SessionHeader> {
         scenario,
         group_protocol: variant.group_protocol.map(|protocol| protocol.name().to_owned()),
         transaction_version: variant.transaction_version,
+        revision: Some(crate::session::REVISION),
         seed: serve.seed,
         wall_start_ms: i64::try_from(wall.as_millis()).context("the system clock is out of range")?,
     })

@@ -11,6 +11,9 @@ use trial_server::session::Checkpoint;
 use trial_server::{Cluster, ControlCommand, FaultId};
 use trial_wire::message::MessageError;
 
+/// Numbers the behaviors that sessions have been recorded with; see [`trial_node::Behavior::legacy`].
+pub const REVISION: u32 = 2;
+
 /// The header of a recording. Together with the external input, it fully determines the session.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -27,6 +30,8 @@ pub struct SessionHeader {
     pub group_protocol: Option<String>,
     /// The selected `transaction.version`, if any.
     pub transaction_version: Option<i16>,
+    /// The [`REVISION`] that recorded the session. The first release wrote none.
+    pub revision: Option<u32>,
     /// The seed.
     pub seed: u64,
     /// Wall-clock start time in ms since the Unix epoch.
@@ -36,7 +41,13 @@ pub struct SessionHeader {
 impl SessionHeader {
     /// Parses the scenario and selects its variant.
     pub fn scenario(&self) -> Result<Scenario> {
-        let scenario = Scenario::to_serve(&self.file, &self.scenario)?;
+        anyhow::ensure!(
+            self.revision <= Some(REVISION),
+            "recorded by a newer trial ({}); upgrade to replay it",
+            self.version
+        );
+        let mut scenario = Scenario::to_serve(&self.file, &self.scenario)?;
+        scenario.legacy = self.revision.is_none();
         let protocol = self.group_protocol.as_ref().map(|name| {
             let known = GroupProtocol::ALL.into_iter().find(|protocol| protocol.name() == name);
             known.with_context(|| format!("there is no group.protocol {name:?}"))

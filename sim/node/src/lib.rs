@@ -11,12 +11,14 @@
 //! 3. Wait for the next input or the `Node::poll_timeout` deadline, call `Node::handle`, and go back to step
 //!    2.
 
+mod behavior;
 pub mod config;
 mod deadlines;
 pub mod disk;
 pub mod history;
 pub mod id;
 pub mod io;
+pub mod kafka_fault;
 pub mod measure;
 mod nearest;
 pub mod quantity;
@@ -25,6 +27,7 @@ pub mod time;
 pub mod trace;
 pub mod view;
 
+pub use behavior::Behavior;
 pub use deadlines::Deadlines;
 pub use disk::{Disk, DiskError, FileId, path_in};
 pub use history::{
@@ -37,8 +40,9 @@ pub use id::{
 pub use io::{
     CloseReason, ConnId, Effect, HaltReason, Input, Io, Message, Node, OpenError, Request, Response, Signal,
 };
+pub use kafka_fault::KafkaFault;
 pub use measure::{Intended, Measure};
-pub use nearest::nearest;
+pub use nearest::{dashed, nearest};
 pub use rng::Rng;
 pub use time::{Now, Span, Time};
 pub use trace::TraceEvent;

@@ -8,6 +8,11 @@ pub fn nearest<'a>(name: &str, candidates: impl IntoIterator<Item = &'a str>) ->
     edits.min().filter(|(edits, near)| edits * 3 <= name.len().max(near.len())).map(|(_, near)| near)
 }
 
+/// Normalizes a name as people type it (`Late_Marker`) to lowercase words joined by dashes.
+pub fn dashed(name: &str) -> String {
+    name.trim().to_ascii_lowercase().replace(['_', ' '], "-")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

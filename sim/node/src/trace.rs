@@ -4,6 +4,7 @@ use std::fmt;
 
 use trial_wire::{StrBytes, TopicName};
 
+use crate::KafkaFault;
 use crate::id::{LeaderEpoch, NodeId, Offset, ProducerEpoch, ProducerId, TopicPartition};
 
 /// A notable event at a node. Deliberately rare: none is emitted per record or per request.
@@ -242,6 +243,15 @@ pub enum TraceEvent {
         /// The throttle time in milliseconds.
         ms: u64,
     },
+    /// A node ran into a known fault of Apache Kafka. This is a diagnosis, so it is not hashed.
+    KafkaFault {
+        /// The fault.
+        fault: KafkaFault,
+        /// The partition in which the harm starts, if there is just one.
+        tp: Option<TopicPartition>,
+        /// The facts, in one sentence.
+        what: String,
+    },
     /// A client gave up on a connection or a request.
     ClientError {
         /// A description of the error.
@@ -289,6 +299,7 @@ impl TraceEvent {
             TraceEvent::Recovered { .. } => "recovered",
             TraceEvent::LogDirOffline { .. } => "log-dir-offline",
             TraceEvent::ClientThrottled { .. } => "client-throttled",
+            TraceEvent::KafkaFault { .. } => "kafka-fault",
             TraceEvent::ClientError { .. } => "client-error",
         }
     }
@@ -314,7 +325,7 @@ impl TraceEvent {
     }
 
     /// All event names, used for suggestions in error messages.
-    pub const KINDS: [&'static str; 37] = [
+    pub const KINDS: [&'static str; 38] = [
         "broker-started",
         "broker-unfenced",
         "broker-fenced",
@@ -351,6 +362,7 @@ impl TraceEvent {
         "recovered",
         "log-dir-offline",
         "client-throttled",
+        "kafka-fault",
         "client-error",
     ];
 }
@@ -437,6 +449,7 @@ impl fmt::Display for TraceEvent {
             TraceEvent::ClientThrottled { client_id, ms } => {
                 write!(f, " client_id={} ms={ms}", client_id.as_str())
             }
+            TraceEvent::KafkaFault { fault, what, .. } => write!(f, " {}: {what}", fault.name()),
             TraceEvent::ClientError { what } => write!(f, " {what}"),
         }
     }

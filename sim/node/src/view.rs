@@ -96,6 +96,10 @@ pub trait BrokerView {
     /// image at that offset. Two brokers at one offset must agree on the digest.
     fn metadata(&self) -> MetadataView;
 
+    /// The effective value of a config according to this broker's metadata: a topic config if `topic` is
+    /// given, otherwise a broker config. This is slow, so avoid calling it on every event.
+    fn config(&self, topic: Option<&TopicName>, name: &str) -> Option<String>;
+
     /// Log directories that are offline until restart because of a disk failure (KIP-112). `/` means the
     /// whole disk.
     fn offline_log_dirs(&self) -> Vec<String>;
@@ -123,6 +127,8 @@ pub struct ReplicaView<'a> {
     pub high_watermark: Offset,
     /// The offset below which all records are committed and outside any open transaction (KIP-98).
     pub last_stable_offset: Offset,
+    /// The offset below which all records have been flushed.
+    pub recovery_point: Offset,
     /// Counts truncations, including data lost in recovery. Observers must reread the log when it changes.
     pub truncations: u64,
     /// True if compaction may have left this replica with fewer records than others: the topic is compacted,

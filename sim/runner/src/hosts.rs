@@ -37,6 +37,7 @@ pub(crate) fn brokers(scenario: &Scenario) -> Vec<HostPlan> {
         names.iter().zip(1..).map(|(name, id)| (NodeId(id), StrBytes::from_string(name.clone()))).collect();
     let rack = |id: i32| scenario.cluster.racks.get(usize::try_from(id - 1).ok()?);
     let config = |id| BrokerConfig {
+        behavior: scenario.behavior(),
         node_id: NodeId(id),
         cluster_id: StrBytes::from_static_str(CLUSTER_ID),
         voters: voters.clone(),
@@ -66,6 +67,7 @@ fn features(scenario: &Scenario) -> BTreeMap<String, i16> {
 pub(crate) fn clients(scenario: &Scenario, corpus: &mut dyn FnMut(u32) -> Corpus) -> Vec<HostPlan> {
     let process = |name: String, bootstrap, workloads: Vec<Arc<dyn WorkloadConfig>>| {
         let config = ClientConfig {
+            behavior: scenario.behavior(),
             client_id: StrBytes::from_string(name.clone()),
             bootstrap,
             workloads,
@@ -116,6 +118,7 @@ pub(crate) fn auditor(scenario: &Scenario, topics: &[TopicName]) -> (HostPlan, u
     });
     let name = "auditor".to_owned();
     let config = ClientConfig {
+        behavior: scenario.behavior(),
         client_id: StrBytes::from_static_str("auditor"),
         bootstrap: trusted_bootstrap(scenario),
         workloads: workloads.collect(),

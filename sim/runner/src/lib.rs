@@ -6,6 +6,7 @@
 //! - [`DataDir`] keeps a served cluster's data between sessions.
 
 mod by_hand;
+mod causes;
 pub mod cluster;
 mod data_dir;
 mod engines;

@@ -89,6 +89,7 @@ impl RunObserver {
     }
 
     fn trace(&mut self, at: Time, host: HostId, event: &TraceEvent) {
+        self.checkers.traced(at, event);
         if at >= self.load_begins {
             self.reached.insert(event.kind());
         }

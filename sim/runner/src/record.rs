@@ -10,6 +10,7 @@ use trial_reports::{
 use trial_scenarios::{CheckerSelection, ExpectedPipeline};
 use trial_world::{Engine, HostId};
 
+use crate::causes;
 use crate::member::Member;
 use crate::metrics::Metrics;
 use crate::run::{Run, RunError};
@@ -30,10 +31,14 @@ impl<E: Engine<Member>> Run<E> {
                 at_ns: violation.at.0,
                 evidence: violation.evidence.clone(),
                 trace: trace.clone(),
-                expected: expected.iter().any(|e| e == violation.property),
+                expected: expected.iter().any(|e| e == violation.property)
+                    || violation.cause.is_some_and(|kind| causes::is_allowed(&self.scenario, kind)),
+                cause: violation.cause.map(|kind| kind.name().to_owned()),
             })
             .collect();
-        let expectations = self.expectations(&violations);
+        let causes = causes::records(&self.scenario, &self.watch.checkers);
+        let mut expectations = self.expectations(&violations);
+        expectations.extend(causes::expectations(&self.scenario, &causes));
         let held = violations.iter().all(|v| v.expected) && expectations.iter().all(|e| e.met);
         for span in &mut self.spans {
             span.to_ns = span.to_ns.min(now.0);
@@ -78,6 +83,9 @@ impl<E: Engine<Member>> Run<E> {
             guest: self.guest.take(),
             read_records: self.watch.metrics.read,
             violations,
+            causes,
+            notes: Vec::new(),
+            mended: causes::mended(&self.scenario),
             expectations,
             checkers,
             latency_ns: self.watch.metrics.latencies(),

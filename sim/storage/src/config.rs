@@ -1,6 +1,6 @@
 //! Log settings, derived from the topic's configuration.
 
-use trial_node::Offset;
+use trial_node::{Behavior, Offset};
 use trial_wire::Compression;
 
 /// The source of a record's timestamp (`message.timestamp.type`, KIP-32).
@@ -16,6 +16,8 @@ pub enum TimestampType {
 /// The configuration of one log. Names and defaults match Kafka's topic and broker configs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LogConfig {
+    /// The cluster's behavior, which is not a Kafka config.
+    pub behavior: Behavior,
     /// `segment.bytes`: a segment that would grow beyond this is rolled. At most `i32::MAX`.
     pub segment_bytes: u32,
     /// `segment.ms`: a segment is rolled when its first record is older than this, in milliseconds.
@@ -72,6 +74,7 @@ pub struct LogConfig {
 impl Default for LogConfig {
     fn default() -> Self {
         LogConfig {
+            behavior: Behavior::default(),
             segment_bytes: 1 << 30,
             segment_ms: 7 * 24 * 3_600_000,
             segment_jitter_ms: 0,

@@ -408,6 +408,7 @@ pub fn hash_notice(trace: &mut TraceHash, now: Time, host: u32, effect: &Effect)
             let out = trace.begin(now, host, Kind::Connect, conn.0, u64::from(to.port));
             out.extend_from_slice(to.host.as_bytes());
         }
+        Effect::Trace(trial_node::TraceEvent::KafkaFault { .. }) => return,
         Effect::Trace(event) => put_text(trace.begin(now, host, Kind::Trace, 0, 0), event),
         Effect::History(event) => put_history(trace.begin(now, host, Kind::History, 0, 0), event),
         Effect::Measure(measure) => {

@@ -276,6 +276,7 @@ fn compression(topic: &TopicConfig) -> Option<(Compression, i32)> {
 fn log_config(broker: &BrokerConfig, topic: &TopicConfig) -> LogConfig {
     let has_policy = |policy| topic.cleanup_policy.iter().any(|item| item == policy);
     LogConfig {
+        behavior: broker.behavior,
         segment_bytes: topic.segment_bytes,
         segment_ms: topic.segment_ms,
         segment_jitter_ms: topic.segment_jitter_ms,

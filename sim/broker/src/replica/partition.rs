@@ -191,6 +191,7 @@ impl Partition {
     /// The replica as an observer sees it.
     pub fn view(&self) -> ReplicaView<'_> {
         ReplicaView {
+            recovery_point: self.log.recovery_point(),
             topic: &self.topic,
             leader: self.is_leader(),
             leader_epoch: self.leader_epoch,

@@ -74,6 +74,7 @@ impl Cluster {
             rng: Rng::named(seed, &format!("broker-{i}")),
             last_conn: 0,
             config: BrokerConfig {
+                behavior: trial_node::Behavior::default(),
                 node_id: NodeId(i as i32),
                 cluster_id: StrBytes::from_static_str("trial-test"),
                 voters: voters.clone(),

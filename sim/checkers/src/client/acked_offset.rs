@@ -2,6 +2,7 @@
 
 use trial_node::{Offset, RecordId, Time, TopicPartition};
 
+use crate::cause::Scope;
 use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
@@ -54,7 +55,8 @@ fn check(
     out: &mut Findings,
 ) {
     if acked.1 != Offset::UNKNOWN {
-        out.report(
+        out.report_in(
+            Scope::Clients(read.0),
             at,
             vec![format!(
                 "record {} of producer {} was acknowledged at {} offset {} and read at {} offset {}",

@@ -1,5 +1,6 @@
 //! Checks that a consumer's position never moves backwards without a reset.
 
+use crate::cause::Scope;
 use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
@@ -26,7 +27,8 @@ impl ClientProperty for ConsumerBackwards {
     ) {
         let Event::Polled { consumer, tp, offset, .. } = event else { return };
         if let Some(expected) = history.position(consumer, slot).filter(|expected| offset < *expected) {
-            out.report(
+            out.report_in(
+                Scope::Clients(tp),
                 at,
                 vec![format!(
                     "consumer {consumer} read {tp} offset {offset}, but had already read up to {expected}"

@@ -2,6 +2,7 @@
 
 use trial_node::{ClientEvent, Offset, RecordId, Time};
 
+use crate::cause::Scope;
 use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
@@ -68,7 +69,8 @@ impl ClientProperty for ConsumerSkip {
                 .find(|(offset, id)| shown(Some(*id)) && !compacted(*offset))
                 .map(|(offset, _)| offset.0);
             if let Some(offset) = read.or(acked) {
-                out.report(
+                out.report_in(
+                    Scope::Clients(name),
                     gap.at,
                     vec![
                         format!(

@@ -1,5 +1,6 @@
 //! Checks that idempotent producers never write a record twice.
 
+use crate::cause::Scope;
 use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
@@ -29,7 +30,8 @@ impl ClientProperty for Duplicate {
         let Some((first_slot, first)) = sent.read().or(sent.audited()) else { return };
         if (first_slot, first) != (slot, offset) {
             let (first_tp, _) = history.partition(first_slot);
-            out.report(
+            out.report_in(
+                Scope::Clients(tp),
                 at,
                 vec![format!(
                     "record {} of producer {} was read at {first_tp} offset {first}, and again at {tp} offset {offset} by \

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use trial_node::{ClientEvent, GroupEvent, Offset, TopicPartition};
 use trial_wire::StrBytes;
 
+use crate::cause::Scope;
 use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
@@ -89,7 +90,8 @@ impl ClientProperty for GroupPosition {
                     return;
                 };
                 let group = group.as_str();
-                out.report(
+                out.report_in(
+                    Scope::Clients(tp),
                     at,
                     vec![format!("consumer {consumer} resumed at {tp} offset {to} for group {group}"), why],
                 );

@@ -2,6 +2,7 @@
 
 use trial_node::Time;
 
+use crate::cause::Scope;
 use crate::client::{EventKinds, History};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
@@ -44,7 +45,8 @@ impl ClientProperty for LostWrite {
                 }
                 (None, None) => format!("consumers read up to offset {}", partition.read_to),
             };
-            out.report(
+            out.report_in(
+                Scope::Clients(name),
                 at,
                 vec![
                     format!(

@@ -2,6 +2,7 @@
 
 use trial_node::{ClientEvent, RecordId};
 
+use crate::cause::Scope;
 use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
@@ -61,7 +62,8 @@ impl ClientProperty for ProducerOrder {
                 let before = last.replace(sequence);
                 // A repeated record is left to the `duplicate` checker.
                 if let Some(before) = before.filter(|before| *before > sequence) {
-                    out.report(
+                    out.report_in(
+                        Scope::Clients(tp),
                         at,
                         vec![format!(
                             "consumer {consumer} read record {sequence} of producer {producer} at {tp} offset {offset}, after \

@@ -1,5 +1,6 @@
 //! Checks that consumers never see a record that was rejected or never sent.
 
+use crate::cause::Scope;
 use crate::client::{Event, EventKinds, History, ObservedEvent, SentRecord};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
@@ -32,7 +33,8 @@ impl ClientProperty for RefusedRead {
                     Some(sent) if sent.refused => "definitely failed",
                     Some(_) => return,
                 };
-                out.report(
+                out.report_in(
+                    Scope::Clients(tp),
                     at,
                     vec![format!(
                         "record {} of producer {} {what}; consumer {consumer} read it at {tp} offset {offset}",
@@ -43,7 +45,8 @@ impl ClientProperty for RefusedRead {
             Event::Failed { id, error, ambiguous: false } => {
                 let Some((slot, offset)) = sent.and_then(SentRecord::read) else { return };
                 let (tp, _) = history.partition(slot);
-                out.report(
+                out.report_in(
+                    Scope::Clients(tp),
                     at,
                     vec![format!(
                         "record {} of producer {} definitely failed ({error}), but had already been read at \

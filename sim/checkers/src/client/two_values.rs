@@ -1,5 +1,6 @@
 //! Checks that every read of an offset returns the same record.
 
+use crate::cause::Scope;
 use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
@@ -27,7 +28,8 @@ impl ClientProperty for TwoValues {
         let Event::Polled { consumer, tp, offset, id: Some(id) } = event else { return };
         let (_, partition) = history.partition(slot);
         if let Some(known) = partition.value(offset).filter(|known| *known != id) {
-            out.report(
+            out.report_in(
+                Scope::Clients(tp),
                 at,
                 vec![
                     format!(

@@ -2,6 +2,7 @@
 
 use trial_node::Time;
 
+use crate::cause::Scope;
 use crate::client::{EventKinds, History};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
@@ -31,7 +32,8 @@ impl ClientProperty for Unseen {
             if passed || !history.is_consumed(&name.topic) {
                 continue;
             }
-            out.report(
+            out.report_in(
+                Scope::Clients(name),
                 at,
                 vec![format!(
                     "record {} of producer {} was acknowledged at {name} offset {offset}; consumers only got to offset {}",

@@ -2,6 +2,7 @@
 
 use trial_node::{LeaderEpoch, Time};
 
+use crate::cause::Scope;
 use crate::model::{Change, ClusterModel, PerSlot, ReplicaChanges};
 use crate::violation::Findings;
 use crate::{ClusterProperty, PropertyInfo};
@@ -33,7 +34,8 @@ impl ClusterProperty for CommittedRegression {
         }
         let same_term = before.leader && before.leader_epoch == epoch;
         if now.head.log_end_offset < committed.end && (before.log_end_offset >= committed.end || !same_term) {
-            out.report(
+            out.report_in(
+                Scope::Replicas(change.name),
                 at,
                 vec![format!(
                     "broker {} leads {} in epoch {epoch} with log end offset {}, below the true high watermark {}",
@@ -42,7 +44,8 @@ impl ClusterProperty for CommittedRegression {
             );
         }
         if same_term && now.head.high_watermark < before.high_watermark {
-            out.report(
+            out.report_in(
+                Scope::Replicas(change.name),
                 at,
                 vec![format!(
                     "broker {} leads {} in epoch {epoch} and its high watermark went from {} back to {}",

@@ -2,6 +2,7 @@
 
 use trial_node::Time;
 
+use crate::cause::Scope;
 use crate::model::{Change, ClusterModel, ReplicaChanges};
 use crate::violation::Findings;
 use crate::{ClusterProperty, PropertyInfo};
@@ -26,7 +27,7 @@ impl ClusterProperty for ElrCompleteness {
         for member in model.decided_elr(change.slot, change.now.head.leader_epoch) {
             if let Some(end) = model.falls_short(change.slot, *member, claimed) {
                 let held = format!("broker {member} is eligible to lead and its log ends at {end}");
-                out.report(at, vec![change.claim(), held]);
+                out.report_in(Scope::Replicas(change.name), at, vec![change.claim(), held]);
             }
         }
     }

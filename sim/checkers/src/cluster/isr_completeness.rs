@@ -2,6 +2,7 @@
 
 use trial_node::{NodeId, Time};
 
+use crate::cause::Scope;
 use crate::model::{Change, ClusterModel, ReplicaChanges};
 use crate::violation::Findings;
 use crate::{ClusterProperty, PropertyInfo};
@@ -34,7 +35,7 @@ impl ClusterProperty for IsrCompleteness {
                     ids(&now.isr),
                     ids(decided)
                 );
-                out.report(at, vec![change.claim(), held]);
+                out.report_in(Scope::Replicas(change.name), at, vec![change.claim(), held]);
             }
         }
     }

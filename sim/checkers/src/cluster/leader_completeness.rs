@@ -2,6 +2,7 @@
 
 use trial_node::Time;
 
+use crate::cause::Scope;
 use crate::model::{Change, ClusterModel, ReplicaChanges, first_difference, show};
 use crate::violation::Findings;
 use crate::{ClusterProperty, PropertyInfo};
@@ -29,7 +30,8 @@ impl ClusterProperty for LeaderCompleteness {
         let end = committed.end_as_of(now.head.leader_epoch);
         let from = now.head.log_start_offset;
         if let Some((here, there)) = first_difference(&now.batches, &committed.batches, from, end) {
-            out.report(
+            out.report_in(
+                Scope::Replicas(change.name),
                 at,
                 vec![
                     format!(

@@ -2,6 +2,7 @@
 
 use trial_node::{Offset, Time};
 
+use crate::cause::Scope;
 use crate::model::{Change, ClusterModel, PerReplica, ReplicaState, first_difference, show};
 use crate::violation::Findings;
 use crate::{ClusterProperty, PropertyInfo};
@@ -24,7 +25,8 @@ impl ClusterProperty for LogMatching {
         let Change { before, now, committed, .. } = change;
         let ends = |head: &ReplicaState| (head.high_watermark, head.log_end_offset);
         if now.head.high_watermark > now.head.log_end_offset && ends(&now.head) != ends(before) {
-            out.report(
+            out.report_in(
+                Scope::Replicas(change.name),
                 at,
                 vec![format!(
                     "broker {}'s replica of {} has high watermark {}, but its log ends at {}",
@@ -42,7 +44,8 @@ impl ClusterProperty for LogMatching {
         }
         let from = (*matched).max(now.head.log_start_offset);
         if let Some((here, there)) = first_difference(&now.batches, &committed.batches, from, to) {
-            out.report(
+            out.report_in(
+                Scope::Replicas(change.name),
                 at,
                 vec![
                     format!(

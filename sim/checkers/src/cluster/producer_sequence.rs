@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use trial_node::view::BatchView;
 use trial_node::{Offset, ProducerEpoch, ProducerId, Time};
 
+use crate::cause::Scope;
 use crate::model::{Change, ClusterModel, PerReplica, ReplicaChanges, show};
 use crate::violation::Findings;
 use crate::{ClusterProperty, PropertyInfo};
@@ -60,7 +61,8 @@ impl ClusterProperty for ProducerSequence {
                 && offset >= change.now.head.log_start_offset
                 && !follows((epoch, sequence), batch)
             {
-                out.report(
+                out.report_in(
+                    Scope::Replicas(change.name),
                     at,
                     vec![
                         format!("{} on broker {}: {}", change.name, change.broker, show(Some(*batch))),

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use trial_node::quantity::parse_span;
-use trial_node::{Endpoint, Io, OpenError, RunMark, Span, Time};
+use trial_node::{Behavior, Endpoint, Io, OpenError, RunMark, Span, Time};
 use trial_wire::StrBytes;
 
 use crate::consumer::ConsumerConfig;
@@ -19,6 +19,8 @@ use super::app::App;
 /// A client process's configuration.
 #[derive(Clone, Debug)]
 pub struct ClientConfig {
+    /// The Kafka faults that the clients have.
+    pub behavior: Behavior,
     /// `client.id`; its producers and consumers append their numbers.
     pub client_id: StrBytes,
     /// `bootstrap.servers`. At least one.

@@ -38,6 +38,7 @@ fn consume(share: Share) -> Arc<dyn WorkloadConfig> {
 
 fn process(cluster: &Cluster, workloads: Vec<Arc<dyn WorkloadConfig>>) -> ClientConfig {
     ClientConfig {
+        behavior: trial_node::Behavior::default(),
         client_id: StrBytes::from_static_str("client"),
         bootstrap: cluster.bootstrap(),
         workloads,

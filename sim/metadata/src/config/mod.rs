@@ -17,10 +17,11 @@ pub use group::GROUP_CONFIGS;
 pub use ignored::{FIXED_BROKER_CONFIGS, FIXED_TOPIC_CONFIGS, KEPT_BROKER_CONFIGS};
 pub(crate) use parse::suggestion;
 pub use parse::{ConfigDef, ConfigError, ConfigKind, ConfigLink, Millionths};
+pub(crate) use resolve::describe_topic_with;
 pub use resolve::{
-    ConfigEntry, ConfigSource, StaticConfig, describe_client_metrics, describe_group, describe_topic,
+    ConfigEntry, ConfigSource, StaticConfig, broker_value, describe_client_metrics, describe_group,
+    describe_topic, topic_value,
 };
-pub(crate) use resolve::{describe_topic_with, topic_value};
 pub use topic::{TOPIC_CONFIGS, TopicConfig};
 
 /// Declares a config table and, optionally, a struct with the parsed value of each entry.
@@ -35,6 +36,8 @@ macro_rules! configs {
         $(#[$struct_doc])*
         #[derive(Clone, Debug, PartialEq, Eq)]
         pub struct $name {
+            /// The cluster's behavior, which is not a Kafka config.
+            pub behavior: trial_node::Behavior,
             $( #[doc = concat!("`", $key, "`: ", $doc)] pub $field: $type, )*
         }
 
@@ -43,6 +46,7 @@ macro_rules! configs {
             pub fn from_values<'a>(value_of: impl Fn(&'static ConfigDef) -> &'a str) -> $name {
                 let text = |key| value_of(ConfigDef::find($table, key).expect("every field has a table entry"));
                 $name {
+                    behavior: trial_node::Behavior::default(),
                     $( $field: <$type as crate::config::parse::FromConfig>::from_config(text($key)), )*
                 }
             }

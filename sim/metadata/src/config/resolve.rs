@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use trial_node::NodeId;
+use trial_node::{Behavior, NodeId};
 use trial_wire::{StrBytes, TopicName};
 
 use super::{
@@ -15,6 +15,8 @@ use crate::record::ConfigResource;
 /// A broker's validated static properties.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct StaticConfig {
+    /// The cluster's behavior, which is not a Kafka config.
+    pub behavior: Behavior,
     values: BTreeMap<&'static str, String>,
 }
 
@@ -65,9 +67,15 @@ impl StaticConfig {
             def.validate(value)?;
             values.insert(def.name, value.to_owned());
         }
-        let config = StaticConfig { values };
+        let config = StaticConfig { behavior: Behavior::default(), values };
         config.check_constraints()?;
         Ok(config)
+    }
+
+    /// Returns these properties with the given behavior.
+    #[must_use]
+    pub fn with_behavior(self, behavior: Behavior) -> StaticConfig {
+        StaticConfig { behavior, ..self }
     }
 
     /// Checks constraints between configs (`KafkaConfig.validateValues`).
@@ -123,7 +131,10 @@ impl BrokerConfig {
     /// The effective configs of broker `node`.
     pub fn resolve(static_config: &StaticConfig, image: &MetadataImage, node: NodeId) -> BrokerConfig {
         let layers = Layers::new(static_config, image, node, None);
-        BrokerConfig::from_values(|def| layers.effective(def))
+        BrokerConfig {
+            behavior: static_config.behavior,
+            ..BrokerConfig::from_values(|def| layers.effective(def))
+        }
     }
 
     /// Lists the configs of broker `node` with their sources, in table order. `identity` supplies
@@ -159,7 +170,10 @@ impl TopicConfig {
     ) -> TopicConfig {
         let overrides = image.config(&ConfigResource::Topic(topic.clone()));
         let layers = Layers::new(static_config, image, node, overrides);
-        TopicConfig::from_values(|def| layers.effective(def))
+        TopicConfig {
+            behavior: static_config.behavior,
+            ..TopicConfig::from_values(|def| layers.effective(def))
+        }
     }
 }
 
@@ -214,7 +228,7 @@ pub(crate) fn describe_topic_with(
 }
 
 /// Returns the validated, trimmed value of a topic config on broker `node`, or `None` if `name` is unknown.
-pub(crate) fn topic_value<'a>(
+pub fn topic_value<'a>(
     static_config: &'a StaticConfig,
     image: &'a MetadataImage,
     node: NodeId,
@@ -224,6 +238,17 @@ pub(crate) fn topic_value<'a>(
     let def = TOPIC_CONFIGS.iter().find(|def| def.name == name)?;
     let overrides = image.config(&ConfigResource::Topic(topic.clone()));
     Some(Layers::new(static_config, image, node, overrides).effective(def).trim())
+}
+
+/// Like [`topic_value`], for a broker config.
+pub fn broker_value<'a>(
+    static_config: &'a StaticConfig,
+    image: &'a MetadataImage,
+    node: NodeId,
+    name: &str,
+) -> Option<&'a str> {
+    let def = broker_configs().iter().find(|def| def.name == name)?;
+    Some(Layers::new(static_config, image, node, None).effective(def).trim())
 }
 
 /// All sources of config values.

@@ -28,6 +28,7 @@ pub(super) struct ClientSettings {
 impl ClientSettings {
     fn process(&self, name: String, workload: Arc<dyn WorkloadConfig>, stop_at: Option<Time>) -> HostPlan {
         let config = ClientConfig {
+            behavior: trial_node::Behavior::default(),
             client_id: StrBytes::from_string(format!("{}{name}", self.prefix)),
             bootstrap: self.bootstrap.clone(),
             workloads: vec![workload],
@@ -96,6 +97,7 @@ impl ClientSettings {
             })
         });
         let config = ClientConfig {
+            behavior: trial_node::Behavior::default(),
             client_id: StrBytes::from_string(format!("{}auditor", self.prefix)),
             bootstrap: self.bootstrap.clone(),
             workloads: workloads.collect(),

@@ -52,6 +52,7 @@ impl TestCluster {
         let name = |id: i32| StrBytes::from_string(format!("broker-{id}"));
         for id in 1..=3 {
             let config = BrokerConfig {
+                behavior: trial_node::Behavior::default(),
                 node_id: NodeId(id),
                 cluster_id: StrBytes::from_static_str("net-test"),
                 voters: (1..=3).map(|id| (NodeId(id), name(id))).collect(),

@@ -54,7 +54,14 @@ impl Observer<ClientNode> for Seen {
 
 fn client(bootstrap: Vec<Endpoint>, workloads: Vec<Arc<dyn WorkloadConfig>>) -> HostSpec<ClientConfig> {
     let client_id = StrBytes::from_static_str("load");
-    let config = ClientConfig { client_id, bootstrap, workloads, stop_at: None, mark: RunMark(7) };
+    let config = ClientConfig {
+        behavior: trial_node::Behavior::default(),
+        client_id,
+        bootstrap,
+        workloads,
+        stop_at: None,
+        mark: RunMark(7),
+    };
     HostSpec { name: "load-0".to_owned(), ports: vec![], profile: MachineProfile::default(), config }
 }
 

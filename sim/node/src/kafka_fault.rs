@@ -1,0 +1,215 @@
+//! The known faults of Apache Kafka that Trial reproduces. `docs/found-in-kafka.md` describes them.
+//!
+//! Each fault has one branch on [`Behavior::has`](crate::Behavior::has), and a node reports it with
+//! [`KafkaFault::met`] when it strikes.
+
+use std::str::FromStr;
+
+use crate::{TopicPartition, TraceEvent, dashed, nearest};
+
+/// The properties that can fail once a partition has lost committed records.
+pub const LOSS: &[&str] = &[
+    "lost-write",
+    "unseen-after-heal",
+    "duplicate",
+    "two-values-at-one-offset",
+    "producer-order",
+    "consumer-skip",
+    "consumer-backwards",
+    "acked-offset",
+    "refused-read",
+    "aborted-read",
+    "read-before-commit",
+    "torn-transaction",
+    "write-read-cycle",
+    "exactly-once",
+    "conservation",
+    "one-owner",
+    "stale-commit",
+    "group-position",
+    "leader-completeness",
+    "log-matching",
+    "isr-completeness",
+    "elr-completeness",
+    "committed-regression",
+    "producer-sequence",
+    "transaction-registered",
+    "transaction-marker",
+    "unwarranted-deletion",
+    "liveness",
+];
+/// The properties that can fail when a broker does not recognize a retried batch.
+const DUPLICATES: &[&str] =
+    &["duplicate", "acked-offset", "producer-order", "producer-sequence", "exactly-once", "conservation"];
+/// The properties that can fail when a member commits for a partition that it no longer owns.
+const STALE_COMMIT: &[&str] = &["exactly-once", "stale-commit", "group-position"];
+/// The properties that can fail when part of the cluster never recovers.
+const OUTAGE: &[&str] = &["liveness", "unseen-after-heal", "exactly-once", "conservation"];
+
+/// The state of a fault in [legacy](crate::Behavior::legacy) behavior.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Legacy {
+    Present,
+    Mended,
+}
+
+macro_rules! kafka_faults {
+    ($(#[doc = $title:literal] $variant:ident = $number:literal, $name:literal, legacy: $legacy:ident, breaks: $breaks:expr;)*) => {
+        /// A known fault of Apache Kafka. The discriminant is its number in the manual.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+        pub enum KafkaFault {
+            $(#[doc = $title] $variant = $number,)*
+        }
+
+        impl KafkaFault {
+            /// All faults, by number.
+            pub const ALL: &[KafkaFault] = &[$(KafkaFault::$variant,)*];
+
+            /// The name used in scenarios and reports.
+            pub fn name(self) -> &'static str {
+                match self { $(KafkaFault::$variant => $name,)* }
+            }
+
+            /// A one-sentence description.
+            pub fn title(self) -> &'static str {
+                match self { $(KafkaFault::$variant => $title.trim_start(),)* }
+            }
+
+            /// The names of the properties that the fault can violate.
+            pub fn breaks(self) -> &'static [&'static str] {
+                match self { $(KafkaFault::$variant => $breaks,)* }
+            }
+
+            pub(crate) fn legacy(self) -> Legacy {
+                match self { $(KafkaFault::$variant => Legacy::$legacy,)* }
+            }
+        }
+    };
+}
+
+kafka_faults! {
+    /// Replacing one disk can wipe a topic that has an intact replica.
+    EmptyReplicaElected = 1, "empty-replica-elected", legacy: Mended, breaks: LOSS;
+
+    /// An unmounted disk wipes the healthy replicas on other brokers.
+    UnmountedDisk = 2, "unmounted-disk", legacy: Mended, breaks: LOSS;
+
+    /// One broker's wrong clock empties topics on all brokers.
+    ClockAhead = 3, "clock-ahead", legacy: Present, breaks: LOSS;
+
+    /// Raising `min.insync.replicas` at the wrong moment loses acknowledged records.
+    MinIsrRaised = 4, "min-isr-raised", legacy: Present, breaks: LOSS;
+
+    /// An abandoned delete request removes a re-created topic.
+    LateDelete = 7, "late-delete", legacy: Present, breaks: LOSS;
+
+    /// Running consumers skip the first records of a re-created topic.
+    RecreatedTopic = 8, "recreated-topic", legacy: Present, breaks: &["consumer-skip", "unseen-after-heal"];
+
+    /// A producer that starts at the wrong moment drops its first records.
+    FirstBatchOvertaken = 10, "first-batch-overtaken", legacy: Mended, breaks: &["producer-order"];
+
+    /// A broker whose clock is an hour slow rejects all records.
+    ClockBehind = 11, "clock-behind", legacy: Present, breaks: &[];
+
+    /// Deleted records come back after a crash.
+    DeletedRecordsReturn = 12, "deleted-records-return", legacy: Mended, breaks: &[];
+
+    /// A zombie breaks exactly-once with the new group protocol.
+    ZombieRejoins = 13, "zombie-rejoins", legacy: Mended, breaks: STALE_COMMIT;
+
+    /// Starting a second member duplicates the first one's work.
+    BackgroundRevocation = 14, "background-revocation", legacy: Mended, breaks: STALE_COMMIT;
+
+    /// A late marker aborts part of a committed transaction.
+    LateMarker = 15, "late-marker", legacy: Mended, breaks: &["torn-transaction"];
+
+    /// A clean restart can duplicate an idempotent producer's records.
+    RestartDuplicates = 16, "restart-duplicates", legacy: Present, breaks: DUPLICATES;
+
+    /// Producing old timestamps defeats idempotence.
+    ProducerForgotten = 17, "producer-forgotten", legacy: Present, breaks: DUPLICATES;
+
+    /// A fenced member can rewind its group with the new protocol.
+    FencedCommit = 18, "fenced-commit", legacy: Mended, breaks: STALE_COMMIT;
+
+    /// A broker that restarts twice in quick succession may never serve again.
+    LateRegistration = 19, "late-registration", legacy: Present, breaks: OUTAGE;
+
+    /// One unlucky transaction permanently stops others from timing out.
+    LastEpoch = 20, "last-epoch", legacy: Mended, breaks: OUTAGE;
+
+    /// A briefly wrong topic config blocks transactions until a broker restart.
+    MarkerDropped = 21, "marker-dropped", legacy: Mended, breaks: OUTAGE;
+
+    /// Lowering `min.insync.replicas` during an outage makes it permanent.
+    ElrCleared = 23, "elr-cleared", legacy: Present, breaks: OUTAGE;
+
+    /// Deleting a topic can stall all transactions for 30 seconds.
+    MarkerUnanswered = 24, "marker-unanswered", legacy: Mended, breaks: &[];
+
+    /// Adding partitions to `__transaction_state` breaks coordinator failover.
+    TransactionLogExpanded = 25, "transaction-log-expanded", legacy: Mended, breaks: OUTAGE;
+
+    /// One follower's failed disk stalls writes for 30 seconds.
+    FailedDiskStall = 26, "failed-disk-stall", legacy: Mended, breaks: &[];
+
+    /// Lowering `segment.bytes` can stop replication.
+    SmallSegments = 27, "small-segments", legacy: Mended, breaks: OUTAGE;
+
+    /// One lagging broker blocks every other broker's shutdown for five minutes.
+    ShutdownBlocked = 28, "shutdown-blocked", legacy: Present, breaks: &[];
+
+    /// `kafka-cluster unregister` takes a running broker out of service.
+    UnregisteredAlive = 29, "unregistered-alive", legacy: Present, breaks: OUTAGE;
+
+    /// Consumers stall for five minutes when their coordinator's machine disappears.
+    SilentCoordinator = 30, "silent-coordinator", legacy: Present, breaks: &[];
+
+    /// A dead producer fences its successor.
+    LateInit = 31, "late-init", legacy: Present, breaks: &[];
+
+    /// A dead static member fences its successor.
+    LateJoin = 32, "late-join", legacy: Present, breaks: &[];
+
+    /// A static member fences itself with the new group protocol.
+    StaticSelfFence = 33, "static-self-fence", legacy: Mended, breaks: &[];
+
+    /// A pause during group protocol migration kills a consumer.
+    MigrationPause = 34, "migration-pause", legacy: Mended, breaks: &[];
+
+    /// A cancelled reassignment leaves extra replicas.
+    CancelledMove = 35, "cancelled-move", legacy: Mended, breaks: &["liveness"];
+}
+
+impl KafkaFault {
+    /// Returns the trace event that reports this fault. Pass `tp` if the harm starts in one partition.
+    pub fn met(self, tp: Option<TopicPartition>, what: impl Into<String>) -> TraceEvent {
+        TraceEvent::KafkaFault { fault: self, tp, what: what.into() }
+    }
+}
+
+/// A name that is not one of [`KafkaFault::ALL`].
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "{name:?} is not a fault that Trial reproduces (see `trial list --kafka-faults`){}",
+    nearest.map_or(String::new(), |near| format!("; did you mean {near:?}?"))
+)]
+pub struct UnknownKafkaFault {
+    name: String,
+    nearest: Option<&'static str>,
+}
+
+/// Accepts a fault's number, its name or its scenario's name, in any letter case and with any separator.
+impl FromStr for KafkaFault {
+    type Err = UnknownKafkaFault;
+
+    fn from_str(text: &str) -> Result<KafkaFault, UnknownKafkaFault> {
+        let name = dashed(text);
+        let name = name.trim_start_matches("kafka-");
+        let all = || KafkaFault::ALL.iter().copied();
+        all().find(|fault| fault.name() == name || name.parse() == Ok(*fault as u8)).ok_or_else(|| {
+            UnknownKafkaFault { name: text.to_owned(), nearest: nearest(name, all().map(KafkaFault::name)) }
+        })
+    }
+}

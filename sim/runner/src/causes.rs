@@ -1,0 +1,83 @@
+//! Summarizes the known causes of a run and judges them against the scenario's expectations.
+
+use std::collections::BTreeMap;
+
+use trial_checkers::{CauseKind, Checkers};
+use trial_node::KafkaFault;
+use trial_reports::words::counted;
+use trial_reports::{CauseRecord, Expectation};
+use trial_scenarios::Scenario;
+
+/// The number of occurrences whose facts are kept per cause.
+const EVIDENCE_MAX: usize = 3;
+
+/// Returns true if violations with this cause do not fail the run.
+pub(crate) fn is_allowed(scenario: &Scenario, kind: CauseKind) -> bool {
+    let expect = &scenario.expect;
+    match kind {
+        CauseKind::Kafka(fault) => {
+            scenario.behavior().has(fault) && (expect.shows.contains(&fault) || expect.allow.contains(&kind))
+        }
+        CauseKind::PowerLoss | CauseKind::UncleanElection => expect.allow.contains(&kind),
+    }
+}
+
+/// Lists the Kafka faults that struck and the other causes that did harm, earliest first.
+pub(crate) fn records(scenario: &Scenario, checkers: &Checkers) -> Vec<CauseRecord> {
+    let mut causes: Vec<_> = checkers.causes().collect();
+    causes.retain(|(kind, cause)| cause.violations > 0 || matches!(kind, CauseKind::Kafka(_)));
+    causes.sort_by_key(|(_, cause)| (cause.violations == 0, cause.at));
+    let mut records = BTreeMap::new();
+    for (kind, cause) in causes {
+        let mut blamed = checkers.violations().iter().filter(|v| v.cause == Some(kind));
+        let expected = blamed.all(|v| scenario.expect.violations.iter().any(|name| name == v.property));
+        let record = records.entry(kind).or_insert_with(|| CauseRecord {
+            name: kind.name().to_owned(),
+            kafka_fault: if let CauseKind::Kafka(fault) = kind { Some(fault as u8) } else { None },
+            title: kind.title().to_owned(),
+            at_ns: cause.at.0,
+            evidence: Vec::new(),
+            count: 0,
+            violations: 0,
+            allowed: is_allowed(scenario, kind) || (expected && cause.violations > 0),
+        });
+        record.at_ns = record.at_ns.min(cause.at.0);
+        record.count += cause.count;
+        record.violations += cause.violations;
+        if record.evidence.len() < EVIDENCE_MAX {
+            record.evidence.push(format!("at {}, {}", cause.at, cause.what));
+        }
+    }
+    let mut records: Vec<_> = records.into_values().collect();
+    records.sort_by_key(|record| record.at_ns);
+    records
+}
+
+/// Evaluates `expect.shows`.
+pub(crate) fn expectations(scenario: &Scenario, causes: &[CauseRecord]) -> Vec<Expectation> {
+    let judge = |fault: &KafkaFault| {
+        let name = fault.name();
+        let cause = causes.iter().find(|cause| cause.name == name);
+        let found = cause.map_or("it never struck".to_owned(), |cause| {
+            format!(
+                "it struck {} and caused {}",
+                counted(cause.count, "time"),
+                counted(cause.violations, "violation")
+            )
+        });
+        if scenario.behavior().has(*fault) {
+            let met = cause.is_some_and(|cause| cause.violations > 0 || fault.breaks().is_empty());
+            Expectation { what: format!("shows {name}"), met, found }
+        } else {
+            Expectation { what: format!("{name} is mended"), met: cause.is_none(), found }
+        }
+    };
+    scenario.expect.shows.iter().map(judge).collect()
+}
+
+/// Names the mended faults as `--mend` takes them.
+pub(crate) fn mended(scenario: &Scenario) -> Vec<String> {
+    let mended = KafkaFault::ALL.iter().filter(|fault| scenario.cluster.mend.contains(fault));
+    let names: Vec<String> = mended.map(|fault| fault.name().to_owned()).collect();
+    if names.len() == KafkaFault::ALL.len() { vec!["all".to_owned()] } else { names }
+}
