@@ -15,6 +15,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.apache.kafka.common.protocol.ApiKeys;
+import org.apache.kafka.common.protocol.ApiMessage;
+import org.apache.kafka.common.protocol.ByteBufferAccessor;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.requests.AbstractResponse;
 import org.apache.kafka.common.requests.RequestHeader;
@@ -36,13 +38,22 @@ final class Proxy {
     static final class Exchange {
         final RequestHeader header;
         final int requestBytes;
+        private final ByteBuffer body;
         private final Socket client;
         private volatile byte[] response;
 
         private Exchange(byte[] request, Socket client) {
-            this.header = RequestHeader.parse(ByteBuffer.wrap(request));
+            this.body = ByteBuffer.wrap(request);
+            this.header = RequestHeader.parse(body);
             this.requestBytes = request.length;
             this.client = client;
+        }
+
+        /** Returns the ...RequestData. A held request must fit into the window. */
+        ApiMessage request() {
+            ApiMessage request = header.apiKey().messageType.newRequest();
+            request.read(new ByteBufferAccessor(body.duplicate()), header.apiVersion());
+            return request;
         }
 
         boolean answered() {

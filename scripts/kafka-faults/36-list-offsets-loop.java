@@ -1,0 +1,31 @@
+import java.util.List;
+import java.util.Map;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.ListOffsetsOptions;
+import org.apache.kafka.clients.admin.OffsetSpec;
+import org.apache.kafka.common.errors.RetriableException;
+import org.apache.kafka.common.protocol.ApiKeys;
+
+/** An admin client asks for the offsets of a partition that has no leader. */
+class ListOffsetsLoop extends Fault {
+    @Override
+    Verdict reproduce(Cluster cluster) throws Exception {
+        Node broker = cluster.combined();
+        Proxy link = broker.proxy();
+        broker.start();
+        Node leader = cluster.broker(2).start();
+        cluster.createTopic("orders", List.of(2));
+        leader.stop();
+        await("the partition has no leader", () -> !broker.sees(leader) && broker.view(ORDERS).leaderId() < 0);
+
+        // A long backoff tells a client that honors it from one that doesn't, even on a slow machine.
+        Admin monitor = cluster.newAdmin("client.id=monitor", "retry.backoff.ms=1000");
+        monitor.describeCluster().nodes().get();
+        var offsets = monitor.listOffsets(Map.of(ORDERS, OffsetSpec.latest()), new ListOffsetsOptions().timeoutMs(3000));
+        require("the call gives up", errorOf(() -> offsets.all().get()) instanceof RetriableException);
+
+        int lookups = link.seen(Proxy.from("monitor").and(Proxy.all(ApiKeys.METADATA))).size();
+        require("the client retried", lookups > 2);
+        return verdict(lookups > 15, lookups + " Metadata requests in 3 s, with retry.backoff.ms=1000");
+    }
+}
