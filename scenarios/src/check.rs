@@ -312,7 +312,11 @@ impl Scenario {
         KnownNames {
             hosts,
             brokers: self.cluster.nodes,
-            topics: self.topics.iter().map(|t| (t.get_ref().name.clone(), t.get_ref().partitions)).collect(),
+            topics: self
+                .topics
+                .iter()
+                .map(|t| (t.get_ref().name.clone(), crate::operate::most_partitions(self, t.get_ref())))
+                .collect(),
             groups: Some(self.groups().map(str::to_owned).collect()),
             transactional_ids: Some(self.transactional_ids().collect()),
             log_dirs: log_dirs(&self.cluster.config),

@@ -1,31 +1,53 @@
-//! Scheduled admin operations: leader elections, reassignments, and config and quota changes.
+//! Scheduled admin operations: elections, reassignments, and changes to topics, configs and quotas.
 
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use trial_client::admin::{AdminCall, AlterConfig, AlterQuota, ConfigResource, ElectionType};
+use trial_client::{NewTopic, ScheduledCall};
 use trial_faults::{Fault, FaultAction, Leadership, parse_partition};
 use trial_metadata::config::{ConfigDef, TOPIC_CONFIGS, broker_configs};
 use trial_metadata::quota::QuotaKey;
 use trial_node::config::{Value, properties};
-use trial_node::{NodeId, Span, Time, TopicPartition, nearest, quantity};
+use trial_node::{NodeId, Offset, Span, Time, TopicPartition, nearest, quantity};
 use trial_wire::{StrBytes, TopicName};
 
 use crate::check::{unknown_topic, wrong_config};
-use crate::model::Scenario;
-use crate::plan::broker_names;
+use crate::model::{Scenario, Topic};
+use crate::plan::{broker_names, topic_name};
 use crate::text::meant;
 
 /// The client id that stands for the default quota, as in Kafka's tools.
 const DEFAULT_CLIENT: &str = "<default>";
+/// The topics that brokers create for their coordinators.
+const INTERNAL_TOPICS: [&str; 2] = ["__consumer_offsets", "__transaction_state"];
+
+const NO_OPERATION: &str = "no operation given; set delete_topics, create_topics, add_partitions, reassign, \
+                            cancel_reassignment, broker_config, topic_config, client_quota, delete_records, \
+                            elect_unclean or unregister_broker";
 
 /// Admin operations to send at a given time through Kafka's admin API.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AdminEntry {
     /// Time since the start of the run.
     #[serde(with = "quantity::span")]
     pub at: Span,
+    /// The broker to send the requests to. By default the admin client chooses. `delete_records` always goes to
+    /// the leader.
+    pub via: Option<String>,
+    /// The time after which the operator gives up on an operation, which may still take effect. Defaults to 60 s.
+    #[serde(default, with = "quantity::span::option")]
+    pub timeout: Option<Span>,
+    /// Topics to delete.
+    #[serde(default)]
+    pub delete_topics: Vec<String>,
+    /// Deleted topics to create again, as their `[[topic]]` describes them.
+    #[serde(default)]
+    pub create_topics: Vec<String>,
+    /// The new total number of partitions for each topic. Internal topics are allowed.
+    #[serde(default)]
+    pub add_partitions: BTreeMap<String, u32>,
     /// Partitions to reassign (KIP-455) and their target brokers, preferred leader first.
     #[serde(default)]
     pub reassign: BTreeMap<String, Vec<String>>,
@@ -42,6 +64,14 @@ pub struct AdminEntry {
     /// their own quota, and 0 removes a quota.
     #[serde(default)]
     pub client_quota: BTreeMap<String, BTreeMap<String, u32>>,
+    /// For each partition, the offset before which records are deleted. -1 stands for the high watermark.
+    #[serde(default)]
+    pub delete_records: BTreeMap<String, i64>,
+    /// Leaderless partitions that should elect any live replica, even one that lacks records.
+    #[serde(default)]
+    pub elect_unclean: Vec<String>,
+    /// A broker to unregister, as `kafka-cluster unregister` does.
+    pub unregister_broker: Option<String>,
 }
 
 /// A validation error: the source text to point at, and the message.
@@ -57,20 +87,15 @@ impl AdminEntry {
             );
             return Some(("at".to_owned(), what));
         }
-        if self.reassign.is_empty()
-            && self.cancel_reassignment.is_empty()
-            && self.broker_config.is_empty()
-            && self.topic_config.is_empty()
-            && self.client_quota.is_empty()
-        {
-            let what = "no operation given; set reassign, cancel_reassignment, broker_config, topic_config or \
-                        client_quota";
-            return Some(("at".to_owned(), what.to_owned()));
+        if self.timeout == Some(Span::ZERO) {
+            return Some(("timeout".to_owned(), "timeout must be greater than zero".to_owned()));
         }
         let brokers = broker_names(scenario);
         self.reassign
             .keys()
             .chain(&self.cancel_reassignment)
+            .chain(self.delete_records.keys())
+            .chain(&self.elect_unclean)
             .find_map(|name| unknown_partition(scenario, name))
             .or_else(|| self.reassign.values().find_map(|names| wrong_replicas(&brokers, names)))
             .or_else(|| first_wrong_config(broker_configs(), &self.broker_config))
@@ -85,11 +110,49 @@ impl AdminEntry {
                     unknown.or_else(|| first_wrong_config(TOPIC_CONFIGS, config))
                 })
             })
+            .or_else(|| {
+                let mut named = self.via.iter().chain(&self.unregister_broker);
+                named.find_map(|name| wrong_replicas(&brokers, std::slice::from_ref(name)))
+            })
+            .or_else(|| self.wrong_topic_change(scenario))
+            .or_else(|| self.calls(scenario).is_empty().then(|| ("at".to_owned(), NO_OPERATION.to_owned())))
+    }
+
+    /// Validates the operations that delete, create, grow or trim topics.
+    fn wrong_topic_change(&self, scenario: &Scenario) -> Option<EntryError> {
+        let names = || scenario.topics.iter().map(|t| t.get_ref().name.as_str());
+        for name in self.delete_topics.iter().chain(&self.create_topics) {
+            if let Some(what) = unknown_topic(name, names) {
+                return Some((name.clone(), what));
+            }
+        }
+        for name in &self.create_topics {
+            let mut entries = scenario.admin.iter().map(|entry| entry.get_ref());
+            if !entries.any(|entry| entry.at <= self.at && entry.delete_topics.contains(name)) {
+                let what = format!("topic {name:?} exists from the start; list it in delete_topics first");
+                return Some(("create_topics".to_owned(), what));
+            }
+        }
+        for (name, total) in &self.add_partitions {
+            if let Some(what) = unknown_topic(name, || names().chain(INTERNAL_TOPICS)) {
+                return Some((name.clone(), what));
+            }
+            let least = declared(scenario, name).map_or(1, |topic| topic.partitions) + 1;
+            if *total < least || i32::try_from(*total).is_err() {
+                let what = format!(
+                    "add_partitions takes the new total for {name}: at least {least}, and below 2^31"
+                );
+                return Some(("add_partitions".to_owned(), what));
+            }
+        }
+        let (name, offset) = self.delete_records.iter().find(|(_, offset)| **offset < -1)?;
+        Some((name.clone(), format!("{offset} is not an offset; use -1 to delete up to the high watermark")))
     }
 
     /// Converts the entry to admin client calls.
-    fn calls(&self, brokers: &[String]) -> Vec<AdminCall> {
-        let mut calls = Vec::new();
+    fn calls(&self, scenario: &Scenario) -> Vec<AdminCall> {
+        let brokers = &broker_names(scenario);
+        let mut calls = self.topic_calls(scenario);
         let moves = self.reassign.iter().map(|(name, target)| (name, Some(node_ids(brokers, target))));
         let cancelled = self.cancel_reassignment.iter().map(|name| (name, None));
         let partitions: Vec<_> = moves
@@ -120,8 +183,59 @@ impl AdminEntry {
         if !quotas.is_empty() {
             calls.push(AdminCall::AlterQuotas(quotas));
         }
+        calls.extend(self.delete_records.iter().filter_map(|(name, before)| {
+            Some(AdminCall::DeleteRecords(parse_partition(name).ok()?, Offset(*before)))
+        }));
+        if !self.elect_unclean.is_empty() {
+            let partitions = self.elect_unclean.iter().filter_map(|name| parse_partition(name).ok());
+            calls.push(AdminCall::ElectLeaders(ElectionType::Unclean, Some(partitions.collect())));
+        }
+        calls.extend(
+            node_ids(brokers, self.unregister_broker.as_slice()).into_iter().map(AdminCall::UnregisterBroker),
+        );
         calls
     }
+
+    /// Returns the calls that delete, create and grow topics, in that order.
+    fn topic_calls(&self, scenario: &Scenario) -> Vec<AdminCall> {
+        let mut calls = Vec::new();
+        if !self.delete_topics.is_empty() {
+            calls.push(AdminCall::DeleteTopics(
+                self.delete_topics.iter().map(|name| topic_name(name)).collect(),
+            ));
+        }
+        if !self.create_topics.is_empty() {
+            let topics = self.create_topics.iter().filter_map(|name| declared(scenario, name));
+            calls.push(AdminCall::CreateTopics(topics.map(|topic| new_topic(scenario, topic)).collect()));
+        }
+        if !self.add_partitions.is_empty() {
+            let totals = self.add_partitions.iter().map(|(name, total)| (topic_name(name), *total as i32));
+            calls.push(AdminCall::CreatePartitions(totals.collect()));
+        }
+        calls
+    }
+}
+
+fn declared<'a>(scenario: &'a Scenario, name: &str) -> Option<&'a Topic> {
+    scenario.topics.iter().map(|topic| topic.get_ref()).find(|topic| topic.name == name)
+}
+
+/// Describes a scenario's topic to the admin client.
+pub fn new_topic(scenario: &Scenario, topic: &Topic) -> NewTopic {
+    let brokers = broker_names(scenario);
+    NewTopic {
+        name: topic_name(&topic.name),
+        partitions: topic.partitions as i32,
+        replication_factor: topic.replication_factor as i16,
+        assignments: topic.assignments.iter().map(|replicas| node_ids(&brokers, replicas)).collect(),
+        configs: properties(&topic.config),
+    }
+}
+
+/// Returns the most partitions that a topic has at any time in the run.
+pub(crate) fn most_partitions(scenario: &Scenario, topic: &Topic) -> u32 {
+    let totals = scenario.admin.iter().filter_map(|entry| entry.get_ref().add_partitions.get(&topic.name));
+    totals.copied().fold(topic.partitions, u32::max)
 }
 
 /// Maps broker names to node ids.
@@ -183,7 +297,7 @@ fn changes(config: &BTreeMap<String, Value>) -> Vec<AlterConfig> {
 
 /// Returns the operator's admin calls and their times: the `[[admin]]` entries plus the fault plan's
 /// preferred leader elections. Simultaneous elections share one call.
-pub fn calls(scenario: &Scenario) -> Vec<(Time, AdminCall)> {
+pub fn calls(scenario: &Scenario) -> Vec<ScheduledCall> {
     let plan = scenario.plan();
     let mut elections: BTreeMap<Time, Vec<TopicPartition>> = BTreeMap::new();
     for moment in plan.schedule().into_iter().filter(|moment| moment.what == FaultAction::Inject) {
@@ -191,13 +305,20 @@ pub fn calls(scenario: &Scenario) -> Vec<(Time, AdminCall)> {
             elections.entry(moment.at).or_default().push(tp.clone());
         }
     }
-    let mut calls: Vec<(Time, AdminCall)> = elections
+    let mut calls: Vec<ScheduledCall> = elections
         .into_iter()
-        .map(|(at, partitions)| (at, AdminCall::ElectLeaders(ElectionType::Preferred, Some(partitions))))
+        .map(|(at, partitions)| ScheduledCall {
+            at,
+            call: AdminCall::ElectLeaders(ElectionType::Preferred, Some(partitions)),
+            via: None,
+            timeout: None,
+        })
         .collect();
     let brokers = broker_names(scenario);
     for entry in scenario.admin.iter().map(|entry| entry.get_ref()) {
-        calls.extend(entry.calls(&brokers).into_iter().map(|call| (Time::ZERO + entry.at, call)));
+        let (at, timeout) = (Time::ZERO + entry.at, entry.timeout);
+        let via = node_ids(&brokers, entry.via.as_slice()).pop();
+        calls.extend(entry.calls(scenario).into_iter().map(|call| ScheduledCall { at, call, via, timeout }));
     }
     calls
 }
@@ -220,6 +341,7 @@ pub fn assignments(scenario: &Scenario) -> BTreeMap<TopicPartition, Vec<Vec<Node
     entries.sort_by_key(|entry| entry.at);
     let tp = |name: &str| parse_partition(name).expect("partition names were validated");
     for entry in entries {
+        placed.retain(|tp, _| !entry.delete_topics.iter().any(|name| name == tp.topic.as_str()));
         for (name, target) in &entry.reassign {
             let placed = placed.entry(tp(name)).or_default();
             placed.moved = true;
@@ -302,9 +424,38 @@ mod tests {
     }
 
     #[test]
+    fn operations_of_one_entry_run_in_a_fixed_order() {
+        let entry = r#"
+            [[admin]]
+            at = "10s"
+            via = "broker-3"
+            unregister_broker = "broker-2"
+            elect_unclean = ["orders-0"]
+            delete_records = { "orders-2" = 100 }
+            add_partitions = { orders = 3, __consumer_offsets = 60 }
+            create_topics = ["orders"]
+            delete_topics = ["orders"]
+        "#;
+        let calls = calls(&scenario(entry).unwrap());
+        let apis: Vec<_> = calls.iter().map(|scheduled| scheduled.call.api()).collect();
+        assert_eq!(
+            format!("{apis:?}"),
+            "[DeleteTopics, CreateTopics, CreatePartitions, DeleteRecords, ElectLeaders, UnregisterBroker]"
+        );
+        assert_eq!(
+            (&calls[5].call, calls[5].via),
+            (&AdminCall::UnregisterBroker(NodeId(2)), Some(NodeId(3)))
+        );
+    }
+
+    #[test]
     fn rejects_invalid_admin_entries() {
         let wrong = |entry: &str| scenario(&format!("[[admin]]\nat = \"10s\"\n{entry}")).unwrap_err();
         assert!(wrong("").contains("no operation given"));
+        assert!(wrong("add_partitions = { orders = 2 }").contains("at least 3"));
+        assert!(wrong("delete_records = { orders-0 = -2 }").contains("not an offset"));
+        assert!(wrong(r#"create_topics = ["orders"]"#).contains("exists from the start"));
+        assert!(wrong(r#"unregister_broker = "broker-5""#).contains("there is no broker"));
         assert_eq!(
             wrong(r#"reassign = { "orders-0" = ["broker-5"] }"#),
             "admin: there is no broker \"broker-5\"; did you mean \"broker-1\"?"

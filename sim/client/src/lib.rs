@@ -20,8 +20,8 @@ pub use workload::{
     ConsumeEntry, ConsumeWorkload, ConsumerRole, ConsumerView, Corpus, DrainWorkload, HostedClients,
     InvalidField, Keys, Kind, ListsEntry, ListsWorkload, Namespace, OperateWorkload, Pace, Pipeline,
     PipelineEntry, PipelineWorkload, ProduceEntry, ProduceWorkload, ProducerRole, ProducerView, Rate,
-    RateError, Semantics, SetupWorkload, Share, Stage, StreamWorkload, Timetable, TransactionView, Workload,
-    WorkloadConfig, topic_name,
+    RateError, ScheduledCall, Semantics, SetupWorkload, Share, Stage, StreamWorkload, Timetable,
+    TransactionView, Workload, WorkloadConfig, topic_name,
 };
 
 #[cfg(test)]

@@ -6,15 +6,14 @@ use std::sync::Arc;
 use trial_broker::BrokerConfig;
 use trial_checkers::{Cleanup, Load, Promise};
 use trial_client::{
-    ClientConfig, ConsumeWorkload, Corpus, NewTopic, OperateWorkload, Semantics, SetupWorkload, Share,
-    WorkloadConfig,
+    ClientConfig, ConsumeWorkload, Corpus, OperateWorkload, Semantics, SetupWorkload, Share, WorkloadConfig,
 };
 use trial_node::{Endpoint, NodeId, RunMark, Span, Time};
-use trial_scenarios::operate::{calls, node_ids};
+use trial_scenarios::operate::{calls, new_topic};
 use trial_scenarios::plan::{
     CLUSTER_ID, ClientNumbers, bootstrap, broker_names, client_workload, endpoints, host_names, topic_name,
 };
-use trial_scenarios::{Scenario, Topic, Value, properties};
+use trial_scenarios::{Scenario, Value, properties};
 use trial_wire::{StrBytes, TopicName};
 
 use crate::member::MemberConfig;
@@ -129,16 +128,7 @@ pub(crate) fn auditor(scenario: &Scenario, topics: &[TopicName]) -> (HostPlan, u
 }
 
 fn setup(scenario: &Scenario) -> SetupWorkload {
-    let brokers = broker_names(scenario);
-    let assignments =
-        |topic: &Topic| topic.assignments.iter().map(|replicas| node_ids(&brokers, replicas)).collect();
-    let topics = scenario.topics.iter().map(|t| t.get_ref()).map(|topic| NewTopic {
-        name: topic_name(&topic.name),
-        partitions: topic.partitions as i32,
-        replication_factor: topic.replication_factor as i16,
-        assignments: assignments(topic),
-        configs: properties(&topic.config),
-    });
+    let topics = scenario.topics.iter().map(|topic| new_topic(scenario, topic.get_ref()));
     SetupWorkload { brokers: scenario.cluster.nodes, topics: topics.collect(), config: BTreeMap::new() }
 }
 

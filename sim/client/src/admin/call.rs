@@ -2,21 +2,22 @@
 
 use std::collections::BTreeMap;
 
-use trial_node::{NodeId, Span, TopicPartition};
+use trial_node::{NodeId, Offset, Span, TopicPartition};
 use trial_wire::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};
 use trial_wire::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use trial_wire::messages::create_partitions_request::CreatePartitionsTopic;
 use trial_wire::messages::create_topics_request::{
     CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
 };
+use trial_wire::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use trial_wire::messages::delete_topics_request::DeleteTopicState;
 use trial_wire::messages::describe_configs_request::DescribeConfigsResource;
 use trial_wire::messages::elect_leaders_request::TopicPartitions;
 use trial_wire::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use trial_wire::messages::{
     AlterClientQuotasRequest, AlterPartitionReassignmentsRequest, BrokerId, CreatePartitionsRequest,
-    CreateTopicsRequest, DeleteTopicsRequest, DescribeClusterRequest, DescribeConfigsRequest,
-    ElectLeadersRequest, IncrementalAlterConfigsRequest,
+    CreateTopicsRequest, DeleteRecordsRequest, DeleteTopicsRequest, DescribeClusterRequest,
+    DescribeConfigsRequest, ElectLeadersRequest, IncrementalAlterConfigsRequest, UnregisterBrokerRequest,
 };
 use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName};
 
@@ -103,8 +104,19 @@ pub enum AdminCall {
     /// AlterPartitionReassignments (KIP-455): the target replicas of each partition, preferred leader first.
     /// `None` cancels a reassignment in progress.
     Reassign(Vec<(TopicPartition, Option<Vec<NodeId>>)>),
+    /// DeleteRecords (KIP-107): deletes the records before an offset; −1 stands for the high watermark.
+    DeleteRecords(TopicPartition, Offset),
+    /// UnregisterBroker.
+    UnregisterBroker(NodeId),
     /// DescribeCluster.
     DescribeCluster,
+}
+
+/// The broker that Kafka's client sends a call to.
+pub(super) enum Destination<'a> {
+    Controller,
+    LeaderOf(&'a TopicPartition),
+    AnyBroker,
 }
 
 impl AdminCall {
@@ -119,22 +131,25 @@ impl AdminCall {
             AdminCall::AlterQuotas(_) => ApiKey::AlterClientQuotas,
             AdminCall::ElectLeaders(..) => ApiKey::ElectLeaders,
             AdminCall::Reassign(_) => ApiKey::AlterPartitionReassignments,
+            AdminCall::DeleteRecords(..) => ApiKey::DeleteRecords,
+            AdminCall::UnregisterBroker(_) => ApiKey::UnregisterBroker,
             AdminCall::DescribeCluster => ApiKey::DescribeCluster,
         }
     }
 
-    /// Returns true if Kafka's client sends this call to the controller rather than to any broker.
-    pub(super) fn needs_controller(&self) -> bool {
+    pub(super) fn destination(&self) -> Destination<'_> {
         match self {
             AdminCall::CreateTopics(_)
             | AdminCall::DeleteTopics(_)
             | AdminCall::CreatePartitions(_)
             | AdminCall::ElectLeaders(..)
-            | AdminCall::Reassign(_) => true,
+            | AdminCall::Reassign(_) => Destination::Controller,
+            AdminCall::DeleteRecords(tp, _) => Destination::LeaderOf(tp),
             AdminCall::DescribeConfigs(_)
             | AdminCall::AlterConfigs(_)
             | AdminCall::AlterQuotas(_)
-            | AdminCall::DescribeCluster => false,
+            | AdminCall::UnregisterBroker(_)
+            | AdminCall::DescribeCluster => Destination::AnyBroker,
         }
     }
 
@@ -234,6 +249,20 @@ impl AdminCall {
                         .with_timeout_ms(timeout_ms),
                 )
             }
+            AdminCall::DeleteRecords(tp, before) => {
+                let partition = DeleteRecordsPartition::default()
+                    .with_partition_index(tp.partition)
+                    .with_offset(before.0);
+                let topic = DeleteRecordsTopic::default()
+                    .with_name(tp.topic.clone())
+                    .with_partitions(vec![partition]);
+                RequestKind::DeleteRecords(
+                    DeleteRecordsRequest::default().with_topics(vec![topic]).with_timeout_ms(timeout_ms),
+                )
+            }
+            AdminCall::UnregisterBroker(node) => RequestKind::UnregisterBroker(
+                UnregisterBrokerRequest::default().with_broker_id(BrokerId(node.0)),
+            ),
             AdminCall::DescribeCluster => RequestKind::DescribeCluster(DescribeClusterRequest::default()),
         }
     }
@@ -318,6 +347,13 @@ pub(super) fn must_retry(response: &ResponseKind) -> bool {
         ResponseKind::AlterClientQuotas(r) => r.entries.iter().any(|entry| away(entry.error_code)),
         ResponseKind::ElectLeaders(r) => away(r.error_code),
         ResponseKind::AlterPartitionReassignments(r) => away(r.error_code),
+        ResponseKind::DeleteRecords(r) => {
+            let partitions = r.topics.iter().flat_map(|topic| &topic.partitions);
+            partitions
+                .filter_map(|p| ErrorCode::try_from_code(p.error_code))
+                .any(|error| error.is_retriable())
+        }
+        ResponseKind::UnregisterBroker(r) => away(r.error_code),
         ResponseKind::DescribeCluster(r) => away(r.error_code),
         _ => false,
     }

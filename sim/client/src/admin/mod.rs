@@ -11,6 +11,8 @@ use trial_wire::{ResponseKind, StrBytes};
 use crate::network::{Completion, Metadata, NetworkClient, NetworkConfig, Outgoing};
 use crate::properties::Properties;
 
+use call::Destination;
+
 pub use call::{AdminCall, AlterConfig, AlterQuota, ConfigResource, ElectionType, NewTopic};
 
 /// Admin client configuration, with Kafka 4 defaults.
@@ -20,6 +22,8 @@ pub struct AdminConfig {
     pub network: NetworkConfig,
     /// `default.api.timeout.ms`: the time limit for a call, including retries.
     pub api_timeout: Span,
+    /// The broker that gets all calls, except those for a partition's leader. By default the client chooses.
+    pub via: Option<NodeId>,
 }
 
 impl AdminConfig {
@@ -30,7 +34,7 @@ impl AdminConfig {
     pub fn from_properties(given: &BTreeMap<String, String>) -> Result<AdminConfig, OpenError> {
         let mut properties = Properties::new(given);
         let network = NetworkConfig::read(&mut properties)?;
-        let mut config = AdminConfig { network, api_timeout: Span::from_secs(60) };
+        let mut config = AdminConfig { network, api_timeout: Span::from_secs(60), via: None };
         properties.millis("default.api.timeout.ms", &mut config.api_timeout)?;
         properties.finish()?;
         Ok(config)
@@ -126,6 +130,9 @@ impl Admin {
         self.last_call += 1;
         let id = CallId(self.last_call);
         let deadline = now.mono + self.config.api_timeout;
+        if let Destination::LeaderOf(tp) = call.destination() {
+            self.network.metadata_mut().add_topic(&tp.topic);
+        }
         self.calls.insert(id, Pending { call, deadline, attempts: 0, retry_at: now.mono });
         self.to_send.insert(id);
         id
@@ -203,14 +210,21 @@ impl Admin {
         self.network.send(now, io, node, request);
     }
 
-    /// Picks the controller named in the metadata if the call needs it, otherwise the least loaded broker.
+    /// Picks the broker for a call, or requests metadata if that broker is not known yet.
     fn target(&mut self, now: Now, io: &mut Io<'_>, id: CallId) -> Option<NodeId> {
-        if !self.calls[&id].call.needs_controller() {
-            return self.network.least_loaded(now, io);
-        }
-        let controller = self.network.metadata().controller();
-        if self.network.metadata().nodes().contains_key(&controller) {
-            return Some(controller);
+        let metadata = self.network.metadata();
+        let node = match (self.calls[&id].call.destination(), self.config.via) {
+            (Destination::LeaderOf(tp), _) => {
+                let slot = metadata.slot_by_name(&tp.topic);
+                slot.and_then(|slot| metadata.leader(slot, tp.partition))
+                    .map_or(NodeId::NONE, |(leader, _)| leader)
+            }
+            (_, Some(node)) => node,
+            (Destination::Controller, None) => metadata.controller(),
+            (Destination::AnyBroker, None) => return self.network.least_loaded(now, io),
+        };
+        if metadata.nodes().contains_key(&node) {
+            return Some(node);
         }
         self.network.metadata_mut().request_update();
         None

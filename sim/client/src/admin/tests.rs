@@ -1,6 +1,6 @@
 //! Tests the admin client, including retries while the controller is unavailable.
 
-use trial_node::{NodeId, Span, TopicPartition};
+use trial_node::{NodeId, Offset, Span, TopicPartition};
 use trial_wire::messages::create_topics_response::{CreatableTopicResult, CreateTopicsResponse};
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
 
@@ -79,6 +79,8 @@ fn every_call_encodes_in_the_negotiated_version() {
         AdminCall::AlterConfigs(vec![(resource(), vec![change])]),
         AdminCall::ElectLeaders(ElectionType::Unclean, Some(vec![TopicPartition::new("orders", 0)])),
         AdminCall::ElectLeaders(ElectionType::Preferred, None),
+        AdminCall::DeleteRecords(TopicPartition::new("orders", 0), Offset(7)),
+        AdminCall::UnregisterBroker(NodeId(2)),
         AdminCall::DescribeCluster,
     ];
     for call in calls {
@@ -89,4 +91,15 @@ fn every_call_encodes_in_the_negotiated_version() {
         let decoded = trial_wire::message::decode_request(call.api(), version, bytes.freeze()).unwrap();
         assert_eq!(decoded, request);
     }
+}
+
+#[test]
+fn delete_records_goes_to_the_leader() {
+    let mut bench = bench();
+    bench.world.cluster.elect(0, 2);
+    bench
+        .machine
+        .call(bench.world.now, AdminCall::DeleteRecords(TopicPartition::new("orders", 0), Offset(7)));
+    bench.settle();
+    assert_eq!(bench.request().node, NodeId(2));
 }

@@ -33,7 +33,7 @@ pub use kind::{
 pub use lists::{ListsEntry, ListsWorkload};
 pub use namespace::Namespace;
 pub use node::ClientNode;
-pub use operator::OperateWorkload;
+pub use operator::{OperateWorkload, ScheduledCall};
 pub use pace::{Pace, Stage, Timetable};
 pub use pipeline::{PipelineEntry, PipelineWorkload, Semantics};
 pub use produce::{ProduceEntry, ProduceWorkload};

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use trial_node::{ConnId, Endpoint, Input, Io, Now, OpenError, Time, TraceEvent};
+use trial_node::{ConnId, Endpoint, Input, Io, NodeId, Now, OpenError, Span, Time, TraceEvent};
 use trial_wire::{ErrorCode, ResponseKind, StrBytes};
 
 use crate::admin::{Admin, AdminCall, AdminConfig};
@@ -16,9 +16,22 @@ use super::view::ClientView;
 #[derive(Clone, Debug)]
 pub struct OperateWorkload {
     /// The calls and their times. Calls run one at a time, so a slow call delays the next.
-    pub calls: Vec<(Time, AdminCall)>,
+    pub calls: Vec<ScheduledCall>,
     /// Kafka admin client configs.
     pub config: BTreeMap<String, String>,
+}
+
+/// One run of a command-line tool.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ScheduledCall {
+    /// The earliest start.
+    pub at: Time,
+    /// The operation.
+    pub call: AdminCall,
+    /// See [`AdminConfig::via`].
+    pub via: Option<NodeId>,
+    /// The time after which the operator gives up. Defaults to `default.api.timeout.ms`.
+    pub timeout: Option<Span>,
 }
 
 impl WorkloadConfig for OperateWorkload {
@@ -50,14 +63,14 @@ pub(super) struct Operator {
     client_id: StrBytes,
     bootstrap: Vec<Endpoint>,
     /// The remaining calls, in time order.
-    calls: VecDeque<(Time, AdminCall)>,
+    calls: VecDeque<ScheduledCall>,
     asking: Option<Admin>,
 }
 
 impl Operator {
     pub fn new(process: &ClientConfig, plan: &OperateWorkload) -> Result<Operator, OpenError> {
         let mut calls = plan.calls.clone();
-        calls.sort_by_key(|(at, _)| *at);
+        calls.sort_by_key(|call| call.at);
         let client_id = StrBytes::from_string(format!("{}-admin", process.client_id.as_str()));
         let config = plan.admin_config()?;
         Ok(Operator {
@@ -78,15 +91,18 @@ impl App for Operator {
     fn poll_timeout(&self) -> Option<Time> {
         match &self.asking {
             Some(admin) => admin.poll_timeout(),
-            None => self.calls.front().map(|(at, _)| *at),
+            None => self.calls.front().map(|call| call.at),
         }
     }
 
     fn step(&mut self, now: Now, input: Option<Input>, io: &mut Io<'_>) {
         if self.asking.is_none()
-            && let Some((_, call)) = self.calls.pop_front_if(|(at, _)| *at <= now.mono)
+            && let Some(ScheduledCall { call, via, timeout, .. }) =
+                self.calls.pop_front_if(|call| call.at <= now.mono)
         {
-            let admin = Admin::new(self.config.clone(), self.client_id.clone(), self.bootstrap.clone());
+            let api_timeout = timeout.unwrap_or(self.config.api_timeout);
+            let config = AdminConfig { api_timeout, via, ..self.config.clone() };
+            let admin = Admin::new(config, self.client_id.clone(), self.bootstrap.clone());
             let mut admin = admin.expect("a process that was opened has bootstrap servers");
             admin.call(now, call);
             self.asking = Some(admin);
@@ -141,6 +157,23 @@ fn refusal(response: &ResponseKind) -> Option<String> {
             let refused = response.entries.iter().find(|entry| entry.error_code != 0)?;
             (refused.error_code, &refused.error_message)
         }
+        ResponseKind::CreateTopics(response) => {
+            let refused = response.topics.iter().find(|topic| topic.error_code != 0)?;
+            (refused.error_code, &refused.error_message)
+        }
+        ResponseKind::DeleteTopics(response) => {
+            let refused = response.responses.iter().find(|topic| topic.error_code != 0)?;
+            (refused.error_code, &refused.error_message)
+        }
+        ResponseKind::CreatePartitions(response) => {
+            let refused = response.results.iter().find(|topic| topic.error_code != 0)?;
+            (refused.error_code, &refused.error_message)
+        }
+        ResponseKind::DeleteRecords(response) => {
+            let mut partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
+            (partitions.find(|partition| partition.error_code != 0)?.error_code, &None)
+        }
+        ResponseKind::UnregisterBroker(response) => (response.error_code, &response.error_message),
         _ => return None,
     };
     let error = ErrorCode::try_from_code(code)?;
