@@ -91,6 +91,10 @@ fn status(record: &RunRecord, repeat: &str) -> TestCaseStatus {
     let mut text = String::new();
     let mut first = None;
     let mut traced = BTreeSet::new();
+    for cause in record.causes.iter().filter(|cause| cause.violations > 0 && !cause.allowed) {
+        text += &format!("{}\n", cause.headline());
+        cause.evidence.iter().chain([&cause.advice()]).for_each(|line| text += &format!("  {line}\n"));
+    }
     for violation in record.violations.iter().filter(|violation| !violation.expected) {
         let evidence = violation.evidence.first().map_or("", String::as_str);
         first.get_or_insert((violation.property.as_str(), evidence.to_owned()));

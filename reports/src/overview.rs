@@ -129,6 +129,29 @@ pub(crate) fn length(gap: &Unavailability, record: &RunRecord) -> u64 {
     gap.to_ns.unwrap_or(record.simulated_ns).saturating_sub(gap.from_ns)
 }
 
+/// Renders the known causes, and the losses and duplicates that settings allow.
+pub(crate) fn causes(record: &RunRecord) -> String {
+    let mut out = String::new();
+    for cause in &record.causes {
+        let class = if cause.allowed || cause.violations == 0 { "expected" } else { "unexpected" };
+        out += &format!(
+            "<article class=\"violation {class}\">\n<h3>{}</h3>\n<ul class=\"evidence\">\n",
+            esc(&cause.headline())
+        );
+        out.extend(cause.evidence.iter().map(|line| format!("<li>{}</li>\n", esc(line))));
+        out += &format!("</ul>\n<p>{}</p>\n</article>\n", esc(&cause.advice()));
+    }
+    if !out.is_empty() {
+        out = format!("<section id=\"causes\">\n<h2>Known causes</h2>\n{out}</section>\n");
+    }
+    if !record.notes.is_empty() {
+        out += "<section id=\"allowed\">\n<h2>What the settings allow</h2>\n<ul>\n";
+        out.extend(record.notes.iter().map(|note| format!("<li>{}</li>\n", esc(&note.what))));
+        out += "</ul>\n</section>\n";
+    }
+    out
+}
+
 /// Renders the violations with their evidence.
 pub(crate) fn violations(record: &RunRecord) -> String {
     if record.violations.is_empty() {
@@ -148,6 +171,7 @@ pub(crate) fn violations(record: &RunRecord) -> String {
         );
         out +=
             &format!("<p>Found at {} s of {} time.</p>\n", seconds(violation.at_ns), record.kind_of_time());
+        out.extend(violation.cause.iter().map(|cause| format!("<p>Caused by {}.</p>\n", esc(cause))));
         if !violation.evidence.is_empty() {
             out += "<ul class=\"evidence\">\n";
             for line in &violation.evidence {
@@ -220,6 +244,7 @@ pub(crate) fn command(record: &RunRecord) -> String {
         .split(", ")
         .filter_map(|choice| choice.split_once('='))
         .map(|(key, value)| format!(" --{} {value}", key.replace('.', "-")))
+        .chain(record.mended.iter().map(|name| format!(" --mend {name}")))
         .collect();
     let engine = match (record.engine.as_str(), &record.guest) {
         ("world", _) => String::new(),

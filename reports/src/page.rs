@@ -29,6 +29,7 @@ pub fn to_html(record: &RunRecord) -> String {
         include_str!("style.css"),
     );
     out += &overview::header(record);
+    out += &overview::causes(record);
     out += &overview::violations(record);
     out += &overview::expectations(record);
     out += &guest::section(record);

@@ -571,7 +571,7 @@ reached = ["leader-elected"]
     #[test]
     fn accepts_a_valid_scenario() {
         let scenario = Scenario::from_toml("s.toml", GOOD).expect("valid input");
-        assert_eq!((scenario.warmup, scenario.settle), (Span::from_secs(5), Span::from_secs(180)));
+        assert_eq!((scenario.warmup, scenario.settle()), (Span::from_secs(5), Span::from_secs(485)));
         assert_eq!(scenario.plan().entries.len(), 1);
     }
 

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use trial_client::{InvalidField, Pipeline, ProducerRole, Rate, Workload};
 use trial_metadata::config::{ConfigDef, broker_configs};
-use trial_node::Time;
 use trial_node::config::Value;
+use trial_node::{Span, Time};
 
 use crate::model::Scenario;
 use crate::variant::GroupProtocol;
@@ -64,6 +64,27 @@ impl Scenario {
     /// The earliest simulated time at which the run can end.
     pub fn planned_end(&self) -> Time {
         (Time::ZERO + self.duration).max(self.plan().last_heal())
+    }
+
+    /// The time allowed for recovery; see [`Scenario::settle`](#structfield.settle).
+    pub fn settle(&self) -> Span {
+        const TIMEOUTS: [&str; 6] = [
+            "delivery.timeout.ms",
+            "max.poll.interval.ms",
+            "metadata.max.age.ms",
+            "request.timeout.ms",
+            "session.timeout.ms",
+            "transaction.timeout.ms",
+        ];
+        let configs = self
+            .workloads
+            .iter()
+            .map(|w| w.get_ref())
+            .flat_map(|w| [w.producer().map(|role| role.config), w.consumer().map(|role| role.config)]);
+        let longest_ms =
+            configs.flatten().flat_map(|config| TIMEOUTS.map(|key| number(config, key))).max().flatten();
+        let longest_ms = if self.legacy { 0 } else { longest_ms.unwrap_or(0).clamp(305_000, 3_600_000) };
+        self.settle.unwrap_or(Span::from_millis(longest_ms) + Span::from_secs(180))
     }
 
     /// The total number of records and transactions that rate-driven workloads will start.

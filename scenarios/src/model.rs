@@ -30,12 +30,10 @@ pub struct Scenario {
     /// Time for the cluster to form and create topics before the load starts. Defaults to 5 s.
     #[serde(default = "five_seconds", with = "quantity::span")]
     pub warmup: Span,
-    /// Time allowed for recovery after `duration` and the last fault. Defaults to 180 s, which outlasts
-    /// `delivery.timeout.ms` (120 s), when producers give up on the last in-doubt record.
-    /// Raise it to 400 s if a classic group's coordinator may lose power during a rebalance: a lost JoinGroup
-    /// takes 305 s to time out.
-    #[serde(default = "three_minutes", with = "quantity::span")]
-    pub settle: Span,
+    /// Time allowed for recovery after `duration` and the last fault. By default it is 3 minutes more than
+    /// the longest client timeout, which counts as at least 305 s (a lost JoinGroup) and at most an hour.
+    #[serde(default, with = "quantity::span::option")]
+    pub settle: Option<Span>,
     /// The brokers.
     pub cluster: Cluster,
     /// CPU, disk and NIC costs of the brokers' machines. Zero by default.
@@ -272,10 +270,6 @@ impl Default for Network {
 
 fn five_seconds() -> Span {
     Span::from_secs(5)
-}
-
-fn three_minutes() -> Span {
-    Span::from_secs(180)
 }
 
 fn hundred_micros() -> Span {

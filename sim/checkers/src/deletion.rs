@@ -8,15 +8,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use trial_node::view::{BrokerView, LogRecordView};
-use trial_node::{
-    Disk, DiskError, NodeId, Now, Offset, ProducerId, Span, Time, TopicIdPartition, TopicPartition,
-};
+use trial_node::{Disk, DiskError, NodeId, Now, Offset, ProducerId, Time, TopicIdPartition, TopicPartition};
 use trial_storage::{LogOpen, UnifiedLog};
 use trial_wire::{ControlType, Uuid};
 
 use crate::PropertyInfo;
+use crate::cause::Scope;
 use crate::load::Load;
 use crate::model::Change;
+use crate::settings::Cleanup;
 use crate::violation::Findings;
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
@@ -38,6 +38,10 @@ pub(crate) struct RemovableRecords {
     earlier: BTreeSet<Uuid>,
     /// All records before this offset may be deleted.
     pub(crate) below: Offset,
+    /// The setting or request that last moved `below`.
+    pub(crate) setting: String,
+    /// The offset up to which keys have been read.
+    pub(crate) keys_read: Offset,
     /// The highest offset in a DeleteRecords request (KIP-107).
     asked: Offset,
     /// Number of requests to delete up to the high watermark that have not visibly taken effect. Only the
@@ -62,6 +66,11 @@ impl RemovableRecords {
     /// Returns true if deletion or compaction may have removed the record.
     pub(crate) fn has(&self, offset: Offset) -> bool {
         offset < self.below || self.superseded.contains(&offset)
+    }
+
+    /// Returns true if no record may have been removed.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.below == Offset::ZERO && self.superseded.is_empty()
     }
 
     /// Switches to `topic_id`, discarding the state of any earlier topic with the same name. Returns false if
@@ -100,7 +109,11 @@ impl RemovableRecords {
             }
             return;
         }
-        let Some(key) = record.key.map(<[u8]>::to_vec) else { return };
+        let Some(key) = record.key.map(<[u8]>::to_vec) else {
+            // The cleaner drops records without a key, which date from before compaction was switched on.
+            self.superseded.insert(record.offset);
+            return;
+        };
         let keyed = KeyedRecord { key, offset: record.offset, tombstone: record.value.is_none() };
         if record.transactional {
             self.open.entry(record.producer_id).or_default().push(keyed);
@@ -123,50 +136,51 @@ impl RemovableRecords {
     }
 }
 
-/// Returns why the log start may not move to `to`, or `None` if it may. A move with no other justification
-/// consumes one pending delete-all request.
-fn unjustified_reason(
-    load: &Load,
+/// Returns the setting that lets the log start move as it did, or the facts that speak against it. A move with
+/// no other justification consumes one pending delete-all request.
+fn justification(
+    cleanup: Cleanup,
     removable: &mut RemovableRecords,
     change: &Change<'_>,
-    at: Time,
-    to: Offset,
-) -> Option<String> {
-    let cleanup = load.cleanup.get(&change.name.topic)?;
+    wall_ms: i64,
+) -> Result<String, String> {
+    const REQUEST: &str = "a DeleteRecords request";
+    let to = change.now.head.log_start_offset;
     if !cleanup.delete {
-        return Some("the topic's cleanup.policy does not include delete".to_owned());
+        return Err("the topic's cleanup.policy does not include delete".to_owned());
     }
     if to <= removable.asked {
-        return None;
+        return Ok(REQUEST.to_owned());
     }
     let left: u64 = change.now.batches.from(to).map(|batch| u64::from(batch.size)).sum();
-    if cleanup.retention_bytes.is_some_and(|bytes| left >= bytes) {
-        return None;
+    if let Some(bytes) = cleanup.retention_bytes.filter(|bytes| left >= *bytes) {
+        return Ok(format!("retention.bytes={bytes}"));
     }
     let deleted = change.committed.batches.range(removable.below, to);
     // Age cannot justify deleting records that we never saw committed.
     let newest = deleted.map(|batch| batch.max_timestamp).max().unwrap_or(i64::MAX);
-    let ms = |span: Span| i64::try_from(span.as_millis()).unwrap_or(i64::MAX);
-    let age = load.wall_start_ms.saturating_add(ms(at.since(Time::ZERO))).saturating_sub(newest);
-    if cleanup.retention.is_some_and(|retention| age.saturating_add(CLOCK_TOLERANCE_MS) > ms(retention)) {
-        return None;
+    let age = wall_ms.saturating_sub(newest);
+    if let Some(ms) =
+        cleanup.retention_ms.filter(|ms| age.saturating_add(CLOCK_TOLERANCE_MS) > ms.cast_signed())
+    {
+        return Ok(format!("retention.ms={ms}"));
     }
     if removable.asked_for_all > 0 {
         removable.asked_for_all -= 1;
-        return None;
+        return Ok(REQUEST.to_owned());
     }
-    Some(format!(
-        "{left} bytes are left, and the newest deleted record was {age} ms old; retention.bytes is {}, \
-         retention.ms {}",
-        cleanup.retention_bytes.map_or("-1".to_owned(), |bytes| bytes.to_string()),
-        cleanup.retention.map_or("-1".to_owned(), |retention| retention.as_millis().to_string())
+    let [bytes, ms] =
+        [cleanup.retention_bytes, cleanup.retention_ms].map(|limit| limit.map_or(-1, u64::cast_signed));
+    Err(format!(
+        "{left} bytes are left, and the newest deleted record was {age} ms old; retention.bytes is {bytes}, \
+         retention.ms {ms}"
     ))
 }
 
 /// Checks a replica's new log start offset and, if it is justified, marks the earlier records as removable.
 pub(crate) fn log_start_moved(
     at: Time,
-    load: &Load,
+    (load, broker): (&Load, &dyn BrokerView),
     removable: &mut RemovableRecords,
     change: &Change<'_>,
     out: &mut Findings,
@@ -180,9 +194,14 @@ pub(crate) fn log_start_moved(
         removable.below = to;
         return;
     }
-    match unjustified_reason(load, removable, change, at, to) {
-        None => removable.below = to,
-        Some(why) => out.report(
+    let wall_ms = load.wall_start_ms.saturating_add_unsigned(at.since(Time::ZERO).as_millis());
+    match justification(Cleanup::of(broker, &change.name.topic), removable, change, wall_ms) {
+        Ok(setting) => {
+            out.forgotten.deleted(change, removable.below, &setting);
+            (removable.below, removable.setting) = (to, setting);
+        }
+        Err(why) => out.report_in(
+            Scope::Replicas(change.name),
             at,
             vec![
                 format!(
@@ -204,9 +223,13 @@ pub(crate) fn committed(
     (broker, disk): (&dyn BrokerView, &mut dyn Disk),
     tp: TopicIdPartition,
     removable: &mut RemovableRecords,
-    (change, to): (&Change<'_>, Offset),
+    to: Offset,
 ) -> Result<(), DiskError> {
-    broker.records(disk, tp, change.committed.end, &mut |record| {
+    if to <= removable.keys_read {
+        return Ok(());
+    }
+    let from = std::mem::replace(&mut removable.keys_read, to);
+    broker.records(disk, tp, from, &mut |record| {
         if record.offset < to {
             removable.committed(&record);
         }

@@ -4,30 +4,32 @@ use bytes::Bytes;
 use trial_disk::SimDisk;
 use trial_node::view::BatchView;
 use trial_node::{
-    ClientEvent, Content, LeaderEpoch, NodeId, Now, Offset, ProducerId, RecordId, Span, Time,
-    TopicIdPartition, TopicPartition,
+    ClientEvent, Content, LeaderEpoch, NodeId, Now, Offset, ProducerId, RecordId, Time, TopicIdPartition,
+    TopicPartition,
 };
 use trial_storage::{AppendOrigin, LogConfig, LogOpen, UnifiedLog};
-use trial_wire::{BatchBuilder, Compression, TopicName, Uuid};
+use trial_wire::{BatchBuilder, Compression, Uuid};
 
 use crate::testing::{FakeBroker, FakeReplica, TP, batch, evidence};
-use crate::{Checkers, Cleanup, Load};
+use crate::{Checkers, Load};
 
-fn checkers(cleanup: Cleanup) -> Checkers {
+type Configs = &'static [(&'static str, &'static str)];
+
+fn setup(configs: Configs) -> (Checkers, FakeBroker) {
     let names = ["unwarranted-deletion", "lost-write"].map(str::to_owned);
     let mut checkers = Checkers::new(Some(&names)).unwrap();
-    let mut load = Load { wall_start_ms: 10_000, ..Load::default() };
-    load.cleanup.insert(TopicName("orders".into()), cleanup);
-    checkers.describe(load);
-    checkers
+    checkers.describe(Load { wall_start_ms: 10_000, ..Load::default() });
+    let mut broker = FakeBroker::new(1);
+    broker.configs = configs.to_vec();
+    (checkers, broker)
 }
 
-const KEPT: Cleanup = Cleanup { compact: false, delete: true, retention_bytes: None, retention: None };
+const KEPT: Configs = &[];
+const COMPACT: Configs = &[("cleanup.policy", "compact")];
 
 /// Commits and acknowledges three 100-byte records, then deletes the first two.
-fn starts_at_two(cleanup: Cleanup) -> Vec<String> {
-    let mut checkers = checkers(cleanup);
-    let mut broker = FakeBroker::new(1);
+fn starts_at_two(cleanup: Configs) -> Vec<String> {
+    let (mut checkers, mut broker) = setup(cleanup);
     let log = vec![batch(0, 0, 10), batch(1, 0, 11), batch(2, 0, 12)];
     broker.step(&mut checkers, |r| (r.leader, r.batches, r.high_watermark) = (true, log, 3));
     for sequence in 0..3u64 {
@@ -56,9 +58,9 @@ fn starts_at_two(cleanup: Cleanup) -> Vec<String> {
 #[test]
 fn retention_justifies_deletion() {
     let none: [&str; 0] = [];
-    assert_eq!(starts_at_two(Cleanup { retention_bytes: Some(100), ..KEPT }), none);
+    assert_eq!(starts_at_two(&[("retention.bytes", "100")]), none);
     // The records are 9 seconds old, and clocks may differ by 2 seconds.
-    assert_eq!(starts_at_two(Cleanup { retention: Some(Span::from_secs(10)), ..KEPT }), none);
+    assert_eq!(starts_at_two(&[("retention.ms", "10000")]), none);
 }
 
 #[test]
@@ -70,9 +72,9 @@ fn unjustified_deletion_is_reported_and_counts_as_loss() {
     ];
     for cleanup in [
         KEPT,
-        Cleanup { retention_bytes: Some(101), ..KEPT },
-        Cleanup { retention: Some(Span::from_secs(12)), ..KEPT },
-        Cleanup { delete: false, compact: true, retention_bytes: Some(0), ..KEPT },
+        &[("retention.bytes", "101")],
+        &[("retention.ms", "12000")],
+        &[("cleanup.policy", "compact"), ("retention.bytes", "0")],
     ] {
         assert_eq!(starts_at_two(cleanup), found, "{cleanup:?}");
     }
@@ -80,16 +82,14 @@ fn unjustified_deletion_is_reported_and_counts_as_loss() {
 
 #[test]
 fn age_does_not_justify_deleting_uncommitted_records() {
-    let mut checkers = checkers(Cleanup { retention: Some(Span::from_secs(10)), ..KEPT });
-    let mut broker = FakeBroker::new(1);
+    let (mut checkers, mut broker) = setup(&[("retention.ms", "10000")]);
     broker.step(&mut checkers, |r| (r.leader, r.log_start_offset, r.high_watermark) = (true, 2, 2));
     assert_eq!(evidence(&checkers), ["broker 1 moved the log start offset of orders-0 from 0 to 2"]);
 }
 
 #[test]
 fn the_last_record_of_a_key_must_stay_on_every_replica() {
-    let mut checkers = checkers(Cleanup { compact: true, delete: false, ..KEPT });
-    let mut broker = FakeBroker::new(1);
+    let (mut checkers, mut broker) = setup(COMPACT);
     let log = vec![batch(0, 0, 10), batch(1, 0, 11), batch(2, 0, 12)];
     broker.step(&mut checkers, |r| holds(r, &["a", "b", "a"], log));
     assert_eq!(at_rest(&mut checkers, &["-", "b", "a"]), [""; 0], "the first record was superseded");
@@ -130,7 +130,7 @@ fn transactional_records_count_once_committed() {
         ..batch(offset, 0, 10)
     };
     let judged = |keys: [&str; 6]| {
-        let mut checkers = checkers(Cleanup { compact: true, delete: false, ..KEPT });
+        let (mut checkers, mut broker) = setup(COMPACT);
         // Producer 1 aborts its write to key a. Producer 2 commits its write to key b, which precedes another
         // write to b.
         let log = vec![
@@ -141,7 +141,7 @@ fn transactional_records_count_once_committed() {
             of(1, 4, true),
             of(2, 5, true),
         ];
-        FakeBroker::new(1).step(&mut checkers, |r| {
+        broker.step(&mut checkers, |r| {
             holds(r, &["a", "a", "b", "b", "", ""], log);
             r.commits = vec![5];
         });
@@ -159,8 +159,7 @@ fn transactional_records_count_once_committed() {
 
 #[test]
 fn a_recreated_topic_starts_with_fresh_state() {
-    let mut checkers = checkers(Cleanup { compact: true, ..KEPT });
-    let mut broker = FakeBroker::new(1);
+    let (mut checkers, mut broker) = setup(COMPACT);
     broker.step(&mut checkers, |r| holds(r, &["a", "b"], vec![batch(0, 0, 10), batch(1, 0, 11)]));
     broker.tp = TopicIdPartition { topic_id: Uuid::from_u128(8), ..TP };
     broker.step(&mut checkers, |r| holds(r, &["c"], vec![batch(0, 0, 12)]));
@@ -180,13 +179,12 @@ fn a_recreated_topic_starts_with_fresh_state() {
 fn delete_records_justifies_only_the_requested_range() {
     let tp = TopicPartition::new("orders", 0);
     let judged = |asked: &[Option<Offset>], altered: bool| {
-        let mut checkers = checkers(KEPT);
-        let mut broker = FakeBroker::new(1);
+        let (mut checkers, mut broker) = setup(KEPT);
         let log = vec![batch(0, 0, 10), batch(1, 0, 11), batch(2, 0, 12)];
         broker.step(&mut checkers, |r| (r.leader, r.batches, r.high_watermark) = (true, log, 3));
         asked.iter().for_each(|offset| checkers.deletion_requested(&tp, *offset));
         if altered {
-            checkers.retention_may_change(Some(&tp.topic));
+            broker.configs.push(("retention.bytes", "0"));
         }
         broker.step(&mut checkers, |r| r.log_start_offset = 2);
         evidence(&checkers).len()
@@ -200,8 +198,8 @@ fn delete_records_justifies_only_the_requested_range() {
 #[test]
 fn delete_all_does_not_cover_later_records() {
     let tp = TopicPartition::new("orders", 0);
-    let mut checkers = checkers(KEPT);
-    let (mut leader, mut follower) = (FakeBroker::new(1), FakeBroker::new(2));
+    let (mut checkers, mut leader) = setup(KEPT);
+    let mut follower = FakeBroker::new(2);
     let log = |count: i64| (0..count).map(|offset| batch(offset, 0, 10)).collect::<Vec<_>>();
     for (broker, leads) in [(&mut leader, true), (&mut follower, false)] {
         broker.step(&mut checkers, |r| (r.leader, r.batches, r.high_watermark) = (leads, log(3), 3));

@@ -16,14 +16,17 @@
 //! [`Checkers::committed_offsets`], [`Checkers::at_rest`] for each log, and finally [`Checkers::finish`].
 //! [`Checkers::violations`] is available at any time.
 
+mod allowed;
 mod cause;
 mod chunked;
 mod client;
 mod cluster;
 mod coordinator_replay;
+mod data_loss;
 mod deletion;
 #[cfg(test)]
 mod deletion_tests;
+mod forgotten;
 mod liveness;
 mod load;
 mod lost;
@@ -31,25 +34,27 @@ mod model;
 mod quorum;
 mod rebuilt_state;
 mod served;
+mod settings;
 mod slot_cache;
+mod step;
 #[cfg(test)]
 mod testing;
 mod transaction;
 mod violation;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use trial_node::view::BrokerView;
 use trial_node::{
-    ClientEvent, Disk, DiskError, NodeId, Now, Offset, ProducerEpoch, ProducerId, Time, TopicPartition,
-    TraceEvent,
+    ClientEvent, Disk, NodeId, Now, Offset, ProducerEpoch, ProducerId, Time, TopicIdPartition,
+    TopicPartition, TraceEvent,
 };
 use trial_storage::UnifiedLog;
 use trial_wire::{ResponseKind, TopicName};
 
+pub use allowed::Allowed;
 pub use cause::{Cause, CauseKind};
 pub use liveness::{ClusterState, pending};
-pub use load::{Cleanup, Load, Pipeline, PipelineCounts, Promise};
+pub use load::{Load, Pipeline, PipelineCounts, Promise, Reader};
 pub use lost::LostRecords;
 pub use violation::Violation;
 
@@ -109,6 +114,7 @@ macro_rules! properties {
         /// All available properties.
         pub const PROPERTIES: &[PropertyInfo] = &[
             $($($info,)*)*
+            cluster::isr_admission::INFO,
             client::above_high_watermark::INFO,
             transaction::stable_offset::INFO,
             transaction::registered::INFO,
@@ -166,6 +172,7 @@ properties! {
         quorum::one_leader::OneQuorumLeader => quorum::one_leader::INFO,
         quorum::monotonic::QuorumMonotonic => quorum::monotonic::INFO,
         quorum::committed::QuorumCommitted => quorum::committed::INFO,
+        quorum::own_epoch::OwnEpoch => quorum::own_epoch::INFO,
     ]
 }
 
@@ -204,6 +211,11 @@ pub struct Checkers {
     last_heal: Option<Time>,
     /// Properties whose final check is skipped.
     excused: Vec<&'static str>,
+    /// The topics that have been compacted at any time.
+    compacted: BTreeSet<TopicName>,
+    /// Partitions with records from before compaction was switched on, and the end of those records.
+    unread_keys: Vec<(TopicIdPartition, Offset)>,
+    data_loss: data_loss::DataLoss,
     findings: Findings,
 }
 
@@ -232,6 +244,8 @@ impl Checkers {
         let cluster_of = |set| {
             places(cluster.iter().map(|(_, concerns, _)| concerns.intersects(ReplicaChanges::nth(set))))
         };
+        let mut findings = Findings::default();
+        findings.muted = PROPERTIES.iter().map(|p| p.name).filter(|name| !wanted(name)).collect();
         Ok(Checkers {
             history: History::default(),
             client_of: std::array::from_fn(client_of),
@@ -251,7 +265,10 @@ impl Checkers {
             served: wanted(served::INFO.name).then_some(false),
             last_heal: None,
             excused: Vec::new(),
-            findings: Findings::default(),
+            compacted: BTreeSet::new(),
+            unread_keys: Vec::new(),
+            data_loss: data_loss::DataLoss::default(),
+            findings,
         })
     }
 
@@ -262,6 +279,7 @@ impl Checkers {
             client::above_high_watermark::check(at, event, &mut self.model, &mut self.findings);
         }
         let slot = self.history.slot_of(event);
+        self.history.follow_readers(at, event, slot);
         let kind = EventKinds::of(event);
         for_each_record(event, |event| {
             let sent = event.id().and_then(|id| self.history.sent(id));
@@ -275,82 +293,22 @@ impl Checkers {
         });
     }
 
-    /// Checks a broker after it starts or handles an input. Cheap if nothing relevant changed.
-    ///
-    /// # Errors
-    /// Fails if a log cannot be read.
-    pub fn broker_stepped(
-        &mut self,
-        at: Time,
-        broker: &dyn BrokerView,
-        disk: &mut dyn Disk,
-    ) -> Result<(), DiskError> {
-        if broker.quorum_changed() {
-            self.model.learn(broker);
-        }
-        for &tp in broker.changed_replicas() {
-            if !self.model.update(broker, disk, tp)? {
-                continue;
-            }
-            let change = self.model.change();
-            for place in &self.cluster_of[change.change_kinds().number()] {
-                let (name, _, property) = &mut self.cluster[usize::from(*place)];
-                self.findings.of(name);
-                property.changed(at, &self.model, &change, &mut self.findings);
-            }
-            if self.transactions.concerns(&change) {
-                self.transactions.changed(at, broker, disk, tp, &change, &mut self.findings)?;
-            }
-            if !change.lost
-                && change.now.head.log_start_offset > change.before.log_start_offset
-                && let Some((load, removable)) = self.history.removable_for(change.name, tp.topic_id)
-            {
-                let mut judged = Findings::default();
-                let out = if self.deletion { &mut self.findings } else { &mut judged };
-                out.of(deletion::INFO.name);
-                deletion::log_start_moved(at, load, removable, &change, out);
-            }
-            let lost = change.lost;
-            if let Some(to) = change.newly_committed() {
-                if self.history.load().is_compacted(change.name)
-                    && let Some((_, removable)) = self.history.removable_for(change.name, tp.topic_id)
-                {
-                    deletion::committed((broker, disk), tp, removable, (&change, to))?;
-                }
-                self.transactions.committed(at, broker, disk, tp, (&change, to), &mut self.findings)?;
-                self.model.commit(to);
-            }
-            if lost {
-                self.model.lost();
-            }
-        }
-        if let Some(coordinators) = &mut self.coordinators {
-            for &tp in broker.changed_coordinators() {
-                self.findings.of(coordinator_replay::INFO.name);
-                coordinators.changed(at, broker, disk, tp, &mut self.findings)?;
-            }
-        }
-        if broker.quorum_changed() {
-            let found = self.quorum_model.update(broker, disk)?;
-            let change = found.borrow(&self.quorum_model);
-            for (name, property) in &mut self.quorum {
-                self.findings.of(name);
-                property.changed(at, &self.quorum_model, &change, &mut self.findings);
-            }
-            self.quorum_model.commit(&found);
-            if let Some(metadata) = &mut self.metadata {
-                self.findings.of(quorum::metadata_agreement::INFO.name);
-                metadata.seen(at, broker.node_id(), broker.metadata(), &mut self.findings);
-            }
-        }
-        Ok(())
-    }
-
     /// Takes note of a trace event that may explain later violations. It never hides one.
     pub fn traced(&mut self, at: Time, event: &TraceEvent) {
-        if let TraceEvent::KafkaFault { fault, tp, what } = event {
-            self.findings.causes.add(at, CauseKind::Kafka(*fault), tp.as_ref(), what.clone());
+        match event {
+            TraceEvent::KafkaFault { fault, tp, what } => {
+                self.findings.causes.add(at, CauseKind::Kafka(*fault), tp.as_ref(), what.clone());
+            }
+            TraceEvent::LeaderElected { tp, leader, leader_epoch, unclean: true } => {
+                self.data_loss.unclean_election(at, tp, *leader, *leader_epoch);
+            }
+            _ => {}
         }
+    }
+
+    /// Counts the losses and duplicates that settings allow.
+    pub fn allowed(&self) -> Allowed {
+        Allowed::count(&self.history, &self.findings.forgotten)
     }
 
     /// Returns the known causes that occurred, whether or not they led to a violation.
@@ -382,11 +340,6 @@ impl Checkers {
     /// at the time the leader handles it.
     pub fn deletion_requested(&mut self, tp: &TopicPartition, offset: Option<Offset>) {
         self.history.deletion_requested(tp, offset);
-    }
-
-    /// Records that an external client may have changed a topic's retention, or every topic's if `None`.
-    pub fn retention_may_change(&mut self, topic: Option<&TopicName>) {
-        self.history.retention_may_change(topic);
     }
 
     /// Declares that brokers start with existing data. A broker may then have a log for a replica it has not

@@ -1,8 +1,7 @@
 //! Workload settings that the checkers cannot derive from client events.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use trial_node::{Span, TopicPartition};
 use trial_wire::TopicName;
 
 /// The workload description given to the checkers.
@@ -13,33 +12,21 @@ pub struct Load {
     pub read_uncommitted: BTreeSet<u32>,
     /// Wall-clock time at the start of the run, in milliseconds since the Unix epoch.
     pub wall_start_ms: i64,
-    /// Each topic's cleanup settings. Deletions are not checked for unlisted topics.
-    pub cleanup: BTreeMap<TopicName, Cleanup>,
+    /// The readers of the workloads.
+    pub readers: Vec<Reader>,
     /// The pipelines. No two of them may read and write the same topics.
     pub pipelines: Vec<Pipeline>,
 }
 
-impl Load {
-    pub(crate) fn is_compacted(&self, tp: &TopicPartition) -> bool {
-        self.is_topic_compacted(&tp.topic)
-    }
-
-    pub(crate) fn is_topic_compacted(&self, topic: &TopicName) -> bool {
-        self.cleanup.get(topic).is_some_and(|cleanup| cleanup.compact)
-    }
-}
-
-/// A topic's retention and compaction settings.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Cleanup {
-    /// True if `cleanup.policy` includes `compact`.
-    pub compact: bool,
-    /// True if `cleanup.policy` includes `delete`.
-    pub delete: bool,
-    /// `retention.bytes`; `None` if there is no limit.
-    pub retention_bytes: Option<u64>,
-    /// `retention.ms`; `None` if unlimited or far longer than the run.
-    pub retention: Option<Span>,
+/// A consumer group, or a consumer without one.
+#[derive(Clone, Debug)]
+pub struct Reader {
+    /// `group.id`.
+    pub group: Option<String>,
+    /// The consumers' numbers.
+    pub consumers: Vec<u32>,
+    /// True if a consumer has `auto.offset.reset=latest`.
+    pub resets_to_latest: bool,
 }
 
 /// A consumer group that copies records from one topic to another.

@@ -101,6 +101,9 @@ pub(crate) struct ReplicaState {
     /// The log end offset before a power loss, kept until the log catches up. The replica may have
     /// acknowledged and then lost unsynced records up to this offset, but no further.
     pub(crate) before_power_loss: Option<Offset>,
+    /// The recovery point at the last power loss.
+    pub(crate) flushed_before_power_loss: Offset,
+    recovery_point: Offset,
 }
 
 /// One replica as last seen.
@@ -237,6 +240,16 @@ struct Partition {
     inherited: Inherited,
     /// Some replica may have been compacted, and others may have fetched from it.
     compacted: bool,
+    /// A leader has lacked committed records, so `committed` no longer describes the log.
+    diverged: bool,
+}
+
+/// The controller's decision to add a follower to an ISR.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Admission {
+    pub(crate) slot: Slot,
+    pub(crate) replica: NodeId,
+    pub(crate) leader_epoch: LeaderEpoch,
 }
 
 /// A value per replica of each partition.
@@ -435,6 +448,8 @@ impl ClusterModel {
             high_watermark: view.high_watermark,
             truncations: view.truncations,
             up: true,
+            recovery_point: view.recovery_point,
+            flushed_before_power_loss: before.flushed_before_power_loss,
             before_power_loss: before.before_power_loss.filter(|had| log_end_offset < *had),
         };
         (found.slot, found.broker, found.place) = (slot, node, place);
@@ -465,6 +480,7 @@ impl ClusterModel {
                 committed: Committed::default(),
                 inherited: Inherited::default(),
                 compacted: false,
+                diverged: false,
             });
             Slot(partitions.len() as u32 - 1)
         });
@@ -517,27 +533,54 @@ impl ClusterModel {
             replica.head.up = false;
             replica.head.leader = false;
             if lost_power {
+                replica.head.flushed_before_power_loss = replica.head.recovery_point;
                 replica.head.before_power_loss =
                     replica.head.before_power_loss.max(Some(replica.head.log_end_offset));
             }
         }
     }
 
-    /// Adopts the ISRs in a broker's metadata if it is the newest seen so far.
-    pub(crate) fn learn(&mut self, broker: &dyn BrokerView) {
+    /// Adopts the ISRs in a broker's metadata and returns the followers that joined one. Returns `None` unless
+    /// the metadata is the newest seen so far and has changed.
+    pub(crate) fn learn(&mut self, broker: &dyn BrokerView) -> Option<Vec<Admission>> {
         let view = broker.metadata();
         let (known, decided) = &mut self.decided;
-        if view.offset <= known.offset {
-            return;
+        if view.offset <= known.offset || std::mem::replace(known, view).digest == view.digest {
+            return None;
         }
-        if view.digest != known.digest {
-            decided.clear();
-            broker.partitions(&mut |p| {
-                let (isr, elr) = (p.isr.to_vec(), p.elr.to_vec());
-                decided.insert(p.id, ControllerState { leader_epoch: p.leader_epoch, isr, elr });
-            });
-        }
-        *known = view;
+        let (before, mut admissions) = (std::mem::take(decided), Vec::new());
+        broker.partitions(&mut |p| {
+            let leader_epoch = p.leader_epoch;
+            if let Some((before, &slot)) = before.get(&p.id).zip(self.slots.get(&p.id)) {
+                let joined = p.isr.iter().filter(|id| **id != p.leader && !before.isr.contains(id));
+                admissions.extend(joined.map(|&replica| Admission { slot, replica, leader_epoch }));
+            }
+            decided.insert(p.id, ControllerState { leader_epoch, isr: p.isr.to_vec(), elr: p.elr.to_vec() });
+        });
+        Some(admissions)
+    }
+
+    /// Records that the last updated replica leads without all committed records.
+    pub(crate) fn diverge(&mut self) {
+        self.partitions[self.found.slot.0 as usize].diverged = true;
+    }
+
+    /// Returns a partition's name and committed prefix, unless it has lost committed records.
+    pub(crate) fn intact(&self, slot: Slot) -> Option<(&TopicPartition, &Committed)> {
+        let partition = &self.partitions[slot.0 as usize];
+        (!partition.diverged).then_some((&partition.name, &partition.committed))
+    }
+
+    /// Records that compaction was switched on for a topic. Returns its partitions that already have committed
+    /// records, each with the end of those.
+    pub(crate) fn start_compacting(&mut self, topic: &TopicName) -> Vec<(TopicIdPartition, Offset)> {
+        let filled =
+            self.partitions.iter_mut().filter(|p| p.name.topic == *topic && p.committed.end > Offset::ZERO);
+        let start = |partition: &mut Partition| {
+            partition.compacted = true;
+            (partition.id, partition.committed.end)
+        };
+        filled.map(start).collect()
     }
 
     /// Returns the controller's latest ISR known to any broker, if it is for this leader epoch. The leader

@@ -30,6 +30,7 @@ pub(crate) struct FakeReplica {
     pub(crate) batches: Vec<BatchView>,
     pub(crate) truncations: u64,
     pub(crate) log_start_offset: i64,
+    pub(crate) recovery_point: i64,
     pub(crate) compacted: bool,
     /// The amount by which the replica overstates its log end offset.
     pub(crate) overstated_by: i64,
@@ -62,6 +63,8 @@ pub(crate) struct FakeBroker {
     /// Number of times a log was read in full.
     pub(crate) whole_reads: Cell<u32>,
     pub(crate) offline_log_dirs: Vec<String>,
+    /// Topic and broker configs. The first entry with a name wins.
+    pub(crate) configs: Vec<(&'static str, &'static str)>,
 }
 
 /// One record at `offset`, written in `epoch`; `crc` stands for its content.
@@ -99,13 +102,14 @@ impl FakeBroker {
             transactions: None,
             whole_reads: Cell::new(0),
             offline_log_dirs: Vec::new(),
+            configs: Vec::new(),
         }
     }
 
     fn shown(&self, tp: TopicIdPartition) -> Option<ReplicaView<'_>> {
         let replica = self.replicas.get(&tp)?;
         Some(ReplicaView {
-            recovery_point: Offset::ZERO,
+            recovery_point: Offset(replica.recovery_point),
             topic: &self.topic,
             leader: replica.leader,
             leader_epoch: LeaderEpoch(replica.epoch),
@@ -170,8 +174,9 @@ impl BrokerView for FakeBroker {
     fn node_id(&self) -> NodeId {
         NodeId(self.id)
     }
-    fn config(&self, _: Option<&trial_wire::TopicName>, _: &str) -> Option<String> {
-        None
+    fn config(&self, _: Option<&TopicName>, name: &str) -> Option<String> {
+        let mut configs = self.configs.iter().chain(&[("cleanup.policy", "delete")]);
+        configs.find(|(key, _)| *key == name).map(|(_, value)| (*value).to_owned())
     }
 
     fn offline_log_dirs(&self) -> Vec<String> {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use trial_node::Time;
 
 use crate::cause::{CauseKind, Causes, Scope};
+use crate::forgotten::ForgottenBatches;
 
 /// A violation of a property.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,6 +32,9 @@ pub(crate) struct Findings {
     violations: Vec<Violation>,
     counts: BTreeMap<&'static str, u64>,
     pub(crate) causes: Causes,
+    pub(crate) forgotten: ForgottenBatches,
+    /// Properties that always run, because others depend on them, but whose violations are not wanted.
+    pub(crate) muted: Vec<&'static str>,
 }
 
 impl Findings {
@@ -46,6 +50,9 @@ impl Findings {
     /// Reports a violation that only causes within `scope` can explain.
     pub(crate) fn report_in(&mut self, scope: Scope<'_>, at: Time, evidence: Vec<String>) {
         let property = self.property;
+        if self.muted.contains(&property) {
+            return;
+        }
         *self.counts.entry(property).or_default() += 1;
         let cause = self.causes.blame(property, at, scope);
         // Limit each cause separately, so that explained violations never crowd out an unexplained one.

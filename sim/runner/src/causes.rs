@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use trial_checkers::{CauseKind, Checkers};
 use trial_node::KafkaFault;
 use trial_reports::words::counted;
-use trial_reports::{CauseRecord, Expectation};
+use trial_reports::{CauseRecord, Expectation, Note};
 use trial_scenarios::Scenario;
 
 /// The number of occurrences whose facts are kept per cause.
@@ -80,4 +80,11 @@ pub(crate) fn mended(scenario: &Scenario) -> Vec<String> {
     let mended = KafkaFault::ALL.iter().filter(|fault| scenario.cluster.mend.contains(fault));
     let names: Vec<String> = mended.map(|fault| fault.name().to_owned()).collect();
     if names.len() == KafkaFault::ALL.len() { vec!["all".to_owned()] } else { names }
+}
+
+/// Lists the losses and duplicates that settings allow.
+pub(crate) fn notes(checkers: &Checkers) -> Vec<Note> {
+    let note =
+        |(explanation, count)| Note { count, what: format!("{} {explanation}", counted(count, "record")) };
+    checkers.allowed().0.into_iter().map(note).collect()
 }

@@ -41,7 +41,7 @@ pub fn formed(
     }
     let operator = hosts::clients(&idle, &mut |_| unreachable!("there is no load")).swap_remove(0);
     let operator = add(operator, MachineProfile::default());
-    while world.now() < Time::ZERO + scenario.settle {
+    while world.now() < Time::ZERO + scenario.settle() {
         world.run_until(world.now() + STEP, &mut Ignore)?;
         if is_done(&world, operator) {
             return Ok(Some(world));

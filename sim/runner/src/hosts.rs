@@ -4,16 +4,17 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use trial_broker::BrokerConfig;
-use trial_checkers::{Cleanup, Load, Promise};
+use trial_checkers::{Load, Promise, Reader};
 use trial_client::{
-    ClientConfig, ConsumeWorkload, Corpus, OperateWorkload, Semantics, SetupWorkload, Share, WorkloadConfig,
+    ClientConfig, ConsumeWorkload, ConsumerRole, Corpus, OperateWorkload, Semantics, SetupWorkload, Share,
+    WorkloadConfig,
 };
-use trial_node::{Endpoint, NodeId, RunMark, Span, Time};
+use trial_node::{Endpoint, NodeId, RunMark, Time};
 use trial_scenarios::operate::{calls, new_topic};
 use trial_scenarios::plan::{
     CLUSTER_ID, ClientNumbers, bootstrap, broker_names, client_workload, endpoints, host_names, topic_name,
 };
-use trial_scenarios::{Scenario, Value, properties};
+use trial_scenarios::{Scenario, properties};
 use trial_wire::{StrBytes, TopicName};
 
 use crate::member::MemberConfig;
@@ -132,20 +133,25 @@ fn setup(scenario: &Scenario) -> SetupWorkload {
     SetupWorkload { brokers: scenario.cluster.nodes, topics: topics.collect(), config: BTreeMap::new() }
 }
 
-/// Resolves a topic's retention and compaction settings.
-fn cleanup(scenario: &Scenario, config: &BTreeMap<String, Value>) -> Cleanup {
-    let text = |name: &str, broker_name: &str| {
-        config.get(name).or_else(|| scenario.cluster.config.get(broker_name)).map(Value::text)
-    };
-    let number = |name: &str, broker_name: &str| text(name, broker_name).and_then(|text| text.parse().ok());
-    let policy = text("cleanup.policy", "log.cleanup.policy").unwrap_or_else(|| "delete".to_owned());
-    let has = |wanted: &str| policy.split(',').any(|item| item.trim() == wanted);
-    let retention = number("retention.ms", "log.retention.ms").map(Span::from_millis);
-    Cleanup {
-        compact: has("compact"),
-        delete: has("delete"),
-        retention_bytes: number("retention.bytes", "log.retention.bytes"),
-        retention: retention.filter(|retention| *retention < scenario.duration),
+/// Adds a workload's consumers to their group, or each as a reader of its own.
+fn add_readers(readers: &mut Vec<Reader>, role: &ConsumerRole<'_>, consumers: std::ops::Range<u32>) {
+    let resets_to_latest = role
+        .config
+        .get("auto.offset.reset")
+        .is_some_and(|reset| reset.text().trim().eq_ignore_ascii_case("latest"));
+    for consumer in consumers {
+        match readers.iter_mut().find(|reader| role.group.is_some() && reader.group.as_deref() == role.group)
+        {
+            Some(group) => {
+                group.consumers.push(consumer);
+                group.resets_to_latest |= resets_to_latest;
+            }
+            None => readers.push(Reader {
+                group: role.group.map(str::to_owned),
+                consumers: vec![consumer],
+                resets_to_latest,
+            }),
+        }
     }
 }
 
@@ -153,9 +159,6 @@ fn cleanup(scenario: &Scenario, config: &BTreeMap<String, Value>) -> Cleanup {
 pub(crate) fn load(scenario: &Scenario) -> Load {
     let (numbers, _) = ClientNumbers::of(scenario);
     let mut load = Load::default();
-    for topic in scenario.topics.iter().map(|topic| topic.get_ref()) {
-        load.cleanup.insert(topic_name(&topic.name), cleanup(scenario, &topic.config));
-    }
     for (workload, numbers) in scenario.workloads.iter().map(|w| w.get_ref()).zip(numbers) {
         if let Some(pipeline) = workload.pipeline() {
             load.pipelines.push(trial_checkers::Pipeline {
@@ -169,8 +172,10 @@ pub(crate) fn load(scenario: &Scenario) -> Load {
                 },
             });
         }
-        if workload.consumer().is_some_and(|consumer| !consumer.reads_committed()) {
-            load.read_uncommitted.extend(numbers.consumer..numbers.consumer + workload.clients());
+        if let Some(role) = workload.consumer() {
+            let consumers = numbers.consumer..numbers.consumer + workload.clients();
+            add_readers(&mut load.readers, &role, consumers.clone());
+            load.read_uncommitted.extend(consumers.filter(|_| !role.reads_committed()));
         }
     }
     load

@@ -5,7 +5,11 @@ use std::ops::ControlFlow;
 
 use trial_checkers::{Checkers, Violation};
 use trial_node::view::BrokerView;
-use trial_node::{ClientEvent, DiskError, Effect, Message, NodeId, Time, TraceEvent};
+use trial_node::{
+    ClientEvent, DiskError, Effect, Message, NodeId, Offset, ProducerEpoch, ProducerId, Time, TopicPartition,
+    TraceEvent,
+};
+use trial_wire::{RequestKind, TopicName};
 use trial_world::{HostId, Lifecycle, Observer, Step};
 
 use crate::member::Member;
@@ -68,18 +72,18 @@ impl RunObserver {
         self.hosts.push(name);
     }
 
-    /// The last trace lines.
-    pub(crate) fn recent(&self) -> Vec<String> {
+    /// The last trace lines up to `until`. Some violations are only found long after they happened.
+    fn recent(&self, until: Time) -> Vec<String> {
         let line = |(at, host, event): &(Time, HostId, TraceEvent)| {
             format!("{at} {} {event}", self.hosts[host.0 as usize])
         };
-        self.recent.iter().map(line).collect()
+        self.recent.iter().filter(|(at, ..)| *at <= until).map(line).collect()
     }
 
     /// Saves the recent trace lines for each new violation.
     pub(crate) fn keep_traces(&mut self) {
-        while self.traces.len() < self.checkers.violations().len() {
-            self.traces.push(self.recent());
+        while let Some(violation) = self.checkers.violations().get(self.traces.len()) {
+            self.traces.push(self.recent(violation.at));
         }
     }
 
@@ -135,6 +139,9 @@ impl Observer<Member> for RunObserver {
                     let node = NodeId(step.host.0 as i32 + 1);
                     self.checkers.responded(step.at, node, &response.body);
                 }
+                Effect::Send { message: Message::Request(request), .. } if step.host.0 >= self.brokers => {
+                    tell_checkers(&request.body, &mut self.checkers);
+                }
                 Effect::Connect { .. }
                 | Effect::Send { .. }
                 | Effect::Close { .. }
@@ -177,5 +184,35 @@ impl Observer<Member> for RunObserver {
             _ => return,
         };
         self.halted.insert(host, (at, why));
+    }
+}
+
+/// Tells the checkers about a client's request whose effect would otherwise look like a violation.
+pub(crate) fn tell_checkers(request: &RequestKind, checkers: &mut Checkers) {
+    let tp = |topic: &TopicName, partition| TopicPartition { topic: topic.clone(), partition };
+    match request {
+        RequestKind::WriteTxnMarkers(request) => {
+            for marker in &request.markers {
+                let producer = (ProducerId(*marker.producer_id), ProducerEpoch(marker.producer_epoch));
+                for topic in &marker.topics {
+                    for index in &topic.partition_indexes {
+                        checkers.marker_requested(
+                            producer,
+                            marker.transaction_result,
+                            tp(&topic.name, *index),
+                        );
+                    }
+                }
+            }
+        }
+        RequestKind::DeleteRecords(request) => {
+            for topic in &request.topics {
+                for p in &topic.partitions {
+                    let before = (p.offset >= 0).then_some(Offset(p.offset));
+                    checkers.deletion_requested(&tp(&topic.name, p.partition_index), before);
+                }
+            }
+        }
+        _ => {}
     }
 }

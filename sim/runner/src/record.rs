@@ -84,7 +84,7 @@ impl<E: Engine<Member>> Run<E> {
             read_records: self.watch.metrics.read,
             violations,
             causes,
-            notes: Vec::new(),
+            notes: causes::notes(&self.watch.checkers),
             mended: causes::mended(&self.scenario),
             expectations,
             checkers,

@@ -264,7 +264,7 @@ impl<E: Engine<Member>> Run<E> {
         self.advance(end, progress)?;
         self.watch.checkers.healed(self.plan.last_heal());
 
-        let deadline = end + self.scenario.settle;
+        let deadline = end + self.scenario.settle();
         let mut not_yet = self.pending(&mut applied);
         while !(not_yet.is_empty() && self.watch.checkers.all_acked_are_read()) && self.world.now() < deadline
         {
@@ -298,7 +298,7 @@ impl<E: Engine<Member>> Run<E> {
         let host =
             self.world.add_host(HostSpec { name, ports: vec![], profile: MachineProfile::default(), config });
         self.world.start(host, &mut self.watch);
-        let deadline = self.world.now() + self.scenario.settle;
+        let deadline = self.world.now() + self.scenario.settle();
         loop {
             self.advance(self.world.now() + DRAIN_STEP, progress)?;
             let Some(Member::Client(auditor)) = self.world.node(host) else { break };

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use trial_node::{Content, Time};
+use trial_node::{Content, RecordId, Time};
 
 use crate::client::{EventKinds, History};
 use crate::violation::Findings;
@@ -25,6 +25,14 @@ impl ClientProperty for Conservation {
 
     fn finish(&mut self, at: Time, history: &History, out: &mut Findings) {
         let transfers = history.contents().iter().filter(|(_, c)| matches!(c, Content::Transfer { .. }));
+        // Retention or compaction may take one side of a transfer and leave the other.
+        let removable = |(slot, offset)| history.partition(slot).1.removable.has(offset);
+        let sent = transfers.clone().filter_map(|(id, _)| history.sent(*id));
+        let removed = sent.filter(|sent| sent.audited().is_none() && sent.acked().is_some_and(removable));
+        let halved: BTreeSet<u32> = removed.filter_map(|sent| sent.transaction()).collect();
+        let is_whole = |id: &RecordId| {
+            history.sent(*id).and_then(|sent| sent.transaction()).is_none_or(|t| !halved.contains(&t))
+        };
         let topics = transfers.filter_map(|(id, _)| history.sent(*id)?.acked());
         let topics: BTreeSet<&str> =
             topics.map(|(slot, _)| history.partition(slot).0.topic.as_str()).collect();
@@ -36,10 +44,11 @@ impl ClientProperty for Conservation {
             }
             // A debit or credit that appears twice in the log counts twice.
             let there = history.partitions_of(topic).flat_map(|(_, _, known)| known.audited.iter());
-            let amounts = there.filter_map(|(_, id)| match history.contents().get(&(*id)?)? {
-                Content::Transfer { amount, .. } => Some(*amount),
-                _ => None,
-            });
+            let amounts =
+                there.filter_map(|(_, id)| match history.contents().get(&id.filter(is_whole)?)? {
+                    Content::Transfer { amount, .. } => Some(*amount),
+                    _ => None,
+                });
             let (sum, sides) = amounts.fold((0, 0), |(sum, sides), amount| (sum + amount, sides + 1));
             if sum != 0 {
                 out.report(

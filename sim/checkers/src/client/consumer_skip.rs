@@ -9,7 +9,8 @@ use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "consumer-skip",
-    about: "A consumer never skips a record, either while polling or when its position is reset.",
+    about: "A consumer never skips a record, either while polling or when its position is reset, unless \
+            its position has expired and auto.offset.reset is latest.",
     source: "Jepsen's Kafka workload: poll skip",
 };
 
@@ -44,6 +45,10 @@ impl ClientProperty for ConsumerSkip {
             Event::Single(ClientEvent::PositionReset { consumer, from, to, .. })
                 if *from != Offset::UNKNOWN =>
             {
+                let out_of_range = *from < history.partition(slot).1.removable.below;
+                if out_of_range && history.readers.resets_to_latest(*consumer) {
+                    return;
+                }
                 (*consumer, Some(*from), *to)
             }
             _ => return,

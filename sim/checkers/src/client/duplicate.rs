@@ -28,7 +28,9 @@ impl ClientProperty for Duplicate {
         let Event::Polled { consumer, tp, offset, id: Some(id) } = event else { return };
         let Some(sent) = sent.filter(|s| s.idempotent) else { return };
         let Some((first_slot, first)) = sent.read().or(sent.audited()) else { return };
-        if (first_slot, first) != (slot, offset) {
+        if (first_slot, first) != (slot, offset)
+            && !(first_slot == slot && out.forgotten.excuse(id, tp, first.min(offset)))
+        {
             let (first_tp, _) = history.partition(first_slot);
             out.report_in(
                 Scope::Clients(tp),

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use trial_node::{Content, Offset, Time, TopicPartition};
 
+use crate::client::readers::Jump;
 use crate::client::transactions::{State, Transaction};
 use crate::client::{EventKinds, History};
 use crate::load::{Pipeline, PipelineCounts, Promise};
@@ -26,8 +27,10 @@ pub(crate) struct ExactlyOnce;
 struct Input {
     exists: bool,
     outputs: u64,
-    /// Compaction may have removed an output of this record.
-    perhaps_compacted: bool,
+    /// Compaction or retention may have removed an output of this record.
+    perhaps_removed: bool,
+    /// An output that is missing was acknowledged without `acks=all`.
+    unpromised: bool,
 }
 
 /// A pipeline's inputs, keyed by partition slot and offset.
@@ -49,15 +52,15 @@ fn inputs(pipeline: &Pipeline, history: &History) -> Inputs {
             }
         }
     }
-    if history.load().is_topic_compacted(&pipeline.to) {
-        note_compacted(pipeline, history, &mut inputs);
-    }
+    note_removed(pipeline, history, &mut inputs);
     inputs
 }
 
-/// Marks inputs whose output the audit missed but compaction may have removed. This includes unacknowledged
+/// Marks inputs whose output the audit missed but a setting may have removed. This includes unacknowledged
 /// outputs, whose offsets are unknown.
-fn note_compacted(pipeline: &Pipeline, history: &History, inputs: &mut Inputs) {
+fn note_removed(pipeline: &Pipeline, history: &History, inputs: &mut Inputs) {
+    let any_removed =
+        history.partitions_of(pipeline.to.as_str()).any(|(.., known)| !known.removable.is_empty());
     for (id, content) in history.contents() {
         let Content::Copy { source, offset } = content else { continue };
         let Some(sent) = history.sent(*id).filter(|sent| !sent.refused && sent.audited().is_none()) else {
@@ -68,10 +71,16 @@ fn note_compacted(pipeline: &Pipeline, history: &History, inputs: &mut Inputs) {
         if history.transaction_of(sent).is_some_and(is_aborted) {
             continue;
         }
-        if sent.acked().is_none_or(removable)
+        let own = sent.acked().is_none_or(|(slot, _)| history.partition(slot).0.topic == pipeline.to);
+        let removed = any_removed && sent.acked().is_none_or(removable);
+        let unpromised = !sent.promised && sent.acked().is_some();
+        if own
+            && (removed || unpromised)
             && let Some(slot) = history.slot(source).filter(|_| source.topic == pipeline.from)
         {
-            inputs.entry((slot, *offset)).or_default().perhaps_compacted = true;
+            let input = inputs.entry((slot, *offset)).or_default();
+            input.perhaps_removed |= removed;
+            input.unpromised |= unpromised;
         }
     }
 }
@@ -89,7 +98,7 @@ pub(crate) fn count(pipeline: &Pipeline, history: &History) -> PipelineCounts {
         counts.inputs += u64::from(input.exists);
         counts.committed += u64::from(input.exists && below);
         counts.outputs += input.outputs;
-        counts.lost += u64::from(input.exists && below && input.outputs == 0 && !input.perhaps_compacted);
+        counts.lost += u64::from(input.exists && below && input.outputs == 0 && !input.perhaps_removed);
         counts.duplicated += u64::from(input.outputs > 1);
         counts.early += u64::from(!below && input.outputs > 0);
     }
@@ -112,7 +121,12 @@ impl ClientProperty for ExactlyOnce {
                 out.report(at, vec![what]);
                 continue;
             }
+            let (readers, member) = (&history.readers, history.readers.member_of(&pipeline.group));
             for ((slot, offset), input) in inputs(pipeline, history) {
+                let jumped =
+                    |kind| member.is_some_and(|member| readers.jumped(member, (slot, offset), &kind));
+                let expired =
+                    || member.is_some_and(|member| readers.offset_may_have_expired(at, member, slot));
                 let (tp, partition) = history.partition(slot);
                 // Compaction or retention may remove an input after it was processed.
                 let transaction = || history.transaction_of(history.sent(partition.value(offset)?)?);
@@ -125,14 +139,19 @@ impl ClientProperty for ExactlyOnce {
                         "holds no record but has output".to_owned()
                     }
                     (Promise::ExactlyOnce | Promise::AtLeastOnce, 0)
-                        if offset < end && !input.perhaps_compacted =>
+                        if offset < end
+                            && !input.perhaps_removed
+                            && !input.unpromised
+                            && !jumped(Jump::ToLatest) =>
                     {
                         "has no committed output".to_owned()
                     }
-                    (Promise::ExactlyOnce | Promise::AtMostOnce, outputs) if outputs > 1 => {
+                    (Promise::ExactlyOnce | Promise::AtMostOnce, outputs)
+                        if outputs > 1 && !jumped(Jump::Back) =>
+                    {
                         format!("has {outputs} committed outputs")
                     }
-                    (Promise::ExactlyOnce, 1) if offset >= end => {
+                    (Promise::ExactlyOnce, 1) if offset >= end && !(end == Offset::ZERO && expired()) => {
                         "is uncommitted but already has output".to_owned()
                     }
                     _ => continue,

@@ -12,7 +12,7 @@ use crate::{ClientProperty, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "group-position",
-    about: "Once a group has an acknowledged commit, a partition's new owner resumes neither below that \
+    about: "Once a group has an acknowledged commit that has not expired, a partition's new owner resumes neither below that \
             offset nor past the furthest offset read or reset to. A commit with an unknown outcome may take effect \
             late, so resuming from its offset onwards is also allowed.",
     source: "Kafka documentation, Consumer groups; KIP-447",
@@ -69,7 +69,13 @@ impl ClientProperty for GroupPosition {
                 self.begins.retain(|(consumer, _), _| !consumers.contains(consumer));
             }
             Event::Single(ClientEvent::PositionReset { consumer, tp, from, to }) => {
-                let begins = self.begins.remove(&(*consumer, tp.clone()));
+                let mut begins = self.begins.remove(&(*consumer, tp.clone()));
+                let by_policy = *to <= history.partition(slot).1.removable.below
+                    || history.readers.resets_to_latest(*consumer);
+                let expired = by_policy && history.readers.offset_may_have_expired(at, *consumer, slot);
+                if let Some((group, _)) = begins.take_if(|_| expired) {
+                    self.committed.remove(&(group, tp.clone()));
+                }
                 let Some((group, committed @ Committed { acked: Some(acked), .. })) =
                     begins.filter(|_| *from == Offset::UNKNOWN)
                 else {

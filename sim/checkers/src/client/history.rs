@@ -7,6 +7,7 @@ use trial_wire::{TopicName, Uuid};
 
 use crate::chunked::Chunked;
 use crate::client::position::Positions;
+use crate::client::readers::Readers;
 use crate::client::transactions::{Transaction, Transactions};
 use crate::client::unread::Unread;
 use crate::deletion::RemovableRecords;
@@ -232,6 +233,7 @@ pub(crate) struct History {
     /// Cache of recently used slots.
     recent: SlotCache,
     positions: Positions,
+    pub(crate) readers: Readers,
     consumed: BTreeSet<TopicName>,
     acked_unread: u64,
     auditors: Option<u32>,
@@ -265,7 +267,38 @@ impl History {
     }
 
     pub(crate) fn describe(&mut self, load: Load) {
+        self.readers = Readers::new(load.readers.clone());
         self.load = load;
+    }
+
+    /// Updates the readers' progress. Unlike [`History::apply`], this takes a whole event.
+    pub(crate) fn follow_readers(&mut self, at: Time, event: &ClientEvent, slot: u32) {
+        match event {
+            ClientEvent::Polled { consumer, records, .. } => {
+                if let Some(last) = records.last() {
+                    self.readers.polled(*consumer, slot, last.offset);
+                }
+            }
+            ClientEvent::PositionReset { consumer, from, to, .. } => {
+                self.readers.reset(
+                    at,
+                    (*consumer, slot),
+                    (*from, *to),
+                    &self.partitions[slot as usize].removable,
+                );
+            }
+            ClientEvent::Group(event) => self.readers.group_event(at, event, &self.slots),
+            _ => {}
+        }
+    }
+
+    /// Counts the records at `offsets` that were read or acknowledged, except those of uncommitted transactions.
+    pub(crate) fn visible_records(&self, slot: u32, offsets: std::ops::Range<Offset>) -> usize {
+        let partition = &self.partitions[slot as usize];
+        let read = (offsets.start.0..offsets.end.min(partition.read_to).0)
+            .filter_map(|offset| partition.value(Offset(offset)));
+        let unread = partition.acked.range(offsets).map(|(_, id)| id);
+        read.chain(unread).filter(|id| !self.may_be_hidden(*id)).count()
     }
 
     pub(crate) fn commit_offsets(&mut self, offsets: BTreeMap<(String, TopicPartition), Offset>) {
@@ -334,15 +367,6 @@ impl History {
         self.removable_by_name(tp).1.asked_for(offset);
     }
 
-    /// Records that an external client may have changed a topic's retention, or every topic's if `None`.
-    pub(crate) fn retention_may_change(&mut self, topic: Option<&TopicName>) {
-        for (name, cleanup) in &mut self.load.cleanup {
-            if topic.is_none_or(|topic| topic == name) {
-                (cleanup.delete, cleanup.retention_bytes) = (true, Some(0));
-            }
-        }
-    }
-
     /// Looks up a partition and its removable records by log folder name.
     pub(crate) fn removable(&self, folder: &str) -> Option<(&TopicPartition, &RemovableRecords)> {
         let is_it = |tp: &TopicPartition| {
@@ -363,10 +387,12 @@ impl History {
         &self,
         topic: &str,
     ) -> impl Iterator<Item = (u32, &TopicPartition, &PartitionHistory)> {
-        let partitions = (0..).zip(&self.names).zip(&self.partitions);
-        partitions
-            .filter(move |((_, tp), _)| tp.topic.as_str() == topic)
-            .map(|((slot, tp), known)| (slot, tp, known))
+        self.partitions().filter(move |(_, tp, _)| tp.topic.as_str() == topic)
+    }
+
+    /// Iterates over all partitions that have appeared in an event, with their slots.
+    pub(crate) fn partitions(&self) -> impl Iterator<Item = (u32, &TopicPartition, &PartitionHistory)> {
+        (0..).zip(&self.names).zip(&self.partitions).map(|((slot, tp), known)| (slot, tp, known))
     }
 
     /// Returns the slot of the event's partition, allocating it on first use. Returns 0 if the event has no

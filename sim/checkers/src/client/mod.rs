@@ -15,6 +15,7 @@ pub(crate) mod one_owner;
 mod position;
 pub(crate) mod producer_order;
 pub(crate) mod read_before_commit;
+mod readers;
 pub(crate) mod refused_read;
 pub(crate) mod stale_commit;
 pub(crate) mod torn_transaction;

@@ -1,6 +1,6 @@
 //! Checks that an idempotent producer's records are read in the order they were sent.
 
-use trial_node::{ClientEvent, RecordId};
+use trial_node::{ClientEvent, Offset, RecordId};
 
 use crate::cause::Scope;
 use crate::client::{Event, EventKinds, History, ObservedEvent};
@@ -15,8 +15,8 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 
 #[derive(Default)]
 pub(crate) struct ProducerOrder {
-    /// The last sequence read, indexed by consumer, partition slot and process.
-    last: Vec<Vec<Vec<Option<u64>>>>,
+    /// The last sequence read and its offset, indexed by consumer, partition slot and process.
+    last: Vec<Vec<Vec<Option<(u64, Offset)>>>>,
     /// The processes of each producer. Kafka orders records only within one producer id, and a restart
     /// without a transactional id gets a new one.
     producers: Vec<Processes>,
@@ -59,9 +59,12 @@ impl ClientProperty for ProducerOrder {
                 };
                 let of_consumer = get_or_grow(&mut self.last, consumer);
                 let last = get_or_grow(get_or_grow(of_consumer, slot), process);
-                let before = last.replace(sequence);
+                let before = last.replace((sequence, offset));
                 // A repeated record is left to the `duplicate` checker.
-                if let Some(before) = before.filter(|before| *before > sequence) {
+                if let Some((before, earlier)) = before
+                    && before > sequence
+                    && !out.forgotten.has(tp, earlier)
+                {
                     out.report_in(
                         Scope::Clients(tp),
                         at,

@@ -60,6 +60,7 @@ impl ClusterProperty for ProducerSequence {
             if let Some((epoch, sequence, offset)) = before
                 && offset >= change.now.head.log_start_offset
                 && !follows((epoch, sequence), batch)
+                && !out.forgotten.has(change.name, offset)
             {
                 out.report_in(
                     Scope::Replicas(change.name),

@@ -1,8 +1,11 @@
 //! Tests that each replica property accepts a healthy cluster and rejects a broken one.
 
 use trial_node::view::{BatchView, MetadataView};
-use trial_node::{NodeId, Offset, ProducerEpoch, ProducerId};
+use trial_node::{
+    KafkaFault, LeaderEpoch, NodeId, Offset, ProducerEpoch, ProducerId, Time, TopicPartition, TraceEvent,
+};
 
+use crate::CauseKind;
 use crate::testing::{FakeBroker, FakeReplica, TP, batch, evidence, only};
 
 const ISR: [NodeId; 2] = [NodeId(1), NodeId(2)];
@@ -286,4 +289,96 @@ fn a_superseded_leader_needs_only_what_was_committed_before_it() {
         });
         assert_eq!(checkers.violations().len(), violations);
     }
+}
+
+/// KAFKA-7128: a new leader's high watermark lags, and a follower that has only reached it joins the ISR.
+#[test]
+fn detects_a_replica_that_joins_the_isr_too_early() {
+    let judged = |records| {
+        let mut checkers = only("isr-admission");
+        let (_, mut two) = replicated(&mut checkers);
+        FakeBroker::new(3).step(&mut checkers, |r| r.batches = two.replicas[&TP].batches[..records].to_vec());
+        for (version, isr) in [(1, vec![NodeId(2)]), (2, vec![NodeId(2), NodeId(3)])] {
+            two.step(&mut checkers, |r| (r.leader, r.epoch, r.high_watermark, r.isr) = (true, 1, 2, isr));
+            two.quorum_step(&mut checkers, |n| {
+                n.metadata = MetadataView { offset: Offset(version), digest: version as u128 }
+            });
+        }
+        evidence(&checkers).join("; ")
+    };
+    assert_eq!(judged(3), "");
+    assert_eq!(
+        judged(2),
+        "broker 3 joined the ISR of orders-0 in epoch 1; its log ends at 2, and records are committed up to offset 3"
+    );
+}
+
+/// Lets broker 2 lead without the last committed record, after `before`, and returns the violation's cause.
+fn cause_of_loss(
+    isr: &[NodeId],
+    before: impl FnOnce(&mut crate::Checkers, &mut FakeBroker),
+) -> Option<CauseKind> {
+    let mut checkers = only("leader-completeness");
+    let (_, mut two) = replicated(&mut checkers);
+    before(&mut checkers, &mut two);
+    two.step(&mut checkers, |r| {
+        r.batches.truncate(2);
+        (r.leader, r.epoch, r.high_watermark, r.isr) = (true, 1, 2, isr.to_vec());
+    });
+    checkers.violations()[0].cause
+}
+
+#[test]
+fn a_power_failure_explains_only_unflushed_records_of_the_last_in_sync_replica() {
+    let cause = |isr, flushed, lost_power| {
+        cause_of_loss(isr, |checkers, two| {
+            two.step(checkers, |r| r.recovery_point = flushed);
+            checkers.broker_down(NodeId(2), lost_power);
+        })
+    };
+    assert_eq!(cause(&ISR[1..], 2, true), Some(CauseKind::PowerLoss));
+    assert_eq!(cause(&ISR[1..], 3, true), None, "the record was flushed");
+    assert_eq!(cause(&ISR[1..], 2, false), None, "a kill keeps the page cache");
+    assert_eq!(cause(&ISR, 2, true), None, "broker 1 should have led");
+}
+
+#[test]
+fn a_cause_explains_only_later_violations_of_its_kind_in_its_partition() {
+    let tp = |partition| TopicPartition::new("orders", partition);
+    let cause =
+        |at, event: TraceEvent| cause_of_loss(&ISR[1..], |checkers, _| checkers.traced(Time(at), &event));
+    let unclean =
+        |tp| TraceEvent::LeaderElected { tp, leader: NodeId(2), leader_epoch: LeaderEpoch(1), unclean: true };
+    assert_eq!(cause(0, unclean(tp(0))), Some(CauseKind::UncleanElection));
+    assert_eq!(cause(0, unclean(tp(1))), None);
+    let fault = KafkaFault::EmptyReplicaElected;
+    assert_eq!(cause(0, fault.met(Some(tp(0)), "")), Some(CauseKind::Kafka(fault)));
+    assert_eq!(cause(9, fault.met(Some(tp(0)), "")), None);
+    assert_eq!(cause(0, fault.met(Some(tp(1)), "")), None);
+    assert_eq!(cause(0, KafkaFault::RestartDuplicates.met(Some(tp(0)), "")), None);
+}
+
+#[test]
+fn kafka_faults_break_properties_that_exist() {
+    for name in KafkaFault::ALL.iter().flat_map(|fault| fault.breaks()) {
+        assert!(crate::PROPERTIES.iter().any(|property| property.name == *name), "{name}");
+    }
+}
+
+#[test]
+fn a_replica_that_comes_back_empty_has_no_earlier_sequences() {
+    let mut checkers = only("producer-sequence");
+    let sequenced = |n: i32| BatchView {
+        producer_id: ProducerId(1),
+        producer_epoch: ProducerEpoch(0),
+        base_sequence: n,
+        last_sequence: n,
+        ..batch(n.into(), 0, 1)
+    };
+    let mut one = FakeBroker::new(1);
+    one.step(&mut checkers, |r| r.batches = vec![sequenced(0), sequenced(1)]);
+    one.remove(&mut checkers);
+    one.step(&mut checkers, |_| ());
+    one.step(&mut checkers, |r| r.batches = vec![sequenced(0)]);
+    assert_eq!(evidence(&checkers), [""; 0]);
 }

@@ -4,6 +4,7 @@ pub(crate) mod committed;
 pub(crate) mod metadata_agreement;
 pub(crate) mod monotonic;
 pub(crate) mod one_leader;
+pub(crate) mod own_epoch;
 
 #[cfg(test)]
 mod tests;

@@ -96,3 +96,21 @@ fn a_superseded_leader_needs_only_what_was_committed_before_it() {
         assert_eq!(checkers.violations().len(), violations);
     }
 }
+
+#[test]
+fn detects_a_leader_that_commits_only_older_epochs() {
+    let judged = |high_watermark| {
+        let mut checkers = only("quorum-own-epoch");
+        FakeBroker::new(1).quorum_step(&mut checkers, |n| {
+            n.quorum_batches = vec![batch(0, 1, 1), batch(1, 2, 2), batch(2, 4, 3)];
+            (n.quorum.epoch, n.quorum.is_leader) = (LeaderEpoch(4), true);
+            n.quorum.high_watermark = Some(Offset(high_watermark));
+        });
+        evidence(&checkers).join("; ")
+    };
+    assert_eq!(judged(3), "");
+    assert_eq!(
+        judged(2),
+        "node 1 leads epoch 4 and committed up to offset 2, but the last of those records is from epoch 2"
+    );
+}

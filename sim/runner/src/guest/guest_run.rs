@@ -86,7 +86,7 @@ impl GuestRun<'_> {
     }
 
     fn run_phases(&mut self) -> Result<(), Stop> {
-        let settle = self.run.scenario.settle;
+        let settle = self.run.scenario.settle();
         let recovered = self.load().and_then(|()| self.drain());
         let timeout = if self.broken_off { INTERRUPTED_TIMEOUT } else { settle };
         let mut pending = match recovered {
@@ -236,7 +236,7 @@ impl GuestRun<'_> {
     /// Waits for clients to recover and catch up. Returns anything still pending when `settle` expires.
     fn drain(&mut self) -> Result<Vec<String>, Stop> {
         self.listener.say("waiting for consumers to catch up");
-        let deadline = self.run.world.now() + self.run.scenario.settle;
+        let deadline = self.run.world.now() + self.run.scenario.settle();
         let mut quiet_since = None;
         loop {
             let (now, pending) = (self.run.world.now(), self.pending());

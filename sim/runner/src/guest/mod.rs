@@ -132,7 +132,7 @@ pub fn run_on_cluster(
     let namespace = Namespace { prefix: prefix(options.mark), existing: options.existing.clone() };
     let plan = Plan::new(scenario, &namespace, &look).map_err(GuestError::Unfit)?;
     for topic in &namespace.existing {
-        let run = plan.scenario.duration + plan.scenario.settle.times(2);
+        let run = plan.scenario.duration + plan.scenario.settle().times(2);
         // Without permission to read the configs, trust the user's choice of topic.
         let configs = admin.topic_configs(topic).unwrap_or_default();
         if let Some(gone) = plan::retention_risk(topic, &configs, run) {

@@ -1,0 +1,47 @@
+//! Counts the losses and duplicates that a setting allows. They are explained, but they are not violations.
+
+use std::collections::BTreeMap;
+
+use crate::client::History;
+use crate::forgotten::ForgottenBatches;
+
+/// Record counts by explanation. An explanation continues the sentence "12 records ...".
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Allowed(pub BTreeMap<String, u64>);
+
+impl Allowed {
+    pub(crate) fn count(history: &History, forgotten: &ForgottenBatches) -> Allowed {
+        let mut allowed = Allowed::default();
+        history.readers.explain(history, &mut allowed);
+        forgotten.explain(&mut allowed);
+        let unpromised =
+            history.lost().filter(|(id, ..)| history.sent(*id).is_some_and(|sent| !sent.promised));
+        allowed.add(
+            unpromised.count(),
+            "got lost after only the leader had acknowledged them (acks=1)".to_owned(),
+        );
+        allowed.add(
+            retried_copies(history),
+            "reached the log again on a retry (enable.idempotence=false)".to_owned(),
+        );
+        allowed
+    }
+
+    pub(crate) fn add(&mut self, records: usize, explanation: String) {
+        if records > 0 {
+            *self.0.entry(explanation).or_default() += records as u64;
+        }
+    }
+}
+
+/// Counts the extra copies that the audit found of records sent without idempotence.
+fn retried_copies(history: &History) -> usize {
+    let found = history
+        .partitions()
+        .flat_map(|(slot, _, known)| known.audited.iter().map(move |found| (slot, *found)));
+    let copies = found.filter(|(slot, (offset, id))| {
+        let sent = id.and_then(|id| history.sent(id));
+        sent.is_some_and(|sent| !sent.idempotent && sent.audited() != Some((*slot, *offset)))
+    });
+    copies.count()
+}

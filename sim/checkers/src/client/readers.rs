@@ -1,0 +1,161 @@
+//! Follows each consumer group through its partitions, to find the jumps that settings allow: past expired
+//! records, to the end of the log, and back after its offsets expired.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use trial_node::{GroupEvent, Offset, Span, Time, TopicPartition};
+
+use crate::allowed::Allowed;
+use crate::client::History;
+use crate::deletion::RemovableRecords;
+use crate::load::Reader;
+
+/// The reason why a reader jumped over a range of offsets, or back to its start.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Jump {
+    /// The records were gone, because of this setting.
+    Expired(String),
+    /// `auto.offset.reset=latest` applied.
+    ToLatest,
+    /// The group's offsets had expired, so it read the records again.
+    Back,
+}
+
+/// One reader's progress in one partition.
+#[derive(Clone, Debug, Default)]
+struct Progress {
+    furthest: Offset,
+    /// The time at which the last acknowledged commit was sent.
+    committed_at: Option<Time>,
+    jumps: Vec<(Range<Offset>, Jump)>,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Readers {
+    readers: Vec<Reader>,
+    /// Each consumer's index in `readers`.
+    index: BTreeMap<u32, usize>,
+    /// Keyed by reader index and partition slot.
+    progress: BTreeMap<(usize, u32), Progress>,
+    /// The send time and partition slots of unanswered commits, by consumer and commit number.
+    commits: BTreeMap<(u32, u64), (Time, Vec<u32>)>,
+    /// `offsets.retention.minutes`.
+    pub(crate) offsets_retention: Option<Span>,
+}
+
+impl Readers {
+    pub(crate) fn new(readers: Vec<Reader>) -> Readers {
+        let members =
+            readers.iter().enumerate().flat_map(|(i, reader)| reader.consumers.iter().map(move |c| (*c, i)));
+        Readers { index: members.collect(), readers, ..Readers::default() }
+    }
+
+    pub(crate) fn polled(&mut self, consumer: u32, slot: u32, last: Offset) {
+        if let Some(progress) = self.progress_mut(consumer, slot) {
+            progress.furthest = progress.furthest.max(last + 1);
+        }
+    }
+
+    /// Classifies a consumer's move from `from` to `to`.
+    pub(crate) fn reset(
+        &mut self,
+        at: Time,
+        (consumer, slot): (u32, u32),
+        (from, to): (Offset, Offset),
+        removable: &RemovableRecords,
+    ) {
+        let expired = from == Offset::UNKNOWN && self.offset_may_have_expired(at, consumer, slot);
+        // An unknown position is below every log start.
+        let to_latest = from < removable.below && self.resets_to_latest(consumer);
+        let Some(progress) = self.progress_mut(consumer, slot) else { return };
+        let furthest = progress.furthest;
+        let kept = removable.below.min(to).max(furthest);
+        let jumps = [
+            Some((furthest..kept, Jump::Expired(removable.setting.clone()))),
+            to_latest.then_some((kept..to, Jump::ToLatest)),
+            (expired && to <= removable.below).then_some((to..furthest, Jump::Back)),
+        ];
+        progress.jumps.extend(jumps.into_iter().flatten().filter(|(range, _)| !range.is_empty()));
+        progress.furthest = furthest.max(to);
+    }
+
+    pub(crate) fn group_event(
+        &mut self,
+        at: Time,
+        event: &GroupEvent,
+        slots: &BTreeMap<TopicPartition, u32>,
+    ) {
+        match event {
+            GroupEvent::CommitInvoked { consumer, commit, offsets, .. } => {
+                let slots = offsets.iter().filter_map(|(tp, _)| slots.get(tp).copied());
+                self.commits.insert((*consumer, *commit), (at, slots.collect()));
+            }
+            GroupEvent::CommitAcked { consumer, commit } => {
+                let Some((sent_at, slots)) = self.commits.remove(&(*consumer, *commit)) else { return };
+                for slot in slots {
+                    if let Some(progress) = self.progress_mut(*consumer, slot) {
+                        progress.committed_at = Some(sent_at);
+                    }
+                }
+            }
+            GroupEvent::CommitFailed { consumer, commit, .. } => {
+                drop(self.commits.remove(&(*consumer, *commit)))
+            }
+            GroupEvent::Assigned { .. } | GroupEvent::Revoked { .. } | GroupEvent::Lost { .. } => {}
+        }
+    }
+
+    /// Returns a member of the group, which stands for it in the other methods.
+    pub(crate) fn member_of(&self, group: &str) -> Option<u32> {
+        self.readers.iter().find(|reader| reader.group.as_deref() == Some(group))?.consumers.first().copied()
+    }
+
+    pub(crate) fn resets_to_latest(&self, consumer: u32) -> bool {
+        self.index.get(&consumer).is_some_and(|index| self.readers[*index].resets_to_latest)
+    }
+
+    /// Returns true if the last commit of the consumer's group is older than `offsets.retention.minutes`.
+    pub(crate) fn offset_may_have_expired(&self, at: Time, consumer: u32, slot: u32) -> bool {
+        let committed_at = self.progress(consumer, slot).and_then(|progress| progress.committed_at);
+        committed_at.zip(self.offsets_retention).is_some_and(|(then, retention)| at.since(then) >= retention)
+    }
+
+    /// Returns true if the consumer's group made this kind of jump across `offset`.
+    pub(crate) fn jumped(&self, consumer: u32, (slot, offset): (u32, Offset), kind: &Jump) -> bool {
+        let mut jumps = self.progress(consumer, slot).into_iter().flat_map(|progress| &progress.jumps);
+        jumps.any(|(range, jump)| jump == kind && range.contains(&offset))
+    }
+
+    pub(crate) fn explain(&self, history: &History, allowed: &mut Allowed) {
+        for ((index, slot), progress) in &self.progress {
+            let Reader { group, consumers, .. } = &self.readers[*index];
+            let name = group
+                .as_ref()
+                .map_or_else(|| format!("consumer {}", consumers[0]), |group| format!("group {group}"));
+            for (range, jump) in &progress.jumps {
+                let explanation = match jump {
+                    Jump::Expired(setting) => format!("expired before {name} read them ({setting})"),
+                    Jump::ToLatest => format!(
+                        "went unread, since {name} had no offset in range and jumped to the end (auto.offset.reset=latest)"
+                    ),
+                    Jump::Back => {
+                        let minutes = self.offsets_retention.map_or(0, |span| span.as_millis() / 60_000);
+                        format!(
+                            "reached {name} again after its offsets had expired (offsets.retention.minutes={minutes})"
+                        )
+                    }
+                };
+                allowed.add(history.visible_records(*slot, range.clone()), explanation);
+            }
+        }
+    }
+
+    fn progress(&self, consumer: u32, slot: u32) -> Option<&Progress> {
+        self.progress.get(&(*self.index.get(&consumer)?, slot))
+    }
+
+    fn progress_mut(&mut self, consumer: u32, slot: u32) -> Option<&mut Progress> {
+        Some(self.progress.entry((*self.index.get(&consumer)?, slot)).or_default())
+    }
+}

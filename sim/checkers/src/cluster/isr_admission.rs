@@ -1,0 +1,28 @@
+//! Checks the decision to add a replica to the ISR, before it can do harm.
+
+use trial_node::Time;
+
+use crate::PropertyInfo;
+use crate::cause::Scope;
+use crate::model::{Admission, ClusterModel};
+use crate::violation::Findings;
+
+pub(crate) const INFO: PropertyInfo = PropertyInfo {
+    name: "isr-admission",
+    about: "A replica joins the ISR only if it has every committed record, including those that the current \
+            leader does not yet know to be committed.",
+    source: "KIP-497, KIP-903; KAFKA-7128",
+};
+
+pub(crate) fn check(at: Time, model: &ClusterModel, admission: Admission, out: &mut Findings) {
+    let Admission { slot, replica, leader_epoch } = admission;
+    let Some((tp, committed)) = model.intact(slot) else { return };
+    let needs = committed.end_as_of(leader_epoch);
+    if let Some(end) = model.falls_short(slot, replica, needs).filter(|_| needs.0 > 0) {
+        let what = format!(
+            "broker {replica} joined the ISR of {tp} in epoch {leader_epoch}; its log ends at {end}, and records \
+             are committed up to offset {needs}"
+        );
+        out.report_in(Scope::Replicas(tp), at, vec![what]);
+    }
+}

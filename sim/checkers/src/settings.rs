@@ -1,0 +1,47 @@
+//! Reads the configs that decide what may disappear.
+//!
+//! They come from the cluster's metadata and not from the scenario, so defaults and changes during the run
+//! count too, whoever made them.
+
+use trial_node::Span;
+use trial_node::view::BrokerView;
+use trial_wire::TopicName;
+
+/// A topic's retention and compaction settings.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Cleanup {
+    pub(crate) compact: bool,
+    pub(crate) delete: bool,
+    /// `None` if there is no limit.
+    pub(crate) retention_bytes: Option<u64>,
+    /// `None` if there is no limit.
+    pub(crate) retention_ms: Option<u64>,
+}
+
+impl Cleanup {
+    pub(crate) fn of(broker: &dyn BrokerView, topic: &TopicName) -> Cleanup {
+        let policy = broker.config(Some(topic), "cleanup.policy").unwrap_or_default();
+        Cleanup {
+            compact: policy.contains("compact"),
+            delete: policy.contains("delete"),
+            retention_bytes: limit(broker, Some(topic), "retention.bytes"),
+            retention_ms: limit(broker, Some(topic), "retention.ms"),
+        }
+    }
+}
+
+/// `producer.id.expiration.ms`.
+pub(crate) fn producer_expiration(broker: &dyn BrokerView) -> Option<Span> {
+    limit(broker, None, "producer.id.expiration.ms").map(Span::from_millis)
+}
+
+/// `offsets.retention.minutes`.
+pub(crate) fn offsets_retention(broker: &dyn BrokerView) -> Option<Span> {
+    let minutes = limit(broker, None, "offsets.retention.minutes")?;
+    Some(Span(minutes.saturating_mul(Span::from_secs(60).0)))
+}
+
+/// Reads a numeric config. A negative value means no limit.
+fn limit(broker: &dyn BrokerView, topic: Option<&TopicName>, name: &str) -> Option<u64> {
+    broker.config(topic, name)?.parse().ok()
+}

@@ -1,0 +1,150 @@
+//! Updates the model after a broker's step and runs the properties that the step concerns.
+
+use std::collections::BTreeSet;
+
+use trial_coordinator::is_internal;
+use trial_node::view::BrokerView;
+use trial_node::{Disk, DiskError, Time, TopicIdPartition, TopicPartition};
+use trial_wire::TopicName;
+
+use crate::cluster::isr_admission;
+use crate::model::ReplicaChanges;
+use crate::settings::{self, Cleanup};
+use crate::{Checkers, coordinator_replay, deletion, quorum};
+
+impl Checkers {
+    /// Checks a broker after it starts or handles an input. Cheap if nothing relevant changed.
+    ///
+    /// # Errors
+    /// Fails if a log cannot be read.
+    pub fn broker_stepped(
+        &mut self,
+        at: Time,
+        broker: &dyn BrokerView,
+        disk: &mut dyn Disk,
+    ) -> Result<(), DiskError> {
+        if broker.quorum_changed() {
+            self.learn_metadata(at, broker);
+        }
+        if !self.unread_keys.is_empty() {
+            self.read_earlier_keys(broker, disk)?;
+        }
+        for &tp in broker.changed_replicas() {
+            if self.model.update(broker, disk, tp)? {
+                self.replica_changed(at, broker, disk, tp)?;
+            }
+        }
+        if let Some(coordinators) = &mut self.coordinators {
+            for &tp in broker.changed_coordinators() {
+                self.findings.of(coordinator_replay::INFO.name);
+                coordinators.changed(at, broker, disk, tp, &mut self.findings)?;
+            }
+        }
+        if broker.quorum_changed() {
+            let found = self.quorum_model.update(broker, disk)?;
+            let change = found.borrow(&self.quorum_model);
+            for (name, property) in &mut self.quorum {
+                self.findings.of(name);
+                property.changed(at, &self.quorum_model, &change, &mut self.findings);
+            }
+            self.quorum_model.commit(&found);
+            if let Some(metadata) = &mut self.metadata {
+                self.findings.of(quorum::metadata_agreement::INFO.name);
+                metadata.seen(at, broker.node_id(), broker.metadata(), &mut self.findings);
+            }
+        }
+        Ok(())
+    }
+
+    fn learn_metadata(&mut self, at: Time, broker: &dyn BrokerView) {
+        let Some(admissions) = self.model.learn(broker) else { return };
+        self.findings.of(isr_admission::INFO.name);
+        for admission in admissions {
+            isr_admission::check(at, &self.model, admission, &mut self.findings);
+        }
+        self.findings.forgotten.expire_after(settings::producer_expiration(broker));
+        self.history.readers.offsets_retention = settings::offsets_retention(broker);
+        let mut topics = BTreeSet::new();
+        broker.partitions(&mut |p| topics.extend((p.id.partition == 0).then(|| p.topic.clone())));
+        topics.into_iter().for_each(|topic| self.learn_policy(broker, topic));
+    }
+
+    fn learn_policy(&mut self, broker: &dyn BrokerView, topic: TopicName) {
+        if !is_internal(topic.as_str())
+            && !self.compacted.contains(&topic)
+            && Cleanup::of(broker, &topic).compact
+        {
+            self.unread_keys.extend(self.model.start_compacting(&topic));
+            self.compacted.insert(topic);
+        }
+    }
+
+    /// Reads the keys written before compaction was switched on, while this broker still has them all.
+    fn read_earlier_keys(&mut self, broker: &dyn BrokerView, disk: &mut dyn Disk) -> Result<(), DiskError> {
+        for (id, end) in std::mem::take(&mut self.unread_keys) {
+            let replica = broker.replica(id);
+            if let Some(replica) = replica {
+                let tp = TopicPartition { topic: replica.topic.clone(), partition: id.partition };
+                let Some((_, removable)) = self.history.removable_for(&tp, id.topic_id) else { continue };
+                deletion::committed((broker, disk), id, removable, replica.high_watermark)?;
+            }
+            if replica.is_none_or(|replica| replica.high_watermark < end) {
+                self.unread_keys.push((id, end));
+            }
+        }
+        Ok(())
+    }
+
+    fn replica_changed(
+        &mut self,
+        at: Time,
+        broker: &dyn BrokerView,
+        disk: &mut dyn Disk,
+        tp: TopicIdPartition,
+    ) -> Result<(), DiskError> {
+        let change = self.model.change();
+        if !change.before.up && !is_internal(change.name.topic.as_str()) {
+            // A topic that was created again must not inherit what was removable from its predecessor.
+            self.history.removable_for(change.name, tp.topic_id);
+            self.learn_policy(broker, change.name.topic.clone());
+        }
+        let change = self.model.change();
+        let kinds = change.change_kinds();
+        let diverged = kinds.intersects(ReplicaChanges::BECAME_LEADER)
+            && self.data_loss.new_leader(at, broker, &change, &mut self.findings.causes);
+        self.findings.forgotten.appended(at, &change);
+        for place in &self.cluster_of[kinds.number()] {
+            let (name, _, property) = &mut self.cluster[usize::from(*place)];
+            self.findings.of(name);
+            property.changed(at, &self.model, &change, &mut self.findings);
+        }
+        if self.transactions.concerns(&change) {
+            self.transactions.changed(at, broker, disk, tp, &change, &mut self.findings)?;
+        }
+        if !change.lost
+            && change.now.head.log_start_offset > change.before.log_start_offset
+            && !is_internal(change.name.topic.as_str())
+            && let Some((load, removable)) = self.history.removable_for(change.name, tp.topic_id)
+        {
+            self.findings.of(deletion::INFO.name);
+            deletion::log_start_moved(at, (load, broker), removable, &change, &mut self.findings);
+        }
+        let lost = change.lost;
+        if let Some(to) = change.newly_committed() {
+            if self.compacted.contains(&change.name.topic)
+                && let Some((_, removable)) = self.history.removable_for(change.name, tp.topic_id)
+            {
+                deletion::committed((broker, disk), tp, removable, to)?;
+            }
+            self.transactions.committed(at, broker, disk, tp, (&change, to), &mut self.findings)?;
+            self.model.commit(to);
+        }
+        if diverged {
+            self.model.diverge();
+        }
+        if lost {
+            self.model.lost();
+        }
+        Ok(())
+    }
+}
