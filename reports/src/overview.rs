@@ -233,7 +233,9 @@ pub(crate) fn command(record: &RunRecord) -> String {
             .to_owned();
     }
     let plain = |c: char| c.is_ascii_alphanumeric() || "-_./".contains(c);
-    let scenario = if !record.scenario.is_empty() && record.scenario.chars().all(plain) {
+    let scenario = if record.drawn_scenario.is_some() {
+        "scenario.toml".to_owned()
+    } else if !record.scenario.is_empty() && record.scenario.chars().all(plain) {
         record.scenario.clone()
     } else {
         format!("'{}'", record.scenario.replace('\'', r"'\''"))

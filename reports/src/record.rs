@@ -113,6 +113,9 @@ pub struct RunRecord {
     pub timeline: Timeline,
     /// The executed fault plan, in scenario file syntax (TOML).
     pub fault_plan: String,
+    /// For a run with a nemesis: a scenario file with the cluster and faults that this seed drew.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub drawn_scenario: Option<String>,
     /// Intermediate trace hashes, for finding where two runs diverge: (events, ns of simulated time, hash).
     pub checkpoints: Vec<(u64, u64, String)>,
 }

@@ -28,6 +28,9 @@ pub fn write(record: &RunRecord, folder: &Path) -> Result<PathBuf, ReportError> 
     put(folder, "latency.csv", &latency_csv(record))?;
     put(folder, "timeline.csv", &timeline_csv(record))?;
     put(folder, "fault-plan.toml", &record.fault_plan)?;
+    if let Some(scenario) = &record.drawn_scenario {
+        put(folder, "scenario.toml", scenario)?;
+    }
     put(folder, "report.html", &to_html(record))
 }
 

@@ -43,6 +43,7 @@ catalog! {
     "impatient-producer",
     "contested-elections",
     "churn",
+    "random-faults",
     "unclean-election",
     "exactly-once-pipeline",
     "pipeline-broker-kill",

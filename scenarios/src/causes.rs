@@ -17,7 +17,11 @@ pub fn kafka_faults(name: &str) -> Result<Vec<KafkaFault>, UnknownKafkaFault> {
     }
 }
 
-fn causes(name: &str) -> Result<Vec<CauseKind>, String> {
+/// Parses an entry of `expect.allow`.
+///
+/// # Errors
+/// A message that lists the choices.
+pub fn causes(name: &str) -> Result<Vec<CauseKind>, String> {
     let others = [CauseKind::PowerLoss, CauseKind::UncleanElection];
     if let Some(cause) = others.into_iter().find(|cause| cause.name() == dashed(name)) {
         return Ok(vec![cause]);

@@ -64,6 +64,7 @@ impl Scenario {
             what,
         };
         let mut scenario = text::parse(text).map_err(|(offset, what)| at(offset, what))?;
+        scenario.source = text.to_owned();
         let variants = scenario.variants.all();
         // Check the default variant last so that it stays selected.
         for variant in variants.into_iter().rev() {
@@ -133,6 +134,13 @@ impl Scenario {
         }
         self.check_workloads()?;
         self.check_faults()?;
+        if let Some((key, rule)) = self.nemesis.as_ref().and_then(|nemesis| nemesis.misfit()) {
+            return complain(
+                self.source.find("[nemesis]").unwrap_or(0),
+                key,
+                format!("nemesis.{key}: {rule}"),
+            );
+        }
         self.check_admin()?;
         self.check_expect()
     }

@@ -9,19 +9,22 @@ mod causes;
 mod check;
 mod consistency;
 mod model;
+mod nemesis;
 mod security;
 mod text;
 mod variant;
+mod vary;
 
 pub mod catalog;
 pub mod corpus;
 pub mod operate;
 pub mod plan;
 
-pub use causes::kafka_faults;
+pub use causes::{causes, kafka_faults};
 pub use check::{KnownNames, NO_SLOW_DISK, ScenarioError, log_dirs, too_often};
 pub use corpus::CorpusError;
 pub use model::{CheckerSelection, Cluster, Expect, ExpectedPipeline, Machine, Network, Scenario, Topic};
+pub use nemesis::{Aspect, NemesisEntry};
 pub use operate::AdminEntry;
 pub use plan::OUTSIDE;
 pub use text::{culprit, explain, of_key};

@@ -11,6 +11,7 @@ use trial_node::config::Value;
 use trial_node::{Behavior, KafkaFault, Span, quantity};
 use trial_world::{CpuProfile, DiskProfile, MachineProfile};
 
+use crate::nemesis::NemesisEntry;
 use crate::operate::AdminEntry;
 use crate::security::AclEntry;
 use crate::variant::{Variant, Variants};
@@ -54,6 +55,8 @@ pub struct Scenario {
     /// Faults to inject.
     #[serde(rename = "fault", default)]
     pub faults: Vec<Spanned<FaultEntry>>,
+    /// Random faults.
+    pub nemesis: Option<NemesisEntry>,
     /// Scheduled admin operations.
     #[serde(default)]
     pub admin: Vec<Spanned<AdminEntry>>,
@@ -69,6 +72,9 @@ pub struct Scenario {
     /// True when replaying a session that the first release recorded.
     #[serde(skip)]
     pub legacy: bool,
+    /// The file's text.
+    #[serde(skip)]
+    pub(crate) source: String,
 }
 
 impl Scenario {

@@ -54,6 +54,7 @@ pub fn leader_crash() -> RunRecord {
         causes: Vec::new(),
         notes: Vec::new(),
         mended: Vec::new(),
+        drawn_scenario: None,
         scenario: "leader-crash".into(),
         about: "The leader of orders-0 loses power under load; nothing acknowledged may be lost.".into(),
         engine: "world".into(),

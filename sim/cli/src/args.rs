@@ -93,6 +93,16 @@ pub struct Run {
     /// Fix these known faults of Apache Kafka (see `trial list --kafka-faults`), or `all` of them.
     #[arg(long, value_name = "FAULT,...", value_delimiter = ',')]
     pub mend: Vec<String>,
+    /// Do not fail on violations with these causes: power-loss, unclean-election, kafka-faults, or the name of
+    /// one such fault.
+    #[arg(long, value_name = "CAUSE,...", value_delimiter = ',')]
+    pub allow: Vec<String>,
+    /// Replace the scenario's faults with random ones, drawn from the seed.
+    #[arg(long)]
+    pub nemesis: bool,
+    /// With --seeds: continue after a failure.
+    #[arg(long, requires = "seeds")]
+    pub keep_going: bool,
     /// Behave like the first release, to find out why one of its sessions diverges.
     #[arg(long, hide = true)]
     pub legacy: bool,

@@ -9,8 +9,8 @@ use anyhow::{Context, Result, ensure};
 use indicatif::{ProgressBar, ProgressStyle};
 use trial_net::engine::Tcp;
 use trial_reports::{
-    Distribution, GuestRecord, JunitAbortedRun, JunitRun, Latencies, OutsideTraffic, RunRecord, Series,
-    Timeline, Transactions, Verdict,
+    CauseRecord, Distribution, GuestRecord, JunitAbortedRun, JunitRun, Latencies, OutsideTraffic, RunRecord,
+    Series, Timeline, Transactions, Verdict,
 };
 use trial_runner::{EngineChoice, Finished, RunOptions};
 use trial_scenarios::{Scenario, Variant};
@@ -57,7 +57,16 @@ fn run_scenario(run: &Run, suites: &mut Suites) -> Result<bool> {
     );
     ensure!(run.mend.is_empty() || !run.guest.is_real(), "--mend cannot change a real cluster; remove it");
     let mut scenario = input::scenario(&run.scenario)?;
+    if run.nemesis {
+        scenario = scenario.under_nemesis();
+    }
     scenario.legacy = run.legacy;
+    for name in &run.allow {
+        scenario
+            .expect
+            .allow
+            .extend(trial_scenarios::causes(name).map_err(anyhow::Error::msg).context("--allow")?);
+    }
     for name in &run.mend {
         scenario.cluster.mend.extend(trial_scenarios::kafka_faults(name).context("--mend")?);
     }
@@ -234,8 +243,11 @@ fn many(
             if run.json {
                 say!("{}", serde_json::to_string(&record).context("cannot serialize the results")?);
             } else {
+                let verb = |cause: &CauseRecord| if cause.violations > 0 { "caused by" } else { "met" };
+                let causes: String =
+                    record.causes.iter().map(|cause| format!(", {} {}", verb(cause), cause.name)).collect();
                 say!(
-                    "{:<20} seed {seed:<6} {} {} {} records acknowledged, {} violations{}{}",
+                    "{:<20} seed {seed:<6} {} {} {} records acknowledged, {} violations{}{}{causes}",
                     record.scenario,
                     verdict(&record),
                     record.trace_hash,
@@ -245,13 +257,14 @@ fn many(
                     record.variant,
                 );
             }
-            all_passed = record.verdict == Verdict::Pass;
-            if !all_passed && !run.json {
+            let passed = record.verdict == Verdict::Pass;
+            all_passed &= passed;
+            if !passed && !run.json {
                 print_failures(&record);
                 say!("repeat: {}", command(run, variant, seed));
             }
             suites.end(variant, record);
-            if !all_passed {
+            if !passed && !run.keep_going {
                 break 'runs;
             }
         }
@@ -323,12 +336,11 @@ fn command(run: &Run, variant: Variant, seed: u64) -> String {
         Engine::Turmoil => command += " --engine turmoil",
         Engine::Tcp => command += " --engine tcp",
     }
-    for name in &run.mend {
-        command += &format!(" --mend {}", trial_node::dashed(name));
+    for (flag, names) in [("--mend", &run.mend), ("--allow", &run.allow)] {
+        command.extend(names.iter().map(|name| format!(" {flag} {}", trial_node::dashed(name))));
     }
-    if run.legacy {
-        command += " --legacy";
-    }
+    command.extend(run.nemesis.then_some(" --nemesis"));
+    command.extend(run.legacy.then_some(" --legacy"));
     command += &run.guest.written();
     if run.wire == Wire::Bytes {
         command += " --wire bytes";
@@ -472,14 +484,19 @@ fn print_failures(record: &RunRecord) {
         say!("  EXPECTED      {}; found: {}", expectation.what, expectation.found);
     }
     let mut traced = BTreeSet::new();
+    let mut explained = BTreeSet::new();
     for violation in &record.violations {
+        // Once the cause is known, one example per property is enough.
+        if violation.cause.is_some() && !explained.insert((&violation.property, &violation.cause)) {
+            continue;
+        }
         let at = trial_node::Time(violation.at_ns);
         let note = if violation.expected { " (expected by the scenario)" } else { "" };
         let cause = violation.cause.as_ref().map_or(String::new(), |name| format!(", caused by {name}"));
         say!("  VIOLATION     {} at {at}{cause}{note}", violation.property);
         violation.evidence.iter().for_each(|line| say!("                {line}"));
         // Print one trace per property; the report has them all.
-        if !violation.expected && traced.insert(&violation.property) {
+        if !violation.expected && !violation.trace.is_empty() && traced.insert(&violation.property) {
             say!("                last trace lines before it:");
             violation.trace.iter().for_each(|line| say!("                  {line}"));
         }

@@ -4,7 +4,7 @@
 //!   leader of orders-0". On injection the target is resolved to [`Hosts`].
 //! - [`FaultPlan`] is a schedule of faults, written as a scenario's `[[fault]]` tables. Injected faults are
 //!   saved in the same format, so a replay hits the same hosts even if roles have moved.
-//! - [`Nemesis`] generates a random plan from a seed.
+//! - [`Nemesis`] draws random faults from a seed.
 //!
 //! This crate injects nothing itself; an engine applies each [`ResolvedFault`].
 
@@ -16,7 +16,7 @@ mod syntax;
 mod target;
 
 pub use fault::{Commands, Fault, Leadership, Links, ResolvedFault};
-pub use nemesis::{Nemesis, NemesisError};
+pub use nemesis::{Attack, LASTS_MIN, Nemesis, NemesisConfig};
 pub use plan::{FaultAction, FaultEntry, FaultPlan, Moment, PlanError, Repeats};
 pub use syntax::FaultKind;
 pub use target::{Hosts, ResolveError, Roles, Target, parse_partition};

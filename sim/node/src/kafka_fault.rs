@@ -29,6 +29,7 @@ pub const LOSS: &[&str] = &[
     "group-position",
     "leader-completeness",
     "log-matching",
+    "isr-admission",
     "isr-completeness",
     "elr-completeness",
     "committed-regression",

@@ -14,6 +14,7 @@ pub mod guest;
 mod hosts;
 mod member;
 mod metrics;
+mod nemesis;
 mod observe;
 mod outside;
 mod record;

@@ -9,8 +9,8 @@ use trial_node::{
     ClientEvent, DiskError, Effect, Message, NodeId, Offset, ProducerEpoch, ProducerId, Time, TopicPartition,
     TraceEvent,
 };
-use trial_wire::{RequestKind, TopicName};
-use trial_world::{HostId, Lifecycle, Observer, Step};
+use trial_wire::{ApiKey, RequestKind, TopicName};
+use trial_world::{HostId, Lifecycle, Observer, Step, StepInput};
 
 use crate::member::Member;
 use crate::metrics::Metrics;
@@ -40,6 +40,10 @@ pub(crate) struct RunObserver {
     pub(crate) disk_error: Option<DiskError>,
     /// The client history, if requested.
     pub(crate) history: Option<Vec<(Time, ClientEvent)>>,
+    /// The APIs whose next message stops the run, for the nemesis.
+    pub(crate) cues: Vec<ApiKey>,
+    /// The host that received that message.
+    pub(crate) cued: Option<HostId>,
     recent: VecDeque<(Time, HostId, TraceEvent)>,
 }
 
@@ -63,6 +67,8 @@ impl RunObserver {
             halted: BTreeMap::new(),
             disk_error: None,
             history: None,
+            cues: Vec::new(),
+            cued: None,
             recent: VecDeque::with_capacity(TRACE_LINES),
         }
     }
@@ -161,6 +167,12 @@ impl Observer<Member> for RunObserver {
         }
         if self.traces.len() < self.checkers.violations().len() {
             self.keep_traces();
+        }
+        if let StepInput::Request(_, api) | StepInput::Response(_, api) = step.input
+            && self.cues.contains(&api)
+        {
+            self.cued = Some(step.host);
+            return ControlFlow::Break(());
         }
         ControlFlow::Continue(())
     }

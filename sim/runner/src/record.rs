@@ -95,6 +95,7 @@ impl<E: Engine<Member>> Run<E> {
             checkpoints: checkpoints.map(|c| (c.event, c.at.0, format!("{:032x}", c.hash))).collect(),
             timeline: self.watch.timeline.finish(now, self.spans),
             fault_plan: plan.to_toml(),
+            drawn_scenario: self.scenario.nemesis.is_some().then(|| self.scenario.with_plan(&plan)),
             scenario: self.scenario.name,
             about: self.scenario.about,
         })

@@ -87,6 +87,11 @@ pub enum RunError {
         /// The scenario's name.
         scenario: String,
     },
+    /// A served scenario has a nemesis.
+    #[error(
+        "[nemesis] only works with `trial run`; serve the scenario.toml from such a run's report instead"
+    )]
+    ServedNemesis,
     /// The fault plan does not fit the cluster.
     #[error("fault at {at}: {what}")]
     Fault {
@@ -181,6 +186,10 @@ impl<E: Engine<Member>> Run<E> {
         options: RunOptions,
         make: impl FnOnce(WorldConfig) -> E,
     ) -> Result<Run<E>, RunError> {
+        if scenario.nemesis.is_some() && options.outside.is_some() {
+            return Err(RunError::ServedNemesis);
+        }
+        let scenario = scenario.varied(options.seed, E::MODELS_COSTS);
         let mut config = WorldConfig::new(options.seed);
         config.wire = options.wire;
         config.link = link(&scenario);
@@ -255,6 +264,7 @@ impl<E: Engine<Member>> Run<E> {
     /// [`RunError`] if the run cannot complete. An invariant violation is not an error.
     pub(crate) fn run_to_end(mut self, progress: &mut dyn FnMut(Time)) -> Result<Finished, RunError> {
         self.begin();
+        self.run_nemesis(progress)?;
         while let Some(moment) = self.moments.pop_front() {
             self.pass(moment, progress)?;
         }
@@ -378,9 +388,13 @@ impl<E: Engine<Member>> Run<E> {
             let end = self.world.run_until(next, &mut self.watch);
             match end.map_err(|error| RunError::World { seed: self.seed, error })? {
                 RunEnd::Reached => progress(next),
+                RunEnd::Stopped if self.watch.cued.is_some() => break,
                 RunEnd::Stopped => {
-                    let error =
-                        self.watch.disk_error.take().expect("the observer only stops a run for a disk error");
+                    let error = self
+                        .watch
+                        .disk_error
+                        .take()
+                        .expect("the observer only stops for a cue or a disk error");
                     return Err(RunError::Disk { seed: self.seed, error });
                 }
             }

@@ -85,6 +85,9 @@ impl Plan {
         }
         scenario.cluster.config.clear();
         scenario.cluster.nodes = 0;
+        scenario.cluster.mend.clear();
+        scenario.expect.shows.clear();
+        scenario.nemesis = None;
         Ok(Plan { scenario, faults, topics, groups, skipped, not_judged })
     }
 }
@@ -171,6 +174,9 @@ fn skipped_settings(scenario: &Scenario) -> Vec<String> {
         (!scenario.cluster.users.is_empty(), "cluster.users: credentials come from --command-config"),
         (!scenario.cluster.racks.is_empty(), "cluster.racks: the real brokers' settings apply"),
         (!scenario.cluster.features.is_empty(), "cluster.features: the real cluster's feature levels apply"),
+        (!scenario.cluster.mend.is_empty(), "cluster.mend: only applies to a simulated cluster"),
+        (!scenario.expect.shows.is_empty(), "expect.shows: only applies to a simulated cluster"),
+        (scenario.nemesis.is_some(), "nemesis: only applies to a simulated cluster"),
         (!scenario.acls.is_empty(), "acl: a run only modifies its own topics and groups"),
         (!scenario.admin.is_empty(), "admin: a run only modifies its own topics and groups"),
         (!scenario.machine.is_free(), "machine: only applies to a simulated cluster"),

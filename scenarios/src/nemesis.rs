@@ -1,0 +1,128 @@
+//! The `[nemesis]` table, which draws faults from the seed.
+
+use serde::{Deserialize, Deserializer};
+use trial_faults::{Attack, FaultKind, LASTS_MIN, NemesisConfig, Target};
+use trial_node::{Span, Time, TopicPartition, dashed, quantity};
+
+use crate::causes::names;
+use crate::model::Scenario;
+use crate::plan::host_names;
+
+/// Random faults, drawn from the seed, in addition to any `[[fault]]`. All of them heal by `duration`.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct NemesisEntry {
+    /// The kinds from which each seed picks some: fault types, `late_request` and `repeated_request`. By
+    /// default, all that leave flushed data intact.
+    #[serde(default = "repairable", deserialize_with = "attacks")]
+    pub kinds: Vec<Attack>,
+    /// The typical time between faults, at least 100 ms. Defaults to 2 s.
+    #[serde(default, with = "quantity::span::option")]
+    pub every: Option<Span>,
+    /// The longest fault, at least 100 ms. Defaults to 15 s.
+    #[serde(default, with = "quantity::span::option")]
+    pub lasts_max: Option<Span>,
+    /// The most faults at once. Each seed picks its own limit up to this. Defaults to 3.
+    pub at_once_max: Option<u32>,
+    /// The parts of the scenario that also vary with the seed: `"topology"`, `"latency"` and `"settings"`.
+    /// By default all three; `[]` keeps the cluster as written.
+    #[serde(default = "every_aspect", deserialize_with = "aspects")]
+    pub vary: Vec<Aspect>,
+}
+
+/// A part of a scenario that can vary with the seed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Aspect {
+    /// Extra brokers, and partitions that move.
+    Topology,
+    /// Network and disk latency.
+    Latency,
+    /// Broker configs and features.
+    Settings,
+}
+
+impl NemesisEntry {
+    /// Returns the first invalid key and its rule.
+    pub(crate) fn misfit(&self) -> Option<(&'static str, &'static str)> {
+        let too_short = |span: Option<Span>| span.is_some_and(|span| span < LASTS_MIN);
+        let rules = [
+            (self.kinds.is_empty(), ("kinds", "must list at least one kind")),
+            (too_short(self.every), ("every", "must be at least 100ms")),
+            (too_short(self.lasts_max), ("lasts_max", "must be at least 100ms")),
+            (self.at_once_max == Some(0), ("at_once_max", "must be at least 1")),
+        ];
+        rules.into_iter().find_map(|(broken, rule)| broken.then_some(rule))
+    }
+}
+
+impl Scenario {
+    /// Describes the cluster and the limits to the nemesis, if the scenario has one.
+    pub fn nemesis_config(&self) -> Option<NemesisConfig> {
+        let entry = self.nemesis.as_ref()?;
+        let mut brokers = host_names(self);
+        let clients = brokers.split_off(self.cluster.nodes as usize);
+        let partitions = |replicas_min| {
+            let topics =
+                self.topics.iter().map(|t| t.get_ref()).filter(move |t| t.replication_factor >= replicas_min);
+            topics.flat_map(|t| {
+                (0..t.partitions as i32).map(|index| TopicPartition::new(t.name.clone(), index))
+            })
+        };
+        let roles = partitions(1)
+            .map(Target::LeaderOf)
+            .chain(self.groups().map(|group| Target::GroupCoordinatorOf(group.to_owned())))
+            .chain(self.transactional_ids().map(Target::TransactionCoordinatorOf));
+        let has_effect =
+            |attack: &Attack| *attack != Attack::Fault(FaultKind::SlowDisk) || self.machine.has_disk();
+        let load = self.duration - self.warmup;
+        Some(NemesisConfig {
+            attacks: entry.kinds.iter().copied().filter(has_effect).collect(),
+            brokers,
+            clients,
+            roles: roles.collect(),
+            replicated: partitions(2).collect(),
+            start: Time::ZERO + self.warmup,
+            end: Time::ZERO + self.duration,
+            // Even a short run gets a fault.
+            every: entry.every.unwrap_or(Span::from_secs(2)).min(Span(load.0 / 3)).max(LASTS_MIN),
+            lasts_max: entry.lasts_max.unwrap_or(Span::from_secs(15)),
+            at_once_max: entry.at_once_max.unwrap_or(3),
+        })
+    }
+}
+
+const ASPECTS: [(&str, Aspect); 3] =
+    [("topology", Aspect::Topology), ("latency", Aspect::Latency), ("settings", Aspect::Settings)];
+
+fn every_aspect() -> Vec<Aspect> {
+    ASPECTS.map(|(_, aspect)| aspect).into()
+}
+
+fn repairable() -> Vec<Attack> {
+    Attack::all().filter(|attack| !attack.damages_data()).collect()
+}
+
+fn attacks<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Attack>, D::Error> {
+    names(deserializer, |name| {
+        select(name, &Attack::all().map(|attack| (attack.name(), attack)).collect::<Vec<_>>())
+    })
+}
+
+fn aspects<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Aspect>, D::Error> {
+    names(deserializer, |name| select(name, &ASPECTS))
+}
+
+/// Returns the choice with this name, or every choice for `all`.
+fn select<T: Copy>(name: &str, choices: &[(&str, T)]) -> Result<Vec<T>, String> {
+    let wanted = dashed(name);
+    let selected: Vec<T> = choices
+        .iter()
+        .filter(|(name, _)| wanted == "all" || wanted == dashed(name))
+        .map(|(_, choice)| *choice)
+        .collect();
+    if selected.is_empty() {
+        let known: Vec<&str> = choices.iter().map(|(name, _)| *name).collect();
+        return Err(format!("{name:?} is not one of {}", known.join(", ")));
+    }
+    Ok(selected)
+}

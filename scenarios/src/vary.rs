@@ -1,0 +1,155 @@
+//! Varies a scenario's cluster with the seed, and writes down what a run drew as a scenario of its own.
+//!
+//! Variations edit the scenario's TOML and parse it again. They are therefore validated like any file, and
+//! can be saved as one.
+
+use toml::{Table, Value};
+use trial_faults::FaultPlan;
+use trial_node::Rng;
+
+use crate::model::Scenario;
+use crate::nemesis::Aspect;
+use crate::plan::broker_names;
+
+/// Broker configs that belong together, with the percentage of seeds that set them and their ranges. They
+/// make a short run reach states that take hours with Kafka's defaults.
+const SETTINGS: &[(u64, &[ConfigRange])] = &[
+    (75, &[("broker.session.timeout.ms", 1_500, 4_000), ("broker.heartbeat.interval.ms", 300, 500)]),
+    (75, &[("replica.lag.time.max.ms", 1_000, 5_000)]),
+    (
+        50,
+        &[
+            ("controller.quorum.fetch.timeout.ms", 700, 2_000),
+            ("controller.quorum.election.timeout.ms", 300, 1_000),
+        ],
+    ),
+    (50, &[("metadata.log.max.record.bytes.between.snapshots", 500, 20_000)]),
+    (95, &[("offsets.topic.num.partitions", 1, 4), ("transaction.state.log.num.partitions", 1, 4)]),
+    (33, &[("log.flush.interval.messages", 1, 1)]),
+    (33, &[("log.roll.ms", 1_000, 8_000), ("log.cleaner.backoff.ms", 500, 5_000)]),
+    (33, &[("log.flush.offset.checkpoint.interval.ms", 500, 5_000)]),
+    (25, &[("replica.fetch.max.bytes", 1_000, 20_000)]),
+    (25, &[("max.incremental.fetch.session.cache.slots", 0, 4)]),
+    (33, &[("leader.imbalance.check.interval.seconds", 1, 10)]),
+    (50, &[("transaction.abort.timed.out.transaction.cleanup.interval.ms", 300, 3_000)]),
+];
+
+/// A config's name, and its lowest and highest value.
+type ConfigRange = (&'static str, u64, u64);
+
+impl Scenario {
+    /// Replaces the scenario's faults with random ones, and drops the expectations that depended on them.
+    #[must_use]
+    pub fn under_nemesis(self) -> Scenario {
+        self.edited(|file| {
+            file.remove("fault");
+            file.remove("settle");
+            table(file, "expect").retain(|key, _| key == "checkers" || key == "allow");
+            table(file, "nemesis");
+        })
+    }
+
+    /// Draws the aspects in `nemesis.vary`. Configs and latencies that the file sets are kept. Disks only get a
+    /// latency if the engine `models_costs`.
+    #[must_use]
+    pub fn varied(self, seed: u64, models_costs: bool) -> Scenario {
+        let aspects = self.nemesis.as_ref().map(|nemesis| nemesis.vary.clone()).unwrap_or_default();
+        aspects.into_iter().fold(self, |scenario, aspect| {
+            let rng = &mut Rng::named(seed, &format!("vary {aspect:?}"));
+            scenario.edited(|file| match aspect {
+                Aspect::Topology => vary_topology(&scenario, file, rng),
+                Aspect::Latency => vary_latency(file, models_costs, rng),
+                Aspect::Settings => vary_settings(table(file, "cluster"), rng),
+            })
+        })
+    }
+
+    /// Writes a scenario without a nemesis that injects `plan`. Unlike a seed, it keeps its meaning when Trial
+    /// changes.
+    pub fn with_plan(&self, plan: &FaultPlan) -> String {
+        let mut file = self.file();
+        file.remove("nemesis");
+        file.remove("fault");
+        format!("{file}\n{}", plan.to_toml())
+    }
+
+    /// Returns the scenario's TOML, including what flags have mended or allowed.
+    fn file(&self) -> Table {
+        let mut file: Table = self.source.parse().expect("the scenario was parsed from this text");
+        let mend: Vec<&str> = self.cluster.mend.iter().map(|fault| fault.name()).collect();
+        let allow: Vec<&str> = self.expect.allow.iter().map(|cause| cause.name()).collect();
+        for (section, key, names) in [("cluster", "mend", mend), ("expect", "allow", allow)] {
+            if !names.is_empty() {
+                table(&mut file, section).insert(key.to_owned(), names.into());
+            }
+        }
+        file
+    }
+
+    /// Applies `edit`, unless the result contradicts something that the file sets.
+    fn edited(&self, edit: impl FnOnce(&mut Table)) -> Scenario {
+        let mut file = self.file();
+        edit(&mut file);
+        match Scenario::to_serve(&self.name, &file.to_string()) {
+            Ok(edited) => Scenario { variant: self.variant, legacy: self.legacy, ..edited },
+            Err(_) => self.clone(),
+        }
+    }
+}
+
+/// Adds up to two brokers, and moves a partition during the run.
+fn vary_topology(scenario: &Scenario, file: &mut Table, rng: &mut Rng) {
+    let mut grown = scenario.clone();
+    grown.cluster.nodes += rng.pick(&[0, 0, 1, 2]);
+    let cluster = table(file, "cluster");
+    cluster.insert("nodes".to_owned(), grown.cluster.nodes.into());
+    if let Some(racks) = cluster.get_mut("racks") {
+        let in_turn = scenario.cluster.racks.iter().cycle().take(grown.cluster.nodes as usize);
+        *racks = in_turn.cloned().collect::<Vec<_>>().into();
+    }
+    if !scenario.admin.is_empty() || scenario.topics.is_empty() || rng.chance(1, 2) {
+        return;
+    }
+    let topic = rng.pick(&scenario.topics).get_ref();
+    let partition = format!("{}-{}", topic.name, rng.below(topic.partitions.into()));
+    let mut brokers = broker_names(&grown);
+    let replicas: Vec<String> = (0..topic.replication_factor)
+        .map(|_| brokers.swap_remove(rng.below(brokers.len() as u64) as usize))
+        .collect();
+    let at = rng.between(scenario.warmup.as_millis(), scenario.duration.as_millis());
+    let mut step = Table::from_iter([("at".to_owned(), format!("{at}ms").into())]);
+    table(&mut step, "reassign").insert(partition, replicas.into());
+    file.insert("admin".to_owned(), vec![step].into());
+}
+
+fn vary_latency(file: &mut Table, models_costs: bool, rng: &mut Rng) {
+    let network = table(file, "network");
+    network.entry("latency").or_insert((*rng.pick(&["100us", "500us", "2ms", "10ms"])).into());
+    network.entry("jitter").or_insert((*rng.pick(&["0s", "200us", "2ms", "10ms"])).into());
+    if models_costs && rng.chance(1, 3) {
+        table(file, "machine").entry("fsync").or_insert((*rng.pick(&["50us", "200us", "1ms"])).into());
+    }
+}
+
+fn vary_settings(cluster: &mut Table, rng: &mut Rng) {
+    let config = table(cluster, "config");
+    for (percent, group) in SETTINGS {
+        if rng.chance(*percent, 100) && !group.iter().any(|(name, ..)| config.contains_key(*name)) {
+            let drawn = group
+                .iter()
+                .map(|(name, low, high)| ((*name).to_owned(), Value::from(rng.between(*low, *high) as i64)));
+            config.extend(drawn);
+        }
+    }
+    if rng.chance(1, 4) {
+        table(cluster, "features").entry("eligible.leader.replicas.version").or_insert(0.into());
+    }
+}
+
+/// Returns the table at `key`, creating it if there is none.
+fn table<'a>(parent: &'a mut Table, key: &str) -> &'a mut Table {
+    if !parent.get(key).is_some_and(Value::is_table) {
+        parent.insert(key.to_owned(), Table::new().into());
+    }
+    parent[key].as_table_mut().expect("it was just made a table")
+}

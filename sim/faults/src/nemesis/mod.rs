@@ -1,0 +1,149 @@
+//! Draws faults from a seed while a run is under way.
+//!
+//! Call [`Nemesis::handle_timeout`] at [`Nemesis::poll_timeout`], and [`Nemesis::handle_cue`] when a host
+//! receives a message of one of the APIs in [`Nemesis::cues`]. Both return ordinary plan entries to inject.
+
+mod attack;
+#[cfg(test)]
+mod tests;
+
+use trial_node::{Rng, Span, Time, TopicPartition};
+use trial_wire::ApiKey;
+
+pub use attack::Attack;
+
+use crate::plan::FaultEntry;
+use crate::target::Target;
+
+/// The messages that mark rare states: a quorum election and a snapshot being fetched. Every aimed fault waits
+/// for these.
+const RARE_CUES: [ApiKey; 3] = [ApiKey::Vote, ApiKey::BeginQuorumEpoch, ApiKey::FetchSnapshot];
+/// The messages that mark other delicate states. An aimed fault waits for just one of these groups, since
+/// commits would otherwise crowd out everything else.
+const CUES: [&[ApiKey]; 6] = [
+    &[ApiKey::EndTxn],
+    &[ApiKey::WriteTxnMarkers],
+    &[ApiKey::TxnOffsetCommit, ApiKey::OffsetCommit],
+    &[ApiKey::JoinGroup, ApiKey::SyncGroup, ApiKey::OffsetFetch],
+    &[ApiKey::AlterPartition],
+    &[ApiKey::BrokerRegistration, ApiKey::InitProducerId],
+];
+/// The shortest fault.
+pub const LASTS_MIN: Span = Span::from_millis(100);
+
+/// The cluster to attack, and the limits.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NemesisConfig {
+    /// The attacks from which each seed picks some.
+    pub attacks: Vec<Attack>,
+    /// The brokers' host names; at least one.
+    pub brokers: Vec<String>,
+    /// The host names of the clients that may be hit.
+    pub clients: Vec<String>,
+    /// Roles that deserve extra attention, such as coordinators.
+    pub roles: Vec<Target>,
+    /// Partitions with several replicas, whose files may be damaged.
+    pub replicated: Vec<TopicPartition>,
+    /// The earliest time for a fault.
+    pub start: Time,
+    /// The time by which all faults have healed.
+    pub end: Time,
+    /// The mean time between attacks; at least [`LASTS_MIN`].
+    pub every: Span,
+    /// The longest attack; at least [`LASTS_MIN`].
+    pub lasts_max: Span,
+    /// The most attacks under way at once; at least 1.
+    pub at_once_max: u32,
+}
+
+/// A source of random faults. The same seed, config and cues give the same faults.
+#[derive(Clone, Debug)]
+pub struct Nemesis {
+    config: NemesisConfig,
+    rng: Rng,
+    /// The time of the next decision.
+    due: Time,
+    /// The messages that the next attack waits for until `due`; empty between attacks.
+    cues: Vec<ApiKey>,
+    /// The end times of the attacks under way.
+    ends: Vec<Time>,
+    /// The only broker whose stored data is damaged, so that intact replicas remain.
+    damaged: Target,
+}
+
+impl Nemesis {
+    /// Picks this seed's attacks. Leaving some out lets the others go deeper (swarm testing).
+    pub fn new(mut config: NemesisConfig, seed: u64) -> Nemesis {
+        let mut rng = Rng::named(seed, "nemesis");
+        config.attacks.retain(|attack| !(attack.damages_data() && config.replicated.is_empty()));
+        if !config.attacks.is_empty() {
+            let certain = *rng.pick(&config.attacks);
+            config.attacks.retain(|attack| *attack == certain || rng.chance(2, 5));
+        }
+        config.at_once_max = rng.between(1, config.at_once_max.into()) as u32;
+        let damaged = Target::Host(rng.pick(&config.brokers).clone());
+        let due = config.start + Span::from_millis(rng.below(config.every.as_millis()));
+        Nemesis { config, rng, due, cues: Vec::new(), ends: Vec::new(), damaged }
+    }
+
+    /// Returns the time of the next decision, or `None` if no more faults fit.
+    pub fn poll_timeout(&self) -> Option<Time> {
+        (!self.config.attacks.is_empty() && self.due + LASTS_MIN.times(2) <= self.config.end)
+            .then_some(self.due)
+    }
+
+    /// The APIs whose next request or response sets off an attack.
+    pub fn cues(&self) -> &[ApiKey] {
+        if self.poll_timeout().is_some() { &self.cues } else { &[] }
+    }
+
+    /// Attacks, starts to wait for a cue, or waits for an earlier attack to end.
+    pub fn handle_timeout(&mut self, now: Time) -> Vec<FaultEntry> {
+        self.ends.retain(|end| *end > now);
+        if self.ends.len() >= self.config.at_once_max as usize {
+            self.due = self.ends.iter().copied().min().unwrap_or(Time::MAX);
+        } else if self.cues.is_empty() && self.rng.chance(2, 3) {
+            self.cues = [&RARE_CUES, *self.rng.pick(&CUES)].concat();
+            self.due = now + self.config.every;
+        } else {
+            return self.attack(now + Span::from_millis(1), None);
+        }
+        Vec::new()
+    }
+
+    /// Attacks just after `host` received a cue. The victim is usually that host.
+    pub fn handle_cue(&mut self, now: Time, host: &str) -> Vec<FaultEntry> {
+        let delay = Span::from_micros(1 << self.rng.below(14));
+        let host = self.rng.chance(3, 4).then_some(host);
+        self.attack(now + delay, host)
+    }
+
+    fn attack(&mut self, at: Time, cued: Option<&str>) -> Vec<FaultEntry> {
+        let attack = *self.rng.pick(&self.config.attacks);
+        let victim = self.victim(attack, cued);
+        // Halving at random makes blips as likely as outages that outlast a session.
+        let longest = self.config.lasts_max.min(self.config.end.since(at)).as_millis() >> self.rng.below(5);
+        let lasts = Span::from_millis(self.rng.between(longest / 2, longest)).max(LASTS_MIN);
+        self.cues.clear();
+        self.ends.push(at + lasts);
+        self.due = at + Span::from_millis(self.rng.between(1, self.config.every.as_millis()));
+        attack.entries(victim, (Span(at.0), lasts), &self.config, &mut self.rng)
+    }
+
+    fn victim(&mut self, attack: Attack, cued: Option<&str>) -> Target {
+        let NemesisConfig { brokers, clients, roles, .. } = &self.config;
+        let clients = if attack.suits_clients() { &clients[..] } else { &[] };
+        if attack.damages_data() {
+            return self.damaged.clone();
+        }
+        if let Some(host) = brokers.iter().chain(clients).find(|host| Some(host.as_str()) == cued) {
+            return Target::Host(host.clone());
+        }
+        match self.rng.below(6) {
+            0 => Target::Controller,
+            1 if !roles.is_empty() => self.rng.pick(roles).clone(),
+            2 | 3 if !clients.is_empty() => Target::Host(self.rng.pick(clients).clone()),
+            _ => Target::Host(self.rng.pick(brokers).clone()),
+        }
+    }
+}

@@ -1,0 +1,49 @@
+//! Runs the load phase under a nemesis, whose faults join the plan as they are drawn.
+
+use trial_faults::{FaultEntry, FaultPlan, Moment, Nemesis, Target};
+use trial_node::Time;
+use trial_world::Engine;
+
+use crate::member::Member;
+use crate::roles::RoleResolver;
+use crate::run::{Run, RunError};
+
+impl<E: Engine<Member>> Run<E> {
+    /// Runs until the scenario's nemesis, if any, has drawn its last fault.
+    pub(crate) fn run_nemesis(&mut self, progress: &mut dyn FnMut(Time)) -> Result<(), RunError> {
+        let Some(config) = self.scenario.nemesis_config() else { return Ok(()) };
+        let mut nemesis = Nemesis::new(config, self.seed);
+        while let Some(due) = nemesis.poll_timeout() {
+            self.watch.cues = nemesis.cues().to_vec();
+            self.advance(self.moments.front().map_or(due, |moment| moment.at.min(due)), progress)?;
+            self.watch.cues.clear();
+            if let Some(host) = self.watch.cued.take() {
+                self.add_attack(nemesis.handle_cue(self.world.now(), self.world.name(host)));
+            } else if let Some(moment) = self.moments.pop_front_if(|moment| moment.at <= due) {
+                self.pass(moment, progress)?;
+            } else {
+                self.add_attack(nemesis.handle_timeout(due));
+            }
+        }
+        Ok(())
+    }
+
+    /// Schedules an attack, unless the engine lacks one of its faults or no host has its victim's role. The
+    /// role is resolved now, so that a restart hits the host that needs it.
+    fn add_attack(&mut self, entries: Vec<FaultEntry>) {
+        let roles = RoleResolver { world: &self.world, brokers: self.scenario.cluster.nodes };
+        let resolve = |entry: FaultEntry| {
+            let fault =
+                entry.fault.resolve(&roles).ok().filter(|fault| self.world.refuses(fault).is_none())?;
+            Some(FaultEntry::once(entry.at, fault, entry.lasts))
+        };
+        let Some(entries) = entries.into_iter().map(resolve).collect() else { return };
+        let attack = FaultPlan::<Target>::from(FaultPlan::<trial_faults::Hosts> { entries });
+        for moment in attack.schedule() {
+            let place =
+                self.moments.partition_point(|other| (other.at, other.what) <= (moment.at, moment.what));
+            self.moments.insert(place, Moment { entry: self.plan.entries.len() + moment.entry, ..moment });
+        }
+        self.plan.entries.extend(attack.entries);
+    }
+}
