@@ -2,14 +2,13 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.apache.kafka.common.protocol.ApiKeys;
-import org.apache.kafka.common.utils.AppInfoParser;
 
 /** In a cluster without eligible leader replicas, the last in-sync replica restarts with an empty mount point. */
 class UnmountedDisk extends Fault {
     @Override
     Verdict reproduce(Cluster cluster) throws Exception {
         // Stands for a cluster that was created before 4.1. Kafka 3 doesn't know this feature.
-        if (!AppInfoParser.getVersion().startsWith("3.")) {
+        if (!Cluster.VERSION.startsWith("3.")) {
             cluster.formatOptions.addAll(List.of("--feature", Cluster.ELR + "=0"));
         }
         Node observer = cluster.combined().start();

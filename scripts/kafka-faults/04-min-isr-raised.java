@@ -8,18 +8,19 @@ import org.apache.kafka.common.protocol.Errors;
 class MinIsrRaised extends Fault {
     @Override
     Verdict reproduce(Cluster cluster) throws Exception {
-        Node follower = cluster.combined().start();
-        needs("ELR", cluster.featureLevel(Cluster.ELR) >= 1);
+        Node follower = cluster.combined();
+        Proxy toController = cluster.sharedControllerProxy();
+        follower.start();
+        needs("eligible leader replicas by default", cluster.featureLevel(Cluster.ELR) >= 1);
         Node leader = cluster.broker(2, "replica.lag.time.max.ms=4000");
         Proxy toLeader = leader.proxy();
-        Proxy toController = leader.controllerProxy();
         leader.startProcess();
         cluster.createTopic("orders", List.of(2, 1));
         var producer = cluster.producer("request.timeout.ms=30000", "delivery.timeout.ms=30000");
         producer.send(new ProducerRecord<>("orders", "before")).get();
         await("the follower is in sync", () -> leader.view(ORDERS).isrNodes().size() == 2);
 
-        toController.holdResponses(Proxy.all(ApiKeys.FETCH)).await("the leader's metadata lags");
+        toController.holdResponses(Proxy.from("raft-client-2")).await("the leader's metadata lags");
         Cluster.configure(cluster.admin(), new ConfigResource(ConfigResource.Type.TOPIC, "orders"), "min.insync.replicas", "2");
         toLeader.holdRequests(Proxy.all(ApiKeys.FETCH)).await("the follower stalls");
         var send = producer.send(new ProducerRecord<>("orders", "after"));

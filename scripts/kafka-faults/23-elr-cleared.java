@@ -5,7 +5,7 @@ class ElrCleared extends Fault {
     @Override
     Verdict reproduce(Cluster cluster) throws Exception {
         Node observer = cluster.combined().start();
-        needs("ELR", cluster.featureLevel(Cluster.ELR) >= 1);
+        needs("eligible leader replicas by default", cluster.featureLevel(Cluster.ELR) >= 1);
         Node leader = cluster.broker(2).start();
         Node follower = cluster.broker(3).start();
         cluster.createTopic("orders", List.of(2, 3), "min.insync.replicas=2");

@@ -21,11 +21,11 @@ class ListOffsetsLoop extends Fault {
         // A long backoff tells a client that honors it from one that doesn't, even on a slow machine.
         Admin monitor = cluster.newAdmin("client.id=monitor", "retry.backoff.ms=1000");
         monitor.describeCluster().nodes().get();
-        var offsets = monitor.listOffsets(Map.of(ORDERS, OffsetSpec.latest()), new ListOffsetsOptions().timeoutMs(3000));
+        var offsets = monitor.listOffsets(Map.of(ORDERS, OffsetSpec.latest()), new ListOffsetsOptions().timeoutMs(5000));
         require("the call gives up", errorOf(() -> offsets.all().get()) instanceof RetriableException);
 
         int lookups = link.seen(Proxy.from("monitor").and(Proxy.all(ApiKeys.METADATA))).size();
         require("the client retried", lookups > 2);
-        return verdict(lookups > 15, lookups + " Metadata requests in 3 s, with retry.backoff.ms=1000");
+        return verdict(lookups > 15, lookups + " Metadata requests in 5 s, with retry.backoff.ms=1000");
     }
 }

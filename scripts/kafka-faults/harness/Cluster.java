@@ -27,6 +27,7 @@ import org.apache.kafka.common.utils.Utils;
 
 /** Creates nodes, topics and clients. Node 1 is the only controller. Settings have the form "key=value". */
 final class Cluster {
+    static final String VERSION = System.getProperty("harness.kafka.version");
     static final int CONTROLLER_ID = 1;
     static final int BROKER_SESSION_SECONDS = 6;
     static final String ELR = "eligible.leader.replicas.version";
@@ -57,12 +58,23 @@ final class Cluster {
     final List<String> formatOptions = new ArrayList<>();
 
     private final List<Node> nodes = new CopyOnWriteArrayList<>();
+    private String controllerAddress = Loopback.address(controllerPort);
     private Admin admin;
     private String adminBootstrap;
 
     Cluster(Path data, Path logs) throws IOException {
         this.data = data;
         this.logs = logs;
+    }
+
+    /** Makes a proxy the controller's only known address. Call it right after `combined`. */
+    Proxy sharedControllerProxy() throws IOException {
+        var proxy = new Proxy(controllerPort);
+        controllerAddress = proxy.address();
+        Node node = node(CONTROLLER_ID);
+        node.set("controller.quorum.voters=" + CONTROLLER_ID + "@" + controllerAddress);
+        node.set("advertised.listeners=PLAINTEXT://" + node.address() + ",CONTROLLER://" + controllerAddress);
+        return proxy;
     }
 
     /** Defines node 1 as both broker and controller. */
@@ -81,7 +93,7 @@ final class Cluster {
     Node broker(int id, String... settings) throws IOException {
         Node node = new Node(this, id).set(NODE_SETTINGS);
         node.set("process.roles=broker", "listeners=PLAINTEXT://" + node.address());
-        node.set("controller.quorum.voters=" + CONTROLLER_ID + "@" + Loopback.address(controllerPort));
+        node.set("controller.quorum.voters=" + CONTROLLER_ID + "@" + controllerAddress);
         nodes.add(node);
         return node.set(settings);
     }

@@ -35,7 +35,7 @@ final class Member {
     Member(Cluster cluster, String name, String... settings) throws Exception {
         var all = new ArrayList<>(List.of(settings));
         if (all.contains(NEW_PROTOCOL)) {
-            Steps.needs("KIP-848", cluster.featureLevel("group.version") >= 1);
+            Steps.needs("KIP-848 by default", cluster.featureLevel("group.version") >= 1);
         }
         all.addAll(List.of("group.id=billing", "client.id=" + name, "isolation.level=read_committed"));
         this.cluster = cluster;

@@ -77,7 +77,10 @@ final class Node {
         return proxy;
     }
 
-    /** Routes this broker to the controller through a proxy. Call it before the start. */
+    /**
+     * Routes this broker to the controller through a proxy. Call it before the start.
+     * Metadata fetches can find a way around it after a timeout; hold those with `Cluster.sharedControllerProxy`.
+     */
     Proxy controllerProxy() throws IOException {
         var proxy = new Proxy(cluster.controllerPort);
         set("controller.quorum.voters=" + Cluster.CONTROLLER_ID + "@" + proxy.address());
@@ -146,7 +149,7 @@ final class Node {
     }
 
     String address() {
-        return config.getProperty("advertised.listeners", Loopback.address(port)).replace("PLAINTEXT://", "");
+        return config.getProperty("advertised.listeners", Loopback.address(port)).split(",")[0].replace("PLAINTEXT://", "");
     }
 
     /** Sends one request straight to this broker, past any proxy. */
