@@ -66,6 +66,19 @@ catalog! {
     "retention-under-load",
     "compaction-under-leader-changes",
     "compaction-of-transactions",
+    "kafka-empty-replica-elected",
+    "kafka-unmounted-disk",
+    "kafka-clock-ahead",
+    "kafka-min-isr-raised",
+    "kafka-clock-behind",
+    "kafka-deleted-records-return",
+    "kafka-late-registration",
+    "kafka-elr-cleared",
+    "kafka-failed-disk-stall",
+    "kafka-small-segments",
+    "kafka-shutdown-blocked",
+    "kafka-unregistered-alive",
+    "kafka-cancelled-move",
 }
 
 /// Loads a built-in scenario, or returns `None` if the name is unknown.

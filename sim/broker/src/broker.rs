@@ -104,6 +104,7 @@ impl Node for Broker {
             features: supported_features(),
         };
         let lifecycle_config = LifecycleConfig {
+            behavior: config.behavior,
             heartbeat_interval: effective.broker_heartbeat_interval,
             session_timeout: effective.broker_session_timeout,
             registration_timeout: Span::from_secs(60),
@@ -112,7 +113,10 @@ impl Node for Broker {
         let lifecycle = Lifecycle::new(identity, lifecycle_config, now, io);
         let client_id = StrBytes::from(config.node_id.to_string());
         // KAFKA-14392: give up on a controller early enough to try another before the session ends.
-        let lifecycle_timeout = Span(effective.broker_session_timeout.0 / 2);
+        let lifecycle_timeout = match config.behavior.is_legacy() {
+            true => Span(effective.broker_session_timeout.0 / 2),
+            false => effective.broker_heartbeat_interval,
+        };
         let mut broker = Broker {
             config,
             static_config,
@@ -453,6 +457,9 @@ impl Broker {
         match self.lifecycle.handle_response(now, io, answer.response) {
             Some(LifecycleEvent::Registered { broker_epoch }) => self.replicas.set_broker_epoch(broker_epoch),
             Some(LifecycleEvent::CaughtUp) => self.start_replicas(now, io),
+            Some(LifecycleEvent::StaleEpoch) => {
+                self.lifecycle.registration_lost(io, &self.published.image, self.published.next_offset);
+            }
             Some(LifecycleEvent::ShutDown) => self.stop(now, io),
             Some(LifecycleEvent::Unfenced) | None => {}
         }

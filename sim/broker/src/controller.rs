@@ -69,7 +69,8 @@ impl Broker {
         };
         let epoch = raft.leader_and_epoch().1;
         let image = self.published.image.clone();
-        let (controller, mut records) = QuorumController::activate(config, now.mono, image);
+        let (mut controller, mut records) = QuorumController::activate(config, now.mono, image);
+        controller.inherit(self.published.signatures.clone());
         // Activation produces records only in a new cluster.
         if !records.is_empty() {
             records.extend(self.bootstrap_security(io));
@@ -115,6 +116,7 @@ impl Broker {
             rng: &mut *io.rng,
         };
         let mut result = request.decide(&mut active.controller, &mut at);
+        active.controller.take_faults_met().into_iter().for_each(|event| io.trace(event));
         if client.is_some() {
             let quota = &mut active.mutations.quota(now, client, request.is_strict(token.api_version));
             request.limit(active.controller.image(), &mut result, quota);

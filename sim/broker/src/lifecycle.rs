@@ -1,15 +1,15 @@
 //! Drives the broker's registration, heartbeats, unfencing and controlled shutdown (`BrokerLifecycleManager`,
 //! KIP-631).
 
-use trial_metadata::BrokerFeature;
-use trial_node::{Endpoint, Io, NodeId, Now, Offset, Span, Time};
+use trial_metadata::{BrokerFeature, MetadataImage};
+use trial_node::{Behavior, Endpoint, Io, KafkaFault, NodeId, Now, Offset, Span, Time};
 use trial_wire::messages::broker_registration_request::{Feature, Listener};
 use trial_wire::messages::{BrokerHeartbeatRequest, BrokerId, BrokerRegistrationRequest};
-use trial_wire::{RequestKind, ResponseKind, StrBytes, Uuid};
+use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, Uuid};
 
 use crate::channel::backoff;
 
-/// The initial retry backoff.
+/// The initial retry backoff in legacy behavior.
 const RESEND_BACKOFF: Span = Span::from_millis(100);
 /// The heartbeat interval while catching up with the metadata log.
 const CATCH_UP_INTERVAL: Span = Span::from_millis(10);
@@ -43,6 +43,8 @@ pub enum LifecycleEvent {
     CaughtUp,
     /// The controller unfenced the broker. Emitted only the first time.
     Unfenced,
+    /// The controller no longer knows this broker epoch. Call [`Lifecycle::registration_lost`].
+    StaleEpoch,
     /// The broker can stop: controlled shutdown has finished or was not needed.
     ShutDown,
 }
@@ -68,9 +70,10 @@ pub struct Identity {
 /// Lifecycle intervals and timeouts.
 #[derive(Clone, Copy, Debug)]
 pub struct LifecycleConfig {
+    pub behavior: Behavior,
     /// `broker.heartbeat.interval.ms`.
     pub heartbeat_interval: Span,
-    /// `broker.session.timeout.ms`: also the longest back-off.
+    /// `broker.session.timeout.ms`: the longest backoff in legacy behavior.
     pub session_timeout: Span,
     /// `initial.broker.registration.timeout.ms`.
     pub registration_timeout: Span,
@@ -87,6 +90,8 @@ pub struct Lifecycle {
     incarnation_id: Uuid,
     broker_epoch: i64,
     registered: bool,
+    /// True once the broker has reported that its registration is gone for good.
+    orphaned: bool,
     ready_to_unfence: bool,
     in_flight: bool,
     next_communication: Time,
@@ -115,6 +120,7 @@ impl Lifecycle {
             incarnation_id: random_uuid(io),
             broker_epoch: -1,
             registered: false,
+            orphaned: false,
             ready_to_unfence: false,
             in_flight: false,
             next_communication: now.mono,
@@ -211,13 +217,38 @@ impl Lifecycle {
                     response.should_shut_down,
                 )
             }
-            _ => {
-                let wait = backoff(RESEND_BACKOFF, self.config.session_timeout, self.failed_attempts, io);
+            failure => {
+                let wait = match self.config.behavior.is_legacy() {
+                    true => backoff(RESEND_BACKOFF, self.config.session_timeout, self.failed_attempts, io),
+                    false => self.config.heartbeat_interval,
+                };
                 self.failed_attempts = self.failed_attempts.saturating_add(1);
                 self.communicate_at_once = false;
                 self.schedule(now, wait);
-                None
+                let Some(ResponseKind::BrokerHeartbeat(response)) = failure else { return None };
+                (response.error_code == ErrorCode::StaleBrokerEpoch.code())
+                    .then_some(LifecycleEvent::StaleEpoch)
             }
+        }
+    }
+
+    /// Handles [`LifecycleEvent::StaleEpoch`], once `image`, which ends before `next_offset`, shows the cause.
+    /// Kafka's broker just keeps sending heartbeats.
+    pub fn registration_lost(&mut self, io: &mut Io<'_>, image: &MetadataImage, next_offset: Offset) {
+        let id = self.identity.node_id;
+        let (fault, cause) = match image.broker(id) {
+            _ if self.orphaned || next_offset.0 <= self.broker_epoch => return,
+            Some(current) if current.broker_epoch == self.broker_epoch => return,
+            Some(_) => {
+                (KafkaFault::LateRegistration, "lost its registration to a dead process's late request")
+            }
+            None => (KafkaFault::UnregisteredAlive, "was unregistered while it was running"),
+        };
+        if self.config.behavior.has(fault) {
+            self.orphaned = true;
+            io.trace(fault.met(None, format!("broker {id} {cause}, and serves nothing until it restarts")));
+        } else {
+            self.registered = false;
         }
     }
 
@@ -386,6 +417,7 @@ mod tests {
             features: Vec::new(),
         };
         let config = LifecycleConfig {
+            behavior: Behavior::default(),
             heartbeat_interval: Span::from_secs(2),
             session_timeout: Span::from_secs(9),
             registration_timeout: Span::from_secs(60),
@@ -457,14 +489,14 @@ mod tests {
     }
 
     #[test]
-    fn failed_requests_are_retried_with_backoff() {
+    fn failed_requests_are_retried_after_one_heartbeat_interval() {
         let mut test = test();
         let mut now = 0;
-        for wait in [80..=120, 160..=240, 320..=480] {
+        for _ in 0..3 {
             assert!(test.lifecycle.poll_request(at(now), Offset(-1)).is_some());
             assert_eq!(test.answer(now, None), None);
             let next = test.lifecycle.deadline().since(at(now).mono).as_millis();
-            assert!(wait.contains(&next), "{next} ms");
+            assert_eq!(next, 2_000);
             now += next + 1;
         }
     }

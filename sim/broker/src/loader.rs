@@ -2,7 +2,7 @@
 //! (`MetadataLoader` and `SnapshotGenerator` in Kafka).
 
 use bytes::{Bytes, BytesMut};
-use trial_metadata::{ConfigResource, MetadataDelta, MetadataImage, MetadataRecord};
+use trial_metadata::{ConfigResource, FaultSignatures, MetadataDelta, MetadataImage, MetadataRecord};
 use trial_node::{Io, LeaderEpoch, Now, Offset, Time, TraceEvent};
 use trial_raft::{Committed, OffsetAndEpoch, RaftError, SnapshotError};
 use trial_wire::control::ControlRecord;
@@ -78,7 +78,11 @@ impl Broker {
         while let Some(batch) = batches.next_trusted() {
             let batch = batch?;
             let header = *batch.header();
-            replay(&batch, &mut self.published.image, delta)?;
+            replay(&batch, &mut self.published.image, delta, &mut |image, offset, record| {
+                // The active controller has reported these faults.
+                self.published.signatures.observe(self.config.behavior, image, offset, record);
+            })?;
+            self.published.last_timestamp = Some(header.max_timestamp);
             self.published.next_offset = Offset(header.next_offset());
             self.published.last_epoch = LeaderEpoch(header.partition_leader_epoch);
             self.snapshot_due.bytes += header.size as u64;
@@ -100,7 +104,7 @@ impl Broker {
         let mut image = MetadataImage::default();
         let mut loaded = MetadataDelta::default();
         for batch in Batches::new(content) {
-            replay(&batch?, &mut image, &mut loaded)?;
+            replay(&batch?, &mut image, &mut loaded, &mut |_, _, _| {})?;
         }
         let old = std::mem::replace(&mut self.published.image, image);
         let image = &self.published.image;
@@ -114,6 +118,8 @@ impl Broker {
         *delta = loaded;
         self.published.next_offset = id.offset;
         self.published.last_epoch = id.epoch;
+        self.published.last_timestamp = None;
+        self.published.signatures = FaultSignatures::default();
         self.snapshot_due = SnapshotDue::new(now);
         Ok(())
     }
@@ -142,6 +148,9 @@ impl Broker {
     /// older metadata, it could wrongly act as leader with a log that has lost its tail.
     pub(crate) fn start_replicas(&mut self, now: Now, io: &mut Io<'_>) {
         self.caught_up = true;
+        if let Some(timestamp) = self.published.last_timestamp {
+            self.replicas.compare_clock(now.mono, timestamp);
+        }
         let everything = self.published.everything();
         self.replicate(now, io, |replicas, ctx| {
             replicas.apply(ctx, &everything);
@@ -186,8 +195,13 @@ impl Broker {
     }
 }
 
-/// Applies a batch to the image, skipping control batches.
-fn replay(batch: &Batch, image: &mut MetadataImage, delta: &mut MetadataDelta) -> Result<(), LoadError> {
+/// Applies a batch to the image, skipping control batches. `observe` sees each record before it is applied.
+fn replay(
+    batch: &Batch,
+    image: &mut MetadataImage,
+    delta: &mut MetadataDelta,
+    observe: &mut dyn FnMut(&MetadataImage, Offset, &MetadataRecord),
+) -> Result<(), LoadError> {
     if batch.header().is_control() {
         return Ok(());
     }
@@ -195,6 +209,7 @@ fn replay(batch: &Batch, image: &mut MetadataImage, delta: &mut MetadataDelta) -
         let offset = record.offset;
         let value = record.value.ok_or(LoadError::NoValue { offset })?;
         let record = MetadataRecord::decode(&value).map_err(|source| LoadError::Record { offset, source })?;
+        observe(image, Offset(offset), &record);
         image.replay(&record, delta).map_err(|source| LoadError::Replay { offset, source })?;
     }
     Ok(())

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use trial_metadata::config::TopicConfig;
 use trial_metadata::{
-    BrokerRegistration, ConfigResource, LeaderRecoveryState, MetadataDelta, MetadataImage, StaticConfig,
+    BrokerRegistration, ConfigResource, FaultSignatures, LeaderRecoveryState, MetadataDelta, MetadataImage,
+    StaticConfig,
 };
 use trial_node::{Endpoint, LeaderEpoch, NodeId, Offset, Span, TopicIdPartition, TopicPartition};
 use trial_wire::{StrBytes, TopicName, Uuid};
@@ -25,6 +26,10 @@ pub(crate) struct PublishedMetadata {
     pub next_offset: Offset,
     /// The epoch of the last applied batch.
     pub last_epoch: LeaderEpoch,
+    /// The controller's wall clock when it wrote the last applied batch, in ms since the Unix epoch. Unknown
+    /// right after a snapshot was loaded.
+    pub last_timestamp: Option<i64>,
+    pub signatures: FaultSignatures,
     endpoints: BTreeMap<NodeId, Endpoint>,
 }
 
@@ -36,6 +41,8 @@ impl PublishedMetadata {
             image: MetadataImage::default(),
             next_offset: Offset::ZERO,
             last_epoch: LeaderEpoch(0),
+            last_timestamp: None,
+            signatures: FaultSignatures::default(),
             endpoints: BTreeMap::new(),
         }
     }
@@ -167,6 +174,10 @@ impl ClusterMetadata for PublishedMetadata {
         let directory = self.image.partition(tp).map(|partition| partition.directory(replica));
         let broker = self.image.broker(replica);
         directory.zip(broker).is_some_and(|(directory, broker)| broker.has_online_dir(directory))
+    }
+
+    fn has_eligible_leaders(&self, tp: TopicIdPartition) -> bool {
+        self.image.partition(tp).is_some_and(|partition| !partition.elr.is_empty())
     }
 
     fn rack(&self, id: NodeId) -> Option<&StrBytes> {

@@ -31,13 +31,12 @@ pub const GROUP_VERSION_FEATURE: &str = "group.version";
 /// transaction and has partition leaders add partitions (KIP-890).
 pub const TRANSACTION_VERSION_FEATURE: &str = "transaction.version";
 
-/// Enables eligible leader replicas (KIP-966). New clusters have it on by default only from
-/// `metadata.version` 4.1-IV0.
+/// Enables eligible leader replicas (KIP-966). New clusters have it on since Kafka 4.1.
 pub const ELIGIBLE_LEADER_REPLICAS_VERSION_FEATURE: &str = "eligible.leader.replicas.version";
 
 /// All supported features, sorted by name.
 pub static FEATURES: &[FeatureDef] = &[
-    FeatureDef { name: ELIGIBLE_LEADER_REPLICAS_VERSION_FEATURE, min: 0, max: 1, default: 0 },
+    FeatureDef { name: ELIGIBLE_LEADER_REPLICAS_VERSION_FEATURE, min: 0, max: 1, default: 1 },
     FeatureDef { name: GROUP_VERSION_FEATURE, min: 0, max: 1, default: 1 },
     FeatureDef {
         name: METADATA_VERSION_FEATURE,
@@ -137,11 +136,16 @@ mod tests {
         };
         assert_eq!(
             levels(&[]).unwrap(),
-            [("group.version", 1), ("metadata.version", 25), ("transaction.version", 2)]
+            [
+                ("eligible.leader.replicas.version", 1),
+                ("group.version", 1),
+                ("metadata.version", 25),
+                ("transaction.version", 2)
+            ]
         );
         assert_eq!(
             levels(&[("transaction.version", 1), ("group.version", 0)]).unwrap(),
-            [("metadata.version", 25), ("transaction.version", 1)]
+            [("eligible.leader.replicas.version", 1), ("metadata.version", 25), ("transaction.version", 1)]
         );
         assert_eq!(
             levels(&[("transaction.version", 3)]).unwrap_err().to_string(),

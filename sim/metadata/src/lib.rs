@@ -16,7 +16,9 @@ pub mod quota;
 pub mod record;
 
 pub use config::{BrokerConfig, ConfigError, StaticConfig};
-pub use controller::{ControllerConfig, ControllerResult, PRODUCER_ID_BLOCK_SIZE, QuorumController};
+pub use controller::{
+    ControllerConfig, ControllerResult, FaultSignatures, PRODUCER_ID_BLOCK_SIZE, QuorumController,
+};
 pub use feature::{
     BootstrapFeatures, FeatureError, METADATA_VERSION, METADATA_VERSION_FEATURE, supported_features,
 };

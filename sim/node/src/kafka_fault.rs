@@ -180,7 +180,7 @@ kafka_faults! {
     MigrationPause = 34, "migration-pause", legacy: Mended, breaks: &[];
 
     /// A cancelled reassignment leaves extra replicas.
-    CancelledMove = 35, "cancelled-move", legacy: Mended, breaks: &["liveness"];
+    CancelledMove = 35, "cancelled-move", legacy: Present, breaks: &["liveness"];
 }
 
 impl KafkaFault {

@@ -1,6 +1,6 @@
 //! Log settings, derived from the topic's configuration.
 
-use trial_node::{Behavior, Offset};
+use trial_node::{Behavior, KafkaFault, Offset};
 use trial_wire::Compression;
 
 /// The source of a record's timestamp (`message.timestamp.type`, KIP-32).
@@ -102,6 +102,12 @@ impl Default for LogConfig {
 }
 
 impl LogConfig {
+    /// The most bytes that a follower accepts from one fetch, if limited: a segment's worth (KAFKA-17375).
+    /// Segments below Kafka's minimum of 1 MiB only scale a simulation down, so they count as that minimum.
+    pub fn follower_append_max(&self) -> Option<usize> {
+        self.behavior.has(KafkaFault::SmallSegments).then_some(self.segment_bytes.max(1 << 20) as usize)
+    }
+
     /// Returns the maximum time span of the segment at `base_offset`, in milliseconds.
     ///
     /// This is `segment.ms`, capped by `max.compaction.lag.ms` for compacted logs, minus up to

@@ -4,7 +4,9 @@
 use std::collections::BTreeMap;
 
 use trial_metadata::config::{BrokerConfig, TopicConfig};
-use trial_node::{LeaderEpoch, NodeId, Offset, OpenError, TopicIdPartition, TopicPartition, TraceEvent};
+use trial_node::{
+    KafkaFault, LeaderEpoch, NodeId, Offset, OpenError, TopicIdPartition, TopicPartition, TraceEvent,
+};
 use trial_storage::{LogConfig, LogOpen, TimestampType, UnifiedLog, log_dir};
 use trial_wire::{Compression, TopicName, Uuid};
 
@@ -30,16 +32,50 @@ impl ReplicaManager {
                 self.delete(ctx, tp);
             }
         }
+        let outdated = self.raise_min_isr(ctx, changes);
         for tp in &changes.partitions {
             match ctx.metadata.partition(*tp) {
                 Some(state) if self.is_replica(state.replicas) => self.host(ctx, *tp, &state),
                 _ => self.delete(ctx, *tp),
             }
         }
+        for (tp, min_isr, high_watermark) in outdated {
+            if let Some(partition) = self.partitions.get(&tp)
+                && partition.log.high_watermark() > high_watermark
+            {
+                self.after.met(KafkaFault::MinIsrRaised, partition, || {
+            format!("leader {} committed records with too few replicas before it applied min.insync.replicas={min_isr}", partition.leader)
+        });
+            }
+        }
         for topic_id in &changes.configured_topics {
             self.configure(ctx, *topic_id);
         }
         self.settle(ctx);
+    }
+
+    /// Finds the replicas whose ISR falls below a `min.insync.replicas` that `changes` also raises. Returns those
+    /// that keep the old minimum for now, each with the new minimum and its high watermark.
+    fn raise_min_isr(
+        &mut self,
+        ctx: &ReplicaContext<'_>,
+        changes: &MetadataChanges,
+    ) -> Vec<(TopicIdPartition, usize, Offset)> {
+        let mut outdated = Vec::new();
+        let undersized = changes.partitions.iter().filter(|tp| ctx.metadata.has_eligible_leaders(**tp));
+        for tp in undersized.filter(|tp| changes.configured_topics.contains(&tp.topic_id)) {
+            let Some(partition) = self.partitions.get_mut(tp) else { continue };
+            let min_isr = ctx.metadata.topic_config(tp.topic_id).min_insync_replicas;
+            if min_isr <= partition.min_insync_replicas {
+                continue;
+            }
+            if partition.applies_min_isr_first() {
+                partition.min_insync_replicas = min_isr;
+            } else {
+                outdated.push((*tp, min_isr, partition.log.high_watermark()));
+            }
+        }
+        outdated
     }
 
     /// Deletes stray replicas: folders of partitions this broker no longer hosts. Call once, after the broker
@@ -108,6 +144,11 @@ impl ReplicaManager {
             Ok(None) => return,
             Err(error) => return self.after.directory_failed(partition.directory, error),
         };
+        partition.report_stall(partition_ctx, &mut self.after);
+        let start = partition.log.log_start_offset();
+        if let Some(deleted_to) = partition.forgotten_start.take().filter(|to| start < *to) {
+            self.after.met(KafkaFault::DeletedRecordsReturn, partition, || format!("records before offset {deleted_to} were deleted, but after a crash the log starts at {start}"));
+        }
         if change.new_epoch {
             self.after.trace(TraceEvent::PartitionLeader {
                 tp: TopicPartition { topic: partition.topic.clone(), partition: tp.partition },
@@ -214,6 +255,7 @@ impl ReplicaManager {
         log.assign_topic_id(ctx.disk, tp.topic_id)?;
         let mut partition = Partition::new(tp, topic, directory, log, topic_config.min_insync_replicas);
         partition.throttled = throttled(&topic_config, tp, self.node_id);
+        partition.forgotten_start = report.forgotten_start;
         Ok(partition)
     }
 

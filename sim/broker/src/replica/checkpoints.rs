@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use trial_node::{Disk, DiskError, Offset, OpenError, Time};
+use trial_node::{Disk, DiskError, KafkaFault, Offset, OpenError, Span, Time};
 use trial_storage::log_dir::{self, CheckpointFile, OffsetCheckpoint};
 use trial_wire::Uuid;
 
@@ -11,6 +11,9 @@ use super::directories::Directory;
 use super::partition::Partition;
 use super::timers::Timer;
 use super::{ReplicaContext, ReplicaManager};
+
+/// Kafka's default for `log.flush.start.offset.checkpoint.interval.ms`.
+const LOG_START_CHECKPOINT_INTERVAL: Span = Span::from_secs(60);
 
 /// A directory's checkpoints as read at startup, and flags for those that need rewriting.
 #[derive(Clone, Debug, Default)]
@@ -24,6 +27,8 @@ pub(super) struct Checkpoints {
     pub folders: BTreeMap<String, Option<Uuid>>,
     recovery_points_went_back: bool,
     log_starts_moved: bool,
+    /// DeleteRecords moved a log start offset, whose checkpoint waits for the next tick.
+    log_starts_deferred: bool,
     /// True if `log-start-offset-checkpoint` may have entries. The next field covers
     /// `cleaner-offset-checkpoint`.
     log_starts_named: bool,
@@ -94,6 +99,11 @@ impl Checkpoints {
         self.log_starts_moved = true;
     }
 
+    /// Makes a deferred checkpoint of the log start offsets urgent.
+    pub fn hasten_log_starts(&mut self) {
+        self.log_starts_moved |= std::mem::take(&mut self.log_starts_deferred);
+    }
+
     /// Records a partition's deletion. All checkpoints are rewritten at the end of this step, before any
     /// append to a recreated topic. Otherwise crash recovery could trust that topic's unflushed data, or
     /// discard its log for ending below the old start offset.
@@ -133,6 +143,17 @@ impl ReplicaManager {
             self.checkpoints_due.recovery_points = true;
             let at = self.next_tick(now, self.config.log_flush_offset_checkpoint_interval);
             self.timers.set(at, Timer::CheckpointRecoveryPoints);
+        }
+    }
+
+    /// Schedules the checkpoint of a log start offset that DeleteRecords moved.
+    pub(super) fn records_deleted(&mut self, now: Time, directory: usize) {
+        let checkpoints = &mut self.directories[directory].checkpoints;
+        if !self.config.behavior.has(KafkaFault::DeletedRecordsReturn) {
+            checkpoints.log_start_moved();
+        } else if !std::mem::replace(&mut checkpoints.log_starts_deferred, true) {
+            let at = self.next_tick(now, LOG_START_CHECKPOINT_INTERVAL);
+            self.timers.set(at, Timer::CheckpointLogStarts(directory));
         }
     }
 
@@ -211,6 +232,10 @@ impl ReplicaManager {
         let mut any = false;
         for partition in self.partitions.values_mut().filter(|p| p.directory == directory) {
             any |= partition.log.flush_rolled(ctx.disk)?;
+            // Appends (`flush.messages`) and the cleaner move the recovery point too.
+            let point = partition.log.recovery_point();
+            let moved = std::mem::replace(&mut partition.checkpointed_recovery_point, point) != point;
+            any |= moved && !self.config.behavior.is_legacy();
         }
         if any { self.write_recovery_points(ctx.disk, directory) } else { Ok(()) }
     }
@@ -235,6 +260,8 @@ impl ReplicaManager {
         }
         self.write_recovery_points(ctx.disk, directory)?;
         self.write_high_watermarks(ctx.disk, directory)?;
+        self.directories[directory].checkpoints.hasten_log_starts();
+        self.checkpoint_log_starts(ctx, directory)?;
         let there = self.partitions.extract_if(.., |_, partition| partition.directory == directory);
         for (_, partition) in there {
             partition.log.close(ctx.disk)?;

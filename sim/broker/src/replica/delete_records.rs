@@ -124,7 +124,8 @@ impl ReplicaManager {
                 let flags = ChangeFlags { high_watermark: true, ..ChangeFlags::default() };
                 self.after.note(partition, &mut self.sessions, flags);
                 let low_watermark = partition.low_watermark(ctx.metadata)?;
-                self.directories[partition.directory].checkpoints.log_start_moved();
+                let directory = partition.directory;
+                self.records_deleted(ctx.now.mono, directory);
                 Ok((tp, required, low_watermark))
             }
             Ok(false) => Ok((tp, required, partition.low_watermark(ctx.metadata)?)),

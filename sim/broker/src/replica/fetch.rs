@@ -498,7 +498,9 @@ fn read_partition(
         None => partition.log.high_watermark(),
     };
     let enough = usize::try_from(params.min_bytes).unwrap_or(0).max(ENOUGH);
-    let limits = (enough, limit);
+    // Stopping early must not spare a follower a response that is too large for its segments.
+    let may_overflow = partition.log.config().follower_append_max().is_some_and(|max| limit > max);
+    let limits = (if may_overflow { limit } else { enough }, limit);
     let read =
         partition.read(ctx.disk, fetched.fetch_offset, fetched.last_fetched_epoch, limits, bound, min_one);
     let mut told = Read::offsets_only(partition, None);

@@ -4,7 +4,9 @@
 //! that broker.
 
 use bytes::Bytes;
-use trial_node::{LeaderEpoch, NodeId, Offset, Time, TopicIdPartition, TopicPartition, TraceEvent};
+use trial_node::{
+    KafkaFault, LeaderEpoch, NodeId, Offset, Time, TopicIdPartition, TopicPartition, TraceEvent,
+};
 use trial_storage::{AppendError, UnifiedLog};
 use trial_wire::messages::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic};
 use trial_wire::messages::fetch_response::PartitionData;
@@ -30,6 +32,8 @@ enum Phase {
     OutOfRange(i64),
     /// The leader has a newer epoch. Waiting for a metadata update.
     Fenced,
+    /// An append failed in a way that is not retried before the next leader epoch.
+    Failed,
 }
 
 /// The log position a follower reports to its leader.
@@ -426,12 +430,24 @@ impl ReplicaManager {
                         }
                     }
                     Ok(None) => {}
+                    Err(AppendError::LargerThanSegment { size, max }) => self.give_up(leader, tp, size, max),
                     Err(_) => self.delay(ctx.now.mono, leader, tp),
                 }
             }
             Some(ErrorCode::OffsetOutOfRange) => fetcher.set_phase(tp, Phase::OutOfRange(LATEST)),
             Some(ErrorCode::FencedLeaderEpoch) => fetcher.set_phase(tp, Phase::Fenced),
             Some(_) => self.delay(ctx.now.mono, leader, tp),
+        }
+    }
+
+    /// Stops fetching a partition after a response of `size` bytes did not fit a segment of `max` bytes.
+    fn give_up(&mut self, leader: NodeId, tp: TopicIdPartition, size: usize, max: usize) {
+        if let (Some(fetcher), Some(partition)) = (self.fetchers.get_mut(&leader), self.partitions.get(&tp)) {
+            fetcher.set_phase(tp, Phase::Failed);
+            let me = self.node_id;
+            self.after.met(KafkaFault::SmallSegments, partition, || {
+                format!("broker {me} stopped replicating after it fetched {size} bytes for segments of {max}")
+            });
         }
     }
 
@@ -482,10 +498,12 @@ impl ReplicaManager {
                 ChangeFlags { log_end: grew, high_watermark: moved || start_moved, ..ChangeFlags::default() };
             self.after.note(partition, &mut self.sessions, flags);
         }
-        if start_moved {
-            self.directories[partition.directory].checkpoints.log_start_moved();
+        let (position, directory) = (Position::of(&partition.log), partition.directory);
+        if start_moved && partition.log.starts_at_a_segment() {
+            self.directories[directory].checkpoints.log_start_moved();
+        } else if start_moved {
+            self.records_deleted(ctx.now.mono, directory);
         }
-        let position = Position::of(&partition.log);
         if grew {
             self.appended(ctx.now.mono);
         }
@@ -623,6 +641,11 @@ fn append_as_follower(
 ) -> Result<bool, AppendError> {
     if records.is_empty() {
         return Ok(false);
+    }
+    if let Some(max) = partition.log.config().follower_append_max()
+        && records.len() > max
+    {
+        return Err(AppendError::LargerThanSegment { size: records.len(), max });
     }
     Ok(partition.log.append_as_follower(ctx.disk, records, ctx.now.wall_ms)?.is_some())
 }

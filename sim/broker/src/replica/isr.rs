@@ -1,6 +1,6 @@
 //! Tracks follower progress on the leader, and derives the ISR and high watermark from it.
 
-use trial_node::{LeaderEpoch, NodeId, Offset, Span, Time, TopicIdPartition};
+use trial_node::{Behavior, KafkaFault, LeaderEpoch, NodeId, Offset, Span, Time, TopicIdPartition};
 
 use super::fetch_session::FetchKey;
 use super::metadata::ClusterMetadata;
@@ -94,17 +94,14 @@ impl RemoteReplica {
         self.log_end_offset == leader_end || self.last_caught_up.is_some_and(|at| now.since(at) <= max_lag)
     }
 
-    /// Returns true if the controller would admit this replica to the ISR.
-    ///
-    /// Its broker must be unfenced, not shutting down, and in the epoch it fetched with (KIP-841, KIP-903).
-    /// Its log directory must be online, or it would hold back the high watermark until it exceeded the
-    /// maximum lag.
-    fn is_eligible(&self, tp: TopicIdPartition, metadata: &dyn ClusterMetadata) -> bool {
+    /// Returns true if the replica's broker may join an ISR: it is unfenced, not shutting down, and in the epoch
+    /// it fetched with (KIP-841, KIP-903).
+    fn is_eligible(&self, metadata: &dyn ClusterMetadata) -> bool {
         metadata.broker(self.id).is_some_and(|broker| {
             !broker.fenced
                 && !broker.in_controlled_shutdown
                 && self.broker_epoch.is_some_and(|epoch| epoch == -1 || epoch == broker.epoch)
-        }) && metadata.has_log(tp, self.id)
+        })
     }
 }
 
@@ -183,6 +180,8 @@ pub(super) enum IsrChange {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Leadership {
     tp: TopicIdPartition,
+    /// True if a follower counts as about to join the ISR even though its log directory is offline.
+    awaits_failed_disks: bool,
     /// The log end offset at the start of the leader epoch. A follower below it may have diverged.
     pub epoch_start_offset: Offset,
     pub remotes: Vec<RemoteReplica>,
@@ -192,9 +191,10 @@ pub(super) struct Leadership {
 }
 
 impl Leadership {
-    pub fn new(tp: TopicIdPartition) -> Leadership {
+    pub fn new(tp: TopicIdPartition, behavior: Behavior) -> Leadership {
         Leadership {
             tp,
+            awaits_failed_disks: behavior.has(KafkaFault::FailedDiskStall),
             epoch_start_offset: Offset::UNKNOWN,
             remotes: Vec::new(),
             isr: Isr { committed: Vec::new(), pending: None },
@@ -253,12 +253,34 @@ impl Leadership {
             if remote.log_end_offset < high_watermark
                 && (self.isr.is_maximal_member(remote.id)
                     || (remote.is_caught_up(leader_end, now, max_lag)
-                        && remote.is_eligible(self.tp, metadata)))
+                        && remote.is_eligible(metadata)
+                        && (self.awaits_failed_disks || metadata.has_log(self.tp, remote.id))))
             {
                 high_watermark = remote.log_end_offset;
             }
         }
         Some(high_watermark)
+    }
+
+    /// A follower outside the ISR that holds the high watermark back although its log directory is offline.
+    #[inline]
+    pub fn awaited_in_vain(
+        &self,
+        leader_end: Offset,
+        now: Time,
+        max_lag: Span,
+        metadata: &dyn ClusterMetadata,
+    ) -> Option<NodeId> {
+        if !self.awaits_failed_disks || self.isr.committed.len() > self.remotes.len() {
+            return None;
+        }
+        let awaited = self.remotes.iter().filter(|remote| {
+            remote.log_end_offset < leader_end
+                && !self.isr.is_maximal_member(remote.id)
+                && remote.is_caught_up(leader_end, now, max_lag)
+                && remote.is_eligible(metadata)
+        });
+        awaited.map(|remote| remote.id).find(|id| !metadata.has_log(self.tp, *id))
     }
 
     /// Returns true if an ISR member is behind the log end and could fall out of sync over time.
@@ -285,7 +307,8 @@ impl Leadership {
         let remote = self.remote(id)?;
         if remote.log_end_offset < high_watermark
             || remote.log_end_offset < epoch_start_offset
-            || !remote.is_eligible(tp, metadata)
+            || !remote.is_eligible(metadata)
+            || !metadata.has_log(tp, id)
         {
             return None;
         }
@@ -390,7 +413,7 @@ mod tests {
 
     /// A leader whose epoch began at offset 10 and time 100 s. No follower has fetched yet.
     fn leadership(isr: &[NodeId]) -> Leadership {
-        let mut leadership = Leadership::new(TP);
+        let mut leadership = Leadership::new(TP, Behavior::default());
         leadership.assign(ME, &[ME, B, C]);
         leadership.isr.commit(isr);
         leadership.begin_epoch(Offset(10), isr, true, secs(100));
@@ -433,6 +456,10 @@ mod tests {
         fetched(&mut l, C, 15, 15, 10, secs(101));
         assert_eq!(high_watermark(&l, 20, 1, secs(131)), Some(15));
         let failed = Brokers(Endpoint::new("", 0), NodeId::NONE, NodeId::NONE, C);
+        assert_eq!(l.high_watermark(Offset(20), 1, secs(131), MAX_LAG, &failed), Some(Offset(15)));
+        assert_eq!(l.awaited_in_vain(Offset(20), secs(131), MAX_LAG, &failed), Some(C));
+        assert_eq!(l.awaited_in_vain(Offset(20), secs(131), MAX_LAG, &brokers()), None);
+        l.awaits_failed_disks = false;
         let at = l.high_watermark(Offset(20), 1, secs(131), MAX_LAG, &failed);
         assert_eq!(at, Some(Offset(20)), "its log directory has failed");
         assert_eq!(high_watermark(&l, 20, 1, secs(132)), Some(20), "no longer caught up");

@@ -55,6 +55,11 @@ pub trait ClusterMetadata {
         true
     }
 
+    /// Returns true if replicas outside the ISR are eligible to lead (KIP-966).
+    fn has_eligible_leaders(&self, _: TopicIdPartition) -> bool {
+        false
+    }
+
     /// `broker.rack` of a broker that clients can reach.
     fn rack(&self, _: NodeId) -> Option<&StrBytes> {
         None

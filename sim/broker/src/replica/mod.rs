@@ -21,6 +21,7 @@ mod alter_partition;
 mod apply;
 mod assignments;
 mod checkpoints;
+mod clock;
 mod committed;
 mod delete_records;
 mod directories;
@@ -51,8 +52,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use trial_metadata::BrokerConfig;
 use trial_node::view::{BatchView, ReplicaView};
 use trial_node::{
-    Deadlines, Disk, DiskError, LeaderEpoch, NodeId, Now, Offset, ProducerEpoch, ProducerId, Rng, Time,
-    TopicIdPartition, TopicPartition, TraceEvent,
+    Deadlines, Disk, DiskError, KafkaFault, LeaderEpoch, NodeId, Now, Offset, ProducerEpoch, ProducerId, Rng,
+    Time, TopicIdPartition, TopicPartition, TraceEvent,
 };
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, Uuid};
 
@@ -61,6 +62,7 @@ use crate::Token;
 use alter_partition::AlterPartitionQueue;
 use assignments::Assignments;
 use checkpoints::CheckpointsDue;
+use clock::ClockWitnesses;
 use committed::CommitWait;
 use delete_records::DelayedDeleteRecords;
 use directories::Directory;
@@ -244,6 +246,7 @@ pub struct ReplicaManager {
     checkpoints_due: CheckpointsDue,
     timers: Deadlines<Timer>,
     started: Time,
+    clock: ClockWitnesses,
     after: PendingWork,
     /// Rate limits for throttled replicas.
     leader_throttle: Throttle,
@@ -280,6 +283,8 @@ struct PendingWork {
     fetchers: Vec<NodeId>,
     /// Directories that had a disk error.
     failed: Vec<(usize, DiskError)>,
+    /// The faults of Kafka that this process has reported.
+    reported: BTreeSet<(KafkaFault, TopicIdPartition)>,
 }
 
 /// Flags for the parts of a replica that changed.
@@ -331,6 +336,14 @@ impl PendingWork {
         self.outputs.push_back(Output::Respond { token, body: Box::new(body) });
     }
 
+    /// Reports a fault of Kafka, once per partition.
+    fn met(&mut self, fault: KafkaFault, partition: &Partition, what: impl FnOnce() -> String) {
+        if self.reported.insert((fault, partition.id)) {
+            let tp = TopicPartition { topic: partition.topic.clone(), partition: partition.id.partition };
+            self.trace(fault.met(Some(tp), what()));
+        }
+    }
+
     fn trace(&mut self, event: TraceEvent) {
         self.outputs.push_back(Output::Trace(Box::new(event)));
     }
@@ -376,6 +389,7 @@ impl ReplicaManager {
             checkpoints_due: CheckpointsDue::default(),
             timers,
             started: now.mono,
+            clock: ClockWitnesses::new(now),
             after: PendingWork::default(),
             leader_throttle: Throttle::new(),
             follower_throttle: Throttle::new(),

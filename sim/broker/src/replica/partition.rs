@@ -1,10 +1,11 @@
 //! The local replica of a partition: its log, its role, and the rules for appends and reads.
 
 use trial_node::view::ReplicaView;
-use trial_node::{Disk, DiskError, LeaderEpoch, NodeId, Offset, Span, Time, TopicIdPartition};
+use trial_node::{Disk, DiskError, KafkaFault, LeaderEpoch, NodeId, Offset, Span, Time, TopicIdPartition};
 use trial_storage::{AppendError, AppendInfo, AppendOrigin, FetchData, ReadError, UnifiedLog};
 use trial_wire::{Batch, ErrorCode, TopicName};
 
+use super::PendingWork;
 use super::fetch_session::{FetchKey, FetchSessions};
 use super::isr::{IsrChange, Leadership, Proposal};
 use super::metadata::{ClusterMetadata, PartitionState};
@@ -102,6 +103,10 @@ pub(super) struct Partition {
     pub changed_in: u64,
     /// The last stable offset when watchers were last notified.
     pub noted_last_stable_offset: Offset,
+    /// The recovery point at the last periodic checkpoint.
+    pub checkpointed_recovery_point: Offset,
+    /// The log start offset that a crash made the log forget.
+    pub forgotten_start: Option<Offset>,
 }
 
 impl Partition {
@@ -117,6 +122,8 @@ impl Partition {
             id,
             topic,
             directory,
+            checkpointed_recovery_point: log.recovery_point(),
+            forgotten_start: None,
             log,
             leader: NodeId::NONE,
             leader_epoch: LeaderEpoch::NONE,
@@ -149,7 +156,7 @@ impl Partition {
             RoleChange { new_epoch: state.leader_epoch > self.leader_epoch, ..RoleChange::default() };
         let (mut leadership, new_leader) = match std::mem::replace(&mut self.role, Role::Follower) {
             Role::Leader(leadership) => (leadership, false),
-            Role::Follower => (Leadership::new(self.id), true),
+            Role::Follower => (Leadership::new(self.id, self.log.config().behavior), true),
         };
         // Another broker may have led the skipped epochs, and followers may have truncated to its log. Their
         // recorded positions are no longer valid.
@@ -292,6 +299,26 @@ impl Partition {
             .is_some()
     }
 
+    /// Reports it if the high watermark waits for a follower whose disk has failed.
+    #[inline]
+    pub fn report_stall(&self, ctx: PartitionContext<'_>, after: &mut PendingWork) {
+        let Role::Leader(leadership) = &self.role else { return };
+        let end = self.log.log_end_offset();
+        if let Some(follower) =
+            leadership.awaited_in_vain(end, ctx.now, ctx.replica_lag_time_max, ctx.metadata)
+        {
+            after.met(KafkaFault::FailedDiskStall, self, || {
+                format!("writes wait for broker {follower}, which left the ISR when its log directory failed")
+            });
+        }
+    }
+
+    /// Returns true if the leader learns of a raised `min.insync.replicas` before any ISR that the controller
+    /// decided under it. Kafka's does not, and can commit records that the eligible leader replicas lack.
+    pub fn applies_min_isr_first(&self) -> bool {
+        !self.log.config().behavior.has(KafkaFault::MinIsrRaised)
+    }
+
     /// Returns the producer's result once all records below `required` are committed, or `None` to keep
     /// waiting. A former leader cannot know the outcome and returns an error.
     pub fn acknowledgement(&self, required: Offset) -> Option<Result<(), ErrorCode>> {
@@ -401,6 +428,10 @@ impl Partition {
         ctx: PartitionContext<'_>,
     ) -> AlterOutcome {
         let (leader_epoch, partition_epoch) = (self.leader_epoch, self.partition_epoch);
+        if answer.is_ok() && self.applies_min_isr_first() {
+            // The metadata log will bring the new ISR, in order with config changes.
+            return AlterOutcome::Ignored;
+        }
         let Some(leadership) = self.leadership().filter(|l| l.isr.is_pending(proposal)) else {
             return AlterOutcome::Ignored;
         };

@@ -240,7 +240,9 @@ impl ReplicaManager {
         let Some(partition) = self.partitions.get_mut(&tp) else {
             return Err(self.not_hosted(ctx, tp).into());
         };
-        let append = LeaderAppend { batch, acks, origin, now_ms: ctx.now.wall_ms };
+        let now_ms =
+            self.clock.append_time(ctx.now, partition, &mut self.after, batch.header().max_timestamp);
+        let append = LeaderAppend { batch, acks, origin, now_ms };
         let appended = partition.append_as_leader(ctx.disk, append, &self.sessions, partition_ctx);
         match appended {
             Ok((info, high_watermark_moved)) => {
@@ -251,6 +253,7 @@ impl ReplicaManager {
                         ..ChangeFlags::default()
                     };
                     self.after.note(partition, &mut self.sessions, flags);
+                    partition.report_stall(partition_ctx, &mut self.after);
                     let begins_to_lag = partition.begins_to_lag();
                     self.appended(ctx.now.mono);
                     if high_watermark_moved {

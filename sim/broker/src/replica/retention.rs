@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use trial_node::{DiskError, TopicPartition, TraceEvent};
-use trial_storage::CleanError;
+use trial_storage::{CleanError, LogConfig};
 
 use super::partition::Partition;
 use super::timers::Timer;
@@ -25,7 +25,8 @@ fn name(partition: &Partition) -> TopicPartition {
 }
 
 impl ReplicaManager {
-    /// Compacts the logs that are due for cleaning under their `cleanup.policy`.
+    /// Compacts the logs that are due for cleaning under their `cleanup.policy`, then enforces retention on
+    /// compacted logs.
     pub(super) fn clean_logs(&mut self, ctx: &mut ReplicaContext<'_>) {
         let mut cleaned = BTreeSet::new();
         for partition in self.partitions.values_mut() {
@@ -55,27 +56,43 @@ impl ReplicaManager {
             let written = self.write_cleaner_offsets(ctx.disk, directory);
             self.fail_on_error(directory, written);
         }
+        if !self.config.behavior.is_legacy() {
+            // A failed cleaning leaves its log unusable.
+            self.take_failed_offline(ctx);
+            self.enforce_retention(ctx, |config| config.compact);
+        }
         self.timers.set(ctx.now.mono + self.config.log_cleaner_backoff, Timer::CleanLogs);
     }
 
-    /// Deletes segments that exceed `retention.ms` or `retention.bytes`, or end before the log start offset.
-    /// Each replica does this independently.
+    /// Enforces retention on the logs that the cleaner does not look after.
     pub(super) fn delete_old_segments(&mut self, ctx: &mut ReplicaContext<'_>) {
+        self.enforce_retention(ctx, |config| !config.compact || config.behavior.is_legacy());
+        self.timers.set(ctx.now.mono + self.config.log_retention_check_interval, Timer::DeleteOldSegments);
+    }
+
+    /// Deletes the `selected` logs' segments that exceed `retention.ms` or `retention.bytes`, or end before the
+    /// log start offset. Each replica does this independently.
+    fn enforce_retention(&mut self, ctx: &mut ReplicaContext<'_>, selected: fn(&LogConfig) -> bool) {
         for directory in self.online() {
-            let deleted = self.delete_old_segments_in(ctx, directory);
+            let deleted = self.delete_old_segments_in(ctx, directory, selected);
             self.fail_on_error(directory, deleted);
         }
-        self.timers.set(ctx.now.mono + self.config.log_retention_check_interval, Timer::DeleteOldSegments);
     }
 
     fn delete_old_segments_in(
         &mut self,
         ctx: &mut ReplicaContext<'_>,
         directory: usize,
+        selected: fn(&LogConfig) -> bool,
     ) -> Result<(), DiskError> {
-        for partition in self.partitions.values_mut().filter(|p| p.directory == directory) {
+        let included = |p: &&mut Partition| p.directory == directory && selected(p.log.config());
+        for partition in self.partitions.values_mut().filter(included) {
             let from = partition.log.log_start_offset();
-            if !partition.log.enforce_retention(ctx.disk, ctx.now.wall_ms)? {
+            if partition.log.has_old_segments() {
+                self.directories[directory].checkpoints.hasten_log_starts();
+            }
+            let now_ms = self.clock.expiry_time(ctx.now, partition, &mut self.after);
+            if !partition.log.enforce_retention(ctx.disk, now_ms)? {
                 continue;
             }
             self.directories[directory].checkpoints.log_start_moved();
@@ -87,7 +104,7 @@ impl ReplicaManager {
             self.after.note(partition, &mut self.sessions, flags);
         }
         self.checkpoint_log_starts(ctx, directory)?;
-        for partition in self.partitions.values_mut().filter(|p| p.directory == directory) {
+        for partition in self.partitions.values_mut().filter(included) {
             partition.log.delete_old_segments(ctx.disk, ctx.now.wall_ms)?;
         }
         Ok(())

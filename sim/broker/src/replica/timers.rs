@@ -33,6 +33,8 @@ pub(super) enum Timer {
     CleanLogs,
     /// Enforce time and size retention.
     DeleteOldSegments,
+    /// Write a directory's log start offsets. Runs only after DeleteRecords.
+    CheckpointLogStarts(usize),
 }
 
 impl ReplicaManager {
@@ -56,6 +58,9 @@ impl ReplicaManager {
                 Timer::CheckIsr => self.check_isr(ctx),
                 Timer::CheckpointHighWatermarks => self.checkpoint_high_watermarks(ctx),
                 Timer::CheckpointRecoveryPoints => self.checkpoint_recovery_points(ctx),
+                Timer::CheckpointLogStarts(directory) => {
+                    self.directories[directory].checkpoints.hasten_log_starts()
+                }
                 Timer::AlterPartition => self.alter_partition.backed_off(),
                 Timer::AllocateProducerIds => self.request_producer_ids(),
                 Timer::AssignReplicasToDirs => self.assignments.backed_off(),

@@ -2,7 +2,7 @@
 //!
 //! Corresponds to Kafka's `ClusterControlManager` and parts of `ReplicationControlManager`.
 
-use trial_node::{NodeId, Offset, Time};
+use trial_node::{KafkaFault, NodeId, Offset, Time};
 use trial_wire::messages::broker_registration_request::Feature;
 use trial_wire::messages::{
     BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRegistrationRequest, BrokerRegistrationResponse,
@@ -11,6 +11,7 @@ use trial_wire::messages::{
 use trial_wire::{ErrorCode, StrBytes, Uuid};
 
 use super::leaders::BrokerChange;
+use super::sessions::ControlledShutdown;
 use super::{ControllerResult, QuorumController};
 use crate::record::{
     BrokerEndpoint, BrokerFeature, BrokerRegistration, BrokerRegistrationChange, MetadataRecord,
@@ -65,7 +66,9 @@ impl QuorumController {
         }
         let existing = self.image.broker(broker_id);
         let same = existing.filter(|broker| broker.incarnation_id == request.incarnation_id);
-        let has_session = existing.is_some_and(|broker| !broker.fenced) && now < self.sessions.end(broker_id);
+        // The session outlasts even a clean shutdown, so a restarted broker waits for it (KAFKA-17793).
+        let has_session = existing.is_some_and(|broker| !(broker.fenced && self.behavior().is_legacy()))
+            && self.sessions.is_valid(broker_id, now);
         if has_session && same.is_none() {
             return Err(ErrorCode::DuplicateBrokerRegistration);
         }
@@ -167,6 +170,8 @@ impl QuorumController {
         if self.take_directories_offline(registration, &request.offline_log_dirs, &mut records) {
             // Defer any state change to the next heartbeat, when these records have been applied.
             next = state;
+        } else if state == BrokerState::ControlledShutdown && self.may_exit(broker_id) {
+            next = BrokerState::ShutdownNow;
         }
         if state != next {
             match next {
@@ -179,7 +184,7 @@ impl QuorumController {
             }
         }
         let session = self.sessions.get_mut(broker_id);
-        session.last_contact = now;
+        session.last_contact = Some(now);
         session.metadata_offset = Offset(request.current_metadata_offset);
         self.sessions.refresh(&self.image);
         if state != next && next == BrokerState::ControlledShutdown {
@@ -210,7 +215,7 @@ impl QuorumController {
             };
             return (BrokerState::Fenced, next);
         }
-        let Some(shutdown_offset) = self.sessions.get(broker_id).controlled_shutdown_offset else {
+        if self.sessions.get(broker_id).controlled_shutdown.is_none() {
             let next = match (request.want_fence, request.want_shut_down) {
                 (true, true) => BrokerState::ShutdownNow,
                 (true, false) => BrokerState::Fenced,
@@ -219,13 +224,33 @@ impl QuorumController {
                 (false, false) => BrokerState::Unfenced,
             };
             return (BrokerState::Unfenced, next);
+        }
+        (BrokerState::ControlledShutdown, BrokerState::ControlledShutdown)
+    }
+
+    /// Returns true if a broker in controlled shutdown may exit. Its leaderships have already moved, but it
+    /// waits until the other brokers know, so clients can find the new leaders.
+    fn may_exit(&mut self, broker_id: NodeId) -> bool {
+        let Some(shutdown) = self.sessions.get(broker_id).controlled_shutdown else { return false };
+        // A dead broker is fenced soon. One that still sends heartbeats a whole session later is stuck.
+        let overdue = Some(shutdown.since + self.broker_config.broker_session_timeout);
+        let behind = self.sessions.behind(&self.image, shutdown.offset);
+        let Some((heard, laggard)) = behind.map(|(id, session)| (session.last_contact, id)).max() else {
+            return true;
         };
-        // Leadership has already moved. Wait until the other brokers know, so clients can find the new
-        // leaders.
-        let known =
-            self.sessions.lowest_active_offset(&self.image).is_none_or(|lowest| shutdown_offset <= lowest);
-        let next = if known { BrokerState::ShutdownNow } else { BrokerState::ControlledShutdown };
-        (BrokerState::ControlledShutdown, next)
+        if heard <= overdue || shutdown.blocked {
+            return false;
+        }
+        if !self.behavior().has(KafkaFault::ShutdownBlocked) {
+            return true;
+        }
+        self.sessions.get_mut(broker_id).controlled_shutdown =
+            Some(ControlledShutdown { blocked: true, ..shutdown });
+        let what = format!(
+            "broker {broker_id} cannot shut down, because broker {laggard} sends heartbeats but lags in metadata"
+        );
+        self.faults_met.push(KafkaFault::ShutdownBlocked.met(None, what));
+        false
     }
 
     /// Handles UnregisterBroker.

@@ -1,6 +1,6 @@
 //! Tracks the log directory of each replica and handles directory failures (KIP-858).
 
-use trial_node::{NodeId, TopicIdPartition};
+use trial_node::{KafkaFault, NodeId, TopicIdPartition};
 use trial_wire::messages::assign_replicas_to_dirs_response::{DirectoryData, PartitionData, TopicData};
 use trial_wire::messages::{AssignReplicasToDirsRequest, AssignReplicasToDirsResponse};
 use trial_wire::{ErrorCode, Uuid};
@@ -96,7 +96,11 @@ impl QuorumController {
         if partition.directory(broker.broker_id) == directory {
             return Ok(None);
         }
-        if lost_last_complete_replica(broker, partition) {
+        let protects_copies = !self.behavior().has(match self.tracks_eligible_leaders() {
+            true => KafkaFault::EmptyReplicaElected,
+            false => KafkaFault::UnmountedDisk,
+        });
+        if protects_copies && lost_last_complete_replica(broker, partition) {
             return Err(ErrorCode::IneligibleReplica);
         }
         let mut moved = partition.clone();
@@ -104,22 +108,32 @@ impl QuorumController {
         moved.directories[place] = directory;
         let id = TopicIdPartition { topic_id: topic.id, partition: index };
         let mut builder = PartitionChangeBuilder::new(id, &moved, self.rules_of(&topic.name));
-        if !broker.has_online_dir(partition.directory(broker.broker_id)) {
+        let lost = !broker.has_online_dir(partition.directory(broker.broker_id));
+        if lost {
             // The log that made the replica eligible is gone, even if the broker shut down cleanly.
             builder.unclean_shutdown = Some(broker.broker_id);
         }
         if !broker.has_online_dir(directory) {
             builder.target_isr.retain(|id| *id != broker.broker_id);
         }
-        let change = self.build(builder).unwrap_or(PartitionChange { id, ..PartitionChange::default() });
+        let mut change = self.build(builder).unwrap_or(PartitionChange { id, ..PartitionChange::default() });
+        if protects_copies
+            && lost
+            && partition.last_known_elr == [broker.broker_id]
+            && !self.behavior().is_legacy()
+        {
+            // If the eligible replicas all turn out to have crashed, one of them is still the better leader.
+            let heir = partition.elr.iter().find(|id| **id != broker.broker_id);
+            change.last_known_elr = change.last_known_elr.or(heir.map(|id| vec![*id]));
+        }
         Ok(Some(PartitionChange { directories: Some(moved.directories), ..change }))
     }
 }
 
 /// Returns true if the replica's directory is lost and no other replica is known to have all committed data.
 ///
-/// Such a replica must not get a new directory: it could be elected with an empty log, and the others would
-/// truncate theirs. The partition stays offline until the directory returns or an unclean election is held.
+/// Given a new directory, such a replica is elected with an empty log, and the others truncate theirs. Without
+/// one, the partition stays offline until the directory returns or an unclean election is held.
 /// Single-replica partitions are exempt, as there is no other copy to protect.
 fn lost_last_complete_replica(broker: &BrokerRegistration, partition: &PartitionRegistration) -> bool {
     let only_this = |ids: &[NodeId]| *ids == [broker.broker_id];

@@ -3,15 +3,16 @@
 //! Eligibility depends on the ISR size needed to commit records, so the controller and all brokers must use
 //! the same value.
 
+use trial_node::{KafkaFault, NodeId, TopicIdPartition, TopicPartition, TraceEvent};
 use trial_wire::{ErrorCode, StrBytes, TopicName};
 
 use super::{ApiError, ControllerConfig, QuorumController};
 use crate::config::topic_value;
 use crate::feature::ELIGIBLE_LEADER_REPLICAS_VERSION_FEATURE;
 use crate::image::MetadataImage;
-use crate::record::{ConfigResource, MetadataRecord};
+use crate::record::{ConfigResource, MetadataRecord, PartitionChange, PartitionRegistration};
 
-const MIN_ISR: &str = "min.insync.replicas";
+pub(super) const MIN_ISR: &str = "min.insync.replicas";
 
 impl QuorumController {
     /// Returns true if ELR is enabled.
@@ -56,8 +57,54 @@ impl QuorumController {
             _ => None,
         };
         let cleared: Vec<Option<TopicName>> = records.iter().filter_map(clears).collect();
-        records.extend(cleared.into_iter().map(|topic| MetadataRecord::ClearElr { topic }));
+        for topic in cleared {
+            records.push(MetadataRecord::ClearElr { topic: topic.clone() });
+            if self.behavior().has(KafkaFault::ElrCleared) {
+                continue;
+            }
+            // Nothing commits without a leader, so these candidates stay complete under any minimum.
+            records.extend(awaiting_candidates(&self.image, topic.as_ref()).map(|(id, partition)| {
+                MetadataRecord::PartitionChange(PartitionChange {
+                    id,
+                    elr: Some(partition.elr.clone()),
+                    last_known_elr: Some(partition.last_known_elr.clone()),
+                    ..PartitionChange::default()
+                })
+            }));
+        }
     }
+
+    /// Reports an ISR change that lets a leader with an outdated minimum commit without the eligible replicas.
+    pub(super) fn outdated_leader(&self, leader: NodeId, change: &PartitionChange) -> Option<TraceEvent> {
+        let has_eligible = change.elr.as_ref().is_some_and(|elr| !elr.is_empty());
+        let isr =
+            change.isr.as_ref().filter(|_| has_eligible && self.behavior().has(KafkaFault::MinIsrRaised))?;
+        let topic = self.image.topic(change.id.topic_id)?.name.clone();
+        // A new controller cannot tell before the leader's first heartbeat.
+        let applied = Some(self.sessions.get(leader).metadata_offset).filter(|offset| offset.0 >= 0)?;
+        let old =
+            self.signatures.outdated_min_isr(&self.image, &topic, applied).filter(|old| *old <= isr.len())?;
+        let what = format!(
+            "the ISR fell below a raised min.insync.replicas while leader {leader} was last known to use {old}"
+        );
+        Some(
+            KafkaFault::MinIsrRaised
+                .met(Some(TopicPartition { topic, partition: change.id.partition }), what),
+        )
+    }
+}
+
+/// The partitions, of one topic or of all, that only an eligible replica or the last known leader can revive.
+pub(super) fn awaiting_candidates<'a>(
+    image: &'a MetadataImage,
+    only: Option<&'a TopicName>,
+) -> impl Iterator<Item = (TopicIdPartition, &'a PartitionRegistration)> {
+    let topics = image.topics().values().filter(move |topic| only.is_none_or(|name| topic.name == *name));
+    let partitions = topics.flat_map(|topic| {
+        let id = |partition| TopicIdPartition { topic_id: topic.id, partition };
+        topic.partitions.iter().map(move |(index, partition)| (id(*index), partition))
+    });
+    partitions.filter(|(_, it)| it.isr.is_empty() && !(it.elr.is_empty() && it.last_known_elr.is_empty()))
 }
 
 /// Returns the records that accompany enabling ELR. They remove per-broker `min.insync.replicas` overrides

@@ -69,7 +69,7 @@ impl QuorumController {
             value.expect("config is in TOPIC_CONFIGS")
         };
         let unclean = value("unclean.leader.election.enable").eq_ignore_ascii_case("true");
-        let min_isr = || value("min.insync.replicas").parse().expect("value was validated");
+        let min_isr = || value("min.insync.replicas").trim().parse().expect("value was validated");
         ElectionRules {
             election: if unclean { Election::Unclean } else { Election::Online },
             elr_min_isr: self.tracks_eligible_leaders().then(min_isr),
@@ -161,7 +161,7 @@ impl QuorumController {
                     let image = self.image.topic_named(&topic.topic);
                     let partitions = topic.partitions.iter().map(|partition| {
                         let elected = self.elect_leader(image, *partition, election, &mut records);
-                        election_result(*partition, elected)
+                        self.election_result(&topic.topic, *partition, elected)
                     });
                     results.push(result(&topic.topic, partitions.collect()));
                 }
@@ -172,7 +172,7 @@ impl QuorumController {
                     let partitions = topic.partitions.keys().filter_map(|partition| {
                         match self.elect_leader(Some(topic), *partition, election, &mut records) {
                             Err(ErrorCode::ElectionNotNeeded) => None,
-                            elected => Some(election_result(*partition, elected)),
+                            elected => Some(self.election_result(&topic.name, *partition, elected)),
                         }
                     });
                     results.push(result(&topic.name, partitions.collect()));
@@ -181,6 +181,30 @@ impl QuorumController {
         }
         let response = ElectLeadersResponse::default().with_replica_election_results(results);
         ControllerResult::non_atomic(records, response)
+    }
+
+    fn election_result(
+        &self,
+        topic: &TopicName,
+        partition: i32,
+        elected: Result<(), ErrorCode>,
+    ) -> PartitionResult {
+        let result = PartitionResult::default().with_partition_id(partition);
+        let legacy = self.behavior().is_legacy();
+        let Err(error) = elected else {
+            return if legacy { result } else { result.with_error_message(None) };
+        };
+        let message = match error {
+            _ if legacy => error.to_string(),
+            ErrorCode::ElectionNotNeeded => "Leader election not needed for topic partition.".to_owned(),
+            ErrorCode::PreferredLeaderNotAvailable => "The preferred leader was not available.".to_owned(),
+            ErrorCode::EligibleLeadersNotAvailable => {
+                "Eligible topic partition leaders are not available.".to_owned()
+            }
+            _ if self.image.topic_named(topic).is_none() => format!("No such topic as {}", topic.as_str()),
+            _ => format!("No such partition as {}-{partition}", topic.as_str()),
+        };
+        result.with_error_code(error.code()).with_error_message(Some(StrBytes::from(message)))
     }
 
     fn elect_leader(
@@ -212,7 +236,7 @@ impl QuorumController {
     /// Handles AlterPartition, a leader's request to change its ISR. From `api_version` 3, the ISR includes
     /// broker epochs (KIP-903).
     pub fn alter_partition(
-        &self,
+        &mut self,
         api_version: i16,
         request: &AlterPartitionRequest,
     ) -> ControllerResult<AlterPartitionResponse> {
@@ -221,6 +245,7 @@ impl QuorumController {
             return ControllerResult::answer(AlterPartitionResponse::default().with_error_code(error.code()));
         }
         let mut records = Vec::new();
+        let mut met = Vec::new();
         let mut topics = Vec::with_capacity(request.topics.len());
         for topic_data in &request.topics {
             let topic = self.image.topic(topic_data.topic_id);
@@ -229,6 +254,7 @@ impl QuorumController {
                 match self.alter_one(api_version, broker_id, topic, data) {
                     Ok((change, registration)) => {
                         let answer = altered(broker_id, index, change.as_ref(), &registration);
+                        met.extend(change.as_ref().and_then(|it| self.outdated_leader(broker_id, it)));
                         records.extend(change.map(MetadataRecord::PartitionChange));
                         answer
                     }
@@ -243,6 +269,7 @@ impl QuorumController {
                     .with_partitions(partitions.collect()),
             );
         }
+        self.faults_met.append(&mut met);
         ControllerResult::non_atomic(records, AlterPartitionResponse::default().with_topics(topics))
     }
 
@@ -323,16 +350,6 @@ impl QuorumController {
             return Err(ErrorCode::IneligibleReplica);
         }
         Ok(recovery_state)
-    }
-}
-
-fn election_result(partition: i32, elected: Result<(), ErrorCode>) -> PartitionResult {
-    let result = PartitionResult::default().with_partition_id(partition);
-    match elected {
-        Ok(()) => result,
-        Err(error) => {
-            result.with_error_code(error.code()).with_error_message(Some(StrBytes::from(error.to_string())))
-        }
     }
 }
 

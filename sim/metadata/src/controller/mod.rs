@@ -13,6 +13,7 @@ mod quotas;
 mod reassign;
 mod scram;
 mod sessions;
+mod signatures;
 #[cfg(test)]
 mod testing;
 mod topics;
@@ -20,7 +21,7 @@ mod trace;
 
 use std::sync::Arc;
 
-use trial_node::{NodeId, Offset, ProducerId, Span, Time, TraceEvent};
+use trial_node::{Behavior, NodeId, Offset, ProducerId, Span, Time, TraceEvent};
 use trial_wire::messages::{AllocateProducerIdsRequest, AllocateProducerIdsResponse};
 use trial_wire::{ErrorCode, StrBytes};
 
@@ -29,10 +30,15 @@ use crate::feature::{BootstrapFeatures, ELIGIBLE_LEADER_REPLICAS_VERSION_FEATURE
 use crate::image::{MetadataDelta, MetadataImage};
 use crate::record::MetadataRecord;
 
-use sessions::Sessions;
+use sessions::{ControlledShutdown, Sessions};
+pub use signatures::FaultSignatures;
 
 /// The number of producer ids allocated to a broker at a time.
 pub const PRODUCER_ID_BLOCK_SIZE: i32 = 1_000;
+
+/// The time between checks for leaderless partitions that allow an unclean election (Kafka's internal config
+/// `unclean.leader.election.interval.ms`).
+const UNCLEAN_ELECTION_INTERVAL: Span = Span::from_secs(300);
 
 /// The controller's startup configuration.
 #[derive(Clone, Debug)]
@@ -80,7 +86,7 @@ pub struct ControllerResult<T> {
 ///    committed image.
 ///
 /// Responses match Kafka's `QuorumController`. Heartbeat state is not persisted, so a new controller gives
-/// every broker a fresh session.
+/// every unfenced broker a fresh session.
 #[derive(Clone, Debug)]
 pub struct QuorumController {
     config: ControllerConfig,
@@ -95,8 +101,11 @@ pub struct QuorumController {
     no_op_due: Option<Time>,
     /// The time of the next leader balancing.
     balance_due: Option<Time>,
-    /// True if leaderless partitions should be checked for newly allowed unclean elections.
-    unclean_check_due: bool,
+    /// The time of the next check for newly allowed unclean elections.
+    unclean_check_due: Option<Time>,
+    signatures: FaultSignatures,
+    /// Reports of Kafka's faults that no record shows.
+    faults_met: Vec<TraceEvent>,
 }
 
 /// The maximum number of records per request, as in Kafka. They must fit in one batch.
@@ -163,7 +172,8 @@ impl QuorumController {
         image: MetadataImage,
     ) -> (QuorumController, Vec<MetadataRecord>) {
         let broker_config = BrokerConfig::resolve(&config.static_config, &image, config.node_id);
-        let sessions = Sessions::new(now, broker_config.broker_session_timeout, &image);
+        let behavior = broker_config.behavior;
+        let sessions = Sessions::new(now, broker_config.broker_session_timeout, behavior, &image);
         let mut bootstrap = Vec::new();
         if image.features().is_empty() {
             bootstrap.extend(config.features.levels().map(|(name, level)| MetadataRecord::FeatureLevel {
@@ -182,8 +192,13 @@ impl QuorumController {
             entering_shutdown: None,
             no_op_due: None,
             balance_due: None,
-            // The previous controller may have failed before acting on a config change.
-            unclean_check_due: true,
+            unclean_check_due: Some(if behavior.is_legacy() {
+                Time::ZERO
+            } else {
+                now + UNCLEAN_ELECTION_INTERVAL
+            }),
+            signatures: FaultSignatures::default(),
+            faults_met: Vec::new(),
         };
         controller.schedule_no_op(now);
         if controller.broker_config.auto_leader_rebalance_enable {
@@ -197,23 +212,42 @@ impl QuorumController {
         &self.image
     }
 
+    /// Continues from `signatures`, which have observed the log up to activation.
+    pub fn inherit(&mut self, signatures: FaultSignatures) {
+        self.signatures = signatures;
+    }
+
+    /// Takes the reports of Kafka's faults that requests have met since the last call.
+    pub fn take_faults_met(&mut self) -> Vec<TraceEvent> {
+        std::mem::take(&mut self.faults_met)
+    }
+
+    fn behavior(&self) -> Behavior {
+        self.broker_config.behavior
+    }
+
     /// Applies the records of one result, appended starting at `base_offset`, and returns their trace events.
     pub fn replay(&mut self, now: Time, base_offset: Offset, records: &[MetadataRecord]) -> Vec<TraceEvent> {
         let mut events = Vec::new();
         let mut brokers_changed = false;
-        for record in records {
+        for (record, index) in records.iter().zip(0..) {
+            events.extend(self.signatures.observe(self.behavior(), &self.image, base_offset + index, record));
             trace::describe(&self.image, record, &mut events);
+            brokers_changed |= self.update_sessions(now, record);
             self.image
                 .replay(record, &mut MetadataDelta::default())
                 .expect("controller records are consistent with its image");
-            brokers_changed |= self.update_sessions(now, record);
-            if let MetadataRecord::Config { name, .. } = record {
-                self.unclean_check_due |= name.as_str() == "unclean.leader.election.enable";
+            if let MetadataRecord::Config { name, .. } = record
+                && self.behavior().is_legacy()
+                && name.as_str() == "unclean.leader.election.enable"
+            {
+                self.unclean_check_due = Some(Time::ZERO);
             }
         }
         if let Some(broker) = self.entering_shutdown.take() {
             let records = i64::try_from(records.len()).expect("a batch has few records");
-            self.sessions.get_mut(broker).controlled_shutdown_offset = Some(base_offset + (records - 1));
+            self.sessions.get_mut(broker).controlled_shutdown =
+                Some(ControlledShutdown { offset: base_offset + (records - 1), since: now, blocked: false });
         }
         if brokers_changed {
             self.sessions.refresh(&self.image);
@@ -221,14 +255,19 @@ impl QuorumController {
         events
     }
 
-    /// Keeps the sessions in step with the registrations. Returns whether the record was about a broker.
+    /// Updates the sessions for a record that the image does not have yet. Returns true if it is about a broker.
     fn update_sessions(&mut self, now: Time, record: &MetadataRecord) -> bool {
         match record {
-            MetadataRecord::RegisterBroker(registration) => self.sessions.start(registration.broker_id, now),
+            MetadataRecord::RegisterBroker(registration) => {
+                let id = registration.broker_id;
+                let amended = self.check_broker_epoch(id, registration.broker_epoch).ok();
+                let last_contact = amended.and_then(|_| self.sessions.get(id).last_contact);
+                self.sessions.start(id, if self.behavior().is_legacy() { Some(now) } else { last_contact });
+            }
             MetadataRecord::UnregisterBroker { broker_id, .. } => self.sessions.remove(*broker_id),
             MetadataRecord::BrokerRegistrationChange(change) => {
                 if change.fenced == Some(true) {
-                    self.sessions.get_mut(change.broker_id).controlled_shutdown_offset = None;
+                    self.sessions.get_mut(change.broker_id).controlled_shutdown = None;
                 }
             }
             _ => return false,
@@ -240,8 +279,7 @@ impl QuorumController {
     /// immediately.
     pub fn poll_timeout(&self) -> Option<Time> {
         let session_end = self.sessions.next_end().map(|(end, _)| end);
-        let unclean_check = self.unclean_check_due.then_some(Time::ZERO);
-        [session_end, unclean_check, self.no_op_due, self.balance_due].into_iter().flatten().min()
+        [session_end, self.unclean_check_due, self.no_op_due, self.balance_due].into_iter().flatten().min()
     }
 
     /// Runs one due task: fencing an expired broker, holding unclean elections, balancing leaders, or writing
@@ -252,8 +290,8 @@ impl QuorumController {
         if let Some((_, broker)) = self.sessions.next_end().filter(|(end, _)| *end <= now) {
             // Fence one broker at a time, so each decision sees the effects of the last.
             self.fence(broker, &mut records);
-        } else if self.unclean_check_due {
-            self.unclean_check_due = false;
+        } else if self.unclean_check_due.is_some_and(|due| due <= now) {
+            self.unclean_check_due = (!self.behavior().is_legacy()).then(|| now + UNCLEAN_ELECTION_INTERVAL);
             records = self.elect_where_unclean_is_allowed();
         } else if self.balance_due.is_some_and(|due| due <= now) {
             records = self.balance_leaders(now);

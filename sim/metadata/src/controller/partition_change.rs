@@ -99,7 +99,8 @@ impl<'a> PartitionChangeBuilder<'a> {
             Elected::Clean(leader) => leader,
             Elected::Eligible(leader) => {
                 self.target_isr = vec![leader];
-                elr.retain(|id| *id != leader);
+                // With a minimum of 1, the new leader commits without the others.
+                elr.retain(|id| *id != leader && self.rules.elr_min_isr != Some(1));
                 leader
             }
             Elected::Unclean(leader) => {

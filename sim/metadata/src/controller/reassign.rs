@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use trial_node::{NodeId, TopicIdPartition};
+use trial_node::{KafkaFault, NodeId, TopicIdPartition};
 use trial_wire::messages::alter_partition_reassignments_request::ReassignablePartition;
 use trial_wire::messages::alter_partition_reassignments_response::{
     ReassignablePartitionResponse, ReassignableTopicResponse,
@@ -93,10 +93,7 @@ impl QuorumController {
         if !may_change_factor {
             check_factor(partition, target.len())?;
         }
-        // When replacing a reassignment, target replicas that were being added still are, and those that were
-        // being removed now stay.
-        let adds = |id: &&NodeId| !partition.replicas.contains(id) || partition.adding_replicas.contains(id);
-        let adding = target.iter().filter(adds).copied().collect();
+        let adding = self.adding_replicas(partition, &target);
         let removing: BTreeSet<NodeId> =
             partition.replicas.iter().filter(|id| !target.contains(id)).copied().collect();
         let removing: Vec<NodeId> = removing.into_iter().collect();
@@ -113,6 +110,20 @@ impl QuorumController {
         }))
     }
 
+    /// The replicas to mark as being added, which a cancellation removes again.
+    fn adding_replicas(&self, partition: &PartitionRegistration, target: &[NodeId]) -> Vec<NodeId> {
+        let is_new = |id: &NodeId| !partition.replicas.contains(id);
+        let earlier = &partition.adding_replicas;
+        if self.behavior().is_legacy() {
+            return target.iter().copied().filter(|id| is_new(id) || earlier.contains(id)).collect();
+        }
+        let mut adding: BTreeSet<NodeId> = target.iter().copied().filter(is_new).collect();
+        if adding.is_empty() || !self.behavior().has(KafkaFault::CancelledMove) {
+            adding.extend(earlier);
+        }
+        adding.into_iter().collect()
+    }
+
     fn cancel_reassignment(
         &self,
         name: &TopicName,
@@ -121,8 +132,10 @@ impl QuorumController {
         rules: ElectionRules,
     ) -> Result<Option<PartitionChange>, ApiError> {
         if !partition.is_reassigning() {
-            let what = "No partition reassignment is in progress.".to_owned();
-            return Err(ApiError::new(ErrorCode::NoReassignmentInProgress, what));
+            // Kafka leaves out an error's standard message.
+            let message =
+                self.behavior().is_legacy().then(|| "No partition reassignment is in progress.".to_owned());
+            return Err(ApiError { error: ErrorCode::NoReassignmentInProgress, message });
         }
         let stays = |id: &&NodeId| !partition.adding_replicas.contains(id);
         let replicas: Vec<NodeId> = partition.replicas.iter().filter(stays).copied().collect();

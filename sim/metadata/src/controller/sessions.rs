@@ -4,25 +4,33 @@
 
 use std::collections::BTreeMap;
 
-use trial_node::{NodeId, Offset, Span, Time};
+use trial_node::{Behavior, NodeId, Offset, Span, Time};
 
 use crate::image::MetadataImage;
 
-/// A registered broker's session. Ignored while the broker is fenced.
+/// A registered broker's session.
 #[derive(Clone, Debug)]
 pub(super) struct Session {
-    /// The time of the last heartbeat.
-    pub(super) last_contact: Time,
+    /// The time of the last heartbeat. Registering does not start the session, and fencing does not end it.
+    pub(super) last_contact: Option<Time>,
     /// The last metadata offset the broker reported applying.
     pub(super) metadata_offset: Offset,
-    /// During controlled shutdown, the last record that moved leadership away. The other brokers must apply
-    /// it before this one may exit.
-    pub(super) controlled_shutdown_offset: Option<Offset>,
+    pub(super) controlled_shutdown: Option<ControlledShutdown>,
+}
+
+/// A controlled shutdown that waits for the other brokers.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct ControlledShutdown {
+    /// The last record that moved leadership away. The other brokers must apply it before this one may exit.
+    pub(super) offset: Offset,
+    pub(super) since: Time,
+    /// True once the shutdown has been reported as blocked.
+    pub(super) blocked: bool,
 }
 
 impl Session {
-    pub(super) fn new(now: Time) -> Session {
-        Session { last_contact: now, metadata_offset: Offset::UNKNOWN, controlled_shutdown_offset: None }
+    fn new(last_contact: Option<Time>) -> Session {
+        Session { last_contact, metadata_offset: Offset::UNKNOWN, controlled_shutdown: None }
     }
 }
 
@@ -31,15 +39,20 @@ impl Session {
 pub(super) struct Sessions {
     sessions: BTreeMap<NodeId, Session>,
     timeout: Span,
-    /// The earliest session expiry and its broker.
+    /// Sessions are checked at multiples of `check_interval` after this time.
+    activated: Time,
+    check_interval: Option<Span>,
     next_end: Option<(Time, NodeId)>,
 }
 
 impl Sessions {
-    /// A fresh session for every registered broker.
-    pub(super) fn new(now: Time, timeout: Span, image: &MetadataImage) -> Sessions {
-        let sessions = image.brokers().keys().map(|id| (*id, Session::new(now))).collect();
-        let mut sessions = Sessions { sessions, timeout, next_end: None };
+    /// A fresh session for every unfenced broker.
+    pub(super) fn new(now: Time, timeout: Span, behavior: Behavior, image: &MetadataImage) -> Sessions {
+        let brokers = image.brokers().iter();
+        let sessions =
+            brokers.map(|(id, broker)| (*id, Session::new((!broker.fenced).then_some(now)))).collect();
+        let check_interval = (!behavior.is_legacy()).then(|| Span(timeout.0 / 8).max(Span::from_millis(1)));
+        let mut sessions = Sessions { sessions, timeout, activated: now, check_interval, next_end: None };
         sessions.refresh(image);
         sessions
     }
@@ -54,9 +67,9 @@ impl Sessions {
         self.sessions.get_mut(&broker).expect("every registered broker has a session")
     }
 
-    /// Starts a session. Call [`Sessions::refresh`] afterwards.
-    pub(super) fn start(&mut self, broker: NodeId, now: Time) {
-        self.sessions.insert(broker, Session::new(now));
+    /// Tracks a new registration. Call [`Sessions::refresh`] afterwards.
+    pub(super) fn start(&mut self, broker: NodeId, last_contact: Option<Time>) {
+        self.sessions.insert(broker, Session::new(last_contact));
     }
 
     /// Removes a session. Call [`Sessions::refresh`] afterwards.
@@ -64,12 +77,20 @@ impl Sessions {
         self.sessions.remove(&broker);
     }
 
-    /// The expiry time of an unfenced broker's session.
-    pub(super) fn end(&self, broker: NodeId) -> Time {
-        self.get(broker).last_contact + self.timeout
+    /// Returns true if the broker sent a heartbeat within the session timeout.
+    pub(super) fn is_valid(&self, broker: NodeId, now: Time) -> bool {
+        self.get(broker).last_contact.is_some_and(|at| now < at + self.timeout)
     }
 
-    /// The earliest session expiry and its broker.
+    /// The time of the first check that finds the broker's session expired.
+    fn end(&self, broker: NodeId) -> Time {
+        let expiry = self.get(broker).last_contact.unwrap_or(self.activated) + self.timeout;
+        self.check_interval.map_or(expiry, |interval| {
+            self.activated + interval.times(expiry.since(self.activated).0 / interval.0 + 1)
+        })
+    }
+
+    /// The next time to fence a broker, and that broker.
     pub(super) fn next_end(&self) -> Option<(Time, NodeId)> {
         self.next_end
     }
@@ -80,13 +101,15 @@ impl Sessions {
         self.next_end = unfenced.map(|broker| (self.end(broker.broker_id), broker.broker_id)).min();
     }
 
-    /// The lowest metadata offset applied by an active broker, or `None` if no broker is active.
-    pub(super) fn lowest_active_offset(&self, image: &MetadataImage) -> Option<Offset> {
-        let sessions =
-            image.brokers().values().filter(|broker| !broker.fenced).map(|broker| self.get(broker.broker_id));
-        sessions
-            .filter(|session| session.controlled_shutdown_offset.is_none())
-            .map(|session| session.metadata_offset)
-            .min()
+    /// The active brokers that have not reported applying the record at `offset`.
+    pub(super) fn behind(
+        &self,
+        image: &MetadataImage,
+        offset: Offset,
+    ) -> impl Iterator<Item = (NodeId, &Session)> {
+        let unfenced = image.brokers().values().filter(|broker| !broker.fenced);
+        unfenced.map(|broker| (broker.broker_id, self.get(broker.broker_id))).filter(move |(_, session)| {
+            session.controlled_shutdown.is_none() && session.metadata_offset < offset
+        })
     }
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use trial_node::{NodeId, Offset, Rng, Span, Time, TopicIdPartition, TraceEvent};
+use trial_node::{KafkaFault, NodeId, Offset, Rng, Span, Time, TopicIdPartition, TraceEvent};
 use trial_wire::messages::alter_partition_request::{BrokerState, PartitionData, TopicData};
 use trial_wire::messages::broker_registration_request::{Feature, Listener};
 use trial_wire::messages::create_topics_request::{
@@ -21,6 +21,8 @@ use crate::config::StaticConfig;
 use crate::feature::{BootstrapFeatures, supported_features};
 use crate::image::{MetadataDelta, MetadataImage};
 use crate::record::{ConfigResource, MetadataRecord, PartitionRegistration};
+
+const WITHOUT_ELR: &[(&str, i16)] = &[("eligible.leader.replicas.version", 0)];
 
 pub(super) struct TestCluster {
     pub(super) controller: QuorumController,
@@ -49,9 +51,9 @@ pub(super) fn nodes(ids: &[i32]) -> Vec<NodeId> {
 }
 
 impl TestCluster {
-    /// A new cluster without brokers.
+    /// A new cluster without brokers or eligible leader replicas.
     pub(super) fn empty(properties: &[(&str, &str)]) -> TestCluster {
-        TestCluster::empty_with(properties, &[])
+        TestCluster::empty_with(properties, WITHOUT_ELR)
     }
 
     fn empty_with(properties: &[(&str, &str)], features: &[(&str, i16)]) -> TestCluster {
@@ -72,9 +74,9 @@ impl TestCluster {
         cluster
     }
 
-    /// A cluster of brokers 0 to `count` − 1, all of them active.
+    /// A cluster of brokers 0 to `count` − 1, all of them active, without eligible leader replicas.
     pub(super) fn of(count: i32, properties: &[(&str, &str)]) -> TestCluster {
-        TestCluster::with_features(count, properties, &[])
+        TestCluster::with_features(count, properties, WITHOUT_ELR)
     }
 
     /// Like [`TestCluster::of`], with these feature levels.
@@ -88,6 +90,20 @@ impl TestCluster {
             cluster.start_broker(id);
         }
         cluster
+    }
+
+    /// Mends a fault of Kafka in the current controller.
+    pub(super) fn mend(&mut self, fault: KafkaFault) {
+        self.controller.broker_config.behavior = self.controller.behavior().mending([fault]);
+    }
+
+    /// The faults of Kafka that the last decision met.
+    pub(super) fn met(&mut self) -> Vec<KafkaFault> {
+        let events = self.controller.take_faults_met();
+        let fault = |event: &TraceEvent| {
+            if let TraceEvent::KafkaFault { fault, .. } = event { Some(*fault) } else { None }
+        };
+        events.iter().chain(&self.last.1).filter_map(fault).collect()
     }
 
     /// Appends and replays.
@@ -189,9 +205,10 @@ impl TestCluster {
         assert!(!self.heartbeat(id, false, false).is_fenced);
     }
 
-    /// Fences the broker at its own request.
+    /// Fences the broker at its own request, and ends its session as if it then fell silent.
     pub(super) fn fence(&mut self, id: i32) {
         assert!(self.heartbeat(id, true, false).is_fenced);
+        self.controller.sessions.get_mut(NodeId(id)).last_contact = None;
     }
 
     pub(super) fn broker_epoch(&self, id: i32) -> i64 {

@@ -21,6 +21,8 @@ use crate::image::Overrides;
 use crate::record::{ConfigResource, MetadataRecord, PartitionRegistration, UNASSIGNED_DIRECTORY};
 
 const MAX_NAME_LENGTH: usize = 249;
+/// The most partitions that one CreateTopics request may ask for (KAFKA-17870).
+const MAX_PARTITIONS_PER_REQUEST: usize = 10_000;
 const METADATA_TOPIC: &str = "__cluster_metadata";
 
 impl QuorumController {
@@ -30,6 +32,16 @@ impl QuorumController {
         request: &CreateTopicsRequest,
         rng: &mut Rng,
     ) -> ControllerResult<CreateTopicsResponse> {
+        let partitions =
+            request.topics.iter().map(|topic| match (topic.assignments.len(), topic.num_partitions) {
+                (0, -1) => usize::try_from(self.broker_config.num_partitions).unwrap_or(0),
+                (0, count) => usize::try_from(count).unwrap_or(0),
+                (assigned, _) => assigned,
+            });
+        if partitions.fold(0, usize::saturating_add) > MAX_PARTITIONS_PER_REQUEST {
+            let what = "Excessively large number of partitions per request.".to_owned();
+            return refuse_all(request, &ApiError::new(ErrorCode::PolicyViolation, what));
+        }
         let mut records = Vec::new();
         let mut results = Vec::new();
         let names = DuplicateNames::of(request.topics.iter().map(|topic| &topic.name));
@@ -42,12 +54,13 @@ impl QuorumController {
             } else {
                 self.create_topic(topic, rng, &mut records)
             };
-            results.push(created.unwrap_or_else(|error| {
-                CreatableTopicResult::default()
-                    .with_name(topic.name.clone())
-                    .with_error_code(error.code())
-                    .with_error_message(error.message())
-            }));
+            results.push(match created {
+                Ok(result) => result,
+                Err(error) if error.error == ErrorCode::PolicyViolation => {
+                    return refuse_all(request, &error);
+                }
+                Err(error) => not_created(topic, error),
+            });
         }
         if request.validate_only {
             records.clear();
@@ -248,17 +261,23 @@ impl QuorumController {
         replication_factor: Option<usize>,
     ) -> Result<Vec<NodeId>, ApiError> {
         let replicas: Vec<NodeId> = replicas.iter().map(|id| NodeId(id.0)).collect();
-        if replicas.is_empty() || replicas.len() > i16::MAX as usize {
+        if replicas.is_empty() {
+            let what = "The manual partition assignment includes an empty replica list.";
+            return Err(invalid_assignment(what.to_owned()));
+        }
+        if replicas.len() > i16::MAX as usize {
             let what = format!("The manual partition assignment lists {} replicas.", replicas.len());
             return Err(invalid_assignment(what));
         }
-        for (i, id) in replicas.iter().enumerate() {
+        let mut sorted = replicas.clone();
+        sorted.sort_unstable();
+        for (i, id) in sorted.iter().enumerate() {
             if self.image.broker(*id).is_none() {
                 return Err(invalid_assignment(format!(
                     "The manual partition assignment includes broker {id}, but no such broker is registered."
                 )));
             }
-            if replicas[..i].contains(id) {
+            if sorted[..i].last() == Some(id) {
                 return Err(invalid_assignment(format!(
                     "The manual partition assignment includes the broker {id} more than once."
                 )));
@@ -485,7 +504,19 @@ pub(super) fn invalid_assignment(what: String) -> ApiError {
     ApiError::new(ErrorCode::InvalidReplicaAssignment, what)
 }
 
+fn not_created(topic: &CreatableTopic, error: ApiError) -> CreatableTopicResult {
+    CreatableTopicResult::default()
+        .with_name(topic.name.clone())
+        .with_error_code(error.code())
+        .with_error_message(error.message())
+}
+
+fn refuse_all(request: &CreateTopicsRequest, error: &ApiError) -> ControllerResult<CreateTopicsResponse> {
+    let topics = request.topics.iter().map(|topic| not_created(topic, error.clone()));
+    ControllerResult::answer(CreateTopicsResponse::default().with_topics(topics.collect()))
+}
+
 fn too_many_records() -> ApiError {
-    let what = format!("More than {MAX_RECORDS_PER_USER_OP} records in one operation; split it.");
+    let what = "Unable to perform excessively large batch operation.".to_owned();
     ApiError::new(ErrorCode::PolicyViolation, what)
 }

@@ -57,6 +57,8 @@ pub struct RecoveryReport {
     lost: bool,
     /// True if the oldest segments are missing, as shown by an orphaned index before the first segment.
     pub lost_front: bool,
+    /// The log start offset before the crash, if it was never checkpointed and the log now starts earlier.
+    pub forgotten_start: Option<Offset>,
 }
 
 impl RecoveryReport {
@@ -156,8 +158,14 @@ impl UnifiedLog {
         report: &mut RecoveryReport,
     ) -> Result<(), OpenError> {
         let loaded = LeaderEpochCache::load(disk, &self.folder)?;
+        // The epochs are trimmed as soon as the log start offset moves, which may be before its checkpoint.
+        let first = loaded.as_ref().ok().and_then(|epochs| epochs.entries().first());
+        let trimmed_to = first.map(|entry| entry.start_offset).filter(|start| {
+            *start > self.log_start_offset && self.config.delete && !self.config.behavior.is_legacy()
+        });
         let replay_from = match &loaded {
             Ok(_) if options.clean_shutdown => self.log_end_offset + 1,
+            Ok(_) if trimmed_to.is_some() => Offset::ZERO,
             Ok(_) => self.segments[first_unflushed(&self.segments, options.recovery_point)].base_offset(),
             Err(_) => Offset::ZERO,
         };
@@ -193,6 +201,7 @@ impl UnifiedLog {
         })
         .map_err(|error| self.damaged(error))?;
         epochs.truncate_from_start(self.log_start_offset);
+        report.forgotten_start = trimmed_to.filter(|start| epochs.epoch_for_offset(*start + -1).is_some());
         self.epochs = epochs;
         if was.as_ref().map_or(!self.epochs.is_empty(), |was| *was != self.epochs) {
             self.epochs.save(disk, &self.folder)?;

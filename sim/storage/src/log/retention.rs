@@ -57,8 +57,18 @@ impl UnifiedLog {
         self.log_start_offset > self.segments[0].base_offset()
     }
 
+    /// Returns true if the log start offset is the base offset of a segment, as it is after retention.
+    pub fn starts_at_a_segment(&self) -> bool {
+        self.segments[self.segment_of(self.log_start_offset)].base_offset() == self.log_start_offset
+    }
+
+    /// Returns true if [`UnifiedLog::delete_old_segments`] would delete a segment.
+    pub fn has_old_segments(&self) -> bool {
+        self.segment_of(self.log_start_offset) > 0
+    }
+
     /// Returns the log start offset that retention requires, or `None` if nothing has expired.
-    fn retention_start(&self, now_ms: i64) -> Option<Offset> {
+    pub fn retention_start(&self, now_ms: i64) -> Option<Offset> {
         if !self.config.delete {
             return None;
         }

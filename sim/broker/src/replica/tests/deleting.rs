@@ -1,6 +1,6 @@
 //! Tests for DeleteRecords and retention.
 
-use trial_node::Disk;
+use trial_node::{Behavior, Disk, KafkaFault};
 use trial_wire::messages::DeleteRecordsRequest;
 use trial_wire::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 
@@ -51,7 +51,8 @@ fn records_are_deleted_once_all_live_replicas_have_done_so() {
     assert_eq!(told(&response), [(0, ErrorCode::OffsetOutOfRange.code(), -1, vec![])]);
     let token = cluster.delete_records(A, 0, 3);
     assert_eq!(cluster.deleted(token), Some((None, 7)), "already deleted");
-    // The deletion survives an immediate power loss.
+    // The deletion survives a power loss after the next checkpoint.
+    cluster.advance(Span::from_secs(60));
     let mut disk = cluster.kill(C);
     disk.lose_power(&mut Rng::named(1, "power"));
     cluster.metadata.brokers.get_mut(&C).unwrap().epoch = 200;
@@ -205,5 +206,48 @@ fn a_recreated_topic_does_not_inherit_the_log_start_offset() {
         let replica = cluster.nodes[&id].replicas.replica(again).unwrap();
         let (start, end) = (replica.log_start_offset.0, replica.log_end_offset.0);
         assert_eq!((start, end), (0, 3), "{id}");
+    }
+}
+
+#[test]
+fn deleted_records_return_only_after_a_crash_and_unless_mended() {
+    for (mended, clean, start) in [(false, false, 0), (false, true, 7), (true, false, 7)] {
+        let mut cluster = Cluster::new(&[]);
+        let behavior = Behavior::default().mending(mended.then_some(KafkaFault::DeletedRecordsReturn));
+        cluster.with(A, |replicas, _| replicas.config.behavior = behavior);
+        cluster.produce(A, ALL, &[(P0, batch("a", 9))]);
+        cluster.delete_records(A, 0, 7);
+        if clean {
+            cluster.with(A, |replicas, ctx| replicas.shutdown(ctx)).unwrap();
+        }
+        let disk = cluster.kill(A);
+        cluster.start(A, disk);
+        cluster.publish_to(A);
+        assert_eq!(cluster.starts()[0], start);
+        assert_eq!(cluster.traced().iter().any(|line| line.contains("deleted-records-return")), start == 0);
+    }
+}
+
+#[test]
+fn the_cleaner_enforces_retention_on_compacted_logs() {
+    for (policy, start) in [("compact,delete", 1), ("delete", 0)] {
+        let mut cluster = Cluster::new(&[("cleanup.policy", policy), ("retention.ms", "5000")]);
+        let mut builder = BatchBuilder::new(Compression::None);
+        builder.push(1_000, Some(b"key"), Some(b"value"), &[]);
+        cluster.produce(A, ALL, &[(P0, builder.build().bytes().clone())]);
+        cluster.advance(Span::from_secs(16));
+        assert_eq!(cluster.starts(), [start; 3], "{policy}");
+    }
+}
+
+#[test]
+fn the_controllers_clock_exposes_one_that_was_wrong_from_the_start() {
+    for (controller_ms, met) in [(0, false), (-3_600_000, true)] {
+        let mut cluster = Cluster::new(&[("retention.ms", "5000")]);
+        cluster.with(A, |replicas, ctx| replicas.compare_clock(ctx.now.mono, controller_ms));
+        cluster.produce(A, ALL, &[(P0, batch("a", 1))]);
+        cluster.advance(Span::from_secs(301));
+        assert_eq!(cluster.starts(), [1; 3]);
+        assert_eq!(cluster.traced().iter().any(|line| line.contains("clock-ahead")), met);
     }
 }

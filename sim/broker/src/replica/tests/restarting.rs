@@ -138,3 +138,13 @@ fn a_topic_does_not_inherit_the_checkpoints_of_a_deleted_one_of_its_name() {
     assert_eq!(checkpoint(&mut cluster, CheckpointFile::RecoveryPoint), Some(Offset(0)));
     assert_eq!(checkpoint(&mut cluster, CheckpointFile::HighWatermark), Some(Offset(0)));
 }
+
+#[test]
+fn a_recovery_point_that_appends_moved_is_checkpointed() {
+    let mut cluster = Cluster::new(&[("flush.messages", "1")]);
+    cluster.produce(A, ALL, &[(P0, batch("a", 3))]);
+    cluster.advance(Span::from_secs(61));
+    let file = trial_storage::log_dir::CheckpointFile::RecoveryPoint;
+    let checkpoint = trial_storage::log_dir::read_checkpoint(&mut cluster.kill(B), "", file).unwrap();
+    assert_eq!(checkpoint.get(&("orders".to_owned(), 0)), Some(&Offset(3)));
+}

@@ -1,6 +1,6 @@
 //! Tests for broker registration, heartbeats, sessions and controlled shutdown.
 
-use trial_node::{NodeId, Offset, Span, TopicIdPartition, TraceEvent};
+use trial_node::{KafkaFault, NodeId, Offset, Span, TopicIdPartition, TraceEvent};
 use trial_wire::messages::{
     BrokerHeartbeatRequest, BrokerId, BrokerRegistrationRequest, UnregisterBrokerRequest,
 };
@@ -93,10 +93,13 @@ fn invalid_registrations_are_rejected() {
 }
 
 #[test]
-fn a_silent_broker_is_fenced_when_its_session_ends() {
+fn a_silent_broker_is_fenced_at_the_first_check_after_its_session_ends() {
     let mut cluster = TestCluster::of(3, &[]);
     let topic_id = cluster.create_assigned("orders", &[&[1, 2, 0]], &[]);
-    cluster.advance_with_heartbeats(9, &[0, 2]);
+    cluster.advance_with_heartbeats(10, &[0, 2]);
+    cluster.advance(Span::from_millis(124));
+    assert!(!cluster.image.broker(NodeId(1)).unwrap().fenced, "checks are 1.125 s apart");
+    cluster.advance(Span::from_millis(1));
     assert!(cluster.image.broker(NodeId(1)).unwrap().fenced);
     assert_eq!(cluster.state(topic_id), (2, 1, nodes(&[2, 0])));
     let fenced =
@@ -221,7 +224,7 @@ fn a_new_controller_gives_every_broker_a_session() {
     cluster.now += Span::from_secs(60);
     cluster.fail_over(0);
     assert!(cluster.image.brokers().values().all(|broker| !broker.fenced));
-    cluster.advance(SESSION);
+    cluster.advance(Span::from_millis(10_125));
     assert!(cluster.image.brokers().values().all(|broker| broker.fenced));
 }
 
@@ -237,4 +240,36 @@ fn an_unregistered_broker_leaves_its_isrs() {
     let result = cluster.controller.unregister_broker(&request);
     assert_eq!(cluster.carry_out(result).error_code, code(ErrorCode::BrokerIdNotRegistered));
     cluster.advance(SESSION);
+}
+
+#[test]
+fn a_session_starts_with_a_heartbeat_and_outlasts_a_clean_shutdown() {
+    let mut cluster = TestCluster::of(1, &[]);
+    assert!(cluster.heartbeat(0, false, true).should_shut_down);
+    cluster.advance(Span::from_secs(8));
+    assert_eq!(cluster.register(0, 1).error_code, code(ErrorCode::DuplicateBrokerRegistration));
+    cluster.advance(Span::from_secs(2));
+    assert_eq!(cluster.register(0, 1).error_code, 0);
+    assert_eq!(cluster.register(0, 2).error_code, 0, "there was no heartbeat yet");
+    cluster.heartbeat(0, true, false);
+    assert_eq!(cluster.register(0, 3).error_code, code(ErrorCode::DuplicateBrokerRegistration));
+    cluster.fail_over(0);
+    assert_eq!(cluster.register(0, 3).error_code, 0, "a new controller gives fenced brokers no session");
+}
+
+#[test]
+fn a_lagging_broker_blocks_a_shutdown_unless_mended() {
+    for mended in [false, true] {
+        let mut cluster = TestCluster::of(2, &[]);
+        if mended {
+            cluster.mend(KafkaFault::ShutdownBlocked);
+        }
+        cluster.create_assigned("orders", &[&[0, 1]], &[]);
+        for second in 0..15 {
+            cluster.heartbeat_at(1, 0, false, false);
+            assert_eq!(cluster.heartbeat(0, false, true).should_shut_down, mended && second >= 10);
+            assert_eq!(cluster.met() == [KafkaFault::ShutdownBlocked], !mended && second == 10);
+            cluster.advance(Span::from_secs(1));
+        }
+    }
 }

@@ -1,6 +1,6 @@
 //! Tests for log directory assignment and failure (KIP-858).
 
-use trial_node::NodeId;
+use trial_node::{KafkaFault, NodeId};
 use trial_wire::messages::assign_replicas_to_dirs_request::{DirectoryData, PartitionData, TopicData};
 use trial_wire::messages::{AssignReplicasToDirsRequest, BrokerHeartbeatRequest, BrokerId};
 use trial_wire::{ErrorCode, Uuid};
@@ -111,8 +111,9 @@ fn broker_is_unfenced_without_its_failed_directory() {
 }
 
 #[test]
-fn empty_replacement_directory_cannot_lead() {
+fn empty_replacement_directory_cannot_lead_if_mended() {
     let (mut cluster, id) = cluster();
+    cluster.mend(KafkaFault::UnmountedDisk);
     cluster.fence(1);
     cluster.fence(2);
     cluster.fence(0);
@@ -124,7 +125,7 @@ fn empty_replacement_directory_cannot_lead() {
     cluster.start_broker(1);
     let topic = ConfigResource::Topic(topic_name("a"));
     cluster.alter_config(&topic, 0, "unclean.leader.election.enable", Some("true"));
-    cluster.drain_due();
+    cluster.advance_with_heartbeats(300, &[0, 1]);
     assert_eq!(state(&cluster, id), (1, nodes(&[1])));
     assert_eq!(assign(&mut cluster, id, Z), 0);
     assert_eq!(cluster.partition(id, 0).directory(NodeId(0)), Uuid::from_u128(Z));
@@ -134,6 +135,7 @@ fn empty_replacement_directory_cannot_lead() {
 fn clean_shutdown_does_not_make_a_lost_replica_eligible() {
     for others_are_eligible in [true, false] {
         let mut cluster = TestCluster::with_features(3, &[], &[("eligible.leader.replicas.version", 1)]);
+        cluster.mend(KafkaFault::EmptyReplicaElected);
         let min_isr = if others_are_eligible { "2" } else { "1" };
         let id = cluster.create_assigned("a", &[&[0, 1, 2]], &[("min.insync.replicas", min_isr)]);
         for broker in [2, 1, 0] {
@@ -193,4 +195,23 @@ fn an_assignment_is_checked() {
     let stale = AssignReplicasToDirsRequest::default().with_broker_id(BrokerId(0)).with_broker_epoch(3);
     let result = cluster.controller.assign_replicas_to_dirs(&stale);
     assert_eq!(result.response.error_code, ErrorCode::StaleBrokerEpoch.code());
+}
+
+#[test]
+fn an_emptied_last_leader_beats_a_crashed_replica_unless_mended() {
+    for mended in [false, true] {
+        let mut cluster = TestCluster::with_features(2, &[], &[]);
+        if mended {
+            cluster.mend(KafkaFault::EmptyReplicaElected);
+        }
+        let id = cluster.create_assigned("a", &[&[0, 1]], &[("min.insync.replicas", "2")]);
+        cluster.fence(1);
+        cluster.fence(0);
+        start(&mut cluster, &[Z]);
+        assert_eq!((assign(&mut cluster, id, Z), cluster.met()), (0, vec![]));
+        cluster.register(1, 900);
+        assert_eq!(cluster.met() == [KafkaFault::EmptyReplicaElected], !mended);
+        cluster.heartbeat(1, false, false);
+        assert_eq!(state(&cluster, id).0, i32::from(mended));
+    }
 }

@@ -1,6 +1,6 @@
 //! Tests for eligible leader replicas (KIP-966).
 
-use trial_node::NodeId;
+use trial_node::{KafkaFault, NodeId};
 use trial_wire::Uuid;
 use trial_wire::messages::UpdateFeaturesRequest;
 use trial_wire::messages::update_features_request::FeatureUpdateKey;
@@ -116,4 +116,30 @@ fn enabling_elr_makes_min_isr_cluster_wide() {
     assert_eq!(cluster.image.config(&broker), None);
     let default = cluster.image.config(&ConfigResource::BrokerDefault).unwrap();
     assert_eq!(default.values().map(|value| value.as_str()).collect::<Vec<_>>(), ["2"]);
+}
+
+#[test]
+fn mended_a_leaderless_partition_keeps_its_candidates_until_one_leads() {
+    let (mut cluster, id) = cluster();
+    cluster.mend(KafkaFault::ElrCleared);
+    for broker in [2, 1, 0] {
+        cluster.fence(broker);
+    }
+    cluster.alter_config(&ConfigResource::Topic(topic_name("a")), 0, "min.insync.replicas", Some("1"));
+    assert_eq!((lists(&cluster, id), cluster.met()), (listed(&[], &[0, 1], &[0]), vec![]));
+    cluster.heartbeat(1, false, false);
+    assert_eq!(lists(&cluster, id), listed(&[1], &[], &[]));
+}
+
+#[test]
+fn a_leader_that_shrinks_its_isr_under_an_outdated_minimum_is_reported() {
+    for informed in [false, true] {
+        let (mut cluster, id) = cluster();
+        cluster.alter_config(&ConfigResource::Topic(topic_name("a")), 0, "min.insync.replicas", Some("3"));
+        if informed {
+            cluster.heartbeat(0, false, false);
+        }
+        assert_eq!(cluster.alter_isr(0, id, &[0, 1]), 0);
+        assert_eq!(cluster.met() == [KafkaFault::MinIsrRaised], !informed);
+    }
 }

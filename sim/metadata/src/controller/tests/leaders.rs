@@ -117,10 +117,12 @@ fn an_unclean_election_needs_permission() {
     let kinds: Vec<_> = cluster.last.1.iter().map(trial_node::TraceEvent::kind).collect();
     assert!(kinds.contains(&"unclean-leader-elected"), "{kinds:?}");
 
-    // Enabling unclean elections triggers one immediately.
+    // Enabling unclean elections takes effect at the next check.
     let resource = ConfigResource::Topic(topic_name("strict"));
     cluster.alter_config(&resource, SET, "unclean.leader.election.enable", Some("true"));
-    cluster.drain_due();
+    cluster.advance_with_heartbeats(299, &[1]);
+    assert_eq!(cluster.state(strict).0, -1);
+    cluster.advance_with_heartbeats(1, &[1]);
     assert_eq!(cluster.state(strict), (1, 2, nodes(&[1])));
 
     // The leader says that it has recovered.
@@ -139,7 +141,7 @@ fn a_cluster_wide_default_allows_unclean_elections_too() {
     cluster.fence(0);
     assert_eq!(cluster.state(topic_id), (-1, 1, nodes(&[0])));
     cluster.alter_config(&ConfigResource::BrokerDefault, SET, "unclean.leader.election.enable", Some("true"));
-    cluster.drain_due();
+    cluster.advance_with_heartbeats(300, &[1]);
     assert_eq!(cluster.state(topic_id), (1, 2, nodes(&[1])));
 }
 
@@ -197,4 +199,28 @@ fn due_work_runs_only_once() {
     cluster.advance(Span::from_millis(400));
     assert!(cluster.controller.poll_timeout().unwrap() > cluster.now);
     assert_eq!(cluster.image.broker(NodeId(0)).map(|broker| broker.fenced), Some(false));
+}
+
+#[test]
+fn failed_elections_carry_kafkas_messages() {
+    let mut cluster = TestCluster::of(2, &[]);
+    cluster.create_assigned("a", &[&[0, 1], &[1, 0]], &[]);
+    cluster.fence(1);
+    let named = |name, partitions| {
+        TopicPartitions::default().with_topic(topic_name(name)).with_partitions(partitions)
+    };
+    let request = ElectLeadersRequest::default()
+        .with_topic_partitions(Some(vec![named("a", vec![0, 1, 2]), named("b", vec![0])]));
+    let response = cluster.controller.elect_leaders(&request).response;
+    let results = response.replica_election_results.iter().flat_map(|topic| &topic.partition_result);
+    let messages: Vec<_> = results.filter_map(|result| result.error_message.as_deref()).collect();
+    assert_eq!(
+        messages,
+        [
+            "Leader election not needed for topic partition.",
+            "The preferred leader was not available.",
+            "No such partition as a-2",
+            "No such topic as b"
+        ]
+    );
 }

@@ -275,7 +275,7 @@ fn check_partition(
     assert!(now.elr.iter().all(|id| now.replicas.contains(id) && !now.isr.contains(id)), "{now:?}");
     assert!(now.adding_replicas.iter().all(|id| now.replicas.contains(id)), "{now:?}");
     assert!(now.removing_replicas.iter().all(|id| now.replicas.contains(id)), "{now:?}");
-    assert!(now.adding_replicas.iter().all(|id| !now.removing_replicas.contains(id)), "{now:?}");
+    assert!(now.adding_replicas.len() < now.replicas.len(), "a cancellation leaves none: {now:?}");
     assert_eq!(now.directories.len(), now.replicas.len());
     assert!(now.isr.iter().all(|id| now.replicas.contains(id)), "{now:?}");
     if now.leader != NodeId::NONE {

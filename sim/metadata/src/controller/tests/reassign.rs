@@ -1,6 +1,6 @@
 //! Tests each intermediate state of a partition reassignment.
 
-use trial_node::{NodeId, TopicPartition, TraceEvent};
+use trial_node::{KafkaFault, NodeId, TopicPartition, TraceEvent};
 use trial_wire::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use trial_wire::messages::list_partition_reassignments_request::ListPartitionReassignmentsTopics;
 use trial_wire::messages::{AlterPartitionReassignmentsRequest, BrokerId, ListPartitionReassignmentsRequest};
@@ -131,6 +131,7 @@ fn cancelling_restores_the_original_replicas() {
 #[test]
 fn a_newer_reassignment_replaces_the_older() {
     let mut cluster = TestCluster::of(6, &[]);
+    cluster.mend(KafkaFault::CancelledMove);
     let id = cluster.create_assigned("a", &[&[0, 1, 2]], &[]);
     reassign(&mut cluster, Some(&[0, 1, 3]));
     assert_eq!(assignment(&cluster, id), assigned(&[0, 1, 3, 2], &[3], &[2]));

@@ -252,3 +252,25 @@ fn partitions_are_added_at_the_end() {
     assert_eq!(cluster.last.0.len(), 2);
     assert_eq!(cluster.partition(topic_id, 3).replicas.len(), 2);
 }
+
+#[test]
+fn too_many_partitions_refuse_the_whole_request() {
+    let mut cluster = TestCluster::of(1, &[]);
+    let topic = |name, count| {
+        CreatableTopic::default()
+            .with_name(topic_name(name))
+            .with_num_partitions(count)
+            .with_replication_factor(1)
+    };
+    for (count, message) in [
+        (10_000, "Excessively large number of partitions per request."),
+        (9_999, "Unable to perform excessively large batch operation."),
+    ] {
+        let request = CreateTopicsRequest::default().with_topics(vec![topic("a", -1), topic("b", count)]);
+        let result = cluster.controller.create_topics(&request, &mut cluster.rng);
+        let errors: Vec<_> =
+            result.response.topics.iter().map(|it| (it.error_code, it.error_message.as_deref())).collect();
+        assert_eq!(errors, [(code(ErrorCode::PolicyViolation), Some(message)); 2]);
+        assert_eq!(result.records, []);
+    }
+}

@@ -1,0 +1,89 @@
+//! Cross-checks the broker's wall clock, which Kafka trusts blindly.
+//!
+//! There are two witnesses: the broker's own clock at startup, and the controller's when the broker caught up.
+//! The monotonic clock carries both forward. A broker that starts with a wrong clock and is the controller
+//! itself has no way to tell.
+
+use trial_node::{KafkaFault, Now, Time};
+use trial_storage::TimestampType;
+
+use super::partition::Partition;
+use super::{PendingWork, ReplicaManager};
+
+/// Clocks that differ by no more than this agree.
+const TOLERANCE_MS: i64 = 1_000;
+
+/// The wall-clock time of the broker's start according to each witness, in ms since the Unix epoch.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct ClockWitnesses {
+    started: Time,
+    own: i64,
+    controller: i64,
+}
+
+impl ClockWitnesses {
+    pub fn new(now: Now) -> ClockWitnesses {
+        ClockWitnesses { started: now.mono, own: now.wall_ms, controller: now.wall_ms }
+    }
+
+    /// The wall-clock time by which a replica's records expire.
+    pub fn expiry_time(&self, now: Now, partition: &Partition, after: &mut PendingWork) -> i64 {
+        let earliest = self.own.min(self.controller).saturating_add(self.uptime_ms(now.mono));
+        let ahead_ms = now.wall_ms.saturating_sub(earliest);
+        let log = &partition.log;
+        if ahead_ms <= TOLERANCE_MS || log.retention_start(earliest) == log.retention_start(now.wall_ms) {
+            return now.wall_ms;
+        }
+        if !log.config().behavior.has(KafkaFault::ClockAhead) {
+            return earliest;
+        }
+        after.met(KafkaFault::ClockAhead, partition, || {
+            format!("records expired early on a broker whose clock is {} s ahead", ahead_ms / 1_000)
+        });
+        now.wall_ms
+    }
+
+    /// The wall-clock time for appending a client's batch whose newest record has `timestamp`.
+    #[inline]
+    pub fn append_time(
+        &self,
+        now: Now,
+        partition: &Partition,
+        after: &mut PendingWork,
+        timestamp: i64,
+    ) -> i64 {
+        let config = partition.log.config();
+        let required = timestamp.saturating_sub(config.message_timestamp_after_max_ms);
+        if required <= now.wall_ms || config.message_timestamp_type != TimestampType::CreateTime {
+            return now.wall_ms;
+        }
+        let latest = self.own.max(self.controller).saturating_add(self.uptime_ms(now.mono));
+        let behind_ms = latest.saturating_sub(now.wall_ms);
+        if behind_ms <= TOLERANCE_MS || latest < required || !partition.is_leader() {
+            return now.wall_ms;
+        }
+        if !config.behavior.has(KafkaFault::ClockBehind) {
+            return latest;
+        }
+        after.met(KafkaFault::ClockBehind, partition, || {
+            format!(
+                "leader {} rejects current records, because its clock is {} s behind",
+                partition.leader,
+                behind_ms / 1_000
+            )
+        });
+        now.wall_ms
+    }
+
+    fn uptime_ms(&self, now: Time) -> i64 {
+        i64::try_from(now.since(self.started).as_millis()).unwrap_or(i64::MAX)
+    }
+}
+
+impl ReplicaManager {
+    /// Takes note of a reading of the controller's wall clock from some time between the broker's start and `now`.
+    pub fn compare_clock(&mut self, now: Time, timestamp: i64) {
+        let clock = &mut self.clock;
+        clock.controller = clock.own.clamp(timestamp.saturating_sub(clock.uptime_ms(now)), timestamp);
+    }
+}
