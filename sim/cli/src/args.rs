@@ -148,15 +148,30 @@ Exit codes: 0 no problems, 1 a file is corrupt, 2 a file is unreadable or not a 
 pub struct Dump {
     /// Segments (.log), metadata snapshots (.checkpoint), indexes (.index, .timeindex, .txnindex), producer
     /// snapshots (.snapshot) or leader-epoch-checkpoint.
-    #[arg(required = true, value_name = "FILE")]
+    #[arg(required_unless_present = "listed", value_name = "FILE")]
     pub files: Vec<String>,
+    /// Files separated by commas, as for kafka-dump-log.
+    #[arg(long = "files", value_name = "FILES", value_delimiter = ',')]
+    pub listed: Vec<String>,
+    /// Print the records of `__consumer_offsets` as JSON.
+    #[arg(long, group = "decoder")]
+    pub offsets_decoder: bool,
+    /// Print the records of `__transaction_state` as JSON.
+    #[arg(long, group = "decoder")]
+    pub transaction_log_decoder: bool,
+    /// Print the records of `__cluster_metadata` as JSON.
+    #[arg(long, group = "decoder")]
+    pub cluster_metadata_decoder: bool,
+    /// Print the records of `__share_group_state` as JSON.
+    #[arg(long, group = "decoder")]
+    pub share_group_state_decoder: bool,
     /// Print every record with its key and value as text.
     #[arg(long)]
     pub print_data_log: bool,
     /// Print every record without its key and value.
     #[arg(long)]
     pub deep_iteration: bool,
-    /// With --print-data-log: print only each record's key and value.
+    /// With --print-data-log or a decoder: print only each record's key and value.
     #[arg(long)]
     pub skip_record_metadata: bool,
     /// Verify indexes and print only the problems.

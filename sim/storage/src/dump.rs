@@ -3,8 +3,12 @@
 //! Pass files to a [`Dump`] one at a time. Like Kafka's tool, it collects the problems it finds so that they
 //! can be reported separately at the end.
 
+mod decoder;
 mod index;
+mod json;
 mod log;
+mod schema;
+mod schemas;
 #[cfg(test)]
 mod tests;
 mod text;
@@ -14,6 +18,7 @@ use std::io::{self, Write};
 
 use bytes::Bytes;
 
+pub use decoder::Decoder;
 pub use text::Optional;
 
 /// Options that control the level of detail.
@@ -21,6 +26,8 @@ pub use text::Optional;
 pub struct DumpOptions {
     /// Print every record with its key and value (`--print-data-log`).
     pub print_data: bool,
+    /// With `print_data`, the format of keys and values.
+    pub decoder: Decoder,
     /// Print every record without its key and value (`--deep-iteration`).
     pub deep: bool,
     /// With `print_data`, print only keys and values (`--skip-record-metadata`).

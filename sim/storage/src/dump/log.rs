@@ -133,8 +133,10 @@ fn record_line(
 ) -> Result<(), DumpError> {
     let size = |bytes: Option<&[u8]>| bytes.map_or(-1, |bytes| bytes.len() as i64);
     let shown = options.print_data && !header.is_control();
+    let [key, payload] =
+        if shown { options.decoder.decode(record.offset, record.key, record.value) } else { [None, None] };
     // Match Kafka's tool: with metadata skipped, a record without a key has no leading `|`.
-    if !options.skip_record_metadata || (shown && record.key.is_some()) {
+    if !options.skip_record_metadata || key.is_some() {
         write!(out, "|")?;
     }
     if !options.skip_record_metadata {
@@ -158,13 +160,11 @@ fn record_line(
             }
         }
     }
-    if shown {
-        if let Some(key) = record.key {
-            write!(out, " key: {}", String::from_utf8_lossy(key))?;
-        }
-        if let Some(value) = record.value {
-            write!(out, " payload: {}", String::from_utf8_lossy(value))?;
-        }
+    if let Some(key) = key {
+        write!(out, " key: {key}")?;
+    }
+    if let Some(payload) = payload {
+        write!(out, " payload: {payload}")?;
     }
     writeln!(out)?;
     Ok(())

@@ -3,6 +3,8 @@
 use std::fmt;
 
 use trial_wire::ControlRecord;
+use trial_wire::messages::LeaderChangeMessage;
+use trial_wire::messages::leader_change_message::Voter;
 
 use crate::uuid_text;
 
@@ -28,7 +30,7 @@ pub(super) fn control(record: &ControlRecord) -> String {
         ControlRecord::Commit(end) => {
             format!("endTxnMarker: COMMIT coordinatorEpoch: {}", end.coordinator_epoch)
         }
-        ControlRecord::LeaderChange(_) => "controlType: LEADER_CHANGE(2)".to_owned(),
+        ControlRecord::LeaderChange(change) => leader_change(change),
         ControlRecord::SnapshotHeader(header) => format!(
             "SnapshotHeader {{\"version\":{},\"lastContainedLogTimestamp\":{}}}",
             header.version, header.last_contained_log_timestamp
@@ -64,5 +66,36 @@ pub(super) fn control(record: &ControlRecord) -> String {
             let all: Vec<String> = voters.voters.iter().map(voter).collect();
             format!("KRaftVoters {{\"version\":{},\"voters\":[{}]}}", voters.version, all.join(","))
         }
+    }
+}
+
+fn leader_change(change: &LeaderChangeMessage) -> String {
+    let voter = |voter: &Voter| match (change.version, uuid_text::encode(voter.voter_directory_id)) {
+        (0, _) => format!(r#"{{"voterId":{}}}"#, voter.voter_id),
+        (_, directory) => format!(r#"{{"voterId":{},"voterDirectoryId":"{directory}"}}"#, voter.voter_id),
+    };
+    let list = |voters: &[Voter]| voters.iter().map(voter).collect::<Vec<_>>().join(",");
+    format!(
+        r#"LeaderChange: {{"version":{},"leaderId":{},"voters":[{}],"grantingVoters":[{}]}}"#,
+        change.version,
+        change.leader_id.0,
+        list(&change.voters),
+        list(&change.granting_voters)
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_leader_change_names_its_voters() {
+        let change = LeaderChangeMessage::default()
+            .with_leader_id(2.into())
+            .with_voters(vec![Voter::default().with_voter_id(3)]);
+        assert_eq!(
+            control(&ControlRecord::LeaderChange(change)),
+            r#"LeaderChange: {"version":0,"leaderId":2,"voters":[{"voterId":3}],"grantingVoters":[]}"#
+        );
     }
 }
