@@ -6,7 +6,7 @@ use trial_checkers::PROPERTIES;
 use trial_client::{Corpus, InvalidField, Rate, Workload, errors};
 use trial_faults::{DiskPart, Fault, FaultPlan, Leadership, Repeats, Target};
 use trial_metadata::BootstrapFeatures;
-use trial_metadata::config::{ConfigDef, ConfigError, StaticConfig, TOPIC_CONFIGS, broker_configs};
+use trial_metadata::config::{ConfigError, ConfigScope, StaticConfig};
 use trial_node::config::{Value, properties};
 use trial_node::{Span, TopicPartition, TraceEvent, nearest};
 
@@ -95,7 +95,7 @@ impl Scenario {
             return complain(0, "nodes", format!("nodes = {}: must be from 1 to 99", self.cluster.nodes));
         }
         for (key, value) in properties(&self.cluster.config) {
-            if let Some(what) = wrong_config(broker_configs(), &key, &value) {
+            if let Some(what) = wrong_config(ConfigScope::Broker, &key, &value) {
                 return complain(0, &key, format!("cluster.config: {what}"));
             }
         }
@@ -188,7 +188,7 @@ impl Scenario {
                 return complain(&needle, format!("topic {:?}: {what}", topic.name));
             }
             for (key, value) in properties(&topic.config) {
-                if let Some(what) = wrong_config(TOPIC_CONFIGS, &key, &value) {
+                if let Some(what) = wrong_config(ConfigScope::Topic, &key, &value) {
                     return complain(&key, format!("topic {:?}: config: {what}", topic.name));
                 }
             }
@@ -517,9 +517,9 @@ pub(crate) fn unknown_topic<'a, I: Iterator<Item = &'a str>>(
 }
 
 /// Returns an error message for an invalid broker or topic config. Kafka configs that Trial does not
-/// implement are rejected too.
-pub(crate) fn wrong_config(table: &'static [ConfigDef], name: &str, value: &str) -> Option<String> {
-    let error = ConfigDef::find(table, name).and_then(|def| def.validate(value)).err()?;
+/// implement are rejected too, unless they cannot matter.
+pub(crate) fn wrong_config(scope: ConfigScope, name: &str, value: &str) -> Option<String> {
+    let error = scope.check(name, value).err()?;
     let ConfigError::Unknown { nearest, .. } = error else { return Some(error.to_string()) };
     let near = nearest.map_or(String::new(), |near| format!("; did you mean {near}?"));
     Some(format!("{name} is not a supported config (see `trial list --configs`){near}"))
@@ -731,9 +731,9 @@ users = { alice = "secret" }"#;
         );
         refused(
             "\"min.insync.replicas\" = 2",
-            "\"num.io.threads\" = 16",
+            "\"log.cleaner.enable\" = false",
             expect![[
-                "s.toml:7: cluster.config: num.io.threads is not a supported config (see `trial list --configs`)"
+                "s.toml:7: cluster.config: Trial does not implement log.cleaner.enable, and ignoring it could change the result; remove it"
             ]],
         );
         refused(

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use trial_broker::BrokerConfig;
 use trial_client::{ClientContext, Corpus, InvalidField, Rate, Workload, WorkloadConfig};
+use trial_metadata::config::{MIN_SEGMENT_BYTES, MIN_SEGMENT_BYTES_CONFIG};
 use trial_node::config::properties;
 use trial_node::{Endpoint, Time};
 use trial_wire::StrBytes;
@@ -21,6 +22,21 @@ pub const CLUSTER_ID: &str = "trial-cluster-000000001";
 /// Returns the broker host names in order. Broker `i` has node id `i + 1`.
 pub fn broker_names(scenario: &Scenario) -> Vec<String> {
     (1..=scenario.cluster.nodes).map(|i| format!("broker-{i}")).collect()
+}
+
+/// Returns the brokers' static properties. If the scenario has smaller segments than Kafka accepts, they lower
+/// the limit to the smallest.
+pub fn broker_properties(scenario: &Scenario) -> BTreeMap<String, String> {
+    let topics = scenario.topics.iter().map(|topic| &topic.get_ref().config);
+    let steps = scenario.admin.iter().map(|entry| entry.get_ref());
+    let changes = steps.flat_map(|entry| entry.topic_config.values().chain([&entry.broker_config]));
+    let configs = topics.chain(changes).chain([&scenario.cluster.config]).flatten();
+    let sizes = configs.filter(|(name, _)| name.ends_with("segment.bytes") && !name.starts_with("internal."));
+    let smallest = sizes.filter_map(|(_, size)| size.text().trim().parse::<u32>().ok()).min();
+    let lowered = smallest.filter(|size| *size < MIN_SEGMENT_BYTES);
+    let mut properties = properties(&scenario.cluster.config);
+    properties.extend(lowered.map(|size| (MIN_SEGMENT_BYTES_CONFIG.to_owned(), size.to_string())));
+    properties
 }
 
 /// Returns the hosts that faults can target: brokers, then clients.

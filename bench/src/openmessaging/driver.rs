@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use trial_metadata::config::{ConfigDef, ConfigError, FIXED_TOPIC_CONFIGS, TOPIC_CONFIGS};
-use trial_node::{OpenError, nearest};
+use trial_metadata::config::{ConfigError, ConfigScope};
+use trial_node::OpenError;
 
 use super::OpenmessagingError;
 use super::configs::{Client, Configs, is_connection, suggestion};
@@ -110,14 +110,12 @@ impl Driver {
     /// Adds a topic config.
     fn topic(&mut self, file: &Path, setting: Setting) -> Result<(), OpenmessagingError> {
         let Setting { name, value, .. } = &setting;
-        let tables = [TOPIC_CONFIGS, FIXED_TOPIC_CONFIGS];
-        let Some(def) = tables.into_iter().find_map(|table| ConfigDef::find(table, name).ok()) else {
-            let names = tables.into_iter().flatten().map(|def| def.name);
-            return Err(setting.unknown(file, nearest(name, names)));
-        };
-        match def.validate(value) {
-            Ok(()) => self.topic_config.insert(setting.name, setting.value),
-            Err(ConfigError::Fixed { .. }) => self.real_topic_config.insert(setting.name, setting.value),
+        match ConfigScope::Topic.check(name, value) {
+            Ok(_) => self.topic_config.insert(setting.name, setting.value),
+            Err(ConfigError::Unsupported { .. }) => {
+                self.real_topic_config.insert(setting.name, setting.value)
+            }
+            Err(ConfigError::Unknown { nearest, .. }) => return Err(setting.unknown(file, nearest)),
             Err(error) => return Err(setting.wrong(file, error)),
         };
         Ok(())

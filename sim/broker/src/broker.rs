@@ -101,7 +101,7 @@ impl Node for Broker {
             previous_broker_epoch,
             endpoint,
             rack: config.rack.clone(),
-            features: supported_features(),
+            features: supported_features(config.behavior),
         };
         let lifecycle_config = LifecycleConfig {
             behavior: config.behavior,

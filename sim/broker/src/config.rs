@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use trial_metadata::feature::ELIGIBLE_LEADER_REPLICAS_VERSION_FEATURE;
 use trial_metadata::{BootstrapFeatures, ConfigError, StaticConfig};
 use trial_node::{Behavior, Endpoint, NodeId, OpenError};
 use trial_security::acl::Acl;
@@ -70,6 +69,8 @@ impl BrokerConfig {
                 ConfigError::Invalid { name, .. }
                 | ConfigError::Fixed { name, .. }
                 | ConfigError::TooLarge { name, .. }
+                | ConfigError::Refused { name, .. }
+                | ConfigError::Unsupported { name }
                 | ConfigError::ReadOnly { name } => (*name).to_owned(),
             },
             what: error.to_string(),
@@ -82,8 +83,8 @@ impl BrokerConfig {
     /// [`OpenError::Config`] for the first unknown feature or out-of-range level.
     pub fn bootstrap_features(&self) -> Result<BootstrapFeatures, OpenError> {
         let chosen = self.features.iter().map(|(name, level)| (name.as_str(), *level));
-        let legacy = self.behavior.is_legacy().then_some((ELIGIBLE_LEADER_REPLICAS_VERSION_FEATURE, 0));
-        BootstrapFeatures::new(legacy.into_iter().chain(chosen))
+        BootstrapFeatures::new(chosen)
+            .map(|features| features.with_behavior(self.behavior))
             .map_err(|error| OpenError::Config { key: "feature".to_owned(), what: error.to_string() })
     }
 }

@@ -12,6 +12,11 @@ use trial_wire::TopicName;
 use crate::Broker;
 
 impl Broker {
+    /// The broker's configs, with dynamic changes applied.
+    pub fn effective_config(&self) -> &trial_metadata::BrokerConfig {
+        &self.effective
+    }
+
     /// The logs of all replicas, for observers that reopen them from a copy of the disk.
     pub fn logs(&self) -> impl Iterator<Item = &UnifiedLog> {
         self.replicas.logs()

@@ -11,7 +11,7 @@ use trial_runner::DataDir;
 use trial_scenarios::Scenario;
 use trial_server::session::{Entry, Journal, Outcome, RecordError, Recorded};
 use trial_server::{
-    BrokerListeners, CertificateLogin, Cluster, ControlCommand, Limits, Server, ServerStats, TimeScale, Tls,
+    BrokerListeners, CertificateLogin, Cluster, ControlCommand, Server, ServerStats, TimeScale, Tls,
 };
 
 use crate::args::Serve;
@@ -133,14 +133,8 @@ fn keep_in(folder: &Path, scenario: &Scenario, cluster: &mut Served) -> Result<D
 fn broker_listeners(cluster: &Served) -> BrokerListeners {
     let mut broker_listeners = BrokerListeners::open(cluster.0.bootstrap());
     let config = cluster.0.broker_config();
-    // These configs are never negative.
-    let size = |value: i32| usize::try_from(value).unwrap_or(usize::MAX);
-    broker_listeners.limits = Limits {
-        connections: size(config.max_connections),
-        connections_per_ip: size(config.max_connections_per_ip),
-        before_login: (!config.sasl_enabled_mechanisms.is_empty())
-            .then(|| size(config.sasl_server_max_receive_size)),
-    };
+    broker_listeners.before_login =
+        (!config.sasl_enabled_mechanisms.is_empty()).then_some(config.sasl_server_max_receive_size);
     if cluster.0.is_secured() {
         broker_listeners.other_ports = vec![trial_broker::BROKER_PORT, trial_broker::TLS_PORT];
         broker_listeners.certified =

@@ -8,7 +8,7 @@ use trial_node::{ConnId, Endpoint, Input, Request, Time};
 use trial_runner::{Run, RunError, RunOptions};
 use trial_scenarios::{GroupProtocol, Scenario, Variant};
 use trial_server::session::Checkpoint;
-use trial_server::{Cluster, ControlCommand, FaultId};
+use trial_server::{Cluster, ControlCommand, FaultId, Limits, ListenerState};
 use trial_wire::message::MessageError;
 
 /// Numbers the behaviors that sessions have been recorded with; see [`trial_node::Behavior::legacy`].
@@ -85,6 +85,19 @@ impl Cluster for Served {
 
     fn run_until(&mut self, until: Time) -> Result<(), RunError> {
         self.0.run_until(until)
+    }
+
+    fn listener(&self, broker: &Endpoint) -> ListenerState {
+        if !self.0.is_reachable(broker) {
+            return ListenerState::Silent;
+        }
+        self.0.effective_config(broker).map_or(ListenerState::Refusing, |config| {
+            ListenerState::Accepting(Limits {
+                connections: config.max_connections,
+                connections_per_ip: config.max_connections_per_ip,
+                overrides: config.max_connections_per_ip_overrides.clone(),
+            })
+        })
     }
 
     fn connect(&mut self, to: &Endpoint) -> Option<ConnId> {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use trial_node::nearest;
+use trial_node::{Behavior, nearest};
 use trial_wire::StrBytes;
 
 use crate::config::suggestion;
@@ -23,8 +23,17 @@ pub struct FeatureDef {
 
 /// Controls the record types and versions allowed in the metadata log.
 pub const METADATA_VERSION_FEATURE: &str = "metadata.version";
-/// The level of `metadata.version` that new clusters start at: 4.0-IV3.
-pub const METADATA_VERSION: i16 = 25;
+/// The level of `metadata.version` that new clusters start at: 4.1-IV1.
+pub const METADATA_VERSION: i16 = 27;
+/// The last level that changed the metadata records: 4.0-IV1. No cluster can be downgraded past it, and none of
+/// Trial's starts below it.
+pub const OLDEST_METADATA_VERSION: i16 = 23;
+/// The only level of `metadata.version` in old sessions.
+const LEGACY_METADATA_VERSION: i16 = 25;
+/// Controls the quorum's protocol. A quorum with fixed voters starts at level 0 (KIP-853).
+pub const KRAFT_VERSION_FEATURE: &str = "kraft.version";
+const SHARE_VERSION_FEATURE: &str = "share.version";
+const STREAMS_VERSION_FEATURE: &str = "streams.version";
 /// Controls the available group protocols. Level 1 enables KIP-848.
 pub const GROUP_VERSION_FEATURE: &str = "group.version";
 /// Controls the transaction protocol. Level 1 uses flexible log records. Level 2 bumps the epoch with every
@@ -38,19 +47,30 @@ pub const ELIGIBLE_LEADER_REPLICAS_VERSION_FEATURE: &str = "eligible.leader.repl
 pub static FEATURES: &[FeatureDef] = &[
     FeatureDef { name: ELIGIBLE_LEADER_REPLICAS_VERSION_FEATURE, min: 0, max: 1, default: 1 },
     FeatureDef { name: GROUP_VERSION_FEATURE, min: 0, max: 1, default: 1 },
-    FeatureDef {
-        name: METADATA_VERSION_FEATURE,
-        min: METADATA_VERSION,
-        max: METADATA_VERSION,
-        default: METADATA_VERSION,
-    },
+    FeatureDef { name: KRAFT_VERSION_FEATURE, min: 0, max: 1, default: 0 },
+    FeatureDef { name: METADATA_VERSION_FEATURE, min: 7, max: METADATA_VERSION, default: METADATA_VERSION },
+    FeatureDef { name: SHARE_VERSION_FEATURE, min: 0, max: 1, default: 0 },
+    FeatureDef { name: STREAMS_VERSION_FEATURE, min: 0, max: 0, default: 0 },
     FeatureDef { name: TRANSACTION_VERSION_FEATURE, min: 0, max: 2, default: 2 },
 ];
+
+/// Returns [`FEATURES`], or what they were when an old session was recorded.
+pub fn features(behavior: Behavior) -> impl Iterator<Item = FeatureDef> {
+    let level = LEGACY_METADATA_VERSION;
+    FEATURES.iter().filter_map(move |def| match def.name {
+        _ if !behavior.is_legacy() => Some(*def),
+        KRAFT_VERSION_FEATURE | SHARE_VERSION_FEATURE | STREAMS_VERSION_FEATURE => None,
+        METADATA_VERSION_FEATURE => Some(FeatureDef { min: level, max: level, default: level, ..*def }),
+        ELIGIBLE_LEADER_REPLICAS_VERSION_FEATURE => Some(FeatureDef { default: 0, ..*def }),
+        _ => Some(*def),
+    })
+}
 
 /// The initial feature levels of a new cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BootstrapFeatures {
     chosen: BTreeMap<&'static str, i16>,
+    behavior: Behavior,
 }
 
 /// An invalid feature name or level.
@@ -93,12 +113,19 @@ impl BootstrapFeatures {
             let def = FEATURES.iter().find(|def| def.name == name);
             let def = def.ok_or_else(|| FeatureError::Unknown { name: name.to_owned() })?;
             let FeatureDef { name, min, max, .. } = *def;
+            let min = if name == METADATA_VERSION_FEATURE { OLDEST_METADATA_VERSION } else { min };
             if !(min..=max).contains(&level) {
                 return Err(FeatureError::Level { name, level, min, max });
             }
             features.chosen.insert(name, level);
         }
         Ok(features)
+    }
+
+    /// Returns these levels with the defaults of the given behavior.
+    #[must_use]
+    pub fn with_behavior(self, behavior: Behavior) -> BootstrapFeatures {
+        BootstrapFeatures { behavior, ..self }
     }
 
     /// The level that a new cluster starts at.
@@ -108,15 +135,14 @@ impl BootstrapFeatures {
 
     /// Yields each feature above level 0 with its level, sorted by name.
     pub fn levels(&self) -> impl Iterator<Item = (&'static str, i16)> {
-        let level =
-            |def: &'static FeatureDef| (def.name, self.chosen.get(def.name).copied().unwrap_or(def.default));
-        FEATURES.iter().map(level).filter(|(_, level)| *level > 0)
+        let level = |def: FeatureDef| (def.name, self.chosen.get(def.name).copied().unwrap_or(def.default));
+        features(self.behavior).map(level).filter(|(_, level)| *level > 0)
     }
 }
 
 /// The feature ranges a broker advertises when it registers.
-pub fn supported_features() -> Vec<BrokerFeature> {
-    let supported = FEATURES.iter().map(|def| BrokerFeature {
+pub fn supported_features(behavior: Behavior) -> Vec<BrokerFeature> {
+    let supported = features(behavior).filter(|def| def.max > 0).map(|def| BrokerFeature {
         name: StrBytes::from_static_str(def.name),
         min_supported_version: def.min,
         max_supported_version: def.max,
@@ -139,22 +165,22 @@ mod tests {
             [
                 ("eligible.leader.replicas.version", 1),
                 ("group.version", 1),
-                ("metadata.version", 25),
+                ("metadata.version", 27),
                 ("transaction.version", 2)
             ]
         );
         assert_eq!(
             levels(&[("transaction.version", 1), ("group.version", 0)]).unwrap(),
-            [("eligible.leader.replicas.version", 1), ("metadata.version", 25), ("transaction.version", 1)]
+            [("eligible.leader.replicas.version", 1), ("metadata.version", 27), ("transaction.version", 1)]
         );
         assert_eq!(
             levels(&[("transaction.version", 3)]).unwrap_err().to_string(),
             "feature transaction.version does not support level 3; use a level from 0 to 2"
         );
         assert_eq!(
-            levels(&[("share.version", 1)]).unwrap_err().to_string(),
-            "unknown feature share.version; expected one of eligible.leader.replicas.version, group.version, metadata.version, \
-             transaction.version"
+            levels(&[("colour", 1)]).unwrap_err().to_string(),
+            "unknown feature colour; expected one of eligible.leader.replicas.version, group.version, kraft.version, \
+             metadata.version, share.version, streams.version, transaction.version"
         );
         let misspelt = levels(&[("transaction.versio", 1)]).unwrap_err().to_string();
         assert!(misspelt.ends_with("; did you mean transaction.version?"), "{misspelt}");

@@ -10,11 +10,12 @@ use trial_client::{
     WorkloadConfig,
 };
 use trial_node::{Endpoint, NodeId, RunMark, Time};
+use trial_scenarios::Scenario;
 use trial_scenarios::operate::{calls, new_topic};
 use trial_scenarios::plan::{
-    CLUSTER_ID, ClientNumbers, bootstrap, broker_names, client_workload, endpoints, host_names, topic_name,
+    CLUSTER_ID, ClientNumbers, bootstrap, broker_names, broker_properties, client_workload, endpoints,
+    host_names, topic_name,
 };
-use trial_scenarios::{Scenario, properties};
 use trial_wire::{StrBytes, TopicName};
 
 use crate::member::MemberConfig;
@@ -42,7 +43,7 @@ pub(crate) fn brokers(scenario: &Scenario) -> Vec<HostPlan> {
         cluster_id: StrBytes::from_static_str(CLUSTER_ID),
         voters: voters.clone(),
         rack: rack(id).map(|rack| StrBytes::from_string(rack.clone())),
-        properties: properties(&scenario.cluster.config),
+        properties: broker_properties(scenario),
         users: scenario.cluster.users.clone(),
         acls: scenario.all_acls(),
         features: features(scenario),

@@ -37,6 +37,20 @@ impl Run {
         trial_metadata::config::BrokerConfig::resolve(&given, &MetadataImage::default(), NodeId(0))
     }
 
+    /// Returns true if the broker's machine has power and a network path to the external clients.
+    pub fn is_reachable(&self, broker: &Endpoint) -> bool {
+        let hosts = self.outside.zip(self.world.find(&broker.host));
+        hosts.is_some_and(|(from, to)| self.world.is_reachable(from, to))
+    }
+
+    /// Returns a broker's current config, or `None` if its process is down.
+    pub fn effective_config(&self, broker: &Endpoint) -> Option<&trial_metadata::BrokerConfig> {
+        match self.world.node(self.world.find(&broker.host)?)? {
+            Member::Broker(broker) => Some(broker.effective_config()),
+            Member::Client(_) => None,
+        }
+    }
+
     /// The end of the warm-up, by which the cluster has formed and its topics exist.
     pub fn warm(&self) -> Time {
         Time::ZERO + self.scenario.warmup

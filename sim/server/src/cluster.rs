@@ -5,6 +5,7 @@ use trial_node::{ConnId, Endpoint, Input, Request, Time};
 use trial_wire::message::MessageError;
 
 use crate::command::ControlCommand;
+use crate::listener::ListenerState;
 use crate::session::Checkpoint;
 
 /// A cluster that runs in virtual time and accepts external clients.
@@ -23,6 +24,9 @@ pub trait Cluster {
     /// # Errors
     /// The simulation cannot continue.
     fn run_until(&mut self, until: Time) -> Result<(), Self::Error>;
+
+    /// The state of a broker's port, as external clients would find it now.
+    fn listener(&self, broker: &Endpoint) -> ListenerState;
 
     /// Opens a connection for an external client. Returns `None` if the clients' host is down.
     fn connect(&mut self, to: &Endpoint) -> Option<ConnId>;

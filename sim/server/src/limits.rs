@@ -1,128 +1,116 @@
-//! Connection and request size limits for broker listeners.
+//! Connection limits for broker listeners.
 
 use std::collections::BTreeMap;
-use std::net::IpAddr;
-use std::sync::Arc;
+use std::net::{IpAddr, Ipv4Addr};
 
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::sync::watch;
 
-/// Limits for each broker's listener.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// The limits of one broker's listener. Lowering one closes no connection.
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Limits {
     /// `max.connections`: further clients wait to be accepted until a connection closes.
     pub connections: usize,
     /// `max.connections.per.ip`: further connections are accepted and closed immediately.
     pub connections_per_ip: usize,
-    /// `sasl.server.max.receive.size`: maximum request size in bytes until authentication completes (both
-    /// steps, for SCRAM). `None` if authentication is not required.
-    pub before_login: Option<usize>,
+    /// `max.connections.per.ip.overrides`, such as `127.0.0.1:200,10.0.0.7:5`.
+    pub overrides: String,
 }
 
 impl Limits {
     /// No limits.
     pub const NONE: Limits =
-        Limits { connections: usize::MAX, connections_per_ip: usize::MAX, before_login: None };
+        Limits { connections: usize::MAX, connections_per_ip: usize::MAX, overrides: String::new() };
+
+    fn of_address(&self, address: IpAddr) -> usize {
+        let own = self.overrides.split(',').find_map(|entry| {
+            let (host, most) = entry.rsplit_once(':')?;
+            let host: IpAddr = match host.trim() {
+                "localhost" => Ipv4Addr::LOCALHOST.into(),
+                host => host.trim_matches(['[', ']']).parse().ok()?,
+            };
+            most.trim().parse().ok().filter(|_| host == address)
+        });
+        own.unwrap_or(self.connections_per_ip)
+    }
 }
 
-/// Number of tracked addresses at which those without connections are evicted.
-const ADDRESSES: usize = 1000;
+/// Counts the open connections of one listener by address.
+#[derive(Debug, Default)]
+pub(crate) struct ConnectionLimiter(watch::Sender<BTreeMap<IpAddr, usize>>);
 
 /// Counts a connection against its listener's limits until dropped.
 #[derive(Debug)]
 pub(crate) struct ConnectionPermit {
-    _per_broker: OwnedSemaphorePermit,
-    _per_ip: OwnedSemaphorePermit,
-}
-
-/// Enforces the connection limits of one listener.
-#[derive(Debug)]
-pub(crate) struct ConnectionLimiter {
-    limits: Limits,
-    per_broker: Arc<Semaphore>,
-    per_ip: BTreeMap<IpAddr, Arc<Semaphore>>,
+    counts: watch::Sender<BTreeMap<IpAddr, usize>>,
+    from: IpAddr,
 }
 
 impl ConnectionLimiter {
-    pub(crate) fn new(limits: Limits) -> ConnectionLimiter {
-        let per_broker = Arc::new(semaphore(limits.connections));
-        ConnectionLimiter { limits, per_broker, per_ip: BTreeMap::new() }
-    }
-
     /// Waits until the listener is below `max.connections`.
-    pub(crate) async fn one(&self) -> OwnedSemaphorePermit {
-        self.per_broker.clone().acquire_owned().await.expect("the semaphore is never closed")
+    pub(crate) async fn room(&self, limits: &Limits) {
+        let mut counts = self.0.subscribe();
+        let below = counts.wait_for(|counts| counts.values().sum::<usize>() < limits.connections).await;
+        drop(below.expect("the limiter holds a sender"));
     }
 
     /// Admits a connection from the given address.
     ///
     /// # Errors
     /// The address has reached `max.connections.per.ip`.
-    pub(crate) fn take(
-        &mut self,
-        per_broker: OwnedSemaphorePermit,
-        from: IpAddr,
-    ) -> Result<ConnectionPermit, String> {
-        let most = self.limits.connections_per_ip;
-        if self.per_ip.len() >= ADDRESSES {
-            // Each live permit holds a reference to its address's semaphore.
-            self.per_ip.retain(|_, places| Arc::strong_count(places) > 1);
+    pub(crate) fn take(&self, limits: &Limits, from: IpAddr) -> Result<ConnectionPermit, String> {
+        let most = limits.of_address(from);
+        if self.0.borrow().get(&from).copied().unwrap_or(0) >= most {
+            return Err(format!("{from} already has {most} connections (max.connections.per.ip)"));
         }
-        let places = self.per_ip.entry(from).or_insert_with(|| Arc::new(semaphore(most)));
-        match places.clone().try_acquire_owned() {
-            Ok(ip_permit) => Ok(ConnectionPermit { _per_broker: per_broker, _per_ip: ip_permit }),
-            Err(_) => Err(format!("{from} already has {most} connections (max.connections.per.ip)")),
-        }
+        self.0.send_modify(|counts| *counts.entry(from).or_default() += 1);
+        Ok(ConnectionPermit { counts: self.0.clone(), from })
     }
 }
 
-fn semaphore(places: usize) -> Semaphore {
-    Semaphore::new(places.min(Semaphore::MAX_PERMITS))
+impl Drop for ConnectionPermit {
+    fn drop(&mut self) {
+        self.counts.send_modify(|counts| {
+            if let Some(count @ 2..) = counts.remove(&self.from) {
+                counts.insert(self.from, count - 1);
+            }
+        });
+    }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::pin::pin;
+    use std::task::{Context, Waker};
+
     use super::*;
 
-    fn limiter(connections: usize, connections_per_ip: usize) -> ConnectionLimiter {
-        ConnectionLimiter::new(Limits { connections, connections_per_ip, ..Limits::NONE })
+    fn from(last: u8) -> IpAddr {
+        IpAddr::from([127, 0, 0, last])
     }
 
-    fn from(last: u16) -> IpAddr {
-        let [high, low] = last.to_be_bytes();
-        IpAddr::from([127, 0, high, low])
-    }
-
-    #[tokio::test]
-    async fn an_address_gets_its_share_and_no_more() {
-        let mut limiter = limiter(10, 2);
-        let first = limiter.take(limiter.one().await, from(1)).expect("it is the first");
-        let second = limiter.take(limiter.one().await, from(1));
-        let why = limiter.take(limiter.one().await, from(1)).expect_err("it is the third");
+    #[test]
+    fn an_address_gets_its_share_and_no_more() {
+        let limits = Limits { connections_per_ip: 2, overrides: "127.0.0.3:0".to_owned(), ..Limits::NONE };
+        let limiter = ConnectionLimiter::default();
+        let [first, second] = [1, 1].map(|last| limiter.take(&limits, from(last)).expect("there is room"));
+        let why = limiter.take(&limits, from(1)).expect_err("it is the third");
         assert_eq!(why, "127.0.0.1 already has 2 connections (max.connections.per.ip)");
-        assert!(limiter.take(limiter.one().await, from(2)).is_ok());
+        assert!(limiter.take(&limits, from(2)).is_ok());
+        assert!(limiter.take(&limits, from(3)).is_err());
         drop(first);
-        assert!(limiter.take(limiter.one().await, from(1)).is_ok());
+        assert!(limiter.take(&limits, from(1)).is_ok());
         drop(second);
-        assert_eq!(limiter.per_broker.available_permits(), 10);
+        assert!(limiter.0.borrow().is_empty());
     }
 
-    #[tokio::test]
-    async fn full_listener_waits_for_a_disconnect() {
-        let mut limiter = limiter(1, 5);
-        let only = limiter.take(limiter.one().await, from(1)).expect("there is room");
-        assert!(limiter.per_broker.clone().try_acquire_owned().is_err());
+    #[test]
+    fn full_listener_waits_for_a_disconnect() {
+        let (limiter, limits) = (ConnectionLimiter::default(), Limits { connections: 1, ..Limits::NONE });
+        let only = limiter.take(&limits, from(1)).expect("there is room");
+        let mut room = pin!(limiter.room(&limits));
+        let mut context = Context::from_waker(Waker::noop());
+        assert!(room.as_mut().poll(&mut context).is_pending());
         drop(only);
-        assert!(limiter.take(limiter.one().await, from(1)).is_ok());
-    }
-
-    #[tokio::test]
-    async fn addresses_without_connections_are_forgotten() {
-        let mut limiter = limiter(usize::MAX, usize::MAX);
-        let stays = limiter.take(limiter.one().await, from(0)).expect("there is room");
-        for last in 1..=2000 {
-            assert!(limiter.take(limiter.one().await, from(last)).is_ok());
-        }
-        assert!(limiter.per_ip.len() <= ADDRESSES);
-        assert!(limiter.per_ip.contains_key(&from(0)), "it has {stays:?}");
+        assert!(room.poll(&mut context).is_ready());
     }
 }

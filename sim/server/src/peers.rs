@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use bytes::{Bytes, BytesMut};
+use tokio::sync::watch;
 use trial_node::{ConnId, Endpoint, Input, Request};
 use trial_wire::frame::encode_request_frame;
 
 use crate::cluster::Cluster;
-use crate::limits::Limits;
+use crate::listener::ListenerState;
 use crate::socket::{Event, PeerId, Queued, SocketHandle};
 use crate::stats::ServerStats;
 use trial_net::edge::is_answered;
@@ -37,8 +38,9 @@ pub struct BrokerListeners {
     pub other_ports: Vec<u16>,
     /// Login for clients with a TLS certificate, if the cluster identifies clients.
     pub certified: Option<CertificateLogin>,
-    /// Limits for each broker's listener.
-    pub limits: Limits,
+    /// `sasl.server.max.receive.size`: maximum request size in bytes until authentication completes (both
+    /// steps, for SCRAM). `None` if authentication is not required.
+    pub before_login: Option<usize>,
 }
 
 /// Passes the subject of a client's TLS certificate to the broker.
@@ -51,9 +53,9 @@ pub struct CertificateLogin {
 }
 
 impl BrokerListeners {
-    /// Uses one listener per broker, with no limits and no certificate login.
+    /// Uses one listener per broker, with no login.
     pub fn open(brokers: Vec<Endpoint>) -> BrokerListeners {
-        BrokerListeners { brokers, other_ports: Vec::new(), certified: None, limits: Limits::NONE }
+        BrokerListeners { brokers, other_ports: Vec::new(), certified: None, before_login: None }
     }
 }
 
@@ -66,6 +68,8 @@ pub(crate) struct Peers {
     silent: Vec<PeerId>,
     /// Queue permits of the requests submitted since the cluster last ran.
     queued: Vec<Queued>,
+    /// The state of each broker's port, for the task that owns it.
+    pub(crate) ports: Vec<watch::Sender<ListenerState>>,
     pub(crate) tally: ServerStats,
 }
 
@@ -113,10 +117,25 @@ impl Peers {
             }
             // The HTTP client may have disconnected.
             Event::GetState { answer } => drop(answer.send(cluster.state())),
-            Event::ControlCommand { order, answer } => drop(answer.send(cluster.execute(&order))),
+            Event::ControlCommand { order, answer } => {
+                let done = cluster.execute(&order);
+                // The caller may probe a port as soon as it has the answer.
+                self.update_ports(broker_listeners, cluster);
+                drop(answer.send(done));
+            }
             Event::Stop => return false,
         }
         true
+    }
+
+    /// Tells the listeners whose broker has changed.
+    pub(crate) fn update_ports(&self, broker_listeners: &BrokerListeners, cluster: &impl Cluster) {
+        for (port, broker) in self.ports.iter().zip(&broker_listeners.brokers) {
+            let state = cluster.listener(broker);
+            if *port.borrow() != state {
+                port.send_replace(state);
+            }
+        }
     }
 
     /// Logs in on the client's behalf.

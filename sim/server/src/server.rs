@@ -10,15 +10,16 @@ use std::time::Duration;
 use tokio::net::TcpListener;
 use tokio::runtime::{Builder, Runtime};
 use tokio::signal::unix::{SignalKind, signal};
-use tokio::task::JoinHandle;
+use tokio::sync::watch;
 
 use crate::advertised::Advertised;
 use crate::clock::{Clock, TimeScale};
 use crate::cluster::Cluster;
 use crate::control;
 use crate::limits::ConnectionLimiter;
+use crate::listener::{Listener, ListenerState};
 use crate::peers::{BrokerListeners, Peers};
-use crate::socket::{Event, ListenerOptions, PeerId, notify, queue, serve_socket};
+use crate::socket::{Event, ListenerOptions, queue};
 use crate::stats::ServerStats;
 use crate::tls::Tls;
 
@@ -171,10 +172,10 @@ impl Server {
     /// # Errors
     /// The simulation cannot continue.
     pub fn run<C: Cluster>(&mut self, cluster: &mut C, scale: TimeScale) -> Result<ServerStats, C::Error> {
-        let accepting = self.accept();
         let mut peers = Peers::default();
+        peers.ports = self.accept(cluster);
         let end = self.serve(cluster, scale, &mut peers);
-        accepting.iter().for_each(JoinHandle::abort);
+        peers.ports.clear();
         // Drop the receiver so that remaining senders fail immediately.
         self.events = mpsc::channel().1;
         end?;
@@ -191,6 +192,7 @@ impl Server {
         let mut clock = Clock::new(cluster.now(), scale);
         loop {
             cluster.run_until(clock.target(cluster.now(), cluster.next_event()))?;
+            peers.update_ports(&self.broker_listeners, cluster);
             peers.deliver(cluster);
             let wait = cluster.next_event().map_or(SLEEP_MAX, |at| clock.wait(at));
             let Some(event) = self.next(wait) else { continue };
@@ -217,32 +219,26 @@ impl Server {
         }
     }
 
-    /// Spawns an accept loop for each listener.
-    fn accept(&mut self) -> Vec<JoinHandle<()>> {
+    /// Spawns a task for each listener. It ends when the sender of its state is dropped.
+    fn accept(&mut self, cluster: &impl Cluster) -> Vec<watch::Sender<ListenerState>> {
         let advertised = Arc::new(Advertised::new(&self.broker_listeners, &self.addresses));
-        let limits = self.broker_listeners.limits;
-        let before_login = limits.before_login;
+        let before_login = self.broker_listeners.before_login;
         let options = ListenerOptions { advertised, tls: self.tls.clone(), queue: queue(), before_login };
         let last_peer = Arc::new(AtomicU64::new(0));
         let listeners = self.listeners.drain(..).enumerate();
-        let accepting = listeners.map(|(broker, listener)| {
-            let (events, options, last_peer) = (self.to_owner.clone(), options.clone(), last_peer.clone());
-            self.runtime.spawn(async move {
-                let mut limiter = ConnectionLimiter::new(limits);
-                loop {
-                    let permit = limiter.one().await;
-                    match listener.accept().await {
-                        Ok((stream, from)) => match limiter.take(permit, from.ip()) {
-                            Ok(permit) => {
-                                let peer = PeerId(last_peer.fetch_add(1, Ordering::Relaxed));
-                                serve_socket(stream, (peer, broker, permit), options.clone(), events.clone());
-                            }
-                            Err(why) => notify(&events, Event::Refused { why }),
-                        },
-                        Err(_) => tokio::time::sleep(ACCEPT_BACKOFF).await,
-                    }
-                }
-            })
+        let accepting = listeners.map(|(broker, socket)| {
+            let listener = Listener {
+                broker,
+                address: self.addresses[broker],
+                socket: Some(socket),
+                limiter: ConnectionLimiter::default(),
+                options: options.clone(),
+                last_peer: last_peer.clone(),
+                events: self.to_owner.clone(),
+            };
+            let (port, states) = watch::channel(cluster.listener(&self.broker_listeners.brokers[broker]));
+            self.runtime.spawn(listener.run(states));
+            port
         });
         accepting.collect()
     }

@@ -151,7 +151,7 @@ pub(crate) struct ListenerOptions {
     pub(crate) tls: Option<Tls>,
     /// Memory budget for requests queued for the cluster.
     pub(crate) queue: Arc<Semaphore>,
-    /// [`Limits::before_login`](crate::Limits::before_login).
+    /// [`BrokerListeners::before_login`](crate::BrokerListeners::before_login).
     pub(crate) before_login: Option<usize>,
 }
 
@@ -408,11 +408,11 @@ mod tests {
     }
 
     /// Opens a connection and returns the client's end.
-    async fn opened(before_login: Option<usize>, events: mpsc::Sender<Event>) -> tokio::io::DuplexStream {
+    fn opened(before_login: Option<usize>, events: mpsc::Sender<Event>) -> tokio::io::DuplexStream {
         let (client, socket) = tokio::io::duplex(1 << 10);
         let options = ListenerOptions { advertised: Arc::default(), tls: None, queue: queue(), before_login };
-        let mut limiter = ConnectionLimiter::new(Limits::NONE);
-        let permit = limiter.take(limiter.one().await, [127, 0, 0, 1].into()).expect("there is room");
+        let permit =
+            ConnectionLimiter::default().take(&Limits::NONE, [127, 0, 0, 1].into()).expect("there is room");
         open(tokio::io::split(socket), (PeerId(1), 0, None), permit, options, events);
         client
     }
@@ -525,7 +525,7 @@ mod tests {
             link.respond(Response { correlation_id, api_version, body }, COST_MIN);
         };
         runtime.block_on(async {
-            let mut client = opened(None, events).await;
+            let mut client = opened(None, events);
             let Ok(Event::Opened { link, .. }) = taken.try_recv() else { panic!("it is opened first") };
             respond(&link, 1, 12);
             respond(&link, 2, 99);
@@ -569,7 +569,7 @@ mod tests {
         let sent = |mechanisms: &[&'static str], steps: &[i16]| {
             let (events, taken) = mpsc::channel();
             runtime.block_on(async {
-                let mut client = opened(Some(500), events).await;
+                let mut client = opened(Some(500), events);
                 let Ok(Event::Opened { link, .. }) = taken.try_recv() else { panic!("it is opened first") };
                 for mechanism in mechanisms {
                     let mechanism = StrBytes::from_static_str(mechanism);

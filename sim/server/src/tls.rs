@@ -17,6 +17,8 @@ use tokio_rustls::server::TlsStream;
 use x509_cert::Certificate;
 use x509_cert::der::Decode;
 
+use crate::subject::rfc_2253;
+
 /// Handshake timeout.
 const HANDSHAKE_MAX: Duration = Duration::from_secs(10);
 
@@ -112,9 +114,9 @@ impl Tls {
         let subject = match session.peer_certificates().and_then(<[_]>::first) {
             None => None,
             Some(certificate) => {
-                let parsed =
-                    Certificate::from_der(certificate).map_err(|error| (format!("TLS: {error}"), None))?;
-                Some(parsed.tbs_certificate().subject().to_string())
+                let subject = Certificate::from_der(certificate)
+                    .and_then(|parsed| rfc_2253(parsed.tbs_certificate().subject()));
+                Some(subject.map_err(|error| (format!("TLS: {error}"), None))?)
             }
         };
         Ok((stream, subject))

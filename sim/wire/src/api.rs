@@ -26,16 +26,30 @@ pub struct Api {
     pub advertised: VersionRange,
     /// The listeners that serve this API.
     pub listener: Listener,
+    /// True if Kafka has not released the latest version.
+    unstable: bool,
 }
 
 const fn api(key: ApiKey, min: i16, max: i16, listener: Listener) -> Api {
     let versions = VersionRange { min, max };
-    Api { key, versions, advertised: versions, listener }
+    Api { key, versions, advertised: versions, listener, unstable: false }
 }
 
 impl Api {
     const fn advertised_from(self, min: i16) -> Api {
         Api { advertised: VersionRange { min, max: self.advertised.max }, ..self }
+    }
+
+    const fn latest_unstable(self) -> Api {
+        Api { unstable: true, ..self }
+    }
+
+    /// Returns the entry without a version that Kafka has not released.
+    #[must_use]
+    pub fn released(mut self) -> Api {
+        self.versions.max -= i16::from(self.unstable);
+        self.advertised.max = self.versions.max;
+        Api { unstable: false, ..self }
     }
 
     /// Returns true if `version` is supported.
@@ -56,8 +70,8 @@ pub const APIS: &[Api] = &[
     api(ApiKey::Fetch, 4, 18, Listener::Both),
     api(ApiKey::ListOffsets, 1, 10, Listener::Broker),
     api(ApiKey::Metadata, 0, 13, Listener::Broker),
-    api(ApiKey::OffsetCommit, 2, 10, Listener::Broker),
-    api(ApiKey::OffsetFetch, 1, 10, Listener::Broker),
+    api(ApiKey::OffsetCommit, 2, 10, Listener::Broker).latest_unstable(),
+    api(ApiKey::OffsetFetch, 1, 10, Listener::Broker).latest_unstable(),
     api(ApiKey::FindCoordinator, 0, 6, Listener::Broker),
     api(ApiKey::JoinGroup, 0, 9, Listener::Broker),
     api(ApiKey::Heartbeat, 0, 4, Listener::Broker),

@@ -93,6 +93,12 @@ impl<N: Node> World<N> {
         waiting + u64::from(pipe.in_window)
     }
 
+    /// Returns true if `to` would answer a connection attempt by `from`, even if only to refuse it.
+    pub fn is_reachable(&self, from: HostId, to: HostId) -> bool {
+        let net = &self.sim.net;
+        !(self.sim.machines[to.0 as usize].is_off() || net.is_cut(from.0, to.0) || net.is_cut(to.0, from.0))
+    }
+
     /// Drains the inputs for outside hosts, in arrival order.
     pub fn arrivals(&mut self) -> Vec<Arrival> {
         std::mem::take(&mut self.arrived)

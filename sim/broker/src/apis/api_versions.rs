@@ -7,7 +7,7 @@ use trial_wire::messages::api_versions_response::{ApiVersion, FinalizedFeatureKe
 use trial_wire::messages::{ApiVersionsRequest, ApiVersionsResponse};
 use trial_wire::{ApiKey, ErrorCode, ResponseKind};
 
-use super::Caller;
+use super::{Caller, offered};
 use crate::{Broker, Token};
 
 pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, request: &ApiVersionsRequest) {
@@ -27,10 +27,17 @@ pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, reques
         ApiVersionsResponse::default().with_error_code(ErrorCode::InvalidRequest.code())
     } else {
         let served = APIS.iter().filter(|api| api.served_on(caller.listener()));
-        let mut response = ApiVersionsResponse::default().with_api_keys(served.map(line).collect());
+        let mut response = ApiVersionsResponse::default()
+            .with_api_keys(served.map(|api| line(&offered(broker, api))).collect());
         if version >= 3 {
             let image = &broker.published.image;
-            let supported = supported_features().into_iter().map(|feature| {
+            let behavior = broker.effective.behavior;
+            let mut supported = supported_features(behavior);
+            if version < 4 && !behavior.is_legacy() {
+                // Clients that send this version cannot parse a minimum of 0 (KAFKA-17492).
+                supported.retain(|feature| feature.min_supported_version > 0);
+            }
+            let supported = supported.into_iter().map(|feature| {
                 SupportedFeatureKey::default()
                     .with_name(feature.name)
                     .with_min_version(feature.min_supported_version)

@@ -2,7 +2,7 @@
 
 use trial_metadata::{ControllerResult, MetadataImage, QuorumController};
 use trial_node::{Io, Now, Offset, Rng};
-use trial_wire::{ErrorCode, RequestKind, ResponseKind};
+use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
 
 use super::Caller;
 use crate::Broker;
@@ -80,7 +80,16 @@ pub(crate) fn serve_acls<R: ControllerRequest>(
     if broker.security.authorizes() {
         serve(broker, now, io, caller, request);
     } else {
-        let refusal = request.refuse(ErrorCode::SecurityDisabled).into();
+        let mut refusal = request.refuse(ErrorCode::SecurityDisabled).into();
+        let why = || Some(StrBytes::from_static_str("No Authorizer is configured."));
+        match &mut refusal {
+            _ if broker.effective.behavior.is_legacy() => {}
+            ResponseKind::CreateAcls(all) => all.results.iter_mut().for_each(|one| one.error_message = why()),
+            ResponseKind::DeleteAcls(all) => {
+                all.filter_results.iter_mut().for_each(|one| one.error_message = why())
+            }
+            _ => {}
+        }
         broker.connections.respond(io, caller.token, refusal);
     }
 }

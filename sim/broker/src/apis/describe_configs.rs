@@ -1,11 +1,9 @@
 //! DescribeConfigs (KIP-133): returns a resource's configs and the source of each value.
 
 use std::collections::BTreeMap;
-use trial_metadata::ConfigResource;
 
-use trial_metadata::config::{
-    ConfigKind, ConfigLink, ConfigSource, describe_client_metrics, describe_group, describe_topic,
-};
+use trial_metadata::ConfigResource;
+use trial_metadata::config::{self, ConfigEntry};
 use trial_node::Io;
 use trial_wire::messages::describe_configs_request::DescribeConfigsResource;
 use trial_wire::messages::describe_configs_response::{
@@ -26,8 +24,9 @@ pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, reques
     let results = request.resources.iter().map(|resource| {
         let result = match describe(broker, resource) {
             Ok(entries) => {
-                let wanted = entries.iter().filter(|entry| wants(resource, entry.def.name));
-                let configs = wanted.map(|entry| shown(entry, request));
+                let wanted = entries.into_iter().filter(|entry| wants(resource, &entry.name));
+                let configs =
+                    wanted.map(|entry| shown(entry, request, broker.effective.behavior.is_legacy()));
                 DescribeConfigsResult::default().with_configs(configs.collect())
             }
             Err((error, message)) => DescribeConfigsResult::default()
@@ -40,52 +39,36 @@ pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, reques
     broker.connections.respond(io, caller.token, ResponseKind::DescribeConfigs(response));
 }
 
-type Entry = trial_metadata::config::ConfigEntry;
-
-fn describe(broker: &Broker, resource: &DescribeConfigsResource) -> Result<Vec<Entry>, (ErrorCode, String)> {
-    let image = &broker.published.image;
-    let of_broker =
-        |node| trial_metadata::BrokerConfig::describe(&broker.static_config, image, node, &identity(broker));
-    match ConfigResource::from_wire(resource.resource_type, &resource.resource_name) {
-        Some(ConfigResource::Topic(name)) => match image.topic_named(&name) {
-            Some(_) => Ok(describe_topic(&broker.static_config, image, broker.config.node_id, &name)),
-            None => Err((ErrorCode::UnknownTopicOrPartition, format!("there is no topic {}", name.as_str()))),
-        },
-        Some(ConfigResource::Group(name)) => {
-            Ok(describe_group(&broker.static_config, image, broker.config.node_id, &name))
+fn describe(
+    broker: &Broker,
+    wanted: &DescribeConfigsResource,
+) -> Result<Vec<ConfigEntry>, (ErrorCode, String)> {
+    let (image, me, name) = (&broker.published.image, broker.config.node_id, &wanted.resource_name);
+    let why = match (ConfigResource::from_wire(wanted.resource_type, name), wanted.resource_type) {
+        (Some(ConfigResource::Topic(topic)), _) if image.topic_named(&topic).is_none() => {
+            let legacy = broker.effective.behavior.is_legacy();
+            let why = if legacy { format!("there is no topic {name}") } else { String::new() };
+            return Err((ErrorCode::UnknownTopicOrPartition, why));
         }
-        Some(ConfigResource::ClientMetrics(name)) => {
-            Ok(describe_client_metrics(&broker.static_config, image, broker.config.node_id, &name))
+        (Some(resource), _) if !matches!(resource, ConfigResource::Broker(node) if node != me) => {
+            return Ok(config::describe(&broker.static_config, image, me, &resource, &identity(broker)));
         }
-        Some(ConfigResource::Broker(node)) if node == broker.config.node_id => Ok(of_broker(node)),
-        Some(ConfigResource::Broker(node)) => Err((
-            ErrorCode::InvalidRequest,
-            format!("broker {} describes only itself, not broker {node}", broker.config.node_id),
-        )),
-        Some(ConfigResource::BrokerDefault) => {
-            let mut entries = of_broker(broker.config.node_id);
-            entries.retain_mut(|entry| {
-                entry.synonyms.retain(|(_, _, source)| *source == ConfigSource::BrokerDefault);
-                let Some((_, value, source)) = entry.synonyms.first() else { return false };
-                (entry.value, entry.source) = (value.clone(), *source);
-                true
-            });
-            Ok(entries)
+        (_, BROKER_LOGGER) if name.parse() == Ok(me.0) => return Ok(Vec::new()),
+        (_, BROKER_LOGGER) if name.is_empty() => "Broker id must not be empty".to_owned(),
+        (_, BROKER_LOGGER | ConfigResource::BROKER) if name.parse::<i32>().is_err() => {
+            format!("Broker id must be an integer, but it is: {name}")
         }
-        None if resource.resource_type == BROKER_LOGGER
-            && resource.resource_name.as_str() == broker.config.node_id.to_string() =>
-        {
-            Ok(Vec::new())
+        (_, BROKER_LOGGER) => format!("Unexpected broker id, expected {me} but received {name}"),
+        (_, ConfigResource::BROKER) => {
+            format!("Unexpected broker id, expected {me} or empty string, but received {name}")
         }
-        None => Err((
-            ErrorCode::InvalidRequest,
-            format!(
-                "no resource of type {} is called {:?}",
-                resource.resource_type,
-                resource.resource_name.as_str()
-            ),
-        )),
-    }
+        (_, ConfigResource::GROUP) => "Group name must not be empty".to_owned(),
+        (_, ConfigResource::CLIENT_METRICS) => {
+            "Client metrics subscription name must not be empty".to_owned()
+        }
+        (_, other) => format!("Unsupported resource type: {other}"),
+    };
+    Err((ErrorCode::InvalidRequest, why))
 }
 
 /// Returns the configs that identify this node. Addresses are cluster-internal, because the broker does not
@@ -105,6 +88,11 @@ fn identity(broker: &Broker) -> BTreeMap<&'static str, String> {
     if let Some(rack) = &config.rack {
         identity.insert("broker.rack", rack.to_string());
     }
+    if !config.behavior.is_legacy() {
+        identity.insert("process.roles", "broker,controller".to_owned());
+        identity.insert("controller.listener.names", "CONTROLLER".to_owned());
+        identity.insert("log.dirs", broker.effective.log_dirs.join(","));
+    }
     identity
 }
 
@@ -114,41 +102,26 @@ fn wants(resource: &DescribeConfigsResource, name: &str) -> bool {
     keys.is_empty() || keys.iter().any(|key| key.as_str() == name)
 }
 
-fn shown(entry: &Entry, request: &DescribeConfigsRequest) -> DescribeConfigsResourceResult {
-    let mut shown = DescribeConfigsResourceResult::default()
-        .with_name(StrBytes::from_static_str(entry.def.name))
-        .with_value(Some(StrBytes::from(entry.value.clone())))
-        .with_read_only(matches!(entry.def.link, ConfigLink::ReadOnly | ConfigLink::Fixed))
-        .with_config_source(entry.source as i8)
-        .with_config_type(config_type(entry.def.kind));
-    if request.include_synonyms {
-        let synonyms = entry.synonyms.iter().map(|(name, value, source)| {
-            DescribeConfigsSynonym::default()
-                .with_name(StrBytes::from_static_str(name))
-                .with_value(Some(StrBytes::from(value.clone())))
-                .with_source(*source as i8)
-        });
-        shown = shown.with_synonyms(synonyms.collect());
-    }
-    if request.include_documentation {
-        shown = shown.with_documentation(Some(StrBytes::from_static_str(entry.def.doc.trim_start())));
-    }
-    shown
-}
-
-/// `DescribeConfigsResponse.ConfigType`.
-fn config_type(kind: ConfigKind) -> i8 {
-    match kind {
-        ConfigKind::Bool => 1,
-        ConfigKind::OneOf(_) | ConfigKind::Users | ConfigKind::Text => 2,
-        ConfigKind::Int(..) => 3,
-        ConfigKind::Long(..) => 5,
-        ConfigKind::Ratio | ConfigKind::Double => 6,
-        ConfigKind::ListOf(_)
-        | ConfigKind::SubsetOf(_)
-        | ConfigKind::Replicas
-        | ConfigKind::LogDirs
-        | ConfigKind::Words
-        | ConfigKind::Selectors(_) => 7,
-    }
+fn shown(
+    entry: ConfigEntry,
+    request: &DescribeConfigsRequest,
+    legacy: bool,
+) -> DescribeConfigsResourceResult {
+    let source = entry.source();
+    let synonyms = entry.synonyms.into_iter().filter(|_| request.include_synonyms).map(|synonym| {
+        DescribeConfigsSynonym::default()
+            .with_name(StrBytes::from(synonym.name))
+            .with_value(synonym.value.map(StrBytes::from))
+            .with_source(synonym.source as i8)
+    });
+    let doc = entry.doc.filter(|_| request.include_documentation).or(legacy.then_some(""));
+    DescribeConfigsResourceResult::default()
+        .with_name(StrBytes::from(entry.name))
+        .with_value(entry.value.map(StrBytes::from))
+        .with_read_only(entry.read_only)
+        .with_is_sensitive(entry.config_type.is_sensitive())
+        .with_config_source(source as i8)
+        .with_config_type(entry.config_type as i8)
+        .with_synonyms(synonyms.collect())
+        .with_documentation(doc.map(StrBytes::from_static_str))
 }

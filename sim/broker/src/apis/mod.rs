@@ -61,7 +61,7 @@ mod update_features;
 mod write_txn_markers;
 
 use trial_node::{Io, Now};
-use trial_wire::api::{Listener, lookup};
+use trial_wire::api::{Api, Listener, lookup};
 use trial_wire::message::request_api;
 use trial_wire::{ApiKey, RequestKind};
 
@@ -86,6 +86,12 @@ impl Caller {
     }
 }
 
+/// Returns the versions of an API that this broker serves.
+fn offered(broker: &Broker, api: &Api) -> Api {
+    let config = &broker.effective;
+    if config.unstable_api_versions_enable || config.behavior.is_legacy() { *api } else { api.released() }
+}
+
 /// Dispatches a request to its handler.
 ///
 /// An unsupported API or version closes the connection, as in Kafka. The exception is ApiVersions, which
@@ -95,7 +101,7 @@ pub(crate) fn serve(broker: &mut Broker, now: Now, io: &mut Io<'_>, call: Call) 
     let caller = Caller { token, port };
     let from = (caller, &client_id);
     let key = request_api(&body);
-    let known = lookup(key).is_some_and(|api| {
+    let known = lookup(key).map(|api| offered(broker, api)).is_some_and(|api| {
         api.served_on(caller.listener()) && (api.supports(token.api_version) || key == ApiKey::ApiVersions)
     });
     if !known {

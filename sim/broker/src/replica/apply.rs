@@ -319,7 +319,10 @@ fn log_config(broker: &BrokerConfig, topic: &TopicConfig) -> LogConfig {
     let has_policy = |policy| topic.cleanup_policy.iter().any(|item| item == policy);
     LogConfig {
         behavior: broker.behavior,
-        segment_bytes: topic.segment_bytes,
+        segment_bytes: match topic.internal_segment_bytes {
+            0 => topic.segment_bytes,
+            internal => internal,
+        },
         segment_ms: topic.segment_ms,
         segment_jitter_ms: topic.segment_jitter_ms,
         segment_index_bytes: topic.segment_index_bytes,

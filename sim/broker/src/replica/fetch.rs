@@ -2,7 +2,7 @@
 
 use std::mem;
 
-use trial_node::{LeaderEpoch, NodeId, Offset, Span, TopicIdPartition, TopicPartition, TraceEvent};
+use trial_node::{Behavior, LeaderEpoch, NodeId, Offset, Span, TopicIdPartition, TopicPartition, TraceEvent};
 use trial_security::acl::AclOperation;
 use trial_wire::messages::fetch_response::{
     AbortedTransaction, FetchableTopicResponse, LeaderIdAndEpoch, NodeEndpoint, PartitionData,
@@ -60,6 +60,9 @@ struct Read {
     log_start_offset: Offset,
     diverging: Option<(LeaderEpoch, Offset)>,
     records: Bytes,
+    /// The room that stayed empty although the log has more. Kafka would fill it with part of a batch, so it
+    /// counts toward the fetch's minimum.
+    unfilled: usize,
     /// The aborted transactions in `records`, for `read_committed` consumers.
     aborted: Vec<AbortedTransaction>,
     /// The preferred read replica (KIP-392). If set, no records were read.
@@ -75,6 +78,7 @@ impl Read {
             log_start_offset: partition.log.log_start_offset(),
             diverging: None,
             records: Bytes::new(),
+            unfilled: 0,
             aborted: Vec::new(),
             preferred,
         }
@@ -142,14 +146,17 @@ impl ReplicaManager {
         let replica = (replica >= 0).then_some(NodeId(replica));
         let wanted = usize::try_from(request.max_bytes).unwrap_or(0);
         let most = usize::try_from(self.config.fetch_max_bytes).unwrap_or(0);
+        let legacy = self.config.behavior.is_legacy();
+        let max_bytes = if legacy && replica.is_some() { wanted } else { wanted.min(most) };
+        let reachable = if legacy { i32::MAX } else { request.max_bytes.min(self.config.fetch_max_bytes) };
         FetchParams {
             replica,
             broker_epoch,
             read_committed: request.isolation_level == 1,
             leader_only: replica.is_some() || version < FETCH_FROM_FOLLOWER_VERSION,
             by_name: version < TOPIC_ID_VERSION,
-            min_bytes: i64::from(request.min_bytes),
-            max_bytes: if replica.is_some() { wanted } else { wanted.min(most) },
+            min_bytes: i64::from(request.min_bytes.min(reachable)),
+            max_bytes,
             full: false,
         }
     }
@@ -173,7 +180,7 @@ impl ReplicaManager {
         }
         let Some(session) = self.sessions.get_mut(key) else { return };
         let nothing_wanted = session.partitions.is_empty() && session.unknown.is_empty();
-        if max_wait_ms <= 0 || nothing_wanted || is_satisfied(session, &reads) {
+        if max_wait_ms <= 0 || nothing_wanted || is_satisfied(session, &reads, self.config.behavior) {
             self.answer_fetch(ctx, token, version, key, &mut reads);
         } else {
             let deadline = ctx.now.mono + Span::from_millis(u64::from(max_wait_ms.unsigned_abs()));
@@ -195,7 +202,7 @@ impl ReplicaManager {
         if let Some(session) = self.sessions.get_mut(key)
             && let Some(waiting) = session.waiting
         {
-            if expired || is_satisfied(session, &reads) {
+            if expired || is_satisfied(session, &reads, self.config.behavior) {
                 session.waiting = None;
                 self.fetch_waits.clear(waiting.deadline, key);
                 self.answer_fetch(ctx, waiting.token, waiting.version, key, &mut reads);
@@ -517,6 +524,9 @@ fn read_partition(
                     );
                 });
             }
+            if data.next_offset < bound && !(min_one && data.records.is_empty()) {
+                told.unfilled = limit.saturating_sub(data.records.len());
+            }
             told.records = data.records;
         }
     }
@@ -526,8 +536,9 @@ fn read_partition(
     (Ok(told), behind || joins)
 }
 
-fn is_satisfied(session: &FetchSession, reads: &[PartitionRead]) -> bool {
-    let bytes: usize = reads.iter().map(PartitionRead::len).sum();
+fn is_satisfied(session: &FetchSession, reads: &[PartitionRead], behavior: Behavior) -> bool {
+    let counted = |read: &Read| read.records.len() + if behavior.is_legacy() { 0 } else { read.unfilled };
+    let bytes: usize = reads.iter().flat_map(|read| &read.outcome).map(counted).sum();
     !session.unknown.is_empty()
         || i64::try_from(bytes).unwrap_or(i64::MAX) >= session.params.min_bytes
         || reads.iter().any(PartitionRead::is_urgent)

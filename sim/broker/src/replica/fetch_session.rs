@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::mem;
 
-use trial_node::{NodeId, Offset, Rng, Span, Time, TopicIdPartition};
+use trial_node::{Behavior, NodeId, Offset, Rng, Span, Time, TopicIdPartition};
 use trial_wire::messages::fetch_request::FetchPartition;
 use trial_wire::messages::{FetchRequest, FetchResponse};
 use trial_wire::{ErrorCode, StrBytes, Uuid};
@@ -21,7 +21,7 @@ use crate::security::Access;
 const INITIAL_EPOCH: i32 = 0;
 /// The epoch of a sessionless request.
 const FINAL_EPOCH: i32 = -1;
-/// The idle time after which a session may be evicted (Kafka's `min.incremental.fetch.session.eviction.ms`).
+/// The age at which a session may be evicted (Kafka's `min.incremental.fetch.session.eviction.ms`).
 const EVICTION_AGE: Span = Span::from_secs(120);
 
 /// Identifies a fetch session. Positive keys are session ids; negative keys are temporary sessions.
@@ -91,6 +91,7 @@ pub(super) struct FetchSession {
     pub access: Option<Box<Access>>,
     /// Requested partitions with unknown topic names. Each is reported once.
     pub unknown: Vec<(trial_wire::TopicName, i32)>,
+    created: Time,
     pub last_used: Time,
 }
 
@@ -207,6 +208,7 @@ pub(super) struct FetchSessions {
     /// The number of sessions, excluding temporary ones.
     cached: usize,
     last_temporary: i64,
+    behavior: Behavior,
 }
 
 impl FetchSessions {
@@ -216,8 +218,8 @@ impl FetchSessions {
     }
 
     /// Creates a cache for up to `slots` sessions, not counting temporary ones.
-    pub fn new(slots: usize) -> FetchSessions {
-        FetchSessions { sessions: BTreeMap::new(), slots, cached: 0, last_temporary: 0 }
+    pub fn new(slots: usize, behavior: Behavior) -> FetchSessions {
+        FetchSessions { sessions: BTreeMap::new(), slots, cached: 0, last_temporary: 0, behavior }
     }
 
     pub fn get_mut(&mut self, key: FetchKey) -> Option<&mut FetchSession> {
@@ -280,6 +282,7 @@ impl FetchSessions {
                     rack: StrBytes::new(),
                     access: None,
                     unknown: Vec::new(),
+                    created: now,
                     last_used: now,
                 };
                 session.update_partitions(metadata, request);
@@ -344,7 +347,8 @@ impl FetchSessions {
     }
 
     /// Frees a cache slot if needed, and returns whether one is available. Stale sessions are evicted first.
-    /// Failing that, a follower or a larger session evicts the smallest consumer session.
+    /// Failing that, a session evicts the smallest one that ranks below it, where followers rank above consumers.
+    /// Young sessions are safe, except consumers' from followers.
     fn make_room(
         &mut self,
         replica: Option<NodeId>,
@@ -367,11 +371,19 @@ impl FetchSessions {
             .cached()
             .filter(|session| now.since(session.last_used) > EVICTION_AGE)
             .min_by_key(|session| (session.last_used, session.key));
+        let rank = |session: &FetchSession| (session.params.replica.is_some(), session.partitions.len());
+        let evictable = |session: &&FetchSession| {
+            let of_consumer = session.params.replica.is_none();
+            if self.behavior.is_legacy() {
+                return of_consumer;
+            }
+            (of_consumer && replica.is_some()) || session.last_used.since(session.created) > EVICTION_AGE
+        };
         let victim = stale.or_else(|| {
             self.cached()
-                .filter(|session| session.params.replica.is_none())
-                .min_by_key(|session| (session.partitions.len(), session.key))
-                .filter(|session| replica.is_some() || session.partitions.len() < size)
+                .filter(evictable)
+                .min_by_key(|session| (rank(session), session.key))
+                .filter(|session| rank(session) < (replica.is_some(), size))
         });
         match victim.map(|session| session.key) {
             Some(key) => {
@@ -466,13 +478,15 @@ mod tests {
 
     #[test]
     fn a_full_cache_evicts_stale_and_smaller_consumer_sessions() {
-        let mut sessions = FetchSessions::new(2);
+        let mut sessions = FetchSessions::new(2, Behavior::default());
         let (small, _) = begin(&mut sessions, None, 2, 1);
         let (large, _) = begin(&mut sessions, None, 5, 2);
-        assert_eq!(begin(&mut sessions, None, 2, 3), (None, vec![]), "not larger than the smallest");
-        let (larger, ended) = begin(&mut sessions, None, 3, 4);
+        assert_eq!(begin(&mut sessions, None, 9, 3), (None, vec![]), "both are young");
+        sessions.get_mut(small.unwrap()).unwrap().last_used = Time::ZERO + Span::from_secs(122);
+        assert_eq!(begin(&mut sessions, None, 2, 122), (None, vec![]), "not larger than the smallest");
+        let (larger, ended) = begin(&mut sessions, None, 3, 122);
         assert_eq!((larger.is_some(), ended), (true, vec![small.unwrap()]));
-        let (follower, ended) = begin(&mut sessions, Some(NodeId(1)), 1, 5);
+        let (follower, ended) = begin(&mut sessions, Some(NodeId(1)), 1, 122);
         assert_eq!((follower.is_some(), ended), (true, vec![larger.unwrap()]));
         let (stale, ended) = begin(&mut sessions, None, 1, 123);
         assert_eq!((stale.is_some(), ended), (true, vec![large.unwrap()]), "unused for over two minutes");
@@ -481,7 +495,7 @@ mod tests {
 
     #[test]
     fn a_followers_new_session_ends_its_old_one() {
-        let mut sessions = FetchSessions::new(10);
+        let mut sessions = FetchSessions::new(10, Behavior::default());
         let (first, _) = begin(&mut sessions, Some(NodeId(1)), 1, 1);
         let (other, _) = begin(&mut sessions, Some(NodeId(2)), 1, 2);
         let (_, ended) = begin(&mut sessions, Some(NodeId(1)), 1, 3);
@@ -491,7 +505,7 @@ mod tests {
 
     #[test]
     fn the_epoch_wraps_to_one() {
-        let mut sessions = FetchSessions::new(10);
+        let mut sessions = FetchSessions::new(10, Behavior::default());
         let key = begin(&mut sessions, None, 1, 1).0.unwrap();
         sessions.get_mut(key).unwrap().next_epoch = i32::MAX;
         let id = sessions.get_mut(key).unwrap().id();

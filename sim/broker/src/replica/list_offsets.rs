@@ -1,5 +1,7 @@
 //! Handles ListOffsets and OffsetForLeaderEpoch, which look up offsets by timestamp and by leader epoch.
 
+use std::collections::BTreeMap;
+
 use trial_node::{LeaderEpoch, Offset, TopicIdPartition};
 use trial_storage::ReadError;
 use trial_wire::messages::list_offsets_request::ListOffsetsPartition;
@@ -77,13 +79,25 @@ impl ReplicaManager {
             read_committed: request.isolation_level == 1,
             version,
         };
+        let mut mentions: BTreeMap<_, u32> = BTreeMap::new();
+        for topic in &request.topics {
+            for wanted in &topic.partitions {
+                *mentions.entry((&topic.name, wanted.partition_index)).or_default() += 1;
+            }
+        }
         let mut topics = Vec::with_capacity(request.topics.len());
-        for topic in request.topics {
+        for topic in &request.topics {
             let mut answers = Vec::with_capacity(topic.partitions.len());
             for wanted in &topic.partitions {
                 let answer =
                     ListOffsetsPartitionResponse::default().with_partition_index(wanted.partition_index);
-                let found = self.find_offset(ctx, &topic.name, wanted, params);
+                let found = match mentions.remove(&(&topic.name, wanted.partition_index)) {
+                    // A repeated partition is answered once.
+                    None => continue,
+                    Some(2..) => Err(ErrorCode::InvalidRequest),
+                    _ if version < first_version(wanted.timestamp) => Err(ErrorCode::UnsupportedVersion),
+                    _ => self.find_offset(ctx, &topic.name, wanted, params),
+                };
                 answers.push(match found {
                     Ok(Some(found)) => answer
                         .with_timestamp(found.timestamp)
@@ -93,7 +107,9 @@ impl ReplicaManager {
                     Err(code) => answer.with_error_code(code.code()),
                 });
             }
-            topics.push(ListOffsetsTopicResponse::default().with_name(topic.name).with_partitions(answers));
+            topics.push(
+                ListOffsetsTopicResponse::default().with_name(topic.name.clone()).with_partitions(answers),
+            );
         }
         let response = ListOffsetsResponse::default().with_topics(topics);
         self.after.respond(token, ResponseKind::ListOffsets(response));
@@ -158,6 +174,17 @@ impl ReplicaManager {
     }
 }
 
+/// The first version of ListOffsets that can ask for `timestamp`.
+fn first_version(timestamp: i64) -> i16 {
+    match timestamp {
+        EARLIEST | LATEST | 0.. => 0,
+        MAX_TIMESTAMP => 7,
+        EARLIEST_LOCAL => 8,
+        LATEST_TIERED => 9,
+        _ => i16::MAX,
+    }
+}
+
 fn find_offset(
     ctx: &mut ReplicaContext<'_>,
     partition: &Partition,
@@ -184,8 +211,7 @@ fn find_offset(
             return Ok(Some(FoundOffset { timestamp: -1, offset: end, leader_epoch }));
         }
         MAX_TIMESTAMP => log.offset_of_max_timestamp(ctx.disk),
-        timestamp if timestamp >= 0 => log.offset_for_timestamp(ctx.disk, timestamp),
-        _ => return Err(LookupError::Code(ErrorCode::UnsupportedVersion)),
+        timestamp => log.offset_for_timestamp(ctx.disk, timestamp),
     };
     match by_time?.filter(|found| found.offset < end) {
         Some(found) => Ok(Some(FoundOffset {

@@ -365,7 +365,7 @@ impl ReplicaManager {
         timers.set(now.mono + config.log_cleaner_backoff, Timer::CleanLogs);
         timers.set(now.mono + config.log_retention_check_interval, Timer::DeleteOldSegments);
         let mut replicas = ReplicaManager {
-            sessions: FetchSessions::new(config.max_incremental_fetch_session_cache_slots),
+            sessions: FetchSessions::new(config.max_incremental_fetch_session_cache_slots, config.behavior),
             node_id,
             config,
             broker_epoch: -1,

@@ -417,7 +417,7 @@ fn append_error_code(error: &AppendError) -> ErrorCode {
         AppendError::InvalidRecord { .. } => ErrorCode::InvalidRecord,
         AppendError::Records { errors } => {
             let of_timestamp = |error: &RecordError| matches!(error.fault, RecordFault::Timestamp { .. });
-            if errors.iter().all(of_timestamp) {
+            if errors.iter().any(of_timestamp) {
                 ErrorCode::InvalidTimestamp
             } else {
                 ErrorCode::InvalidRecord

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use trial_node::{DiskError, TopicPartition, TraceEvent};
+use trial_node::{DiskError, Span, TopicPartition, TraceEvent};
 use trial_storage::{CleanError, LogConfig};
 
 use super::partition::Partition;
@@ -61,7 +61,9 @@ impl ReplicaManager {
             self.take_failed_offline(ctx);
             self.enforce_retention(ctx, |config| config.compact);
         }
-        self.timers.set(ctx.now.mono + self.config.log_cleaner_backoff, Timer::CleanLogs);
+        // Cleaning takes no time, so a backoff of 0 would stop the clock.
+        let backoff = self.config.log_cleaner_backoff.max(Span::from_millis(1));
+        self.timers.set(ctx.now.mono + backoff, Timer::CleanLogs);
     }
 
     /// Enforces retention on the logs that the cleaner does not look after.

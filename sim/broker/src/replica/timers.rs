@@ -89,7 +89,8 @@ impl ReplicaManager {
 
     /// The next instant after `now` that is a multiple of `interval` after the start.
     pub(super) fn next_tick(&self, now: Time, interval: Span) -> Time {
-        let ticks = now.since(self.started).0 / interval.0.max(1) + 1;
+        let interval = if interval.0 == 0 { Span::from_millis(1) } else { interval };
+        let ticks = now.since(self.started).0 / interval.0 + 1;
         self.started + interval.times(ticks)
     }
 

@@ -142,14 +142,14 @@ fn configs_are_changed_and_described_with_their_source() {
     assert_eq!(configs(&mut cluster, 1, TOPIC, "none"), Err(ErrorCode::UnknownTopicOrPartition.code()));
     let invalid = ErrorCode::InvalidConfig.code();
     assert_eq!(alter(&mut cluster, TOPIC, "orders", "no.such.config", "1"), invalid);
-    assert_eq!(alter(&mut cluster, TOPIC, "orders", "flush.ms", "1"), invalid);
+    assert_eq!(alter(&mut cluster, TOPIC, "orders", "flush.ms", "-1"), invalid);
     assert_eq!(alter(&mut cluster, TOPIC, "orders", "cleanup.policy", "shred"), invalid);
     assert_eq!(alter(&mut cluster, TOPIC, "orders", "cleanup.policy", "compact,delete"), 0);
     assert_eq!(alter(&mut cluster, TOPIC, "orders", "cleanup.policy", "delete"), 0);
 }
 
 #[test]
-fn unimplemented_configs_are_described_but_cannot_change() {
+fn unimplemented_configs_are_stored_and_described() {
     let mut cluster = Cluster::running(3, &[]);
     create(&mut cluster, "orders");
     let (invalid, refused) = (ErrorCode::InvalidConfig.code(), ErrorCode::InvalidRequest.code());
@@ -167,7 +167,7 @@ fn unimplemented_configs_are_described_but_cannot_change() {
     assert!(value(&found, "advertised.listeners").0.ends_with(":9092"));
     assert_eq!(alter(&mut cluster, BROKER, "0", "node.id", "9"), refused);
     assert_eq!(alter(&mut cluster, BROKER, "", "num.io.threads", "many"), refused);
-    for name in ["num.io.threads", "log.cleaner.backoff.ms", "log.cleaner.io.max.bytes.per.second"] {
+    for name in ["num.io.threads", "log.cleaner.backoff.ms", "max.connections", "producer.id.expiration.ms"] {
         assert_eq!(alter(&mut cluster, BROKER, "", name, "16"), 0, "{name}");
         assert_eq!(value(&of_broker(&mut cluster), name), ("16".to_owned(), 3));
         assert_eq!(alter(&mut cluster, BROKER, "0", name, "17"), 0, "{name}");
@@ -176,11 +176,32 @@ fn unimplemented_configs_are_described_but_cannot_change() {
 }
 
 #[test]
+fn a_broker_lists_all_of_kafkas_configs_and_hides_secrets() {
+    let mut cluster = Cluster::running(1, &[]);
+    assert_eq!(configs(&mut cluster, 0, BROKER, "0").map(|all| all.len()), Ok(317));
+    let secrets = ["plugin.secret", "listener.name.external.ssl.key.password"];
+    for name in secrets {
+        assert_eq!(alter(&mut cluster, BROKER, "0", name, "hidden"), 0);
+    }
+    let all = configs(&mut cluster, 0, BROKER, "0").expect("the broker is asked");
+    assert!(!format!("{all:?}").contains("hidden"));
+    let shown = |name| {
+        let config = all.iter().find(|config| config.name.as_str() == name).expect("it is there");
+        (config.value.as_deref(), config.is_sensitive, config.config_source)
+    };
+    assert_eq!(secrets.map(shown), [(None, true, 2); 2]);
+    assert_eq!(["log.retention.ms", "log.roll.ms"].map(shown), [(None, false, 5); 2]);
+}
+
+#[test]
 fn subscriptions_to_metrics_are_kept_described_and_listed() {
     let mut cluster = Cluster::running(1, &[]);
     let refused = ErrorCode::InvalidRequest.code();
     assert_eq!(alter(&mut cluster, CLIENT_METRICS, "slow", "interval.ms", "99"), refused);
-    assert_eq!(alter(&mut cluster, CLIENT_METRICS, "slow", "match", "colour=red"), refused);
+    assert_eq!(
+        alter(&mut cluster, CLIENT_METRICS, "slow", "match", "colour=red"),
+        ErrorCode::InvalidConfig.code()
+    );
     assert_eq!(alter(&mut cluster, CLIENT_METRICS, "slow", "no.such", "1"), refused);
     assert_eq!(alter(&mut cluster, CLIENT_METRICS, "", "interval.ms", "60000"), refused);
     assert_eq!(alter(&mut cluster, CLIENT_METRICS, "slow", "match", "client_id=app-.*"), 0);

@@ -127,7 +127,13 @@ fn feature_updates_are_atomic_and_downgrades_must_be_explicit() {
     assert_eq!(update(&[("transaction.version", 1, 1)]), refused, "an upgrade does not go down");
     assert_eq!(update(&[("transaction.version", 9, 1)]), refused);
     assert_eq!(update(&[("no.such.version", 1, 1)]), refused);
-    assert_eq!(update(&[("metadata.version", 24, 2)]), refused);
+    assert_eq!(update(&[("metadata.version", 22, 2)]), refused);
+    assert_eq!(
+        update(&[("metadata.version", 25, 2), ("share.version", 0, 2), ("streams.version", 0, 2)]),
+        (0, 0)
+    );
+    assert_eq!(update(&[("metadata.version", 27, 1), ("kraft.version", 1, 1)]), (0, 0));
+    assert_eq!(update(&[("kraft.version", 0, 2)]), refused);
     assert_eq!(update(&[("transaction.version", 1, 2), ("group.version", 5, 1)]), refused);
     assert_eq!(update(&[("transaction.version", 2, 2)]), (0, 0), "the current level");
     assert_eq!(update(&[("transaction.version", 1, 2)]), (0, 0));
@@ -204,7 +210,7 @@ fn validate_only_describes_the_topic_without_creating_it() {
     let request = CreateTopicsRequest::default().with_topics(vec![topic("a", 2).with_configs(vec![wrong])]);
     let refused = create(&mut cluster, request).topics.remove(0);
     assert_eq!(refused.error_code, ErrorCode::InvalidConfig.code());
-    assert_eq!(refused.error_message.as_deref(), Some("unknown config no.such"));
+    assert_eq!(refused.error_message.as_deref(), Some("Unknown topic config name: no.such"));
 }
 
 #[test]
@@ -252,7 +258,7 @@ fn a_group_has_configs_of_its_own() {
         let configs = ask!(cluster, DescribeConfigs, request).results.remove(0).configs.into_iter();
         let shown =
             configs.map(|config| (config.value.unwrap_or_default().to_string(), config.config_source));
-        (code, shown.collect::<Vec<_>>())
+        (code, shown.take(2).collect::<Vec<_>>())
     };
     let invalid = ErrorCode::InvalidConfig.code();
     let of = |interval: &str, source| vec![(interval.to_owned(), source), ("45000".to_owned(), 5)];

@@ -646,7 +646,7 @@ fn a_transaction_survives_its_coordinator() {
 /// From version 10, offsets are committed and fetched by topic id (KIP-848).
 #[test]
 fn offsets_are_kept_by_the_ids_of_topics() {
-    let mut cluster = orders(1, CONFIG);
+    let mut cluster = orders(1, &[CONFIG, &[("unstable.api.versions.enable", "true")]].concat());
     let at = loaded(&mut cluster, GROUP, "billing");
     let joined = join_alone(&mut cluster, at, "billing", "");
     let (id, unknown) = (topic_id(&cluster, "orders"), Uuid::from_u128(7));

@@ -9,3 +9,4 @@ mod harness;
 mod log_dirs;
 mod quotas;
 mod security;
+mod versions;

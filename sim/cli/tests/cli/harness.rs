@@ -34,6 +34,8 @@ pub fn text(bytes: &[u8]) -> String {
 pub struct Cluster {
     process: Child,
     pub bootstrap: String,
+    /// The address of the control API, if it was asked for.
+    pub control: Option<String>,
 }
 
 impl Cluster {
@@ -44,7 +46,8 @@ impl Cluster {
         // The pipe stays open in `process`; the remaining output is too short to fill it.
         let mut lines = BufReader::new(process.stdout.as_mut().unwrap()).lines().map_while(Result::ok);
         let bootstrap = lines.find_map(|line| line.strip_prefix("bootstrap.servers=").map(str::to_owned));
-        Cluster { process, bootstrap: bootstrap.expect("the server prints its address") }
+        let control = lines.next().and_then(|line| line.strip_prefix("control=http://").map(str::to_owned));
+        Cluster { process, control, bootstrap: bootstrap.expect("the server prints its address") }
     }
 
     /// Connects with the given client properties.

@@ -6,4 +6,5 @@ mod commands;
 mod compare;
 mod guest;
 mod harness;
+mod ports;
 mod released;

@@ -4,23 +4,48 @@ use std::sync::LazyLock;
 
 use trial_node::Span;
 
-use super::parse::ConfigKind::{Bool, Int, ListOf, LogDirs, Long, OneOf, Ratio, SubsetOf, Users};
+use super::parse::ConfigKind::{Bool, Int, ListOf, LogDirs, Long, OneOf, Ratio, SubsetOf, Text, Users};
 use super::parse::ConfigLink::{Broker, Dynamic, ReadOnly};
 use super::parse::{ConfigDef, Millionths};
 use super::{TOPIC_CONFIGS, configs};
 
+/// The smallest `segment.bytes` that Kafka accepts (KIP-1030).
+pub const MIN_SEGMENT_BYTES: u32 = 1 << 20;
+/// Trial's own broker config that lowers [`MIN_SEGMENT_BYTES`].
+pub const MIN_SEGMENT_BYTES_CONFIG: &str = "trial.min.segment.bytes";
+
 /// All supported broker configs, including the defaults of topic configs, sorted by name.
 pub fn broker_configs() -> &'static [ConfigDef] {
     static ALL: LazyLock<Vec<ConfigDef>> = LazyLock::new(|| {
-        let topic_defaults = TOPIC_CONFIGS.iter().filter_map(|def| match def.link {
-            Broker(name) => Some(ConfigDef { name, link: Dynamic, ..*def }),
-            _ => None,
-        });
-        let mut all: Vec<ConfigDef> = topic_defaults.chain(BROKER_ONLY_CONFIGS.iter().copied()).collect();
-        all.sort_unstable_by_key(|def| def.name);
-        all
+        with_topic_defaults(&[BROKER_ONLY_CONFIGS, INDIRECT_CONFIGS].concat(), TOPIC_CONFIGS)
     });
     &ALL
+}
+
+pub(super) fn with_topic_defaults(broker: &[ConfigDef], topic: &[ConfigDef]) -> Vec<ConfigDef> {
+    let topic_defaults = topic.iter().filter_map(|def| match def.link {
+        Broker(name) => Some(ConfigDef { name, link: Dynamic, ..*def }),
+        _ => None,
+    });
+    let mut all: Vec<ConfigDef> = topic_defaults.chain(broker.iter().copied()).collect();
+    all.sort_unstable_by_key(|def| def.name);
+    all
+}
+
+configs! {
+    /// Broker configs that only set or limit other configs.
+    table INDIRECT_CONFIGS;
+
+    #[doc = "log.retention.ms in hours, if neither that nor log.retention.minutes is set."]
+    "log.retention.hours" = "168", Int(-1, i32::MAX), ReadOnly;
+    #[doc = "log.retention.ms in minutes, if that is not set."]
+    "log.retention.minutes" = "10080", Int(-1, i32::MAX), ReadOnly;
+    #[doc = "log.roll.ms in hours, if that is not set."]
+    "log.roll.hours" = "168", Int(1, i32::MAX), ReadOnly;
+    #[doc = "log.roll.jitter.ms in hours, if that is not set."]
+    "log.roll.jitter.hours" = "0", Int(0, i32::MAX), ReadOnly;
+    #[doc = "the smallest segment.bytes that the admin APIs accept. Not in Kafka; a scenario with smaller segments sets it by itself."]
+    "trial.min.segment.bytes" = "1048576", Int(1, 1 << 20), ReadOnly;
 }
 
 configs! {
@@ -61,7 +86,7 @@ configs! {
     #[doc = "how long a quorum member waits before it repeats a failed request, in milliseconds."]
     "controller.quorum.retry.backoff.ms" controller_quorum_retry_backoff: Span = "20", Int(0, i32::MAX), ReadOnly;
     #[doc = "over how many samples a client's mutations are counted (KIP-599)."]
-    "controller.quota.window.num" controller_quota_window_num: i32 = "11", Int(2, i32::MAX), ReadOnly;
+    "controller.quota.window.num" controller_quota_window_num: i32 = "11", Int(1, i32::MAX), ReadOnly;
     #[doc = "how long each sample of a client's mutations is, in seconds."]
     "controller.quota.window.size.seconds" controller_quota_window_size_seconds: i32 = "1", Int(1, i32::MAX), ReadOnly;
     #[doc = "the replication factor for topics created without one."]
@@ -103,7 +128,7 @@ configs! {
     #[doc = "how many bytes per second of throttled replicas this broker sends to followers that are not in sync (KIP-73)."]
     "leader.replication.throttled.rate" leader_replication_throttled_rate: i64 = "9223372036854775807", Long(0, i64::MAX), Dynamic;
     #[doc = "how often the cleaner checks for logs to compact, in milliseconds."]
-    "log.cleaner.backoff.ms" log_cleaner_backoff: Span = "15000", Long(1, i64::MAX), Dynamic;
+    "log.cleaner.backoff.ms" log_cleaner_backoff: Span = "15000", Long(0, i64::MAX), Dynamic;
     #[doc = "how many bytes of memory each cleaning of a log has for keys, 24 for each key; keys that do not fit wait for the next pass. At most 2 GiB is used."]
     "log.cleaner.dedupe.buffer.size" log_cleaner_dedupe_buffer_size: i64 = "134217728", Long((1 << 20) + 1, i64::MAX), Dynamic;
     #[doc = "how full the memory for keys may get: from 0 to 1."]
@@ -113,13 +138,15 @@ configs! {
     #[doc = "the log directories (JBOD): all of the node's disk, or folders in it; the metadata log is in the first."]
     "log.dirs" log_dirs: Vec<String> = "/", LogDirs, ReadOnly;
     #[doc = "how often recovery points are checkpointed, in milliseconds."]
-    "log.flush.offset.checkpoint.interval.ms" log_flush_offset_checkpoint_interval: Span = "60000", Int(1, i32::MAX), ReadOnly;
+    "log.flush.offset.checkpoint.interval.ms" log_flush_offset_checkpoint_interval: Span = "60000", Int(0, i32::MAX), ReadOnly;
     #[doc = "how often to check for old segments, in milliseconds."]
     "log.retention.check.interval.ms" log_retention_check_interval: Span = "300000", Long(1, i64::MAX), ReadOnly;
     #[doc = "how many connections a broker's real listener takes at once; others wait until one is closed."]
-    "max.connections" max_connections: i32 = "2147483647", Int(0, i32::MAX), ReadOnly;
+    "max.connections" max_connections: usize = "2147483647", Int(0, i32::MAX), Dynamic;
     #[doc = "how many connections from one address a broker's real listener takes at once; others are closed."]
-    "max.connections.per.ip" max_connections_per_ip: i32 = "2147483647", Int(0, i32::MAX), ReadOnly;
+    "max.connections.per.ip" max_connections_per_ip: usize = "2147483647", Int(0, i32::MAX), Dynamic;
+    #[doc = "exceptions to max.connections.per.ip for IP addresses or localhost, such as 127.0.0.1:200,10.0.0.7:5."]
+    "max.connections.per.ip.overrides" max_connections_per_ip_overrides: String = "", Text, Dynamic;
     #[doc = "how many fetch sessions a broker keeps."]
     "max.incremental.fetch.session.cache.slots" max_incremental_fetch_session_cache_slots: usize = "1000", Int(0, i32::MAX), ReadOnly;
     #[doc = "how many partitions one answer to DescribeTopicPartitions may list (KIP-966)."]
@@ -153,9 +180,9 @@ configs! {
     #[doc = "how often to check for producers that have expired, in milliseconds."]
     "producer.id.expiration.check.interval.ms" producer_id_expiration_check_interval: Span = "600000", Int(1, i32::MAX), ReadOnly;
     #[doc = "how long a partition's leader remembers a producer that writes nothing, in milliseconds."]
-    "producer.id.expiration.ms" producer_id_expiration: Span = "86400000", Int(1, i32::MAX), ReadOnly;
+    "producer.id.expiration.ms" producer_id_expiration: Span = "86400000", Int(1, i32::MAX), Dynamic;
     #[doc = "over how many samples a client's use of its quotas is averaged."]
-    "quota.window.num" quota_window_num: i32 = "11", Int(2, i32::MAX), ReadOnly;
+    "quota.window.num" quota_window_num: i32 = "11", Int(1, i32::MAX), ReadOnly;
     #[doc = "how long each sample of a client's use of its quotas is, in seconds."]
     "quota.window.size.seconds" quota_window_size_seconds: i32 = "1", Int(1, i32::MAX), ReadOnly;
     #[doc = "how long a follower pauses after a failed fetch, in milliseconds."]
@@ -181,7 +208,7 @@ configs! {
     #[doc = "the SASL mechanisms that clients can log in with; if any are set, clients must log in."]
     "sasl.enabled.mechanisms" sasl_enabled_mechanisms: Vec<String> = "", SubsetOf(&["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"]), ReadOnly;
     #[doc = "the largest request in bytes that a broker's real listener takes from a client that has yet to log in."]
-    "sasl.server.max.receive.size" sasl_server_max_receive_size: i32 = "524288", Int(0, i32::MAX), ReadOnly;
+    "sasl.server.max.receive.size" sasl_server_max_receive_size: usize = "524288", Int(0, i32::MAX), ReadOnly;
     #[doc = "principals that may do everything, separated by semicolons, such as User:admin."]
     "super.users" super_users: String = "", Users, ReadOnly;
     #[doc = "how often to check for transactions that have timed out, in milliseconds."]
@@ -189,7 +216,7 @@ configs! {
     #[doc = "the longest timeout that a transactional producer may ask for, in milliseconds."]
     "transaction.max.timeout.ms" transaction_max_timeout_ms: i32 = "900000", Int(1, i32::MAX), ReadOnly;
     #[doc = "whether a leader asks the coordinator if a partition belongs to a transaction before it appends the first record of one (KIP-890)."]
-    "transaction.partition.verification.enable" transaction_partition_verification_enable: bool = "true", Bool, ReadOnly;
+    "transaction.partition.verification.enable" transaction_partition_verification_enable: bool = "true", Bool, Dynamic;
     #[doc = "how often to check for transactional ids that have expired, in milliseconds."]
     "transaction.remove.expired.transaction.cleanup.interval.ms" transaction_remove_expired_interval: Span = "3600000", Int(1, i32::MAX), ReadOnly;
     #[doc = "how many bytes of __transaction_state are read at once when a broker begins to coordinate transactions."]
@@ -204,4 +231,6 @@ configs! {
     "transaction.state.log.segment.bytes" transaction_state_log_segment_bytes: i32 = "104857600", Int(14, i32::MAX), ReadOnly;
     #[doc = "how long an idle transactional id is kept, in milliseconds."]
     "transactional.id.expiration.ms" transactional_id_expiration_ms: i32 = "604800000", Int(1, i32::MAX), ReadOnly;
+    #[doc = "whether API versions that Kafka has not released are served: version 10 of OffsetCommit and OffsetFetch."]
+    "unstable.api.versions.enable" unstable_api_versions_enable: bool = "false", Bool, ReadOnly;
 }

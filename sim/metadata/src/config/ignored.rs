@@ -1,82 +1,99 @@
-//! Kafka configs that have no effect in Trial.
-//!
-//! They exist because admin tools read them and sometimes set them. Scenarios cannot set them.
+//! Decides which configs a scenario may set: those that Trial implements, and those that cannot matter.
 
-use super::configs;
-use super::parse::ConfigDef;
-use super::parse::ConfigKind::{Bool, Double, Int, Long, Text};
-use super::parse::ConfigLink::{Dynamic, Fixed, ReadOnly};
+use trial_node::nearest;
 
-configs! {
-    /// Topic configs that accept only Kafka's default.
-    table FIXED_TOPIC_CONFIGS;
+use super::{ConfigError, ConfigScope};
 
-    #[doc = "how many milliseconds a record may stay unflushed. Trial does not flush by time."]
-    "flush.ms" = "9223372036854775807", Long(0, i64::MAX), Fixed;
-    #[doc = "how many bytes of a tiered log stay on the broker's disk; -2 for retention.bytes. Logs are not tiered."]
-    "local.retention.bytes" = "-2", Long(-2, i64::MAX), Fixed;
-    #[doc = "how many milliseconds the segments of a tiered log stay on the broker's disk; -2 for retention.ms. Logs are not tiered."]
-    "local.retention.ms" = "-2", Long(-2, i64::MAX), Fixed;
-    #[doc = "whether a new segment's file gets its whole size at once."]
-    "preallocate" = "false", Bool, Fixed;
-    #[doc = "whether a tiered log is not copied any more (KIP-950). Logs are not tiered."]
-    "remote.log.copy.disable" = "false", Bool, Fixed;
-    #[doc = "whether remote segments are deleted when tiering is switched off (KIP-950). Logs are not tiered."]
-    "remote.log.delete.on.disable" = "false", Bool, Fixed;
-    #[doc = "whether the log is tiered (KIP-405)."]
-    "remote.storage.enable" = "false", Bool, Fixed;
+/// Parts of the names of configs that cannot change the outcome of a run.
+const HARMLESS: &[&str] = &[
+    // Threads, queues and buffers, which nodes do not have.
+    ".threads",
+    "num.replica.fetchers",
+    "queued.max.",
+    ".purgatory.purge.",
+    ".buffer.bytes",
+    "socket.listen.backlog.size",
+    "log.cleaner.io.",
+    "preallocate",
+    // Monitoring.
+    "metric",
+    "telemetry.",
+    "controller.performance.",
+    // The tuning of features that cannot be switched on.
+    "alter.log.dirs.",
+    "delegation.token.",
+    "share.",
+    "group.streams.",
+    "remote.",
+    "local.retention.",
+    "sasl.kerberos.",
+    "sasl.login.",
+    "sasl.oauthbearer.",
+    // TLS ends in front of the broker, and brokers trust each other.
+    "ssl.",
+    "security.",
+    "sasl.mechanism.",
+];
+
+/// The exceptions to [`HARMLESS`]: they switch a feature on, or decide who a client is.
+const SWITCHES: &[&str] = &[
+    "group.share.enable",
+    "remote.log.storage.system.enable",
+    "remote.storage.enable",
+    "ssl.client.auth",
+    "ssl.principal.mapping.rules",
+];
+
+impl ConfigScope {
+    /// Checks a config from a scenario or a broker's properties, and returns its name. One of Kafka's that
+    /// would matter but is not implemented may only have its default.
+    ///
+    /// # Errors
+    /// [`ConfigError`].
+    pub fn check(self, name: &str, value: &str) -> Result<&'static str, ConfigError> {
+        let def = self.def(name);
+        def.map_or(Ok(()), |def| def.validate(value))?;
+        let Some(key) = self.keys().get(name) else {
+            let names = self.implemented().iter().map(|def| def.name).chain(self.keys().keys().copied());
+            let unknown = || ConfigError::Unknown { name: name.to_owned(), nearest: nearest(name, names) };
+            return def.map(|def| def.name).ok_or_else(unknown);
+        };
+        // Small segments let a short run reach retention and compaction.
+        if !key.is_segment_size() {
+            key.check(value).map_err(|why| ConfigError::Refused { name: key.name, why })?;
+        }
+        let harmless = HARMLESS.iter().any(|part| name.contains(part)) && !SWITCHES.contains(&name);
+        if def.is_some() || harmless || key.config_type.normalize(value).as_deref() == key.default {
+            Ok(key.name)
+        } else {
+            Err(ConfigError::Unsupported { name: key.name })
+        }
+    }
 }
 
-configs! {
-    /// Dynamic broker configs that are validated, stored and described, but ignored because nodes have no
-    /// threads.
-    table KEPT_BROKER_CONFIGS;
+#[cfg(test)]
+mod tests {
+    use super::*;
 
-    #[doc = "how many threads run background tasks. Trial has no threads."]
-    "background.threads" = "10", Int(1, i32::MAX), Dynamic;
-    #[doc = "how many bytes of memory compaction has to read and write with. A cleaning takes what it needs."]
-    "log.cleaner.io.buffer.size" = "524288", Int(0, i32::MAX), Dynamic;
-    #[doc = "how many bytes a second compaction reads and writes. A cleaning takes no time."]
-    "log.cleaner.io.max.bytes.per.second" = "1.7976931348623157E308", Double, Dynamic;
-    #[doc = "how many threads compact logs. Trial has no threads."]
-    "log.cleaner.threads" = "1", Int(0, i32::MAX), Dynamic;
-    #[doc = "how many threads serve requests. Trial has no threads."]
-    "num.io.threads" = "8", Int(1, i32::MAX), Dynamic;
-    #[doc = "how many threads read and write connections. Trial has no threads."]
-    "num.network.threads" = "3", Int(1, i32::MAX), Dynamic;
-    #[doc = "how many threads load the logs of a directory. Trial has no threads."]
-    "num.recovery.threads.per.data.dir" = "2", Int(1, i32::MAX), Dynamic;
-    #[doc = "how many threads fetch from each other broker. Trial has no threads."]
-    "num.replica.fetchers" = "1", Int(1, i32::MAX), Dynamic;
-}
-
-configs! {
-    /// Read-only broker configs that describe a node's identity and fixed behavior. An empty default means
-    /// the node supplies the value.
-    table FIXED_BROKER_CONFIGS;
-
-    #[doc = "where clients reach the broker, as the cluster names it."]
-    "advertised.listeners" = "", Text, ReadOnly;
-    #[doc = "the broker's id."]
-    "broker.id" = "", Text, ReadOnly;
-    #[doc = "the broker's rack."]
-    "broker.rack" = "", Text, ReadOnly;
-    #[doc = "the quorum voters."]
-    "controller.quorum.voters" = "", Text, ReadOnly;
-    #[doc = "the listener that brokers use with each other."]
-    "inter.broker.listener.name" = "PLAINTEXT", Text, ReadOnly;
-    #[doc = "where the broker listens, as the cluster names it."]
-    "listeners" = "", Text, ReadOnly;
-    #[doc = "whether compacted topics are compacted."]
-    "log.cleaner.enable" = "true", Bool, ReadOnly;
-    #[doc = "whether a new segment's file gets its whole size at once."]
-    "log.preallocate" = "false", Bool, ReadOnly;
-    #[doc = "how many hours a record is kept; set log.retention.ms instead."]
-    "log.retention.hours" = "168", Int(-1, i32::MAX), ReadOnly;
-    #[doc = "the node's id."]
-    "node.id" = "", Text, ReadOnly;
-    #[doc = "the node's roles."]
-    "process.roles" = "broker,controller", Text, ReadOnly;
-    #[doc = "whether logs may be tiered (KIP-405)."]
-    "remote.log.storage.system.enable" = "false", Bool, ReadOnly;
+    #[test]
+    fn only_configs_that_would_matter_are_unsupported() {
+        let check = |name, value| ConfigScope::Broker.check(name, value);
+        for (name, value) in [
+            ("num.io.threads", "16"),
+            ("socket.send.buffer.bytes", "1048576"),
+            ("log.cleaner.enable", "TRUE"),
+            ("log.segment.bytes", "1000"),
+            ("quota.window.num", "1"),
+        ] {
+            assert_eq!(check(name, value), Ok(name));
+        }
+        for (name, value) in
+            [("log.cleaner.enable", "false"), ("ssl.client.auth", "required"), ("node.id", "1")]
+        {
+            assert_eq!(check(name, value), Err(ConfigError::Unsupported { name }));
+        }
+        for name in ["num.io.threads", "compression.gzip.level"] {
+            assert!(matches!(check(name, "0"), Err(ConfigError::Refused { .. })), "{name}");
+        }
+    }
 }

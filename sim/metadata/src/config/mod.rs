@@ -2,27 +2,32 @@
 //!
 //! In order of precedence, a value comes from the topic override, the broker's dynamic override, the
 //! cluster-wide dynamic default, the static properties ([`StaticConfig`]), or the built-in default.
+//!
+//! `broker` and `topic` list the configs that have an effect. `schema` lists all of Kafka's, for the admin APIs.
 
 mod broker;
 mod client_metrics;
+mod describe;
 mod group;
 mod ignored;
+mod legacy;
 mod parse;
 mod resolve;
+mod schema;
 mod topic;
+mod validate;
 
-pub use broker::{BrokerConfig, broker_configs};
+pub use broker::{BrokerConfig, MIN_SEGMENT_BYTES, MIN_SEGMENT_BYTES_CONFIG, broker_configs};
 pub use client_metrics::CLIENT_METRICS_CONFIGS;
+pub(crate) use describe::describe_new_topic;
+pub use describe::{ConfigEntry, ConfigSynonym, describe};
 pub use group::GROUP_CONFIGS;
-pub use ignored::{FIXED_BROKER_CONFIGS, FIXED_TOPIC_CONFIGS, KEPT_BROKER_CONFIGS};
 pub(crate) use parse::suggestion;
 pub use parse::{ConfigDef, ConfigError, ConfigKind, ConfigLink, Millionths};
-pub(crate) use resolve::describe_topic_with;
-pub use resolve::{
-    ConfigEntry, ConfigSource, StaticConfig, broker_value, describe_client_metrics, describe_group,
-    describe_topic, topic_value,
-};
+pub use resolve::{ConfigSource, StaticConfig, broker_value, topic_value};
+pub use schema::{ConfigScope, ConfigType};
 pub use topic::{TOPIC_CONFIGS, TopicConfig};
+pub(crate) use validate::validate;
 
 /// Declares a config table and, optionally, a struct with the parsed value of each entry.
 ///

@@ -94,6 +94,20 @@ pub enum ConfigError {
         /// A description of the valid values.
         expected: String,
     },
+    /// Kafka would refuse the value.
+    #[error("{why}")]
+    Refused {
+        /// The config.
+        name: &'static str,
+        /// Kafka's sentence.
+        why: String,
+    },
+    /// The config would have an effect in Kafka, but has none in Trial.
+    #[error("Trial does not implement {name}, and ignoring it could change the result; remove it")]
+    Unsupported {
+        /// The config.
+        name: &'static str,
+    },
     /// The value exceeds a limit set by another config.
     #[error("config {name}: {value} must not exceed {limit} ({at_most}); change one of them")]
     TooLarge {
@@ -221,6 +235,7 @@ impl fmt::Display for ConfigKind {
             ConfigKind::Bool => f.write_str("true or false"),
             ConfigKind::Int(min, i32::MAX) => write!(f, "a 32-bit number of at least {min}"),
             ConfigKind::Int(min, max) => write!(f, "a number from {min} to {max}"),
+            ConfigKind::Long(i64::MIN, i64::MAX) => f.write_str("a 64-bit number"),
             ConfigKind::Long(min, i64::MAX) => write!(f, "a 64-bit number of at least {min}"),
             ConfigKind::Long(min, max) => write!(f, "a number from {min} to {max}"),
             ConfigKind::Ratio => f.write_str("a decimal number from 0 to 1"),
@@ -295,15 +310,12 @@ impl FromConfig for Span {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{
-        CLIENT_METRICS_CONFIGS, FIXED_BROKER_CONFIGS, FIXED_TOPIC_CONFIGS, KEPT_BROKER_CONFIGS,
-        TOPIC_CONFIGS, broker_configs,
-    };
+    use super::super::{CLIENT_METRICS_CONFIGS, TOPIC_CONFIGS, broker_configs};
     use super::*;
 
     #[test]
     fn all_defaults_and_synonyms_are_valid() {
-        let others = [CLIENT_METRICS_CONFIGS, FIXED_BROKER_CONFIGS, FIXED_TOPIC_CONFIGS, KEPT_BROKER_CONFIGS];
+        let others = [CLIENT_METRICS_CONFIGS];
         for def in TOPIC_CONFIGS.iter().chain(broker_configs()).chain(others.into_iter().flatten()) {
             assert_eq!(def.validate(def.default), Ok(()));
             if let ConfigLink::Broker(name) = def.link {
@@ -334,7 +346,7 @@ mod tests {
         );
         assert_eq!(
             message("cleanup.policy", "delete,shred"),
-            "config cleanup.policy: invalid value \"delete,shred\": must be a list of compact, delete"
+            "config cleanup.policy: invalid value \"delete,shred\": must be a list of compact, delete, or nothing"
         );
         assert_eq!(
             message("compression.type", "none"),

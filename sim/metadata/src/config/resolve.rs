@@ -3,21 +3,31 @@
 use std::collections::BTreeMap;
 
 use trial_node::{Behavior, NodeId};
-use trial_wire::{StrBytes, TopicName};
+use trial_wire::TopicName;
 
+use super::schema::ConfigKey;
 use super::{
-    BrokerConfig, CLIENT_METRICS_CONFIGS, ConfigDef, ConfigError, ConfigLink, FIXED_BROKER_CONFIGS,
-    FIXED_TOPIC_CONFIGS, GROUP_CONFIGS, KEPT_BROKER_CONFIGS, TOPIC_CONFIGS, TopicConfig, broker_configs,
+    BrokerConfig, ConfigDef, ConfigError, ConfigLink, ConfigScope, TOPIC_CONFIGS, TopicConfig, broker_configs,
 };
 use crate::image::{MetadataImage, Overrides};
 use crate::record::ConfigResource;
+
+/// Properties that set another in a larger unit, with the unit in milliseconds. Later ones win.
+const LARGER_UNITS: [(&str, &str, i64); 4] = [
+    ("log.retention.hours", "log.retention.ms", 3_600_000),
+    ("log.retention.minutes", "log.retention.ms", 60_000),
+    ("log.roll.hours", "log.roll.ms", 3_600_000),
+    ("log.roll.jitter.hours", "log.roll.jitter.ms", 3_600_000),
+];
 
 /// A broker's validated static properties.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct StaticConfig {
     /// The cluster's behavior, which is not a Kafka config.
     pub behavior: Behavior,
-    values: BTreeMap<&'static str, String>,
+    pub(super) values: BTreeMap<&'static str, String>,
+    /// The values that follow from [`LARGER_UNITS`].
+    converted: BTreeMap<&'static str, String>,
 }
 
 /// The source of an effective value.
@@ -40,19 +50,6 @@ pub enum ConfigSource {
     Group = 8,
 }
 
-/// An effective config, as DescribeConfigs shows it.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ConfigEntry {
-    /// The config.
-    pub def: &'static ConfigDef,
-    /// The effective value.
-    pub value: String,
-    /// The value's source. The discriminant is `config_source` in DescribeConfigs.
-    pub source: ConfigSource,
-    /// The name, value and source at every level that sets the config, highest precedence first.
-    pub synonyms: Vec<(&'static str, String, ConfigSource)>,
-}
-
 impl StaticConfig {
     /// Validates properties.
     ///
@@ -63,11 +60,14 @@ impl StaticConfig {
     ) -> Result<StaticConfig, ConfigError> {
         let mut values = BTreeMap::new();
         for (name, value) in properties {
-            let def = ConfigDef::find(broker_configs(), name)?;
-            def.validate(value)?;
-            values.insert(def.name, value.to_owned());
+            values.insert(ConfigScope::Broker.check(name, value)?, value.to_owned());
         }
-        let config = StaticConfig { behavior: Behavior::default(), values };
+        let mut converted = BTreeMap::new();
+        for (name, in_ms, unit) in LARGER_UNITS {
+            let count = values.get(name).and_then(|count| count.trim().parse::<i64>().ok());
+            converted.extend(count.map(|count| (in_ms, (count * unit).max(-1).to_string())));
+        }
+        let config = StaticConfig { behavior: Behavior::default(), values, converted };
         config.check_constraints()?;
         Ok(config)
     }
@@ -76,6 +76,12 @@ impl StaticConfig {
     #[must_use]
     pub fn with_behavior(self, behavior: Behavior) -> StaticConfig {
         StaticConfig { behavior, ..self }
+    }
+
+    pub(super) fn with_values(&self, more: &BTreeMap<&'static str, String>) -> StaticConfig {
+        let mut config = self.clone();
+        config.values.extend(more.clone());
+        config
     }
 
     /// Checks constraints between configs (`KafkaConfig.validateValues`).
@@ -136,28 +142,6 @@ impl BrokerConfig {
             ..BrokerConfig::from_values(|def| layers.effective(def))
         }
     }
-
-    /// Lists the configs of broker `node` with their sources, in table order. `identity` supplies
-    /// node-specific values by config name.
-    pub fn describe(
-        static_config: &StaticConfig,
-        image: &MetadataImage,
-        node: NodeId,
-        identity: &BTreeMap<&'static str, String>,
-    ) -> Vec<ConfigEntry> {
-        let layers = Layers::new(static_config, image, node, None);
-        let tables = [broker_configs(), KEPT_BROKER_CONFIGS, FIXED_BROKER_CONFIGS].into_iter().flatten();
-        let entry = |def: &'static ConfigDef| match identity.get(def.name) {
-            Some(value) => ConfigEntry {
-                def,
-                value: value.clone(),
-                source: ConfigSource::Static,
-                synonyms: vec![(def.name, value.clone(), ConfigSource::Static)],
-            },
-            None => layers.entry(def),
-        };
-        tables.map(entry).collect()
-    }
 }
 
 impl TopicConfig {
@@ -175,56 +159,6 @@ impl TopicConfig {
             ..TopicConfig::from_values(|def| layers.effective(def))
         }
     }
-}
-
-/// Lists the configs of `topic` on broker `node` with their sources, in table order.
-pub fn describe_topic(
-    static_config: &StaticConfig,
-    image: &MetadataImage,
-    node: NodeId,
-    topic: &TopicName,
-) -> Vec<ConfigEntry> {
-    let overrides = image.config(&ConfigResource::Topic(topic.clone()));
-    let layers = Layers::new(static_config, image, node, overrides);
-    [TOPIC_CONFIGS, FIXED_TOPIC_CONFIGS].into_iter().flatten().map(|def| layers.entry(def)).collect()
-}
-
-/// Lists the configs of `group` on broker `node` with their sources, in table order.
-pub fn describe_group(
-    static_config: &StaticConfig,
-    image: &MetadataImage,
-    node: NodeId,
-    group: &StrBytes,
-) -> Vec<ConfigEntry> {
-    let overrides = image.config(&ConfigResource::Group(group.clone()));
-    let layers = Layers::new(static_config, image, node, overrides);
-    let layers = Layers { own_source: ConfigSource::Group, ..layers };
-    GROUP_CONFIGS.iter().map(|def| layers.entry(def)).collect()
-}
-
-/// Lists the configs of a client metrics subscription with their sources.
-pub fn describe_client_metrics(
-    static_config: &StaticConfig,
-    image: &MetadataImage,
-    node: NodeId,
-    name: &StrBytes,
-) -> Vec<ConfigEntry> {
-    let overrides = image.config(&ConfigResource::ClientMetrics(name.clone()));
-    let layers = Layers::new(static_config, image, node, overrides);
-    let layers = Layers { own_source: ConfigSource::ClientMetrics, ..layers };
-    CLIENT_METRICS_CONFIGS.iter().map(|def| layers.entry(def)).collect()
-}
-
-/// Like [`describe_topic`], but omits fixed configs and takes the overrides directly, so the topic need not
-/// exist.
-pub(crate) fn describe_topic_with(
-    static_config: &StaticConfig,
-    image: &MetadataImage,
-    node: NodeId,
-    overrides: Option<&Overrides>,
-) -> Vec<ConfigEntry> {
-    let layers = Layers::new(static_config, image, node, overrides);
-    TOPIC_CONFIGS.iter().map(|def| layers.entry(def)).collect()
 }
 
 /// Returns the validated, trimmed value of a topic config on broker `node`, or `None` if `name` is unknown.
@@ -252,17 +186,17 @@ pub fn broker_value<'a>(
 }
 
 /// All sources of config values.
-struct Layers<'a> {
+pub(super) struct Layers<'a> {
     /// The overrides of the topic, group or subscription itself.
-    own: Option<&'a Overrides>,
-    own_source: ConfigSource,
-    broker: Option<&'a Overrides>,
-    broker_default: Option<&'a Overrides>,
-    static_config: &'a StaticConfig,
+    pub own: Option<&'a Overrides>,
+    pub own_source: ConfigSource,
+    pub broker: Option<&'a Overrides>,
+    pub broker_default: Option<&'a Overrides>,
+    pub static_config: &'a StaticConfig,
 }
 
 impl<'a> Layers<'a> {
-    fn new(
+    pub fn new(
         static_config: &'a StaticConfig,
         image: &'a MetadataImage,
         node: NodeId,
@@ -281,7 +215,10 @@ impl<'a> Layers<'a> {
     ///
     /// Skips invalid dynamic values, which only a controller with different config definitions could have
     /// written.
-    fn values(&self, def: &'static ConfigDef) -> impl Iterator<Item = (&'static str, &'a str, ConfigSource)> {
+    pub fn values(
+        &self,
+        def: &'static ConfigDef,
+    ) -> impl Iterator<Item = (&'static str, &'a str, ConfigSource)> {
         let (topic_key, broker_key, dynamic) = match def.link {
             ConfigLink::Broker(synonym) => (Some(def.name), synonym, true),
             ConfigLink::TopicOnly | ConfigLink::Fixed => (Some(def.name), def.name, false),
@@ -301,6 +238,7 @@ impl<'a> Layers<'a> {
             self.static_config
                 .values
                 .get(broker_key)
+                .or_else(|| self.static_config.converted.get(broker_key))
                 .map(|value| (broker_key, value.as_str(), ConfigSource::Static)),
             Some((broker_key, def.default, ConfigSource::Default)),
         ]
@@ -312,17 +250,41 @@ impl<'a> Layers<'a> {
         self.values(def).next().expect("the default is always there").1
     }
 
-    fn entry(&self, def: &'static ConfigDef) -> ConfigEntry {
-        let synonyms: Vec<_> =
-            self.values(def).map(|(name, value, source)| (name, value.to_owned(), source)).collect();
-        let (_, value, source) = synonyms[0].clone();
-        ConfigEntry { def, value, source, synonyms }
+    pub fn own_value(&self, name: &str) -> Option<&'a str> {
+        Some(self.own?.get(name.as_bytes())?.as_str())
+    }
+
+    /// Yields the values of any broker config in order of precedence, ending with Kafka's default if it has one.
+    pub fn broker_values(&self, name: &str) -> impl Iterator<Item = (&'a str, ConfigSource)> + use<'a> {
+        let of = |overrides: Option<&'a Overrides>| Some(overrides?.get(name.as_bytes())?.as_str());
+        let levels = [
+            (of(self.broker), ConfigSource::Broker),
+            (of(self.broker_default), ConfigSource::BrokerDefault),
+            (self.static_config.values.get(name).map(String::as_str), ConfigSource::Static),
+            (ConfigScope::Broker.keys().get(name).and_then(|key| key.default), ConfigSource::Default),
+        ];
+        levels.into_iter().filter_map(|(value, source)| Some((value?, source)))
+    }
+
+    /// The effective value of any of Kafka's configs.
+    pub fn value(&self, scope: ConfigScope, key: &ConfigKey) -> Option<&'a str> {
+        let of_broker = |name: &str| self.broker_values(name).next().map(|(value, _)| value);
+        let inherited = match (scope.def(key.name), scope) {
+            (Some(def), _) => return Some(self.effective(def)),
+            (None, ConfigScope::Broker) => return of_broker(key.name),
+            (None, ConfigScope::Group) => of_broker(&format!("group.{}", key.name)),
+            (None, _) => key.synonym.and_then(of_broker),
+        };
+        self.own_value(key.name).or(inherited).or(key.default)
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use trial_wire::StrBytes;
+
     use super::*;
+    use crate::config::describe;
     use crate::image::MetadataDelta;
     use crate::record::MetadataRecord;
 
@@ -355,11 +317,15 @@ mod tests {
         assert_eq!(topic_value(&config, &image, node, &topic, "segment.ms"), Some("604800000"));
         assert_eq!(topic_value(&config, &image, node, &topic, "log.segment.bytes"), None);
 
-        let entries = describe_topic(&config, &image, node, &topic);
-        let entry = entries.iter().find(|entry| entry.def.name == "segment.bytes").unwrap();
-        assert_eq!((entry.value.as_str(), entry.source), ("4000", ConfigSource::Topic));
-        let synonyms: Vec<_> =
-            entry.synonyms.iter().map(|(name, value, source)| (*name, value.as_str(), *source)).collect();
+        let entries =
+            describe(&config, &image, node, &ConfigResource::Topic(topic.clone()), &BTreeMap::new());
+        let entry = entries.iter().find(|entry| entry.name == "segment.bytes").unwrap();
+        assert_eq!((entry.value.as_deref(), entry.source()), (Some("4000"), ConfigSource::Topic));
+        let synonyms: Vec<_> = entry
+            .synonyms
+            .iter()
+            .map(|it| (it.name.as_str(), it.value.as_deref().unwrap(), it.source))
+            .collect();
         assert_eq!(
             synonyms,
             [
@@ -370,6 +336,18 @@ mod tests {
                 ("log.segment.bytes", "1073741824", ConfigSource::Default),
             ]
         );
+    }
+
+    #[test]
+    fn retention_in_the_smallest_unit_wins() {
+        let retention = |properties: &[(&str, &str)]| {
+            let config = StaticConfig::parse(properties.iter().copied()).unwrap();
+            TopicConfig::resolve(&config, &MetadataImage::default(), NodeId(1), &TopicName::default())
+                .retention_ms
+        };
+        let all = [("log.retention.hours", "2"), ("log.retention.minutes", "3"), ("log.retention.ms", "4")];
+        assert_eq!([1, 2, 3].map(|count| retention(&all[..count])), [7_200_000, 180_000, 4]);
+        assert_eq!(retention(&[("log.retention.hours", "-1")]), -1);
     }
 
     #[test]
@@ -409,7 +387,7 @@ mod tests {
             Err(ConfigError::Invalid { name: "num.partitions", .. })
         ));
         let error = StaticConfig::parse([("log.flush.interval.ms", "1000")]).unwrap_err();
-        assert!(matches!(error, ConfigError::Unknown { .. }), "nobody would obey it");
+        assert!(matches!(error, ConfigError::Unsupported { .. }), "nobody would obey it");
         let error = StaticConfig::parse([("replica.lag.time.max.ms", "400")]).unwrap_err();
         assert_eq!(
             error.to_string(),

@@ -3,7 +3,7 @@
 //! `Broker(name)` also declares the dynamic broker config that provides the default.
 
 use super::configs;
-use super::parse::ConfigKind::{Bool, Int, ListOf, Long, OneOf, Ratio, Replicas};
+use super::parse::ConfigKind::{Bool, Int, Long, OneOf, Ratio, Replicas, SubsetOf};
 use super::parse::ConfigLink::{Broker, TopicOnly};
 use super::parse::{ConfigDef, Millionths};
 
@@ -14,7 +14,7 @@ configs! {
     table TOPIC_CONFIGS;
 
     #[doc = "whether old data is deleted (see retention.ms and retention.bytes), compacted, or both."]
-    "cleanup.policy" cleanup_policy: Vec<String> = "delete", ListOf(&["compact", "delete"]), Broker("log.cleanup.policy");
+    "cleanup.policy" cleanup_policy: Vec<String> = "delete", SubsetOf(&["compact", "delete"]), Broker("log.cleanup.policy");
     #[doc = "the level of gzip, from 1 to 9, when a leader recompresses (KIP-390); -1 for the codec's default."]
     "compression.gzip.level" compression_gzip_level: i32 = "-1", Int(-1, 9), Broker("compression.gzip.level");
     #[doc = "the level of LZ4, from 1 to 17, when a leader recompresses (KIP-390)."]
@@ -33,6 +33,8 @@ configs! {
     "follower.replication.throttled.replicas" follower_replication_throttled_replicas: String = "", Replicas, TopicOnly;
     #[doc = "how many bytes of records lie between two entries of the offset index."]
     "index.interval.bytes" index_interval_bytes: u32 = "4096", Int(0, i32::MAX), Broker("log.index.interval.bytes");
+    #[doc = "replaces segment.bytes unless it is 0, and may be below Kafka's minimum of 1 MiB."]
+    "internal.segment.bytes" internal_segment_bytes: u32 = "0", Int(0, i32::MAX), TopicOnly;
     #[doc = "the replicas limited by leader.replication.throttled.rate (KIP-73)."]
     "leader.replication.throttled.replicas" leader_replication_throttled_replicas: String = "", Replicas, TopicOnly;
     #[doc = "how many milliseconds a record may stay uncompacted in a compacted topic."]
@@ -52,7 +54,7 @@ configs! {
     #[doc = "how many replicas must be in sync for a write with acks=all to be accepted."]
     "min.insync.replicas" min_insync_replicas: usize = "1", Int(1, i32::MAX), Broker("min.insync.replicas");
     #[doc = "how many bytes a partition's log may have before its oldest segments are deleted; -1 for no limit."]
-    "retention.bytes" retention_bytes: i64 = "-1", Long(-1, i64::MAX), Broker("log.retention.bytes");
+    "retention.bytes" retention_bytes: i64 = "-1", Long(i64::MIN, i64::MAX), Broker("log.retention.bytes");
     #[doc = "how many milliseconds a record is kept before its segment may be deleted; -1 for no limit."]
     "retention.ms" retention_ms: i64 = "604800000", Long(-1, i64::MAX), Broker("log.retention.ms");
     #[doc = "the size in bytes at which a new segment is rolled."]

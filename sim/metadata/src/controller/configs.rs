@@ -13,10 +13,7 @@ use trial_wire::messages::{
 use trial_wire::{ErrorCode, StrBytes};
 
 use super::{ApiError, ControllerResult, QuorumController};
-use crate::config::{
-    CLIENT_METRICS_CONFIGS, ConfigDef, ConfigError, ConfigKind, ConfigLink, FIXED_BROKER_CONFIGS,
-    FIXED_TOPIC_CONFIGS, GROUP_CONFIGS, KEPT_BROKER_CONFIGS, TOPIC_CONFIGS, broker_configs,
-};
+use crate::config::{ConfigScope, ConfigType, validate};
 use crate::image::Overrides;
 use crate::record::{ConfigResource, MetadataRecord};
 
@@ -83,9 +80,11 @@ impl QuorumController {
         let mut records = Vec::new();
         let mut outcomes = Vec::with_capacity(changes.len());
         let mut seen = BTreeSet::new();
+        let repeated: BTreeSet<_> =
+            changes.iter().map(&resource).filter(|it| !seen.insert(it.clone())).collect();
         for change in changes {
             let resource = resource(change);
-            let altered = if seen.insert(resource.clone()) {
+            let altered = if !repeated.contains(&resource) {
                 alter(change)
             } else {
                 let what = "Each resource must appear at most once.".to_owned();
@@ -108,17 +107,11 @@ impl QuorumController {
     }
 
     fn replace_configs(&self, change: &ReplacedResource) -> Result<Vec<MetadataRecord>, ApiError> {
-        let resource = self.existing(change.resource_type, &change.resource_name)?;
-        let mut values = Overrides::new();
-        for config in &change.configs {
-            let value = config.value.as_ref().ok_or_else(|| null_value(&config.name))?;
-            let def = definition(&resource, &config.name)?;
-            def.validate(value).map_err(|error| invalid(&resource, &error))?;
-            if values.insert(config.name.clone(), value.clone()).is_some() {
-                let what = format!("Config {} appears more than once.", config.name);
-                return Err(ApiError::new(ErrorCode::InvalidRequest, what));
-            }
-        }
+        check_entries(change.configs.iter().map(|config| (&config.name, config.value.is_none())))?;
+        let resource = parse_resource(change.resource_type, &change.resource_name)?;
+        let values =
+            change.configs.iter().filter_map(|config| Some((config.name.clone(), config.value.clone()?)));
+        let values: Overrides = values.collect();
         let none = Overrides::new();
         let current = self.image.config(&resource).unwrap_or(&none);
         let gone = current.keys().filter(|name| !values.contains_key(*name)).map(|name| (name, None));
@@ -126,8 +119,9 @@ impl QuorumController {
         let changed: Vec<_> = gone.chain(set.map(|(name, value)| (name, Some(value.clone())))).collect();
         for (name, value) in &changed {
             self.check_min_isr(&resource, name, value.as_ref())?;
-            self.check_group_limits(&resource, name, value.as_ref())?;
         }
+        self.check_overrides(&resource, &values)?;
+        self.check_exists(&resource)?;
         let record = |(name, value): (&StrBytes, _)| MetadataRecord::Config {
             resource: resource.clone(),
             name: name.clone(),
@@ -136,29 +130,21 @@ impl QuorumController {
         Ok(changed.into_iter().map(record).collect())
     }
 
-    /// Parses a resource and checks that it exists.
-    fn existing(&self, resource_type: i8, name: &StrBytes) -> Result<ConfigResource, ApiError> {
-        let resource = ConfigResource::from_wire(resource_type, name).ok_or_else(|| {
-            let what = format!("There is no config resource of type {resource_type} with the name {name:?}.");
-            ApiError::new(ErrorCode::InvalidRequest, what)
-        })?;
-        self.check_exists(&resource)?;
-        Ok(resource)
-    }
-
     fn alter_resource(&self, change: &AlterConfigsResource) -> Result<Vec<MetadataRecord>, ApiError> {
-        let resource = self.existing(change.resource_type, &change.resource_name)?;
+        let lacks_value =
+            |config: &AlterableConfig| config.value.is_none() && config.config_operation != DELETE;
+        check_entries(change.configs.iter().map(|config| (&config.name, lacks_value(config))))?;
+        let resource = parse_resource(change.resource_type, &change.resource_name)?;
         let mut records = Vec::new();
-        let mut seen = BTreeSet::new();
+        let mut values = self.image.config(&resource).cloned().unwrap_or_default();
         for config in &change.configs {
-            if !seen.insert(&config.name) {
-                let what = format!("Config {} appears more than once.", config.name);
-                return Err(ApiError::new(ErrorCode::InvalidRequest, what));
-            }
             let current = self.image.config(&resource).and_then(|overrides| overrides.get(&config.name));
             let value = new_value(&resource, config, current)?;
             self.check_min_isr(&resource, &config.name, value.as_ref())?;
-            self.check_group_limits(&resource, &config.name, value.as_ref())?;
+            match &value {
+                Some(value) => values.insert(config.name.clone(), value.clone()),
+                None => values.remove(&config.name),
+            };
             // Write broker configs even if unchanged, so brokers can reload what they refer to (KAFKA-14136).
             if value.as_ref() != current
                 || matches!(resource, ConfigResource::Broker(_) | ConfigResource::BrokerDefault)
@@ -170,40 +156,19 @@ impl QuorumController {
                 });
             }
         }
+        self.check_overrides(&resource, &values)?;
+        self.check_exists(&resource)?;
         Ok(records)
     }
 
-    /// Checks a group config against the broker's limits (`GroupConfig.validate`).
-    fn check_group_limits(
+    /// Checks the overrides that a resource would have after a change.
+    pub(super) fn check_overrides(
         &self,
         resource: &ConfigResource,
-        name: &StrBytes,
-        value: Option<&StrBytes>,
+        values: &Overrides,
     ) -> Result<(), ApiError> {
-        let (ConfigResource::Group(_), Some(value)) = (resource, value) else { return Ok(()) };
-        let limits = &self.broker_config;
-        let (min, max, limited) = match name.as_str() {
-            "consumer.heartbeat.interval.ms" => (
-                limits.group_consumer_min_heartbeat_interval,
-                limits.group_consumer_max_heartbeat_interval,
-                "heartbeat.interval.ms",
-            ),
-            _ => (
-                limits.group_consumer_min_session_timeout,
-                limits.group_consumer_max_session_timeout,
-                "session.timeout.ms",
-            ),
-        };
-        let ms: u64 = value.trim().parse().expect("the value was validated");
-        if (min.as_millis()..=max.as_millis()).contains(&ms) {
-            return Ok(());
-        }
-        let what = format!(
-            "{name} must be from group.consumer.min.{limited} to group.consumer.max.{limited}: {} to {}.",
-            min.as_millis(),
-            max.as_millis()
-        );
-        Err(ApiError::new(ErrorCode::InvalidConfig, what))
+        validate(&self.config.static_config, &self.image, self.config.node_id, resource, values)
+            .map_err(|refusal| ApiError::new(refusal.code, refusal.message))
     }
 
     fn check_exists(&self, resource: &ConfigResource) -> Result<(), ApiError> {
@@ -213,7 +178,7 @@ impl QuorumController {
                 Err(ApiError::new(ErrorCode::UnknownTopicOrPartition, what))
             }
             ConfigResource::Broker(id) if self.image.broker(*id).is_none() => {
-                let what = format!("No broker with id {id} is registered.");
+                let what = format!("No node with id {id} found.");
                 Err(ApiError::new(ErrorCode::BrokerIdNotRegistered, what))
             }
             _ => Ok(()),
@@ -227,67 +192,59 @@ fn new_value(
     config: &AlterableConfig,
     current: Option<&StrBytes>,
 ) -> Result<Option<StrBytes>, ApiError> {
-    // Allow deleting unknown configs, which another version may have written.
-    if config.config_operation == DELETE {
-        return Ok(None);
-    }
-    let def = definition(resource, &config.name)?;
-    let operand = config.value.as_ref().ok_or_else(|| null_value(&config.name))?;
-    let value = match config.config_operation {
-        SET => operand.clone(),
-        APPEND | SUBTRACT => {
-            let list = matches!(
-                def.kind,
-                ConfigKind::ListOf(_) | ConfigKind::Replicas | ConfigKind::Words | ConfigKind::Selectors(_)
-            );
-            if !list {
-                let what = format!("Config {} is not a list, which alone can be added to.", config.name);
-                return Err(ApiError::new(ErrorCode::InvalidConfig, what));
-            }
-            let append = config.config_operation == APPEND;
-            StrBytes::from(edited_list(current.map_or(def.default, |value| value.as_str()), operand, append))
-        }
+    let (name, scope) = (&config.name, ConfigScope::of(resource));
+    let operation = match config.config_operation {
+        DELETE => return Ok(None),
+        SET => return Ok(config.value.clone()),
+        APPEND => "APPEND",
+        SUBTRACT => "SUBTRACT",
         other => {
-            let what = format!("Unknown operation type {other} for config {}.", config.name);
-            return Err(ApiError::new(ErrorCode::InvalidRequest, what));
+            return Err(ApiError::new(ErrorCode::InvalidRequest, format!("Unknown operations type {other}")));
         }
     };
-    def.validate(&value).map_err(|error| invalid(resource, &error))?;
-    Ok(Some(value))
-}
-
-fn invalid(resource: &ConfigResource, error: &ConfigError) -> ApiError {
-    let code = match resource {
-        ConfigResource::Topic(_) | ConfigResource::Group(_) => ErrorCode::InvalidConfig,
-        // Matches the error Kafka returns (KAFKA-13609).
-        ConfigResource::Broker(_) | ConfigResource::BrokerDefault | ConfigResource::ClientMetrics(_) => {
-            ErrorCode::InvalidRequest
-        }
+    let Some(key) = scope.keys().get(name.as_str()).filter(|key| key.config_type == ConfigType::List) else {
+        let what = match scope {
+            ConfigScope::Broker => {
+                format!("Config value {} is not allowed for config key: {name}", operation.to_lowercase())
+            }
+            _ => format!("Can't {operation} to key {name} because its type is not LIST."),
+        };
+        return Err(ApiError::new(ErrorCode::InvalidConfig, what));
     };
-    ApiError::new(code, error.to_string())
+    let list = current.map(StrBytes::as_str).or(key.default).unwrap_or_default();
+    let operand = config.value.as_deref().unwrap_or_default();
+    Ok(Some(StrBytes::from(edited_list(list, operand, config.config_operation == APPEND))))
 }
 
-fn null_value(name: &StrBytes) -> ApiError {
-    ApiError::new(ErrorCode::InvalidConfig, format!("Null value not supported for config {name}."))
-}
-
-/// Looks up a config that can be set dynamically on this type of resource.
-fn definition(resource: &ConfigResource, name: &str) -> Result<&'static ConfigDef, ApiError> {
-    let (table, others): (_, &[&'static [ConfigDef]]) = match resource {
-        ConfigResource::Topic(_) => (TOPIC_CONFIGS, &[FIXED_TOPIC_CONFIGS]),
-        ConfigResource::Group(_) => (GROUP_CONFIGS, &[]),
-        ConfigResource::ClientMetrics(_) => (CLIENT_METRICS_CONFIGS, &[]),
-        ConfigResource::Broker(_) | ConfigResource::BrokerDefault => {
-            (broker_configs(), &[KEPT_BROKER_CONFIGS, FIXED_BROKER_CONFIGS])
+/// Rejects repeated names and missing values. Each entry is a name and whether its value is missing.
+fn check_entries<'a>(entries: impl Iterator<Item = (&'a StrBytes, bool)>) -> Result<(), ApiError> {
+    let refuse = |what| Err(ApiError::new(ErrorCode::InvalidRequest, what));
+    let (mut seen, mut null) = (BTreeSet::new(), Vec::new());
+    for (name, lacks_value) in entries {
+        if !seen.insert(name) {
+            return refuse("Error due to duplicate config keys".to_owned());
         }
-    };
-    let other = others.iter().find_map(|table| ConfigDef::find(table, name).ok());
-    let def =
-        other.map_or_else(|| ConfigDef::find(table, name), Ok).map_err(|error| invalid(resource, &error))?;
-    if def.link == ConfigLink::ReadOnly {
-        return Err(invalid(resource, &ConfigError::ReadOnly { name: def.name }));
+        null.extend(lacks_value.then_some(name.as_str()));
     }
-    Ok(def)
+    if null.is_empty() {
+        Ok(())
+    } else {
+        refuse(format!("Null value not supported for : {}", null.join(", ")))
+    }
+}
+
+fn parse_resource(resource_type: i8, name: &StrBytes) -> Result<ConfigResource, ApiError> {
+    let what = match (ConfigResource::from_wire(resource_type, name), resource_type) {
+        (_, ConfigResource::TOPIC) if name.is_empty() => {
+            "Default topic resources are not allowed.".to_owned()
+        }
+        (Some(resource), _) => return Ok(resource),
+        (None, ConfigResource::BROKER) => format!("Node id must be an integer, but it is: {name}"),
+        (None, ConfigResource::GROUP) => "Default group resources are not allowed.".to_owned(),
+        (None, ConfigResource::CLIENT_METRICS) => "Subscription name can't be empty".to_owned(),
+        (None, other) => format!("Unknown resource type {other}"),
+    };
+    Err(ApiError::new(ErrorCode::InvalidRequest, what))
 }
 
 /// Appends the operand's items to a list, or removes them.

@@ -7,7 +7,10 @@ use trial_wire::{ErrorCode, StrBytes};
 
 use super::eligible::activation_records;
 use super::{ApiError, ControllerResult, QuorumController};
-use crate::feature::{ELIGIBLE_LEADER_REPLICAS_VERSION_FEATURE, FEATURES, METADATA_VERSION_FEATURE};
+use crate::feature::{
+    ELIGIBLE_LEADER_REPLICAS_VERSION_FEATURE, KRAFT_VERSION_FEATURE, METADATA_VERSION_FEATURE,
+    OLDEST_METADATA_VERSION, features,
+};
 use crate::record::MetadataRecord;
 
 /// `FeatureUpdate.UpgradeType` on the wire.
@@ -86,12 +89,21 @@ impl QuorumController {
         if level < 0 {
             return refuse("A feature version cannot be less than 0.".to_owned());
         }
-        let Some(known) = FEATURES.iter().find(|feature| feature.name == name.as_str()) else {
-            return refuse("Local controller does not support this feature.".to_owned());
+        let behavior = self.config.static_config.behavior;
+        let id = if behavior.is_legacy() { String::new() } else { format!(" {}", self.config.node_id) };
+        let known = match features(behavior).find(|feature| feature.name == name.as_str()) {
+            Some(known) if (known.min..=known.max).contains(&level) => known,
+            Some(known) if known.max > 0 => {
+                return refuse(format!(
+                    "Local controller{id} only supports versions {}-{}",
+                    known.min, known.max
+                ));
+            }
+            None if level == 0 && !behavior.is_legacy() => {
+                return refuse(format!("Feature {name} not found."));
+            }
+            _ => return refuse(format!("Local controller{id} does not support this feature.")),
         };
-        if !(known.min..=known.max).contains(&level) {
-            return refuse(format!("Local controller only supports versions {}-{}", known.min, known.max));
-        }
         for broker in self.image.brokers().values() {
             let supported = broker.features.iter().find(|feature| feature.name == *name);
             let (min, max) = supported.map_or((0, 0), |f| (f.min_supported_version, f.max_supported_version));
@@ -110,11 +122,20 @@ impl QuorumController {
         if level > current && upgrade_type != UPGRADE {
             return refuse("Can't downgrade to a newer version.".to_owned());
         }
-        if level < current && known.name == METADATA_VERSION_FEATURE {
-            return refuse(
-                "Refusing to perform the requested downgrade because it might delete metadata information."
-                    .to_owned(),
-            );
+        if level < current && known.name == KRAFT_VERSION_FEATURE {
+            return refuse("Can't downgrade the version of this feature.".to_owned());
+        }
+        if level < OLDEST_METADATA_VERSION && known.name == METADATA_VERSION_FEATURE {
+            let why = match upgrade_type {
+                UNSAFE_DOWNGRADE => "Unsafe metadata downgrade is not supported in this version.",
+                _ => {
+                    "Refusing to perform the requested downgrade because it might delete metadata information."
+                }
+            };
+            return Err(ApiError::new(
+                ErrorCode::InvalidUpdateVersion,
+                format!("Invalid metadata.version {level}. {why}"),
+            ));
         }
         Ok(MetadataRecord::FeatureLevel { name: name.clone(), level })
     }

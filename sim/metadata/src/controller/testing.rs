@@ -147,7 +147,7 @@ impl TestCluster {
         previous_broker_epoch: i64,
         log_dirs: &[u128],
     ) -> BrokerRegistrationResponse {
-        let features = supported_features().into_iter().map(|feature| {
+        let features = supported_features(Default::default()).into_iter().map(|feature| {
             Feature::default()
                 .with_name(feature.name)
                 .with_min_supported_version(feature.min_supported_version)

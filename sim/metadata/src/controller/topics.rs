@@ -16,7 +16,7 @@ use trial_wire::{ErrorCode, StrBytes, TopicName, Uuid};
 
 use super::placement::{PlacementError, place};
 use super::{ApiError, ControllerResult, MAX_RECORDS_PER_USER_OP, QuorumController};
-use crate::config::{ConfigDef, FIXED_TOPIC_CONFIGS, TOPIC_CONFIGS, describe_topic_with};
+use crate::config::describe_new_topic;
 use crate::image::Overrides;
 use crate::record::{ConfigResource, MetadataRecord, PartitionRegistration, UNASSIGNED_DIRECTORY};
 
@@ -75,7 +75,8 @@ impl QuorumController {
         records: &mut Vec<MetadataRecord>,
     ) -> Result<CreatableTopicResult, ApiError> {
         self.check_new_name(&topic.name)?;
-        let overrides = check_creation_configs(topic)?;
+        let overrides = creation_overrides(topic)?;
+        self.check_overrides(&ConfigResource::Topic(topic.name.clone()), &overrides)?;
         let partitions = if topic.assignments.is_empty() {
             self.place_new_topic(topic, rng)?
         } else {
@@ -309,13 +310,12 @@ impl QuorumController {
 
     fn creation_configs(&self, overrides: &Overrides) -> Vec<CreatableTopicConfigs> {
         let config = &self.config;
-        let entries =
-            describe_topic_with(&config.static_config, &self.image, config.node_id, Some(overrides));
+        let entries = describe_new_topic(&config.static_config, &self.image, config.node_id, overrides);
         let shown = entries.into_iter().map(|entry| {
             CreatableTopicConfigs::default()
-                .with_name(StrBytes::from(entry.def.name))
-                .with_value(Some(StrBytes::from(entry.value)))
-                .with_config_source(entry.source as i8)
+                .with_config_source(entry.source() as i8)
+                .with_name(StrBytes::from(entry.name))
+                .with_value(entry.value.map(StrBytes::from))
         });
         shown.collect()
     }
@@ -479,7 +479,7 @@ impl<'a> DuplicateNames<'a> {
     }
 }
 
-fn check_creation_configs(topic: &CreatableTopic) -> Result<Overrides, ApiError> {
+fn creation_overrides(topic: &CreatableTopic) -> Result<Overrides, ApiError> {
     let invalid = |what: String| ApiError::new(ErrorCode::InvalidConfig, what);
     let mut overrides = Overrides::new();
     for config in &topic.configs {
@@ -487,10 +487,6 @@ fn check_creation_configs(topic: &CreatableTopic) -> Result<Overrides, ApiError>
             .value
             .as_ref()
             .ok_or_else(|| invalid(format!("Null value not supported for topic configs: {}", config.name)))?;
-        ConfigDef::find(FIXED_TOPIC_CONFIGS, &config.name)
-            .or_else(|_| ConfigDef::find(TOPIC_CONFIGS, &config.name))
-            .and_then(|def| def.validate(value))
-            .map_err(|error| invalid(error.to_string()))?;
         overrides.insert(config.name.clone(), value.clone());
     }
     Ok(overrides)

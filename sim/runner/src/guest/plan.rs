@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use trial_client::{Kind, Namespace};
 use trial_faults::{Fault, FaultEntry, FaultPlan, Target};
-use trial_metadata::config::{ConfigLink, TOPIC_CONFIGS};
+use trial_metadata::config::{ConfigLink, MIN_SEGMENT_BYTES, TOPIC_CONFIGS};
 use trial_net::remote::{ClusterInfo, NewTopic, TopicInfo};
 use trial_node::config::{Value, properties};
 use trial_node::quantity::format_span;
@@ -289,6 +289,14 @@ fn new_topic(
             skipped.push(format!("topic {}: {key}: {why}", topic.name));
         }
     }
+    // Since 4.1, Kafka accepts small segments only under this name.
+    let is_small = |size: &Value| size.text().parse().is_ok_and(|size: u32| size < MIN_SEGMENT_BYTES);
+    if look.software.release >= Some("4.1")
+        && config.get("segment.bytes").is_some_and(is_small)
+        && let Some(size) = config.remove("segment.bytes")
+    {
+        config.entry("internal.segment.bytes".to_owned()).or_insert(size);
+    }
     topic.config = config;
     Ok(NewTopic {
         name,
@@ -339,6 +347,15 @@ mod tests {
         let topic =
             NewTopic { name: "trial-1-orders".to_owned(), partitions: 6, replication_factor: 3, configs };
         assert_eq!(plan.topics, [topic]);
+    }
+
+    #[test]
+    fn small_segments_get_the_name_that_the_cluster_accepts() {
+        for (release, name) in [("4.0", "segment.bytes"), ("4.1", "internal.segment.bytes")] {
+            let plan = plan("retention-under-load", &look(3, release)).expect("it fits");
+            let sizes = plan.topics[0].configs.keys().filter(|name| name.ends_with("segment.bytes"));
+            assert_eq!(sizes.collect::<Vec<_>>(), [name]);
+        }
     }
 
     #[test]

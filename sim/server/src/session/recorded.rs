@@ -10,6 +10,7 @@ use super::entry::{Checkpoint, Entry};
 use super::writer::Journal;
 use crate::cluster::Cluster;
 use crate::command::ControlCommand;
+use crate::listener::ListenerState;
 
 /// A fatal error while recording.
 #[derive(Debug)]
@@ -84,6 +85,10 @@ impl<C: Cluster> Cluster for Recorded<C> {
             return Err(RecordError::Journal);
         }
         self.cluster.run_until(until).map_err(RecordError::Cluster)
+    }
+
+    fn listener(&self, broker: &Endpoint) -> ListenerState {
+        self.cluster.listener(broker)
     }
 
     fn connect(&mut self, to: &Endpoint) -> Option<ConnId> {

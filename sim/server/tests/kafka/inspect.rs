@@ -47,7 +47,7 @@ fn admin_inspects_the_cluster_and_cleans_up() {
     let list: Vec<Endpoint> = server.addresses.iter().copied().map(at).collect();
     let mut admin = ClusterAdmin::connect(&list[1..2], &Security::default()).expect("it is a cluster");
     let seen = admin.info();
-    assert_eq!((seen.cluster_id.as_str(), seen.software.to_string().as_str()), ("net-test", "Kafka 4.0"));
+    assert_eq!((seen.cluster_id.as_str(), seen.software.to_string().as_str()), ("net-test", "Kafka 4.1"));
     assert_eq!(seen.brokers.iter().map(|broker| broker.endpoint.clone()).collect::<Vec<_>>(), list);
     assert_eq!(seen.topics, []);
 

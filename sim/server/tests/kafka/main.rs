@@ -18,7 +18,10 @@ use bytes::{Bytes, BytesMut};
 use trial_broker::{Broker, BrokerConfig};
 use trial_node::{ConnId, Endpoint, Input, NodeId, Request, Span, Time};
 use trial_server::session::{Checkpoint, Entry, Journal, Outcome, Recorded};
-use trial_server::{BrokerListeners, Cluster, ControlCommand, FaultId, Server, ServerStats, Stop, TimeScale};
+use trial_server::{
+    BrokerListeners, Cluster, ControlCommand, FaultId, Limits, ListenerState, Server, ServerStats, Stop,
+    TimeScale,
+};
 use trial_wire::frame::{decode_response_frame, encode_request_frame, split};
 use trial_wire::message::{MessageError, request_api};
 use trial_wire::messages::create_topics_request::CreatableTopic;
@@ -91,6 +94,10 @@ impl Cluster for TestCluster {
 
     fn run_until(&mut self, until: Time) -> Result<(), Self::Error> {
         self.world.run_until(until, &mut Ignore).map(drop)
+    }
+
+    fn listener(&self, _: &Endpoint) -> ListenerState {
+        ListenerState::Accepting(Limits::NONE)
     }
 
     fn connect(&mut self, to: &Endpoint) -> Option<ConnId> {

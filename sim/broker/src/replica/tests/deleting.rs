@@ -129,7 +129,7 @@ fn invalid_deletions_are_rejected() {
 
 #[test]
 fn each_replica_enforces_retention_independently() {
-    let mut cluster = Cluster::new(&[("segment.bytes", "500"), ("retention.bytes", "1000")]);
+    let mut cluster = Cluster::new(&[("internal.segment.bytes", "500"), ("retention.bytes", "1000")]);
     for _ in 0..30 {
         cluster.produce(A, ALL, &[(P0, batch("a", 3))]);
         cluster.advance(Span::from_secs(1));
@@ -162,6 +162,16 @@ fn a_refused_record_is_named() {
     let mut cluster = Cluster::new(&[("message.timestamp.before.max.ms", "500")]);
     cluster.advance(Span::from_secs(2));
     let token = cluster.produce(A, ALL, &[(P0, batch("a", 1))]);
+    assert_eq!(cluster.produced_one(token), Some((ErrorCode::InvalidTimestamp.code(), -1)));
+}
+
+#[test]
+fn one_wrong_timestamp_among_other_faults_decides_the_error() {
+    let mut cluster = Cluster::new(&[("cleanup.policy", "compact")]);
+    let mut builder = BatchBuilder::new(Compression::None);
+    builder.push(1_000, None, None, &[]);
+    builder.push(1 << 50, Some(b"k"), None, &[]);
+    let token = cluster.produce(A, ALL, &[(P0, builder.build().bytes().clone())]);
     assert_eq!(cluster.produced_one(token), Some((ErrorCode::InvalidTimestamp.code(), -1)));
 }
 

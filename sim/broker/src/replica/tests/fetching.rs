@@ -51,6 +51,41 @@ fn a_long_poll_waits_for_min_bytes() {
 }
 
 #[test]
+fn a_full_response_does_not_wait_for_min_bytes() {
+    let mut cluster = Cluster::new(&[]);
+    let one = batch("a", 1);
+    let request = fetch_request((0, -1), 60_000, &[wanted(0, 0)]).with_min_bytes(1 << 20);
+    let waiting = cluster.fetch(A, request.with_max_bytes(i32::try_from(one.len()).unwrap() + 5));
+    cluster.produce(A, ALL, &[(P0, one.clone())]);
+    assert_eq!(cluster.fetched(waiting), None);
+    cluster.produce(A, ALL, &[(P0, one)]);
+    assert_eq!(told(&cluster.fetched(waiting).unwrap()), [(0, 0, 2, vec![0])]);
+}
+
+#[test]
+fn list_offsets_refuses_repeated_partitions_and_timestamps_of_later_versions() {
+    use trial_wire::messages::ListOffsetsRequest;
+    use trial_wire::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+
+    let mut cluster = Cluster::new(&[]);
+    let mut errors = |version, timestamp, times| {
+        let partitions = vec![ListOffsetsPartition::default().with_timestamp(timestamp); times];
+        let topic = ListOffsetsTopic::default().with_name(topic()).with_partitions(partitions);
+        let request = ListOffsetsRequest::default().with_topics(vec![topic]);
+        let token = cluster.token(version);
+        cluster.with(A, |replicas, ctx| replicas.handle_list_offsets(ctx, token, version, request));
+        cluster.run();
+        let Some(ResponseKind::ListOffsets(response)) = cluster.answer(token) else { panic!("no answer") };
+        response.topics[0].partitions.iter().map(|partition| partition.error_code).collect::<Vec<_>>()
+    };
+    for (timestamp, since) in [(-3, 7), (-4, 8), (-5, 9)] {
+        assert_eq!(errors(since - 1, timestamp, 1), [ErrorCode::UnsupportedVersion.code()]);
+        assert_eq!(errors(since, timestamp, 1), [0]);
+    }
+    assert_eq!(errors(9, -1, 2), [ErrorCode::InvalidRequest.code()]);
+}
+
+#[test]
 fn a_leader_change_ends_a_long_poll_with_the_new_epoch() {
     let mut cluster = Cluster::new(&[]);
     let request = fetch_request((0, -1), 60_000, &[wanted(0, 0).with_current_leader_epoch(0)]);

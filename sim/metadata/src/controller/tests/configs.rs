@@ -57,24 +57,17 @@ fn bad_changes_are_refused_with_a_reason() {
     };
     let (error, what) = refused(&orders(), SET, "min.insync.replicas", Some("0"));
     assert_eq!(error, code(ErrorCode::InvalidConfig));
-    assert_eq!(
-        what,
-        "config min.insync.replicas: invalid value \"0\": must be a 32-bit number of at least 1"
-    );
+    assert_eq!(what, "Invalid value 0 for configuration min.insync.replicas: Value must be at least 1");
     let (error, what) = refused(&orders(), SET, "min.insync.replica", Some("1"));
     assert_eq!(error, code(ErrorCode::InvalidConfig));
-    assert_eq!(what, "unknown config min.insync.replica; did you mean min.insync.replicas?");
-    assert_eq!(refused(&orders(), SET, "min.insync.replicas", None).0, code(ErrorCode::InvalidConfig));
+    assert_eq!(what, "Unknown topic config name: min.insync.replica");
+    assert_eq!(refused(&orders(), SET, "min.insync.replicas", None).0, code(ErrorCode::InvalidRequest));
     assert_eq!(refused(&orders(), APPEND, "segment.bytes", Some("1")).0, code(ErrorCode::InvalidConfig));
-    assert_eq!(
-        refused(&orders(), SUBTRACT, "cleanup.policy", Some("delete")).0,
-        code(ErrorCode::InvalidConfig)
-    );
     let (error, what) = refused(&orders(), APPEND, "cleanup.policy", Some("shred"));
     assert_eq!(error, code(ErrorCode::InvalidConfig));
     assert_eq!(
         what,
-        "config cleanup.policy: invalid value \"delete,shred\": must be a list of compact, delete"
+        "Invalid value shred for configuration cleanup.policy: String must be one of: compact, delete"
     );
     assert_eq!(refused(&orders(), 9, "cleanup.policy", Some("delete")).0, code(ErrorCode::InvalidRequest));
     let nosuch = ConfigResource::Topic(topic_name("nosuch"));
@@ -83,13 +76,10 @@ fn bad_changes_are_refused_with_a_reason() {
         code(ErrorCode::UnknownTopicOrPartition)
     );
     let absent = ConfigResource::Broker(NodeId(5));
-    assert_eq!(
-        refused(&absent, SET, "min.insync.replicas", Some("1")).0,
-        code(ErrorCode::BrokerIdNotRegistered)
-    );
+    assert_eq!(refused(&absent, SET, "log.roll.ms", Some("1")).0, code(ErrorCode::BrokerIdNotRegistered));
     let (error, what) = refused(&ConfigResource::BrokerDefault, SET, "num.partitions", Some("3"));
     assert_eq!(error, code(ErrorCode::InvalidRequest));
-    assert!(what.contains("num.partitions cannot be changed while the broker runs"), "{what}");
+    assert_eq!(what, "Cannot update these configs dynamically: Set(num.partitions)");
 }
 
 #[test]
@@ -113,13 +103,18 @@ fn resource_is_updated_atomically() {
     let half = resource.clone().with_configs(vec![set("segment.ms", "1000"), set("segment.bytes", "x")]);
     assert_eq!(alter(&mut cluster, vec![half], false), [code(ErrorCode::InvalidConfig)]);
     assert_eq!(cluster.last.0, []);
-    let good = resource.clone().with_configs(vec![set("segment.ms", "1000"), set("segment.bytes", "100")]);
+    let good =
+        resource.clone().with_configs(vec![set("segment.ms", "1000"), set("segment.bytes", "2000000")]);
     assert_eq!(alter(&mut cluster, vec![good.clone()], true), [0]);
     assert_eq!(cluster.last.0, []);
-    assert_eq!(alter(&mut cluster, vec![good.clone(), good], false), [0, code(ErrorCode::InvalidRequest)]);
+    assert_eq!(
+        alter(&mut cluster, vec![good.clone(), good.clone()], false),
+        [code(ErrorCode::InvalidRequest); 2]
+    );
+    assert_eq!(alter(&mut cluster, vec![good], false), [0]);
     assert_eq!(
         cluster.last.0,
-        [config(orders(), "segment.ms", Some("1000")), config(orders(), "segment.bytes", Some("100"))]
+        [config(orders(), "segment.ms", Some("1000")), config(orders(), "segment.bytes", Some("2000000"))]
     );
     let twice = resource.with_configs(vec![set("segment.ms", "1"), set("segment.ms", "2")]);
     assert_eq!(alter(&mut cluster, vec![twice], false), [code(ErrorCode::InvalidRequest)]);
@@ -130,7 +125,40 @@ fn unchanged_broker_configs_are_still_written() {
     let mut cluster = TestCluster::of(1, &[]);
     let resource = ConfigResource::Broker(NodeId(0));
     for _ in 0..2 {
-        cluster.alter_config(&resource, SET, "log.segment.bytes", Some("1000"));
-        assert_eq!(cluster.last.0, [config(resource.clone(), "log.segment.bytes", Some("1000"))]);
+        cluster.alter_config(&resource, SET, "log.segment.bytes", Some("2000000"));
+        assert_eq!(cluster.last.0, [config(resource.clone(), "log.segment.bytes", Some("2000000"))]);
     }
+}
+
+#[test]
+fn limits_are_kafkas() {
+    let mut cluster = TestCluster::of(1, &[]);
+    cluster.create_assigned("orders", &[&[0]], &[("max.compaction.lag.ms", "10")]);
+    let (topic, all) = (&orders(), &ConfigResource::BrokerDefault);
+    for (resource, name, accepted, refused) in [
+        (topic, "segment.bytes", "1048576", "1048575"),
+        (topic, "internal.segment.bytes", "100", "x"),
+        (topic, "min.compaction.lag.ms", "10", "11"),
+        (topic, "compression.gzip.level", "-1", "0"),
+        (topic, "retention.bytes", "-2", "x"),
+        (topic, "preallocate", "true", "yes"),
+        (all, "log.segment.bytes", "1048576", "1048575"),
+        (all, "log.cleaner.backoff.ms", "0", "-1"),
+        (all, "num.io.threads", "16", "33"),
+        (all, "max.connections.per.ip", "1", "0"),
+        (all, "transaction.partition.verification.enable", "false", "no"),
+    ] {
+        let passes =
+            |value| cluster.alter_config(resource, SET, name, Some(value)).responses[0].error_code == 0;
+        assert_eq!([accepted, refused].map(passes), [true, false], "{name}");
+    }
+}
+
+#[test]
+fn small_segments_from_an_earlier_release_do_not_block_other_changes() {
+    let mut cluster = TestCluster::of(1, &[]);
+    cluster.create_assigned("orders", &[&[0]], &[]);
+    cluster
+        .carry_out(crate::ControllerResult::atomic(vec![config(orders(), "segment.bytes", Some("100"))], ()));
+    assert_eq!(cluster.alter_config(&orders(), SET, "segment.ms", Some("5")).responses[0].error_code, 0);
 }

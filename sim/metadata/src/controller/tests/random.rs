@@ -397,7 +397,7 @@ fn a_topic_made_and_deleted_within_one_delta_leaves_no_trace() {
     let mut cluster = TestCluster::of(1, &[]);
     let before = cluster.image.clone();
     let start = cluster.log.len();
-    let id = cluster.create_assigned("a", &[&[0]], &[("segment.bytes", "100")]);
+    let id = cluster.create_assigned("a", &[&[0]], &[("segment.bytes", "2000000")]);
     let result = cluster.controller.delete_topics(
         &DeleteTopicsRequest::default().with_topic_names(vec![TopicName(StrBytes::from("a"))]),
     );

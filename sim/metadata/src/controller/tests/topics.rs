@@ -170,7 +170,7 @@ fn delete(cluster: &mut TestCluster, topics: &[(Option<&'static str>, Uuid)]) ->
 #[test]
 fn topics_are_deleted_by_name_and_by_id() {
     let mut cluster = TestCluster::of(1, &[]);
-    let a = cluster.create_assigned("a", &[&[0]], &[("segment.bytes", "1000")]);
+    let a = cluster.create_assigned("a", &[&[0]], &[("segment.bytes", "2000000")]);
     let b = cluster.create_assigned("b", &[&[0]], &[]);
     let response = delete(
         &mut cluster,

@@ -1,0 +1,124 @@
+//! Makes a broker's real port behave like its simulated one: it accepts, refuses or stays silent.
+
+use std::future::{pending, poll_fn};
+use std::io;
+use std::net::SocketAddr;
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::mpsc::Sender;
+use std::task::Poll;
+
+use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use tokio::sync::watch;
+use tokio::time::sleep;
+
+use crate::limits::{ConnectionLimiter, Limits};
+use crate::server::ACCEPT_BACKOFF;
+use crate::socket::{Event, ListenerOptions, PeerId, notify, serve_socket};
+
+/// The number of connections that may wait to be accepted.
+const BACKLOG: u32 = 1024;
+
+/// A broker's reaction to a new connection.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ListenerState {
+    /// The process exists, though it may be paused.
+    Accepting(Limits),
+    /// The machine is up, but the process is not.
+    Refusing,
+    /// The machine has no power, or the network to it is cut.
+    Silent,
+}
+
+/// The task that owns one broker's port.
+pub(crate) struct Listener {
+    pub broker: usize,
+    pub address: SocketAddr,
+    /// `None` unless the port accepts connections.
+    pub socket: Option<TcpListener>,
+    pub limiter: ConnectionLimiter,
+    pub options: ListenerOptions,
+    pub last_peer: Arc<AtomicU64>,
+    pub events: Sender<Event>,
+}
+
+impl Listener {
+    /// Follows `states` until their sender is dropped.
+    pub async fn run(mut self, mut states: watch::Receiver<ListenerState>) {
+        loop {
+            let state = states.borrow_and_update().clone();
+            let mut changed = pin!(states.changed());
+            let mut held = pin!(async {
+                if let Err(error) = self.hold(&state).await {
+                    let why = format!("cannot listen on {}: {error}", self.address);
+                    notify(&self.events, Event::Refused { why });
+                    sleep(ACCEPT_BACKOFF).await;
+                }
+            });
+            let ended = poll_fn(|context| match changed.as_mut().poll(context) {
+                Poll::Pending => held.as_mut().poll(context).map(Ok),
+                ready => ready,
+            });
+            if ended.await.is_err() {
+                return;
+            }
+        }
+    }
+
+    /// Keeps the port in `state`. Returns only on an error.
+    async fn hold(&mut self, state: &ListenerState) -> io::Result<()> {
+        let ListenerState::Accepting(limits) = state else {
+            self.socket = None;
+            // A socket that is bound but does not listen refuses, and keeps the system from handing the port out.
+            let reserved = bind(self.address)?;
+            return if *state == ListenerState::Silent {
+                stay_silent(reserved).await
+            } else {
+                pending().await
+            };
+        };
+        let socket = match &self.socket {
+            Some(socket) => socket,
+            None => self.socket.insert(bind(self.address)?.listen(BACKLOG)?),
+        };
+        loop {
+            self.limiter.room(limits).await;
+            let Ok((stream, from)) = socket.accept().await else {
+                sleep(ACCEPT_BACKOFF).await;
+                continue;
+            };
+            match self.limiter.take(limits, from.ip()) {
+                Ok(permit) => {
+                    let peer = PeerId(self.last_peer.fetch_add(1, Ordering::Relaxed));
+                    serve_socket(
+                        stream,
+                        (peer, self.broker, permit),
+                        self.options.clone(),
+                        self.events.clone(),
+                    );
+                }
+                Err(why) => notify(&self.events, Event::Refused { why }),
+            }
+        }
+    }
+}
+
+fn bind(address: SocketAddr) -> io::Result<TcpSocket> {
+    let socket = if address.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
+    socket.set_reuseaddr(true)?;
+    socket.bind(address)?;
+    Ok(socket)
+}
+
+/// Fills the port's backlog with connections of our own, so that the kernel ignores further attempts. A packet
+/// filter would need privileges.
+async fn stay_silent(socket: TcpSocket) -> io::Result<()> {
+    // Other systems take 0 for their default.
+    let listener = socket.listen(if cfg!(target_os = "linux") { 0 } else { 1 })?;
+    let address = listener.local_addr()?;
+    let _first = TcpStream::connect(address).await;
+    #[cfg(not(target_os = "linux"))]
+    let _second = TcpStream::connect(address).await;
+    pending().await
+}
