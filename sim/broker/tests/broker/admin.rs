@@ -126,7 +126,7 @@ fn configs_are_changed_and_described_with_their_source() {
     let mut cluster = Cluster::running(3, &[("min.insync.replicas", "2")]);
     create(&mut cluster, "orders");
     let before = configs(&mut cluster, 1, TOPIC, "orders").expect("the topic exists");
-    assert_eq!(value(&before, "min.insync.replicas"), ("2".to_owned(), 4));
+    assert_eq!(value(&before, "min.insync.replicas"), ("2".to_owned(), 3));
     assert_eq!(value(&before, "segment.ms"), ("604800000".to_owned(), 5));
     assert_eq!(alter(&mut cluster, TOPIC, "orders", "min.insync.replicas", "3"), 0);
     assert_eq!(alter(&mut cluster, BROKER, "", "log.roll.ms", "1000"), 0);
@@ -288,7 +288,12 @@ fn each_listener_advertises_its_own_apis() {
         let finalized = finalized.map(|feature| (feature.name.as_str(), feature.max_version_level));
         assert_eq!(
             finalized.collect::<Vec<_>>(),
-            [("group.version", 1), ("metadata.version", 25), ("transaction.version", 2)]
+            [
+                ("eligible.leader.replicas.version", 1),
+                ("group.version", 1),
+                ("metadata.version", 25),
+                ("transaction.version", 2)
+            ]
         );
     }
     let nameless = ApiVersionsRequest::default().with_client_software_name(text("-"));
