@@ -135,7 +135,7 @@ fn configs_are_changed_and_described_with_their_source() {
     assert_eq!(value(&after, "segment.ms"), ("1000".to_owned(), 3));
 
     let defaults = configs(&mut cluster, 1, BROKER, "").expect("the cluster's defaults");
-    assert_eq!(defaults.len(), 1);
+    assert_eq!(defaults.len(), 2, "min.insync.replicas is always among them");
     assert_eq!(value(&defaults, "log.roll.ms"), ("1000".to_owned(), 3));
     assert!(configs(&mut cluster, 1, BROKER, "1").is_ok());
     assert_eq!(configs(&mut cluster, 1, BROKER, "2"), Err(ErrorCode::InvalidRequest.code()));
