@@ -31,6 +31,7 @@ pub struct Call {
 
 #[derive(Clone, Debug)]
 struct Connection {
+    serial: u64,
     port: u16,
     /// The correlation id of the request in progress.
     in_progress: Option<i32>,
@@ -51,6 +52,7 @@ type LastResponse = (Token, Box<ResponseKind>);
 pub struct Connections {
     connections: BTreeMap<ConnId, Connection>,
     ready: VecDeque<Call>,
+    last_serial: u64,
     /// Scheduled closes, each with an optional final response.
     closing: BTreeMap<(Time, ConnId), Option<LastResponse>>,
     /// Muted connections, ordered by unmute time.
@@ -61,9 +63,11 @@ impl Connections {
     /// Registers a connection accepted on `port`.
     pub(crate) fn accepted(&mut self, conn: ConnId, port: u16, session: Option<Session>) {
         let session = session.map(Box::new);
+        self.last_serial += 1;
         self.connections.insert(
             conn,
             Connection {
+                serial: self.last_serial,
                 port,
                 in_progress: None,
                 held: VecDeque::new(),
@@ -72,6 +76,11 @@ impl Connections {
                 amendment: None,
             },
         );
+    }
+
+    /// Returns an open connection's position in the order in which connections were accepted.
+    pub(crate) fn serial(&self, conn: ConnId) -> Option<u64> {
+        self.connections.get(&conn).map(|connection| connection.serial)
     }
 
     /// Returns the connection's authentication state, or `None` if it is trusted or closed.

@@ -151,6 +151,7 @@ impl Broker {
         if let Some(timestamp) = self.published.last_timestamp {
             self.replicas.compare_clock(now.mono, timestamp);
         }
+        self.start_coordinators();
         let everything = self.published.everything();
         self.replicate(now, io, |replicas, ctx| {
             replicas.apply(ctx, &everything);

@@ -204,6 +204,8 @@ pub struct Checkers {
     coordinators: Option<CoordinatorReplay>,
     above_high_watermark: bool,
     rebuilt_state: bool,
+    /// True once a fault has set a wall clock wrong.
+    skewed: bool,
     deletion: bool,
     liveness: bool,
     /// True once fetch responses are being checked. `None` if that checker is disabled.
@@ -260,6 +262,7 @@ impl Checkers {
             coordinators: wanted(coordinator_replay::INFO.name).then(Default::default),
             above_high_watermark: wanted(client::above_high_watermark::INFO.name),
             rebuilt_state: wanted(rebuilt_state::INFO.name),
+            skewed: false,
             deletion: wanted(deletion::INFO.name),
             liveness: wanted(liveness::INFO.name),
             served: wanted(served::INFO.name).then_some(false),
@@ -353,6 +356,11 @@ impl Checkers {
         self.served = self.served.map(|_| true);
     }
 
+    /// Records that a wall clock was set wrong, which can expire any producer.
+    pub fn clock_skewed(&mut self) {
+        self.skewed = true;
+    }
+
     /// Checks a response sent by a broker.
     pub fn responded(&mut self, at: Time, broker: NodeId, response: &ResponseKind) {
         if let (Some(true), ResponseKind::Fetch(response)) = (self.served, response) {
@@ -370,7 +378,7 @@ impl Checkers {
     pub fn at_rest(&mut self, now: Now, node: NodeId, log: &UnifiedLog, copy: &mut dyn Disk) {
         if self.rebuilt_state {
             self.findings.of(rebuilt_state::INFO.name);
-            rebuilt_state::check(now, node, log, copy, &mut self.findings);
+            rebuilt_state::check(now, self.skewed, node, log, copy, &mut self.findings);
         }
         if self.deletion
             && let Some((name, removable)) = self.history.removable(log.folder())

@@ -1,9 +1,10 @@
 //! Checks that reopening a log from disk restores the state that the running broker has.
 
+use std::collections::BTreeSet;
 use std::fmt::Debug;
 
-use trial_node::view::{AbortedTransactionView, OpenTransactionView};
-use trial_node::{Disk, LeaderEpoch, NodeId, Now, Offset};
+use trial_node::view::{AbortedTransactionView, BatchView, OpenTransactionView};
+use trial_node::{Disk, LeaderEpoch, NodeId, Now, Offset, OpenError, ProducerId};
 use trial_storage::{LogOpen, ProducerDescription, UnifiedLog};
 
 use crate::PropertyInfo;
@@ -30,11 +31,9 @@ struct State {
 }
 
 impl State {
-    /// Captures the state of `log`, leaving out producers that may or may not have been dropped. These are
-    /// expired producers, which the broker only removes periodically (old timestamps expire a producer from
-    /// its first record), and producers whose records all precede the log start, which recovery never reads.
-    fn of(log: &UnifiedLog, now: Now, cleaned_to: Offset) -> State {
-        let forgotten = now.wall_ms.saturating_sub(log.config().producer_id_expiration_ms);
+    /// Captures the state of `log`, which consists of `batches`. Leaves out producers whose records all
+    /// precede the log start, which recovery never reads.
+    fn of(log: &UnifiedLog, batches: &[BatchView]) -> State {
         let mut state = State {
             ends: (log.log_start_offset(), log.log_end_offset()),
             high_watermark: log.high_watermark(),
@@ -47,16 +46,18 @@ impl State {
         log.producers(&mut |producer| {
             let start = log.log_start_offset();
             let in_log = start == Offset::ZERO || producer.last_offset >= start;
-            if producer.current_txn_first_offset.is_some() || (in_log && producer.last_timestamp > forgotten)
-            {
+            if producer.current_txn_first_offset.is_some() || in_log {
                 state.producers.push(producer);
             }
         });
         log.open_transactions(&mut |open| state.open.push(open));
         log.aborted_transactions(log.log_start_offset(), log.log_end_offset(), &mut |aborted| {
-            // Below `cleaned_to` compaction has removed aborted records, which a rebuilt index cannot know of.
-            let first_offset = aborted.first_offset.max(cleaned_to);
-            state.aborted.push(AbortedTransactionView { first_offset, ..aborted });
+            // A rebuilt index cannot know of records that compaction or retention has removed.
+            let from = batches.partition_point(|batch| batch.base_offset < aborted.first_offset);
+            let mut left = batches[from..].iter().take_while(|batch| batch.base_offset < aborted.last_offset);
+            if let Some(first) = left.find(|batch| batch.producer_id == aborted.producer_id) {
+                state.aborted.push(AbortedTransactionView { first_offset: first.base_offset, ..aborted });
+            }
         });
         let mut next = log.latest_epoch();
         while let Some((epoch, end)) = next.and_then(|epoch| log.end_offset_for_epoch(epoch)) {
@@ -69,6 +70,25 @@ impl State {
         }
         state.epochs.retain(|(_, end)| *end > log.log_start_offset());
         state
+    }
+
+    /// Drops what `other` does not know about producers that may have expired. Expiry leaves no trace in the
+    /// log, and a producer that writes again afterwards lacks its last sequence or coordinator epoch.
+    fn forget_like(&mut self, other: &State, may_have_expired: impl Fn(&ProducerDescription) -> bool) {
+        self.producers.retain_mut(|producer| {
+            if !may_have_expired(producer) {
+                return true;
+            }
+            let found = other.producers.binary_search_by_key(&producer.producer_id, |p| p.producer_id);
+            let Ok(other) = found.map(|at| other.producers[at]) else { return false };
+            if other.last_sequence == -1 {
+                (producer.last_sequence, producer.last_offset) = (other.last_sequence, other.last_offset);
+            }
+            if other.coordinator_epoch == -1 {
+                producer.coordinator_epoch = -1;
+            }
+            true
+        });
     }
 
     /// Describes the differences between the live log and the reopened one.
@@ -103,8 +123,27 @@ impl State {
     }
 }
 
-/// Reopens `live` from `disk`, a copy of its broker's disk, and compares the two.
-pub(crate) fn check(now: Now, node: NodeId, live: &UnifiedLog, disk: &mut dyn Disk, out: &mut Findings) {
+/// Reopens `live` from `disk`, a copy of its broker's disk, and compares the two. `skewed` means that the
+/// broker's clock may have been later than `now`.
+pub(crate) fn check(
+    now: Now,
+    skewed: bool,
+    node: NodeId,
+    live: &UnifiedLog,
+    disk: &mut dyn Disk,
+    out: &mut Findings,
+) {
+    let evidence = compare(now, skewed, live, disk).unwrap_or_else(|error| vec![error.to_string()]);
+    if !evidence.is_empty() {
+        let folder = live.folder();
+        let mut lines =
+            vec![format!("broker {node}: {folder} has different state after being reopened from disk")];
+        lines.extend(evidence);
+        out.report(now.mono, lines);
+    }
+}
+
+fn compare(now: Now, skewed: bool, live: &UnifiedLog, disk: &mut dyn Disk) -> Result<Vec<String>, OpenError> {
     let options = LogOpen {
         clean_shutdown: false,
         recovery_point: live.recovery_point(),
@@ -112,18 +151,39 @@ pub(crate) fn check(now: Now, node: NodeId, live: &UnifiedLog, disk: &mut dyn Di
         high_watermark: live.high_watermark(),
         ..LogOpen::new(*live.config())
     };
-    let folder = live.folder();
-    let evidence = match UnifiedLog::open(disk, folder, options, now.wall_ms) {
-        Err(error) => vec![error.to_string()],
-        Ok((again, _)) => {
-            State::of(live, now, live.cleaned_to()).differences(&State::of(&again, now, live.cleaned_to()))
+    let (mut again, _) = UnifiedLog::open(disk, live.folder(), options, now.wall_ms)?;
+    let mut batches = Vec::new();
+    again.batches(disk, again.log_start_offset(), &mut |batch| {
+        if batch.producer_id != ProducerId::NONE {
+            batches.push(batch);
         }
+    })?;
+    recall_committed_markers(&mut again, &batches, live.last_stable_offset());
+    let expired_ms = now.wall_ms.saturating_sub(live.config().producer_id_expiration_ms);
+    let old = batches.iter().filter(|batch| batch.max_timestamp <= expired_ms);
+    let old: BTreeSet<ProducerId> = old.map(|batch| batch.producer_id).collect();
+    let may_have_expired = |producer: &ProducerDescription| {
+        skewed || producer.last_timestamp <= expired_ms || old.contains(&producer.producer_id)
     };
-    if !evidence.is_empty() {
-        let mut lines =
-            vec![format!("broker {node}: {folder} has different state after being reopened from disk")];
-        lines.extend(evidence);
-        out.report(now.mono, lines);
+    let (mut live, mut again) = (State::of(live, &batches), State::of(&again, &batches));
+    live.forget_like(&again, may_have_expired);
+    again.forget_like(&live, may_have_expired);
+    Ok(live.differences(&again))
+}
+
+/// Treats markers above the high watermark as committed, in order, until the last stable offset reaches
+/// `live`.
+///
+/// A follower adopts its leader's high watermark, and a new leader's can be lower than the old one's. The
+/// running broker remembers that the markers in between were committed, but nothing on disk says so.
+fn recall_committed_markers(log: &mut UnifiedLog, batches: &[BatchView], live: Offset) {
+    let high_watermark = log.high_watermark();
+    for marker in batches.iter().filter(|batch| batch.control && batch.base_offset >= high_watermark) {
+        if log.last_stable_offset() >= live {
+            return;
+        }
+        log.update_high_watermark(marker.last_offset + 1);
+        log.update_high_watermark(high_watermark);
     }
 }
 
@@ -132,7 +192,7 @@ mod tests {
     use trial_disk::SimDisk;
     use trial_node::Time;
     use trial_storage::{AppendOrigin, LogConfig};
-    use trial_wire::{BatchBuilder, Compression};
+    use trial_wire::{BatchBuilder, Compression, ControlRecord};
 
     use super::*;
 
@@ -152,12 +212,83 @@ mod tests {
     }
 
     fn differences(log: &UnifiedLog, disk: &SimDisk) -> Vec<String> {
+        differences_if(false, log, disk)
+    }
+
+    fn differences_if(skewed: bool, log: &UnifiedLog, disk: &SimDisk) -> Vec<String> {
         let mut copy = disk.clone();
         copy.crash_process();
         let mut findings = Findings::default();
         findings.of(INFO.name);
-        check(NOW, NodeId(1), log, &mut copy, &mut findings);
+        check(NOW, skewed, NodeId(1), log, &mut copy, &mut findings);
         findings.violations().iter().flat_map(|violation| violation.evidence.clone()).collect()
+    }
+
+    fn compacted_log(disk: &mut SimDisk) -> UnifiedLog {
+        let config =
+            LogConfig { compact: true, transaction_partition_verification: false, ..LogConfig::default() };
+        UnifiedLog::open(disk, "t-0", LogOpen::new(config), NOW.wall_ms).expect("an empty folder").0
+    }
+
+    fn write(log: &mut UnifiedLog, disk: &mut SimDisk, sequence: i32) {
+        let mut batch = BatchBuilder::new(Compression::None);
+        batch.producer(7, 0, sequence).transactional().push(NOW.wall_ms, Some(b"k"), Some(b"v"), &[]);
+        log.append_as_leader(disk, &batch.build(), LeaderEpoch(0), AppendOrigin::Client, NOW.wall_ms)
+            .unwrap();
+    }
+
+    fn abort(log: &mut UnifiedLog, disk: &mut SimDisk) {
+        let mut batch = BatchBuilder::new(Compression::None);
+        batch.producer(7, 0, -1).transactional().control();
+        ControlRecord::Abort(Default::default()).push_to(&mut batch, NOW.wall_ms);
+        let origin = AppendOrigin::Marker { transaction_version: 0 };
+        log.append_as_leader(disk, &batch.build(), LeaderEpoch(0), origin, NOW.wall_ms).unwrap();
+        log.update_high_watermark(log.log_end_offset());
+    }
+
+    #[test]
+    fn only_a_wrong_clock_excuses_forgetting_a_recent_producer() {
+        let mut disk = SimDisk::new();
+        let mut log = compacted_log(&mut disk);
+        write(&mut log, &mut disk, 0);
+        abort(&mut log, &mut disk);
+        log.remove_expired_producers(Now { wall_ms: 2 * NOW.wall_ms, ..NOW });
+        assert!(differences(&log, &disk)[1].starts_with("producers: only live nothing"));
+        assert_eq!(differences_if(true, &log, &disk), [""; 0]);
+        // The producer returns, without its coordinator epoch.
+        write(&mut log, &mut disk, 1);
+        assert!(differences(&log, &disk)[1].contains("coordinator_epoch: -1"));
+        assert_eq!(differences_if(true, &log, &disk), [""; 0]);
+    }
+
+    #[test]
+    fn compaction_may_remove_the_start_of_an_aborted_transaction() {
+        let mut disk = SimDisk::new();
+        let mut log = compacted_log(&mut disk);
+        (0..3).for_each(|sequence| write(&mut log, &mut disk, sequence));
+        log.roll(&mut disk, NOW.wall_ms).unwrap();
+        abort(&mut log, &mut disk);
+        log.clean(&mut disk, NOW.wall_ms, 100).unwrap();
+        // Without its snapshot, recovery has only the remaining batches to go by.
+        disk.remove("t-0/00000000000000000003.snapshot").unwrap();
+        let mut offsets = Vec::new();
+        log.batches(&mut disk, Offset::ZERO, &mut |batch| offsets.push(batch.base_offset.0)).unwrap();
+        assert_eq!(offsets, [2, 3]);
+        assert_eq!(differences(&log, &disk), [""; 0]);
+    }
+
+    #[test]
+    fn a_marker_stays_committed_when_a_new_leader_lowers_the_high_watermark() {
+        let mut disk = SimDisk::new();
+        let mut log = compacted_log(&mut disk);
+        write(&mut log, &mut disk, 0);
+        let without_marker = disk.clone();
+        abort(&mut log, &mut disk);
+        log.update_high_watermark(Offset(1));
+        assert_eq!(log.last_stable_offset(), Offset(1));
+        assert_eq!(differences(&log, &disk), [""; 0]);
+        let lost = "last stable offset: Offset(1) live, Offset(0) from disk".to_owned();
+        assert!(differences(&log, &without_marker).contains(&lost));
     }
 
     #[test]

@@ -107,7 +107,8 @@ pub struct CoordinatorContext<'a> {
 #[derive(Clone, Debug, PartialEq)]
 #[allow(clippy::large_enum_variant, reason = "boxing would cost an allocation per message")]
 pub enum Output {
-    /// Append records to the coordinator's partition as one batch, with `acks=all`.
+    /// Append records to the coordinator's partition atomically, with `acks=all`. The broker may hold
+    /// non-transactional records back briefly, to put several appends into one batch.
     ///
     /// If the append is rejected (not the leader, too few in-sync replicas, batch too large), nothing changes
     /// and the broker immediately calls [`Coordinator::completed`] with the error.
@@ -169,6 +170,10 @@ pub trait Coordinator: Clone + fmt::Debug {
 
     /// Creates a coordinator with no state.
     fn new(config: Self::Config) -> Self;
+
+    /// Tells a new coordinator its partition, and the partition count by which the broker looks up ids. Its
+    /// log may hold ids that were placed by another count.
+    fn pin(&mut self, _partition: i32, _count: i32) {}
 
     /// Applies a record, either during loading or right after it is appended.
     ///

@@ -123,7 +123,10 @@ kafka_faults! {
     BackgroundRevocation = 14, "background-revocation", legacy: Mended, breaks: STALE_COMMIT;
 
     /// A late marker aborts part of a committed transaction.
-    LateMarker = 15, "late-marker", legacy: Mended, breaks: &["torn-transaction"];
+    LateMarker = 15, "late-marker", legacy: Mended, breaks: &[
+        "transaction-marker", "torn-transaction", "aborted-read", "read-before-commit", "write-read-cycle",
+        "lost-write", "unseen-after-heal", "consumer-skip", "group-position", "exactly-once", "conservation",
+    ];
 
     /// A clean restart can duplicate an idempotent producer's records.
     RestartDuplicates = 16, "restart-duplicates", legacy: Present, breaks: DUPLICATES;

@@ -428,6 +428,9 @@ impl<E: Engine<Member>> Run<E> {
         if fault.kind().harms_disks() {
             self.watch.checkers.enable_checksum_checks();
         }
+        if matches!(fault, Fault::ClockSkew { .. }) {
+            self.watch.checkers.clock_skewed();
+        }
         // The operator's admin client requests partition leadership transfers on its own schedule.
         if !matches!(fault, Fault::TransferLeadership(Leadership::Partition(_))) {
             match self.world.apply(&fault, &mut self.watch) {

@@ -27,4 +27,4 @@ pub use log::{
     AppendError, AppendInfo, AppendOrigin, CleanError, Cleaned, FetchData, LogOpen, ProducerDescription,
     ReadError, RecordError, RecordFault, RecoveryReport, Repair, TimestampAndOffset, UnifiedLog,
 };
-pub use verification::VerificationGuard;
+pub use verification::{FirstWrite, VerificationGuard};

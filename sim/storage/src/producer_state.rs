@@ -1,15 +1,18 @@
 //! Tracks the epochs, sequence numbers and open transactions of a log's producers (KIP-98).
 
+mod expiry;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use trial_node::view::OpenTransactionView;
-use trial_node::{Disk, DiskError, Offset, ProducerEpoch, ProducerId};
+use trial_node::{Disk, DiskError, KafkaFault, Offset, ProducerEpoch, ProducerId, Time};
 use trial_wire::{Batch, ControlRecord, Header};
 
+use crate::config::LogConfig;
 use crate::log::{AppendError, AppendOrigin, ProducerDescription};
 use crate::txn_index::AbortedTxn;
-use crate::verification::{VerificationGuard, Verifications};
+use crate::verification::{FirstWrite, VerificationGuard, Verifications};
 use crate::{producer_snapshot, whole_file};
 
 /// The number of batches cached per producer, which matches its maximum number in flight.
@@ -29,7 +32,7 @@ pub(crate) struct BatchMetadata {
 }
 
 impl BatchMetadata {
-    fn of(header: &Header) -> BatchMetadata {
+    pub(crate) fn of(header: &Header) -> BatchMetadata {
         BatchMetadata {
             last_sequence: header.last_sequence(),
             last_offset: Offset(header.last_offset()),
@@ -61,6 +64,10 @@ pub(crate) struct ProducerStateEntry {
     pub(crate) last_timestamp: i64,
     /// The first offset of the open transaction.
     pub(crate) current_txn_first_offset: Option<Offset>,
+    /// The fault by which batches before the cached ones may have dropped out of the cache too early.
+    cut_short_by: Option<KafkaFault>,
+    /// The time of the first expiry check since the producer last wrote.
+    idle_since: Option<Time>,
 }
 
 impl ProducerStateEntry {
@@ -72,6 +79,8 @@ impl ProducerStateEntry {
             coordinator_epoch: -1,
             last_timestamp: -1,
             current_txn_first_offset: None,
+            cut_short_by: None,
+            idle_since: None,
         }
     }
 
@@ -96,7 +105,19 @@ impl ProducerStateEntry {
         if self.epoch != epoch {
             self.epoch = epoch;
             self.batch_count = 0;
+            self.cut_short_by = None;
         }
+    }
+
+    /// Returns the last sequence number in `epoch`, or −1 if there is none.
+    fn last_sequence(&self, epoch: ProducerEpoch) -> i32 {
+        self.last_batch().filter(|_| epoch == self.epoch).map_or(-1, |batch| batch.last_sequence)
+    }
+
+    /// Returns true if the batch is the one that the producer must write next.
+    fn is_next(&self, header: &Header) -> bool {
+        let epoch = ProducerEpoch(header.producer_epoch);
+        epoch >= self.epoch && header.base_sequence == self.last_sequence(epoch).wrapping_add(1) & i32::MAX
     }
 
     fn find_duplicate(&self, header: &Header) -> Option<BatchMetadata> {
@@ -120,6 +141,9 @@ struct EndTxn {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ProducerStateManager {
     producers: BTreeMap<ProducerId, ProducerStateEntry>,
+    /// Expired producers that may still be active. They serve only to report
+    /// [`KafkaFault::ProducerForgotten`].
+    forgotten: BTreeMap<ProducerId, ProducerStateEntry>,
     /// Open transactions by their first offset.
     ongoing_txns: BTreeSet<Offset>,
     /// Maps the first offset of each ended transaction to its marker, until the high watermark passes the
@@ -171,11 +195,11 @@ impl ProducerStateManager {
         &mut self,
         producer_id: ProducerId,
         epoch: ProducerEpoch,
-        sequence: i32,
+        write: FirstWrite,
         now_ms: i64,
     ) -> Option<VerificationGuard> {
         let needed = !self.has_ongoing_transaction(producer_id, epoch);
-        needed.then(|| self.verifications.begin(producer_id, epoch, sequence, now_ms))
+        needed.then(|| self.verifications.begin(producer_id, epoch, write, now_ms))
     }
 
     pub(crate) fn confirm_verification(
@@ -188,15 +212,15 @@ impl ProducerStateManager {
     }
 
     /// Validates a data batch from a client or coordinator. Returns the original if a client's batch is a
-    /// duplicate. With `verification`, a new transaction must have been verified.
+    /// duplicate.
     ///
     /// An unknown producer may start at any sequence number, because its earlier records may have been
-    /// deleted (KAFKA-7190).
+    /// deleted (KAFKA-7190). Under transaction version 2 it must start at 0.
     pub(crate) fn check(
         &self,
         header: &Header,
         origin: AppendOrigin,
-        verification: bool,
+        config: &LogConfig,
     ) -> Result<Option<BatchMetadata>, AppendError> {
         let producer_id = ProducerId(header.producer_id);
         let epoch = ProducerEpoch(header.producer_epoch);
@@ -206,7 +230,9 @@ impl ProducerStateManager {
         {
             return Ok(Some(duplicate));
         }
-        if verification && header.is_transactional() {
+        // A producer can recover from a stale epoch, so that error comes first (KAFKA-19690).
+        let fenced = entry.is_some_and(|entry| epoch < entry.epoch) && !config.behavior.is_legacy();
+        if config.transaction_partition_verification && header.is_transactional() && !fenced {
             let goes_on =
                 entry.is_some_and(|entry| entry.current_txn_first_offset.is_some() && entry.epoch == epoch);
             if !goes_on && !self.verifications.is_verified(producer_id, epoch) {
@@ -214,25 +240,23 @@ impl ProducerStateManager {
             }
         }
         let Some(entry) = entry else {
-            return if origin == AppendOrigin::Client {
-                self.check_verified_sequence(header).map(|()| None)
-            } else {
-                Ok(None)
-            };
+            if origin == AppendOrigin::Client {
+                let sequence = header.base_sequence;
+                // KAFKA-18202
+                if sequence != 0 && self.verifications.begins_epoch(producer_id, epoch) {
+                    return Err(AppendError::OutOfOrderSequence { producer_id, sequence, last_sequence: -1 });
+                }
+                self.check_verified_sequence(header)?;
+            }
+            return Ok(None);
         };
         if epoch < entry.epoch {
             return Err(AppendError::InvalidProducerEpoch { producer_id, epoch, current: entry.epoch });
         }
         if origin == AppendOrigin::Client {
             self.check_verified_sequence(header)?;
-            let sequence = header.base_sequence;
-            let last_sequence = if epoch == entry.epoch {
-                entry.last_batch().map_or(-1, |batch| batch.last_sequence)
-            } else {
-                -1
-            };
-            let next = if last_sequence == i32::MAX { 0 } else { last_sequence + 1 };
-            if sequence != next {
+            if !entry.is_next(header) {
+                let (sequence, last_sequence) = (header.base_sequence, entry.last_sequence(epoch));
                 return Err(AppendError::OutOfOrderSequence { producer_id, sequence, last_sequence });
             }
         }
@@ -240,6 +264,16 @@ impl ProducerStateManager {
             return Err(AppendError::InvalidTxnState { producer_id });
         }
         Ok(None)
+    }
+
+    /// Checks whether an out-of-order batch may be a retry that a full cache would have recognized. Returns
+    /// the fault that shortened the cache.
+    pub(crate) fn missed_retry(&self, header: &Header) -> Option<KafkaFault> {
+        let entry = self.producers.get(&ProducerId(header.producer_id))?;
+        let behind =
+            entry.batches().first()?.first_sequence().wrapping_sub(header.last_sequence()) & i32::MAX;
+        let is_earlier = entry.epoch.0 == header.producer_epoch && (1..i32::MAX / 2).contains(&behind);
+        entry.cut_short_by.filter(|_| is_earlier && entry.batch_count < RETAINED_BATCHES)
     }
 
     /// Rejects a batch that would overtake one with a lower sequence that is still being verified.
@@ -254,18 +288,13 @@ impl ProducerStateManager {
         }
     }
 
-    /// Validates a coordinator's transaction marker. `transaction_version` is the protocol version used to
-    /// end the transaction.
-    pub(crate) fn check_marker(&self, marker: &Batch, transaction_version: i8) -> Result<(), AppendError> {
+    /// Validates the producer epoch and coordinator epoch of a transaction marker.
+    pub(crate) fn check_marker(&self, marker: &Batch) -> Result<(), AppendError> {
         let header = marker.header();
         let producer_id = ProducerId(header.producer_id);
         let epoch = ProducerEpoch(header.producer_epoch);
         let Some(entry) = self.producers.get(&producer_id) else { return Ok(()) };
-        // In version 2, an open transaction with the marker's epoch started after the one that the marker
-        // ends (KIP-1228).
-        let late =
-            transaction_version >= 2 && epoch == entry.epoch && entry.current_txn_first_offset.is_some();
-        if epoch < entry.epoch || late {
+        if epoch < entry.epoch {
             return Err(AppendError::InvalidProducerEpoch { producer_id, epoch, current: entry.epoch });
         }
         let coordinator_epoch = end_txn(marker).map_or(-1, |end| end.coordinator_epoch);
@@ -287,7 +316,11 @@ impl ProducerStateManager {
             return None;
         }
         let producer_id = ProducerId(header.producer_id);
-        if header.is_transactional() {
+        let epoch = ProducerEpoch(header.producer_epoch);
+        // In version 2 a marker has the epoch of the next transaction, whose verification goes on
+        // (KAFKA-18654).
+        let ends_previous = header.is_control() && self.verifications.begins_epoch(producer_id, epoch);
+        if header.is_transactional() && !ends_previous {
             self.verifications.end(producer_id);
         }
         let end = match control {
@@ -295,8 +328,11 @@ impl ProducerStateManager {
             // Skip batches emptied by compaction, and unknown control records from a newer Kafka.
             Some(control) => Some(end_txn(control)?),
         };
-        let epoch = ProducerEpoch(header.producer_epoch);
-        let entry = self.producers.entry(producer_id).or_insert_with(|| ProducerStateEntry::new(epoch));
+        let entry = self.producers.entry(producer_id).or_insert_with(|| ProducerStateEntry {
+            cut_short_by: self.forgotten.remove(&producer_id).map(|_| KafkaFault::ProducerForgotten),
+            ..ProducerStateEntry::new(epoch)
+        });
+        entry.idle_since = None;
         entry.set_epoch(epoch);
         entry.last_timestamp = header.max_timestamp;
         let Some(end) = end else {
@@ -343,15 +379,6 @@ impl ProducerStateManager {
                 current_txn_first_offset: entry.current_txn_first_offset,
             });
         }
-    }
-
-    /// Removes producers that have been idle for `expiration_ms` and have no open transaction, along with
-    /// verifications of the same age (KIP-854).
-    pub(crate) fn remove_expired(&mut self, now_ms: i64, expiration_ms: i64) {
-        let oldest = now_ms.saturating_sub(expiration_ms);
-        self.producers
-            .retain(|_, entry| entry.current_txn_first_offset.is_some() || entry.last_timestamp > oldest);
-        self.verifications.expire(oldest);
     }
 
     /// Returns the first offset of the earliest transaction that is open or whose marker is not replicated
@@ -416,6 +443,10 @@ impl ProducerStateManager {
                     self.ongoing_txns
                         .extend(entries.iter().filter_map(|(_, entry)| entry.current_txn_first_offset));
                     self.producers.extend(entries);
+                    // A snapshot holds only each producer's last batch.
+                    for entry in self.producers.values_mut() {
+                        entry.cut_short_by = Some(KafkaFault::RestartDuplicates);
+                    }
                     self.map_end_offset = offset;
                     break;
                 }

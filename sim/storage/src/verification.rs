@@ -9,6 +9,22 @@ use trial_node::{ProducerEpoch, ProducerId};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct VerificationGuard(u64);
 
+/// A producer's first write of a transaction to one log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct FirstWrite {
+    /// The batch's first sequence number, or −1 if it has none.
+    pub sequence: i32,
+    /// True if each of the producer's transactions has its own epoch (transaction version 2).
+    pub bumps_epoch: bool,
+}
+
+impl FirstWrite {
+    /// Describes a write under transaction version 1.
+    pub fn at(sequence: i32) -> FirstWrite {
+        FirstWrite { sequence, bumps_epoch: false }
+    }
+}
+
 /// A producer that wants to begin a transaction in the log.
 #[derive(Clone, Debug)]
 struct Verification {
@@ -19,6 +35,7 @@ struct Verification {
     /// would leave this batch permanently out of order.
     lowest_sequence: i32,
     epoch: ProducerEpoch,
+    bumps_epoch: bool,
     /// The time verification started, in ms since the Unix epoch.
     since_ms: i64,
 }
@@ -38,7 +55,7 @@ impl Verifications {
         &mut self,
         producer_id: ProducerId,
         epoch: ProducerEpoch,
-        sequence: i32,
+        FirstWrite { sequence, bumps_epoch }: FirstWrite,
         now_ms: i64,
     ) -> VerificationGuard {
         let last_guard = &mut self.last_guard;
@@ -49,11 +66,13 @@ impl Verifications {
                 verified: false,
                 lowest_sequence: sequence,
                 epoch,
+                bumps_epoch,
                 since_ms: now_ms,
             }
         });
         if epoch > entry.epoch {
             entry.epoch = epoch;
+            entry.bumps_epoch = bumps_epoch;
             entry.lowest_sequence = sequence;
             // Any confirmation applied to the previous epoch.
             entry.verified = false;
@@ -88,6 +107,11 @@ impl Verifications {
         self.by_producer.get(&producer_id).map(|entry| entry.lowest_sequence)
     }
 
+    /// Returns true if the producer is being verified in `epoch` under transaction version 2.
+    pub(crate) fn begins_epoch(&self, producer_id: ProducerId, epoch: ProducerEpoch) -> bool {
+        self.by_producer.get(&producer_id).is_some_and(|entry| entry.bumps_epoch && entry.epoch == epoch)
+    }
+
     /// Clears the producer's verification when a transaction starts or ends.
     pub(crate) fn end(&mut self, producer_id: ProducerId) {
         self.by_producer.remove(&producer_id);
@@ -110,28 +134,28 @@ mod tests {
     #[test]
     fn a_confirmation_for_an_ended_transaction_is_ignored() {
         let mut verifications = Verifications::default();
-        let first = verifications.begin(P, OLD, 0, 0);
-        assert_eq!(verifications.begin(P, OLD, 0, 0), first, "a retry");
+        let first = verifications.begin(P, OLD, FirstWrite::at(0), 0);
+        assert_eq!(verifications.begin(P, OLD, FirstWrite::at(0), 0), first, "a retry");
         verifications.end(P);
-        let second = verifications.begin(P, OLD, 0, 0);
+        let second = verifications.begin(P, OLD, FirstWrite::at(0), 0);
         verifications.confirm(P, OLD, first);
         assert!(!verifications.is_verified(P, OLD));
         verifications.confirm(P, OLD, second);
         assert!(verifications.is_verified(P, OLD));
         assert!(!verifications.is_verified(P, NEW));
-        verifications.begin(P, NEW, 0, 0);
+        verifications.begin(P, NEW, FirstWrite::at(0), 0);
         assert!(!verifications.is_verified(P, NEW), "confirmed for the epoch before");
     }
 
     #[test]
     fn the_lowest_sequence_counts_within_an_epoch() {
         let mut verifications = Verifications::default();
-        verifications.begin(P, OLD, 5, 0);
-        verifications.begin(P, OLD, 3, 0);
-        verifications.begin(P, OLD, 8, 0);
+        verifications.begin(P, OLD, FirstWrite::at(5), 0);
+        verifications.begin(P, OLD, FirstWrite::at(3), 0);
+        verifications.begin(P, OLD, FirstWrite::at(8), 0);
         assert_eq!(verifications.lowest_sequence(P), Some(3));
-        verifications.begin(P, NEW, 4, 0);
-        verifications.begin(P, OLD, 0, 0);
+        verifications.begin(P, NEW, FirstWrite::at(4), 0);
+        verifications.begin(P, OLD, FirstWrite::at(0), 0);
         assert_eq!(verifications.lowest_sequence(P), Some(4));
         verifications.expire(0);
         assert_eq!(verifications.lowest_sequence(P), None);

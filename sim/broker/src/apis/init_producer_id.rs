@@ -1,7 +1,7 @@
 //! InitProducerId (KIP-98, KIP-360): assigns a producer id, and bumps the epoch of a transactional producer.
 
 use trial_node::view::CoordinatorKind;
-use trial_node::{Io, Now};
+use trial_node::{ConnId, Io, KafkaFault, Now};
 use trial_wire::messages::{InitProducerIdRequest, InitProducerIdResponse};
 use trial_wire::{ErrorCode, StrBytes};
 
@@ -22,8 +22,29 @@ pub(super) fn serve(
     } else if request.transactional_id.is_none() {
         broker.replicas.handle_init_producer_id(caller.token);
     } else {
+        if is_overtaken(broker, now, caller.token.conn, &request) {
+            if !broker.effective.behavior.has(KafkaFault::LateInit) {
+                // A producer that is alive connects again and retries.
+                broker.quotas.closed(caller.token.conn);
+                return broker.connections.close(io, caller.token.conn);
+            }
+            let what = format!(
+                "an InitProducerId for {} arrived after that of a producer that had connected later",
+                request.key()
+            );
+            io.trace(KafkaFault::LateInit.met(None, what));
+        }
         coordinated::serve(broker, now, io, (caller, client_id), request);
     }
+}
+
+/// Returns true if this is a producer's first request, and a younger producer has already claimed its id.
+fn is_overtaken(broker: &mut Broker, now: Now, conn: ConnId, request: &InitProducerIdRequest) -> bool {
+    let (kind, id) = (CoordinatorKind::Transaction, request.key());
+    let Some(serial) = broker.connections.serial(conn) else { return false };
+    *request.producer_id == -1
+        && broker.coordinators.check(kind, broker.coordinator_partition(kind, id)).is_ok()
+        && broker.coordinators.starting_producers.is_overtaken(now.mono, id, serial)
 }
 
 impl CoordinatorRequest for InitProducerIdRequest {

@@ -169,7 +169,7 @@ pub(crate) fn serve(broker: &mut Broker, now: Now, io: &mut Io<'_>, call: Call) 
         RequestKind::AddOffsetsToTxn(request) => coordinated::serve(broker, now, io, from, request),
         RequestKind::TxnOffsetCommit(request) => txn_offset_commit::serve(broker, now, io, from, request),
         RequestKind::EndTxn(request) => coordinated::serve(broker, now, io, from, request),
-        RequestKind::WriteTxnMarkers(request) => write_txn_markers::serve(broker, now, io, caller, &request),
+        RequestKind::WriteTxnMarkers(request) => write_txn_markers::serve(broker, now, io, from, &request),
         RequestKind::DescribeTransactions(request) => {
             describe_transactions::serve(broker, now, io, from, request);
         }

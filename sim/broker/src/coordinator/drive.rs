@@ -8,11 +8,12 @@ use trial_coordinator::transaction::{TransactionConfig, TransactionCoordinator};
 use trial_coordinator::{CONSUMER_OFFSETS, CallId, Request, TRANSACTION_STATE, partition_for};
 use trial_metadata::{BrokerConfig, MetadataDelta};
 use trial_node::view::{CoordinatorEntry, CoordinatorKind, CoordinatorView};
-use trial_node::{Io, NodeId, Now, Span, Time, TopicIdPartition};
+use trial_node::{Io, KafkaFault, NodeId, Now, Span, Time, TopicIdPartition};
 use trial_security::acl::AclOperation;
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName};
 
 use super::runtime::Output;
+use super::senders::Senders;
 use super::topics::{configured_partitions, topic_of};
 use super::verifier::{Verification, VerificationResult};
 use super::{Calls, Markers, PartialResponse, Runtime, RuntimeContext, Settings, Verifier};
@@ -32,6 +33,10 @@ pub(crate) struct Coordinators {
     pub calls: Calls,
     pub markers: Markers,
     pub verifier: Verifier,
+    /// The connections on which brokers sent markers, by broker id.
+    pub marker_senders: Senders,
+    /// The connections on which producers started, by transactional id.
+    pub starting_producers: Senders,
     /// Transactional offset commits waiting for their partition to be verified as part of the transaction.
     pub unverified: BTreeMap<Waiter, UnverifiedCommit>,
     /// The partitions whose coordinators were loaded, changed or removed by the last call.
@@ -58,12 +63,18 @@ impl Coordinators {
             topic: CONSUMER_OFFSETS,
             load_buffer_size: positive(config.offsets_load_buffer_size),
             append_timeout: config.offsets_commit_timeout,
+            append_linger: if config.behavior.is_legacy() {
+                Span::ZERO
+            } else {
+                config.group_coordinator_append_linger
+            },
         };
         let transactions = Settings {
             kind: CoordinatorKind::Transaction,
             topic: TRANSACTION_STATE,
             load_buffer_size: positive(config.transaction_state_log_load_buffer_size),
             append_timeout: config.request_timeout,
+            append_linger: Span::ZERO,
         };
         Coordinators {
             groups: Runtime::new(groups, group_config(config)),
@@ -71,6 +82,8 @@ impl Coordinators {
             calls: Calls::default(),
             markers: Markers::default(),
             verifier: Verifier::default(),
+            marker_senders: Senders::default(),
+            starting_producers: Senders::default(),
             unverified: BTreeMap::new(),
             changed: Vec::new(),
         }
@@ -154,11 +167,30 @@ impl Broker {
         self.last_id
     }
 
+    /// Reads the partition count of `__transaction_state` once and for all, as Kafka does at startup.
+    pub(crate) fn start_coordinators(&mut self) {
+        if self.effective.behavior.has(KafkaFault::TransactionLogExpanded) {
+            let count = self.internal_partitions(CoordinatorKind::Transaction);
+            self.coordinators.transactions.pinned_partitions = Some(count);
+        }
+    }
+
     /// Maps a group id or transactional id to its coordinator partition.
     pub(crate) fn coordinator_partition(&self, kind: CoordinatorKind, key: &str) -> i32 {
+        let mut count = self.internal_partitions(kind);
+        if kind == CoordinatorKind::Transaction && !self.effective.behavior.is_legacy() {
+            // Unless the count is pinned, added partitions stay unused, so that no id ever moves.
+            let configured = configured_partitions(&self.effective, kind);
+            count = self.coordinators.transactions.pinned_partitions.unwrap_or(count.min(configured));
+        }
+        partition_for(key, count)
+    }
+
+    /// The partition count that an internal topic has, or will be created with.
+    fn internal_partitions(&self, kind: CoordinatorKind) -> i32 {
         let topic = self.published.image.topic_named(&topic_of(kind));
         let count = topic.and_then(|topic| i32::try_from(topic.partitions.len()).ok());
-        partition_for(key, count.unwrap_or_else(|| configured_partitions(&self.effective, kind)))
+        count.unwrap_or_else(|| configured_partitions(&self.effective, kind))
     }
 
     /// The broker that coordinates a group or a transactional id, if it is alive.
@@ -385,6 +417,7 @@ fn group_config(config: &BrokerConfig) -> GroupConfig {
 
 fn transaction_config(config: &BrokerConfig) -> TransactionConfig {
     TransactionConfig {
+        behavior: config.behavior,
         transaction_max_timeout_ms: config.transaction_max_timeout_ms,
         transactional_id_expiration_ms: config.transactional_id_expiration_ms,
         transaction_abort_timed_out_transaction_cleanup_interval: config.transaction_abort_timed_out_interval,

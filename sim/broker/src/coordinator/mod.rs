@@ -12,6 +12,8 @@ mod drive;
 mod load;
 mod markers;
 mod runtime;
+mod senders;
+mod shard;
 pub(crate) mod topics;
 mod verifier;
 

@@ -3,17 +3,16 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use trial_coordinator::{
-    CallId, Coordinator, CoordinatorContext, LogRecord, Marker, Record, Request, SendId, Ticket,
-};
+use trial_coordinator::{CallId, Coordinator, CoordinatorContext, Marker, Request, SendId, Ticket};
 use trial_node::view::{CoordinatorEntry, CoordinatorKind, CoordinatorView};
 use trial_node::{
-    Io, LeaderEpoch, NodeId, Now, Offset, ProducerEpoch, ProducerId, Span, Time, TopicIdPartition,
-    TopicPartition, TraceEvent,
+    Io, KafkaFault, LeaderEpoch, NodeId, Now, Offset, Span, Time, TopicIdPartition, TopicPartition,
+    TraceEvent,
 };
-use trial_wire::{Batch, BatchBuilder, Compression, ErrorCode, RequestKind, ResponseKind, TopicName};
+use trial_wire::{ErrorCode, RequestKind, ResponseKind, TopicName};
 
 use super::load::{Progress, load_chunk};
+use super::shard::Shard;
 use crate::published::PublishedMetadata;
 use crate::replica::{ReplicaContext, ReplicaManager, TransactionMarker, Waiter};
 
@@ -31,6 +30,8 @@ pub(crate) struct Settings {
     pub load_buffer_size: usize,
     /// The time allowed for an append to commit.
     pub append_timeout: Span,
+    /// The time for which non-transactional writes are collected into one batch.
+    pub append_linger: Span,
 }
 
 /// Broker state that the runtime borrows for one call.
@@ -98,24 +99,13 @@ enum Wait {
     Respond { call: CallId, body: ResponseKind, instead: ResponseKind },
 }
 
-/// The coordinator of one partition.
-#[derive(Clone, Debug)]
-struct Shard<C> {
-    coordinator: C,
-    tp: TopicIdPartition,
-    leader_epoch: LeaderEpoch,
-    loading: bool,
-    /// All records below this offset have been replayed.
-    applied: Offset,
-    /// This shard's entry in `Runtime::deadlines`.
-    due: Option<Time>,
-}
-
 /// All coordinators of one kind on this broker.
 #[derive(Clone, Debug)]
 pub(crate) struct Runtime<C: Coordinator> {
     settings: Settings,
     config: C::Config,
+    /// The topic's partition count at startup, if the broker relies on it never changing.
+    pub pinned_partitions: Option<i32>,
     shards: BTreeMap<i32, Shard<C>>,
     /// Partitions queued for loading, one at a time. The next chunk is read at `load_at`.
     loading: VecDeque<i32>,
@@ -132,6 +122,7 @@ impl<C: Coordinator> Runtime<C> {
         Runtime {
             settings,
             config,
+            pinned_partitions: None,
             shards: BTreeMap::new(),
             loading: VecDeque::new(),
             load_at: Time::MAX,
@@ -157,17 +148,19 @@ impl<C: Coordinator> Runtime<C> {
         let own = || context.published.image.topic(tp.topic_id).is_some_and(|topic| self.is_own(&topic.name));
         let Some(leader_epoch) = leader_epoch.filter(|_| own()) else { return };
         let start = context.replicas.log_bounds(tp).map_or(Offset::ZERO, |bounds| bounds.log_start_offset);
-        self.shards.insert(
-            tp.partition,
-            Shard {
-                coordinator: C::new(self.config.clone()),
-                tp,
-                leader_epoch,
-                loading: true,
-                applied: start,
-                due: None,
-            },
-        );
+        let mut coordinator = C::new(self.config.clone());
+        if let Some(count) = self.pinned_partitions {
+            coordinator.pin(tp.partition, count);
+        }
+        self.shards.insert(tp.partition, Shard::new(coordinator, tp, leader_epoch, start));
+        let count = context.published.image.topic(tp.topic_id).map_or(0, |topic| topic.partitions.len());
+        if let Some(pinned) = self.pinned_partitions.filter(|pinned| usize::try_from(*pinned) != Ok(count)) {
+            let what = format!(
+                "{}-{} is never loaded: the topic has {count} partitions, but its leader started with {pinned}",
+                self.settings.topic, tp.partition
+            );
+            return context.io.trace(KafkaFault::TransactionLogExpanded.met(None, what));
+        }
         if self.loading.is_empty() {
             self.load_at = context.now.mono + LOAD_CHUNK_DELAY;
         }
@@ -215,14 +208,16 @@ impl<C: Coordinator> Runtime<C> {
     ) -> Result<Offset, ErrorCode> {
         self.check(partition)?;
         let shard = self.shards.get_mut(&partition).expect("the coordinator is loaded");
-        let info = context.replicate(|replicas, ctx| replicas.append_marker(ctx, shard.tp, marker))?;
-        let TransactionMarker { producer_id, producer_epoch, commit, .. } = marker;
-        shard.coordinator.replay_marker(Marker { producer_id, producer_epoch, commit });
-        shard.applied = info.last_offset + 1;
-        self.changed.insert(shard.tp);
-        let end = shard.applied;
+        let appended = shard.flush(context).and_then(|()| {
+            let info = context.replicate(|replicas, ctx| replicas.append_marker(ctx, shard.tp, marker))?;
+            let TransactionMarker { producer_id, producer_epoch, commit, .. } = marker;
+            shard.coordinator.replay_marker(Marker { producer_id, producer_epoch, commit });
+            shard.applied = info.last_offset + 1;
+            self.changed.insert(shard.tp);
+            Ok(shard.applied)
+        });
         self.settle(context, partition);
-        Ok(end)
+        appended
     }
 
     /// Completes a commit wait. Returns false if `waiter` does not belong to this runtime.
@@ -311,11 +306,16 @@ impl<C: Coordinator> Runtime<C> {
     }
 
     /// Moves the partitions whose coordinators were loaded, changed or removed since the last call into
-    /// `all`.
+    /// `all`. A coordinator with lingering records is ahead of its log, and is held back until they are
+    /// appended.
     pub fn take_changed(&mut self, all: &mut Vec<TopicIdPartition>) {
         // This runs after every step, and few steps touch a coordinator.
         if !self.changed.is_empty() {
-            all.extend(std::mem::take(&mut self.changed));
+            self.changed.retain(|tp| {
+                let lingers = self.shards.get(&tp.partition).is_some_and(|shard| shard.flush_at().is_some());
+                all.extend((!lingers).then_some(*tp));
+                lingers
+            });
         }
     }
 
@@ -422,7 +422,7 @@ impl<C: Coordinator> Runtime<C> {
         while let Some(output) = shard.coordinator.poll_output() {
             match output {
                 trial_coordinator::Output::Append { ticket, records, transaction } => {
-                    match shard.append(context, &records, transaction) {
+                    match shard.write(context, &records, transaction, self.settings.append_linger) {
                         Ok(end) => {
                             self.changed.insert(shard.tp);
                             let waiter = context.await_committed(shard.tp, end, self.settings.append_timeout);
@@ -459,7 +459,12 @@ impl<C: Coordinator> Runtime<C> {
                 trial_coordinator::Output::Trace(event) => context.io.trace(event),
             }
         }
-        let due = shard.coordinator.poll_timeout();
+        let is_due = shard.flush_at().is_some_and(|at| at <= context.now.mono);
+        if shard.diverged || (is_due && shard.flush(context).is_err()) {
+            let (tp, leader_epoch) = (shard.tp, shard.leader_epoch);
+            return self.leadership(context, tp, Some(leader_epoch));
+        }
+        let due = shard.coordinator.poll_timeout().into_iter().chain(shard.flush_at()).min();
         if due != shard.due {
             if let Some(at) = shard.due {
                 self.deadlines.remove(&(at, partition));
@@ -470,38 +475,4 @@ impl<C: Coordinator> Runtime<C> {
             shard.due = due;
         }
     }
-}
-
-impl<C: Coordinator> Shard<C> {
-    /// Appends records as one batch and replays them on the coordinator. Returns the new log end offset.
-    fn append(
-        &mut self,
-        context: &mut RuntimeContext<'_, '_>,
-        records: &[Record],
-        transaction: Option<(ProducerId, ProducerEpoch)>,
-    ) -> Result<Offset, ErrorCode> {
-        let batch = batch(context.now.wall_ms, records, transaction);
-        let info = context
-            .replicate(|replicas, ctx| replicas.append_own(ctx, self.tp, &batch, self.leader_epoch))?;
-        let mut offset = info.first_offset;
-        for Record { key, value } in records {
-            let record = LogRecord { offset, transaction, key, value: value.as_deref() };
-            self.coordinator.replay(record).expect("a coordinator can replay its own records");
-            offset += 1;
-        }
-        self.applied = offset;
-        Ok(offset)
-    }
-}
-
-/// Builds a batch. As in Kafka, transactional offset commits carry no sequence number.
-fn batch(timestamp: i64, records: &[Record], transaction: Option<(ProducerId, ProducerEpoch)>) -> Batch {
-    let mut batch = BatchBuilder::new(Compression::None);
-    if let Some((producer_id, producer_epoch)) = transaction {
-        batch.producer(producer_id.0, producer_epoch.0, -1).transactional();
-    }
-    for Record { key, value } in records {
-        batch.push(timestamp, Some(key), value.as_deref(), &[]);
-    }
-    batch.build()
 }

@@ -41,11 +41,43 @@ impl ReplicaManager {
         batch: &Batch,
         leader_epoch: LeaderEpoch,
     ) -> Result<AppendInfo, ErrorCode> {
+        self.append_in_epoch(ctx, tp, batch, leader_epoch, -1)
+    }
+
+    /// Returns the size limit of a batch in bytes, or `None` if [`ReplicaManager::append_own`] would reject any
+    /// batch now.
+    pub fn admits_own(&self, tp: TopicIdPartition) -> Option<usize> {
+        let config = self.partitions.get(&tp).filter(|partition| partition.is_writable())?.log.config();
+        Some(config.max_message_bytes.min(config.segment_bytes) as usize)
+    }
+
+    /// Appends a batch that [`ReplicaManager::admits_own`] admitted, even if the ISR has shrunk since.
+    ///
+    /// # Errors
+    /// As for [`ReplicaManager::append_own`], except NOT_ENOUGH_REPLICAS.
+    pub fn append_admitted(
+        &mut self,
+        ctx: &mut ReplicaContext<'_>,
+        tp: TopicIdPartition,
+        batch: &Batch,
+        leader_epoch: LeaderEpoch,
+    ) -> Result<AppendInfo, ErrorCode> {
+        self.append_in_epoch(ctx, tp, batch, leader_epoch, 1)
+    }
+
+    fn append_in_epoch(
+        &mut self,
+        ctx: &mut ReplicaContext<'_>,
+        tp: TopicIdPartition,
+        batch: &Batch,
+        leader_epoch: LeaderEpoch,
+        acks: i16,
+    ) -> Result<AppendInfo, ErrorCode> {
         let leads = self.log_bounds(tp).is_some_and(|bounds| bounds.leader_epoch == Some(leader_epoch));
         if !leads {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
-        let appended = self.append_batch(ctx, tp, -1, batch, AppendOrigin::Coordinator);
+        let appended = self.append_batch(ctx, tp, acks, batch, AppendOrigin::Coordinator);
         self.settle(ctx);
         appended.map_err(|rejection| rejection.code)
     }

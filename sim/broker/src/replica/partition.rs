@@ -289,6 +289,11 @@ impl Partition {
         Ok((info, self.maybe_increment_high_watermark(ctx)))
     }
 
+    /// Returns true if this replica leads and has enough in-sync replicas for an `acks=all` append.
+    pub fn is_writable(&self) -> bool {
+        matches!(&self.role, Role::Leader(leadership) if !leadership.is_under_min_isr(self.min_insync_replicas))
+    }
+
     /// Advances the leader's high watermark as far as the followers allow. Returns true if it moved.
     pub fn maybe_increment_high_watermark(&mut self, ctx: PartitionContext<'_>) -> bool {
         let Role::Leader(leadership) = &self.role else { return false };

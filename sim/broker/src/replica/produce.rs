@@ -5,7 +5,7 @@ use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use trial_node::{Offset, Span, TopicIdPartition};
+use trial_node::{Offset, Span, TopicIdPartition, TopicPartition};
 use trial_storage::{AppendError, AppendInfo, AppendOrigin, RecordError, RecordFault};
 use trial_wire::messages::produce_response::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse, TopicProduceResponse,
@@ -130,7 +130,10 @@ impl ReplicaManager {
         request: ProduceRequest,
         mut refused: Refused,
     ) {
-        let (acks, in_transaction) = (request.acks, request.transactional_id.is_some());
+        let acks = request.acks;
+        // Without a transactional id the write cannot be authorized, and no coordinator would ever end the
+        // transaction.
+        let unauthorized = request.transactional_id.is_none() && has_transactional_records(&request);
         // Most requests have one partition.
         let waits = Vec::with_capacity(1);
         let mut delayed = DelayedProduce { token, version, response: ProduceResponse::default(), waits };
@@ -148,6 +151,7 @@ impl ReplicaManager {
                 let mut answer = PartitionProduceResponse::default();
                 answer.index = data.index;
                 let appended = match id {
+                    _ if unauthorized => Err(ErrorCode::TransactionalIdAuthorizationFailed.into()),
                     _ if !matches!(acks, -1..=1) => Err(ErrorCode::InvalidRequiredAcks.into()),
                     None if by_id => Err(ErrorCode::UnknownTopicId.into()),
                     None => Err(ErrorCode::UnknownTopicOrPartition.into()),
@@ -156,9 +160,9 @@ impl ReplicaManager {
                         let tp = TopicIdPartition { topic_id, partition: data.index };
                         match refused.remove(&tp) {
                             Some(rejection) => Err(rejection),
-                            None => self
-                                .append(ctx, tp, (acks, version), data.records, in_transaction)
-                                .map(|info| (tp, info)),
+                            None => {
+                                self.append(ctx, tp, (acks, version), data.records).map(|info| (tp, info))
+                            }
                         }
                     }
                 };
@@ -213,16 +217,10 @@ impl ReplicaManager {
         tp: TopicIdPartition,
         (acks, version): (i16, i16),
         records: Option<Bytes>,
-        in_transaction: bool,
     ) -> Result<AppendInfo, Rejection> {
         let batch = only_batch(records)?;
         if version < ZSTD_VERSION && batch.header().compression() == Compression::Zstd {
             return Err(ErrorCode::UnsupportedCompressionType.into());
-        }
-        // Without a transactional id the write cannot be authorized, and no coordinator would ever end the
-        // transaction.
-        if batch.header().is_transactional() && !in_transaction {
-            return Err(ErrorCode::TransactionalIdAuthorizationFailed.into());
         }
         self.append_batch(ctx, tp, acks, &batch, AppendOrigin::Client)
     }
@@ -244,6 +242,11 @@ impl ReplicaManager {
             self.clock.append_time(ctx.now, partition, &mut self.after, batch.header().max_timestamp);
         let append = LeaderAppend { batch, acks, origin, now_ms };
         let appended = partition.append_as_leader(ctx.disk, append, &self.sessions, partition_ctx);
+        if let Some((fault, what)) = partition.log.take_fault_met() {
+            let name = TopicPartition { topic: partition.topic.clone(), partition: tp.partition };
+            let what = format!("in {name}, {what}");
+            self.after.trace(fault.met(Some(name), what));
+        }
         match appended {
             Ok((info, high_watermark_moved)) => {
                 if !info.duplicate || high_watermark_moved {
@@ -385,6 +388,12 @@ fn add_current_leaders(ctx: &ReplicaContext<'_>, version: i16, response: &mut Pr
             }
         }
     }
+}
+
+fn has_transactional_records(request: &ProduceRequest) -> bool {
+    let partitions = request.topic_data.iter().flat_map(|topic| &topic.partition_data);
+    let mut batches = partitions.filter_map(|data| data.records.as_deref());
+    batches.any(|batch| Batch::peek(batch).is_ok_and(|header| header.is_transactional()))
 }
 
 /// Parses a partition's records, which must be exactly one batch.

@@ -27,7 +27,7 @@ pub struct TransactionMarker {
     /// The transaction version, or 0 if unknown.
     ///
     /// From version 2, a marker's epoch is above that of its transaction's records, so a marker with an equal
-    /// epoch is stale and ends nothing (KIP-1228). Otherwise the epochs may be equal.
+    /// epoch is late (KIP-1228). Otherwise the epochs may be equal.
     pub transaction_version: i8,
 }
 
@@ -37,7 +37,7 @@ impl ReplicaManager {
     ///
     /// # Errors
     /// UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS, INVALID_PRODUCER_EPOCH,
-    /// TRANSACTION_COORDINATOR_FENCED, KAFKA_STORAGE_ERROR. Nothing was appended.
+    /// TRANSACTION_COORDINATOR_FENCED, MESSAGE_TOO_LARGE, KAFKA_STORAGE_ERROR. Nothing was appended.
     pub fn append_marker(
         &mut self,
         ctx: &mut ReplicaContext<'_>,
@@ -94,7 +94,7 @@ impl ReplicaManager {
     /// Removes producers that have been idle for `producer.id.expiration.ms`.
     pub(super) fn expire_producers(&mut self, ctx: &ReplicaContext<'_>) {
         for partition in self.partitions.values_mut() {
-            partition.log.remove_expired_producers(ctx.now.wall_ms);
+            partition.log.remove_expired_producers(ctx.now);
         }
         let at = ctx.now.mono + self.config.producer_id_expiration_check_interval;
         self.timers.set(at, Timer::ExpireProducers);

@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use trial_node::{ProducerEpoch, ProducerId, Span, Time, TopicIdPartition, TopicPartition};
-use trial_storage::VerificationGuard;
+use trial_node::{ProducerEpoch, ProducerId, Time, TopicIdPartition, TopicPartition};
+use trial_storage::{FirstWrite, VerificationGuard};
 use trial_wire::messages::ProduceRequest;
 use trial_wire::{Batch, ErrorCode, StrBytes};
 
@@ -15,12 +15,6 @@ use super::produce::{Rejection, TOPIC_ID_VERSION};
 use super::timers::Timer;
 use super::{Output, ReplicaContext, ReplicaManager};
 use crate::Token;
-
-/// The time a Produce request that adds partitions waits for the previous transaction to finish, before the
-/// client must retry (`add.partitions.to.txn.retry.backoff.max.ms`).
-const CONCURRENT_TRANSACTIONS_WAIT_MAX: Span = Span::from_millis(100);
-/// The backoff between those attempts (`add.partitions.to.txn.retry.backoff.ms`).
-const CONCURRENT_TRANSACTIONS_BACKOFF: Span = Span::from_millis(20);
 
 /// Identifies a verification request to a transaction coordinator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -117,12 +111,17 @@ impl ReplicaManager {
         if !self.asks_coordinator(support) {
             return self.after.outputs.push_back(Output::Verified { waiter, result: Ok(()) });
         }
+        if self.is_fenced(tp, (producer_id, producer_epoch)) {
+            let result = Err(ErrorCode::InvalidProducerEpoch);
+            return self.after.outputs.push_back(Output::Verified { waiter, result });
+        }
+        // Offset commits have no sequence numbers.
+        let write = FirstWrite { sequence: -1, bumps_epoch: self.bumps_epoch(support) };
         let Some(partition) = self.partitions.get_mut(&tp).filter(|partition| partition.is_leader()) else {
             let result = Err(ErrorCode::NotCoordinator);
             return self.after.outputs.push_back(Output::Verified { waiter, result });
         };
-        // Offset commits have no sequence numbers.
-        let guard = partition.log.begin_verification(producer_id, producer_epoch, -1, ctx.now.wall_ms);
+        let guard = partition.log.begin_verification(producer_id, producer_epoch, write, ctx.now.wall_ms);
         let Some(guard) = guard else {
             return self.after.outputs.push_back(Output::Verified { waiter, result: Ok(()) });
         };
@@ -156,7 +155,7 @@ impl ReplicaManager {
             && ctx.now.mono < unverified.retry_until
             && results.iter().any(busy)
         {
-            let at = ctx.now.mono + CONCURRENT_TRANSACTIONS_BACKOFF;
+            let at = ctx.now.mono + self.config.add_partitions_to_txn_retry_backoff;
             return self.timers.set(at, Timer::Verify(id));
         }
         let verification = self.verifications.waiting.remove(&id).expect("the entry was just looked up");
@@ -182,7 +181,11 @@ impl ReplicaManager {
             }
             Requester::Produce(unverified) => {
                 let UnverifiedProduce { token, version, request, .. } = *unverified;
-                let refused = refused.into_iter().map(|(tp, code)| (tp, produce_rejection(code))).collect();
+                let bumps_epoch = self.bumps_epoch(verification.support);
+                let refused = refused
+                    .into_iter()
+                    .map(|(tp, code)| (tp, produce_rejection(code, bumps_epoch)))
+                    .collect();
                 self.append_produce(ctx, token, version, request, refused);
             }
         }
@@ -201,7 +204,8 @@ impl ReplicaManager {
         version: i16,
         request: ProduceRequest,
     ) -> Result<Option<ProduceRequest>, (ErrorCode, ProduceRequest)> {
-        let retry_until = ctx.now.mono + CONCURRENT_TRANSACTIONS_WAIT_MAX;
+        let wait_max = self.config.add_partitions_to_txn_retry_backoff_max.min(self.config.request_timeout);
+        let retry_until = ctx.now.mono + wait_max;
         let unverified = UnverifiedProduce { token, version, request, retry_until };
         self.verify_unverified(ctx, unverified)
     }
@@ -236,10 +240,15 @@ impl ReplicaManager {
                     return Err((ErrorCode::InvalidProducerIdMapping, unverified.request));
                 }
                 let tp = TopicIdPartition { topic_id, partition: data.index };
+                // The append rejects a stale epoch.
+                if self.is_fenced(tp, own) {
+                    continue;
+                }
+                let write =
+                    FirstWrite { sequence: header.base_sequence, bumps_epoch: self.bumps_epoch(support) };
                 let partition = self.partitions.get_mut(&tp).filter(|partition| partition.is_leader());
                 let Some(partition) = partition else { continue };
-                let (sequence, now_ms) = (header.base_sequence, ctx.now.wall_ms);
-                if let Some(guard) = partition.log.begin_verification(own.0, own.1, sequence, now_ms) {
+                if let Some(guard) = partition.log.begin_verification(own.0, own.1, write, ctx.now.wall_ms) {
                     asked.push(GuardedPartition { tp, guard });
                 }
             }
@@ -259,6 +268,17 @@ impl ReplicaManager {
     /// off, or their partitions would never be added and would get no markers.
     fn asks_coordinator(&self, support: TransactionSupport) -> bool {
         self.config.transaction_partition_verification_enable || support == TransactionSupport::AddPartition
+    }
+
+    /// Returns true if the leader may rely on each of the client's transactions having its own epoch.
+    fn bumps_epoch(&self, support: TransactionSupport) -> bool {
+        support == TransactionSupport::AddPartition && !self.config.behavior.is_legacy()
+    }
+
+    /// Returns true if the log shows that an epoch is stale, so that the coordinator need not be asked.
+    fn is_fenced(&self, tp: TopicIdPartition, (id, epoch): (ProducerId, ProducerEpoch)) -> bool {
+        !self.config.behavior.is_legacy()
+            && self.partitions.get(&tp).is_some_and(|partition| partition.log.is_fenced(id, epoch))
     }
 
     fn ask(&mut self, transactional_id: StrBytes, verification: PendingVerification) {
@@ -294,8 +314,10 @@ impl ReplicaManager {
 
 /// Maps a verification error for a producer. Transient errors become NOT_ENOUGH_REPLICAS, which every client
 /// retries.
-fn produce_rejection(code: ErrorCode) -> Rejection {
+fn produce_rejection(code: ErrorCode, bumps_epoch: bool) -> Rejection {
     match code {
+        // This is routine in transaction version 2, whose clients retry it (KAFKA-18662).
+        ErrorCode::ConcurrentTransactions if bumps_epoch => code.into(),
         ErrorCode::InvalidTxnState => {
             Rejection::new(code, "the partition is not in the transaction".to_owned())
         }

@@ -269,6 +269,54 @@ fn a_group_and_its_offsets_survive_their_coordinator() {
 }
 
 #[test]
+fn offset_commits_linger_in_one_batch_until_it_is_due_or_full() {
+    let config = [("group.coordinator.append.linger.ms", "200"), ("message.max.bytes", "1000")];
+    let mut cluster = orders(1, &[CONFIG, &config].concat());
+    let node = loaded(&mut cluster, GROUP, "billing");
+    let send = |cluster: &mut Cluster, offset| {
+        let simple = JoinGroupResponse::default().with_generation_id(-1);
+        let conn = cluster.connect(node, BROKER_PORT);
+        cluster.send(conn, 9, commit("billing", &simple, "orders", &[(0, offset)]).into());
+    };
+    for offset in [1, 2] {
+        send(&mut cluster, offset);
+        cluster.run(Span::from_millis(90));
+    }
+    assert_eq!(cluster.inbox, []);
+    cluster.run(Span::from_millis(60));
+    assert_eq!(std::mem::take(&mut cluster.inbox).len(), 2, "the second waits only as long as the first");
+
+    (3..23).for_each(|offset| send(&mut cluster, offset));
+    cluster.run(Span::from_millis(90));
+    assert!((1..20).contains(&cluster.inbox.len()), "only the full batch is appended");
+    assert_eq!(committed(&mut cluster, node, &["billing"]), [("billing".to_owned(), 0, 22)]);
+}
+
+#[test]
+fn a_lingering_commit_that_the_log_rejects_is_undone() {
+    use trial_wire::messages::IncrementalAlterConfigsRequest;
+    use trial_wire::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
+
+    let mut cluster = orders(1, &[CONFIG, &[("group.coordinator.append.linger.ms", "2000")]].concat());
+    let node = loaded(&mut cluster, GROUP, "billing");
+    let simple = JoinGroupResponse::default().with_generation_id(-1);
+    ask!(cluster, node, OffsetCommit, commit("billing", &simple, "orders", &[(0, 1)]));
+    let conn = cluster.connect(node, BROKER_PORT);
+    cluster.send(conn, 9, commit("billing", &simple, "orders", &[(0, 2)]).into());
+    let limit = AlterableConfig::default().with_name(text("max.message.bytes")).with_value(Some(text("10")));
+    let topic = AlterConfigsResource::default()
+        .with_resource_type(2)
+        .with_resource_name(text("__consumer_offsets"))
+        .with_configs(vec![limit]);
+    cluster.ask(node, BROKER_PORT, IncrementalAlterConfigsRequest::default().with_resources(vec![topic]));
+    cluster.run(Span::from_secs(3));
+    let Some((_, Received::Response(response))) = cluster.inbox.pop() else { panic!("it is answered") };
+    let ResponseKind::OffsetCommit(response) = *response.body else { panic!() };
+    assert_eq!(response.topics[0].partitions[0].error_code, ErrorCode::NotCoordinator.code());
+    assert_eq!(committed(&mut cluster, node, &["billing"]), [("billing".to_owned(), 0, 1)]);
+}
+
+#[test]
 fn an_unreplicated_offset_commit_is_not_acknowledged() {
     let mut cluster = orders(1, CONFIG);
     let node = loaded(&mut cluster, GROUP, "billing");

@@ -48,7 +48,7 @@ pub(crate) struct OpenTransaction {
 /// The transaction state derived from one log.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct LogTransactions {
-    name: Option<TopicPartition>,
+    name: Option<(TopicPartition, TopicIdPartition)>,
     open: BTreeMap<ProducerId, OpenTransaction>,
     /// First offset and marker of transactions that ended, in the order of their markers.
     ended: Vec<(Offset, Offset)>,
@@ -77,14 +77,21 @@ impl LogTransactions {
     }
 
     /// Sets the partition that this log belongs to.
-    pub(crate) fn name(&mut self, name: &TopicPartition) {
+    pub(crate) fn name(&mut self, name: &TopicPartition, id: TopicIdPartition) {
         if self.name.is_none() {
-            self.name = Some(name.clone());
+            self.name = Some((name.clone(), id));
         }
     }
 
     pub(crate) fn is(&self, tp: &TopicPartition) -> bool {
-        self.name.as_ref() == Some(tp)
+        self.name.as_ref().is_some_and(|(name, _)| name == tp)
+    }
+
+    /// Returns true if this log's partition is in the broker's metadata.
+    pub(crate) fn exists(&self, broker: &dyn BrokerView) -> bool {
+        let mut exists = false;
+        broker.partitions(&mut |p| exists |= self.name.as_ref().is_some_and(|(_, id)| *id == p.id));
+        exists
     }
 
     /// Applies a transactional data batch.

@@ -130,7 +130,7 @@ impl TransactionChecks {
             let from = new.map_or(to, |batch| batch.base_offset.max(from));
             self.decisions.read(broker, disk, tp, (from, to), &mut completed)?;
             if one_marker {
-                one_marker::check_completed(at, &completed, committed, out);
+                one_marker::check_completed(at, broker, &completed, committed, out);
             }
             return Ok(());
         }
@@ -147,7 +147,7 @@ impl TransactionChecks {
             }
             let marker = Marker::read(broker, disk, tp, batch)?;
             let closes = fold.open(marker.producer_id);
-            fold.name(change.name);
+            fold.name(change.name, tp);
             fold.marker(&marker);
             if let Some(open) = closes.filter(|_| self.one_marker && !change.inherited.has(batch)) {
                 out.of(one_marker::INFO.name);
@@ -155,7 +155,7 @@ impl TransactionChecks {
             }
         }
         if let Some(fold) = self.committed.get_mut(&change.slot) {
-            fold.name(change.name);
+            fold.name(change.name, tp);
         }
         Ok(())
     }

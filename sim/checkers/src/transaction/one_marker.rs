@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use trial_node::view::BrokerView;
 use trial_node::{Time, TopicPartition};
 
 use crate::PropertyInfo;
@@ -55,17 +56,21 @@ pub(crate) fn check_marker(
     );
 }
 
-/// Checks that transactions logged as complete are no longer open in any partition.
+/// Checks that transactions logged as complete are no longer open in any partition. Those of a topic that
+/// `coordinator` knows to be deleted get no marker.
 pub(crate) fn check_completed(
     at: Time,
+    coordinator: &dyn BrokerView,
     completed: &[Completed],
     committed: &BTreeMap<Slot, LogTransactions>,
     out: &mut Findings,
 ) {
     for Completed { producer_id, partitions } in completed {
         for tp in partitions {
-            let fold = committed.values().find(|fold| fold.is(tp));
-            if let Some(open) = fold.and_then(|fold| fold.open(*producer_id)) {
+            let mut folds = committed.values().filter(|fold| fold.is(tp));
+            if let Some(open) =
+                folds.find_map(|fold| fold.open(*producer_id).filter(|_| fold.exists(coordinator)))
+            {
                 out.report(
                     at,
                     vec![

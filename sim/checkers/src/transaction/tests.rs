@@ -176,6 +176,8 @@ fn cluster() -> (FakeBroker, FakeBroker) {
     let topic = TopicName("__transaction_state".into());
     let tp = TopicIdPartition { topic_id: Uuid::from_u128(8), partition: 0 };
     let mut coordinator = FakeBroker::new(1);
+    // The coordinator's metadata must list the other broker's partition.
+    coordinator.replicas.insert(coordinator.tp, FakeReplica { leader: true, ..FakeReplica::default() });
     (coordinator.topic, coordinator.tp) = (topic, tp);
     (coordinator, FakeBroker::new(2))
 }
@@ -215,6 +217,17 @@ fn detects_an_unregistered_transaction() {
     append(&mut checkers, &mut two, stranger, false);
     let what = "producer 7 epoch 1 began a transaction in orders-0 at offset 0, but it is not registered with the coordinator";
     assert_eq!(evidence(&checkers), [what]);
+}
+
+#[test]
+fn a_deleted_partition_needs_no_marker() {
+    let (mut one, mut two) = cluster();
+    let mut checkers = only("transaction-marker");
+    append(&mut checkers, &mut two, in_transaction(0, false), false);
+    coordinator(&mut checkers, &mut one, TransactionState::PrepareCommit, &["orders"]);
+    one.replicas.remove(&two.tp);
+    coordinator(&mut checkers, &mut one, TransactionState::CompleteCommit, &[]);
+    assert_eq!(evidence(&checkers), nothing());
 }
 
 #[test]

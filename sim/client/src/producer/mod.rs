@@ -318,6 +318,18 @@ impl Producer {
         transactions.state = TransactionState::Initializing;
     }
 
+    /// The producer's epoch, once it has an id.
+    pub fn epoch(&self) -> Option<trial_node::ProducerEpoch> {
+        Some(self.idempotence.as_ref()?.producer()?.1)
+    }
+
+    /// Asks the coordinator for the next epoch (KIP-360). The state must be [`TransactionState::Ready`].
+    pub fn bump_epoch(&mut self) {
+        let transactions = self.transactions_mut();
+        assert_eq!(transactions.state, TransactionState::Ready, "bump_epoch requires the Ready state");
+        transactions.state = TransactionState::Initializing;
+    }
+
     /// `beginTransaction`. The state must be [`TransactionState::Ready`].
     pub fn begin_transaction(&mut self) {
         let implicit = self.network.transaction_version() >= 2;

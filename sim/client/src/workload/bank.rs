@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 use trial_node::config::Value;
-use trial_node::{ConnId, Content, Input, Io, Now, OpenError, Time};
+use trial_node::{ConnId, Content, Input, Io, Now, OpenError, ProducerEpoch, Time};
 use trial_wire::TopicName;
 
 use crate::producer::{ProducerConfig, partition_for_key};
@@ -41,6 +41,10 @@ pub struct BankEntry {
     /// The percentage of transactions to abort on purpose. Defaults to 0.
     #[serde(default)]
     pub abort_percent: u8,
+    /// The producer epoch of each client's first transaction, up to 32766. The client uses up the earlier
+    /// epochs first, with one InitProducerId each, as if it had been running for a while. Defaults to 0.
+    #[serde(default)]
+    pub first_epoch: i16,
     /// The user to authenticate as, from `[cluster.users]`.
     pub user: Option<String>,
     /// Kafka producer configs.
@@ -77,6 +81,14 @@ impl Kind for BankEntry {
         true
     }
 
+    fn check(&self) -> Result<(), InvalidField> {
+        if !(0..i16::MAX).contains(&self.first_epoch) {
+            let what = format!("first_epoch = {}: must be from 0 to 32766", self.first_epoch);
+            return Err(InvalidField { needle: "first_epoch", what });
+        }
+        Ok(())
+    }
+
     fn check_topics(&self, partitions: &dyn Fn(&str) -> Option<u32>) -> Result<(), InvalidField> {
         if partitions(&self.topic).is_some_and(|count| count < 2) {
             let what = format!("{}: the bank workload needs a topic with at least 2 partitions", self.topic);
@@ -98,6 +110,7 @@ impl Kind for BankEntry {
             rate: self.rate.parse()?,
             start_at: context.start_at,
             abort_percent: self.abort_percent,
+            first_epoch: ProducerEpoch(self.first_epoch),
             config: context.properties(&self.config),
         }))
     }
@@ -123,6 +136,8 @@ pub struct BankWorkload {
     pub start_at: Time,
     /// The percentage of transactions to abort on purpose, 0 to 100.
     pub abort_percent: u8,
+    /// The producer epoch to reach before the first transaction.
+    pub first_epoch: ProducerEpoch,
     /// Kafka producer configs. Client `i` appends `-<i>` to the `transactional.id`, which defaults to `bank`.
     pub config: BTreeMap<String, String>,
 }
@@ -170,6 +185,8 @@ pub(super) struct Bank {
     transactor: Transactor,
     /// Abort the open transaction once its records are written.
     abort: bool,
+    /// The first transaction's epoch, until it is reached. A process that restarts later has none.
+    first_epoch: Option<ProducerEpoch>,
 }
 
 impl Bank {
@@ -187,6 +204,7 @@ impl Bank {
             turns: TransactionSchedule::new(schedule, process.stop_at, from),
             transactor: Transactor::new(writer),
             abort: false,
+            first_epoch: (from <= plan.start_at).then_some(plan.first_epoch),
         })
     }
 }
@@ -237,6 +255,14 @@ impl App for Bank {
 impl Bank {
     fn advance(&mut self, now: Now, io: &mut Io<'_>) {
         self.transactor.poll(now, io);
+        if self.first_epoch.is_some() && self.transactor.is_ready() {
+            if self.transactor.writer.producer().epoch() < self.first_epoch {
+                self.transactor.writer.producer_mut().bump_epoch();
+                self.transactor.poll(now, io);
+            } else {
+                self.first_epoch = None;
+            }
+        }
         if self.abort && self.transactor.is_active() && self.transactor.writer.outstanding() == 0 {
             self.transactor.end(now, io, false);
             self.transactor.poll(now, io);

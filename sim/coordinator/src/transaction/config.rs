@@ -1,10 +1,12 @@
 //! Transaction coordinator configuration.
 
-use trial_node::Span;
+use trial_node::{Behavior, Span};
 
 /// Transaction coordinator settings. Names and defaults follow Kafka.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TransactionConfig {
+    /// The faults of Kafka that the coordinator has.
+    pub behavior: Behavior,
     /// `transaction.max.timeout.ms`: the longest `transaction.timeout.ms` that a producer may ask for, in milliseconds.
     pub transaction_max_timeout_ms: i32,
     /// `transactional.id.expiration.ms`: how long an idle transactional id with no open transaction is kept.
@@ -22,6 +24,7 @@ pub struct TransactionConfig {
 impl Default for TransactionConfig {
     fn default() -> TransactionConfig {
         TransactionConfig {
+            behavior: Behavior::default(),
             transaction_max_timeout_ms: 900_000,
             transactional_id_expiration_ms: 604_800_000,
             transaction_abort_timed_out_transaction_cleanup_interval: Span::from_secs(10),

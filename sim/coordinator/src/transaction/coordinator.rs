@@ -30,6 +30,8 @@ use crate::{
 #[derive(Clone, Debug)]
 pub struct TransactionCoordinator {
     pub(super) config: TransactionConfig,
+    /// The partition and partition count from [`Coordinator::pin`].
+    pub(super) pinned: Option<(i32, i32)>,
     /// The leader epoch at load time, sent with every marker.
     pub(super) coordinator_epoch: LeaderEpoch,
     /// True once the loaded state is known to be committed.
@@ -294,6 +296,7 @@ impl Coordinator for TransactionCoordinator {
     fn new(config: TransactionConfig) -> TransactionCoordinator {
         TransactionCoordinator {
             config,
+            pinned: None,
             coordinator_epoch: LeaderEpoch::NONE,
             is_confirmed: true,
             ids: BTreeMap::new(),
@@ -306,6 +309,10 @@ impl Coordinator for TransactionCoordinator {
             last_number: 0,
             outputs: VecDeque::new(),
         }
+    }
+
+    fn pin(&mut self, partition: i32, count: i32) {
+        self.pinned = Some((partition, count));
     }
 
     fn replay(&mut self, record: LogRecord<'_>) -> Result<(), CorruptRecord> {

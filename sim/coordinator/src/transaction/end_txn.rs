@@ -43,7 +43,13 @@ impl TransactionCoordinator {
             Some(entry) if client_version >= 2 => decide_v2(entry, producer, commit),
             Some(entry) => decide_v1(entry, producer, commit),
         };
-        let known = entry.and_then(Entry::committed);
+        if client_version >= 2
+            && matches!(decision, Ok(Decision::Take))
+            && let Err(error) = self.check_epoch_left(&id)
+        {
+            return self.answer(caller, Err(error));
+        }
+        let known = self.ids.get(&id).and_then(Entry::committed);
         match (decision, known) {
             (Err(error), _) => {
                 self.trace_refusal(&id, producer, error);

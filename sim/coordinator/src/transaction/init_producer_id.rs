@@ -1,15 +1,15 @@
 //! Handles InitProducerId, which producers send at startup and to recover from errors (KIP-98, KIP-360).
 
 use trial_node::view::TransactionState;
-use trial_node::{ProducerEpoch, ProducerId};
+use trial_node::{KafkaFault, ProducerEpoch, ProducerId};
 use trial_wire::messages::InitProducerIdRequest;
 use trial_wire::{ErrorCode, StrBytes};
 
 use super::TransactionCoordinator;
 use super::answer::Caller;
 use super::coordinator::{ProducerIdPurpose, transaction_version};
-use super::metadata::{NO_EPOCH, NextEpoch, ProducerIdAndEpoch};
-use crate::{CallId, CoordinatorContext};
+use super::metadata::{LAST_EPOCH, NO_EPOCH, NextEpoch, ProducerIdAndEpoch};
+use crate::{CallId, CoordinatorContext, Output};
 
 /// The longest transactional id, in bytes, that a record's key can hold.
 const ID_LENGTH_MAX: usize = i16::MAX as usize;
@@ -69,10 +69,7 @@ impl TransactionCoordinator {
             TransactionState::PrepareCommit | TransactionState::PrepareAbort => {
                 Err(ErrorCode::ConcurrentTransactions)
             }
-            TransactionState::Ongoing => {
-                self.fence(env, id, Caller::Fence { call, version });
-                Ok(())
-            }
+            TransactionState::Ongoing => self.fence(env, id, Caller::Fence { call, version }),
             _ => match known.next_epoch(expected) {
                 NextEpoch::Of(epoch, last) => {
                     let next = known.with_epoch((epoch, last), timeout_ms, env.now.wall_ms);
@@ -89,14 +86,33 @@ impl TransactionCoordinator {
     }
 
     /// Aborts the open transaction and fences the producer that started it.
-    pub(super) fn fence(&mut self, env: &mut CoordinatorContext<'_>, id: &StrBytes, caller: Caller) {
+    pub(super) fn fence(
+        &mut self,
+        env: &mut CoordinatorContext<'_>,
+        id: &StrBytes,
+        caller: Caller,
+    ) -> Result<(), ErrorCode> {
+        self.check_epoch_left(id)?;
         let version = transaction_version(env);
-        let known = self.entry(id).logged.as_ref().expect("transaction is ongoing");
-        // The fencing epoch must never be one that a producer uses (KAFKA-20090).
-        if version >= 2 && known.is_exhausted() {
-            return self.request_producer_id(id, ProducerIdPurpose::Fence { caller });
+        let known = self.ids[id].logged.as_ref().expect("transaction is ongoing");
+        // A producer that aborts now is given the fencing epoch, unless there is a new id (KAFKA-20090).
+        if version >= 2 && known.is_exhausted() && !self.config.behavior.has(KafkaFault::LastEpoch) {
+            self.request_producer_id(id, ProducerIdPurpose::Fence { caller });
+        } else {
+            let next = known.fenced(version, ProducerId::NONE, env.now.wall_ms);
+            self.append(env, id, Some(next), caller);
         }
-        let next = known.fenced(version, ProducerId::NONE, env.now.wall_ms);
-        self.append(env, id, Some(next), caller);
+        Ok(())
+    }
+
+    /// Fails if the producer was given the fencing epoch, which leaves none to end its transaction with.
+    pub(super) fn check_epoch_left(&mut self, id: &StrBytes) -> Result<(), ErrorCode> {
+        let epoch = self.ids[id].logged.as_ref().expect("there is a transaction to end").log.producer_epoch;
+        if epoch <= LAST_EPOCH || !self.config.behavior.has(KafkaFault::LastEpoch) {
+            return Ok(());
+        }
+        let what = format!("the transaction of {id} can never end, because no epoch follows {epoch}");
+        self.outputs.push_back(Output::Trace(KafkaFault::LastEpoch.met(None, what)));
+        Err(ErrorCode::UnknownServerError)
     }
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use trial_node::view::TransactionState;
-use trial_node::{NodeId, ProducerId, TopicPartition};
+use trial_node::{KafkaFault, NodeId, ProducerId, TopicPartition};
 use trial_wire::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use trial_wire::messages::write_txn_markers_response::WritableTxnMarkerResult;
 use trial_wire::messages::{ProducerId as WireProducerId, WriteTxnMarkersRequest};
@@ -75,6 +75,8 @@ enum Outcome {
     /// The marker was written or is not needed.
     Marked,
     Retry,
+    /// An error for which Kafka's coordinator has no remedy.
+    Unexpected(ErrorCode),
     /// Another coordinator has taken over and will write the markers.
     Replaced,
 }
@@ -86,7 +88,16 @@ fn outcome(code: Option<i16>) -> Outcome {
         None if code == 0 => Outcome::Marked,
         Some(ErrorCode::UnsupportedForMessageFormat | ErrorCode::UnsupportedVersion) => Outcome::Marked,
         Some(ErrorCode::InvalidProducerEpoch | ErrorCode::TransactionCoordinatorFenced) => Outcome::Replaced,
-        _ => Outcome::Retry,
+        None
+        | Some(
+            ErrorCode::UnknownTopicOrPartition
+            | ErrorCode::NotLeaderOrFollower
+            | ErrorCode::NotEnoughReplicas
+            | ErrorCode::NotEnoughReplicasAfterAppend
+            | ErrorCode::RequestTimedOut
+            | ErrorCode::KafkaStorageError,
+        ) => Outcome::Retry,
+        Some(error) => Outcome::Unexpected(error),
     }
 }
 
@@ -201,7 +212,16 @@ impl TransactionCoordinator {
                     Outcome::Marked => {
                         self.entry(&id).unmarked.remove(&tp);
                     }
-                    Outcome::Retry => retry.push((id.clone(), tp)),
+                    Outcome::Unexpected(error) if self.config.behavior.has(KafkaFault::MarkerDropped) => {
+                        let what = format!(
+                            "the marker of {id} for {tp} failed with {error:?}, and the coordinator dropped \
+                             it along with the rest of the response"
+                        );
+                        return self
+                            .outputs
+                            .push_back(Output::Trace(KafkaFault::MarkerDropped.met(None, what)));
+                    }
+                    Outcome::Retry | Outcome::Unexpected(_) => retry.push((id.clone(), tp)),
                     Outcome::Replaced => is_replaced = true,
                 }
             }

@@ -1,12 +1,12 @@
 //! Timers that abort timed-out transactions, expire idle ids, and retry failed writes.
 
 use trial_node::view::TransactionState;
-use trial_node::{ProducerEpoch, ProducerId, Span, Time, TraceEvent};
+use trial_node::{KafkaFault, ProducerEpoch, ProducerId, Span, Time, TraceEvent};
 use trial_wire::StrBytes;
 
 use super::TransactionCoordinator;
 use super::answer::Caller;
-use crate::{CoordinatorContext, Output};
+use crate::{CoordinatorContext, Output, partition_for};
 
 /// Delay before retrying a marker or an append. Matches Kafka's reconnect backoff.
 const RETRY_BACKOFF: Span = Span::from_millis(50);
@@ -74,7 +74,16 @@ impl TransactionCoordinator {
             }
         }
         for (id, producer_id, producer_epoch) in late {
-            self.fence(env, &id, Caller::Nobody);
+            if self.pinned.is_some_and(|(partition, count)| partition_for(&id, count) != partition) {
+                let what =
+                    format!("the transaction of {id} never times out: the id now maps to another partition");
+                self.outputs.push_back(Output::Trace(KafkaFault::TransactionLogExpanded.met(None, what)));
+                continue;
+            }
+            if self.fence(env, &id, Caller::Nobody).is_err() {
+                // In Kafka, an exception ends the scan.
+                return;
+            }
             let transactional_id = id;
             self.outputs.push_back(Output::Trace(TraceEvent::TransactionTimedOut {
                 transactional_id,

@@ -55,6 +55,10 @@ configs! {
     /// The broker configs other than topic defaults.
     table BROKER_ONLY_CONFIGS;
 
+    #[doc = "how long a leader keeps trying to add a partition to a transaction while the previous one completes, in milliseconds; at most request.timeout.ms is used."]
+    "add.partitions.to.txn.retry.backoff.max.ms" add_partitions_to_txn_retry_backoff_max: Span = "100", Int(0, i32::MAX), ReadOnly;
+    #[doc = "how long a leader waits between attempts to add a partition to a transaction, in milliseconds."]
+    "add.partitions.to.txn.retry.backoff.ms" add_partitions_to_txn_retry_backoff: Span = "20", Int(1, i32::MAX), ReadOnly;
     #[doc = "whether the authorizer allows access to resources that have no ACL."]
     "allow.everyone.if.no.acl.found" allow_everyone_if_no_acl_found: bool = "false", Bool, ReadOnly;
     #[doc = "the authorizer; empty allows everything."]
@@ -115,6 +119,8 @@ configs! {
     "group.consumer.min.session.timeout.ms" group_consumer_min_session_timeout: Span = "45000", Int(1, i32::MAX), ReadOnly;
     #[doc = "how long a member of a KIP-848 group may be silent before it is removed, in milliseconds."]
     "group.consumer.session.timeout.ms" group_consumer_session_timeout: Span = "45000", Int(1, i32::MAX), ReadOnly;
+    #[doc = "how long the group coordinator collects non-transactional writes before it appends them, in milliseconds."]
+    "group.coordinator.append.linger.ms" group_coordinator_append_linger: Span = "5", Int(0, i32::MAX), ReadOnly;
     #[doc = "how long the first rebalance of a new group waits for more members, in milliseconds."]
     "group.initial.rebalance.delay.ms" group_initial_rebalance_delay: Span = "3000", Int(0, i32::MAX), ReadOnly;
     #[doc = "the longest session timeout that a member of a classic group may ask for, in milliseconds."]

@@ -29,7 +29,8 @@ fn files() -> BTreeMap<String, Bytes> {
     let mut data = BatchBuilder::new(Compression::None);
     data.push(NOW + 7, None, Some(b"w"), &[]);
     data.producer(9, 2, 1).transactional();
-    let guard = log.begin_verification(ProducerId(9), ProducerEpoch(2), 1, NOW).unwrap();
+    let guard =
+        log.begin_verification(ProducerId(9), ProducerEpoch(2), crate::FirstWrite::at(1), NOW).unwrap();
     log.confirm_verification(ProducerId(9), ProducerEpoch(2), guard);
     log.append_as_leader(&mut disk, &data.build(), LeaderEpoch(4), AppendOrigin::Client, NOW).unwrap();
     let mut marker = BatchBuilder::new(Compression::None);

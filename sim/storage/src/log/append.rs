@@ -7,7 +7,6 @@ use trial_wire::{Batch, BatchError, Header};
 
 use super::{AppendError, AppendInfo, AppendOrigin, TAIL_BATCHES, TailBatch, UnifiedLog, validate};
 use crate::config::TimestampType;
-use crate::producer_state::BatchMetadata;
 
 impl UnifiedLog {
     /// Appends a batch from a client, a coordinator or the Raft leader, assigning its offsets and leader
@@ -25,14 +24,15 @@ impl UnifiedLog {
     ) -> Result<AppendInfo, AppendError> {
         let header = batch.header();
         let limited = matches!(origin, AppendOrigin::Client | AppendOrigin::Coordinator);
-        if limited {
+        let is_marker = matches!(origin, AppendOrigin::Marker { .. });
+        if limited || (is_marker && !self.config.behavior.is_legacy()) {
             check_size(header.size, self.config.max_message_bytes)?;
         }
         if origin == AppendOrigin::Client {
             validate::check_client_batch(&self.config, batch, now_ms)?;
         }
         if header.producer_id >= 0
-            && let Some(original) = self.check_producer(batch, origin)?
+            && let Some(original) = self.check_producer(disk, batch, origin, now_ms)?
         {
             let log_append_time_ms = match self.config.message_timestamp_type {
                 TimestampType::CreateTime => -1,
@@ -72,25 +72,6 @@ impl UnifiedLog {
             log_start_offset: self.log_start_offset,
             duplicate: false,
         })
-    }
-
-    /// Validates a batch against its producer's state. Returns the original if it duplicates one of the
-    /// producer's last five batches.
-    fn check_producer(
-        &self,
-        batch: &Batch,
-        origin: AppendOrigin,
-    ) -> Result<Option<BatchMetadata>, AppendError> {
-        match origin {
-            AppendOrigin::Client | AppendOrigin::Coordinator => {
-                let verification = self.config.transaction_partition_verification;
-                self.producers.check(batch.header(), origin, verification)
-            }
-            AppendOrigin::Marker { transaction_version } => {
-                self.producers.check_marker(batch, transaction_version).map(|()| None)
-            }
-            AppendOrigin::RaftLeader => Ok(None),
-        }
     }
 
     /// Appends batches fetched from the leader, after checking their CRCs and order. Ignores a trailing

@@ -146,7 +146,9 @@ impl Run {
                     let sequence = self.sequences.entry(producer).or_default();
                     let (id, epoch) = (ProducerId(producer.into()), ProducerEpoch(0));
                     batch.producer(id.0, epoch.0, *sequence).transactional();
-                    if let Some(guard) = self.log.begin_verification(id, epoch, *sequence, NOW) {
+                    if let Some(guard) =
+                        self.log.begin_verification(id, epoch, crate::FirstWrite::at(*sequence), NOW)
+                    {
                         self.log.confirm_verification(id, epoch, guard);
                     }
                     *sequence += records.len() as i32;

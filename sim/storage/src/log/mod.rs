@@ -6,6 +6,7 @@ mod cleaner;
 mod cleaner_tests;
 #[cfg(test)]
 mod damage_tests;
+mod idempotence;
 #[cfg(test)]
 mod model_tests;
 mod read;
@@ -20,7 +21,7 @@ mod validate;
 use std::collections::VecDeque;
 
 use bytes::Bytes;
-use trial_node::{Disk, DiskError, LeaderEpoch, Offset, ProducerEpoch, ProducerId};
+use trial_node::{Disk, DiskError, KafkaFault, LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 use trial_wire::{BatchError, Uuid};
 
 use crate::config::LogConfig;
@@ -233,6 +234,7 @@ pub struct UnifiedLog {
     recovery_point: Offset,
     epochs: LeaderEpochCache,
     producers: ProducerStateManager,
+    fault_met: Option<(KafkaFault, String)>,
     /// Positions of the most recent batches in the active segment, where caught-up replicas and consumers
     /// read. The data itself always comes from the file.
     tail: VecDeque<TailBatch>,

@@ -218,7 +218,9 @@ impl<D: TestDisk> Run<D> {
                 if let Some(producer @ 2..) = *producer {
                     let (_, epoch, sequence) = next_of(&log.producers, producer);
                     let id = ProducerId(producer.into());
-                    if let Some(guard) = log.begin_verification(id, epoch, sequence, NOW) {
+                    if let Some(guard) =
+                        log.begin_verification(id, epoch, crate::FirstWrite::at(sequence), NOW)
+                    {
                         log.confirm_verification(id, epoch, guard);
                     }
                 }

@@ -128,6 +128,7 @@ impl UnifiedLog {
             },
             epochs: LeaderEpochCache::default(),
             producers: ProducerStateManager::new(snapshot_offsets(&names)),
+            fault_met: None,
             tail: VecDeque::new(),
             truncations: lost.into(),
             cleaned_to: Offset::ZERO,
@@ -222,7 +223,7 @@ impl UnifiedLog {
         }
         let unusable = self.reload_producers(disk).map_err(|error| self.damaged(error))?;
         self.restore_txn_indexes(disk)?;
-        self.remove_expired_producers(now_ms);
+        self.producers.remove_expired(now_ms, None, &self.config);
         let any_unusable = !unusable.is_empty();
         for (path, what) in unusable {
             report.note(path, format!("{what}: producer state rebuilt from the log"));

@@ -1,5 +1,6 @@
 //! Unit tests for appending, reading, truncating and recovering a log.
 
+mod producers;
 mod retention;
 mod validation;
 
@@ -338,7 +339,7 @@ impl Fixture {
     /// Completes transaction verification for the producer.
     fn verify(&mut self, id: i64, epoch: i16, sequence: i32) {
         let (id, epoch) = (ProducerId(id), ProducerEpoch(epoch));
-        let guard = self.log.begin_verification(id, epoch, sequence, NOW).unwrap();
+        let guard = self.log.begin_verification(id, epoch, crate::FirstWrite::at(sequence), NOW).unwrap();
         self.log.confirm_verification(id, epoch, guard);
     }
 
@@ -388,16 +389,19 @@ fn a_transaction_needs_verification_newer_than_the_last_marker() {
     let refused = AppendError::InvalidTxnState { producer_id: ProducerId(1) };
     assert_eq!(f.append(&transactional(1, 0, 0), 0), Err(refused.clone()));
     let (id, epoch) = (ProducerId(1), ProducerEpoch(0));
-    let guard = f.log.begin_verification(id, epoch, 0, NOW).unwrap();
+    let guard = f.log.begin_verification(id, epoch, crate::FirstWrite::at(0), NOW).unwrap();
     // Meanwhile the transaction is aborted.
     f.mark(&marker(1, 0, false, 0), 0).unwrap();
     f.log.confirm_verification(id, epoch, guard);
     assert_eq!(f.append(&transactional(1, 0, 0), 0), Err(refused.clone()));
     f.verify(1, 0, 0);
     assert_eq!(f.append(&transactional(1, 0, 0), 0).unwrap().first_offset, Offset(1));
-    assert_eq!(f.log.begin_verification(id, epoch, 1, NOW), None, "it is open");
+    assert_eq!(f.log.begin_verification(id, epoch, crate::FirstWrite::at(1), NOW), None, "it is open");
     f.append(&transactional(1, 0, 1), 0).unwrap();
-    assert!(f.log.begin_verification(id, ProducerEpoch(1), 0, NOW).is_some(), "another epoch's");
+    assert!(
+        f.log.begin_verification(id, ProducerEpoch(1), crate::FirstWrite::at(0), NOW).is_some(),
+        "another epoch's"
+    );
     assert_eq!(f.append(&transactional(1, 1, 0), 0), Err(refused));
 }
 
@@ -412,11 +416,6 @@ fn markers_of_old_epochs_and_old_coordinators_are_refused() {
         current: ProducerEpoch(5),
     };
     assert_eq!(f.mark(&marker(1, 4, true, 0), 0), Err(epoch(4)));
-    assert_eq!(
-        f.mark(&marker(1, 5, true, 0), 2),
-        Err(epoch(5)),
-        "the guard belongs to the previous transaction"
-    );
     f.mark(&marker(1, 6, false, 3), 2).unwrap();
     assert_eq!(f.mark(&marker(1, 6, false, 3), 2).unwrap().first_offset, Offset(2), "sent again");
     let fenced = AppendError::TransactionCoordinatorFenced {
@@ -431,7 +430,6 @@ fn markers_of_old_epochs_and_old_coordinators_are_refused() {
         epoch: ProducerEpoch(5),
         current: ProducerEpoch(6),
     };
-    f.verify(1, 5, 1);
     assert_eq!(f.append(&transactional(1, 5, 1), 0), Err(old), "the marker has fenced the epoch");
 }
 

@@ -1,26 +1,31 @@
 //! Transaction support in the log: producer verification and queries for open and aborted transactions.
 
 use trial_node::view::{AbortedTransactionView, LogRecordView, OpenTransactionView};
-use trial_node::{Disk, DiskError, LeaderEpoch, Offset, ProducerEpoch, ProducerId};
+use trial_node::{Disk, DiskError, LeaderEpoch, Now, Offset, ProducerEpoch, ProducerId};
 
 use super::{ProducerDescription, UnifiedLog};
-use crate::verification::VerificationGuard;
+use crate::verification::{FirstWrite, VerificationGuard};
 
 /// The maximum decompressed size of a batch that an observer reads, in bytes.
 const DECOMPRESSED_BATCH_LIMIT: usize = 256 << 20;
 
 impl UnifiedLog {
-    /// Starts verifying a producer that wants to begin a transaction at `sequence` (−1 for none; KIP-890).
+    /// Starts verifying a producer that wants to begin a transaction with `write` (KIP-890).
     /// Returns a guard to hold while asking the coordinator, or `None` if the transaction is already open.
     /// `now_ms` is wall-clock time.
     pub fn begin_verification(
         &mut self,
         producer_id: ProducerId,
         epoch: ProducerEpoch,
-        sequence: i32,
+        write: FirstWrite,
         now_ms: i64,
     ) -> Option<VerificationGuard> {
-        self.producers.begin_verification(producer_id, epoch, sequence, now_ms)
+        self.producers.begin_verification(producer_id, epoch, write, now_ms)
+    }
+
+    /// Returns true if the log has seen a later epoch of the producer.
+    pub fn is_fenced(&self, producer_id: ProducerId, epoch: ProducerEpoch) -> bool {
+        self.producers.producers().get(&producer_id).is_some_and(|entry| epoch < entry.epoch)
     }
 
     /// Records that the coordinator verified the transaction. Has no effect if the producer has started or
@@ -45,9 +50,8 @@ impl UnifiedLog {
     }
 
     /// Removes producers that have been idle for `producer.id.expiration.ms` and have no open transaction.
-    /// `now_ms` is wall-clock time.
-    pub fn remove_expired_producers(&mut self, now_ms: i64) {
-        self.producers.remove_expired(now_ms, self.config.producer_id_expiration_ms);
+    pub fn remove_expired_producers(&mut self, now: Now) {
+        self.producers.remove_expired(now.wall_ms, Some(now.mono), &self.config);
     }
 
     /// Calls `each` for every aborted transaction that overlaps `from..to`, in marker order.

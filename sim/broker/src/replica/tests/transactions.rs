@@ -224,7 +224,58 @@ fn a_coordinator_that_is_busy_with_the_last_transaction_is_asked_again_for_a_whi
         }
         cluster.advance(Span::from_millis(20));
     }
-    assert_eq!(cluster.produced_one(token), Some((ErrorCode::NotEnoughReplicas.code(), -1)));
+    assert_eq!(cluster.produced_one(token), Some((ErrorCode::ConcurrentTransactions.code(), -1)));
+}
+
+#[test]
+fn the_backoff_for_adding_partitions_can_be_set() {
+    let mut cluster = Cluster::new(&[]);
+    let config = &mut cluster.nodes.get_mut(&A).unwrap().replicas.config;
+    config.add_partitions_to_txn_retry_backoff = Span::from_millis(3);
+    config.add_partitions_to_txn_retry_backoff_max = Span::from_millis(5);
+    let token = cluster.produce_transactional(12, &[(P0, transactional(0, 0))]);
+    for _ in 0..3 {
+        let [(id, _, _)] = cluster.asked()[..] else { panic!("not asked") };
+        cluster.confirm(id, &[(0, Err(ErrorCode::ConcurrentTransactions))]);
+        cluster.advance(Span::from_millis(3));
+    }
+    assert_eq!(cluster.produced_one(token), Some((ErrorCode::ConcurrentTransactions.code(), -1)));
+}
+
+#[test]
+fn in_version_2_the_previous_marker_leaves_a_verification_alone() {
+    let mut cluster = Cluster::new(&[]);
+    let token = cluster.produce_transactional(12, &[(P0, transactional(0, 0))]);
+    let [(id, _, _)] = cluster.asked()[..] else { panic!("not verified") };
+    cluster.mark(true, 0).unwrap();
+    cluster.confirm(id, &[]);
+    assert_eq!(cluster.produced_one(token), Some((0, 1)));
+}
+
+#[test]
+fn in_version_2_an_unknown_producer_starts_at_sequence_0() {
+    for (version, answer) in [(11, (0, 0)), (12, (ErrorCode::OutOfOrderSequenceNumber.code(), -1))] {
+        let mut cluster = Cluster::new(&[]);
+        let token = cluster.produce_transactional(version, &[(P0, transactional(0, 4))]);
+        let [(id, _, _)] = cluster.asked()[..] else { panic!("not verified") };
+        cluster.confirm(id, &[]);
+        assert_eq!(cluster.produced_one(token), Some(answer));
+    }
+}
+
+#[test]
+fn a_stale_epoch_is_refused_before_and_after_verification() {
+    let mut cluster = Cluster::new(&[]);
+    let early = cluster.produce_transactional(12, &[(P0, transactional(0, 0))]);
+    let [(id, _, _)] = cluster.asked()[..] else { panic!("not verified") };
+    let fence = TransactionMarker { producer_epoch: ProducerEpoch(1), ..marker(false, 0) };
+    cluster.with(A, |replicas, ctx| replicas.append_marker(ctx, P0, fence)).unwrap();
+    cluster.confirm(id, &[]);
+    let late = cluster.produce_transactional(12, &[(P0, transactional(0, 0))]);
+    assert_eq!(cluster.asked(), []);
+    for token in [early, late] {
+        assert_eq!(cluster.produced_one(token), Some((ErrorCode::InvalidProducerEpoch.code(), -1)));
+    }
 }
 
 #[test]
@@ -319,9 +370,11 @@ fn a_reader_of_committed_data_waits_for_the_marker_and_is_told_of_aborted_transa
 #[test]
 fn transactional_records_require_a_transactional_id() {
     let mut cluster = Cluster::new(&[]);
-    let token = cluster.produce(A, ALL, &[(P0, transactional(0, 0))]);
+    let token = cluster.produce(A, ALL, &[(P0, batch("a", 1)), (P1, transactional(0, 0))]);
     let refused = ErrorCode::TransactionalIdAuthorizationFailed.code();
-    assert_eq!(cluster.produced_one(token), Some((refused, -1)));
+    let response = cluster.produced(token).unwrap();
+    let partitions = response.responses.iter().flat_map(|topic| &topic.partition_responses);
+    assert_eq!(partitions.map(|p| p.error_code).collect::<Vec<_>>(), [refused; 2]);
     assert_eq!(cluster.log_end_offset(A, P0), 0);
 }
 

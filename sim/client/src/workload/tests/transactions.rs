@@ -6,6 +6,7 @@ use super::*;
 
 fn bank(abort_percent: u8) -> Arc<dyn WorkloadConfig> {
     Arc::new(BankWorkload {
+        first_epoch: trial_node::ProducerEpoch(0),
         topic: topic_name("orders"),
         share: Share::whole(3, 1),
         accounts: 10,

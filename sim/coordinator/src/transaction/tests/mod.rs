@@ -7,6 +7,7 @@ mod chaos;
 mod failing;
 mod failover;
 mod fencing;
+mod kafka_faults;
 mod markers;
 mod time;
 mod transactions;
@@ -14,7 +15,9 @@ mod transactions;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use trial_node::view::CoordinatorEntry;
-use trial_node::{LeaderEpoch, NodeId, Now, Offset, ProducerId, Rng, Span, TopicPartition};
+use trial_node::{
+    Behavior, KafkaFault, LeaderEpoch, NodeId, Now, Offset, ProducerId, Rng, Span, TopicPartition,
+};
 use trial_wire::messages::add_partitions_to_txn_request::{
     AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
 };
@@ -295,6 +298,10 @@ impl Harness {
         self.add(version, producer, partitions);
         assert_eq!(self.settle(), ["add ok"]);
         producer
+    }
+
+    fn mend(&mut self, fault: KafkaFault) {
+        self.coordinator.config.behavior = Behavior::default().mending([fault]);
     }
 
     /// Fast-forwards the producer epoch.
