@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use trial_client::{ClientConfig, ClientView, DrainWorkload, Pace, Share, StreamWorkload, WorkloadConfig};
 use trial_faults::{Fault, Hosts};
-use trial_node::{Endpoint, RunMark, Span, Time};
+use trial_node::{Behavior, Endpoint, KafkaFault, RunMark, Span, Time};
 use trial_reports::{BenchInterval, BenchRun, MachineUse, RunState};
 use trial_runner::{Member, MemberConfig};
 use trial_wire::{StrBytes, TopicName};
@@ -356,7 +356,8 @@ impl<E: Engine<Member>> Session<E> {
         self.next.2 += 1;
         let name = format!("trial-bench-{kind}-{}", self.next.2);
         let config = ClientConfig {
-            behavior: trial_node::Behavior::default(),
+            // The cluster is under test, so a fault of Kafka's producer must not cost records.
+            behavior: Behavior::default().mending([KafkaFault::FirstBatchOvertaken]),
             client_id: StrBytes::from_string(name.clone()),
             bootstrap: self.bootstrap.clone(),
             workloads: vec![workload],

@@ -58,6 +58,14 @@ impl Scenario {
     /// # Errors
     /// [`ScenarioError`] for the first problem found.
     pub fn to_serve(file: &str, text: &str) -> Result<Scenario, ScenarioError> {
+        Scenario::recorded(file, text, false)
+    }
+
+    /// Like [`Scenario::to_serve`], for a recorded session, which may have [`Scenario::legacy`] behavior.
+    ///
+    /// # Errors
+    /// [`ScenarioError`] for the first problem found.
+    pub fn recorded(file: &str, text: &str, legacy: bool) -> Result<Scenario, ScenarioError> {
         let at = |offset: usize, what: String| ScenarioError {
             file: file.to_owned(),
             line: 1 + text[..offset.min(text.len())].matches('\n').count(),
@@ -65,6 +73,7 @@ impl Scenario {
         };
         let mut scenario = text::parse(text).map_err(|(offset, what)| at(offset, what))?;
         scenario.source = text.to_owned();
+        scenario.legacy = legacy;
         let variants = scenario.variants.all();
         // Check the default variant last so that it stays selected.
         for variant in variants.into_iter().rev() {

@@ -109,6 +109,7 @@ pub fn client_workload(
         first_consumer: numbers.consumer,
         start_at: Time::ZERO + scenario.warmup,
         corpus,
+        legacy: scenario.legacy,
         login: scenario.login(workload),
         group_protocol: scenario.variant().group_protocol.map(|protocol| protocol.of_client(client)),
     })

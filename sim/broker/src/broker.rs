@@ -11,6 +11,7 @@ use trial_wire::message::request_api;
 use trial_wire::messages::CreateTopicsRequest;
 use trial_wire::{ApiKey, RequestKind, ResponseKind, StrBytes, TopicName};
 
+use crate::apis::delete_topics::MeantTopics;
 use crate::channel::{ChannelId, Channels, Completion, Purpose, SendError};
 use crate::connections::{CONTROLLER_PORT, Connections};
 use crate::controller::ActiveController;
@@ -32,7 +33,7 @@ const FORWARDING_TIMEOUT: Span = Span::from_secs(60);
 #[derive(Clone, Debug)]
 enum Forwarded {
     /// A client request, with the response to send on timeout.
-    Client { token: Token, timed_out: Box<ResponseKind> },
+    Client { token: Token, timed_out: Box<ResponseKind>, meant: MeantTopics },
     /// The broker's own request to auto-create a topic.
     AutoCreation { topic: TopicName },
 }
@@ -231,7 +232,8 @@ impl Broker {
     /// Forwards a client request to the active controller and relays the response (KIP-590). Sends
     /// `timed_out` if none arrives in time.
     pub(crate) fn forward(&mut self, now: Now, token: Token, body: RequestKind, timed_out: ResponseKind) {
-        let tag = Forwarded::Client { token, timed_out: Box::new(timed_out) };
+        let meant = MeantTopics::of(&body, &self.published.image);
+        let tag = Forwarded::Client { token, meant, timed_out: Box::new(timed_out) };
         let name = self.forwarded_name(token);
         self.forwarding.enqueue_as(now, tag, token.api_version, body, name);
     }
@@ -477,8 +479,9 @@ impl Broker {
 
     fn forwarding_answer(&mut self, now: Now, io: &mut Io<'_>, answer: ControllerResponse<Forwarded>) {
         match answer.tag {
-            Forwarded::Client { token, timed_out } => {
+            Forwarded::Client { token, timed_out, meant } => {
                 let response = answer.response.unwrap_or(*timed_out);
+                meant.report_late(&response, io);
                 self.throttle_forwarded(now, io, token, &response);
                 self.connections.respond(io, token, response);
             }

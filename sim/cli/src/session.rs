@@ -46,8 +46,7 @@ impl SessionHeader {
             "recorded by a newer trial ({}); upgrade to replay it",
             self.version
         );
-        let mut scenario = Scenario::to_serve(&self.file, &self.scenario)?;
-        scenario.legacy = self.revision.is_none();
+        let scenario = Scenario::recorded(&self.file, &self.scenario, self.revision.is_none())?;
         let protocol = self.group_protocol.as_ref().map(|name| {
             let known = GroupProtocol::ALL.into_iter().find(|protocol| protocol.name() == name);
             known.with_context(|| format!("there is no group.protocol {name:?}"))

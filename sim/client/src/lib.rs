@@ -19,8 +19,8 @@ pub use workload::{
     App, AssignedPartition, BankEntry, BankWorkload, ClientConfig, ClientContext, ClientNode, ClientView,
     ConsumeEntry, ConsumeWorkload, ConsumerRole, ConsumerView, Corpus, DrainWorkload, HostedClients,
     InvalidField, Keys, Kind, ListsEntry, ListsWorkload, Namespace, OperateWorkload, Pace, Pipeline,
-    PipelineEntry, PipelineWorkload, ProduceEntry, ProduceWorkload, ProducerRole, ProducerView, Rate,
-    RateError, ScheduledCall, Semantics, SetupWorkload, Share, Stage, StreamWorkload, Timetable,
+    PipelineEntry, PipelineWorkload, PollLoop, ProduceEntry, ProduceWorkload, ProducerRole, ProducerView,
+    Rate, RateError, ScheduledCall, Semantics, SetupWorkload, Share, Stage, StreamWorkload, Timetable,
     TransactionView, Workload, WorkloadConfig, topic_name,
 };
 

@@ -102,13 +102,13 @@ kafka_faults! {
     MinIsrRaised = 4, "min-isr-raised", legacy: Present, breaks: LOSS;
 
     /// An abandoned delete request removes a re-created topic.
-    LateDelete = 7, "late-delete", legacy: Present, breaks: LOSS;
+    LateDelete = 7, "late-delete", legacy: Present, breaks: &["lost-write"];
 
     /// Running consumers skip the first records of a re-created topic.
     RecreatedTopic = 8, "recreated-topic", legacy: Present, breaks: &["consumer-skip", "unseen-after-heal"];
 
     /// A producer that starts at the wrong moment drops its first records.
-    FirstBatchOvertaken = 10, "first-batch-overtaken", legacy: Mended, breaks: &["producer-order"];
+    FirstBatchOvertaken = 10, "first-batch-overtaken", legacy: Mended, breaks: DUPLICATES;
 
     /// A broker whose clock is an hour slow rejects all records.
     ClockBehind = 11, "clock-behind", legacy: Present, breaks: &[];

@@ -652,12 +652,16 @@ fn names(fault: &Fault, host: &str) -> bool {
     found
 }
 
-/// Lists a client's unfinished transactions, rebalances and offset commits.
+/// Lists a client's unfinished sends, transactions, rebalances and offset commits, and what holds each up.
 pub(crate) fn unfinished_at(view: &ClientView) -> Vec<String> {
     let transactions = view.producers.iter().filter_map(|producer| {
-        let transaction = producer.transaction?;
-        let (number, since) = (transaction.id.number, transaction.since);
-        Some(format!("transaction {number} of producer {} has been open since {since}", producer.number))
+        let (number, holdup) = (producer.number, producer.holdup);
+        let Some(transaction) = producer.transaction else {
+            return (producer.outstanding > 0)
+                .then(|| format!("producer {number} has unacknowledged records{holdup}"));
+        };
+        let (id, since) = (transaction.id.number, transaction.since);
+        Some(format!("transaction {id} of producer {number} has been open since {since}{holdup}"))
     });
     let consumers = view.consumers.iter().filter_map(|consumer| {
         let group = consumer.group.as_ref()?.as_str();
@@ -670,7 +674,7 @@ pub(crate) fn unfinished_at(view: &ClientView) -> Vec<String> {
         } else {
             return None;
         };
-        Some(format!("consumer {} {what}", consumer.number))
+        Some(format!("consumer {} {what}{}", consumer.number, consumer.holdup))
     });
     transactions.chain(consumers).collect()
 }

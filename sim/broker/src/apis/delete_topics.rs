@@ -1,9 +1,10 @@
 //! DeleteTopics, by name or (from version 6) by id, served by the active controller.
 
 use trial_metadata::{ControllerResult, MetadataImage, MetadataRecord, QuorumController};
+use trial_node::{Io, KafkaFault};
 use trial_wire::messages::delete_topics_response::DeletableTopicResult;
 use trial_wire::messages::{DeleteTopicsRequest, DeleteTopicsResponse};
-use trial_wire::{ErrorCode, StrBytes, Uuid};
+use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName, Uuid};
 
 use super::controller_request::{ControllerContext, ControllerRequest, QUOTA_EXCEEDED};
 use crate::mutations::MutationQuota;
@@ -54,5 +55,36 @@ impl ControllerRequest for DeleteTopicsRequest {
                 .with_error_code(error.code())
         };
         DeleteTopicsResponse::default().with_responses(named.chain(states).map(refuse).collect())
+    }
+}
+
+/// The ids that the names in a DeleteTopics request stood for when the broker forwarded it.
+#[derive(Clone, Debug)]
+pub(crate) struct MeantTopics(Vec<(TopicName, Uuid)>);
+
+impl MeantTopics {
+    /// Looks up the names. The result is empty for other requests.
+    pub(crate) fn of(request: &RequestKind, image: &MetadataImage) -> MeantTopics {
+        let RequestKind::DeleteTopics(request) = request else { return MeantTopics(Vec::new()) };
+        let names = request.topics.iter().filter_map(|topic| topic.name.as_ref()).chain(&request.topic_names);
+        MeantTopics(names.filter_map(|name| Some((name.clone(), *image.topic_ids().get(name)?))).collect())
+    }
+
+    /// Reports each name for which the controller deleted a later topic.
+    pub(crate) fn report_late(&self, response: &ResponseKind, io: &mut Io<'_>) {
+        let ResponseKind::DeleteTopics(response) = response else { return };
+        for deleted in
+            response.responses.iter().filter(|topic| topic.error_code == 0 && !topic.topic_id.is_nil())
+        {
+            if let Some((name, id)) = self.0.iter().find(|(name, _)| deleted.name.as_ref() == Some(name))
+                && *id != deleted.topic_id
+            {
+                let what = format!(
+                    "a request to delete {} took effect after the topic was created again",
+                    name.as_str()
+                );
+                io.trace(KafkaFault::LateDelete.met(None, what));
+            }
+        }
     }
 }

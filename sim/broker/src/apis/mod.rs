@@ -23,7 +23,7 @@ mod create_partitions;
 mod create_topics;
 mod delete_acls;
 mod delete_groups;
-mod delete_topics;
+pub(crate) mod delete_topics;
 mod describe_acls;
 mod describe_client_quotas;
 mod describe_cluster;

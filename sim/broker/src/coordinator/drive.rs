@@ -400,6 +400,7 @@ fn group_config(config: &BrokerConfig) -> GroupConfig {
         _ => MigrationPolicy::Bidirectional,
     };
     GroupConfig {
+        behavior: config.behavior,
         min_session_timeout: config.group_min_session_timeout,
         max_session_timeout: config.group_max_session_timeout,
         initial_rebalance_delay: config.group_initial_rebalance_delay,

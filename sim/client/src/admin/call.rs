@@ -19,7 +19,7 @@ use trial_wire::messages::{
     CreateTopicsRequest, DeleteRecordsRequest, DeleteTopicsRequest, DescribeClusterRequest,
     DescribeConfigsRequest, ElectLeadersRequest, IncrementalAlterConfigsRequest, UnregisterBrokerRequest,
 };
-use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName};
+use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName, Uuid};
 
 /// A topic to create.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -91,6 +91,8 @@ pub enum AdminCall {
     CreateTopics(Vec<NewTopic>),
     /// DeleteTopics.
     DeleteTopics(Vec<TopicName>),
+    /// DeleteTopics, by topic id.
+    DeleteTopicIds(Vec<Uuid>),
     /// CreatePartitions: each topic with its new total partition count.
     CreatePartitions(Vec<(TopicName, i32)>),
     /// DescribeConfigs: lists all configs of each resource.
@@ -124,7 +126,7 @@ impl AdminCall {
     pub fn api(&self) -> ApiKey {
         match self {
             AdminCall::CreateTopics(_) => ApiKey::CreateTopics,
-            AdminCall::DeleteTopics(_) => ApiKey::DeleteTopics,
+            AdminCall::DeleteTopics(_) | AdminCall::DeleteTopicIds(_) => ApiKey::DeleteTopics,
             AdminCall::CreatePartitions(_) => ApiKey::CreatePartitions,
             AdminCall::DescribeConfigs(_) => ApiKey::DescribeConfigs,
             AdminCall::AlterConfigs(_) => ApiKey::IncrementalAlterConfigs,
@@ -141,6 +143,7 @@ impl AdminCall {
         match self {
             AdminCall::CreateTopics(_)
             | AdminCall::DeleteTopics(_)
+            | AdminCall::DeleteTopicIds(_)
             | AdminCall::CreatePartitions(_)
             | AdminCall::ElectLeaders(..)
             | AdminCall::Reassign(_) => Destination::Controller,
@@ -166,6 +169,13 @@ impl AdminCall {
             AdminCall::DeleteTopics(names) => {
                 let topics =
                     names.iter().map(|name| DeleteTopicState::default().with_name(Some(name.clone())));
+                RequestKind::DeleteTopics(
+                    DeleteTopicsRequest::default().with_topics(topics.collect()).with_timeout_ms(timeout_ms),
+                )
+            }
+            AdminCall::DeleteTopicIds(ids) => {
+                let topics =
+                    ids.iter().map(|id| DeleteTopicState::default().with_name(None).with_topic_id(*id));
                 RequestKind::DeleteTopics(
                     DeleteTopicsRequest::default().with_topics(topics.collect()).with_timeout_ms(timeout_ms),
                 )

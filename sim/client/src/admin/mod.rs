@@ -5,7 +5,7 @@ mod call;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use trial_node::{ConnId, Endpoint, Input, Io, NodeId, Now, OpenError, Span, Time};
+use trial_node::{ConnId, Endpoint, Input, Io, KafkaFault, NodeId, Now, OpenError, Span, Time};
 use trial_wire::{ResponseKind, StrBytes};
 
 use crate::network::{Completion, Metadata, NetworkClient, NetworkConfig, Outgoing};
@@ -191,6 +191,9 @@ impl Admin {
             return;
         }
         let timeout = pending.deadline.since(now.mono).min(self.config.network.request_timeout);
+        if !self.config.network.behavior.has(KafkaFault::LateDelete) && !self.resolve_names(id) {
+            return;
+        }
         let Some(node) = self.target(now, io, id).filter(|node| self.network.ready(now, io, *node)) else {
             return;
         };
@@ -208,6 +211,21 @@ impl Admin {
         };
         self.to_send.remove(&id);
         self.network.send(now, io, node, request);
+    }
+
+    /// Turns a deletion by name into one by id, which cannot hit a later topic of that name. Returns false until
+    /// the ids are known.
+    fn resolve_names(&mut self, id: CallId) -> bool {
+        let call = &mut self.calls.get_mut(&id).expect("calls are kept until they are answered").call;
+        let AdminCall::DeleteTopics(names) = call else { return true };
+        let slots: Vec<_> = names.iter().map(|name| self.network.metadata_mut().add_topic(name)).collect();
+        let topics = || slots.iter().map(|slot| self.network.metadata().topic(*slot));
+        if topics().any(|topic| !topic.known && topic.error.is_none()) {
+            return false;
+        }
+        *call =
+            AdminCall::DeleteTopicIds(topics().filter(|topic| topic.known).map(|topic| topic.id).collect());
+        true
     }
 
     /// Picks the broker for a call, or requests metadata if that broker is not known yet.

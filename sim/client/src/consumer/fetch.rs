@@ -121,6 +121,9 @@ impl Consumer {
         if data.preferred_read_replica.0 >= 0 {
             return self.read_from(now, index, NodeId(data.preferred_read_replica.0));
         }
+        if std::mem::take(&mut assigned.inherited) && position.offset.0 > data.log_start_offset.max(0) {
+            self.events.push(ConsumerEvent::InheritedPosition { index, offset: position.offset });
+        }
         let end = if self.config.read_committed { data.last_stable_offset } else { data.high_watermark };
         if end >= 0 {
             assigned.end_offset = Some(Offset(end));

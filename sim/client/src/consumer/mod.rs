@@ -11,10 +11,12 @@ mod session;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use trial_node::{ConnId, Endpoint, Input, Io, LeaderEpoch, NodeId, Now, Offset, OpenError, Time};
+use trial_node::{
+    ConnId, Endpoint, Input, Io, KafkaFault, LeaderEpoch, NodeId, Now, Offset, OpenError, Time,
+};
 use trial_wire::{BatchError, ErrorCode, RecordRef, ResponseKind, StrBytes, TopicName};
 
-use crate::network::{Completion, Metadata, NetworkClient, TopicSlot};
+use crate::network::{Completion, Holdup, Metadata, NetworkClient, TopicSlot};
 use crate::timeout;
 
 use group::{Group, GroupRequest};
@@ -44,7 +46,8 @@ pub use records::FetchedBatch;
 /// [`Consumer::take`] corresponds to `KafkaConsumer.poll`: it signals that the application is alive and has
 /// processed the previous records. Rebalances and auto-commits happen only inside it, and a consumer that
 /// does not call it for `max.poll.interval.ms` leaves the group. Heartbeats, pending commits and fetches
-/// continue regardless, as they do on Java's background thread.
+/// continue regardless, as they do on Java's background thread. So do KIP-848 rebalances without a
+/// listener; see [`GroupConfig::rebalance_listener`].
 #[derive(Clone, Debug)]
 pub struct Consumer {
     config: ConsumerConfig,
@@ -87,6 +90,13 @@ pub enum ConsumerEvent {
         from: Offset,
         /// The new position.
         to: Offset,
+    },
+    /// The consumer starts in the middle of a re-created topic, because of its position in the old one.
+    InheritedPosition {
+        /// The partition's index.
+        index: usize,
+        /// The first offset it reads, above 0.
+        offset: Offset,
     },
     /// A partition's position is missing or truncated, and there is no reset policy.
     NoPosition {
@@ -200,6 +210,11 @@ impl Consumer {
     /// Returns true if `conn` belongs to this consumer.
     pub fn owns(&self, conn: ConnId) -> bool {
         self.network.owns(conn)
+    }
+
+    /// Returns the oldest unanswered request and the last error.
+    pub fn holdup(&self) -> Holdup {
+        self.network.holdup()
     }
 
     /// Returns the cached cluster metadata.
@@ -433,6 +448,15 @@ impl Consumer {
         for (index, assigned) in self.partitions.iter_mut().enumerate() {
             // A recreated topic has a new id, but may have the same leader and epoch.
             let topic_id = metadata.topic(assigned.topic).id;
+            if assigned.topic_id != topic_id && !assigned.topic_id.is_nil() && assigned.position.is_some() {
+                if self.config.network.behavior.has(KafkaFault::RecreatedTopic) {
+                    assigned.inherited = true;
+                } else {
+                    assigned.position = None;
+                    assigned.state = FetchState::AwaitReset(ResetPolicy::Earliest);
+                    self.pending_lookups.insert(index);
+                }
+            }
             if std::mem::take(&mut assigned.awaits_metadata) || assigned.topic_id != topic_id {
                 assigned.topic_id = topic_id;
                 self.dirty.push(index);
@@ -464,6 +488,7 @@ impl Consumer {
             self.events.push(ConsumerEvent::NoPosition { index });
         } else {
             assigned.state = FetchState::AwaitReset(self.config.reset_policy);
+            assigned.inherited &= self.config.reset_policy == ResetPolicy::Latest;
             self.pending_lookups.insert(index);
         }
         self.dirty.push(index);

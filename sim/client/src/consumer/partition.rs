@@ -50,6 +50,8 @@ pub(super) struct Assigned {
     pub committed: Option<Offset>,
     pub state: FetchState,
     pub position: Option<Position>,
+    /// The position stems from a deleted topic of the same name, and has not been used since.
+    pub inherited: bool,
     pub leader: Option<(NodeId, LeaderEpoch)>,
     /// The preferred read replica and its expiry time (KIP-392).
     pub read_replica: Option<(NodeId, Time)>,
@@ -78,6 +80,7 @@ impl Assigned {
             committed: None,
             state: FetchState::AwaitReset(policy),
             position: None,
+            inherited: false,
             leader: None,
             read_replica: None,
             source: None,

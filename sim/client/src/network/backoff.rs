@@ -9,12 +9,21 @@ pub struct ExponentialBackoff {
     pub initial: Span,
     /// The maximum delay.
     pub max: Span,
+    /// Applies the jitter before the cap, as sessions recorded by earlier versions did.
+    pub legacy: bool,
 }
 
 impl ExponentialBackoff {
-    /// Returns `initial × 2^attempts × (0.8 to 1.2)`, capped at `max`. `attempts` counts earlier failures.
+    /// Returns `min(initial × 2^attempts, max) × (0.8 to 1.2)`, capped at `max`. `attempts` counts earlier
+    /// failures. As in Kafka, a delay that has no room to grow has no jitter either.
     pub fn wait(self, attempts: u32, rng: &mut Rng) -> Span {
-        let doubled = self.initial.times(1u64 << attempts.min(32));
+        let mut doubled = self.initial.times(1u64 << attempts.min(32));
+        if !self.legacy {
+            if self.max <= self.initial {
+                return self.max;
+            }
+            doubled = doubled.min(self.max);
+        }
         let jittered = u128::from(doubled.0) * u128::from(rng.between(800, 1_200)) / 1_000;
         Span(u64::try_from(jittered).unwrap_or(u64::MAX)).min(self.max)
     }
@@ -26,10 +35,14 @@ mod tests {
 
     #[test]
     fn backoff_doubles_with_jitter_up_to_the_maximum() {
-        let backoff = ExponentialBackoff { initial: Span::from_millis(100), max: Span::from_secs(1) };
+        let backoff =
+            ExponentialBackoff { initial: Span::from_millis(100), max: Span::from_secs(1), legacy: false };
         let mut rng = Rng::named(1, "backoff");
+        assert!((0..100).any(|_| backoff.wait(9, &mut rng) < backoff.max));
+        let constant = ExponentialBackoff { initial: backoff.max, ..backoff };
+        assert!((0..100).all(|_| constant.wait(0, &mut rng) == backoff.max));
         for (attempts, low, high) in
-            [(0, 80, 120), (1, 160, 240), (2, 320, 480), (3, 640, 960), (9, 1_000, 1_000)]
+            [(0, 80, 120), (1, 160, 240), (2, 320, 480), (3, 640, 960), (9, 800, 1_000)]
         {
             for _ in 0..100 {
                 let wait = backoff.wait(attempts, &mut rng);

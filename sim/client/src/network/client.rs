@@ -9,10 +9,11 @@ use trial_wire::messages::ApiVersionsRequest;
 use trial_wire::messages::api_versions_response::ApiVersionsResponse;
 use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes, api, message};
 
-use crate::timeout;
+use crate::{errors, timeout};
 
 use super::config::NetworkConfig;
 use super::connection::{Connection, Connections, InFlight, Purpose, State};
+use super::holdup::Holdup;
 use super::metadata::Metadata;
 use super::sasl::{SaslExchange, SaslStep};
 
@@ -39,6 +40,7 @@ pub struct NetworkClient<C> {
     /// The epoch of the latest finalized features (KIP-584). Only `transaction.version` is kept.
     features_epoch: i64,
     transaction_version: i16,
+    last_error: Option<(&'static str, Time)>,
 }
 
 /// A request to send.
@@ -93,7 +95,26 @@ impl<C> NetworkClient<C> {
             metadata_retry_at: None,
             features_epoch: -1,
             transaction_version: 0,
+            last_error: None,
         }
+    }
+
+    /// Returns `client.id`.
+    pub fn client_id(&self) -> &str {
+        &self.client_id
+    }
+
+    /// Remembers an error in a response for [`NetworkClient::holdup`].
+    pub fn note_error(&mut self, now: Now, error: ErrorCode) {
+        self.last_error = Some((errors::name(error), now.mono));
+    }
+
+    /// Returns the oldest unanswered request and the last error.
+    pub fn holdup(&self) -> Holdup {
+        let requests = self.connections.iter().flat_map(|(_, connection)| &connection.in_flight);
+        let oldest =
+            requests.filter(|request| request.api != ApiKey::Fetch).min_by_key(|request| request.sent_at);
+        Holdup { request: oldest.map(|request| (request.api, request.sent_at)), error: self.last_error }
     }
 
     /// Returns the cached cluster metadata.
@@ -222,7 +243,14 @@ impl<C> NetworkClient<C> {
         let conn = connection.conn().expect("the broker is connected");
         connection.last_used = now.mono;
         let expires_at = now.mono + timeout;
-        connection.in_flight.push_back(InFlight { correlation_id, api, api_version, expires_at, purpose });
+        connection.in_flight.push_back(InFlight {
+            correlation_id,
+            api,
+            api_version,
+            sent_at: now.mono,
+            expires_at,
+            purpose,
+        });
         let client_id = self.client_id.clone();
         io.request(conn, Request { correlation_id, api_version, client_id, body });
     }
@@ -310,7 +338,7 @@ impl<C> NetworkClient<C> {
             (Purpose::Metadata, ResponseKind::Metadata(body)) => {
                 self.metadata_in_flight = false;
                 if body.error_code == ErrorCode::RebootstrapRequired.code() {
-                    self.metadata.rebootstrap();
+                    self.rebootstrap(now, io, done);
                 } else {
                     self.metadata.update(now.mono, body, io.rng);
                 }
@@ -443,9 +471,13 @@ impl<C> NetworkClient<C> {
                 }
             }
         }
-        if matches!(why, DisconnectReason::Idle) {
-            return;
-        }
+        let error = match why {
+            DisconnectReason::Idle | DisconnectReason::Rebootstrap => return,
+            DisconnectReason::TimedOut => ErrorCode::RequestTimedOut,
+            DisconnectReason::AuthenticationFailed(_) => ErrorCode::SaslAuthenticationFailed,
+            _ => ErrorCode::NetworkException,
+        };
+        self.note_error(now, error);
         // The broker may be gone for good. Refresh the metadata, subject to backoff.
         if !self.metadata_in_flight && self.metadata.next_update() <= now.mono {
             self.metadata.update_failed(now.mono, io.rng);
@@ -458,7 +490,7 @@ impl<C> NetworkClient<C> {
         if self.connections.status(&self.config).deadline.is_some_and(|deadline| deadline <= now.mono) {
             self.close_expired(now, io, done);
         }
-        self.refresh_metadata(now, io);
+        self.refresh_metadata(now, io, done);
     }
 
     /// Closes connections that are idle or have timed out.
@@ -486,13 +518,25 @@ impl<C> NetworkClient<C> {
         }
     }
 
-    fn refresh_metadata(&mut self, now: Now, io: &mut Io<'_>) {
+    /// Closes the connections to all known brokers and returns to the bootstrap list (KAFKA-18085).
+    fn rebootstrap(&mut self, now: Now, io: &mut Io<'_>, done: &mut Vec<Completion<C>>) {
+        if !self.config.behavior.is_legacy() {
+            for node in self.metadata.nodes().keys().copied().collect::<Vec<_>>() {
+                if self.connections.get(node).and_then(Connection::conn).is_some() {
+                    self.disconnect(now, node, DisconnectReason::Rebootstrap, io, done);
+                }
+            }
+        }
+        self.metadata.rebootstrap();
+    }
+
+    fn refresh_metadata(&mut self, now: Now, io: &mut Io<'_>, done: &mut Vec<Completion<C>>) {
         self.metadata_retry_at = None;
         if self.metadata_in_flight || self.metadata.next_update() > now.mono {
             return;
         }
         if self.metadata.should_rebootstrap(now.mono, self.config.rebootstrap_trigger) {
-            self.metadata.rebootstrap();
+            self.rebootstrap(now, io, done);
         }
         let mut node = self.least_loaded(now, io);
         if node.is_none() && !self.any_ready() {
@@ -604,6 +648,7 @@ enum DisconnectReason {
     SetupTimedOut,
     TimedOut,
     Idle,
+    Rebootstrap,
     ProtocolError(&'static str),
     AuthenticationFailed(String),
 }
@@ -618,6 +663,7 @@ impl DisconnectReason {
             DisconnectReason::SetupTimedOut => "no connection within socket.connection.setup.timeout.ms",
             DisconnectReason::TimedOut => "no response within request.timeout.ms",
             DisconnectReason::Idle => "idle",
+            DisconnectReason::Rebootstrap => "closed to return to the bootstrap servers",
             DisconnectReason::ProtocolError(what) => what,
             DisconnectReason::AuthenticationFailed(why) => why,
         }

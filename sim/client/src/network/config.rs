@@ -1,6 +1,6 @@
 //! Network configuration shared by all clients.
 
-use trial_node::{OpenError, Span};
+use trial_node::{Behavior, OpenError, Span};
 
 use crate::properties::Properties;
 
@@ -29,6 +29,8 @@ pub struct NetworkConfig {
     pub max_in_flight: usize,
     /// SASL credentials, if `security.protocol` requires them.
     pub login: Option<Login>,
+    /// The faults of Kafka that the client has. Change it with [`NetworkConfig::set_behavior`].
+    pub behavior: Behavior,
 }
 
 impl Default for NetworkConfig {
@@ -36,6 +38,7 @@ impl Default for NetworkConfig {
         let backoff = |initial, max| ExponentialBackoff {
             initial: Span::from_millis(initial),
             max: Span::from_millis(max),
+            legacy: false,
         };
         NetworkConfig {
             request_timeout: Span::from_secs(30),
@@ -47,11 +50,20 @@ impl Default for NetworkConfig {
             connections_max_idle: Span::from_secs(540),
             max_in_flight: 100,
             login: None,
+            behavior: Behavior::default(),
         }
     }
 }
 
 impl NetworkConfig {
+    /// Adopts the behavior of the client's process.
+    pub fn set_behavior(&mut self, behavior: Behavior) {
+        self.behavior = behavior;
+        for backoff in [&mut self.connection_setup, &mut self.reconnect, &mut self.retry] {
+            backoff.legacy = behavior.is_legacy();
+        }
+    }
+
     /// Reads the shared settings from `properties`.
     ///
     /// # Errors

@@ -50,6 +50,7 @@ pub(super) struct InFlight<C> {
     pub correlation_id: i32,
     pub api: ApiKey,
     pub api_version: i16,
+    pub sent_at: Time,
     pub expires_at: Time,
     pub purpose: Purpose<C>,
 }

@@ -4,12 +4,14 @@ mod backoff;
 mod client;
 mod config;
 mod connection;
+mod holdup;
 mod metadata;
 mod sasl;
 
 pub use backoff::ExponentialBackoff;
 pub use client::{Completion, Failure, NetworkClient, Outgoing};
 pub use config::NetworkConfig;
+pub use holdup::Holdup;
 pub use metadata::{LeaderHint, Metadata, Partition, Topic, TopicSlot};
 pub use sasl::Login;
 

@@ -197,7 +197,8 @@ fn out_of_order_response_disconnects() {
 
 fn metadata() -> (Cluster, Metadata, TopicSlot, Rng) {
     let cluster = Cluster::new(3, "orders", 2);
-    let backoff = ExponentialBackoff { initial: Span::from_millis(100), max: Span::from_secs(1) };
+    let backoff =
+        ExponentialBackoff { initial: Span::from_millis(100), max: Span::from_secs(1), legacy: false };
     let mut metadata = Metadata::new(cluster.bootstrap(), Span::from_secs(300), backoff);
     let slot = metadata.add_topic(&topic_name("orders"));
     metadata.request();
@@ -284,4 +285,22 @@ fn empty_broker_list_is_ignored() {
         assert_eq!((metadata.leader(slot, 0), metadata.nodes().len()), (leader(0, 0), 3));
         assert!(metadata.next_update() > Time(1));
     }
+}
+
+#[test]
+fn rebootstrap_closes_the_connections_to_known_brokers() {
+    let mut bench =
+        bench(Cluster::new(1, "orders", 1), &[("metadata.recovery.rebootstrap.trigger.ms", "1000")]);
+    bench.machine.call(bench.world.now, AdminCall::DescribeCluster);
+    bench.settle();
+    let request = bench.request();
+    bench.respond(&request, ResponseKind::DescribeCluster(DescribeClusterResponse::default()));
+    // The broker keeps its connection but lists no brokers, so every refresh fails.
+    bench.world.cluster.down.insert(NodeId(0));
+    bench.machine.metadata_mut().request_update();
+    bench.settle();
+    bench.run_for(Span::from_millis(900));
+    assert!(bench.machine.owns(request.conn));
+    bench.run_for(Span::from_secs(2));
+    assert!(!bench.machine.owns(request.conn));
 }

@@ -33,6 +33,8 @@ pub(super) struct Queue {
     pub sequences: PartitionSequences,
     /// This queue's current key in `Accumulator::due`.
     due: Option<Time>,
+    /// The queue has held a batch.
+    used: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -167,11 +169,11 @@ impl Accumulator {
         record: &ProducerRecord<'_>,
         rng: &mut Rng,
     ) -> Slot {
-        let queues = self.topic_mut(topic, partitions);
+        self.topic_mut(topic, partitions);
         let partition = match (record.partition, record.key) {
             (Some(partition), _) => partition as usize,
             (None, Some(key)) => partition_for_key(key, partitions),
-            (None, None) => queues.sticky.partition(metadata, topic, partitions, rng),
+            (None, None) => self.choose_sticky_partition(metadata, topic, partitions, rng),
         };
         Slot { topic, partition }
     }
@@ -184,7 +186,41 @@ impl Accumulator {
         partitions: usize,
         rng: &mut Rng,
     ) -> usize {
-        self.topic_mut(topic, partitions).sticky.partition(metadata, topic, partitions, rng)
+        let adaptive = self.config.adaptive_partitioning && !self.config.network.behavior.is_legacy();
+        let TopicQueues { queues, sticky, .. } = self.topic_mut(topic, partitions);
+        if let Some(current) = sticky.current().filter(|current| *current < partitions) {
+            return current;
+        }
+        // Kafka's producer compares queues only once it has written to every partition.
+        let adaptive = adaptive && queues[..partitions].iter().all(|queue| queue.used);
+        let queued = |partition: usize| {
+            metadata.leader(topic, partition as i32)?;
+            Some(if adaptive { queues[partition].waiting.len() } else { 0 })
+        };
+        sticky.switch(partitions, queued, rng)
+    }
+
+    /// Leaves the sticky partition if it has had its share and the next record would start a new batch there
+    /// (KIP-794). `bound` gives that record's size in the last batch. Returns true if a due time changed.
+    pub fn finish_sticky_batch(
+        &mut self,
+        topic: TopicSlot,
+        bound: impl FnOnce(&ProducerBatch, &Templates) -> usize,
+    ) -> bool {
+        let batch_size = self.config.batch_size;
+        let Some(TopicQueues { queues, ratio, sticky }) = self.topics.get_mut(topic.0) else { return false };
+        let Some(partition) = sticky.about_to_leave(batch_size) else { return false };
+        if self.config.network.behavior.is_legacy() {
+            return false;
+        }
+        if let Some(last) = queues[partition].waiting.back().and_then(|id| self.batches.get_mut(*id)) {
+            if last.has_room(last.estimated_size(ratio), bound(last, &self.templates), batch_size) {
+                return false;
+            }
+            last.close();
+        }
+        sticky.appended(0, batch_size, true);
+        self.reschedule(Slot { topic, partition }).is_some()
     }
 
     fn topic_mut(&mut self, topic: TopicSlot, partitions: usize) -> &mut TopicQueues {
@@ -256,7 +292,9 @@ impl Accumulator {
             Some(template) => batch.use_template(template),
             None => self.spares.pop().into_iter().for_each(|buffer| batch.use_buffer(buffer)),
         }
-        self.queue_mut(slot).waiting.push_back(id);
+        let queue = self.queue_mut(slot);
+        queue.waiting.push_back(id);
+        queue.used = true;
         self.expiry.set(now + self.config.delivery_timeout, id);
         self.batches.push(id, batch);
         Ok(())

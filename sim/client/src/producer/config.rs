@@ -23,6 +23,8 @@ pub struct ProducerConfig {
     pub batch_size: usize,
     /// `linger.ms`: how long a batch waits for more records.
     pub linger: Span,
+    /// `partitioner.adaptive.partitioning.enable`: partitions with long queues get fewer unkeyed records.
+    pub adaptive_partitioning: bool,
     /// `buffer.memory`: the total size limit for unacknowledged batches, in bytes.
     pub buffer_memory: usize,
     /// `max.block.ms`: how long a send waits for metadata or memory before it fails.
@@ -48,6 +50,7 @@ impl Default for ProducerConfig {
             retries: i32::MAX as u32,
             batch_size: 16_384,
             linger: Span::from_millis(5),
+            adaptive_partitioning: true,
             buffer_memory: 32 << 20,
             max_block: Span::from_secs(60),
             max_request_size: 1 << 20,
@@ -82,6 +85,7 @@ impl ProducerConfig {
         properties.number("retries", 0, i32::MAX as u32, &mut config.retries)?;
         properties.number("batch.size", 0, i32::MAX as usize, &mut config.batch_size)?;
         properties.millis("linger.ms", &mut config.linger)?;
+        properties.flag("partitioner.adaptive.partitioning.enable", &mut config.adaptive_partitioning)?;
         properties.number("buffer.memory", 0, usize::MAX, &mut config.buffer_memory)?;
         properties.millis("max.block.ms", &mut config.max_block)?;
         properties.number("max.request.size", 0, i32::MAX as usize, &mut config.max_request_size)?;
@@ -107,23 +111,25 @@ impl ProducerConfig {
         config.settle_idempotence(given.contains_key("enable.idempotence"))?;
         config.settle_delivery_timeout(given.contains_key("delivery.timeout.ms"))?;
         if config.transactional_id.is_some() && !config.idempotence {
-            let what = "transactions require idempotence; check enable.idempotence, acks, retries and \
-                        max.in.flight.requests.per.connection";
+            let what = "transactions require idempotence; check enable.idempotence, acks and retries";
             return Err(invalid("transactional.id", what.to_owned()));
         }
         Ok(config)
     }
 
     /// Checks the requirements of idempotence: `acks=all`, retries, and no more batches in flight than
-    /// brokers track. A conflict disables idempotence, or is an error if it was enabled explicitly
-    /// (KAFKA-13598).
+    /// brokers track. The first two disable idempotence unless it was enabled explicitly (KAFKA-13598).
+    /// The third is always an error (KAFKA-17927).
     fn settle_idempotence(&mut self, explicit: bool) -> Result<(), OpenError> {
+        if self.idempotence && self.network.max_in_flight > 5 {
+            let what =
+                "must be at most 5 for an idempotent producer; lower it or set enable.idempotence=false";
+            return Err(invalid("max.in.flight.requests.per.connection", what.to_owned()));
+        }
         let obstacle = if self.acks != -1 {
             "acks=all"
         } else if self.retries == 0 {
             "retries >= 1"
-        } else if self.network.max_in_flight > 5 {
-            "max.in.flight.requests.per.connection <= 5"
         } else {
             return Ok(());
         };
@@ -169,7 +175,9 @@ mod tests {
     #[test]
     fn conflicting_config_disables_idempotence_unless_explicit() {
         assert!(!read(&[("acks", "1")]).unwrap().idempotence);
-        assert!(!read(&[("max.in.flight.requests.per.connection", "6")]).unwrap().idempotence);
+        let six = ("max.in.flight.requests.per.connection", "6");
+        assert!(read(&[six]).is_err() && read(&[six, ("acks", "1")]).is_err());
+        assert!(read(&[six, ("enable.idempotence", "false")]).is_ok());
         let error = read(&[("acks", "1"), ("enable.idempotence", "true")]).unwrap_err();
         assert_eq!(error.to_string(), "config enable.idempotence: idempotence requires acks=all");
     }

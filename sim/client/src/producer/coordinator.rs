@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use trial_node::{Io, NodeId, Now, ProducerEpoch, ProducerId, Span, Time, TopicPartition};
+use trial_node::{Io, NodeId, Now, ProducerEpoch, ProducerId, Span, Time, TopicPartition, TraceEvent};
 use trial_wire::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use trial_wire::messages::txn_offset_commit_request::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
@@ -14,6 +14,7 @@ use trial_wire::messages::{
 };
 use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName};
 
+use crate::errors;
 use crate::network::{Failure, Outgoing};
 
 use super::accumulator::Slot;
@@ -36,7 +37,7 @@ impl Producer {
         let Some(node) = self.ready_node(now, io, &txn_request) else { return };
         let (api, newest) = self.api(&txn_request);
         let Some(version) = self.network.version(node, api) else {
-            self.transaction_refused(now, &txn_request, ErrorCode::UnsupportedVersion);
+            self.transaction_refused(now, io, &txn_request, ErrorCode::UnsupportedVersion);
             return;
         };
         let api_version = version.min(newest);
@@ -197,6 +198,7 @@ impl Producer {
     pub(super) fn handle_coordinator_response(
         &mut self,
         now: Now,
+        io: &mut Io<'_>,
         txn_request: TxnRequest,
         outcome: Result<ResponseKind, Failure>,
     ) {
@@ -244,7 +246,7 @@ impl Producer {
         };
         match error {
             None => self.transactions.as_mut().expect("the producer is transactional").done(&txn_request),
-            Some(error) => self.transaction_refused(now, &txn_request, error),
+            Some(error) => self.transaction_refused(now, io, &txn_request, error),
         }
     }
 
@@ -253,12 +255,17 @@ impl Producer {
         idempotence.producer_id_assigned(ProducerId(id), ProducerEpoch(epoch));
     }
 
-    fn transaction_refused(&mut self, now: Now, txn_request: &TxnRequest, error: ErrorCode) {
+    fn transaction_refused(&mut self, now: Now, io: &mut Io<'_>, txn_request: &TxnRequest, error: ErrorCode) {
         let backoff = self.config.network.retry.initial;
         let Some(transactions) = &mut self.transactions else { return };
         let soon = transactions.awaits_previous_transaction(txn_request, error);
         let backoff = if soon { CONCURRENT_TXN_BACKOFF.min(backoff) } else { backoff };
         transactions.refused(txn_request, error, now.mono + backoff);
+        self.network.note_error(now, error);
+        if transactions.state == TransactionState::Uninitialized {
+            let what = format!("{}: InitProducerId: {}", self.network.client_id(), errors::name(error));
+            io.trace(TraceEvent::ClientError { what });
+        }
         self.fail_if_fenced();
     }
 

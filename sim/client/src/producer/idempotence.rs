@@ -1,19 +1,12 @@
 //! Tracks the idempotent producer's id, epoch and sequence numbers, and recovers from sequence errors
 //! (KIP-98, KIP-360).
 //!
-//! This deliberately differs from the Java client in two ways:
-//!
-//! - Batches are not pipelined until a partition's first batch under the current id and epoch is
-//!   acknowledged. A broker with no state for a producer accepts any first sequence (KAFKA-7190). A pipelined
-//!   batch could therefore overtake the first one at a new leader, or at a leader whose ISR has just
-//!   recovered. The first batch would then be rejected as out of order, and written after it under the next
-//!   epoch. The Java client has this bug.
-//! - Any abandoned batch with a sequence number marks its partition unresolved, even on its first attempt.
-//!   Otherwise later batches would be rejected as out of order until they expired too.
+//! Unlike in the Java client, any abandoned batch with a sequence number marks its partition unresolved, even
+//! on its first attempt. Otherwise later batches would be rejected as out of order until they expired too.
 
 use std::collections::BTreeSet;
 
-use trial_node::{Offset, ProducerEpoch, ProducerId, Time};
+use trial_node::{Behavior, KafkaFault, Offset, ProducerEpoch, ProducerId, Time};
 use trial_wire::ErrorCode;
 
 use super::accumulator::{Accumulator, Slot};
@@ -37,6 +30,8 @@ pub(super) struct PartitionSequences {
     /// The sequence number following a failed batch that may have been appended. New batches wait until we
     /// know whether it left a gap.
     unresolved: Option<i32>,
+    /// A later batch is known to have overtaken the first one.
+    overtaken: bool,
 }
 
 impl Default for PartitionSequences {
@@ -47,6 +42,7 @@ impl Default for PartitionSequences {
             last_acked: None,
             tracked: Vec::new(),
             unresolved: None,
+            overtaken: false,
         }
     }
 }
@@ -60,6 +56,13 @@ impl PartitionSequences {
     fn track(&mut self, sequence: Sequence, id: BatchId) {
         let at = self.tracked.partition_point(|(other, _)| *other < sequence);
         self.tracked.insert(at, (sequence, id));
+    }
+
+    /// Notes that the batch from `sequence` to `last` was rejected as out of order. Returns true, once, if it
+    /// is the first batch and others followed it: the broker must have accepted one of those.
+    pub fn note_out_of_order(&mut self, sequence: Sequence, last: i32) -> bool {
+        let is_first = sequence.base == 0 && (sequence.id, sequence.epoch) == self.producer;
+        is_first && self.next != add_to_sequence(last, 1) && !std::mem::replace(&mut self.overtaken, true)
     }
 
     pub fn forget(&mut self, id: BatchId) {
@@ -90,6 +93,7 @@ pub(super) enum InitProducerId {
 #[derive(Clone, Debug)]
 pub(super) struct Idempotence {
     pub init: InitProducerId,
+    behavior: Behavior,
     producer: Option<Producer>,
     /// Partitions whose tracked batches must be renumbered from 0 under the next epoch.
     to_rewrite: BTreeSet<Slot>,
@@ -99,8 +103,9 @@ pub(super) struct Idempotence {
 impl Idempotence {
     /// With `asks`, the producer requests its own id. Otherwise the transaction code supplies the id, and the
     /// epoch is never bumped here.
-    pub fn new(asks: bool) -> Idempotence {
+    pub fn new(asks: bool, behavior: Behavior) -> Idempotence {
         Idempotence {
+            behavior,
             init: if asks { InitProducerId::Needed { from: Time::ZERO } } else { InitProducerId::Settled },
             producer: None,
             to_rewrite: BTreeSet::new(),
@@ -126,8 +131,10 @@ impl Idempotence {
             // A new batch must not overtake batches from an earlier epoch.
             None => {
                 let another = sequences.producer != producer;
-                // Before the first acknowledgement the broker has nothing to check a sequence against.
-                let unchecked = sequences.last_acked.is_none();
+                // Before the first acknowledgement the broker has nothing to check a sequence against
+                // (KAFKA-7190), so a second batch could overtake the first.
+                let unchecked =
+                    sequences.last_acked.is_none() && !self.behavior.has(KafkaFault::FirstBatchOvertaken);
                 (!sequences.tracked.is_empty() && (another || unchecked)) || sequences.unresolved.is_some()
             }
             // Retries go out one at a time, in order.

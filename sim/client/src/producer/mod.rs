@@ -17,7 +17,7 @@ use trial_wire::{ErrorCode, StrBytes, TopicName};
 
 use crate::consumer::GroupMetadata;
 use crate::errors;
-use crate::network::{Completion, Metadata, NetworkClient, TopicSlot};
+use crate::network::{Completion, Holdup, Metadata, NetworkClient, TopicSlot};
 use crate::timeout;
 
 use accumulator::{Accumulator, Slot};
@@ -117,8 +117,13 @@ impl Producer {
         Ok(Producer {
             network: NetworkClient::new(config.network.clone(), client_id, bootstrap),
             accumulator: Accumulator::new(config.clone()),
-            idempotence: config.idempotence.then(|| Idempotence::new(config.transactional_id.is_none())),
-            transactions: config.transactional_id.clone().map(Transactions::new),
+            idempotence: config
+                .idempotence
+                .then(|| Idempotence::new(config.transactional_id.is_none(), config.network.behavior)),
+            transactions: config
+                .transactional_id
+                .clone()
+                .map(|id| Transactions::new(id, config.network.behavior)),
             config,
             fatal: None,
             flushing: false,
@@ -141,6 +146,11 @@ impl Producer {
     /// Returns true if `conn` belongs to this producer.
     pub fn owns(&self, conn: ConnId) -> bool {
         self.network.owns(conn)
+    }
+
+    /// Returns the oldest unanswered request and the last error.
+    pub fn holdup(&self) -> Holdup {
+        self.network.holdup()
     }
 
     /// Returns the cached cluster metadata.
@@ -176,10 +186,12 @@ impl Producer {
         if record.partition.is_some_and(|p| usize::try_from(p).is_ok_and(|p| p >= partitions)) {
             return Err(SendError::Failed(ErrorCode::UnknownTopicOrPartition));
         }
+        let sticky = record.key.is_none() && record.partition.is_none();
+        let finished = sticky && self.accumulator.finish_sticky_batch(topic, |_, _| bound);
         let metadata = self.network.metadata();
         let slot = self.accumulator.choose_partition(metadata, topic, partitions, record, io.rng);
         let taken = self.accumulator.append(now.mono, slot, record, bound);
-        if let Ok(Some(_)) = taken {
+        if finished || matches!(taken, Ok(Some(_))) {
             // If any batch is already due, even a held-back one, a request to its broker could carry this
             // batch too.
             self.wake_at = timeout::first([self.wake_at, self.accumulator.first_due()]);
@@ -225,13 +237,16 @@ impl Producer {
         if self.is_too_large(bound(series.value(series.place(first), 0).len())) {
             return (first, too_large);
         }
+        let finished = self
+            .accumulator
+            .finish_sticky_batch(topic, |last, templates| last.next_bound(series, first, templates));
         let metadata = self.network.metadata();
         let partition = self.accumulator.choose_sticky_partition(metadata, topic, partitions, io.rng);
         let slot = Slot { topic, partition };
-        // An unsettled producer must be polled after every record.
-        let end = if settled { end } else { first + 1 };
+        // An unsettled producer must be polled after every record, and so must one with a batch newly due.
+        let end = if settled && !finished { end } else { first + 1 };
         let (next, stop) = self.accumulator.append_series(now, slot, series, first, end);
-        if self.accumulator.reschedule(slot).is_some() {
+        if self.accumulator.reschedule(slot).is_some() || finished {
             self.wake_at = timeout::first([self.wake_at, self.accumulator.first_due()]);
         }
         self.settled = settled && stop.is_none() && !self.out_of_memory;
@@ -311,7 +326,7 @@ impl Producer {
     }
 
     /// `initTransactions`: requests a producer id and epoch. This fences any other producer with the same
-    /// `transactional.id` and ends its transaction. Call once, before the first transaction.
+    /// `transactional.id` and ends its transaction. The state must be [`TransactionState::Uninitialized`].
     pub fn init_transactions(&mut self) {
         let transactions = self.transactions_mut();
         assert_eq!(transactions.state, TransactionState::Uninitialized, "init_transactions called twice");

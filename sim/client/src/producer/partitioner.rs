@@ -2,8 +2,6 @@
 
 use trial_node::Rng;
 
-use crate::network::{Metadata, TopicSlot};
-
 /// The 32-bit murmur2 hash as Kafka's producer computes it over a record's key.
 pub fn murmur2(data: &[u8]) -> u32 {
     const SEED: u32 = 0x9747_b28c;
@@ -32,7 +30,7 @@ pub fn partition_for_key(key: &[u8], partitions: usize) -> usize {
 }
 
 /// Partitions unkeyed records (KIP-480, KIP-794). Sends about one batch to a partition, then picks the next
-/// uniformly from those with a leader.
+/// at random from those with a leader.
 #[derive(Clone, Debug, Default)]
 pub(super) struct StickyPartitioner {
     current: Option<usize>,
@@ -40,18 +38,9 @@ pub(super) struct StickyPartitioner {
 }
 
 impl StickyPartitioner {
-    /// Returns the partition for the next record. `partitions` must be at least 1.
-    pub fn partition(
-        &mut self,
-        metadata: &Metadata,
-        topic: TopicSlot,
-        partitions: usize,
-        rng: &mut Rng,
-    ) -> usize {
-        match self.current {
-            Some(current) if current < partitions => current,
-            _ => self.switch(metadata, topic, partitions, rng),
-        }
+    /// Returns the current partition if it has had its share, so that the end of its batch causes a switch.
+    pub fn about_to_leave(&self, batch_size: usize) -> Option<usize> {
+        self.current.filter(|_| self.produced >= batch_size.max(1))
     }
 
     /// Returns the current partition, or `None` if a switch is due.
@@ -68,14 +57,27 @@ impl StickyPartitioner {
         }
     }
 
-    fn switch(&mut self, metadata: &Metadata, topic: TopicSlot, partitions: usize, rng: &mut Rng) -> usize {
-        let led = |partition: &usize| metadata.leader(topic, *partition as i32).is_some();
-        let available = (0..partitions).filter(led).count();
-        let next = if available == 0 {
+    /// Picks the next of `partitions` partitions, at least 1. `queued` gives a partition's queue length, or
+    /// `None` if it has no leader. The longest queue has weight 1, and each batch less adds 1.
+    pub fn switch(
+        &mut self,
+        partitions: usize,
+        queued: impl Fn(usize) -> Option<usize>,
+        rng: &mut Rng,
+    ) -> usize {
+        let available = || (0..partitions).filter_map(|partition| Some((partition, queued(partition)?)));
+        let (count, sum, longest) = available()
+            .fold((0, 0, 0), |(count, sum, longest), (_, len)| (count + 1, sum + len, len.max(longest)));
+        let next = if count == 0 {
             rng.below(partitions as u64) as usize
         } else {
-            let nth = rng.below(available as u64) as usize;
-            (0..partitions).filter(led).nth(nth).expect("nth is less than the available count")
+            let drawn = rng.below((count * (longest + 1) - sum) as u64) as usize;
+            let mut weight = 0;
+            let found = available().find(|(_, len)| {
+                weight += longest + 1 - len;
+                drawn < weight
+            });
+            found.expect("the draw is below the total weight").0
         };
         self.current = Some(next);
         self.produced = 0;
@@ -101,6 +103,16 @@ mod tests {
         for (data, hash) in vectors {
             assert_eq!(murmur2(data) as i32, hash, "{}", String::from_utf8_lossy(data));
         }
+    }
+
+    #[test]
+    fn partitions_with_long_queues_are_chosen_less() {
+        let (mut rng, mut chosen) = (Rng::named(1, "sticky"), [0; 4]);
+        let queued = [Some(0), Some(3), None, Some(1)];
+        for _ in 0..8_000 {
+            chosen[StickyPartitioner::default().switch(4, |p| queued[p], &mut rng)] += 1;
+        }
+        assert_eq!(chosen.map(|times| (times + 200) / 1_000), [4, 1, 0, 3]);
     }
 
     #[test]

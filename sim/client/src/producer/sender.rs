@@ -1,6 +1,8 @@
 //! Sends batches in Produce requests, then completes or retries them based on the response.
 
-use trial_node::{Endpoint, Io, LeaderEpoch, NodeId, Now, Offset, ProducerEpoch, ProducerId};
+use trial_node::{
+    Endpoint, Io, KafkaFault, LeaderEpoch, NodeId, Now, Offset, ProducerEpoch, ProducerId, TopicPartition,
+};
 use trial_wire::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use trial_wire::messages::produce_response::{NodeEndpoint, PartitionProduceResponse, ProduceResponse};
 use trial_wire::messages::{InitProducerIdRequest, InitProducerIdResponse, ProduceRequest, TransactionalId};
@@ -100,6 +102,13 @@ impl Producer {
                 ProducerEpoch(response.producer_epoch),
             ),
             Some(error) if error.is_retriable() => idempotence.init = retry,
+            // The permission may be granted later, so only the waiting records fail.
+            Some(error @ ErrorCode::ClusterAuthorizationFailed)
+                if !self.config.network.behavior.is_legacy() =>
+            {
+                idempotence.init = retry;
+                self.give_up_all(error);
+            }
             Some(error) => self.fail_fatally(error),
         }
     }
@@ -107,6 +116,10 @@ impl Producer {
     /// Stops the producer and fails all batches.
     pub(super) fn fail_fatally(&mut self, error: ErrorCode) {
         self.fatal = Some(error);
+        self.give_up_all(error);
+    }
+
+    fn give_up_all(&mut self, error: ErrorCode) {
         for id in self.accumulator.batch_ids() {
             self.give_up(id, error);
         }
@@ -284,7 +297,7 @@ impl Producer {
         let Completion { context, outcome, api_version, .. } = completion;
         match (context, outcome.map(|response| *response)) {
             (PendingRequest::Coordinator(txn_request), outcome) => {
-                self.handle_coordinator_response(now, txn_request, outcome)
+                self.handle_coordinator_response(now, io, txn_request, outcome)
             }
             (PendingRequest::InitProducerId, Ok(ResponseKind::InitProducerId(response))) => {
                 self.handle_init_producer_id(now, Some(response));
@@ -383,7 +396,12 @@ impl Producer {
             return;
         };
         batch.maybe_written |= !is_rejection_before_append(error);
-        if error == ErrorCode::MessageTooLarge && batch.record_count() > 1 {
+        let divisible = batch.record_count() > 1;
+        self.network.note_error(now, error);
+        if error == ErrorCode::OutOfOrderSequenceNumber {
+            self.report_if_overtaken(io, sent);
+        }
+        if error == ErrorCode::MessageTooLarge && divisible {
             self.split(sent.id);
         } else if self.can_retry(now, sent.id, error, answer.log_start_offset) {
             let batch = self.accumulator.batch_mut(sent.id).expect("checked earlier");
@@ -403,6 +421,20 @@ impl Producer {
         }
         if is_invalid_metadata(error) {
             self.network.metadata_mut().request_update();
+        }
+    }
+
+    fn report_if_overtaken(&mut self, io: &mut Io<'_>, InFlightBatch { slot, sequence, .. }: InFlightBatch) {
+        let sequences = &mut self.accumulator.queue_mut(slot).sequences;
+        let fault = KafkaFault::FirstBatchOvertaken;
+        if self.config.network.behavior.has(fault)
+            && sequence.is_some_and(|(sequence, last)| sequences.note_out_of_order(sequence, last))
+        {
+            let topic = self.network.metadata().topic(slot.topic).name.clone();
+            let tp = TopicPartition { topic, partition: slot.partition as i32 };
+            let producer = self.network.client_id();
+            let what = format!("{tp} rejects the first batch of {producer} because it accepted a later one");
+            io.trace(fault.met(Some(tp), what));
         }
     }
 

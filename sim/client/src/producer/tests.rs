@@ -1,7 +1,7 @@
 //! Tests the producer against scripted brokers.
 
 use bytes::Bytes;
-use trial_node::{NodeId, Offset, Span, Time};
+use trial_node::{Behavior, KafkaFault, NodeId, Offset, Span, Time};
 use trial_wire::messages::produce_request::PartitionProduceData;
 use trial_wire::messages::produce_response::{
     LeaderIdAndEpoch, PartitionProduceResponse, ProduceResponse, TopicProduceResponse,
@@ -19,9 +19,19 @@ mod transactions;
 const TOPIC: TopicSlot = TopicSlot(0);
 
 fn bench(partitions: i32, config: &[(&str, &str)]) -> Bench<Producer> {
+    bench_with(Behavior::default(), partitions, config)
+}
+
+/// Creates a producer that sends each partition's first batch alone.
+fn mended(partitions: i32, config: &[(&str, &str)]) -> Bench<Producer> {
+    bench_with(Behavior::default().mending([KafkaFault::FirstBatchOvertaken]), partitions, config)
+}
+
+fn bench_with(behavior: Behavior, partitions: i32, config: &[(&str, &str)]) -> Bench<Producer> {
     let cluster = Cluster::new(2, "orders", partitions);
     let bootstrap = cluster.bootstrap();
-    let config = ProducerConfig::from_properties(&properties(config)).unwrap();
+    let mut config = ProducerConfig::from_properties(&properties(config)).unwrap();
+    config.network.set_behavior(behavior);
     let mut bench = Bench::new(cluster, |_, _| {
         let mut producer = Producer::new(config, StrBytes::from_static_str("p"), bootstrap).unwrap();
         producer.topic(&topic_name("orders"));
@@ -38,7 +48,7 @@ impl Bench<Producer> {
         self.settle();
     }
 
-    /// Gets a first record acknowledged, which enables pipelining on the partition.
+    /// Gets a first record acknowledged, so that the broker knows the producer.
     fn prime(&mut self, partition: usize) {
         self.send(partition, u64::MAX);
         let request = self.request();
@@ -553,7 +563,7 @@ fn expired_batch_in_retry_holds_back_new_ones_until_the_gap_is_closed() {
 
 #[test]
 fn second_batch_waits_until_the_broker_knows_the_producer() {
-    let mut bench = bench(2, &[("linger.ms", "0"), ("batch.size", "0")]);
+    let mut bench = mended(2, &[("linger.ms", "0"), ("batch.size", "0")]);
     // Connect to the other broker so that we can learn of the new leader. An ack on partition 1 must not
     // unblock partition 0.
     bench.prime(1);
@@ -591,7 +601,7 @@ fn second_batch_waits_until_the_broker_knows_the_producer() {
 
 #[test]
 fn second_batch_under_a_new_epoch_waits_until_the_broker_knows_it() {
-    let mut bench = bench(1, &[("linger.ms", "0"), ("batch.size", "0")]);
+    let mut bench = mended(1, &[("linger.ms", "0"), ("batch.size", "0")]);
     bench.prime(0);
     bench.send(0, 1);
     let request = bench.request();
@@ -640,7 +650,7 @@ fn gap_from_a_first_attempt_bumps_the_epoch() {
 
 #[test]
 fn fatal_error_is_ambiguous_only_for_in_flight_batches() {
-    let mut bench = bench(1, &[("linger.ms", "0"), ("batch.size", "0")]);
+    let mut bench = mended(1, &[("linger.ms", "0"), ("batch.size", "0")]);
     bench.send(0, 1);
     bench.send(0, 2);
     assert_eq!(bench.waiting(), 1);
@@ -695,7 +705,7 @@ fn idle_producer_only_refreshes_metadata() {
 
 #[test]
 fn new_batch_goes_at_once_if_another_for_its_broker_is_due_and_held_back() {
-    let mut bench = bench(4, &[("linger.ms", "5")]);
+    let mut bench = mended(4, &[("linger.ms", "5")]);
     bench.send(0, 1);
     bench.run_until(millis(5));
     // Held back until the broker knows the producer.
@@ -706,4 +716,37 @@ fn new_batch_goes_at_once_if_another_for_its_broker_is_due_and_held_back() {
     assert_eq!(bench.waiting(), 2);
     bench.request();
     assert_eq!(batches(&bench.request()), [(2, 0, 0, 1)]);
+}
+
+#[test]
+fn sticky_partition_changes_before_a_record_would_start_a_batch() {
+    let mut bench = bench(64, &[("batch.size", "500")]);
+    for token in 0..60 {
+        let record = ProducerRecord {
+            timestamp: 0,
+            key: None,
+            value: Some(&[0; 100]),
+            partition: None,
+            headers: &[],
+            token,
+        };
+        bench.world.with(|now, io| bench.machine.send(now, io, TOPIC, &record)).unwrap();
+    }
+    // Three records fill a batch, and no switch leaves a smaller one behind.
+    assert_eq!(bench.machine.accumulator.batch_ids().len(), 20);
+}
+
+#[test]
+fn holdup_names_the_unanswered_request_and_the_last_error() {
+    let mut bench = bench(1, &[("retry.backoff.max.ms", "100")]);
+    bench.send(0, 1);
+    bench.run_until(millis(5));
+    let request = bench.request();
+    bench.answer(&request, Err(ErrorCode::NotEnoughReplicas));
+    bench.run_until(millis(1_000));
+    let expected = Holdup {
+        request: Some((trial_wire::ApiKey::Produce, millis(105))),
+        error: Some(("NOT_ENOUGH_REPLICAS", millis(5))),
+    };
+    assert_eq!(bench.machine.holdup(), expected);
 }

@@ -7,7 +7,7 @@
 
 use std::collections::BTreeSet;
 
-use trial_node::{NodeId, Offset, Time, TopicPartition};
+use trial_node::{Behavior, NodeId, Offset, Time, TopicPartition};
 use trial_wire::{ErrorCode, StrBytes};
 
 use crate::consumer::GroupMetadata;
@@ -17,7 +17,8 @@ use super::accumulator::Slot;
 /// The state of a transactional producer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TransactionState {
-    /// [`super::Producer::init_transactions`] has not been called.
+    /// [`super::Producer::init_transactions`] has not been called, or was not authorized and may be called
+    /// again.
     Uninitialized,
     /// Waiting for a producer id, or for a new epoch after an abort.
     Initializing,
@@ -90,6 +91,8 @@ enum ErrorAction {
     Abortable,
     /// Abort the transaction, then bump the epoch (KIP-360).
     AbortableBump,
+    /// Let the application initialize the producer again.
+    Uninitialize,
     /// Stop the producer.
     Fatal,
 }
@@ -97,6 +100,7 @@ enum ErrorAction {
 #[derive(Clone, Debug)]
 pub(super) struct Transactions {
     pub id: StrBytes,
+    behavior: Behavior,
     pub state: TransactionState,
     /// The current transaction uses transaction version 2 or later.
     pub implicit: bool,
@@ -124,9 +128,10 @@ pub(super) struct Transactions {
 }
 
 impl Transactions {
-    pub fn new(id: StrBytes) -> Transactions {
+    pub fn new(id: StrBytes, behavior: Behavior) -> Transactions {
         Transactions {
             id,
+            behavior,
             state: TransactionState::Uninitialized,
             implicit: false,
             started: false,
@@ -333,7 +338,7 @@ impl Transactions {
         if *txn_request == (TxnRequest::EndTxn { commit: true }) && !refuses_commit(error) {
             self.commit_in_doubt = true;
         }
-        let verdict = verdict(txn_request, error);
+        let verdict = verdict(txn_request, error, self.behavior);
         match verdict {
             ErrorAction::Retry | ErrorAction::Moved => self.retry_at = retry_at,
             ErrorAction::Abortable | ErrorAction::AbortableBump => {
@@ -347,6 +352,9 @@ impl Transactions {
                 } else {
                     self.fail(error);
                 }
+            }
+            ErrorAction::Uninitialize => {
+                (self.state, self.retry_at) = (TransactionState::Uninitialized, retry_at)
             }
             ErrorAction::Fatal => {
                 let fenced = matches!(error, ErrorCode::InvalidProducerEpoch | ErrorCode::ProducerFenced);
@@ -380,6 +388,9 @@ impl Transactions {
             | ErrorCode::TransactionalIdAuthorizationFailed
             | ErrorCode::ClusterAuthorizationFailed
             | ErrorCode::UnsupportedVersion => self.state = TransactionState::FatalError(error),
+            ErrorCode::InvalidProducerIdMapping if !self.behavior.is_legacy() => {
+                self.state = TransactionState::FatalError(error)
+            }
             _ => {
                 // Only a new epoch can close the sequence gap (KIP-360).
                 self.bump |= numbered && !self.implicit;
@@ -437,12 +448,18 @@ fn refuses_commit(error: ErrorCode) -> bool {
     )
 }
 
-fn verdict(txn_request: &TxnRequest, error: ErrorCode) -> ErrorAction {
+fn verdict(txn_request: &TxnRequest, error: ErrorCode, behavior: Behavior) -> ErrorAction {
     match (error, txn_request) {
         (ErrorCode::NotCoordinator | ErrorCode::CoordinatorNotAvailable, _) => ErrorAction::Moved,
         (ErrorCode::RequestTimedOut, TxnRequest::CommitOffsets) => ErrorAction::Moved,
         (error, _) if is_retriable(error) => ErrorAction::Retry,
         (ErrorCode::TransactionAbortable, _) => ErrorAction::Abortable,
+        // A new producer id would let a fenced producer return (KAFKA-18019).
+        (ErrorCode::InvalidProducerIdMapping, _) if !behavior.is_legacy() => ErrorAction::Fatal,
+        (
+            ErrorCode::TransactionalIdAuthorizationFailed | ErrorCode::ClusterAuthorizationFailed,
+            TxnRequest::InitProducerId,
+        ) if !behavior.is_legacy() => ErrorAction::Uninitialize,
         (ErrorCode::UnknownProducerId | ErrorCode::InvalidProducerIdMapping, txn_request)
             if *txn_request != TxnRequest::InitProducerId =>
         {

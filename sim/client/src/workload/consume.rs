@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 use trial_node::config::Value;
-use trial_node::{ConnId, Input, Io, Now, OpenError, Time};
+use trial_node::{ConnId, Input, Io, Now, Offset, OpenError, Span, Time, quantity};
 use trial_wire::{StrBytes, TopicName};
 
 use crate::consumer::{CommitId, ConsumerConfig, GroupConfig};
@@ -13,9 +13,9 @@ use crate::timeout;
 
 use super::app::App;
 use super::config::{ClientConfig, HostedClients, Share, WorkloadConfig, consumer_config, number};
-use super::kind::{ClientContext, ConsumerRole, InvalidField, Kind, one, topic_name};
+use super::kind::{ClientContext, ConsumerRole, InvalidField, Kind, one, topic_name, yes};
 use super::namespace::Namespace;
-use super::source::{Signal, Source};
+use super::source::{PollLoop, Signal, Source};
 use super::view::ClientView;
 
 /// Consumers that share a topic's partitions. Their hosts are `consume-0`, `consume-1`, and so on.
@@ -29,6 +29,12 @@ pub struct ConsumeEntry {
     /// The number of clients. Defaults to 1.
     #[serde(default = "one")]
     pub clients: u32,
+    /// The time spent on each record, during which the client neither polls nor commits. Defaults to zero.
+    #[serde(default, with = "quantity::span")]
+    pub processing_time: Span,
+    /// Subscribes with a rebalance listener that finishes work in progress. Defaults to true.
+    #[serde(default = "yes")]
+    pub rebalance_listener: bool,
     /// The user to authenticate as, from `[cluster.users]`.
     pub user: Option<String>,
     /// Kafka consumer configs.
@@ -64,6 +70,10 @@ impl Kind for ConsumeEntry {
     fn config(&self, context: &ClientContext<'_>) -> Result<Arc<dyn WorkloadConfig>, InvalidField> {
         Ok(Arc::new(ConsumeWorkload {
             topic: topic_name(&self.topic),
+            poll_loop: PollLoop {
+                rebalance_listener: self.rebalance_listener,
+                processing_time: self.processing_time,
+            },
             share: Share::one(context.first_consumer, context.client, self.clients),
             group: self.group.clone().map(StrBytes::from_string),
             config: match self.group {
@@ -82,11 +92,13 @@ pub struct ConsumeWorkload {
     pub topic: TopicName,
     /// The consumers that this process hosts.
     pub share: Share,
+    /// The way each client uses its consumer.
+    pub poll_loop: PollLoop,
     /// The `group.id` to subscribe with. Without it, partitions are assigned manually.
     pub group: Option<StrBytes>,
     /// Kafka consumer configs. `auto.offset.reset` defaults to `earliest`, and `-<client>` is appended to any
     /// `group.instance.id`. With `enable.auto.commit` off, group members commit manually every
-    /// `auto.commit.interval.ms` and on revocation.
+    /// `auto.commit.interval.ms` and on revocation, or after each poll if they have no listener.
     pub config: BTreeMap<String, String>,
 }
 
@@ -154,6 +166,23 @@ struct Committer {
     under_way: Option<CommitId>,
     /// A revocation is waiting for the commit.
     revoking: bool,
+    /// Without a listener: the positions after the last poll, which must be committed before the next.
+    polled: Option<Vec<(usize, Offset)>>,
+}
+
+impl Committer {
+    fn new(config: GroupConfig) -> Committer {
+        Committer { config, at: None, under_way: None, revoking: false, polled: None }
+    }
+
+    /// Schedules a commit after a poll that returned records.
+    fn schedule(&mut self, now: Now, source: &Source) {
+        if source.has_listener() {
+            self.at.get_or_insert(now.mono + self.config.auto_commit_interval);
+        } else {
+            (self.at, self.polled) = (Some(now.mono), Some(source.positions()));
+        }
+    }
 }
 
 impl Reader {
@@ -167,12 +196,15 @@ impl Reader {
             None => Role::Standalone { index, of: plan.share.of, seen: 0 },
             Some(group) => {
                 let config = Some(group.clone()).filter(|group| !group.auto_commit);
-                let manual = config
-                    .map(|config| Box::new(Committer { config, at: None, under_way: None, revoking: false }));
+                let manual = config.map(|config| Box::new(Committer::new(config)));
                 Role::Member { manual }
             }
         };
-        Ok(Reader { source: Source::new(process, config, number, &plan.topic)?, role, closing: false })
+        Ok(Reader {
+            source: Source::new(process, config, plan.poll_loop, number, &plan.topic)?,
+            role,
+            closing: false,
+        })
     }
 
     /// Reports batches instead of records; see [`Source::measure`].
@@ -191,32 +223,28 @@ impl App for Reader {
             Role::Member { manual: Some(committer) } if committer.under_way.is_none() => committer.at,
             _ => None,
         };
-        timeout::first([self.source.poll_timeout(), commit])
+        timeout::first([self.source.poll_timeout(), commit.filter(|_| !self.source.is_processing())])
     }
 
     fn step(&mut self, now: Now, input: Option<Input>, io: &mut Io<'_>) {
+        let was_processing = self.source.is_processing();
         self.source.step(now, input, io);
+        if !self.closing {
+            self.source.restart_if_closed(io);
+        }
         if let Role::Standalone { index, of, seen } = &mut self.role {
             self.source.assign(|partition| partition as u32 % *of == *index, seen);
         }
         self.report(now, io);
-        let mut read = 0;
-        while !self.closing {
-            let polled = self.source.read_all(now, io);
-            if polled == 0 {
-                break;
-            }
-            read += polled;
+        if was_processing {
+            self.commit_if_due(now);
         }
-        if let Role::Member { manual: Some(committer) } = &mut self.role {
-            if read > 0 && committer.at.is_none() {
-                committer.at = Some(now.mono + committer.config.auto_commit_interval);
-            }
-            if committer.under_way.is_none() && committer.at.is_some_and(|at| at <= now.mono) {
-                committer.at = None;
-                committer.under_way = Some(self.source.commit(now, &self.source.positions()));
+        while self.may_poll() && self.source.read_all(now, io) > 0 {
+            if let Role::Member { manual: Some(committer) } = &mut self.role {
+                committer.schedule(now, &self.source);
             }
         }
+        self.commit_if_due(now);
         self.report(now, io);
         self.source.poll(now, io);
         self.report(now, io);
@@ -247,8 +275,25 @@ impl App for Reader {
 }
 
 impl Reader {
+    fn may_poll(&self) -> bool {
+        let must_commit =
+            matches!(&self.role, Role::Member { manual: Some(committer) } if committer.polled.is_some());
+        !self.closing && !must_commit
+    }
+
+    fn commit_if_due(&mut self, now: Now) {
+        if let Role::Member { manual: Some(committer) } = &mut self.role
+            && committer.under_way.is_none()
+            && !self.source.is_processing()
+            && committer.at.take_if(|at| *at <= now.mono).is_some()
+        {
+            let offsets = committer.polled.clone().unwrap_or_else(|| self.source.positions());
+            committer.under_way = Some(self.source.commit(now, &offsets));
+        }
+    }
+
     fn report(&mut self, now: Now, io: &mut Io<'_>) {
-        for signal in self.source.report(io) {
+        for signal in self.source.report(now, io) {
             match (signal, &mut self.role) {
                 (Signal::Revoking, Role::Member { manual: Some(committer) }) => {
                     committer.revoking = true;
@@ -260,7 +305,12 @@ impl Reader {
                 (Signal::Committed(commit, _), Role::Member { manual: Some(committer) })
                     if committer.under_way == Some(commit) =>
                 {
-                    committer.under_way = None;
+                    (committer.under_way, committer.polled) = (None, None);
+                }
+                (Signal::Failed(_), Role::Member { manual: Some(committer) })
+                    if self.source.awaits_restart() =>
+                {
+                    **committer = Committer::new(committer.config.clone());
                 }
                 (Signal::Lost(_) | Signal::Committed(..) | Signal::Failed(_), _) => {}
             }

@@ -61,6 +61,7 @@ impl DrainWorkload {
     /// Returns the equivalent consume workload.
     pub(super) fn consume(&self) -> ConsumeWorkload {
         ConsumeWorkload {
+            poll_loop: Default::default(),
             topic: self.topic.clone(),
             share: self.share,
             group: self.group.clone(),

@@ -221,6 +221,8 @@ pub struct ClientContext<'a> {
     pub login: BTreeMap<String, String>,
     /// The default `group.protocol`.
     pub group_protocol: Option<&'static str>,
+    /// See [`trial_node::Behavior::legacy`].
+    pub legacy: bool,
 }
 
 impl ClientContext<'_> {
@@ -228,6 +230,10 @@ impl ClientContext<'_> {
     pub fn properties(&self, config: &BTreeMap<String, Value>) -> BTreeMap<String, String> {
         let mut properties_of_client = self.login.clone();
         properties_of_client.extend(properties(config));
+        let in_flight = properties_of_client.get("max.in.flight.requests.per.connection");
+        if self.legacy && in_flight.is_some_and(|max| max.trim().parse().is_ok_and(|max: u32| max > 5)) {
+            properties_of_client.entry("enable.idempotence".to_owned()).or_insert("false".to_owned());
+        }
         properties_of_client
     }
 
@@ -244,6 +250,11 @@ impl ClientContext<'_> {
 /// The serde default for `clients` fields.
 pub(super) fn one() -> u32 {
     1
+}
+
+/// The serde default for `rebalance_listener` fields.
+pub(super) fn yes() -> bool {
+    true
 }
 
 /// Converts a string to a wire topic name.

@@ -20,7 +20,7 @@ use super::kind::{ClientContext, ConsumerRole, InvalidField, Kind, ProducerRole,
 use super::namespace::Namespace;
 use super::node::conn_of;
 use super::schedule::{Schedule, TransactionSchedule};
-use super::source::Source;
+use super::source::{PollLoop, Source};
 use super::transactor::Transactor;
 use super::view::ClientView;
 use super::writer::{Output, Writer};
@@ -206,7 +206,13 @@ impl Lists {
         Ok(Lists {
             plan: plan.clone(),
             turns: TransactionSchedule::new(schedule, process.stop_at, from),
-            source: Source::new(process, plan.consumer_config()?, plan.first_consumer + index, &plan.topic)?,
+            source: Source::new(
+                process,
+                plan.consumer_config()?,
+                PollLoop::default(),
+                plan.first_consumer + index,
+                &plan.topic,
+            )?,
             seen: 0,
             transactor: Transactor::new(writer),
             then: None,
@@ -232,7 +238,7 @@ impl App for Lists {
             input => self.source.step(now, input, io),
         }
         self.source.assign(|_| true, &mut self.seen);
-        self.source.report(io);
+        self.source.report(now, io);
         self.advance(now, io);
         self.turns.check_stop(now.mono);
         while self.transactor.is_ready()
@@ -246,7 +252,7 @@ impl App for Lists {
             self.source.read(now, io, &mut |_, _, _, _| {});
         }
         self.source.poll(now, io);
-        self.source.report(io);
+        self.source.report(now, io);
     }
 
     fn is_done(&self, _after_stop: bool) -> bool {

@@ -38,6 +38,7 @@ pub use pace::{Pace, Stage, Timetable};
 pub use pipeline::{PipelineEntry, PipelineWorkload, Semantics};
 pub use produce::{ProduceEntry, ProduceWorkload};
 pub use setup::SetupWorkload;
+pub use source::PollLoop;
 pub use stream::StreamWorkload;
 pub use view::{AssignedPartition, ClientView, ConsumerView, ProducerView, TransactionView};
 

@@ -72,7 +72,8 @@ impl Operator {
         let mut calls = plan.calls.clone();
         calls.sort_by_key(|call| call.at);
         let client_id = StrBytes::from_string(format!("{}-admin", process.client_id.as_str()));
-        let config = plan.admin_config()?;
+        let mut config = plan.admin_config()?;
+        config.network.set_behavior(process.behavior);
         Ok(Operator {
             config,
             client_id,

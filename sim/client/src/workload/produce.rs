@@ -207,7 +207,9 @@ impl ProduceApp {
         from: Time,
     ) -> Result<ProduceApp, OpenError> {
         let client_id = StrBytes::from_string(format!("{}-producer-{number}", process.client_id.as_str()));
-        let mut producer = Producer::new(plan.producer_config()?, client_id, process.bootstrap.clone())?;
+        let mut config = plan.producer_config()?;
+        config.network.set_behavior(process.behavior);
+        let mut producer = Producer::new(config, client_id, process.bootstrap.clone())?;
         let topic = producer.topic(&plan.topic);
         let schedule = Schedule { start_at: plan.start_at, rate: plan.rate, index, of: plan.share.of };
         let next = schedule.first_from(from);
@@ -270,6 +272,7 @@ impl App for ProduceApp {
             number: self.number,
             outstanding: self.outstanding,
             stopped: self.stopped,
+            holdup: self.producer.holdup(),
             ..ProducerView::default()
         });
     }

@@ -65,7 +65,9 @@ pub(super) struct Setup {
 impl Setup {
     pub fn new(process: &ClientConfig, plan: SetupWorkload) -> Result<Setup, OpenError> {
         let client_id = StrBytes::from_string(format!("{}-admin", process.client_id.as_str()));
-        let admin = Admin::new(plan.admin_config()?, client_id, process.bootstrap.clone())?;
+        let mut config = plan.admin_config()?;
+        config.network.set_behavior(process.behavior);
+        let admin = Admin::new(config, client_id, process.bootstrap.clone())?;
         Ok(Setup { plan, admin, stage: Stage::AwaitBrokers })
     }
 }

@@ -1,17 +1,36 @@
 //! Wraps a workload's consumer and records its activity in the history.
 
 use trial_node::{
-    ClientEvent, ConnId, Effect, GroupEvent, Input, Io, Measure, Now, Offset, OpenError, PolledRecord,
-    RecordId, RunMark, Time, TopicPartition, TraceEvent,
+    ClientEvent, ConnId, Effect, GroupEvent, Input, Io, KafkaFault, Measure, Now, Offset, OpenError,
+    PolledRecord, RecordId, RunMark, Span, Time, TopicPartition, TraceEvent,
 };
 use trial_wire::{ErrorCode, RecordRef, StrBytes, TopicName};
 
 use crate::consumer::{CommitId, Consumer, ConsumerConfig, ConsumerEvent, FetchedBatch, GroupMetadata};
-use crate::errors;
-use crate::network::TopicSlot;
+use crate::network::{Holdup, TopicSlot};
+use crate::{errors, timeout};
 
 use super::config::ClientConfig;
 use super::view::{AssignedPartition, ConsumerView};
+
+/// The time a supervisor takes to start a consumer again after a fatal error.
+const RESTART_DELAY: Span = Span::from_millis(500);
+
+/// The way an application uses its consumer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PollLoop {
+    /// The application finishes its work in a rebalance listener. Without one, it commits the records of each
+    /// poll before the next.
+    pub rebalance_listener: bool,
+    /// The time spent on each record, during which the application neither polls nor commits.
+    pub processing_time: Span,
+}
+
+impl Default for PollLoop {
+    fn default() -> PollLoop {
+        PollLoop { rebalance_listener: true, processing_time: Span::ZERO }
+    }
+}
 
 /// A consumer of one topic. Joins a group if `group.id` is set.
 #[derive(Clone, Debug)]
@@ -22,6 +41,18 @@ pub(super) struct Source {
     topic: TopicSlot,
     group: Option<StrBytes>,
     consumer: Consumer,
+    /// The consumer before its first step, for restarts.
+    fresh: Box<Consumer>,
+    poll_loop: PollLoop,
+    /// The records left to process, and the time at which the first is done. They are counted off one by one,
+    /// so that a paused process makes no progress.
+    processing: Option<(usize, Time)>,
+    /// A supervisor restarts the consumer after a fatal error.
+    supervised: bool,
+    /// The end of the delay before a restart.
+    restart_at: Option<Time>,
+    /// The last error of the consumers that this one replaced.
+    earlier_error: Option<(&'static str, Time)>,
     /// Partition numbers, by the consumer's partition index.
     partitions: Vec<i32>,
     /// The generation or member epoch of the last assignment; `None` if not a member.
@@ -51,10 +82,15 @@ impl Source {
     /// Creates a consumer of `topic` with the run-wide number `number`.
     pub fn new(
         process: &ClientConfig,
-        config: ConsumerConfig,
+        mut config: ConsumerConfig,
+        poll_loop: PollLoop,
         number: u32,
         topic: &TopicName,
     ) -> Result<Source, OpenError> {
+        config.network.set_behavior(process.behavior);
+        if let Some(group) = &mut config.group {
+            group.rebalance_listener = poll_loop.rebalance_listener;
+        }
         let client_id = StrBytes::from_string(format!("{}-consumer-{number}", process.client_id.as_str()));
         let group = config.group.as_ref().map(|group| group.group_id.clone());
         let mut consumer = Consumer::new(config, client_id, process.bootstrap.clone())?;
@@ -68,6 +104,12 @@ impl Source {
             topic_name: topic.clone(),
             topic: slot,
             group,
+            fresh: Box::new(consumer.clone()),
+            poll_loop,
+            processing: None,
+            supervised: !process.behavior.is_legacy(),
+            restart_at: None,
+            earlier_error: None,
             consumer,
             partitions: Vec::new(),
             epoch: None,
@@ -86,7 +128,46 @@ impl Source {
     }
 
     pub fn poll_timeout(&self) -> Option<Time> {
-        self.consumer.poll_timeout()
+        timeout::first([self.consumer.poll_timeout(), self.processing.map(|(_, at)| at), self.restart_at])
+    }
+
+    pub fn has_listener(&self) -> bool {
+        self.poll_loop.rebalance_listener
+    }
+
+    /// Returns true while the application is busy with the records of the last poll.
+    pub fn is_processing(&self) -> bool {
+        self.processing.is_some()
+    }
+
+    /// Returns true if the consumer has failed and its restart is not due yet.
+    pub fn awaits_restart(&self) -> bool {
+        self.restart_at.is_some()
+    }
+
+    /// Replaces a closed consumer once any restart delay has passed. Returns true if it did, in which case
+    /// partition indexes and commit ids start over.
+    pub fn restart_if_closed(&mut self, io: &mut Io<'_>) -> bool {
+        if !self.is_closed() || self.awaits_restart() {
+            return false;
+        }
+        self.earlier_error = self.holdup().error;
+        self.consumer = (*self.fresh).clone();
+        self.partitions.clear();
+        self.revoking.clear();
+        (self.epoch, self.settled, self.processing) = (None, false, None);
+        io.history(ClientEvent::ClientStarted { consumers: true, first: self.number, count: 1 });
+        true
+    }
+
+    fn holdup(&self) -> Holdup {
+        let holdup = self.consumer.holdup();
+        Holdup { error: holdup.error.or(self.earlier_error), ..holdup }
+    }
+
+    /// Notes that a transaction is about to commit an offset for this partition.
+    pub fn committing_in_transaction(&self, io: &mut Io<'_>, index: usize) {
+        self.consumer.report_stale_commit(io, index, true);
     }
 
     /// Manually assigns newly discovered partitions that match `chosen`. Not for group members.
@@ -134,6 +215,7 @@ impl Source {
             epoch: self.epoch,
             revoking: !self.revoking.is_empty(),
             uncommitted,
+            holdup: self.holdup(),
         }
     }
 
@@ -147,10 +229,20 @@ impl Source {
 
     /// Handles a connection input, or a timeout if `input` is `None`.
     pub fn step(&mut self, now: Now, input: Option<Input>, io: &mut Io<'_>) {
+        self.restart_at.take_if(|at| *at <= now.mono);
+        if let Some((left, _)) = self.processing.take_if(|(_, at)| *at <= now.mono) {
+            self.process(now, left - 1);
+        }
         match input {
             Some(input) => self.consumer.handle(now, input, io),
             None => self.consumer.wake(now, io),
         }
+    }
+
+    /// Starts on the first of `records` unprocessed records.
+    fn process(&mut self, now: Now, records: usize) {
+        let each = self.poll_loop.processing_time;
+        self.processing = (records > 0 && each > Span::ZERO).then(|| (records, now.mono + each));
     }
 
     /// Sends any requests that are due.
@@ -165,6 +257,9 @@ impl Source {
         io: &mut Io<'_>,
         each: &mut dyn FnMut(&mut Io<'_>, usize, &TopicPartition, &RecordRef<'_>),
     ) -> usize {
+        if self.is_processing() {
+            return 0;
+        }
         self.learn_partitions();
         let (number, mark, topic, partitions) = (self.number, self.mark, &self.topic_name, &self.partitions);
         // Records arrive grouped by partition. Log one event per group, ahead of any events that `each`
@@ -185,7 +280,9 @@ impl Source {
             records.push(PolledRecord { offset: Offset(record.offset), id });
             each(io, index, tp, record);
         };
-        self.consumer.take(now, &mut hand)
+        let records = self.consumer.take(now, &mut hand);
+        self.process(now, records);
+        records
     }
 
     /// Switches from logging records to measuring batches ([`Measure::Read`]). With `decode`, records are
@@ -212,9 +309,12 @@ impl Source {
         }
     }
 
-    /// Seeks to `offset` if the partition is still owned.
+    /// Seeks to `offset` if the partition has been owned since the last poll.
     pub fn seek(&mut self, io: &mut Io<'_>, index: usize, offset: Offset) {
-        if !self.consumer.is_owned(index) || self.consumer.position(index) == Some(offset) {
+        if !self.consumer.is_owned(index)
+            || self.consumer.was_released(index)
+            || self.consumer.position(index) == Some(offset)
+        {
             return;
         }
         let from = self.consumer.position(index).unwrap_or(Offset::UNKNOWN);
@@ -246,7 +346,7 @@ impl Source {
     }
 
     /// Logs the consumer's events in the history, and returns those the workload must handle.
-    pub fn report(&mut self, io: &mut Io<'_>) -> Vec<Signal> {
+    pub fn report(&mut self, now: Now, io: &mut Io<'_>) -> Vec<Signal> {
         if !self.consumer.has_events() {
             return Vec::new();
         }
@@ -258,6 +358,12 @@ impl Source {
                 ConsumerEvent::PositionReset { index, from, to } => {
                     let tp = self.tp(index);
                     io.history(ClientEvent::PositionReset { consumer, tp, from, to });
+                }
+                ConsumerEvent::InheritedPosition { index, offset } => {
+                    let tp = self.tp(index);
+                    let what =
+                        format!("consumer {consumer} began to read the re-created {tp} at offset {offset}");
+                    io.trace(KafkaFault::RecreatedTopic.met(Some(tp), what));
                 }
                 ConsumerEvent::NoPosition { index } => {
                     self.trace_error(io, index, "no position and no reset policy");
@@ -279,13 +385,19 @@ impl Source {
                 ConsumerEvent::Revoking { partitions } => {
                     self.settled = false;
                     self.revoking = partitions;
-                    signals.push(Signal::Revoking);
+                    if self.has_listener() {
+                        signals.push(Signal::Revoking);
+                    } else {
+                        self.revoked(now, io);
+                    }
                 }
                 ConsumerEvent::Lost { partitions } => {
                     (self.epoch, self.settled) = (None, false);
                     let tps = self.tps(&partitions);
                     io.history(ClientEvent::Group(GroupEvent::Lost { consumer, partitions: tps }));
-                    signals.push(Signal::Lost(partitions));
+                    if self.has_listener() {
+                        signals.push(Signal::Lost(partitions));
+                    }
                 }
                 ConsumerEvent::Committing { commit: CommitId(commit), epoch, offsets } => {
                     let offsets = offsets.iter().map(|(index, offset)| (self.tp(*index), *offset)).collect();
@@ -315,6 +427,11 @@ impl Source {
                 ConsumerEvent::GroupFailed { error } => {
                     let what = format!("consumer {consumer}: {}", errors::name(error));
                     io.trace(TraceEvent::ClientError { what });
+                    if self.supervised {
+                        (self.epoch, self.settled) = (None, false);
+                        self.restart_at = Some(now.mono + RESTART_DELAY);
+                        self.close(now);
+                    }
                     signals.push(Signal::Failed(error));
                 }
             }

@@ -275,7 +275,8 @@ impl Stream {
         (index, number): (u32, u32),
         from: Time,
     ) -> Result<Stream, OpenError> {
-        let config = workload.producer_config(index)?;
+        let mut config = workload.producer_config(index)?;
+        config.network.set_behavior(process.behavior);
         let client_id = StrBytes::from_string(format!("{}-producer-{number}", process.client_id.as_str()));
         let bootstrap = process.bootstrap.clone();
         let mut producer = Producer::new(config.clone(), client_id.clone(), bootstrap.clone())?;
@@ -331,6 +332,7 @@ impl App for Stream {
             Some(TransactionView { id, since: open.since?, ending: open.ending.map(|(commit, _)| commit) })
         });
         view.producers.push(ProducerView {
+            holdup: self.producer.holdup(),
             number: self.number,
             outstanding: self.outstanding,
             behind: late_since.map_or(0, |_| intended.saturating_sub(self.next)),

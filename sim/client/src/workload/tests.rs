@@ -33,7 +33,13 @@ fn produce(share: Share, config: &[(&str, &str)]) -> Arc<dyn WorkloadConfig> {
 
 fn consume(share: Share) -> Arc<dyn WorkloadConfig> {
     let config = BTreeMap::new();
-    Arc::new(ConsumeWorkload { topic: topic_name("orders"), share, group: None, config })
+    Arc::new(ConsumeWorkload {
+        poll_loop: Default::default(),
+        topic: topic_name("orders"),
+        share,
+        group: None,
+        config,
+    })
 }
 
 fn process(cluster: &Cluster, workloads: Vec<Arc<dyn WorkloadConfig>>) -> ClientConfig {

@@ -53,7 +53,14 @@ impl Transactor {
             ending: open.ending.map(|ending| ending.commit),
         });
         let (number, outstanding) = (self.writer.number(), self.writer.outstanding());
-        ProducerView { number, outstanding, stopped, transaction, ..ProducerView::default() }
+        ProducerView {
+            number,
+            outstanding,
+            stopped,
+            transaction,
+            holdup: self.writer.holdup(),
+            ..ProducerView::default()
+        }
     }
 
     /// Returns the open transaction, if any.
@@ -144,7 +151,7 @@ impl Transactor {
         let state = self.writer.producer().transaction_state().expect("the producer is transactional");
         match state {
             TransactionState::Uninitialized => {
-                if self.initialize_at.is_some_and(|at| at <= now.mono) {
+                if self.initialize_at.is_none_or(|at| at <= now.mono) {
                     self.initialize_at = None;
                     self.writer.producer_mut().init_transactions();
                     self.writer.poll(now, io);

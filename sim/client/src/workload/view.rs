@@ -3,6 +3,8 @@
 use trial_node::{Offset, Time, TopicPartition, TransactionId};
 use trial_wire::StrBytes;
 
+use crate::network::Holdup;
+
 /// A snapshot of a client process.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ClientView {
@@ -29,6 +31,8 @@ pub struct ProducerView {
     pub stopped: bool,
     /// The open transaction, if any.
     pub transaction: Option<TransactionView>,
+    /// The oldest unanswered request and the last error.
+    pub holdup: Holdup,
 }
 
 /// A transaction as its client sees it.
@@ -59,6 +63,8 @@ pub struct ConsumerView {
     /// True if the application has consumed records but not committed their offsets. Always false with
     /// auto-commit.
     pub uncommitted: bool,
+    /// The oldest unanswered request and the last error.
+    pub holdup: Holdup,
 }
 
 impl ConsumerView {

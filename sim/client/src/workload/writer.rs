@@ -7,7 +7,7 @@ use trial_node::{
 use trial_wire::{ErrorCode, StrBytes, TopicName};
 
 use crate::errors;
-use crate::network::TopicSlot;
+use crate::network::{Holdup, TopicSlot};
 use crate::producer::{Delivery, Producer, ProducerConfig, ProducerRecord, SendError};
 
 use super::config::ClientConfig;
@@ -26,6 +26,8 @@ pub(super) struct Writer {
     outstanding: u64,
     /// A record has failed since the last `take_failed`.
     failed: bool,
+    /// The last error of the producers that this one replaced.
+    earlier_error: Option<(&'static str, Time)>,
 }
 
 /// A record to write.
@@ -43,10 +45,11 @@ impl Writer {
     /// Creates a producer for `topic` with the run-wide number `number`.
     pub fn new(
         process: &ClientConfig,
-        config: ProducerConfig,
+        mut config: ProducerConfig,
         number: u32,
         topic: &TopicName,
     ) -> Result<Writer, OpenError> {
+        config.network.set_behavior(process.behavior);
         let client_id = StrBytes::from_string(format!("{}-producer-{number}", process.client_id.as_str()));
         let bootstrap = process.bootstrap.clone();
         let mut producer = Producer::new(config.clone(), client_id.clone(), bootstrap.clone())?;
@@ -62,6 +65,7 @@ impl Writer {
             producer,
             outstanding: 0,
             failed: false,
+            earlier_error: None,
         })
     }
 
@@ -71,6 +75,11 @@ impl Writer {
 
     pub fn producer(&self) -> &Producer {
         &self.producer
+    }
+
+    pub fn holdup(&self) -> Holdup {
+        let holdup = self.producer.holdup();
+        Holdup { error: holdup.error.or(self.earlier_error), ..holdup }
     }
 
     pub fn producer_mut(&mut self) -> &mut Producer {
@@ -156,6 +165,7 @@ impl Writer {
     /// Replaces the producer, as a restarting application would. Returns true if the old one may have
     /// committed its transaction.
     pub fn restart(&mut self, error: ErrorCode, io: &mut Io<'_>) -> bool {
+        self.earlier_error = self.holdup().error;
         self.producer.close(error, io);
         let commit_in_doubt = self.producer.commit_in_doubt();
         self.report(io);

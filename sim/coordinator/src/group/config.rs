@@ -1,6 +1,6 @@
 //! Group coordinator configuration.
 
-use trial_node::Span;
+use trial_node::{Behavior, Span};
 
 /// Group coordinator settings. Names and defaults follow Kafka 4.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,6 +30,8 @@ pub struct GroupConfig {
     pub consumer_assignors: Vec<ServerAssignor>,
     /// `group.consumer.migration.policy` (KIP-848).
     pub consumer_migration_policy: MigrationPolicy,
+    /// The faults of Kafka that the coordinator has.
+    pub behavior: Behavior,
 }
 
 /// The directions in which a non-empty group may switch protocols. Empty groups can always switch.
@@ -89,6 +91,7 @@ impl Default for GroupConfig {
             consumer_max_size: i32::MAX as usize,
             consumer_assignors: vec![ServerAssignor::Uniform, ServerAssignor::Range],
             consumer_migration_policy: MigrationPolicy::Bidirectional,
+            behavior: Behavior::default(),
         }
     }
 }

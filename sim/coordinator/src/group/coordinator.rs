@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use trial_node::view::CoordinatorEntry;
-use trial_node::{LeaderEpoch, Offset, Time, TraceEvent};
+use trial_node::{KafkaFault, LeaderEpoch, Offset, Time, TraceEvent};
 use trial_wire::message::request_api;
 use trial_wire::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
@@ -328,11 +328,24 @@ fn heartbeat(
         Some(Group::Classic(group)) => {
             let joins = body.member_epoch == consumer::JOIN_EPOCH;
             let Some(mut upgraded) = joins.then(|| ConsumerGroup::upgraded(group, ctx)).flatten() else {
-                // A member that timed out may have missed the downgrade. Let it rejoin.
+                // A member that timed out may have missed the downgrade.
                 let was_member = body.member_epoch > consumer::JOIN_EPOCH
                     && ctx.config.consumer_migration_policy.upgrades()
                     && group.uses_consumer_protocol();
-                let error = if was_member { ErrorCode::UnknownMemberId } else { ErrorCode::GroupIdNotFound };
+                let error = if !was_member {
+                    ErrorCode::GroupIdNotFound
+                } else if ctx.config.behavior.has(KafkaFault::MigrationPause) {
+                    let what = format!(
+                        "group {} returned to the classic protocol while {} was silent, which now gets the \
+                         fatal GROUP_ID_NOT_FOUND",
+                        body.group_id.as_str(),
+                        caller.client_id
+                    );
+                    ctx.out.trace(KafkaFault::MigrationPause.met(None, what));
+                    ErrorCode::GroupIdNotFound
+                } else {
+                    ErrorCode::UnknownMemberId
+                };
                 let message = format!("Group {} is not a consumer group.", body.group_id.as_str());
                 let response = ConsumerGroupHeartbeatResponse::default()
                     .with_error_code(error.code())

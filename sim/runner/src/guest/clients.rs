@@ -6,7 +6,7 @@ use std::sync::Arc;
 use trial_client::{
     ClientConfig, ClientContext, ConsumeWorkload, Corpus, InvalidField, Share, WorkloadConfig, topic_name,
 };
-use trial_node::{Endpoint, RunMark, Time};
+use trial_node::{Behavior, Endpoint, KafkaFault, RunMark, Time};
 use trial_scenarios::Scenario;
 use trial_scenarios::plan::{ClientNumbers, host_names};
 use trial_wire::StrBytes;
@@ -28,7 +28,8 @@ pub(super) struct ClientSettings {
 impl ClientSettings {
     fn process(&self, name: String, workload: Arc<dyn WorkloadConfig>, stop_at: Option<Time>) -> HostPlan {
         let config = ClientConfig {
-            behavior: trial_node::Behavior::default(),
+            // The cluster is under test, so a fault of Kafka's producer must not cost records.
+            behavior: Behavior::default().mending([KafkaFault::FirstBatchOvertaken]),
             client_id: StrBytes::from_string(format!("{}{name}", self.prefix)),
             bootstrap: self.bootstrap.clone(),
             workloads: vec![workload],
@@ -57,6 +58,7 @@ impl ClientSettings {
             };
             for client in 0..workload.clients() {
                 let told = workload.config(&ClientContext {
+                    legacy: false,
                     client,
                     first_producer: numbers.producer,
                     first_consumer: numbers.consumer,
@@ -90,6 +92,7 @@ impl ClientSettings {
         let topics = scenario.topics.iter().map(|topic| topic.get_ref().name.as_str());
         let workloads = topics.zip(first..).map(|(topic, number)| -> Arc<dyn WorkloadConfig> {
             Arc::new(ConsumeWorkload {
+                poll_loop: Default::default(),
                 topic: topic_name(topic),
                 share: Share::whole(number, 1),
                 group: group(topic).map(StrBytes::from_string),
@@ -97,7 +100,7 @@ impl ClientSettings {
             })
         });
         let config = ClientConfig {
-            behavior: trial_node::Behavior::default(),
+            behavior: Behavior::default(),
             client_id: StrBytes::from_string(format!("{}auditor", self.prefix)),
             bootstrap: self.bootstrap.clone(),
             workloads: workloads.collect(),

@@ -146,6 +146,7 @@ fn load(
         Arc::new(SetupWorkload { brokers: 3, topics: vec![new], config: config.clone() }),
         Arc::new(produce),
         Arc::new(ConsumeWorkload {
+            poll_loop: Default::default(),
             topic,
             share,
             group: group.map(StrBytes::from_static_str),

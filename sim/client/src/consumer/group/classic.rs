@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use trial_node::{Io, Now, Span, Time, TopicPartition};
+use trial_node::{Io, KafkaFault, Now, Span, Time, TopicPartition};
 use trial_wire::messages::join_group_request::JoinGroupRequestProtocol;
 use trial_wire::messages::join_group_response::JoinGroupResponseMember;
 use trial_wire::messages::leave_group_request::MemberIdentity;
@@ -299,6 +299,7 @@ impl Consumer {
             owned
         };
         let request_timeout = self.config.network.request_timeout;
+        let behavior = self.config.network.behavior;
         let (group, classic) = self.classic_and_group();
         let config = &group.config;
         let protocols = config.assignors.iter().map(|assignor| {
@@ -323,14 +324,35 @@ impl Consumer {
             .with_group_instance_id(config.instance_id.clone())
             .with_protocol_type(StrBytes::from_static_str(PROTOCOL_TYPE))
             .with_protocols(protocols.collect());
-        let timeout = request_timeout.max(config.max_poll_interval + JOIN_TIMEOUT_MARGIN);
+        let timeout = if behavior.has(KafkaFault::SilentCoordinator) {
+            request_timeout.max(config.max_poll_interval + JOIN_TIMEOUT_MARGIN)
+        } else {
+            // Repeating JoinGroup is safe: a live coordinator lets the new request wait in place of the old.
+            request_timeout
+        };
         let topics = group.topics.clone();
         let classic = self.classic();
         classic.state = State::Joining;
         classic.counts = None;
         classic.joined_topics = topics;
         let message = (ApiKey::JoinGroup, RequestKind::JoinGroup(body));
-        self.ask_coordinator_for(now, io, coordinator, message, GroupRequest::Join, timeout);
+        self.ask_coordinator_for(now, io, coordinator, message, GroupRequest::Join(now.mono), timeout);
+    }
+
+    /// Handles a JoinGroup that got no response in time.
+    pub(super) fn join_timed_out(&mut self, now: Now, io: &mut Io<'_>, sent_at: Time) {
+        if self.config.network.behavior.has(KafkaFault::SilentCoordinator) {
+            let group = self.group_mut().config.group_id.clone();
+            let what = format!(
+                "{} of group {} stood still for {} s, because the coordinator never answered the JoinGroup \
+                 sent at {sent_at}",
+                self.network.client_id(),
+                group.as_str(),
+                now.mono.since(sent_at).as_millis() / 1_000
+            );
+            io.trace(KafkaFault::SilentCoordinator.met(None, what));
+        }
+        self.join_failed(now, io, None);
     }
 
     pub(super) fn handle_join_group(&mut self, now: Now, io: &mut Io<'_>, response: JoinGroupResponse) {

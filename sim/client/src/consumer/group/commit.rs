@@ -183,6 +183,7 @@ impl Consumer {
             };
             let Some(coordinator) = self.coordinator(now, io, ApiKey::OffsetCommit) else { return };
             self.report_commit(id, joined.epoch);
+            offsets.iter().for_each(|(ownership, _)| self.report_stale_commit(io, ownership.index, false));
             let body = self.commit_request(&joined, &offsets);
             let commit = self.group_mut().commits.pending.get_mut(&id).expect("checked above");
             commit.in_flight = true;
@@ -196,7 +197,7 @@ impl Consumer {
         let group = self.group_mut();
         let Some(joined) = group.joined() else { return Err(ErrorCode::UnknownMemberId) };
         let rebalancing = matches!(&group.membership, Membership::Classic(classic) if !classic.is_stable());
-        if rebalancing || !offsets.iter().all(|(ownership, _)| self.is_current(*ownership)) {
+        if rebalancing || !offsets.iter().all(|(ownership, _)| self.commits_for(*ownership)) {
             return Err(ErrorCode::RebalanceInProgress);
         }
         Ok(joined)
@@ -306,8 +307,11 @@ impl Consumer {
             self.group_mut().coordinator.forget();
         }
         let unchanged = self.group_mut().joined().as_ref() == Some(&joined);
-        let stale = error == ErrorCode::StaleMemberEpoch && self.group_mut().joined().is_some();
         let group = self.group_mut();
+        // A retry under the new epoch is safe only if partitions are never revoked in the background.
+        let stale = error == ErrorCode::StaleMemberEpoch
+            && group.joined().is_some()
+            && (group.config.rebalance_listener || group.config.auto_commit);
         if let Membership::Classic(classic) = &mut group.membership {
             match error {
                 ErrorCode::RebalanceInProgress => classic.request_rejoin(),

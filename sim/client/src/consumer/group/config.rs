@@ -41,6 +41,9 @@ pub struct GroupConfig {
     pub auto_commit: bool,
     /// `auto.commit.interval.ms`.
     pub auto_commit_interval: Span,
+    /// The application subscribed with a rebalance listener. Without one, a KIP-848 member rebalances between
+    /// polls.
+    pub rebalance_listener: bool,
 }
 
 impl GroupConfig {
@@ -56,6 +59,7 @@ impl GroupConfig {
             heartbeat_interval: Span::from_secs(3),
             max_poll_interval: Span::from_secs(300),
             auto_commit: true,
+            rebalance_listener: true,
             auto_commit_interval: Span::from_secs(5),
         }
     }

@@ -3,10 +3,12 @@
 //! - [`coordinator`] finds the group coordinator.
 //! - [`classic`] and [`assignor`] implement the classic protocol, where the group leader assigns partitions.
 //! - [`reconcile`] implements KIP-848, where the coordinator assigns them.
+//! - [`background`] rebalances between polls if the application has no listener.
 //! - [`revocation`] releases partitions once the application is done with them.
 //! - [`offsets`] fetches committed offsets and [`commit`] commits new ones.
 
 mod assignor;
+mod background;
 mod classic;
 mod commit;
 mod config;
@@ -26,6 +28,7 @@ use crate::network::{Failure, Outgoing, TopicSlot};
 use super::partition::{Assigned, FetchState};
 use super::{Consumer, ConsumerEvent, PendingRequest};
 
+use background::SincePoll;
 use classic::Classic;
 use commit::Commits;
 use coordinator::Coordinator;
@@ -65,6 +68,7 @@ pub(super) struct Group {
     membership: Membership,
     /// The member's identity at its last assignment.
     last_joined: Option<MemberIdAndEpoch>,
+    since_poll: SincePoll,
     revocation: Option<Revocation>,
     committed: CommittedOffsets,
     commits: Commits,
@@ -102,7 +106,8 @@ enum CloseStage {
 #[derive(Clone, Debug)]
 pub(super) enum GroupRequest {
     Coordinator,
-    Join,
+    /// JoinGroup, with the time it was sent.
+    Join(Time),
     Sync(MemberIdAndEpoch),
     Heartbeat(MemberIdAndEpoch),
     Leave,
@@ -140,6 +145,7 @@ impl Group {
             coordinator: Coordinator::default(),
             membership,
             last_joined: None,
+            since_poll: SincePoll::default(),
             revocation: None,
             committed: CommittedOffsets::default(),
             commits: Commits::default(),
@@ -210,9 +216,9 @@ impl Consumer {
     /// no assignment yet.
     pub fn group_metadata(&self) -> Option<GroupMetadata> {
         let group = self.group.as_ref()?;
-        let MemberIdAndEpoch { epoch, member_id } = group
-            .last_joined
-            .clone()
+        let MemberIdAndEpoch { epoch, member_id } = self
+            .identity_for_transactions()
+            .cloned()
             .unwrap_or(MemberIdAndEpoch { epoch: -1, member_id: StrBytes::default() });
         Some(GroupMetadata {
             group_id: group.config.group_id.clone(),
@@ -279,6 +285,7 @@ impl Consumer {
         let group = self.group_mut();
         group.poll_by = Some(now.mono + group.config.max_poll_interval);
         group.wake_application = false;
+        group.since_poll = SincePoll::default();
         self.auto_commit_if_due(now);
         self.rebalance(now);
         !self.group_mut().revocation.as_ref().is_some_and(Revocation::awaits_application)
@@ -325,7 +332,9 @@ impl Consumer {
             Membership::Classic(_) => self.drive_classic(now, io),
             Membership::Consumer(_) => self.drive_reconciler(now, io),
         }
-        self.ask_for_committed(now, io);
+        if !self.group_mut().since_poll.reconciled {
+            self.ask_for_committed(now, io);
+        }
         self.send_commit(now, io);
         self.drive_close(now, io);
     }
@@ -409,15 +418,19 @@ impl Consumer {
         if outcome.is_err() && !matches!(group_request, GroupRequest::Coordinator) {
             self.group_mut().coordinator.forget();
         }
+        if let Some(error) = outcome.as_ref().ok().and_then(first_error) {
+            self.network.note_error(now, error);
+        }
         match (group_request, outcome) {
             (GroupRequest::Coordinator, Ok(ResponseKind::FindCoordinator(response))) => {
                 self.handle_find_coordinator(now, io, Some(response));
             }
             (GroupRequest::Coordinator, _) => self.handle_find_coordinator(now, io, None),
-            (GroupRequest::Join, Ok(ResponseKind::JoinGroup(response))) => {
+            (GroupRequest::Join(_), Ok(ResponseKind::JoinGroup(response))) => {
                 self.handle_join_group(now, io, response)
             }
-            (GroupRequest::Join, _) => self.join_failed(now, io, None),
+            (GroupRequest::Join(sent_at), Err(Failure::TimedOut)) => self.join_timed_out(now, io, sent_at),
+            (GroupRequest::Join(_), _) => self.join_failed(now, io, None),
             (GroupRequest::Sync(joined), Ok(ResponseKind::SyncGroup(response))) => {
                 self.handle_sync_group(now, io, joined, response);
             }
@@ -554,6 +567,25 @@ impl Consumer {
         let request = Outgoing { api, api_version, body, context, timeout };
         self.network.send(now, io, node, request);
     }
+}
+
+/// Returns the first error in a coordinator's response, except for the routine request for a member id.
+fn first_error(response: &ResponseKind) -> Option<ErrorCode> {
+    let code = match response {
+        ResponseKind::FindCoordinator(r) => {
+            r.coordinators.first().map_or(r.error_code, |told| told.error_code)
+        }
+        ResponseKind::JoinGroup(r) => r.error_code,
+        ResponseKind::SyncGroup(r) => r.error_code,
+        ResponseKind::Heartbeat(r) => r.error_code,
+        ResponseKind::ConsumerGroupHeartbeat(r) => r.error_code,
+        ResponseKind::OffsetCommit(r) => {
+            let partitions = r.topics.iter().flat_map(|topic| &topic.partitions);
+            partitions.map(|partition| partition.error_code).find(|code| *code != 0)?
+        }
+        _ => return None,
+    };
+    ErrorCode::try_from_code(code).filter(|error| *error != ErrorCode::MemberIdRequired)
 }
 
 #[cfg(test)]

@@ -45,6 +45,8 @@ pub(super) struct Reconciler {
     target: Option<BTreeSet<(Uuid, i32)>>,
     /// A leave heartbeat is due because the application stopped polling.
     pending_leave: bool,
+    /// The member is out because the coordinator fenced it, not because it left.
+    fenced: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,6 +72,7 @@ impl Reconciler {
             acknowledge: false,
             target: None,
             pending_leave: false,
+            fenced: false,
         }
     }
 
@@ -77,6 +80,11 @@ impl Reconciler {
     pub fn joined(&self) -> Option<MemberIdAndEpoch> {
         (self.state == State::Member)
             .then(|| MemberIdAndEpoch { epoch: self.epoch, member_id: self.member_id.clone() })
+    }
+
+    /// Returns true if the member was fenced and has not begun to rejoin.
+    pub fn is_fenced(&self) -> bool {
+        self.fenced && self.state == State::Out
     }
 
     /// Schedules an immediate full heartbeat after the subscription changes.
@@ -95,6 +103,7 @@ impl Reconciler {
 
     fn out(&mut self, now: Now) {
         self.state = State::Out;
+        self.fenced = false;
         self.epoch = JOIN;
         self.number += 1;
         self.in_flight = false;
@@ -112,7 +121,7 @@ impl Reconciler {
 }
 
 impl Consumer {
-    fn reconciler(&mut self) -> &mut Reconciler {
+    pub(super) fn reconciler(&mut self) -> &mut Reconciler {
         match &mut self.group_mut().membership {
             Membership::Consumer(reconciler) => reconciler,
             Membership::Classic(_) => unreachable!("a member does not change its protocol"),
@@ -174,6 +183,7 @@ impl Consumer {
 
     /// Sends any heartbeat that is due.
     pub(super) fn drive_reconciler(&mut self, now: Now, io: &mut Io<'_>) {
+        self.rebalance_in_background(now);
         if self.reconciler().pending_leave && self.send_reconciler_leave(now, io) {
             self.reconciler().pending_leave = false;
         }
@@ -246,7 +256,10 @@ impl Consumer {
         };
         match (error, response) {
             (None, Some(response)) => self.heartbeat_succeeded(now, response),
-            (Some(ErrorCode::FencedMemberEpoch | ErrorCode::UnknownMemberId), _) => reconciler.out(now),
+            (Some(ErrorCode::FencedMemberEpoch | ErrorCode::UnknownMemberId), _) => {
+                reconciler.out(now);
+                reconciler.fenced = true;
+            }
             (Some(error), _) => {
                 // The coordinator may have missed this heartbeat, so resend all fields.
                 reconciler.send_full = true;

@@ -79,6 +79,15 @@ impl ProducerBatch {
         SizeTracker { limits, size }
     }
 
+    /// Returns the size bound of record `n` if it were appended next.
+    pub fn next_bound(&self, series: &dyn Series, n: u64, templates: &Templates) -> usize {
+        let value = match self.template {
+            Some(template) => series.value(templates.place(template), self.tokens.len()),
+            None => series.value(series.place(n), 0),
+        };
+        bound(value.len())
+    }
+
     /// Appends as many records as fit, closing the batch if none do. Returns the first record not appended,
     /// and the reason if it was rejected.
     pub fn fill(

@@ -300,9 +300,9 @@ fn failed_batch_aborts_the_transaction_and_raises_the_epoch() {
     let mut bench = ready(1);
     bench.send(0, 1);
     bench.partitions_added(&[0], None);
-    bench.send(0, 2);
+    bench.try_send(0, 2, b"value").unwrap();
     let write = bench.request();
-    // The second batch is waiting for the first one's ack, and will never be sent.
+    // The second batch is still queued, and will never be sent.
     let partition = PartitionProduceResponse::default().with_error_code(ErrorCode::InvalidRecord.code());
     let topic = TopicProduceResponse::default()
         .with_name(topic_name("orders"))
@@ -342,5 +342,36 @@ fn abort_drops_what_was_not_sent_and_keeps_the_epoch() {
     bench.partitions_added(&[0], None);
     let end = bench.end_txn(4, false, 3);
     bench.ended(&end, None, -1);
+    assert_eq!(bench.state(), TransactionState::Ready);
+}
+
+#[test]
+fn invalid_producer_id_mapping_is_fatal() {
+    let error = ErrorCode::InvalidProducerIdMapping;
+    let mut adding = ready(1);
+    adding.send(0, 1);
+    adding.partitions_added(&[0], Some(error));
+    let mut writing = ready(2);
+    writing.send(0, 1);
+    let write = writing.request();
+    writing.answer(&write, Err(error));
+    assert_eq!([adding.state(), writing.state()], [TransactionState::FatalError(error); 2]);
+}
+
+#[test]
+fn unauthorized_producer_can_be_initialized_again() {
+    let mut bench = bench(1, &[("transactional.id", "t")]);
+    bench.machine.init_transactions();
+    bench.settle();
+    bench.coordinator_is(1, "t", 1);
+    let request = bench.request();
+    let code = ErrorCode::TransactionalIdAuthorizationFailed.code();
+    bench.respond(&request, InitProducerIdResponse::default().with_error_code(code).into());
+    assert_eq!(bench.state(), TransactionState::Uninitialized);
+    bench.machine.init_transactions();
+    bench.settle();
+    bench.run_for(Span::from_millis(100));
+    let request = bench.request();
+    bench.producer_id(&request, 0);
     assert_eq!(bench.state(), TransactionState::Ready);
 }

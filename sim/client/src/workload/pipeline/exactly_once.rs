@@ -21,9 +21,7 @@ use super::{MAX_OUTSTANDING, PipelineWorkload, UncommittedOffsets, copy};
 /// resumes from the committed offsets.
 #[derive(Clone, Debug)]
 pub(super) struct ExactlyOnce {
-    process: ClientConfig,
     plan: PipelineWorkload,
-    index: u32,
     source: Source,
     transactor: Transactor,
     records: DurableCounter,
@@ -52,12 +50,11 @@ impl ExactlyOnce {
         io: &mut Io<'_>,
     ) -> Result<ExactlyOnce, OpenError> {
         let writer = Writer::new(process, plan.producer_config(index)?, number, &plan.to)?;
+        let consumer = plan.first_consumer + index;
         Ok(ExactlyOnce {
-            source: source(process, plan, index)?,
+            source: Source::new(process, plan.consumer_config(index)?, plan.poll_loop, consumer, &plan.from)?,
             transactor: Transactor::new(writer),
-            process: process.clone(),
             plan: plan.clone(),
-            index,
             records: DurableCounter::open(format!("records-{number}"), io)?,
             transactions: DurableCounter::open(format!("transactions-{number}"), io)?,
             work: UncommittedOffsets::default(),
@@ -78,7 +75,8 @@ impl App for ExactlyOnce {
 
     fn poll_timeout(&self) -> Option<Time> {
         // A failed transaction is already ending and needs no timer.
-        let commit_at = self.commit_at.filter(|_| self.transactor.is_active());
+        let commit_at =
+            self.commit_at.filter(|_| self.transactor.is_active() && !self.source.is_processing());
         [self.transactor.poll_timeout(), self.source.poll_timeout(), commit_at].into_iter().flatten().min()
     }
 
@@ -134,7 +132,7 @@ impl ExactlyOnce {
             self.source.close(now);
         }
         let due = self.revoking || self.stopped || self.commit_at.is_some_and(|at| at <= now.mono);
-        if due && self.transactor.is_active() {
+        if due && self.transactor.is_active() && !self.source.is_processing() {
             self.commit(now, io);
         }
         if self.transactor.open().is_some() {
@@ -146,13 +144,14 @@ impl ExactlyOnce {
         if self.stopped && !self.closing {
             self.closing = true;
             self.source.close(now);
-        } else if self.closing && !self.stopped && self.source.is_closed() {
-            self.restart_instance(io);
+        } else if self.closing && !self.stopped && self.source.restart_if_closed(io) {
+            self.closing = false;
+            self.work = UncommittedOffsets::default();
         }
     }
 
     fn listen(&mut self, now: Now, io: &mut Io<'_>) {
-        for signal in self.source.report(io) {
+        for signal in self.source.report(now, io) {
             match signal {
                 Signal::Revoking => self.revoking = true,
                 Signal::Lost(indexes) => {
@@ -175,7 +174,9 @@ impl ExactlyOnce {
 
     fn read(&mut self, now: Now, io: &mut Io<'_>) {
         // Stop reading while a transaction is ending or the producer is initializing.
-        let ready = |transactor: &Transactor| transactor.is_ready() || transactor.is_active();
+        // Only a listener makes it safe to poll inside a transaction, since a poll may give up partitions.
+        let listens = self.source.has_listener();
+        let ready = |transactor: &Transactor| transactor.is_ready() || (listens && transactor.is_active());
         while !self.closing
             && !self.revoking
             && ready(&self.transactor)
@@ -208,6 +209,7 @@ impl ExactlyOnce {
             self.end(now, io, false);
             return;
         }
+        offsets.iter().for_each(|(index, _)| self.source.committing_in_transaction(io, *index));
         let offsets: Vec<_> =
             offsets.into_iter().map(|(index, offset)| (self.source.tp(index), offset)).collect();
         let id = self.transactor.open().expect("a transaction is active");
@@ -252,17 +254,4 @@ impl ExactlyOnce {
             }
         }
     }
-
-    /// Starts a new instance after the old one has left the group.
-    fn restart_instance(&mut self, io: &mut Io<'_>) {
-        let source = source(&self.process, &self.plan, self.index);
-        self.source = source.expect("this config was already accepted");
-        self.closing = false;
-        self.work = UncommittedOffsets::default();
-        io.history(ClientEvent::ClientStarted { consumers: true, first: self.source.number(), count: 1 });
-    }
-}
-
-fn source(process: &ClientConfig, plan: &PipelineWorkload, index: u32) -> Result<Source, OpenError> {
-    Source::new(process, plan.consumer_config(index)?, plan.first_consumer + index, &plan.from)
 }

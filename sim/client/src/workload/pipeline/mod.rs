@@ -20,9 +20,11 @@ use super::config::{
     ClientConfig, HostedClients, Share, WorkloadConfig, consumer_config, number, transactional,
 };
 use super::counter::DurableCounter;
-use super::kind::{ClientContext, ConsumerRole, InvalidField, Kind, Pipeline, ProducerRole, one, topic_name};
+use super::kind::{
+    ClientContext, ConsumerRole, InvalidField, Kind, Pipeline, ProducerRole, one, topic_name, yes,
+};
 use super::namespace::Namespace;
-use super::source::Source;
+use super::source::{PollLoop, Source};
 use super::writer::{Output, Writer};
 
 use exactly_once::ExactlyOnce;
@@ -49,6 +51,12 @@ pub struct PipelineEntry {
     /// The length of a transaction, or the time between offset commits. Defaults to 100 ms.
     #[serde(default = "hundred_millis", with = "quantity::span")]
     pub commit_interval: Span,
+    /// The time spent on each record, during which the client neither polls nor commits. Defaults to zero.
+    #[serde(default, with = "quantity::span")]
+    pub processing_time: Span,
+    /// Subscribes with a rebalance listener that finishes work in progress. Defaults to true.
+    #[serde(default = "yes")]
+    pub rebalance_listener: bool,
     /// The user to authenticate as, from `[cluster.users]`.
     pub user: Option<String>,
     /// Kafka consumer configs.
@@ -132,6 +140,10 @@ impl Kind for PipelineEntry {
             group: StrBytes::from_string(self.group.clone()),
             semantics: self.semantics,
             commit_interval: self.commit_interval,
+            poll_loop: PollLoop {
+                rebalance_listener: self.rebalance_listener,
+                processing_time: self.processing_time,
+            },
             share: Share::one(context.first_producer, context.client, self.clients),
             first_consumer: context.first_consumer,
             consumer: context.member_properties(&self.consumer),
@@ -156,6 +168,8 @@ pub struct PipelineWorkload {
     pub commit_interval: Span,
     /// The clients that this process hosts, numbered as producers.
     pub share: Share,
+    /// The way each client uses its consumer.
+    pub poll_loop: PollLoop,
     /// The run-wide number of client 0's consumer.
     pub first_consumer: u32,
     /// Kafka consumer configs. `enable.auto.commit` is always off. `auto.offset.reset` defaults to

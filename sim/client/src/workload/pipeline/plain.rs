@@ -75,7 +75,7 @@ impl Plain {
         let consumer = plan.first_consumer + index;
         Ok(Plain {
             at_most_once: plan.semantics == Semantics::AtMostOnce,
-            source: Source::new(process, plan.consumer_config(index)?, consumer, &plan.from)?,
+            source: Source::new(process, plan.consumer_config(index)?, plan.poll_loop, consumer, &plan.from)?,
             writer: Writer::new(process, plan.producer_config(index)?, number, &plan.to)?,
             plan: plan.clone(),
             records: DurableCounter::open(format!("records-{number}"), io)?,
@@ -96,7 +96,7 @@ impl App for Plain {
     }
 
     fn poll_timeout(&self) -> Option<Time> {
-        let commit = self.commit_at.filter(|_| self.stage == Stage::Reading);
+        let commit = self.commit_at.filter(|_| self.stage == Stage::Reading && !self.source.is_processing());
         [self.writer.producer().poll_timeout(), self.source.poll_timeout(), commit]
             .into_iter()
             .flatten()
@@ -136,6 +136,7 @@ impl App for Plain {
             number: self.writer.number(),
             outstanding: self.writer.outstanding(),
             stopped: self.stopped,
+            holdup: self.writer.holdup(),
             ..ProducerView::default()
         });
         view.consumers.push(self.source.view(!self.work.is_empty()));
@@ -155,8 +156,11 @@ impl Plain {
     /// Runs all work that is due, except reading.
     fn advance(&mut self, now: Now, io: &mut Io<'_>) {
         self.listen(now, io);
+        if !self.stopped {
+            self.source.restart_if_closed(io);
+        }
         let due = self.revoking || self.stopped || self.commit_at.is_some_and(|at| at <= now.mono);
-        if self.stage == Stage::Reading && due {
+        if self.stage == Stage::Reading && due && !self.source.is_processing() {
             self.commit_at = None;
             if !self.work.is_empty() {
                 self.stage = Stage::Flushing;
@@ -195,7 +199,7 @@ impl Plain {
     }
 
     fn listen(&mut self, now: Now, io: &mut Io<'_>) {
-        for signal in self.source.report(io) {
+        for signal in self.source.report(now, io) {
             match signal {
                 Signal::Revoking => self.revoking = true,
                 Signal::Lost(indexes) => {
@@ -210,6 +214,7 @@ impl Plain {
                 Signal::Committed(commit, false) if self.stage == Stage::Committing(commit) => {
                     self.start_over(io);
                 }
+                Signal::Failed(_) if self.source.awaits_restart() => self.start_over(io),
                 Signal::Committed(..) | Signal::Failed(_) => {}
             }
         }
@@ -234,6 +239,7 @@ impl Plain {
         while self.stage == Stage::Reading
             && !self.closing
             && !self.revoking
+            && (self.source.has_listener() || self.work.is_empty())
             && self.writer.partitions().is_some()
             && self.writer.outstanding() + (self.held.len() as u64) < MAX_OUTSTANDING
         {

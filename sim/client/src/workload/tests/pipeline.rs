@@ -7,6 +7,7 @@ use super::*;
 
 fn pipeline(semantics: Semantics) -> Arc<dyn WorkloadConfig> {
     Arc::new(PipelineWorkload {
+        poll_loop: Default::default(),
         from: topic_name("orders"),
         to: topic_name("copies"),
         group: StrBytes::from_static_str("g"),

@@ -9,6 +9,7 @@ use trial_wire::primitive::Reader;
 use trial_wire::{ErrorCode, StrBytes};
 
 use super::member::{JoinParams, Member, span_ms};
+use super::succession::Successions;
 use crate::Record;
 use crate::group::context::{GroupContext, owned};
 use crate::group::record::{GroupMetadata, GroupRecord, MemberMetadata, text};
@@ -36,6 +37,7 @@ pub(in crate::group) struct ClassicGroup {
     pub(super) static_members: BTreeMap<StrBytes, StrBytes>,
     /// Member ids that were issued but have not yet been used to join (KIP-394).
     pub(super) pending_join: BTreeSet<StrBytes>,
+    pub(super) successions: Successions,
     /// Members that have not sent SyncGroup in this generation.
     pub(super) pending_sync: BTreeSet<StrBytes>,
     /// The union of the members' subscriptions, if known.
@@ -95,6 +97,7 @@ impl ClassicGroup {
             members: BTreeMap::new(),
             static_members: BTreeMap::new(),
             pending_join: BTreeSet::new(),
+            successions: Successions::default(),
             pending_sync: BTreeSet::new(),
             subscribed_topics: None,
         }

@@ -11,7 +11,7 @@ use crate::group::context::{AfterAppend, GroupContext, owned};
 use crate::group::coordinator::{Group, Groups};
 use crate::group::record::text::STRING_LENGTH_MAX;
 use crate::group::refusal::append_error;
-use trial_node::Span;
+use trial_node::{KafkaFault, Span};
 
 /// First version in which a member must obtain an id before joining (KIP-394). This keeps clients that time
 /// out from leaving ghost members behind.
@@ -162,6 +162,12 @@ impl ClassicGroup {
             let member_id = join.member_id.clone();
             return Ok(self.add(ctx, member_id, join));
         }
+        if let Some(instance_id) = join.instance_id.clone()
+            && self.successions.accept(&instance_id, &join.member_id)
+        {
+            return Ok(self.join_static(ctx, instance_id, join.member_id.clone(), join));
+        }
+        self.successions.heard(ctx, join.instance_id.as_ref(), &join.member_id);
         if let Err(error) = self.validate_member(&join.member_id, join.instance_id.as_deref()) {
             return Err((join.member_id, error));
         }
@@ -190,10 +196,17 @@ impl ClassicGroup {
         let name = join.instance_id.as_deref().unwrap_or(join.client_id);
         let new_id = StrBytes::from_string(format!("{name}-{}", ctx.random_uuid()));
         if let Some(instance_id) = join.instance_id.clone() {
-            return Ok(match self.static_members.get(&instance_id).cloned() {
-                Some(old_id) => self.replace(ctx, instance_id, old_id, new_id, join),
-                None => self.add(ctx, new_id, join),
-            });
+            if let Some(old_id) = self.static_members.get(&instance_id) {
+                if ctx.config.behavior.has(KafkaFault::LateJoin) {
+                    // Another client id means a second application with the same instance id.
+                    if self.members[old_id].client_id.as_str() == join.client_id {
+                        self.successions.replaced(instance_id.clone(), old_id.clone(), new_id.clone());
+                    }
+                } else {
+                    return Err((self.successions.offer(instance_id, new_id), ErrorCode::MemberIdRequired));
+                }
+            }
+            return Ok(self.join_static(ctx, instance_id, new_id, join));
         }
         if join.waiting.version >= MEMBER_ID_REQUIRED {
             let session = super::member::span_ms(join.params.session_timeout_ms);
@@ -202,6 +215,20 @@ impl ClassicGroup {
             return Err((new_id, ErrorCode::MemberIdRequired));
         }
         Ok(self.add(ctx, new_id, join))
+    }
+
+    /// Gives an instance id to a new member.
+    fn join_static(
+        &mut self,
+        ctx: &mut GroupContext<'_, '_>,
+        instance_id: StrBytes,
+        new_id: StrBytes,
+        join: Join<'_>,
+    ) -> Option<Record> {
+        match self.static_members.get(&instance_id).cloned() {
+            Some(old_id) => self.replace(ctx, instance_id, old_id, new_id, join),
+            None => self.add(ctx, new_id, join),
+        }
     }
 
     fn add(&mut self, ctx: &mut GroupContext<'_, '_>, id: StrBytes, join: Join<'_>) -> Option<Record> {

@@ -89,6 +89,7 @@ impl ClassicGroup {
         ctx: &mut GroupContext<'_, '_>,
         body: &HeartbeatRequest,
     ) -> Result<(), ErrorCode> {
+        self.successions.heard(ctx, body.group_instance_id.as_ref(), &body.member_id);
         self.validate_member(&body.member_id, body.group_instance_id.as_deref())?;
         if body.generation_id != self.generation {
             return Err(ErrorCode::IllegalGeneration);

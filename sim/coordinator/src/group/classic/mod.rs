@@ -13,6 +13,7 @@ mod load;
 mod member;
 mod migrate;
 mod rebalance;
+mod succession;
 mod sync;
 
 use trial_wire::messages::JoinGroupRequest;

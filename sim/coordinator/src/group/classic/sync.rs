@@ -50,6 +50,7 @@ impl ClassicGroup {
         caller: Caller<'_>,
         body: SyncGroupRequest,
     ) -> Result<(), ErrorCode> {
+        self.successions.heard(ctx, body.group_instance_id.as_ref(), &body.member_id);
         self.validate_member(&body.member_id, body.group_instance_id.as_deref())?;
         if body.generation_id != self.generation {
             return Err(ErrorCode::IllegalGeneration);

@@ -1,5 +1,6 @@
 //! Handles ConsumerGroupHeartbeat, which members use to join, receive and acknowledge assignments, and leave.
 
+use trial_node::KafkaFault;
 use trial_wire::messages::consumer_group_heartbeat_response::{Assignment, TopicPartitions};
 use trial_wire::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
 use trial_wire::{ErrorCode, StrBytes};
@@ -179,7 +180,7 @@ impl ConsumerGroup {
         let owned: Option<Partitions> = body.topic_partitions.as_ref().map(|topics| {
             topics.iter().flat_map(|topic| each_of(topic.topic_id, &topic.partitions)).collect()
         });
-        let sender = self.sender(&id, body, owned.as_ref())?;
+        let sender = self.sender(ctx, &id, body, owned.as_ref())?;
         let Caller { client_id, client_host, describes, .. } = request.caller;
         let metadata = sender.metadata.update(body, client_id, client_host);
         let MemberUpdate { records, assignment: now, topics_confirmed } = self
@@ -236,6 +237,7 @@ impl ConsumerGroup {
 
     fn sender(
         &self,
+        ctx: &mut GroupContext<'_, '_>,
         id: &StrBytes,
         body: &ConsumerGroupHeartbeatRequest,
         owned: Option<&Partitions>,
@@ -261,8 +263,20 @@ impl ConsumerGroup {
                     return Ok(Sender::successor(old, member));
                 }
                 // The owner of the instance id is retrying after a lost response.
-                if old == id && validate_epoch(&member.assignment, JOIN_EPOCH, owned).is_ok() {
-                    return Ok(Sender::known(member));
+                if old == id {
+                    let behavior = ctx.config.behavior;
+                    if behavior.has(KafkaFault::StaticSelfFence) {
+                        let (instance, group) = (instance_id.as_str(), self.group_id.as_str());
+                        let what = format!(
+                            "{instance} repeated its request to join group {group} and got the fatal \
+                             UNRELEASED_INSTANCE_ID, although it holds that id itself"
+                        );
+                        ctx.out.trace(KafkaFault::StaticSelfFence.met(None, what));
+                    } else if !behavior.is_legacy()
+                        || validate_epoch(&member.assignment, JOIN_EPOCH, owned).is_ok()
+                    {
+                        return Ok(Sender::known(member));
+                    }
                 }
                 let message =
                     format!("Instance id {} is owned by member {}.", instance_id.as_str(), old.as_str());

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use proptest::prelude::*;
-use trial_node::Span;
+use trial_node::{Behavior, KafkaFault, Span};
 use trial_wire::messages::JoinGroupResponse;
 use trial_wire::messages::join_group_request::JoinGroupRequestProtocol;
 use trial_wire::messages::join_group_response::JoinGroupResponseMember;
@@ -290,7 +290,8 @@ proptest! {
         steps in prop::collection::vec(step(), 1..150),
     ) {
         let classic = if cooperative { Protocol::Cooperative } else { Protocol::Eager };
-        let config = GroupConfig { consumer_session_timeout: Span::from_secs(10), ..GroupConfig::default() };
+        let behavior = Behavior::default().mending([KafkaFault::MigrationPause]);
+let config = GroupConfig { behavior, consumer_session_timeout: Span::from_secs(10), ..GroupConfig::default() };
         let mut driver = Driver::with_config(config);
         let protocol = |consumer: bool| if consumer { Protocol::Consumer } else { classic };
         let mut processes: Vec<Process> =

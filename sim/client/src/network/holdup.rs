@@ -1,0 +1,27 @@
+//! Explains why a client makes no progress.
+
+use std::fmt;
+
+use trial_node::Time;
+use trial_wire::ApiKey;
+
+/// The likely causes of a client's stall. Displays as clauses to append to a sentence about the client.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Holdup {
+    /// The oldest unanswered request, other than a Fetch, and the time it was sent.
+    pub request: Option<(ApiKey, Time)>,
+    /// The last error and its time.
+    pub error: Option<(&'static str, Time)>,
+}
+
+impl fmt::Display for Holdup {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some((api, since)) = self.request {
+            write!(f, "; it has been waiting for a response to {api:?} since {since}")?;
+        }
+        if let Some((error, at)) = self.error {
+            write!(f, "; its last error was {error}, at {at}")?;
+        }
+        Ok(())
+    }
+}
