@@ -82,13 +82,17 @@ impl RemovableRecords {
         if self.earlier.contains(&topic_id) {
             return false;
         }
-        if let Some(before) = self.topic_id {
-            let mut earlier = std::mem::take(&mut self.earlier);
-            earlier.insert(before);
-            *self = RemovableRecords { earlier, ..RemovableRecords::default() };
+        if self.topic_id.is_some() {
+            *self = self.successor(topic_id);
         }
         self.topic_id = Some(topic_id);
         true
+    }
+
+    /// Returns the fresh state of a later topic with the same name.
+    pub(crate) fn successor(&self, topic_id: Uuid) -> RemovableRecords {
+        let earlier = self.earlier.iter().copied().chain(self.topic_id).collect();
+        RemovableRecords { topic_id: Some(topic_id), earlier, ..RemovableRecords::default() }
     }
 
     /// Records a request to delete records before `offset`, or up to the high watermark if `None`.

@@ -49,7 +49,7 @@ use trial_node::{
     TopicPartition, TraceEvent,
 };
 use trial_storage::UnifiedLog;
-use trial_wire::{ResponseKind, TopicName};
+use trial_wire::{ResponseKind, TopicName, Uuid};
 
 pub use allowed::Allowed;
 pub use cause::{Cause, CauseKind};
@@ -58,7 +58,7 @@ pub use load::{Load, Pipeline, PipelineCounts, Promise, Reader};
 pub use lost::LostRecords;
 pub use violation::Violation;
 
-use client::{EventKinds, History, ObservedEvent, for_each_record};
+use client::{Event, EventKinds, History, ObservedEvent, for_each_record};
 use coordinator_replay::CoordinatorReplay;
 use model::{ClusterModel, QuorumModel, ReplicaChanges};
 use transaction::TransactionChecks;
@@ -277,14 +277,23 @@ impl Checkers {
 
     /// Checks a client event and adds it to the history.
     pub fn client_event(&mut self, at: Time, event: &ClientEvent) {
-        if self.above_high_watermark {
+        let slot = self.history.slot_of(event);
+        let current = !self.history.is_earlier_poll(slot, event);
+        if self.above_high_watermark && current {
             self.findings.of(client::above_high_watermark::INFO.name);
             client::above_high_watermark::check(at, event, &mut self.model, &mut self.findings);
         }
-        let slot = self.history.slot_of(event);
-        self.history.follow_readers(at, event, slot);
+        if current {
+            self.history.follow_readers(at, event, slot);
+        }
         let kind = EventKinds::of(event);
         for_each_record(event, |event| {
+            if let Event::Acked { id, .. } | Event::Polled { id: Some(id), .. } = event
+                && let Some(earlier) = self.history.earlier_slot(slot, id)
+            {
+                // The offset may belong to either topic, so it cannot be checked.
+                return self.history.apply(&event, earlier);
+            }
             let sent = event.id().and_then(|id| self.history.sent(id));
             let seen = ObservedEvent { at, event, slot, sent };
             for place in &self.client_of[self.history.kinds(kind, &seen).number()] {
@@ -343,6 +352,17 @@ impl Checkers {
     /// at the time the leader handles it.
     pub fn deletion_requested(&mut self, tp: &TopicPartition, offset: Option<Offset>) {
         self.history.deletion_requested(tp, offset);
+    }
+
+    /// Records that a client sent a request to delete a topic, given by name or by id. This excuses the loss of
+    /// the topic that exists now, but not of a later one.
+    pub fn topic_deletion_requested(&mut self, name: Option<&TopicName>, id: Uuid) {
+        self.history.topic_deletion_requested(name, id);
+    }
+
+    /// Returns true if the topic was deleted and not created again.
+    pub fn is_deleted(&self, topic: &TopicName) -> bool {
+        self.history.is_deleted(topic)
     }
 
     /// Declares that brokers start with existing data. A broker may then have a log for a replica it has not

@@ -548,6 +548,8 @@ impl ClusterModel {
         if view.offset <= known.offset || std::mem::replace(known, view).digest == view.digest {
             return None;
         }
+        // A name may stand for another topic now.
+        self.last_named = u32::MAX;
         let (before, mut admissions) = (std::mem::take(decided), Vec::new());
         broker.partitions(&mut |p| {
             let leader_epoch = p.leader_epoch;

@@ -1,6 +1,6 @@
 //! Updates the model after a broker's step and runs the properties that the step concerns.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use trial_coordinator::is_internal;
 use trial_node::view::BrokerView;
@@ -64,9 +64,10 @@ impl Checkers {
         }
         self.findings.forgotten.expire_after(settings::producer_expiration(broker));
         self.history.readers.offsets_retention = settings::offsets_retention(broker);
-        let mut topics = BTreeSet::new();
-        broker.partitions(&mut |p| topics.extend((p.id.partition == 0).then(|| p.topic.clone())));
-        topics.into_iter().for_each(|topic| self.learn_policy(broker, topic));
+        let mut topics = BTreeMap::new();
+        broker.partitions(&mut |p| topics.entry(p.topic.clone()).or_insert((p.id.topic_id, 0)).1 += 1);
+        self.history.learn_topics(&topics);
+        topics.into_keys().for_each(|topic| self.learn_policy(broker, topic));
     }
 
     fn learn_policy(&mut self, broker: &dyn BrokerView, topic: TopicName) {

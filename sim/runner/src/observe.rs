@@ -9,7 +9,7 @@ use trial_node::{
     ClientEvent, DiskError, Effect, Message, NodeId, Offset, ProducerEpoch, ProducerId, Time, TopicPartition,
     TraceEvent,
 };
-use trial_wire::{ApiKey, RequestKind, TopicName};
+use trial_wire::{ApiKey, RequestKind, TopicName, Uuid};
 use trial_world::{HostId, Lifecycle, Observer, Step, StepInput};
 
 use crate::member::Member;
@@ -215,6 +215,14 @@ pub(crate) fn tell_checkers(request: &RequestKind, checkers: &mut Checkers) {
                         );
                     }
                 }
+            }
+        }
+        RequestKind::DeleteTopics(request) => {
+            for name in &request.topic_names {
+                checkers.topic_deletion_requested(Some(name), Uuid::nil());
+            }
+            for topic in &request.topics {
+                checkers.topic_deletion_requested(topic.name.as_ref(), topic.topic_id);
             }
         }
         RequestKind::DeleteRecords(request) => {

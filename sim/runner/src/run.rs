@@ -341,7 +341,8 @@ impl<E: Engine<Member>> Run<E> {
     pub(crate) fn topics_at_the_end(&self) -> Vec<TopicName> {
         let newest = self.newest().filter(|_| self.outside.is_some());
         let Some(newest) = newest else {
-            return self.scenario.topics.iter().map(|t| plan::topic_name(&t.get_ref().name)).collect();
+            let declared = self.scenario.topics.iter().map(|t| plan::topic_name(&t.get_ref().name));
+            return declared.filter(|topic| !self.watch.checkers.is_deleted(topic)).collect();
         };
         let mut topics = BTreeSet::new();
         newest.partitions(&mut |p| {
@@ -522,7 +523,11 @@ impl<E: Engine<Member>> Run<E> {
                     state.outstanding += view.producers.iter().map(|p| p.outstanding).sum::<u64>();
                     unfinished.extend(unfinished_at(&view));
                     for consumer in &view.consumers {
-                        for p in &consumer.partitions {
+                        for p in consumer
+                            .partitions
+                            .iter()
+                            .filter(|p| !self.watch.checkers.is_deleted(&p.tp.topic))
+                        {
                             // The consumer's own end offset is stale if it has stopped fetching.
                             let end =
                                 ends.get(&p.tp).map(|(high_watermark, _)| *high_watermark).max(p.end_offset);

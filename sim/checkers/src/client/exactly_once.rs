@@ -112,6 +112,10 @@ impl ClientProperty for ExactlyOnce {
 
     fn finish(&mut self, at: Time, history: &History, out: &mut Findings) {
         for pipeline in &history.load().pipelines {
+            // Outputs name their inputs by offset, which is ambiguous once a name is reused.
+            if history.was_deleted(&pipeline.from) {
+                continue;
+            }
             let topics = [pipeline.from.as_str(), pipeline.to.as_str()];
             if let Some(topic) = topics.into_iter().find(|topic| !history.is_topic_audited(topic)) {
                 let what = format!(

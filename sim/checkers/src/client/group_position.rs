@@ -68,7 +68,10 @@ impl ClientProperty for GroupPosition {
                 }
                 self.begins.retain(|(consumer, _), _| !consumers.contains(consumer));
             }
-            Event::Single(ClientEvent::PositionReset { consumer, tp, from, to }) => {
+            // Deleting a topic drops its offsets, and commits for the old topic may still follow.
+            Event::Single(ClientEvent::PositionReset { consumer, tp, from, to })
+                if !history.was_deleted(&tp.topic) =>
+            {
                 let mut begins = self.begins.remove(&(*consumer, tp.clone()));
                 let by_policy = *to <= history.partition(slot).1.removable.below
                     || history.readers.resets_to_latest(*consumer);

@@ -1,5 +1,7 @@
 //! Builds the client history that the checkers query: which records were sent, acknowledged and read.
 
+mod topics;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use trial_node::{ClientEvent, Content, GroupEvent, Offset, PolledRecord, RecordId, Time, TopicPartition};
@@ -90,6 +92,10 @@ pub(crate) struct PartitionHistory {
     pub(crate) removable: RemovableRecords,
     /// Records found by the audit, in offset order, including duplicates.
     pub(crate) audited: Chunked<(Offset, Option<RecordId>)>,
+    /// Set if the topic was created after another of its name was deleted.
+    predecessor: Option<topics::Predecessor>,
+    /// The name now stands for a later topic.
+    succeeded: bool,
 }
 
 impl PartitionHistory {
@@ -232,6 +238,7 @@ pub(crate) struct History {
     partitions: Vec<PartitionHistory>,
     /// Cache of recently used slots.
     recent: SlotCache,
+    lineages: BTreeMap<TopicName, topics::Lineage>,
     positions: Positions,
     pub(crate) readers: Readers,
     consumed: BTreeSet<TopicName>,
@@ -373,7 +380,7 @@ impl History {
             folder.strip_prefix(tp.topic.as_str()).and_then(|rest| rest.strip_prefix('-'))
                 == Some(tp.partition.to_string().as_str())
         };
-        let slot = self.names.iter().position(is_it)?;
+        let slot = self.names.iter().rposition(is_it)?;
         Some((&self.names[slot], &self.partitions[slot].removable))
     }
 
@@ -608,7 +615,7 @@ impl History {
 
     fn slot_or_new(&mut self, tp: &TopicPartition) -> u32 {
         let recent = *self.recent.of(tp.partition);
-        if self.names.get(recent as usize) == Some(tp) {
+        if self.names.get(recent as usize) == Some(tp) && !self.partitions[recent as usize].succeeded {
             return recent;
         }
         let slot = self.slots.get(tp).copied().unwrap_or_else(|| self.new_slot(tp));

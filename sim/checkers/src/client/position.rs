@@ -36,6 +36,15 @@ impl Positions {
         }
     }
 
+    /// Expects the consumers of slot `old` to read slot `new` from its beginning.
+    pub(crate) fn start_over(&mut self, old: u32, new: u32) {
+        for consumer in 0..self.0.len() as u32 {
+            if self.get(consumer, old).is_some() {
+                self.set(consumer, new, Offset::ZERO);
+            }
+        }
+    }
+
     pub(crate) fn set(&mut self, consumer: u32, slot: u32, offset: Offset) {
         let (consumer, slot) = (consumer as usize, slot as usize);
         if let Some(position) = self.0.get_mut(consumer).and_then(|slots| slots.get_mut(slot)) {

@@ -1,7 +1,7 @@
 //! Tests that each client property accepts a valid history and rejects a broken one.
 
 use trial_node::{ClientEvent, Content, Offset, PolledRecord, RecordId, Time, TopicPartition};
-use trial_wire::TopicName;
+use trial_wire::{TopicName, Uuid};
 
 use crate::testing::{evidence, only};
 use crate::{Checkers, LostRecords, PROPERTIES};
@@ -412,5 +412,27 @@ fn order_is_checked_within_each_process() {
         "producer-order",
         &read([3, 0, 1, 2]),
         "consumer 0 read record 2 of producer 0 at orders-0 offset 3, after its record 3",
+    );
+}
+
+#[test]
+fn request_to_delete_a_topic_excuses_only_the_topic_that_existed() {
+    let mut checkers = Checkers::new(None).unwrap();
+    let with_id = |id| [(tp().topic, (Uuid::from_u128(id), 1))].into();
+    checkers.history.learn_topics(&with_id(1));
+    for event in [reset(-1, 0), invoked(0), acked(0, 0), polled(0, 0), invoked(1)] {
+        checkers.client_event(Time(0), &event);
+    }
+    checkers.topic_deletion_requested(Some(&tp().topic), Uuid::nil());
+    checkers.history.learn_topics(&with_id(2));
+    // News of the old topic arrives late. Then offset 0 is used again.
+    for event in [acked(1, 1), polled(1, 1), invoked(2), acked(2, 0), reset(2, 0), polled(0, 2)] {
+        checkers.client_event(Time(1), &event);
+    }
+    checkers.history.learn_topics(&[].into());
+    checkers.finish(Time(2), &[]);
+    assert_eq!(
+        evidence(&checkers),
+        ["record 2 of producer 0 was acknowledged at orders-0 offset 0 but is missing from the log"]
     );
 }
