@@ -172,6 +172,13 @@ mod tests {
     }
 
     #[test]
+    fn a_tagged_struct_can_be_null() {
+        let member = b"\0\0\0\0\x01\x01\x01\0\0\0\0\x09\0\x01\0\x01\0";
+        let [_, payload] = decoded(Decoder::Offsets, b"\0\x05\0\0\0\0", Some(member));
+        assert!(payload.ends_with(r#""classicMemberMetadata":null}}"#), "{payload}");
+    }
+
+    #[test]
     fn records_of_a_newer_kafka_are_skipped() {
         let why = |key, value| decoded(Decoder::Offsets, key, Some(value))[0].clone();
         assert_eq!(why(b"\0\x63", b""), "Unknown record type 99 at offset 7, skipping.");

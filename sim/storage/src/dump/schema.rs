@@ -116,7 +116,8 @@ impl Encoding {
             Kind::Int64 => Json::Literal(reader.i64()?.to_string()),
             Kind::Float64 => Json::Literal(java_double(f64::from_bits(reader.i64()? as u64))),
             Kind::Uuid => Json::Text(uuid_text::encode(reader.uuid()?)),
-            Kind::NullableStruct(_) if reader.i8()? < 0 => Json::Null,
+            // Null is -1, or 0 in a tagged field.
+            Kind::NullableStruct(_) if reader.i8()? <= 0 => Json::Null,
             Kind::Struct(fields) | Kind::NullableStruct(fields) => self.object(reader, fields)?,
             Kind::String | Kind::Bytes | Kind::Array(_) => match (self.length(reader, kind)?, kind) {
                 (None, _) => Json::Null,

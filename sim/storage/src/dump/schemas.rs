@@ -441,7 +441,7 @@ pub(super) static GROUP_VALUES: &[Schema] = &[
                     ),
                 ]),
             )
-            .tagged(0, "null"),
+            .tagged(0, ""),
         ],
     ),
     schema(6, "CONSUMER_GROUP_TARGET_ASSIGNMENT_METADATA_VALUE", 0, 0, &[field("assignmentEpoch", Int32)]),
