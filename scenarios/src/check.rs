@@ -201,6 +201,14 @@ impl Scenario {
                     return complain(&key, format!("topic {:?}: config: {what}", topic.name));
                 }
             }
+            let [min, max] = ["min.compaction.lag.ms", "max.compaction.lag.ms"].map(|name| {
+                let default = self.cluster.config.get(&format!("log.cleaner.{name}"));
+                topic.config.get(name).or(default)?.text().trim().parse::<i64>().ok()
+            });
+            if max.is_some() && min > max {
+                let what = "min.compaction.lag.ms must not exceed max.compaction.lag.ms";
+                return complain("compaction.lag.ms", format!("topic {:?}: {what}", topic.name));
+            }
         }
         Ok(())
     }
@@ -590,6 +598,17 @@ reached = ["leader-elected"]
         let scenario = Scenario::from_toml("s.toml", GOOD).expect("valid input");
         assert_eq!((scenario.warmup, scenario.settle()), (Span::from_secs(5), Span::from_secs(485)));
         assert_eq!(scenario.plan().entries.len(), 1);
+    }
+
+    #[test]
+    fn compaction_lag_configs_must_be_in_order() {
+        refused(
+            "partitions = 6",
+            "partitions = 6\nconfig = { \"min.compaction.lag.ms\" = 5, \"max.compaction.lag.ms\" = 4 }",
+            expect![[
+                r#"s.toml:11: topic "orders": min.compaction.lag.ms must not exceed max.compaction.lag.ms"#
+            ]],
+        );
     }
 
     #[test]
