@@ -178,7 +178,7 @@ fn unimplemented_configs_are_stored_and_described() {
 #[test]
 fn a_broker_lists_all_of_kafkas_configs_and_hides_secrets() {
     let mut cluster = Cluster::running(1, &[]);
-    assert_eq!(configs(&mut cluster, 0, BROKER, "0").map(|all| all.len()), Ok(317));
+    assert_eq!(configs(&mut cluster, 0, BROKER, "0").map(|all| all.len()), Ok(316));
     let secrets = ["plugin.secret", "listener.name.external.ssl.key.password"];
     for name in secrets {
         assert_eq!(alter(&mut cluster, BROKER, "0", name, "hidden"), 0);
@@ -291,7 +291,7 @@ fn each_listener_advertises_its_own_apis() {
             [
                 ("eligible.leader.replicas.version", 1),
                 ("group.version", 1),
-                ("metadata.version", 25),
+                ("metadata.version", 27),
                 ("transaction.version", 2)
             ]
         );

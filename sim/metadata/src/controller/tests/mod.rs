@@ -30,7 +30,7 @@ fn code(error: ErrorCode) -> i16 {
 #[test]
 fn a_new_log_begins_with_the_feature_levels() {
     let cluster = TestCluster::empty(&[]);
-    let levels = [("group.version", 1), ("metadata.version", 25), ("transaction.version", 2)];
+    let levels = [("group.version", 1), ("metadata.version", 27), ("transaction.version", 2)];
     let records =
         levels.map(|(name, level)| MetadataRecord::FeatureLevel { name: StrBytes::from(name), level });
     assert_eq!(cluster.log, records);
