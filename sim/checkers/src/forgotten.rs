@@ -31,6 +31,11 @@ impl ForgottenBatches {
         self.expiration = self.expiration.into_iter().chain(expiration).min();
     }
 
+    /// Returns true if `producer.id.expiration.ms` has been shorter than `ms`.
+    pub(crate) fn expired_sooner_than(&self, ms: i64) -> bool {
+        self.expiration.is_some_and(|shortest| shortest.as_millis() < ms.unsigned_abs())
+    }
+
     /// Notes that `setting` removed the records from `from` up to the replica's new log start.
     pub(crate) fn deleted(&mut self, change: &Change<'_>, from: Offset, setting: &str) {
         let start = change.now.head.log_start_offset;

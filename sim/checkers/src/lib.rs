@@ -398,7 +398,9 @@ impl Checkers {
     pub fn at_rest(&mut self, now: Now, node: NodeId, log: &UnifiedLog, copy: &mut dyn Disk) {
         if self.rebuilt_state {
             self.findings.of(rebuilt_state::INFO.name);
-            rebuilt_state::check(now, self.skewed, node, log, copy, &mut self.findings);
+            let expiration_ms = log.config().producer_id_expiration_ms;
+            let early_expiry = self.skewed || self.findings.forgotten.expired_sooner_than(expiration_ms);
+            rebuilt_state::check(now, early_expiry, node, log, copy, &mut self.findings);
         }
         if self.deletion
             && let Some((name, removable)) = self.history.removable(log.folder())

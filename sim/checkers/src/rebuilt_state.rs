@@ -123,17 +123,17 @@ impl State {
     }
 }
 
-/// Reopens `live` from `disk`, a copy of its broker's disk, and compares the two. `skewed` means that the
-/// broker's clock may have been later than `now`.
+/// Reopens `live` from `disk`, a copy of its broker's disk, and compares the two. `early_expiry` means that a
+/// wrong clock or an earlier setting may have expired any producer.
 pub(crate) fn check(
     now: Now,
-    skewed: bool,
+    early_expiry: bool,
     node: NodeId,
     live: &UnifiedLog,
     disk: &mut dyn Disk,
     out: &mut Findings,
 ) {
-    let evidence = compare(now, skewed, live, disk).unwrap_or_else(|error| vec![error.to_string()]);
+    let evidence = compare(now, early_expiry, live, disk).unwrap_or_else(|error| vec![error.to_string()]);
     if !evidence.is_empty() {
         let folder = live.folder();
         let mut lines =
@@ -143,7 +143,12 @@ pub(crate) fn check(
     }
 }
 
-fn compare(now: Now, skewed: bool, live: &UnifiedLog, disk: &mut dyn Disk) -> Result<Vec<String>, OpenError> {
+fn compare(
+    now: Now,
+    early_expiry: bool,
+    live: &UnifiedLog,
+    disk: &mut dyn Disk,
+) -> Result<Vec<String>, OpenError> {
     let options = LogOpen {
         clean_shutdown: false,
         recovery_point: live.recovery_point(),
@@ -163,7 +168,7 @@ fn compare(now: Now, skewed: bool, live: &UnifiedLog, disk: &mut dyn Disk) -> Re
     let old = batches.iter().filter(|batch| batch.max_timestamp <= expired_ms);
     let old: BTreeSet<ProducerId> = old.map(|batch| batch.producer_id).collect();
     let may_have_expired = |producer: &ProducerDescription| {
-        skewed || producer.last_timestamp <= expired_ms || old.contains(&producer.producer_id)
+        early_expiry || producer.last_timestamp <= expired_ms || old.contains(&producer.producer_id)
     };
     let (mut live, mut again) = (State::of(live, &batches), State::of(&again, &batches));
     live.forget_like(&again, may_have_expired);
@@ -215,12 +220,12 @@ mod tests {
         differences_if(false, log, disk)
     }
 
-    fn differences_if(skewed: bool, log: &UnifiedLog, disk: &SimDisk) -> Vec<String> {
+    fn differences_if(early_expiry: bool, log: &UnifiedLog, disk: &SimDisk) -> Vec<String> {
         let mut copy = disk.clone();
         copy.crash_process();
         let mut findings = Findings::default();
         findings.of(INFO.name);
-        check(NOW, skewed, NodeId(1), log, &mut copy, &mut findings);
+        check(NOW, early_expiry, NodeId(1), log, &mut copy, &mut findings);
         findings.violations().iter().flat_map(|violation| violation.evidence.clone()).collect()
     }
 

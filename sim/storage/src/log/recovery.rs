@@ -254,8 +254,10 @@ impl UnifiedLog {
         // A snapshot omits ended transactions, even if their markers are not committed yet.
         let (high_watermark, loaded) = (self.high_watermark, self.producers.map_end_offset());
         if high_watermark < loaded
-            && !self.producers.producers().is_empty()
-            && self.has_markers(disk, high_watermark, loaded)?
+            && match self.producers.producers().is_empty() {
+                true => self.has_markers_of_expired(disk, high_watermark, loaded),
+                false => self.has_markers(disk, high_watermark, loaded)?,
+            }
         {
             let replay_from = replay_from.min(high_watermark);
             unusable.extend(self.producers.truncate_and_reload(
@@ -303,6 +305,12 @@ impl UnifiedLog {
             Ok(())
         })?;
         Ok(found)
+    }
+
+    /// Looks for markers in a log that knows no producers, because they may all have expired. Usually there
+    /// were none, so an unreadable range is left for whoever needs its records to report.
+    pub(super) fn has_markers_of_expired(&self, disk: &mut dyn Disk, from: Offset, to: Offset) -> bool {
+        !self.config.behavior.is_legacy() && self.has_markers(disk, from, to) == Ok(true)
     }
 
     /// Saves the aborted transaction indexes that were rebuilt from the log.

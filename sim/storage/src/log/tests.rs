@@ -610,12 +610,13 @@ fn a_clean_shutdown_needs_no_repair() {
     f.log.assign_topic_id(&mut f.disk, Uuid::from_u128(7)).unwrap();
     f.fill(20, 3);
     f.append(&from_producer(1, 0, 0, 2), 4).unwrap();
-    let (batches, producers) = (f.batches(0), f.log.producers.producers().clone());
+    let state = |log: &UnifiedLog| crate::producer_snapshot::encode(log.producers.producers().iter());
+    let (batches, producers) = (f.batches(0), state(&f.log));
     f.close();
     assert_eq!(f.disk.dirty_bytes(), f.disk.dirty_bytes().min(300), "only old snapshots are not durable");
     assert_eq!(f.reopen(None), []);
     assert_eq!(f.batches(0), batches);
-    assert_eq!(f.log.producers.producers(), &producers);
+    assert_eq!(state(&f.log), producers);
     assert_eq!((f.log.topic_id(), f.log.recovery_point()), (Some(Uuid::from_u128(7)), Offset(62)));
     assert_eq!(f.file("partition.metadata"), "version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAABw");
 }

@@ -47,6 +47,9 @@ impl UnifiedLog {
     }
 
     fn truncate_records(&mut self, disk: &mut dyn Disk, offset: Offset) -> Result<(), ReadError> {
+        // Removing a marker reopens its transaction.
+        let replay = !self.producers.producers().is_empty()
+            || self.has_markers_of_expired(disk, offset, self.log_end_offset);
         self.producers.retain_snapshots(disk, &self.folder, |snapshot| snapshot <= offset)?;
         let keep = self.segment_of(offset) + 1;
         for segment in self.segments.drain(keep..).rev() {
@@ -65,11 +68,11 @@ impl UnifiedLog {
         self.cleaned_to = self.cleaned_to.min(self.log_end_offset);
         self.update_high_watermark(self.high_watermark);
         self.truncations += 1;
-        if self.producers.producers().is_empty() {
-            // There is no producer state to roll back, so skip the replay.
-            self.producers.set_map_end_offset(self.log_end_offset);
-        } else {
+        if replay {
             self.reload_producers(disk)?;
+        } else {
+            // There is no producer state to roll back.
+            self.producers.set_map_end_offset(self.log_end_offset);
         }
         Ok(())
     }

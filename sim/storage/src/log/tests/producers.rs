@@ -87,3 +87,25 @@ fn a_late_marker_ends_the_next_transaction_unless_mended() {
         assert_eq!(f.log.take_fault_met().is_some(), strikes);
     }
 }
+
+#[test]
+fn an_uncommitted_marker_counts_after_its_producer_has_expired() {
+    let expired = || {
+        let mut f = Fixture::new(config());
+        f.verify(1, 0, 0);
+        f.append(&transactional(1, 0, 0), 0).unwrap();
+        f.mark(&marker(1, 0, false, 0), 0).unwrap();
+        f.log.update_high_watermark(Offset(1));
+        f.expire(0);
+        f
+    };
+    let mut f = expired();
+    f.log.truncate_to(&mut f.disk, Offset(1)).unwrap();
+    f.mark(&marker(1, 0, false, 0), 0).unwrap();
+    assert_eq!(f.aborted(0, 2), [(1, 0, 1)], "truncation reopened the transaction");
+
+    let mut f = expired();
+    f.close();
+    f.reopen(None);
+    assert_eq!(f.log.last_stable_offset(), Offset(0));
+}
