@@ -523,6 +523,16 @@ impl<E: Engine<Member>> Run<E> {
                     state.outstanding += view.producers.iter().map(|p| p.outstanding).sum::<u64>();
                     unfinished.extend(unfinished_at(&view));
                     for consumer in &view.consumers {
+                        // A member that gave up its partitions to rejoin is behind in none of them.
+                        if consumer.epoch.is_some()
+                            && matches!(consumer.holdup.request, Some((trial_wire::ApiKey::JoinGroup, _)))
+                            && !self.watch.checkers.all_acked_are_read()
+                        {
+                            unfinished.push(format!(
+                                "consumer {} is still rejoining its group{}",
+                                consumer.number, consumer.holdup
+                            ));
+                        }
                         for p in consumer
                             .partitions
                             .iter()
@@ -534,8 +544,12 @@ impl<E: Engine<Member>> Run<E> {
                             if p.position.is_none() || p.position < end {
                                 let text =
                                     |o: Option<Offset>| o.map_or("nothing".to_owned(), |o| o.to_string());
-                                let what =
-                                    format!("read up to {}, the end is {}", text(p.position), text(end));
+                                let what = format!(
+                                    "read up to {}, the end is {}{}",
+                                    text(p.position),
+                                    text(end),
+                                    consumer.holdup
+                                );
                                 state.behind.push((consumer.number, p.tp.clone(), what));
                             }
                         }

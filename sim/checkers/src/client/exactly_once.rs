@@ -98,6 +98,9 @@ pub(crate) fn count(pipeline: &Pipeline, history: &History) -> PipelineCounts {
         counts.inputs += u64::from(input.exists);
         counts.committed += u64::from(input.exists && below);
         counts.outputs += input.outputs;
+        if history.was_deleted(&pipeline.from) {
+            continue;
+        }
         counts.lost += u64::from(input.exists && below && input.outputs == 0 && !input.perhaps_removed);
         counts.duplicated += u64::from(input.outputs > 1);
         counts.early += u64::from(!below && input.outputs > 0);

@@ -39,7 +39,7 @@ impl ClientProperty for OneOwner {
     fn event(
         &mut self,
         &ObservedEvent { at, event, .. }: &ObservedEvent<'_>,
-        _: &History,
+        history: &History,
         out: &mut Findings,
     ) {
         match event {
@@ -61,7 +61,8 @@ impl ClientProperty for OneOwner {
                     (key.0 == *group && owners.contains_key(consumer)).then(|| key.1.clone())
                 };
                 let kept: Vec<TopicPartition> = self.owners.iter().filter_map(of_consumer).collect();
-                for tp in kept.iter().chain(partitions) {
+                // A deleted topic and its successor have separate owners.
+                for tp in kept.iter().chain(partitions).filter(|tp| !history.was_deleted(&tp.topic)) {
                     self.owns(at, (group, tp), (*consumer, *epoch), out);
                 }
             }
@@ -73,7 +74,7 @@ impl ClientProperty for OneOwner {
                 offsets,
                 ..
             })) => {
-                for (tp, _) in offsets {
+                for (tp, _) in offsets.iter().filter(|(tp, _)| !history.was_deleted(&tp.topic)) {
                     let owners = self.owners.get(&(group.clone(), tp.clone()));
                     if owners
                         .is_some_and(|owners| owners.get(consumer).is_some_and(|known| known.epoch < *epoch))

@@ -47,7 +47,7 @@ impl ClientProperty for StaleCommit {
     fn event(
         &mut self,
         &ObservedEvent { at, event, .. }: &ObservedEvent<'_>,
-        _: &History,
+        history: &History,
         out: &mut Findings,
     ) {
         if let Event::Single(ClientEvent::ClientStarted { consumers: true, first, count }) = event {
@@ -63,16 +63,18 @@ impl ClientProperty for StaleCommit {
                 }
             }
             GroupEvent::CommitInvoked { consumer, group, epoch, commit, offsets, .. } => {
-                let stale = offsets.iter().find_map(|(tp, _)| {
-                    let owner = self.owners.get(&(group.clone(), tp.clone()))?;
-                    (owner.consumer != *consumer).then(|| Stale {
-                        tp: tp.clone(),
-                        epoch: *epoch,
-                        owner: owner.consumer,
-                        since: owner.since,
-                        owner_epoch: owner.epoch,
-                    })
-                });
+                // A deleted topic and its successor have separate owners.
+                let stale =
+                    offsets.iter().filter(|(tp, _)| !history.was_deleted(&tp.topic)).find_map(|(tp, _)| {
+                        let owner = self.owners.get(&(group.clone(), tp.clone()))?;
+                        (owner.consumer != *consumer).then(|| Stale {
+                            tp: tp.clone(),
+                            epoch: *epoch,
+                            owner: owner.consumer,
+                            since: owner.since,
+                            owner_epoch: owner.epoch,
+                        })
+                    });
                 if let Some(stale) = stale {
                     self.pending.insert((*consumer, *commit), stale);
                 }
