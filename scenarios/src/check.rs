@@ -911,7 +911,7 @@ users = { alice = "secret" }"#;
             "checkers = [\"lost-write\"]",
             second,
             expect![[
-                r#"s.toml:26: unknown field `grup`, expected one of `topic`, `group`, `clients`, `user`, `config`; did you mean "group"?"#
+                r#"s.toml:26: unknown field `grup`, expected one of `topic`, `group`, `clients`, `processing_time`, `rebalance_listener`, `user`, `config`; did you mean "group"?"#
             ]],
         );
     }

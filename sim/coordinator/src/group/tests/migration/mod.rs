@@ -216,7 +216,7 @@ fn group_downgrades_and_rebalances_when_last_kip_848_member_leaves() {
     );
     assert_eq!(group(&driver), "group billing classic true epoch 2 members 2");
 
-    assert_eq!(beat(&mut driver, ("new", None), 2, None).error_code, UNKNOWN, "it may come back");
+    assert_eq!(beat(&mut driver, ("new", None), 2, None).error_code, ErrorCode::GroupIdNotFound.code());
 
     // Partition 1 has no owner and must be reassigned, even after a failover.
     for fails_over in [false, true] {
