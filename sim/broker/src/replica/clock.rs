@@ -2,7 +2,7 @@
 //!
 //! There are two witnesses: the broker's own clock at startup, and the controller's when the broker caught up.
 //! The monotonic clock carries both forward. A broker that starts with a wrong clock and is the controller
-//! itself has no way to tell.
+//! itself has no way to tell. Nor can any broker tell which of two clocks is the wrong one.
 
 use trial_node::{KafkaFault, Now, Time};
 use trial_storage::TimestampType;
@@ -38,7 +38,11 @@ impl ClockWitnesses {
             return earliest;
         }
         after.met(KafkaFault::ClockAhead, partition, || {
-            format!("records expired early on a broker whose clock is {} s ahead", ahead_ms / 1_000)
+            format!(
+                "records expired on a broker whose clock is {} s ahead of an earlier reading of its own or \
+                 the controller's",
+                ahead_ms / 1_000
+            )
         });
         now.wall_ms
     }
@@ -67,7 +71,8 @@ impl ClockWitnesses {
         }
         after.met(KafkaFault::ClockBehind, partition, || {
             format!(
-                "leader {} rejects current records, because its clock is {} s behind",
+                "leader {} rejects records as too new; its clock is {} s behind an earlier reading of its own \
+                 or the controller's",
                 partition.leader,
                 behind_ms / 1_000
             )
