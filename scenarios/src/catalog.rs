@@ -97,6 +97,10 @@ catalog! {
     "kafka-static-self-fence",
     "kafka-migration-pause",
     "kafka-cancelled-move",
+    "kafka-moved-replica-stays-eligible",
+    "kafka-downgrade-forgets-partitions",
+    "kafka-early-upgrade-kills-consumer",
+    "kafka-reassignment-drops-kept-replica",
 }
 
 /// Loads a built-in scenario, or returns `None` if the name is unknown.

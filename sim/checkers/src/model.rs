@@ -557,7 +557,9 @@ impl ClusterModel {
                 let joined = p.isr.iter().filter(|id| **id != p.leader && !before.isr.contains(id));
                 admissions.extend(joined.map(|&replica| Admission { slot, replica, leader_epoch }));
             }
-            decided.insert(p.id, ControllerState { leader_epoch, isr: p.isr.to_vec(), elr: p.elr.to_vec() });
+            // Kafka can list a former replica as eligible, but elects only current ones.
+            let elr = p.elr.iter().copied().filter(|id| p.replicas.contains(id)).collect();
+            decided.insert(p.id, ControllerState { leader_epoch, isr: p.isr.to_vec(), elr });
         });
         Some(admissions)
     }

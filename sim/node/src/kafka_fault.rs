@@ -184,6 +184,18 @@ kafka_faults! {
 
     /// A cancelled reassignment leaves extra replicas.
     CancelledMove = 35, "cancelled-move", legacy: Present, breaks: &["liveness"];
+
+    /// A partition that was moved gets no leader after its broker crashes.
+    MovedReplicaStaysEligible = 37, "moved-replica-stays-eligible", legacy: Mended, breaks: OUTAGE;
+
+    /// A coordinator change after a protocol downgrade leaves partitions unread.
+    DowngradeForgetsPartitions = 38, "downgrade-forgets-partitions", legacy: Mended, breaks: &["liveness", "unseen-after-heal"];
+
+    /// Starting consumers of both group protocols together kills the upgraded ones.
+    EarlyUpgradeKillsConsumer = 39, "early-upgrade-kills-consumer", legacy: Mended, breaks: &[];
+
+    /// A changed reassignment deletes a replica that it was told to keep.
+    ReassignmentDropsKeptReplica = 40, "reassignment-drops-kept-replica", legacy: Mended, breaks: &["liveness"];
 }
 
 impl KafkaFault {

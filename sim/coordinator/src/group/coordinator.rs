@@ -352,6 +352,9 @@ fn heartbeat(
                     .with_error_message(Some(StrBytes::from_string(message)));
                 return ctx.out.respond(caller.call, response);
             };
+            if !group.has_protocol() && ctx.config.behavior.has(KafkaFault::EarlyUpgradeKillsConsumer) {
+                return fail_early_upgrade(group, ctx, caller, &body.group_id);
+            }
             group.tombstones(&mut before);
             upgraded.records(&mut before);
             let heartbeat = consumer::Heartbeat { caller, body, before };
@@ -361,4 +364,21 @@ fn heartbeat(
             }
         }
     }
+}
+
+/// Answers as Kafka does when its upgrade throws, which is after it has told the waiting members to rejoin.
+fn fail_early_upgrade(
+    group: &mut ClassicGroup,
+    ctx: &mut GroupContext<'_, '_>,
+    caller: classic::Caller<'_>,
+    group_id: &str,
+) {
+    group.refuse_waiting(ctx, ErrorCode::RebalanceInProgress);
+    let what = format!(
+        "{} joined group {group_id} during its first rebalance and got the fatal UNKNOWN_SERVER_ERROR",
+        caller.client_id
+    );
+    ctx.out.trace(KafkaFault::EarlyUpgradeKillsConsumer.met(None, what));
+    let code = ErrorCode::UnknownServerError.code();
+    ctx.out.respond(caller.call, ConsumerGroupHeartbeatResponse::default().with_error_code(code));
 }

@@ -1,6 +1,6 @@
 //! Handles leader elections and ISR changes (`ReplicationControlManager` in Kafka's source).
 
-use trial_node::{NodeId, Time, TopicIdPartition};
+use trial_node::{KafkaFault, NodeId, Time, TopicIdPartition};
 use trial_wire::messages::alter_partition_request::{BrokerState, PartitionData};
 use trial_wire::messages::alter_partition_response as alter_response;
 use trial_wire::messages::elect_leaders_response::{PartitionResult, ReplicaElectionResult};
@@ -70,9 +70,13 @@ impl QuorumController {
         };
         let unclean = value("unclean.leader.election.enable").eq_ignore_ascii_case("true");
         let min_isr = || value("min.insync.replicas").trim().parse().expect("value was validated");
+        let first_partition = self.image.topic_named(topic).and_then(|topic| topic.partitions.get(&0));
         ElectionRules {
             election: if unclean { Election::Unclean } else { Election::Online },
             elr_min_isr: self.tracks_eligible_leaders().then(min_isr),
+            assumed_replicas: first_partition
+                .filter(|_| self.behavior().has(KafkaFault::MovedReplicaStaysEligible))
+                .map(|partition| partition.replicas.len()),
         }
     }
 

@@ -26,6 +26,9 @@ pub(super) struct ElectionRules {
     /// commits while the ISR is smaller, so a replica that leaves it then has every committed record, unless
     /// its disk loses data.
     pub(super) elr_min_isr: Option<usize>,
+    /// The replica count of partition 0 before the change, which Kafka takes for that of every partition.
+    /// `None` if `moved-replica-stays-eligible` is mended.
+    pub(super) assumed_replicas: Option<usize>,
 }
 
 /// The target state of a partition. [`PartitionChangeBuilder::build`] computes the change that reaches it.
@@ -164,18 +167,21 @@ impl<'a> PartitionChangeBuilder<'a> {
     /// The ELR is empty while the ISR meets `min.insync.replicas`, because new records can commit without the
     /// other replicas. Below that size nothing commits, so former ISR and ELR members stay eligible.
     fn eligible(&self) -> Vec<NodeId> {
-        let effective = |min_isr: usize| min_isr.min(self.target_replicas.len());
+        let assumed = self.rules.assumed_replicas;
+        let effective = |min_isr: usize| min_isr.min(self.target_replicas.len().max(assumed.unwrap_or(0)));
         if self.rules.elr_min_isr.is_none_or(|min_isr| self.target_isr.len() >= effective(min_isr)) {
             return Vec::new();
         }
-        let PartitionRegistration { isr, elr, .. } = self.partition;
-        let had = self.partition.replicas.iter().filter(|id| isr.contains(id) || elr.contains(id));
+        let PartitionRegistration { replicas, isr, elr, .. } = self.partition;
+        let had = replicas.iter().filter(|id| isr.contains(id) || elr.contains(id));
+        // A former replica that is added again starts empty, so it must not be elected.
+        let former = elr.iter().filter(|id| !replicas.contains(id) && !self.target_replicas.contains(id));
         let keeps = |id: &&NodeId| {
             !self.target_isr.contains(id)
-                && self.target_replicas.contains(id)
+                && (assumed.is_some() || self.target_replicas.contains(id))
                 && self.unclean_shutdown != Some(**id)
         };
-        had.filter(keeps).copied().collect()
+        had.chain(former).filter(keeps).copied().collect()
     }
 
     fn elect(&self, elr: &[NodeId], can_lead: impl Fn(NodeId) -> bool) -> Elected {
@@ -250,7 +256,7 @@ mod tests {
     }
 
     fn rules(election: Election) -> ElectionRules {
-        ElectionRules { election, elr_min_isr: None }
+        ElectionRules { election, elr_min_isr: None, assumed_replicas: None }
     }
 
     fn no_directory(_: NodeId) -> Uuid {

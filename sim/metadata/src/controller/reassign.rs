@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use trial_node::{KafkaFault, NodeId, TopicIdPartition};
+use trial_node::{KafkaFault, NodeId, TopicIdPartition, TopicPartition};
 use trial_wire::messages::alter_partition_reassignments_request::ReassignablePartition;
 use trial_wire::messages::alter_partition_reassignments_response::{
     ReassignablePartitionResponse, ReassignableTopicResponse,
@@ -30,7 +30,7 @@ impl QuorumController {
     /// Handles AlterPartitionReassignments, which starts, replaces or (with null replicas) cancels
     /// reassignments. Version 0 always allows the replication factor to change.
     pub fn alter_partition_reassignments(
-        &self,
+        &mut self,
         request: &AlterPartitionReassignmentsRequest,
     ) -> ControllerResult<AlterPartitionReassignmentsResponse> {
         let mut records = Vec::new();
@@ -69,7 +69,7 @@ impl QuorumController {
     }
 
     fn reassign(
-        &self,
+        &mut self,
         name: &TopicName,
         wanted: &ReassignablePartition,
         may_change_factor: bool,
@@ -96,9 +96,19 @@ impl QuorumController {
         let adding = self.adding_replicas(partition, &target);
         let removing: BTreeSet<NodeId> =
             partition.replicas.iter().filter(|id| !target.contains(id)).copied().collect();
-        let removing: Vec<NodeId> = removing.into_iter().collect();
+        let mut removing: Vec<NodeId> = removing.into_iter().collect();
+        let target_replicas = target.iter().chain(&removing).copied().collect();
+        if let ([], [kept, ..]) = (&removing[..], &partition.removing_replicas[..])
+            && self.behavior().has(KafkaFault::ReassignmentDropsKeptReplica)
+        {
+            let tp = TopicPartition { topic: name.clone(), partition: index };
+            let what =
+                format!("a reassignment's new target includes broker {kept}, which is still being removed");
+            self.faults_met.push(KafkaFault::ReassignmentDropsKeptReplica.met(Some(tp), what));
+            removing.clone_from(&partition.removing_replicas);
+        }
         Ok(self.build(PartitionChangeBuilder {
-            target_replicas: target.iter().chain(&removing).copied().collect(),
+            target_replicas,
             target_removing: removing,
             target_adding: adding,
             // A reassignment must never trigger an unclean election.

@@ -41,6 +41,7 @@ impl FaultSignatures {
                 if let Some(before) = image.partition(change.id) {
                     met.extend(self.empty_leader(image, before, change));
                     met.extend(self.leftover_replicas(before, change));
+                    met.extend(only_former_replicas_eligible(before, change));
                 }
             }
             MetadataRecord::ClearElr { topic } => {
@@ -148,6 +149,16 @@ impl FaultSignatures {
 
 /// A fault, its partition and what happened there.
 type Met = (KafkaFault, TopicIdPartition, String);
+
+/// Recognizes a leaderless partition that starts to wait for brokers that no longer store it.
+fn only_former_replicas_eligible(before: &PartitionRegistration, change: &PartitionChange) -> Option<Met> {
+    let former = change.elr.as_ref().unwrap_or(&before.elr).first()?;
+    let after = before.merge(change);
+    (after.leader == NodeId::NONE && after.elr.iter().all(|id| !after.replicas.contains(id))).then(|| {
+        let what = format!("the election waits for broker {former}, whose replica a reassignment removed");
+        (KafkaFault::MovedReplicaStaysEligible, change.id, what)
+    })
+}
 
 fn min_isr(image: &MetadataImage, resource: &ConfigResource) -> Option<usize> {
     image.config(resource)?.get(MIN_ISR.as_bytes())?.trim().parse().ok()

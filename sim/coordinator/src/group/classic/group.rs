@@ -42,6 +42,8 @@ pub(in crate::group) struct ClassicGroup {
     pub(super) pending_sync: BTreeSet<StrBytes>,
     /// The union of the members' subscriptions, if known.
     pub(super) subscribed_topics: Option<BTreeSet<StrBytes>>,
+    /// The generation in which a load skipped the rebalance after a downgrade, until that is reported.
+    pub(super) skipped_rebalance: Option<i32>,
 }
 
 /// The last generation in the log.
@@ -100,6 +102,7 @@ impl ClassicGroup {
             successions: Successions::default(),
             pending_sync: BTreeSet::new(),
             subscribed_topics: None,
+            skipped_rebalance: None,
         }
     }
 

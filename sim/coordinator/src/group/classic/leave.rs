@@ -95,6 +95,7 @@ impl ClassicGroup {
             return Err(ErrorCode::IllegalGeneration);
         }
         self.reset_session_timer(ctx, &body.member_id);
+        self.report_forgotten_partitions(ctx);
         if self.state.is_preparing() { Err(ErrorCode::RebalanceInProgress) } else { Ok(()) }
     }
 

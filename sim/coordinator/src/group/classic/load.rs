@@ -6,6 +6,7 @@ use super::group::{ClassicGroup, LoggedGeneration, State};
 use super::member::{JoinParams, Member};
 use crate::group::context::{GroupContext, Outbox, owned};
 use crate::group::record::{GroupMetadata, MemberMetadata};
+use trial_node::KafkaFault;
 use trial_wire::messages::SyncGroupResponse;
 use trial_wire::{ErrorCode, StrBytes};
 
@@ -36,10 +37,14 @@ impl ClassicGroup {
     }
 
     /// Starts every member's session timer after loading. Rebalances if the group exceeds the current size
-    /// limit or has had no leader since a downgrade.
+    /// limit. Kafka forgets that a downgraded group needs a rebalance, too.
     pub(in crate::group) fn activate(&mut self, ctx: &mut GroupContext<'_, '_>) {
         for id in self.members.keys() {
             self.reset_session_timer(ctx, id);
+        }
+        if self.is_downgraded() && ctx.config.behavior.has(KafkaFault::DowngradeForgetsPartitions) {
+            self.leader = self.members.keys().next().cloned();
+            self.skipped_rebalance = Some(self.generation);
         }
         if self.members.len() > ctx.config.max_size || self.is_downgraded() {
             let record = self.prepare_rebalance(ctx);

@@ -1,12 +1,15 @@
 //! Moves members into and out of a classic group when it is upgraded to, or downgraded from, KIP-848.
 
-use trial_wire::ErrorCode;
-use trial_wire::StrBytes;
+use std::collections::BTreeSet;
+
+use trial_node::{KafkaFault, TopicPartition};
+use trial_wire::{ErrorCode, StrBytes, TopicName};
 
 use super::group::{CONSUMER_PROTOCOL, ClassicGroup, State};
 use super::join::refusal;
 use super::member::{JoinParams, Member};
 use crate::Record;
+use crate::group::consumer_protocol::decode_assignment;
 use crate::group::context::GroupContext;
 use crate::group::migrant::MigratingMember;
 
@@ -28,8 +31,8 @@ impl ClassicGroup {
 
     /// Builds the record of a group downgraded from KIP-848, using the group epoch as the generation.
     ///
-    /// No member has run the assignor in this generation, so the record names no leader. That makes any
-    /// coordinator that loads it start a rebalance.
+    /// No member has run the assignor in this generation, so the record names no leader. That tells a
+    /// coordinator that loads it that a rebalance is due.
     pub(in crate::group) fn downgrade_record(
         ctx: &GroupContext<'_, '_>,
         id: StrBytes,
@@ -76,6 +79,36 @@ impl ClassicGroup {
             self.reset_session_timer(ctx, id);
         }
         self.prepare_rebalance(ctx)
+    }
+
+    /// Reports the partitions without an owner, once a member carries on after a skipped rebalance.
+    pub(super) fn report_forgotten_partitions(&mut self, ctx: &mut GroupContext<'_, '_>) {
+        if self.skipped_rebalance.take() != Some(self.generation) || self.state != State::Stable {
+            return;
+        }
+        let assignments =
+            self.members.values().filter_map(|member| decode_assignment(&member.assignment).ok());
+        let owned: BTreeSet<(&str, i32)> = assignments
+            .flatten()
+            .flat_map(|each| each.partitions.into_iter().map(move |partition| (each.topic, partition)))
+            .collect();
+        for name in self.subscribed_topics.iter().flatten() {
+            let topic = TopicName(name.clone());
+            let partitions = 0..ctx.env.metadata.partition_count(&topic).unwrap_or(0);
+            for partition in partitions.filter(|partition| !owned.contains(&(name.as_str(), *partition))) {
+                let tp = TopicPartition { topic: topic.clone(), partition };
+                let what = format!(
+                    "group {} was loaded as stable after a downgrade, with no owner for this partition",
+                    self.id
+                );
+                ctx.out.trace(KafkaFault::DowngradeForgetsPartitions.met(Some(tp), what));
+            }
+        }
+    }
+
+    /// Returns false until the first members of an empty group have agreed on an assignor.
+    pub(in crate::group) fn has_protocol(&self) -> bool {
+        self.protocol.is_some()
     }
 
     /// Fails all pending JoinGroup and SyncGroup requests with `error`.

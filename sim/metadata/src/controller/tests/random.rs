@@ -272,7 +272,9 @@ fn check_partition(
 ) {
     let tracks = image.features().contains_key("eligible.leader.replicas.version".as_bytes());
     assert!(tracks || (!now.isr.is_empty() && now.elr.is_empty() && now.last_known_elr.is_empty()));
-    assert!(now.elr.iter().all(|id| now.replicas.contains(id) && !now.isr.contains(id)), "{now:?}");
+    // A former replica can stay eligible, as in Kafka, but no other broker can become so.
+    let was_listed = |id| before.is_none_or(|before| before.replicas.contains(id) || before.elr.contains(id));
+    assert!(now.elr.iter().all(|id| was_listed(id) && !now.isr.contains(id)), "{now:?}");
     assert!(now.adding_replicas.iter().all(|id| now.replicas.contains(id)), "{now:?}");
     assert!(now.removing_replicas.iter().all(|id| now.replicas.contains(id)), "{now:?}");
     assert!(now.adding_replicas.len() < now.replicas.len(), "a cancellation leaves none: {now:?}");

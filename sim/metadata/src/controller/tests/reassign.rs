@@ -189,3 +189,42 @@ fn only_ongoing_reassignments_are_listed() {
     assert_eq!(ask(Some(vec![("a", 0)])), all);
     assert!(ask(Some(vec![("a", 1), ("b", 0), ("c", 0)])).is_empty());
 }
+
+#[test]
+fn a_target_that_keeps_every_replica_does_not_stop_their_removal() {
+    let fault = KafkaFault::ReassignmentDropsKeptReplica;
+    for (is_mended, replicas, met) in [(false, &[1][..], vec![fault]), (true, &[0, 1], vec![])] {
+        let mut cluster = TestCluster::of(2, &[]);
+        if is_mended {
+            cluster.mend(fault);
+        }
+        let id = cluster.create_assigned("a", &[&[0]], &[]);
+        reassign(&mut cluster, Some(&[1]));
+        assert_eq!(reassign(&mut cluster, Some(&[0, 1])), 0);
+        assert_eq!(cluster.met(), met);
+        cluster.alter_isr(0, id, &[0, 1]);
+        assert_eq!(assignment(&cluster, id), assigned(replicas, &[], &[]));
+    }
+}
+
+#[test]
+fn a_removed_replica_blocks_the_election_after_a_crash() {
+    let fault = KafkaFault::MovedReplicaStaysEligible;
+    for (is_mended, leader, met) in [(false, -1, vec![fault]), (true, 1, vec![])] {
+        let mut cluster = TestCluster::with_features(2, &[], &[("eligible.leader.replicas.version", 1)]);
+        if is_mended {
+            cluster.mend(fault);
+        }
+        let id = cluster.create_assigned("a", &[&[0]], &[("min.insync.replicas", "2")]);
+        reassign(&mut cluster, Some(&[1]));
+        cluster.alter_isr(0, id, &[0, 1]);
+        cluster.fence(1);
+        assert_eq!(cluster.met(), [], "a clean restart would still recover");
+        cluster.register(1, 901);
+        assert_eq!(cluster.met(), met);
+        cluster.heartbeat(1, false, false);
+        assert_eq!(cluster.state(id).0, leader);
+        reassign(&mut cluster, Some(&[0]));
+        assert_eq!(cluster.state(id).0, 1, "broker 0 has deleted its log");
+    }
+}

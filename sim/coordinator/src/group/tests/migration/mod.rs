@@ -1,8 +1,9 @@
 //! Tests for switching a live group between protocols (KIP-848, "Consumer Group Migration").
 
+mod kafka_faults;
 mod random;
 
-use trial_node::Span;
+use trial_node::{Behavior, KafkaFault, Span};
 use trial_wire::messages::consumer_group_heartbeat_request::TopicPartitions as Owned;
 use trial_wire::messages::leave_group_request::MemberIdentity;
 use trial_wire::messages::sync_group_request::SyncGroupRequestAssignment;
@@ -193,7 +194,8 @@ fn upgrade_preserves_assignments() {
 
 #[test]
 fn group_downgrades_and_rebalances_when_last_kip_848_member_leaves() {
-    let mut driver = Driver::new();
+    let behavior = Behavior::default().mending([KafkaFault::DowngradeForgetsPartitions]);
+    let mut driver = Driver::with_config(GroupConfig { behavior, ..GroupConfig::default() });
     let [one, two] = classic_group(&mut driver);
     beat(&mut driver, ("new", None), 0, None);
     for id in [&one, &two] {

@@ -290,7 +290,11 @@ proptest! {
         steps in prop::collection::vec(step(), 1..150),
     ) {
         let classic = if cooperative { Protocol::Cooperative } else { Protocol::Eager };
-        let behavior = Behavior::default().mending([KafkaFault::MigrationPause]);
+        let behavior = Behavior::default().mending([
+            KafkaFault::MigrationPause,
+            KafkaFault::DowngradeForgetsPartitions,
+            KafkaFault::EarlyUpgradeKillsConsumer,
+        ]);
 let config = GroupConfig { behavior, consumer_session_timeout: Span::from_secs(10), ..GroupConfig::default() };
         let mut driver = Driver::with_config(config);
         let protocol = |consumer: bool| if consumer { Protocol::Consumer } else { classic };
