@@ -8,3 +8,4 @@ mod guest;
 mod harness;
 mod ports;
 mod released;
+mod verdicts;
