@@ -22,7 +22,7 @@ pub fn broker_configs() -> &'static [ConfigDef] {
     &ALL
 }
 
-pub(super) fn with_topic_defaults(broker: &[ConfigDef], topic: &[ConfigDef]) -> Vec<ConfigDef> {
+fn with_topic_defaults(broker: &[ConfigDef], topic: &[ConfigDef]) -> Vec<ConfigDef> {
     let topic_defaults = topic.iter().filter_map(|def| match def.link {
         Broker(name) => Some(ConfigDef { name, link: Dynamic, ..*def }),
         _ => None,

@@ -11,6 +11,6 @@ configs! {
 
     #[doc = "how often members send heartbeats, in milliseconds."]
     "consumer.heartbeat.interval.ms" = "5000", Int(1, i32::MAX), Broker("group.consumer.heartbeat.interval.ms");
-    #[doc = "how long a member may be silent before it is removed, in milliseconds."]
+    #[doc = "how long a member may be silent before it is thrown out, in milliseconds."]
     "consumer.session.timeout.ms" = "45000", Int(1, i32::MAX), Broker("group.consumer.session.timeout.ms");
 }

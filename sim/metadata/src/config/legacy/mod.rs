@@ -3,11 +3,9 @@
 mod tables;
 
 use std::collections::BTreeMap;
-use std::sync::LazyLock;
 
 use trial_wire::ErrorCode;
 
-use super::broker::with_topic_defaults;
 use super::resolve::Layers;
 use super::schema::{ConfigScope, ConfigType};
 use super::validate::Refusal;
@@ -15,11 +13,9 @@ use super::{ConfigDef, ConfigEntry, ConfigError, ConfigKind, ConfigLink, ConfigS
 
 /// Returns the configs that had an effect, and the others.
 fn tables_of(scope: ConfigScope) -> [&'static [ConfigDef]; 2] {
-    static BROKER: LazyLock<Vec<ConfigDef>> =
-        LazyLock::new(|| with_topic_defaults(tables::BROKER_ONLY, tables::TOPIC));
     match scope {
         ConfigScope::Topic => [tables::TOPIC, tables::FIXED_TOPIC],
-        ConfigScope::Broker => [&BROKER, tables::IGNORED_BROKER],
+        ConfigScope::Broker => [tables::BROKER, tables::IGNORED_BROKER],
         ConfigScope::Group | ConfigScope::ClientMetrics => [scope.implemented(), &[]],
     }
 }
