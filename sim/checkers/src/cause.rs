@@ -80,9 +80,9 @@ impl Causes {
         cause.latest = at;
     }
 
-    /// Finds the cause of a violation at `at` and counts the violation there. A cause in the same partition
+    /// Finds the cause of a violation and counts the violation there. A cause in the same partition
     /// is preferred, and then the latest. A failure to recover goes to an outage before a loss of records.
-    pub(crate) fn blame(&mut self, property: &str, at: Time, scope: Scope<'_>) -> Option<CauseKind> {
+    pub(crate) fn blame(&mut self, property: &str, scope: Scope<'_>) -> Option<CauseKind> {
         let candidates = self.0.iter_mut().filter_map(|((kind, origin), cause)| {
             let same_partition = match (scope, origin) {
                 (Scope::Replicas(tp) | Scope::Clients(tp), Some(origin)) if tp == origin => true,
@@ -95,7 +95,8 @@ impl Causes {
                 _ => return None,
             };
             let outage = property == "liveness" && kind.breaks() != LOSS;
-            (cause.at <= at && kind.breaks().contains(&property))
+            kind.breaks()
+                .contains(&property)
                 .then_some(((same_partition, outage, cause.latest, *kind), cause))
         });
         let ((.., kind), cause) = candidates.max_by_key(|(rank, _)| *rank)?;

@@ -42,8 +42,12 @@ impl DataLoss {
         let differs =
             !change.compacted && first_difference(&now.batches, &committed.batches, last, needs).is_some();
         let config = |name| broker.config(Some(&tp.topic), name).unwrap_or_default();
-        if let Some((_, elected_at)) = unclean {
-            let permit = match config("unclean.leader.election.enable").eq_ignore_ascii_case("true") {
+        let lacks = has < needs || differs;
+        // With unclean elections enabled, a former leader that is cut off may go on committing.
+        let enabled =
+            unclean.is_some() && config("unclean.leader.election.enable").eq_ignore_ascii_case("true");
+        if let Some((_, elected_at)) = unclean.filter(|_| enabled || (lacks && !change.diverged)) {
+            let permit = match enabled {
                 true => "unclean.leader.election.enable=true allows that",
                 false => {
                     "unclean.leader.election.enable is off, so an operator forced it or it was the last known leader"
@@ -70,6 +74,6 @@ impl DataLoss {
             );
             causes.add(at, CauseKind::PowerLoss, Some(tp), what);
         }
-        has < needs || differs
+        lacks
     }
 }

@@ -74,7 +74,7 @@ fn unjustified_deletion_is_reported_and_counts_as_loss() {
         KEPT,
         &[("retention.bytes", "101")],
         &[("retention.ms", "12000")],
-        &[("cleanup.policy", "compact"), ("retention.bytes", "0")],
+        &[("cleanup.policy", ""), ("retention.bytes", "0")],
     ] {
         assert_eq!(starts_at_two(cleanup), found, "{cleanup:?}");
     }

@@ -53,11 +53,12 @@ use trial_wire::{ResponseKind, TopicName, Uuid};
 
 pub use allowed::Allowed;
 pub use cause::{Cause, CauseKind};
-pub use liveness::{ClusterState, pending};
+pub use liveness::{ClusterState, Pending, pending};
 pub use load::{Load, Pipeline, PipelineCounts, Promise, Reader};
 pub use lost::LostRecords;
 pub use violation::Violation;
 
+use cause::Scope;
 use client::{Event, EventKinds, History, ObservedEvent, for_each_record};
 use coordinator_replay::CoordinatorReplay;
 use model::{ClusterModel, QuorumModel, ReplicaChanges};
@@ -445,15 +446,16 @@ impl Checkers {
 
     /// Runs the end-of-run checks. `state` lists everything that has not recovered, as returned by
     /// [`pending`].
-    pub fn finish(&mut self, at: Time, state: &[String]) {
+    pub fn finish(&mut self, at: Time, state: &[Pending]) {
         for (name, _, property) in self.client.iter_mut().filter(|(name, ..)| !self.excused.contains(name)) {
             self.findings.of(name);
             property.finish(at, &self.history, &mut self.findings);
         }
         if self.liveness && !self.excused.contains(&liveness::INFO.name) {
             self.findings.of(liveness::INFO.name);
-            for what in state {
-                self.findings.report(
+            for Pending { what, replicas_of } in state {
+                self.findings.report_in(
+                    replicas_of.as_ref().map_or(Scope::Cluster, Scope::Replicas),
                     at,
                     vec![
                         what.clone(),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use trial_coordinator::{CONSUMER_OFFSETS, TRANSACTION_STATE};
-use trial_node::view::{BrokerView, CoordinatorEntry, TransactionState};
+use trial_node::view::{BrokerView, CoordinatorEntry, PartitionView, TransactionState};
 use trial_node::{NodeId, Offset, TopicPartition};
 
 use crate::PropertyInfo;
@@ -40,8 +40,23 @@ pub struct ClusterState<'a> {
     pub behind: Vec<(u32, TopicPartition, String)>,
 }
 
+/// Something that has not recovered yet.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Pending {
+    /// A one-line description.
+    pub what: String,
+    /// The partition, if the problem is with its leader or replicas.
+    pub replicas_of: Option<TopicPartition>,
+}
+
+impl From<String> for Pending {
+    fn from(what: String) -> Pending {
+        Pending { what, replicas_of: None }
+    }
+}
+
 /// Lists everything that has not recovered yet, one line each.
-pub fn pending(state: &ClusterState<'_>) -> Vec<String> {
+pub fn pending(state: &ClusterState<'_>) -> Vec<Pending> {
     let mut pending: Vec<String> =
         state.down.iter().map(|(id, why)| format!("broker {id} is not running: {why}")).collect();
     pending
@@ -49,40 +64,13 @@ pub fn pending(state: &ClusterState<'_>) -> Vec<String> {
     let newest = state.brokers.iter().max_by_key(|b| (b.quorum().epoch, b.quorum().is_leader));
     let Some(newest) = newest.filter(|b| b.quorum().is_leader) else {
         pending.push("the metadata quorum has no leader".to_owned());
-        return pending;
+        return pending.into_iter().map(Pending::from).collect();
     };
+    let mut all: Vec<Pending> = pending.drain(..).map(Pending::from).collect();
     newest.partitions(&mut |p| {
         let tp = TopicPartition { topic: p.topic.clone(), partition: p.id.partition };
-        let name = tp.to_string();
-        // Ignore order: a cancelled reassignment leaves the replicas reordered.
-        let same = |wanted: &Vec<NodeId>| {
-            wanted.len() == p.replicas.len() && wanted.iter().all(|id| p.replicas.contains(id))
-        };
-        if state.assignments.get(&tp).is_some_and(|wanted| !wanted.iter().any(same)) {
-            pending.push(format!(
-                "{name} has replicas {}, which does not match its reassignment",
-                ids(p.replicas)
-            ));
-        }
-        for broker in state.brokers.iter().filter(|broker| !p.replicas.contains(&broker.node_id())) {
-            if broker.replica(p.id).is_some() {
-                pending.push(format!(
-                    "broker {} still has a replica of {name}, which is not assigned to it",
-                    broker.node_id()
-                ));
-            }
-        }
-        if p.leader == NodeId::NONE {
-            pending.push(format!("{name} has no leader"));
-        } else if p.replicas.iter().any(|id| !p.isr.contains(id) && !state.struck.contains(id)) {
-            let why = offline(state, p.replicas.iter().filter(|id| !p.isr.contains(id)));
-            pending.push(format!("{name} has ISR [{}] but replicas [{}]{why}", ids(p.isr), ids(p.replicas)));
-        } else if let Some(leader) = state.brokers.iter().find(|b| b.node_id() == p.leader) {
-            let leads = leader.replica(p.id).is_some_and(|r| r.leader && r.leader_epoch == p.leader_epoch);
-            if !leads {
-                pending.push(format!("broker {} does not lead {name} in epoch {}", p.leader, p.leader_epoch));
-            }
-        }
+        let lines = pending_in(state, &tp, p).into_iter();
+        all.extend(lines.map(|what| Pending { what, replicas_of: Some(tp.clone()) }));
     });
     for broker in &state.brokers {
         pending_at(*broker, &mut pending);
@@ -106,6 +94,40 @@ pub fn pending(state: &ClusterState<'_>) -> Vec<String> {
     }
     pending
         .extend(state.behind.iter().map(|(id, tp, what)| format!("consumer {id} is behind in {tp}: {what}")));
+    all.extend(pending.into_iter().map(Pending::from));
+    all
+}
+
+/// Lists the problems with one partition's leader and replicas.
+fn pending_in(state: &ClusterState<'_>, name: &TopicPartition, p: PartitionView<'_>) -> Vec<String> {
+    let mut pending = Vec::new();
+    // Ignore order: a cancelled reassignment leaves the replicas reordered.
+    let same = |wanted: &Vec<NodeId>| {
+        wanted.len() == p.replicas.len() && wanted.iter().all(|id| p.replicas.contains(id))
+    };
+    if state.assignments.get(name).is_some_and(|wanted| !wanted.iter().any(same)) {
+        pending
+            .push(format!("{name} has replicas {}, which does not match its reassignment", ids(p.replicas)));
+    }
+    for broker in state.brokers.iter().filter(|broker| !p.replicas.contains(&broker.node_id())) {
+        if broker.replica(p.id).is_some() {
+            pending.push(format!(
+                "broker {} still has a replica of {name}, which is not assigned to it",
+                broker.node_id()
+            ));
+        }
+    }
+    if p.leader == NodeId::NONE {
+        pending.push(format!("{name} has no leader"));
+    } else if p.replicas.iter().any(|id| !p.isr.contains(id) && !state.struck.contains(id)) {
+        let why = offline(state, p.replicas.iter().filter(|id| !p.isr.contains(id)));
+        pending.push(format!("{name} has ISR [{}] but replicas [{}]{why}", ids(p.isr), ids(p.replicas)));
+    } else if let Some(leader) = state.brokers.iter().find(|b| b.node_id() == p.leader) {
+        let leads = leader.replica(p.id).is_some_and(|r| r.leader && r.leader_epoch == p.leader_epoch);
+        if !leads {
+            pending.push(format!("broker {} does not lead {name} in epoch {}", p.leader, p.leader_epoch));
+        }
+    }
     pending
 }
 

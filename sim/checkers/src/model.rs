@@ -346,6 +346,8 @@ pub(crate) struct Change<'a> {
     /// True if the partition may have been compacted. Replicas then rewrite batches independently, so only
     /// records can be compared.
     pub(crate) compacted: bool,
+    /// True if an earlier leader already lacked committed records.
+    pub(crate) diverged: bool,
     /// True if the log directory failed in this step. `now` is then the state at the time of the failure.
     pub(crate) lost: bool,
 }
@@ -505,6 +507,7 @@ impl ClusterModel {
             inherited: partition.inherited,
             inherited_before: found.inherited_before,
             compacted: partition.compacted,
+            diverged: partition.diverged,
             lost: found.lost,
         }
     }

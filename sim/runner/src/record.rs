@@ -135,6 +135,8 @@ impl<E: Engine<Member>> Run<E> {
 
     fn expectations(&self, violations: &[ViolationRecord]) -> Vec<Expectation> {
         let expect = &self.scenario.expect;
+        // A run must do some work to prove anything, unless it has already shown a known cause.
+        let needs_work = violations.iter().all(|violation| violation.cause.is_none());
         let mut list = Vec::new();
         for property in &expect.violations {
             let count = self.watch.checkers.counts().get(property.as_str()).copied().unwrap_or(0);
@@ -156,7 +158,7 @@ impl<E: Engine<Member>> Run<E> {
             let group = &found.group;
             for (min, what, count) in [
                 // A pipeline that writes nothing would pass trivially.
-                (min(|p| p.outputs_min).or(Some(1)), "writes at least", found.outputs),
+                (min(|p| p.outputs_min).or(needs_work.then_some(1)), "writes at least", found.outputs),
                 (min(|p| p.lost_min), "loses at least", found.lost),
                 (min(|p| p.duplicated_min), "duplicates at least", found.duplicated),
             ] {
@@ -168,7 +170,7 @@ impl<E: Engine<Member>> Run<E> {
                 });
             }
         }
-        if self.scenario.workloads.iter().any(|workload| workload.get_ref().transacts()) {
+        if needs_work && self.scenario.workloads.iter().any(|workload| workload.get_ref().transacts()) {
             let committed = self.watch.metrics.transactions.committed;
             list.push(Expectation {
                 what: "commits at least 1 transaction".to_owned(),
@@ -179,7 +181,7 @@ impl<E: Engine<Member>> Run<E> {
         // A run in which nothing was acknowledged proves nothing.
         let acked = self.watch.metrics.acked;
         let produces = self.scenario.workloads.iter().any(|w| w.get_ref().producer().is_some());
-        let acked_min = expect.acked_min.unwrap_or(u64::from(produces));
+        let acked_min = expect.acked_min.unwrap_or(u64::from(produces && needs_work));
         if acked_min > 0 {
             list.push(Expectation {
                 what: format!(

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::Bytes;
 use trial_broker::BrokerConfig;
-use trial_checkers::{Checkers, ClusterState, Load, pending};
+use trial_checkers::{Checkers, ClusterState, Load, Pending, pending};
 use trial_client::{ClientView, Corpus};
 use trial_faults::{
     Fault, FaultAction, FaultEntry, FaultPlan, Hosts, Leadership, Moment, ResolveError, ResolvedFault, Target,
@@ -281,7 +281,7 @@ impl<E: Engine<Member>> Run<E> {
             self.advance((self.world.now() + DRAIN_STEP).min(deadline), progress)?;
             not_yet = self.pending(&mut applied);
         }
-        not_yet.extend(self.audit(progress)?);
+        not_yet.extend(self.audit(progress)?.into_iter().map(Pending::from));
         let committed = self.committed_offsets();
         self.watch.checkers.committed_offsets(committed);
         self.open_logs_again();
@@ -501,7 +501,7 @@ impl<E: Engine<Member>> Run<E> {
 
     /// Lists everything that has not recovered yet. `applied` holds samples from `metadata_applied`, oldest
     /// first.
-    pub(crate) fn pending(&self, applied: &mut VecDeque<(Time, Offset)>) -> Vec<String> {
+    pub(crate) fn pending(&self, applied: &mut VecDeque<(Time, Offset)>) -> Vec<Pending> {
         let brokers = self.scenario.cluster.nodes;
         applied.push_back(self.metadata_applied());
         while applied.get(1).is_some_and(|(at, _)| *at + METADATA_PROPAGATION <= self.world.now()) {
@@ -566,7 +566,7 @@ impl<E: Engine<Member>> Run<E> {
             }
         }
         let mut pending = pending(&state);
-        pending.extend(unfinished);
+        pending.extend(unfinished.into_iter().map(Pending::from));
         pending
     }
 

@@ -1,8 +1,9 @@
 //! Checks that a consumer group resumes from its committed offsets.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
-use trial_node::{ClientEvent, GroupEvent, Offset, TopicPartition};
+use trial_node::{ClientEvent, GroupEvent, Offset, Time, TopicPartition};
 use trial_wire::StrBytes;
 
 use crate::cause::Scope;
@@ -13,7 +14,7 @@ use crate::{ClientProperty, PropertyInfo};
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "group-position",
     about: "Once a group has an acknowledged commit that has not expired, a partition's new owner resumes neither below that \
-            offset nor past the furthest offset read or reset to. A commit with an unknown outcome may take effect \
+            offset nor past a record that was neither read nor passed by a reset. A commit with an unknown outcome may take effect \
             late, so resuming from its offset onwards is also allowed.",
     source: "Kafka documentation, Consumer groups; KIP-447",
 };
@@ -45,6 +46,11 @@ pub(crate) struct GroupPosition {
     reset_to: BTreeMap<(StrBytes, TopicPartition), Offset>,
     /// The group of each consumer that has had an assignment.
     groups: BTreeMap<u32, StrBytes>,
+    /// The highest offset that a member tried to commit.
+    offered: BTreeMap<(StrBytes, TopicPartition), Offset>,
+    /// Offsets that a group committed past without reading them, by partition slot. They may only hold
+    /// markers, aborted records and removed records, which is known at the end.
+    gaps: Vec<(Time, StrBytes, u32, Range<Offset>)>,
 }
 
 impl ClientProperty for GroupPosition {
@@ -94,6 +100,13 @@ impl ClientProperty for GroupPosition {
                 } else if *to > read_to
                     && self.reset_to.get(&(group.clone(), tp.clone())).is_none_or(|reset| to > reset)
                 {
+                    if self.offered.get(&(group.clone(), tp.clone())).is_some_and(|offered| to <= offered) {
+                        let reset = self
+                            .reset_to
+                            .get(&(group.clone(), tp.clone()))
+                            .map_or(read_to, |reset| read_to.max(*reset));
+                        return self.gaps.push((at, group, slot, reset..*to));
+                    }
                     format!("no consumer has read past offset {read_to}")
                 } else {
                     return;
@@ -106,6 +119,23 @@ impl ClientProperty for GroupPosition {
                 );
             }
             _ => {}
+        }
+    }
+
+    fn finish(&mut self, _: Time, history: &History, out: &mut Findings) {
+        for (at, group, slot, gap) in &self.gaps {
+            let (tp, partition) = history.partition(*slot);
+            let mut kept =
+                (gap.start.0..gap.end.0).map(Offset).filter(|offset| !partition.removable.has(*offset));
+            if let Some(offset) = kept.find(|offset| history.visible_records(*slot, *offset..*offset + 1) > 0)
+            {
+                let what = format!(
+                    "group {} resumed at {tp} offset {}, past the unread record at {offset}",
+                    group.as_str(),
+                    gap.end
+                );
+                out.report_in(Scope::Clients(tp), *at, vec![what]);
+            }
         }
     }
 }
@@ -127,6 +157,10 @@ impl GroupPosition {
                 }
             }
             GroupEvent::CommitInvoked { consumer, group, commit, offsets, .. } => {
+                for (tp, offset) in offsets {
+                    let offered = self.offered.entry((group.clone(), tp.clone())).or_default();
+                    *offered = (*offered).max(*offset);
+                }
                 let in_flight = PendingCommit { group: group.clone(), offsets: offsets.clone() };
                 self.in_flight.insert((*consumer, *commit), in_flight);
             }

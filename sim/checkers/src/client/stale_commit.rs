@@ -21,6 +21,9 @@ struct Owner {
     consumer: u32,
     since: Time,
     epoch: i32,
+    /// A member that was assigned the partition earlier, but in a later epoch, and that epoch. It is the true
+    /// owner if this assignment arrived late, and not if the group began anew; either may commit.
+    rival: Option<(u32, i32)>,
 }
 
 /// A commit sent after the partition was reassigned.
@@ -58,8 +61,13 @@ impl ClientProperty for StaleCommit {
         match event {
             GroupEvent::Assigned { consumer, group, epoch, partitions } => {
                 for tp in partitions {
-                    let owner = Owner { consumer: *consumer, since: at, epoch: *epoch };
-                    self.owners.insert((group.clone(), tp.clone()), owner);
+                    let key = (group.clone(), tp.clone());
+                    let newest = self
+                        .owners
+                        .get(&key)
+                        .map(|owner| owner.rival.unwrap_or((owner.consumer, owner.epoch)));
+                    let rival = newest.filter(|(_, newest)| newest > epoch);
+                    self.owners.insert(key, Owner { consumer: *consumer, since: at, epoch: *epoch, rival });
                 }
             }
             GroupEvent::CommitInvoked { consumer, group, epoch, commit, offsets, .. } => {
@@ -67,7 +75,9 @@ impl ClientProperty for StaleCommit {
                 let stale =
                     offsets.iter().filter(|(tp, _)| !history.was_deleted(&tp.topic)).find_map(|(tp, _)| {
                         let owner = self.owners.get(&(group.clone(), tp.clone()))?;
-                        (owner.consumer != *consumer).then(|| Stale {
+                        let is_rival =
+                            owner.rival.is_some_and(|(rival, since)| rival == *consumer && *epoch >= since);
+                        (owner.consumer != *consumer && !is_rival).then(|| Stale {
                             tp: tp.clone(),
                             epoch: *epoch,
                             owner: owner.consumer,

@@ -296,10 +296,12 @@ fn detects_reads_of_rejected_or_unsent_records() {
 
 #[test]
 fn liveness_reports_what_is_pending() {
+    use crate::ClusterState;
     use crate::testing::FakeBroker;
-    use crate::{ClusterState, pending};
     use trial_node::{LeaderEpoch, NodeId};
 
+    let pending =
+        |state: &ClusterState<'_>| crate::pending(state).into_iter().map(|p| p.what).collect::<Vec<_>>();
     let mut one = FakeBroker::new(1);
     let mut checkers = only("liveness");
     one.step(&mut checkers, |r| (r.leader, r.isr) = (true, vec![NodeId(1)]));
@@ -343,7 +345,7 @@ fn liveness_reports_what_is_pending() {
         due(28),
         ["broker 2 has metadata up to 27 but should have reached 28, which was committed a while ago"]
     );
-    checkers.finish(Time(9), &["orders-0 has no leader".to_owned()]);
+    checkers.finish(Time(9), &["orders-0 has no leader".to_owned().into()]);
     assert_eq!(evidence(&checkers), ["orders-0 has no leader"]);
 }
 
@@ -388,7 +390,7 @@ fn an_interrupted_run_skips_recovery_checks() {
         if interrupted {
             checkers.interrupted();
         }
-        checkers.finish(Time(2), &["a transaction is open".to_owned()]);
+        checkers.finish(Time(2), &["a transaction is open".to_owned().into()]);
         assert_eq!(checkers.violations().len(), violated);
     }
 }

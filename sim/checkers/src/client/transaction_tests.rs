@@ -405,6 +405,18 @@ fn detects_a_group_resuming_at_the_wrong_offset() {
     let goes_on = |offset| format!("consumer 1 resumed at lists-0 offset {offset} for group billing");
     fires("group-position", &passes(&acked, 3), &[], &goes_on(3));
     fires("group-position", &passes(&acked, 7), &[], &goes_on(7));
+    // A commit may pass a marker at offset 3, but not a record.
+    let mut past_three = passes(&acked, 4);
+    past_three.drain(4..7);
+    holds("group-position", &past_three, &[]);
+    let (producer, sequences) = (7, vec![3]);
+    past_three.push(ClientEvent::SendAcked { producer, sequences, tp: tp(0), base_offset: Offset(3) });
+    fires(
+        "group-position",
+        &past_three,
+        &[],
+        "group billing resumed at lists-0 offset 4, past the unread record at 3",
+    );
     // Retention moved a consumer to offset 7, which it may then commit.
     let reset = ClientEvent::PositionReset { consumer: 0, tp: tp(0), from: Offset(0), to: Offset(7) };
     holds("group-position", &with(vec![assigned(0, 1), reset.clone()], &passes(&acked, 7)), &[]);
@@ -486,4 +498,10 @@ fn a_processed_input_may_be_compacted_away_unless_it_was_aborted() {
         checkers.finish(Time(3), &[]);
         assert_eq!(checkers.violations().len(), violations, "{:?}", evidence(&checkers));
     }
+}
+
+#[test]
+fn an_assignment_that_arrives_late_does_not_make_the_true_owner_stale() {
+    let acked = ClientEvent::Group(GroupEvent::CommitAcked { consumer: 0, commit: 5 });
+    holds("stale-commit", &[assigned(0, 5), assigned(1, 3), commit(5), acked], &[]);
 }

@@ -343,19 +343,17 @@ fn a_power_failure_explains_only_unflushed_records_of_the_last_in_sync_replica()
 }
 
 #[test]
-fn a_cause_explains_only_later_violations_of_its_kind_in_its_partition() {
+fn a_cause_explains_only_violations_of_its_kind_in_its_partition() {
     let tp = |partition| TopicPartition::new("orders", partition);
-    let cause =
-        |at, event: TraceEvent| cause_of_loss(&ISR[1..], |checkers, _| checkers.traced(Time(at), &event));
+    let cause = |event: TraceEvent| cause_of_loss(&ISR[1..], |checkers, _| checkers.traced(Time(0), &event));
     let unclean =
         |tp| TraceEvent::LeaderElected { tp, leader: NodeId(2), leader_epoch: LeaderEpoch(1), unclean: true };
-    assert_eq!(cause(0, unclean(tp(0))), Some(CauseKind::UncleanElection));
-    assert_eq!(cause(0, unclean(tp(1))), None);
+    assert_eq!(cause(unclean(tp(0))), Some(CauseKind::UncleanElection));
+    assert_eq!(cause(unclean(tp(1))), None);
     let fault = KafkaFault::EmptyReplicaElected;
-    assert_eq!(cause(0, fault.met(Some(tp(0)), "")), Some(CauseKind::Kafka(fault)));
-    assert_eq!(cause(9, fault.met(Some(tp(0)), "")), None);
-    assert_eq!(cause(0, fault.met(Some(tp(1)), "")), None);
-    assert_eq!(cause(0, KafkaFault::RestartDuplicates.met(Some(tp(0)), "")), None);
+    assert_eq!(cause(fault.met(Some(tp(0)), "")), Some(CauseKind::Kafka(fault)));
+    assert_eq!(cause(fault.met(Some(tp(1)), "")), None);
+    assert_eq!(cause(KafkaFault::RestartDuplicates.met(Some(tp(0)), "")), None);
 }
 
 #[test]

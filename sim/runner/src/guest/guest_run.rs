@@ -124,6 +124,7 @@ impl GuestRun<'_> {
             self.run.watch.checkers.interrupted();
         }
         self.run.watch.checkers.healed(self.run.plan.last_heal());
+        let pending: Vec<_> = pending.into_iter().map(Into::into).collect();
         self.run.watch.checkers.finish(self.run.world.now(), &pending);
         self.run.watch.keep_traces();
         Ok(())
