@@ -118,13 +118,14 @@ impl Node for Broker {
             true => Span(effective.broker_session_timeout.0 / 2),
             false => effective.broker_heartbeat_interval,
         };
+        let connections = Connections::new(config.behavior);
         let mut broker = Broker {
             config,
             static_config,
             features,
             effective,
             security,
-            connections: Connections::default(),
+            connections,
             quotas,
             channels: Channels::new(client_id),
             quorum,

@@ -5,11 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use trial_node::{ConnId, Io, Request, Response, Time};
+use trial_node::{Behavior, ConnId, Io, Request, Response, Time};
 use trial_wire::{RequestKind, ResponseKind, StrBytes};
 
-use crate::Token;
 use crate::security::{Amendment, Session};
+use crate::{Token, conventions};
 
 /// The port of the listener for clients and other brokers.
 pub const BROKER_PORT: u16 = 9092;
@@ -57,9 +57,14 @@ pub struct Connections {
     closing: BTreeMap<(Time, ConnId), Option<LastResponse>>,
     /// Muted connections, ordered by unmute time.
     muted: BTreeSet<(Time, ConnId)>,
+    behavior: Behavior,
 }
 
 impl Connections {
+    pub(crate) fn new(behavior: Behavior) -> Connections {
+        Connections { behavior, ..Connections::default() }
+    }
+
     /// Registers a connection accepted on `port`.
     pub(crate) fn accepted(&mut self, conn: ConnId, port: u16, session: Option<Session>) {
         let session = session.map(Box::new);
@@ -186,6 +191,7 @@ impl Connections {
         if let Some(amendment) = finished.amendment {
             amendment.apply(&mut body);
         }
+        conventions::apply(self.behavior, token.api_version, &mut body);
         if let Some(port) = finished.clients_port {
             advertise(port, &mut body);
         }

@@ -11,6 +11,7 @@ pub mod channel;
 mod config;
 pub mod connections;
 mod controller;
+mod conventions;
 mod coordinator;
 mod lifecycle;
 mod loader;

@@ -14,6 +14,7 @@ pub mod feature;
 pub mod image;
 pub mod quota;
 pub mod record;
+mod topic_name;
 
 pub use config::{BrokerConfig, ConfigError, StaticConfig};
 pub use controller::{
@@ -28,3 +29,4 @@ pub use record::{
     LOST_DIRECTORY, LeaderRecoveryState, MetadataRecord, PartitionChange, PartitionRegistration, QuotaEntity,
     QuotaName, QuotaValue, RESERVED_DIRECTORIES, RecordError, UNASSIGNED_DIRECTORY,
 };
+pub use topic_name::check_topic_name;

@@ -54,6 +54,9 @@ pub enum SaslError {
     /// The credentials are wrong or the message is malformed.
     #[error("invalid credentials")]
     Credentials,
+    /// PLAIN: the message has this many parts, counted up to four.
+    #[error("Invalid SASL/PLAIN response: expected 3 tokens, got {0}")]
+    Tokens(usize),
     /// PLAIN: unknown user or wrong password.
     #[error("Authentication failed: Invalid username or password")]
     Password,
@@ -122,8 +125,10 @@ impl SaslServer {
 /// Verifies a PLAIN token: authorization id, username and password, separated by NUL bytes.
 fn plain(token: &[u8], credentials: &dyn Credentials) -> Result<Step, SaslError> {
     let text = std::str::from_utf8(token).map_err(|_| SaslError::Credentials)?;
-    let parts: Vec<&str> = text.split('\0').collect();
-    let [authorization_id, username, password] = parts[..] else { return Err(SaslError::Credentials) };
+    let parts: Vec<&str> = text.splitn(4, '\0').collect();
+    let [authorization_id, username, password] = parts[..] else {
+        return Err(SaslError::Tokens(parts.len()));
+    };
     if username.is_empty() {
         return Err(SaslError::NoUsername);
     }
@@ -231,8 +236,8 @@ mod tests {
         assert_eq!(plain("bob\0alice\0secret"), Err(SaslError::Impersonation));
         assert_eq!(plain("\0\0secret"), Err(SaslError::NoUsername));
         assert_eq!(plain("\0alice\0"), Err(SaslError::NoPassword));
-        assert_eq!(plain("alice secret"), Err(SaslError::Credentials));
-        assert_eq!(plain("\0alice\0secret\0"), Err(SaslError::Credentials));
+        assert_eq!(plain("alice secret"), Err(SaslError::Tokens(1)));
+        assert_eq!(plain("\0alice\0secret\0"), Err(SaslError::Tokens(4)));
     }
 
     #[test]

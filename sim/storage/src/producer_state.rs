@@ -235,7 +235,9 @@ impl ProducerStateManager {
         if config.transaction_partition_verification && header.is_transactional() && !fenced {
             let goes_on =
                 entry.is_some_and(|entry| entry.current_txn_first_offset.is_some() && entry.epoch == epoch);
-            if !goes_on && !self.verifications.is_verified(producer_id, epoch) {
+            let overtaken =
+                || config.behavior.is_legacy() && self.verifications.has_tried_above(producer_id, epoch);
+            if !goes_on && (!self.verifications.is_verified(producer_id, epoch) || overtaken()) {
                 return Err(AppendError::InvalidTxnState { producer_id });
             }
         }

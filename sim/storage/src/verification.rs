@@ -29,8 +29,8 @@ impl FirstWrite {
 #[derive(Clone, Debug)]
 struct Verification {
     guard: VerificationGuard,
-    /// True once the coordinator has confirmed the transaction.
-    verified: bool,
+    /// The epoch in which the coordinator has confirmed the transaction.
+    verified: Option<ProducerEpoch>,
     /// The lowest sequence the producer has tried to start with in `epoch`. Appending a higher one first
     /// would leave this batch permanently out of order.
     lowest_sequence: i32,
@@ -63,7 +63,7 @@ impl Verifications {
             *last_guard += 1;
             Verification {
                 guard: VerificationGuard(*last_guard),
-                verified: false,
+                verified: None,
                 lowest_sequence: sequence,
                 epoch,
                 bumps_epoch,
@@ -75,14 +75,15 @@ impl Verifications {
             entry.bumps_epoch = bumps_epoch;
             entry.lowest_sequence = sequence;
             // Any confirmation applied to the previous epoch.
-            entry.verified = false;
+            entry.verified = None;
         } else if epoch == entry.epoch {
             entry.lowest_sequence = entry.lowest_sequence.min(sequence);
         }
         entry.guard
     }
 
-    /// Marks the transaction as verified, unless the guard or epoch is stale.
+    /// Marks the transaction as verified, unless the guard is stale. An attempt with a higher epoch does not
+    /// stand in the way, because the coordinator may never have issued that epoch.
     pub(crate) fn confirm(
         &mut self,
         producer_id: ProducerId,
@@ -91,14 +92,18 @@ impl Verifications {
     ) {
         if let Some(entry) = self.by_producer.get_mut(&producer_id)
             && entry.guard == guard
-            && entry.epoch == epoch
         {
-            entry.verified = true;
+            entry.verified = entry.verified.max(Some(epoch));
         }
     }
 
     pub(crate) fn is_verified(&self, producer_id: ProducerId, epoch: ProducerEpoch) -> bool {
-        self.by_producer.get(&producer_id).is_some_and(|entry| entry.verified && entry.epoch == epoch)
+        self.by_producer.get(&producer_id).is_some_and(|entry| entry.verified == Some(epoch))
+    }
+
+    /// Returns true if the producer has tried to start with a higher epoch.
+    pub(crate) fn has_tried_above(&self, producer_id: ProducerId, epoch: ProducerEpoch) -> bool {
+        self.by_producer.get(&producer_id).is_some_and(|entry| entry.epoch > epoch)
     }
 
     /// Returns the lowest sequence the producer has tried to start with, or `None` if it is not being
@@ -130,6 +135,15 @@ mod tests {
     const P: ProducerId = ProducerId(7);
     const OLD: ProducerEpoch = ProducerEpoch(1);
     const NEW: ProducerEpoch = ProducerEpoch(2);
+
+    #[test]
+    fn an_attempt_with_an_epoch_that_was_never_issued_does_not_block_the_producer() {
+        let mut verifications = Verifications::default();
+        verifications.begin(P, NEW, FirstWrite::at(0), 0);
+        let guard = verifications.begin(P, OLD, FirstWrite::at(0), 0);
+        verifications.confirm(P, OLD, guard);
+        assert!(verifications.is_verified(P, OLD) && !verifications.is_verified(P, NEW));
+    }
 
     #[test]
     fn a_confirmation_for_an_ended_transaction_is_ignored() {

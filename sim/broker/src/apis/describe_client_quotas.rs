@@ -60,8 +60,16 @@ fn filter(request: &DescribeClientQuotasRequest) -> Result<BTreeMap<&str, NameFi
             (MATCH_EXACT, Some(name)) => Some(QuotaName::Named(name.clone())),
             (MATCH_DEFAULT, None) => Some(QuotaName::Default),
             (MATCH_SPECIFIED, None) => None,
-            (MATCH_EXACT..=MATCH_SPECIFIED, _) => {
-                return invalid("The match string and the match type do not go together.".to_owned());
+            (MATCH_EXACT, None) => {
+                return invalid(
+                    "Request specified MATCH_TYPE_EXACT, but set match string to null.".to_owned(),
+                );
+            }
+            (MATCH_DEFAULT | MATCH_SPECIFIED, Some(_)) => {
+                let kind = if component.match_type == MATCH_DEFAULT { "DEFAULT" } else { "SPECIFIED" };
+                return invalid(format!(
+                    "Request specified MATCH_TYPE_{kind}, but also specified a match string."
+                ));
             }
             (other, _) => return invalid(format!("Unknown match type {other}")),
         };
@@ -70,7 +78,8 @@ fn filter(request: &DescribeClientQuotasRequest) -> Result<BTreeMap<&str, NameFi
         }
     }
     if wanted.contains_key(QuotaEntity::IP) && wanted.len() > 1 {
-        let what = "Invalid entity filter component combination: an IP goes with no user and no client id.";
+        let what = "Invalid entity filter component combination. IP filter component should not be used \
+                    with user or clientId filter component.";
         return invalid(what.to_owned());
     }
     Ok(wanted)

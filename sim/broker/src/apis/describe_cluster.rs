@@ -14,14 +14,10 @@ const ENDPOINT_TYPE_CONTROLLER: i8 = 2;
 
 pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, request: &DescribeClusterRequest) {
     let served = if caller.port == CONTROLLER_PORT { ENDPOINT_TYPE_CONTROLLER } else { ENDPOINT_TYPE_BROKER };
-    let response = if request.endpoint_type != served {
-        let known = [ENDPOINT_TYPE_BROKER, ENDPOINT_TYPE_CONTROLLER].contains(&request.endpoint_type);
-        let error =
-            if known { ErrorCode::MismatchedEndpointType } else { ErrorCode::UnsupportedEndpointType };
-        DescribeClusterResponse::default().with_error_code(error.code()).with_error_message(Some(
-            StrBytes::from_static_str("The request was sent to an endpoint of the wrong type."),
-        ))
-    } else if served == ENDPOINT_TYPE_CONTROLLER {
+    if request.endpoint_type != served {
+        return broker.connections.respond(io, caller.token, wrong_endpoint(request.endpoint_type).into());
+    }
+    let response = if served == ENDPOINT_TYPE_CONTROLLER {
         let controllers = broker.quorum.controllers().map(|(node, endpoint)| {
             DescribeClusterBroker::default()
                 .with_broker_id(BrokerId(node.0))
@@ -53,4 +49,21 @@ pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, reques
     };
     let response = response.with_cluster_id(broker.config.cluster_id.clone());
     broker.connections.respond(io, caller.token, ResponseKind::DescribeCluster(response));
+}
+
+fn wrong_endpoint(wanted: i8) -> DescribeClusterResponse {
+    let mismatch = |served: &str, wanted: &str| {
+        let message = format!(
+            "The request was sent to an endpoint of type {served}, but we wanted an endpoint of type {wanted}"
+        );
+        (ErrorCode::MismatchedEndpointType, message)
+    };
+    let (error, message) = match wanted {
+        ENDPOINT_TYPE_BROKER => mismatch("CONTROLLER", "BROKER"),
+        ENDPOINT_TYPE_CONTROLLER => mismatch("BROKER", "CONTROLLER"),
+        _ => (ErrorCode::UnsupportedEndpointType, format!("Unsupported endpoint type {wanted}")),
+    };
+    DescribeClusterResponse::default()
+        .with_error_code(error.code())
+        .with_error_message(Some(StrBytes::from(message)))
 }

@@ -46,6 +46,7 @@ fn describe(
     let (image, me, name) = (&broker.published.image, broker.config.node_id, &wanted.resource_name);
     let why = match (ConfigResource::from_wire(wanted.resource_type, name), wanted.resource_type) {
         (Some(ConfigResource::Topic(topic)), _) if image.topic_named(&topic).is_none() => {
+            trial_metadata::check_topic_name(name).map_err(|why| (ErrorCode::InvalidTopicException, why))?;
             let legacy = broker.effective.behavior.is_legacy();
             let why = if legacy { format!("there is no topic {name}") } else { String::new() };
             return Err((ErrorCode::UnknownTopicOrPartition, why));

@@ -16,7 +16,16 @@ impl ControllerRequest for ElectLeadersRequest {
         controller: &mut QuorumController,
         _: &mut ControllerContext<'_>,
     ) -> ControllerResult<ElectLeadersResponse> {
-        controller.elect_leaders(self)
+        let mut result = controller.elect_leaders(self);
+        if result.response.error_code == ErrorCode::InvalidRequest.code() {
+            result.response = self.refuse(ErrorCode::InvalidRequest);
+            let topics = result.response.replica_election_results.iter_mut();
+            for partition in topics.flat_map(|topic| &mut topic.partition_result) {
+                partition.error_message =
+                    Some(format!("Unknown election type {}", self.election_type).into());
+            }
+        }
+        result
     }
 
     fn refuse(&self, error: ErrorCode) -> ElectLeadersResponse {

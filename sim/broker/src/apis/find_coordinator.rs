@@ -9,10 +9,13 @@ use trial_wire::{ErrorCode, ResponseKind, StrBytes};
 
 use super::Caller;
 use crate::Broker;
+use crate::conventions::sentence;
 use crate::coordinator::topics;
 
 /// The first version that names several keys.
 const BATCHED_VERSION: i16 = 4;
+/// The key types that Kafka defines: group, transaction and share partition.
+const KEY_TYPES: [i8; 3] = [0, 1, 2];
 
 pub(super) fn serve(
     broker: &mut Broker,
@@ -23,7 +26,10 @@ pub(super) fn serve(
 ) {
     let response = if caller.token.api_version >= BATCHED_VERSION {
         let found = request.coordinator_keys.iter().map(|key| {
-            let found = Coordinator::default().with_key(key.clone());
+            let mut found = Coordinator::default().with_key(key.clone());
+            if !KEY_TYPES.contains(&request.key_type) {
+                found.error_message = sentence(ErrorCode::InvalidRequest.code());
+            }
             match find(broker, now, request.key_type, key) {
                 Ok((node, endpoint)) => found
                     .with_node_id(BrokerId(node.0))

@@ -14,6 +14,9 @@ use super::Caller;
 use crate::Broker;
 use crate::published::PublishedMetadata;
 
+/// The first version that serves topics by id. The two before it only have the field.
+const TOPIC_ID_VERSION: i16 = 12;
+
 pub(super) fn serve(
     broker: &mut Broker,
     now: Now,
@@ -22,6 +25,9 @@ pub(super) fn serve(
     request: MetadataRequest,
 ) {
     let version = caller.token.api_version;
+    if let Some(refusal) = refuse_early_ids(version, &request) {
+        return broker.connections.respond(io, caller.token, refusal.into());
+    }
     let (mut topics, missing) = topics(&broker.published, version, &request);
     let may_create = broker.effective.auto_create_topics_enable && request.allow_auto_topic_creation;
     for name in missing {
@@ -52,6 +58,19 @@ pub(super) fn serve(
         .with_cluster_id(Some(broker.config.cluster_id.clone()))
         .with_controller_id(BrokerId(broker.some_live_broker(io).0));
     broker.connections.respond(io, caller.token, ResponseKind::Metadata(response));
+}
+
+/// Rejects a request that names a topic by id in a version that does not serve ids.
+fn refuse_early_ids(version: i16, request: &MetadataRequest) -> Option<MetadataResponse> {
+    let asked = request.topics.as_ref().filter(|_| version < TOPIC_ID_VERSION)?;
+    let refused = asked.iter().map(|topic| {
+        MetadataResponseTopic::default()
+            .with_name(Some(topic.name.clone().unwrap_or_default()))
+            .with_topic_id(topic.topic_id)
+            .with_error_code(ErrorCode::InvalidRequest.code())
+    });
+    let by_id = asked.iter().any(|topic| topic.name.is_none() || !topic.topic_id.is_nil());
+    by_id.then(|| MetadataResponse::default().with_topics(refused.collect()))
 }
 
 /// Returns the response entries for existing topics and unknown ids, and the names of missing topics.
@@ -158,9 +177,5 @@ pub(super) fn is_offline(published: &PublishedMetadata, state: &PartitionRegistr
 
 /// `Topic.validate`: 1 to 249 letters, digits, `.`, `_` and `-`, and neither `.` nor `..`.
 pub(super) fn topic_name_is_valid(name: &TopicName) -> bool {
-    let legal = |c: char| c.is_ascii_alphanumeric() || ['.', '_', '-'].contains(&c);
-    (1..=249).contains(&name.len())
-        && name.as_str() != "."
-        && name.as_str() != ".."
-        && name.chars().all(legal)
+    trial_metadata::check_topic_name(name).is_ok()
 }

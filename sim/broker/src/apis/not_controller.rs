@@ -25,7 +25,11 @@ pub(crate) fn is_not_controller(response: &ResponseKind) -> bool {
             response.entries.iter().any(|entry| is(entry.error_code))
         }
         ResponseKind::UpdateFeatures(response) => is(response.error_code),
-        ResponseKind::ElectLeaders(response) => is(response.error_code),
+        ResponseKind::ElectLeaders(response) => {
+            let mut partitions =
+                response.replica_election_results.iter().flat_map(|topic| &topic.partition_result);
+            is(response.error_code) || partitions.any(|partition| is(partition.error_code))
+        }
         ResponseKind::CreateAcls(response) => response.results.iter().any(|acl| is(acl.error_code)),
         ResponseKind::DeleteAcls(response) => response.filter_results.iter().any(|acl| is(acl.error_code)),
         ResponseKind::AlterUserScramCredentials(response) => {

@@ -122,6 +122,9 @@ fn append(
 ) -> Result<(Waiter, bool), ErrorCode> {
     let topic_id = broker.published.image.topic_ids().get(topic);
     let tp = TopicIdPartition { topic_id: *topic_id.ok_or(ErrorCode::UnknownTopicOrPartition)?, partition };
+    if broker.replicas.log_bounds(tp).is_none() && !broker.config.behavior.is_legacy() {
+        return Err(ErrorCode::UnknownTopicOrPartition);
+    }
     let timeout = broker.effective.request_timeout;
     let of_group = topic.as_str() == trial_coordinator::CONSUMER_OFFSETS;
     broker.coordinate(now, io, |coordinators, context| {

@@ -385,8 +385,10 @@ impl ReplicaManager {
             {
                 self.leader_throttle.record(ctx.now.mono, read.len());
             }
-            // As in Kafka, check the topic config rather than the batches, so that old clients fail early.
-            let in_zstd = version < ZSTD_VERSION
+            // Kafka 4 sends zstd even to clients that predate it.
+            let legacy = self.config.behavior.is_legacy();
+            let in_zstd = legacy
+                && version < ZSTD_VERSION
                 && self.partitions.get(&tp).is_some_and(|partition| {
                     matches!(partition.log.config().compression, Some((Compression::Zstd, _)))
                 });
@@ -396,6 +398,10 @@ impl ReplicaManager {
             };
             if version >= CURRENT_LEADER_VERSION && data.error_code != 0 {
                 add_current_leader(ctx, tp, &mut data, &mut response.node_endpoints);
+                // Followers know the brokers from their own metadata.
+                if session.params.replica.is_some() && !legacy {
+                    response.node_endpoints.clear();
+                }
             }
             let by_name = session.params.by_name;
             match response.responses.last_mut().filter(|topic| topic_is(ctx, topic, tp, by_name)) {

@@ -107,6 +107,9 @@ impl ReplicaManager {
                     Err(code) => answer.with_error_code(code.code()),
                 });
             }
+            if answers.is_empty() && !topic.partitions.is_empty() {
+                continue;
+            }
             topics.push(
                 ListOffsetsTopicResponse::default().with_name(topic.name.clone()).with_partitions(answers),
             );
@@ -193,7 +196,7 @@ fn find_offset(
 ) -> Result<Option<FoundOffset>, LookupError> {
     partition.check(wanted.current_leader_epoch, params.replica != DEBUGGING_REPLICA)?;
     let log = &partition.log;
-    let end = match (params.replica < 0, params.read_committed) {
+    let end = match (params.replica < 0 && params.replica != DEBUGGING_REPLICA, params.read_committed) {
         (false, _) => log.log_end_offset(),
         (true, true) => log.last_stable_offset(),
         (true, false) => log.high_watermark(),

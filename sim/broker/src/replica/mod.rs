@@ -37,6 +37,7 @@ mod produce;
 mod producer_ids;
 mod purgatory;
 mod read_replica;
+mod record_errors;
 mod retention;
 mod slots;
 #[cfg(test)]

@@ -16,7 +16,7 @@ use trial_wire::{Batch, BatchError, Compression, ErrorCode, ResponseKind, StrByt
 use super::directories::not_served;
 use super::partition::{LeaderAppend, LeaderAppendError, Partition};
 use super::purgatory::WatchStatus;
-use super::{ChangeFlags, Output, PendingWork, ReplicaContext, ReplicaManager};
+use super::{ChangeFlags, Output, PendingWork, ReplicaContext, ReplicaManager, record_errors};
 use crate::Token;
 
 /// The first version with zstd (KIP-110).
@@ -59,6 +59,8 @@ pub(super) struct Rejection {
     pub message: Option<String>,
     /// The batch index and error message of each invalid record (KIP-467).
     pub records: Vec<(i32, String)>,
+    /// The log start offset if the log examined the batch, or -1.
+    pub log_start_offset: i64,
 }
 
 /// Partitions whose records must not be appended, and why.
@@ -66,13 +68,13 @@ pub(super) type Refused = BTreeMap<TopicIdPartition, Rejection>;
 
 impl Rejection {
     pub fn new(code: ErrorCode, message: String) -> Rejection {
-        Rejection { code, message: Some(message), records: Vec::new() }
+        Rejection { message: Some(message), ..code.into() }
     }
 }
 
 impl From<ErrorCode> for Rejection {
     fn from(code: ErrorCode) -> Rejection {
-        Rejection { code, message: None, records: Vec::new() }
+        Rejection { code, message: None, records: Vec::new(), log_start_offset: -1 }
     }
 }
 
@@ -180,7 +182,7 @@ impl ReplicaManager {
                         answer.log_append_time_ms = info.log_append_time_ms;
                         answer.log_start_offset = info.log_start_offset.0;
                     }
-                    Err(Rejection { code, message, records }) => {
+                    Err(Rejection { code, message, records, log_start_offset }) => {
                         failed = true;
                         let records = records.into_iter().map(|(index, what)| {
                             BatchIndexAndErrorMessage::default()
@@ -190,6 +192,7 @@ impl ReplicaManager {
                         answer.record_errors = records.collect();
                         answer.error_code = code.code();
                         answer.base_offset = -1;
+                        answer.log_start_offset = log_start_offset;
                         answer.error_message = message.map(StrBytes::from_string);
                     }
                 }
@@ -221,6 +224,10 @@ impl ReplicaManager {
         let batch = only_batch(records)?;
         if version < ZSTD_VERSION && batch.header().compression() == Compression::Zstd {
             return Err(ErrorCode::UnsupportedCompressionType.into());
+        }
+        if batch.header().base_offset != 0 {
+            let log_start_offset = self.log_bounds(tp).map_or(-1, |log| log.log_start_offset.0);
+            return Err(Rejection { log_start_offset, ..ErrorCode::InvalidRecord.into() });
         }
         self.append_batch(ctx, tp, acks, &batch, AppendOrigin::Client)
     }
@@ -269,10 +276,17 @@ impl ReplicaManager {
                 Ok(info)
             }
             Err(LeaderAppendError::NotLeader) => Err(ErrorCode::NotLeaderOrFollower.into()),
-            Err(LeaderAppendError::NotEnoughReplicas) => Err(ErrorCode::NotEnoughReplicas.into()),
+            Err(LeaderAppendError::NotEnoughReplicas) => {
+                let legacy = self.config.behavior.is_legacy();
+                let log_start_offset = if legacy { -1 } else { partition.log.log_start_offset().0 };
+                Err(Rejection { log_start_offset, ..ErrorCode::NotEnoughReplicas.into() })
+            }
             Err(LeaderAppendError::Log(AppendError::Disk(error))) => {
                 self.after.directory_failed(partition.directory, error);
                 Err(ErrorCode::KafkaStorageError.into())
+            }
+            Err(LeaderAppendError::Log(error)) if !self.config.behavior.is_legacy() => {
+                Err(log_rejection(partition, tp.partition, batch, &error))
             }
             Err(LeaderAppendError::Log(error)) => {
                 let mut rejection = Rejection::new(append_error_code(&error), error.to_string());
@@ -397,18 +411,32 @@ fn has_transactional_records(request: &ProduceRequest) -> bool {
 }
 
 /// Parses a partition's records, which must be exactly one batch.
-fn only_batch(records: Option<Bytes>) -> Result<Batch, Rejection> {
-    let invalid = |message: &str| Rejection::new(ErrorCode::InvalidRecord, message.to_owned());
-    let records = records.filter(|records| !records.is_empty());
-    let records =
-        records.ok_or_else(|| invalid("a partition needs exactly one record batch, there is none"))?;
+fn only_batch(records: Option<Bytes>) -> Result<Batch, ErrorCode> {
+    let records = records.unwrap_or_default();
     let len = records.len();
-    let batch =
-        Batch::parse(records).map_err(|error| Rejection::new(batch_error_code(&error), error.to_string()))?;
-    if batch.bytes().len() != len {
-        return Err(invalid("a partition needs exactly one record batch, there are bytes after it"));
+    match Batch::parse(records) {
+        Ok(batch) if batch.bytes().len() == len => Ok(batch),
+        // A partial batch counts as none.
+        Ok(_) | Err(BatchError::Truncated { .. }) => Err(ErrorCode::InvalidRecord),
+        Err(error) => Err(batch_error_code(&error)),
     }
-    Ok(batch)
+}
+
+/// Returns the rejection of a batch that the log refused. Only errors of single records have a message.
+fn log_rejection(partition: &Partition, index: i32, batch: &Batch, error: &AppendError) -> Rejection {
+    let code = append_error_code(error);
+    let rejection = match error {
+        AppendError::TooLarge { .. } | AppendError::LargerThanSegment { .. } => return code.into(),
+        // Kafka finds this while it verifies the transaction, before the append.
+        AppendError::InvalidProducerEpoch { .. } if batch.header().is_transactional() => return code.into(),
+        _ if code == ErrorCode::CorruptMessage => return code.into(),
+        AppendError::Records { errors } => {
+            let tp = TopicPartition { topic: partition.topic.clone(), partition: index };
+            record_errors::rejection(code, &tp, errors)
+        }
+        _ => code.into(),
+    };
+    Rejection { log_start_offset: partition.log.log_start_offset().0, ..rejection }
 }
 
 fn batch_error_code(error: &BatchError) -> ErrorCode {

@@ -6,12 +6,13 @@ use trial_wire::messages::describe_producers_response::{PartitionResponse, Produ
 use trial_wire::messages::{
     DescribeProducersRequest, DescribeProducersResponse, EndTxnMarker, ProducerId as WireProducerId,
 };
-use trial_wire::{BatchBuilder, Compression, ControlRecord, ErrorCode, ResponseKind, TopicName};
+use trial_wire::{BatchBuilder, Compression, ControlRecord, ErrorCode, ResponseKind, StrBytes, TopicName};
 
 use super::partition::Partition;
 use super::timers::Timer;
 use super::{ReplicaContext, ReplicaManager};
 use crate::Token;
+use crate::conventions::sentence;
 
 /// A coordinator's decision to commit or abort a transaction, as written to one partition (KIP-98).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -65,8 +66,13 @@ impl ReplicaManager {
         let mut topics = Vec::with_capacity(request.topics.len());
         for topic in request.topics {
             let mut partitions = Vec::with_capacity(topic.partition_indexes.len());
+            let refusal = self.topic_error(ctx, &topic.name);
             for &index in &topic.partition_indexes {
                 let answer = PartitionResponse::default().with_partition_index(index);
+                if let Some((code, message)) = refusal.clone() {
+                    partitions.push(answer.with_error_code(code).with_error_message(message));
+                    continue;
+                }
                 partitions.push(match self.hosted(ctx, &topic.name, index) {
                     Ok(partition) => answer.with_active_producers(active_producers(partition)),
                     Err(code) => answer.with_error_code(code.code()),
@@ -76,6 +82,16 @@ impl ReplicaManager {
         }
         let response = DescribeProducersResponse::default().with_topics(topics);
         self.after.respond(token, ResponseKind::DescribeProducers(response));
+    }
+
+    /// Returns the error code and message for a topic that is invalid or unknown.
+    fn topic_error(&self, ctx: &ReplicaContext<'_>, topic: &TopicName) -> Option<(i16, Option<StrBytes>)> {
+        if let Err(message) = trial_metadata::check_topic_name(topic) {
+            return Some((ErrorCode::InvalidTopicException.code(), Some(message.into())));
+        }
+        let code = ErrorCode::UnknownTopicOrPartition.code();
+        let message = sentence(code).filter(|_| !self.config.behavior.is_legacy());
+        ctx.metadata.topic_id(topic).is_none().then_some((code, message))
     }
 
     /// Looks up a local replica. Followers count too, because `kafka-transactions find-hanging --broker-id`

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use trial_node::{ProducerEpoch, ProducerId, Time, TopicIdPartition, TopicPartition};
+use trial_node::{Behavior, ProducerEpoch, ProducerId, Time, TopicIdPartition, TopicPartition};
 use trial_storage::{FirstWrite, VerificationGuard};
 use trial_wire::messages::ProduceRequest;
 use trial_wire::{Batch, ErrorCode, StrBytes};
@@ -184,7 +184,7 @@ impl ReplicaManager {
                 let bumps_epoch = self.bumps_epoch(verification.support);
                 let refused = refused
                     .into_iter()
-                    .map(|(tp, code)| (tp, produce_rejection(code, bumps_epoch)))
+                    .map(|(tp, code)| (tp, produce_rejection(code, bumps_epoch, self.config.behavior)))
                     .collect();
                 self.append_produce(ctx, token, version, request, refused);
             }
@@ -314,10 +314,13 @@ impl ReplicaManager {
 
 /// Maps a verification error for a producer. Transient errors become NOT_ENOUGH_REPLICAS, which every client
 /// retries.
-fn produce_rejection(code: ErrorCode, bumps_epoch: bool) -> Rejection {
+fn produce_rejection(code: ErrorCode, bumps_epoch: bool, behavior: Behavior) -> Rejection {
     match code {
         // This is routine in transaction version 2, whose clients retry it (KAFKA-18662).
         ErrorCode::ConcurrentTransactions if bumps_epoch => code.into(),
+        ErrorCode::InvalidTxnState if !behavior.is_legacy() => {
+            Rejection::new(code, "Partition was not added to the transaction".to_owned())
+        }
         ErrorCode::InvalidTxnState => {
             Rejection::new(code, "the partition is not in the transaction".to_owned())
         }

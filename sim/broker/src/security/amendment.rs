@@ -73,7 +73,8 @@ impl Amendment {
                 }
             }
             ResponseKind::DescribeTopicPartitions(described) => {
-                for of_topic in &mut described.topics {
+                let invalid = ErrorCode::InvalidRequest.code();
+                for of_topic in described.topics.iter_mut().filter(|topic| topic.error_code != invalid) {
                     if let Some(name) = &of_topic.name {
                         of_topic.topic_authorized_operations = topic(name);
                     }

@@ -48,16 +48,14 @@ pub(super) fn describe_consumer(
     let described = body.group_ids.into_iter().map(|id| match groups.get(&id.0) {
         Some(Group::Consumer(group)) => group.describe(configured, metadata),
         found => {
-            let (error, message) = match found {
-                _ if id.is_empty() => (ErrorCode::InvalidGroupId, "GroupId can't be empty.".to_owned()),
-                None => (ErrorCode::GroupIdNotFound, format!("Group {} not found.", id.as_str())),
-                Some(_) => {
-                    (ErrorCode::GroupIdNotFound, format!("Group {} is not a consumer group.", id.as_str()))
-                }
+            let (error, what) = match found {
+                _ if id.is_empty() => (ErrorCode::InvalidGroupId, None),
+                None => (ErrorCode::GroupIdNotFound, Some("not found")),
+                Some(_) => (ErrorCode::GroupIdNotFound, Some("is not a consumer group")),
             };
             consumer_group_describe_response::DescribedGroup::default()
                 .with_error_code(error.code())
-                .with_error_message(Some(message.into()))
+                .with_error_message(what.map(|what| format!("Group {} {what}.", id.as_str()).into()))
                 .with_group_id(id)
         }
     });

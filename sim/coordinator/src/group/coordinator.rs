@@ -346,7 +346,14 @@ fn heartbeat(
                 } else {
                     ErrorCode::UnknownMemberId
                 };
-                let message = format!("Group {} is not a consumer group.", body.group_id.as_str());
+                let id = body.group_id.as_str();
+                let obstacle = ConsumerGroup::upgrade_obstacle(group, ctx.config);
+                let message = match obstacle.filter(|_| joins && !ctx.config.behavior.is_legacy()) {
+                    Some(why) => {
+                        format!("Cannot upgrade classic group {id} to consumer group because {why}.")
+                    }
+                    None => format!("Group {id} is not a consumer group."),
+                };
                 let response = ConsumerGroupHeartbeatResponse::default()
                     .with_error_code(error.code())
                     .with_error_message(Some(StrBytes::from_string(message)));

@@ -101,8 +101,8 @@ fn created(creation: &AclCreation) -> Result<Acl, ApiError> {
         return Err(invalid(format!("The only valid name for the CLUSTER resource is {CLUSTER_NAME}")));
     }
     if KafkaPrincipal::parse(&creation.principal).is_none() {
-        let what = "is not a principal, which is a type, a colon, and a name";
-        return Err(invalid(format!("`{}` {what}", creation.principal)));
+        let what = "no colon is present separating the principal type from the principal name";
+        return Err(invalid(format!("Could not parse principal from `{}` ({what})", creation.principal)));
     }
     Ok(Acl {
         resource_type,

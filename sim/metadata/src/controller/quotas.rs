@@ -77,9 +77,10 @@ fn entity_of(entry: &EntryData) -> Result<QuotaEntity, ApiError> {
     for part in &entry.entity {
         let name = part.entity_name.as_ref().map(StrBytes::as_str);
         let known = entity.part_mut(&part.entity_type);
-        let place = known.ok_or_else(|| invalid(format!("Unknown entity type {}.", part.entity_type)))?;
+        let place = known
+            .ok_or_else(|| invalid(format!("Unhandled client quota entity type: {}", part.entity_type)))?;
         if name == Some("") {
-            return Err(invalid(format!("An empty {} is not supported.", part.entity_type)));
+            return Err(invalid(format!("Empty {} not supported", part.entity_type)));
         }
         if place.replace(QuotaName::from_wire(part.entity_name.clone())).is_some() {
             return Err(invalid(format!("The entity type {} appears more than once.", part.entity_type)));
@@ -87,7 +88,7 @@ fn entity_of(entry: &EntryData) -> Result<QuotaEntity, ApiError> {
     }
     match entity {
         QuotaEntity { user: None, client_id: None, ip: None } => {
-            Err(invalid("A quota needs a user, a client id, or both.".to_owned()))
+            Err(invalid("Invalid empty client quota entity".to_owned()))
         }
         QuotaEntity { ip: Some(_), .. } => Err(invalid(
             "Quotas of addresses are not supported: a broker does not see its clients'.".to_owned(),
@@ -99,11 +100,11 @@ fn entity_of(entry: &EntryData) -> Result<QuotaEntity, ApiError> {
 fn checked(op: &OpData) -> Result<QuotaValue, ApiError> {
     let key = QuotaKey::named(&op.key).map_err(invalid)?;
     if op.value.is_nan() || op.value <= 0.0 {
-        return Err(invalid(format!("Quota {} must be greater than 0.", op.key)));
+        return Err(invalid(format!("Quota {} must be greater than 0", op.key)));
     }
     if key.number() == QuotaNumber::Long {
         if op.value > i64::MAX as f64 {
-            return Err(invalid(format!("The value of {} is too large for a 64-bit number.", op.key)));
+            return Err(invalid(format!("Proposed value for {} is too large for a LONG.", op.key)));
         }
         if op.value % 1.0 > 1e-6 {
             return Err(invalid(format!("{} cannot be a fractional value.", op.key)));

@@ -20,7 +20,6 @@ use crate::config::describe_new_topic;
 use crate::image::Overrides;
 use crate::record::{ConfigResource, MetadataRecord, PartitionRegistration, UNASSIGNED_DIRECTORY};
 
-const MAX_NAME_LENGTH: usize = 249;
 /// The most partitions that one CreateTopics request may ask for (KAFKA-17870).
 const MAX_PARTITIONS_PER_REQUEST: usize = 10_000;
 const METADATA_TOPIC: &str = "__cluster_metadata";
@@ -114,32 +113,17 @@ impl QuorumController {
             let what = format!("Topic '{}' already exists.", name.as_str());
             return Err(ApiError::new(ErrorCode::TopicAlreadyExists, what));
         }
-        let invalid = |what: String| Err(ApiError::new(ErrorCode::InvalidTopicException, what));
-        let legal = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
-        match name.as_str() {
-            "" => return invalid("Topic name is illegal, it can't be empty".to_owned()),
-            "." | ".." => return invalid("Topic name cannot be \".\" or \"..\"".to_owned()),
-            name if name.len() > MAX_NAME_LENGTH => {
-                return invalid(format!(
-                    "Topic name is {} bytes long, at most {MAX_NAME_LENGTH} are possible",
-                    name.len()
-                ));
+        let invalid = |what: String| ApiError::new(ErrorCode::InvalidTopicException, what);
+        let name = name.as_str();
+        crate::check_topic_name(name).map_err(invalid)?;
+        if name.contains(['.', '_']) {
+            // Metric names do not distinguish '.' from '_'.
+            let unified = |name: &str| name.replace('.', "_");
+            let wanted = unified(name);
+            let mut others = self.image.topic_ids().keys().map(|other| other.as_str());
+            if let Some(other) = others.find(|other| unified(other) == wanted) {
+                return Err(invalid(format!("Topic '{name}' collides with existing topic: {other}")));
             }
-            name if !name.chars().all(legal) => {
-                return invalid(format!(
-                    "Topic name {name:?} has a character other than ASCII letters and digits, '.', '_' and '-'"
-                ));
-            }
-            name if name.contains(['.', '_']) => {
-                // Metric names do not distinguish '.' from '_'.
-                let unified = |name: &str| name.replace('.', "_");
-                let wanted = unified(name);
-                let mut others = self.image.topic_ids().keys().map(|other| other.as_str());
-                if let Some(other) = others.find(|other| unified(other) == wanted) {
-                    return invalid(format!("Topic '{name}' collides with existing topic: {other}"));
-                }
-            }
-            _ => {}
         }
         Ok(())
     }
@@ -332,17 +316,19 @@ impl QuorumController {
         let mut answered = BTreeSet::new();
         let mut records = Vec::new();
         let mut responses = Vec::new();
+        let listed: BTreeSet<_> = wanted.iter().copied().collect();
         for ((name, id), found) in wanted.into_iter().zip(found) {
             // A topic listed more than once, by name or id, is not deleted and gets a single error.
-            let topic_id = found.as_ref().map_or(id, |(_, id)| *id);
-            if repeated.contains(&topic_id) && !answered.insert(topic_id) {
+            if let Ok((name, id)) = found
+                && repeated.contains(&id)
+            {
+                if answered.insert(id) {
+                    let by_name = listed.contains(&(Some(name), Uuid::nil())).then_some(name);
+                    responses.push(listed_twice(by_name, listed.contains(&(None, id)).then_some(id)));
+                }
                 continue;
             }
             let deleted = found.and_then(|(name, id)| {
-                if repeated.contains(&id) {
-                    let what = "The topic was named more than once.".to_owned();
-                    return Err(ApiError::new(ErrorCode::InvalidRequest, what));
-                }
                 if records.len() == MAX_RECORDS_PER_USER_OP {
                     return Err(too_many_records());
                 }
@@ -429,6 +415,10 @@ impl QuorumController {
     ) -> Result<(), ApiError> {
         let topic = self.image.topic_named(&request.name).ok_or(ErrorCode::UnknownTopicOrPartition)?;
         let current = i32::try_from(topic.partitions.len()).expect("partitions are numbered by an i32");
+        if request.count == current && !self.behavior().is_legacy() {
+            let what = format!("Topic already has {current} partition(s).");
+            return Err(ApiError::new(ErrorCode::InvalidPartitions, what));
+        }
         if request.count <= current {
             let what = format!(
                 "The topic {} currently has {current} partition(s); {} would not be an increase.",
@@ -490,6 +480,20 @@ fn creation_overrides(topic: &CreatableTopic) -> Result<Overrides, ApiError> {
         overrides.insert(config.name.clone(), value.clone());
     }
     Ok(overrides)
+}
+
+/// Returns the error for a topic that DeleteTopics lists more than once: by name, by id, or by both.
+fn listed_twice(name: Option<&TopicName>, id: Option<Uuid>) -> DeletableTopicResult {
+    let message = match (name, id) {
+        (Some(_), Some(_)) => "The provided topic name maps to an ID that was already supplied.",
+        (Some(_), None) => "Duplicate topic name.",
+        (None, _) => "Duplicate topic id.",
+    };
+    DeletableTopicResult::default()
+        .with_name(name.cloned())
+        .with_topic_id(id.unwrap_or_default())
+        .with_error_code(ErrorCode::InvalidRequest.code())
+        .with_error_message(Some(StrBytes::from_static_str(message)))
 }
 
 fn duplicate_topic_name() -> ApiError {

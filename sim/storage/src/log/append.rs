@@ -35,8 +35,9 @@ impl UnifiedLog {
             && let Some(original) = self.check_producer(disk, batch, origin, now_ms)?
         {
             let log_append_time_ms = match self.config.message_timestamp_type {
-                TimestampType::CreateTime => -1,
-                TimestampType::LogAppendTime => original.timestamp,
+                TimestampType::CreateTime if self.config.behavior.is_legacy() => -1,
+                // Kafka reports the original's timestamp, whatever its type.
+                _ => original.timestamp,
             };
             return Ok(AppendInfo {
                 first_offset: original.first_offset(),

@@ -1,16 +1,25 @@
 //! Authorization of config and cluster requests.
 
 use trial_metadata::ConfigResource;
-use trial_security::acl::AclOperation::{self, AlterConfigs, Describe, DescribeConfigs};
+use trial_security::acl::AclOperation::{self, Alter, AlterConfigs, Describe, DescribeConfigs};
+use trial_wire::messages::alter_partition_reassignments_response::{
+    ReassignablePartitionResponse, ReassignableTopicResponse,
+};
 use trial_wire::messages::describe_configs_response::DescribeConfigsResult;
+use trial_wire::messages::describe_user_scram_credentials_response::DescribeUserScramCredentialsResult;
+use trial_wire::messages::list_partition_reassignments_response::{
+    OngoingPartitionReassignment, OngoingTopicReassignment,
+};
 use trial_wire::messages::{
-    AlterConfigsRequest, DescribeAclsResponse, DescribeClientQuotasResponse, DescribeConfigsRequest,
-    DescribeConfigsResponse, DescribeLogDirsResponse, DescribeQuorumResponse,
-    DescribeUserScramCredentialsResponse, IncrementalAlterConfigsRequest, ListConfigResourcesResponse,
+    AlterConfigsRequest, AlterPartitionReassignmentsRequest, DescribeAclsResponse,
+    DescribeClientQuotasResponse, DescribeConfigsRequest, DescribeConfigsResponse, DescribeLogDirsResponse,
+    DescribeQuorumResponse, DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse,
+    IncrementalAlterConfigsRequest, ListConfigResourcesResponse, ListPartitionReassignmentsRequest,
 };
 use trial_wire::{ErrorCode, StrBytes};
 
 use super::{ControllerRequest, Gate, Refusal, take};
+use crate::conventions::sentence;
 
 const CLUSTER_REFUSED: ErrorCode = ErrorCode::ClusterAuthorizationFailed;
 
@@ -37,7 +46,10 @@ impl Gate<'_> {
             let error = configs(of.resource_type, &of.resource_name).err();
             DescribeConfigsResult::default()
                 .with_error_code(error.map_or(0, |error| error.code()))
-                .with_error_message(error.map(|error| StrBytes::from(error.to_string())))
+                .with_error_message(error.and_then(|error| match self.behavior.is_legacy() {
+                    true => Some(StrBytes::from(error.to_string())),
+                    false => sentence(error.code()),
+                }))
                 .with_resource_type(of.resource_type)
                 .with_resource_name(of.resource_name)
         });
@@ -93,10 +105,47 @@ impl Gate<'_> {
         (!self.access.cluster(Describe)).then(|| refuse().into())
     }
 
-    pub fn describe_user_scram_credentials(&self) -> Refusal {
-        let refuse =
-            || DescribeUserScramCredentialsResponse::default().with_error_code(CLUSTER_REFUSED.code());
-        (!self.access.cluster(Describe)).then(|| refuse().into())
+    pub fn describe_user_scram_credentials(&self, request: &DescribeUserScramCredentialsRequest) -> Refusal {
+        let code = CLUSTER_REFUSED.code();
+        let results = request.users.iter().flatten().map(|_| {
+            DescribeUserScramCredentialsResult::default().with_error_code(code).with_error_message(None)
+        });
+        let refusal = DescribeUserScramCredentialsResponse::default().with_error_code(code);
+        (!self.access.cluster(Describe)).then(|| refusal.with_results(self.echo(results)).into())
+    }
+
+    pub fn alter_partition_reassignments(&self, request: &AlterPartitionReassignmentsRequest) -> Refusal {
+        let topics = request.topics.iter().map(|topic| {
+            let partitions = topic.partitions.iter().map(|partition| {
+                ReassignablePartitionResponse::default()
+                    .with_partition_index(partition.partition_index)
+                    .with_error_code(CLUSTER_REFUSED.code())
+            });
+            ReassignableTopicResponse::default()
+                .with_name(topic.name.clone())
+                .with_partitions(partitions.collect())
+        });
+        (!self.access.cluster(Alter))
+            .then(|| request.refuse(CLUSTER_REFUSED).with_responses(self.echo(topics)).into())
+    }
+
+    pub fn list_partition_reassignments(&self, request: &ListPartitionReassignmentsRequest) -> Refusal {
+        let topics = request.topics.iter().flatten().map(|topic| {
+            let partitions = topic
+                .partition_indexes
+                .iter()
+                .map(|index| OngoingPartitionReassignment::default().with_partition_index(*index));
+            OngoingTopicReassignment::default()
+                .with_name(topic.name.clone())
+                .with_partitions(partitions.collect())
+        });
+        (!self.access.cluster(Describe))
+            .then(|| request.refuse(CLUSTER_REFUSED).with_topics(self.echo(topics)).into())
+    }
+
+    /// Collects the entries by which a refusal of the whole request repeats its parts.
+    fn echo<T>(&self, entries: impl Iterator<Item = T>) -> Vec<T> {
+        if self.behavior.is_legacy() { Vec::new() } else { entries.collect() }
     }
 
     pub fn describe_quorum(&self) -> Refusal {

@@ -169,7 +169,8 @@ impl Gate<'_> {
             OffsetDeleteResponseTopic::default().with_name(topic.name).with_partitions(partitions.collect())
         });
         let refused = OffsetDeleteResponse::default().with_topics(topics.collect());
-        self.refuse_parts(Some(refused.into()), request.topics.is_empty())
+        // The coordinator is asked even if no topic is left, because the group's own error comes first.
+        self.refuse_parts(Some(refused.into()), request.topics.is_empty() && self.behavior.is_legacy())
     }
 
     pub fn describe_groups(&mut self, request: &mut DescribeGroupsRequest) -> Refusal {

@@ -12,6 +12,7 @@ mod topics;
 mod transactions;
 
 use trial_metadata::MetadataImage;
+use trial_node::Behavior;
 use trial_security::acl::AclOperation;
 use trial_wire::{ErrorCode, RequestKind, ResponseKind};
 
@@ -37,6 +38,7 @@ struct Gate<'a> {
     version: i16,
     /// `auto.create.topics.enable`.
     may_create_topics: bool,
+    behavior: Behavior,
     amendment: &'a mut Amendment,
 }
 
@@ -58,6 +60,7 @@ pub(super) fn check(broker: &mut Broker, token: Token, request: &mut RequestKind
             image: &broker.published.image,
             version: token.api_version,
             may_create_topics: broker.effective.auto_create_topics_enable,
+            behavior: broker.config.behavior,
             amendment: &mut amendment,
         };
         match gate.authorize(request) {
@@ -88,7 +91,7 @@ fn wanted_operations(request: &RequestKind) -> (bool, bool) {
 impl Gate<'_> {
     /// Dispatches on the request type. A new client API must be listed here, or it closes the connection.
     fn authorize(&mut self, request: &mut RequestKind) -> Authorization {
-        use AclOperation::{Alter, AlterConfigs, Describe};
+        use AclOperation::{Alter, AlterConfigs};
         use RequestKind as Kind;
         let refusal = match request {
             Kind::ApiVersions(_) | Kind::SaslHandshake(_) | Kind::SaslAuthenticate(_) => None,
@@ -140,12 +143,12 @@ impl Gate<'_> {
             Kind::DescribeAcls(_) => self.describe_acls(),
             Kind::CreateAcls(request) => self.cluster_request(Alter, request),
             Kind::DeleteAcls(request) => self.cluster_request(Alter, request),
-            Kind::DescribeUserScramCredentials(_) => self.describe_user_scram_credentials(),
+            Kind::DescribeUserScramCredentials(request) => self.describe_user_scram_credentials(request),
             Kind::AlterUserScramCredentials(request) => self.cluster_request(Alter, request),
             Kind::DescribeQuorum(_) => self.describe_quorum(),
             Kind::ElectLeaders(request) => self.cluster_request(Alter, request),
-            Kind::AlterPartitionReassignments(request) => self.cluster_request(Alter, request),
-            Kind::ListPartitionReassignments(request) => self.cluster_request(Describe, request),
+            Kind::AlterPartitionReassignments(request) => self.alter_partition_reassignments(request),
+            Kind::ListPartitionReassignments(request) => self.list_partition_reassignments(request),
             Kind::UpdateFeatures(request) => self.cluster_request(Alter, request),
             Kind::UnregisterBroker(request) => self.cluster_request(Alter, request),
             _ => return Authorization::Close,

@@ -33,6 +33,7 @@ fn authorize(authorizer: Authorizer, version: i16, request: &mut RequestKind) ->
         image: &MetadataImage::default(),
         version,
         may_create_topics: true,
+        behavior: Default::default(),
         amendment: &mut amendment,
     };
     (gate.authorize(request), amendment)

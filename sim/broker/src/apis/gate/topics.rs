@@ -216,10 +216,15 @@ impl Gate<'_> {
             (topic.name.or(known.filter(|name| self.access.topic(Describe, name))), topic.topic_id)
         });
         let refused = by_name.chain(others).map(|(name, topic_id)| {
+            let visibly_missing = !self.behavior.is_legacy()
+                && name.as_ref().is_some_and(|name| {
+                    image.topic_named(name).is_none() && self.access.topic(Describe, name)
+                });
+            let error = if visibly_missing { ErrorCode::UnknownTopicOrPartition } else { REFUSED };
             DeletableTopicResult::default()
                 .with_name(name)
                 .with_topic_id(topic_id)
-                .with_error_code(REFUSED.code())
+                .with_error_code(error.code())
         });
         let refused: Vec<_> = refused.collect();
         let some = (!refused.is_empty()).then(|| DeleteTopicsResponse::default().with_responses(refused));

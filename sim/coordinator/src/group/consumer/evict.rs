@@ -1,7 +1,7 @@
 //! Handles LeaveGroup for a KIP-848 group.
 //!
-//! Classic members use it to leave, and admin clients use it to remove static members. All other members
-//! leave with a heartbeat.
+//! Classic members use it to leave, and admin clients use it to remove any member. KIP-848 members leave
+//! with a heartbeat.
 
 use trial_wire::messages::leave_group_request::MemberIdentity;
 use trial_wire::{ErrorCode, StrBytes};
@@ -19,14 +19,16 @@ impl ConsumerGroup {
         members: Vec<MemberIdentity>,
     ) -> (Vec<LeaveResult>, Vec<Record>) {
         let mut out: Vec<StrBytes> = Vec::new();
+        let legacy = ctx.config.behavior.is_legacy();
         let left = members
             .into_iter()
             .map(|mut member| {
-                let error = match self.evicted(&member) {
+                let error = match self.evicted(&member, legacy) {
                     Ok(id) if out.contains(&id) => Some(ErrorCode::UnknownMemberId),
                     Ok(id) => {
-                        // The response includes the member id even if the request had only the instance id.
-                        member.member_id.clone_from(&id);
+                        if legacy {
+                            member.member_id.clone_from(&id);
+                        }
                         out.push(id);
                         None
                     }
@@ -39,10 +41,10 @@ impl ConsumerGroup {
         (left, records)
     }
 
-    fn evicted(&self, member: &MemberIdentity) -> Result<StrBytes, ErrorCode> {
+    fn evicted(&self, member: &MemberIdentity, legacy: bool) -> Result<StrBytes, ErrorCode> {
         let Some(instance_id) = &member.group_instance_id else {
             let known = self.members.get(&member.member_id);
-            let may = known.is_some_and(|known| known.metadata.classic.is_some());
+            let may = known.is_some_and(|known| !legacy || known.metadata.classic.is_some());
             return if may { Ok(member.member_id.clone()) } else { Err(ErrorCode::UnknownMemberId) };
         };
         let (id, _) = self.static_member(instance_id).ok_or(ErrorCode::UnknownMemberId)?;

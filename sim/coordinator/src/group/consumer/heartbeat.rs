@@ -36,10 +36,16 @@ pub(in crate::group) struct Heartbeat<'a> {
 struct HeartbeatError {
     error: ErrorCode,
     message: String,
+    /// The message under legacy behavior, if it is another.
+    legacy_message: Option<String>,
 }
 
 fn refused<T>(error: ErrorCode, message: impl Into<String>) -> Result<T, HeartbeatError> {
-    Err(HeartbeatError { error, message: message.into() })
+    Err(HeartbeatError { error, message: message.into(), legacy_message: None })
+}
+
+fn reworded<T>(error: ErrorCode, message: String, legacy: impl Into<String>) -> Result<T, HeartbeatError> {
+    Err(HeartbeatError { error, message, legacy_message: Some(legacy.into()) })
 }
 
 /// The result of updating and reconciling a member.
@@ -79,7 +85,8 @@ pub(in crate::group) fn heartbeat(
             ctx.out.append(all, AfterAppend::Respond { call, body: response.into() });
             true
         }
-        Err(HeartbeatError { error, message }) => {
+        Err(HeartbeatError { error, message, legacy_message }) => {
+            let message = legacy_message.filter(|_| ctx.config.behavior.is_legacy()).unwrap_or(message);
             let response = ConsumerGroupHeartbeatResponse::default()
                 .with_error_code(error.code())
                 .with_error_message(Some(StrBytes::from_string(message)));
@@ -106,7 +113,15 @@ fn decide(
         None if body.member_epoch == JOIN_EPOCH => {
             ConsumerGroup::new(body.group_id.0.clone()).heartbeat(ctx, request)
         }
-        None => refused(ErrorCode::GroupIdNotFound, format!("Group {} not found.", body.group_id.as_str())),
+        None => {
+            let id = body.group_id.as_str();
+            let kind = if body.member_epoch < JOIN_EPOCH { "Group" } else { "Consumer group" };
+            reworded(
+                ErrorCode::GroupIdNotFound,
+                format!("{kind} {id} not found."),
+                format!("Group {id} not found."),
+            )
+        }
     }
 }
 
@@ -116,8 +131,8 @@ fn validate(
     config: &GroupConfig,
 ) -> Result<(), HeartbeatError> {
     let invalid = |message: &str| refused(ErrorCode::InvalidRequest, message);
-    let is_empty = |text: &Option<StrBytes>| text.as_ref().is_some_and(|text| text.is_empty());
-    if body.group_id.is_empty() {
+    let is_empty = |text: &Option<StrBytes>| text.as_ref().is_some_and(|text| text.trim().is_empty());
+    if body.group_id.trim().is_empty() {
         return invalid("GroupId can't be empty.");
     }
     if body.group_id.len() > STRING_LENGTH_MAX || body.member_id.len() > STRING_LENGTH_MAX {
@@ -141,7 +156,9 @@ fn validate(
                 return invalid("TopicPartitions must be empty when (re-)joining.");
             }
             if body.subscribed_topic_names.is_none() && body.subscribed_topic_regex.is_none() {
-                return invalid("SubscribedTopicNames or SubscribedTopicRegex must be set in first request.");
+                return invalid(
+                    "Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.",
+                );
             }
         }
         LEAVE_STATIC_EPOCH if body.instance_id.is_none() => return invalid("InstanceId can't be null."),
@@ -154,7 +171,9 @@ fn validate(
     let supports = |name: &StrBytes| config.consumer_assignors.iter().any(|a| a.name() == name.as_str());
     if let Some(name) = body.server_assignor.as_ref().filter(|name| !supports(name)) {
         let message = format!("ServerAssignor {} is not supported.", name.as_str());
-        return refused(ErrorCode::UnsupportedAssignor, message);
+        let names: Vec<_> = config.consumer_assignors.iter().map(|assignor| assignor.name()).collect();
+        let full = format!("{message} Supported assignors: {}.", names.join(", "));
+        return reworded(ErrorCode::UnsupportedAssignor, full, message);
     }
     Ok(())
 }
@@ -188,6 +207,7 @@ impl ConsumerGroup {
             .map_err(|InvalidRegex(message)| HeartbeatError {
                 error: ErrorCode::InvalidRegularExpression,
                 message,
+                legacy_message: None,
             })?;
         if now.state == MemberState::UnrevokedPartitions && now != sender.assignment {
             self.expect_revocation(ctx, &id, metadata.rebalance_timeout_ms);
@@ -251,7 +271,11 @@ impl ConsumerGroup {
                     Ok(Sender::known(member))
                 }
                 None if joins => Ok(Sender::new()),
-                None => unknown(format!("Member {} is not a member of the group.", id.as_str())),
+                None => reworded(
+                    ErrorCode::UnknownMemberId,
+                    self.not_a_member(id),
+                    format!("Member {id} is not a member of the group."),
+                ),
             };
         };
         match self.static_member(instance_id) {
@@ -280,14 +304,22 @@ impl ConsumerGroup {
                 }
                 let message =
                     format!("Instance id {} is owned by member {}.", instance_id.as_str(), old.as_str());
-                refused(ErrorCode::UnreleasedInstanceId, message)
+                let full = format!(
+                    "Static member {id} with instance id {instance_id} cannot join the group because the \
+                     instance id is owned by {old} member."
+                );
+                reworded(ErrorCode::UnreleasedInstanceId, full, message)
             }
             Some((old, member)) => {
-                validate_instance(old, id)?;
+                validate_instance(old, body)?;
                 validate_epoch(&member.assignment, body.member_epoch, owned)?;
                 Ok(Sender::known(member))
             }
         }
+    }
+
+    fn not_a_member(&self, id: &str) -> String {
+        format!("Member {id} is not a member of group {}.", self.group_id)
     }
 
     fn leave(
@@ -300,9 +332,13 @@ impl ConsumerGroup {
             Some(instance_id) => self.static_member(instance_id),
         };
         let Some((id, member)) = found else {
-            return refused(ErrorCode::UnknownMemberId, "The member is not a member of the group.");
+            let message = match &body.instance_id {
+                None => self.not_a_member(&body.member_id),
+                Some(instance_id) => format!("Instance id {instance_id} is unknown."),
+            };
+            return reworded(ErrorCode::UnknownMemberId, message, "The member is not a member of the group.");
         };
-        validate_instance(id, &body.member_id)?;
+        validate_instance(id, body)?;
         let records = if body.member_epoch == LEAVE_EPOCH {
             self.removal(ctx, std::slice::from_ref(id))
         } else {
@@ -338,15 +374,23 @@ fn validate_epoch(
     }
     let message =
         format!("The member is known to be in epoch {}, not in {epoch}; it must rejoin.", known.epoch);
-    refused(ErrorCode::FencedMemberEpoch, message)
+    let full = format!(
+        "The consumer group member has a {} member epoch ({epoch}) than the one known by the group \
+         coordinator ({}). The member must abandon all its partitions and rejoin.",
+        if epoch > known.epoch { "greater" } else { "smaller" },
+        known.epoch
+    );
+    reworded(ErrorCode::FencedMemberEpoch, full, message)
 }
 
-/// Checks that `member` owns the instance id.
-fn validate_instance(owner: &StrBytes, member: &StrBytes) -> Result<(), HeartbeatError> {
+/// Checks that the sender owns its instance id.
+fn validate_instance(owner: &StrBytes, body: &ConsumerGroupHeartbeatRequest) -> Result<(), HeartbeatError> {
+    let (member, instance) = (&body.member_id, body.instance_id.as_deref().unwrap_or_default());
     if owner == member {
         return Ok(());
     }
-    refused(ErrorCode::FencedInstanceId, format!("The instance id belongs to member {}.", owner.as_str()))
+    let message = format!("Static member {member} with instance id {instance} was fenced by member {owner}.");
+    reworded(ErrorCode::FencedInstanceId, message, format!("The instance id belongs to member {owner}."))
 }
 
 fn assignment(partitions: &Partitions) -> Assignment {

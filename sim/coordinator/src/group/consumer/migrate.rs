@@ -29,11 +29,10 @@ impl ConsumerGroup {
         classic: &ClassicGroup,
         ctx: &GroupContext<'_, '_>,
     ) -> Option<ConsumerGroup> {
-        let is_wanted = ctx.config.consumer_migration_policy.upgrades() && classic.uses_consumer_protocol();
-        let (id, generation, migrants) = classic.migrants();
-        if !is_wanted || migrants.len() > ctx.config.consumer_max_size {
+        if Self::upgrade_obstacle(classic, ctx.config).is_some() {
             return None;
         }
+        let (id, generation, migrants) = classic.migrants();
         let mut group = ConsumerGroup::new(id);
         group.epoch = generation;
         group.target_epoch = generation;
@@ -60,6 +59,22 @@ impl ConsumerGroup {
             group.members.iter().map(|(id, member)| (id.clone(), member.assignment.assigned.clone()));
         group.targets = targets.collect();
         Some(group)
+    }
+
+    /// Returns the reason why a classic group may not be upgraded, in Kafka's words.
+    pub(in crate::group) fn upgrade_obstacle(
+        classic: &ClassicGroup,
+        config: &GroupConfig,
+    ) -> Option<&'static str> {
+        if !config.consumer_migration_policy.upgrades() {
+            Some("online upgrade is disabled")
+        } else if !classic.uses_consumer_protocol() {
+            Some("the group does not use the consumer embedded protocol")
+        } else {
+            let (_, _, members) = classic.migrants();
+            (members.len() > config.consumer_max_size)
+                .then_some("the group size exceeds the consumer group maximum size")
+        }
     }
 
     /// Appends the records that create this group.

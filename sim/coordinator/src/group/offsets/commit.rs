@@ -1,6 +1,6 @@
 //! Handles OffsetCommit and TxnOffsetCommit requests.
 
-use trial_node::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
+use trial_node::{Behavior, LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 use trial_wire::messages::offset_commit_response::{
     OffsetCommitResponsePartition, OffsetCommitResponseTopic,
 };
@@ -67,7 +67,7 @@ pub(in crate::group) fn commit_in_transaction(
     call: CallId,
     body: TxnOffsetCommitRequest,
 ) {
-    let valid = validate_in_transaction(groups, &body).err();
+    let valid = validate_in_transaction(groups, &body, ctx.config.behavior).err();
     let mut commits =
         Commits { group: &body.group_id, refused: valid, expire_timestamp_ms: None, records: Vec::new() };
     let mut topics = Vec::with_capacity(body.topics.len());
@@ -124,17 +124,24 @@ fn validate(
 }
 
 /// Rejects commits from an old generation, whose partitions may have been reassigned (KIP-447).
-fn validate_in_transaction(groups: &Groups, body: &TxnOffsetCommitRequest) -> Result<(), ErrorCode> {
+fn validate_in_transaction(
+    groups: &Groups,
+    body: &TxnOffsetCommitRequest,
+    behavior: Behavior,
+) -> Result<(), ErrorCode> {
     if body.group_id.is_empty() || body.group_id.len() > STRING_LENGTH_MAX {
         return Err(ErrorCode::InvalidGroupId);
     }
     let instance_id = body.group_instance_id.as_deref();
+    let anonymous = body.generation_id == -1 && body.member_id.is_empty() && instance_id.is_none();
     match groups.get(&body.group_id.0) {
         None if body.generation_id < 0 => Ok(()),
         None => Err(ErrorCode::IllegalGeneration),
         Some(Group::Classic(group)) => {
             group.validate_offset_commit(&body.member_id, instance_id, body.generation_id, true)
         }
+        // A producer may know only the group's id, as all did before KIP-447.
+        Some(Group::Consumer(_)) if anonymous && !behavior.is_legacy() => Ok(()),
         Some(Group::Consumer(group)) => {
             let valid = group.validate_offset_commit(&body.member_id, body.generation_id, true);
             // Producers do not understand STALE_MEMBER_EPOCH.

@@ -235,10 +235,10 @@ fn admin_can_remove_a_static_member() {
     let failed = |member: &str, error: ErrorCode| (member.to_owned(), error.code());
     assert_eq!(evict(&mut driver, "", Some("host-2")), failed("", ErrorCode::UnknownMemberId));
     assert_eq!(evict(&mut driver, "b", Some("host-1")), failed("b", ErrorCode::FencedInstanceId));
-    assert_eq!(evict(&mut driver, "b", None), failed("b", ErrorCode::UnknownMemberId));
+    assert_eq!(evict(&mut driver, "c", None), failed("c", ErrorCode::UnknownMemberId));
     assert_eq!(driver.members().len(), 2);
     let end = driver.log_end();
-    assert_eq!(evict(&mut driver, "", Some("host-1")), ("a".to_owned(), 0));
+    assert_eq!(evict(&mut driver, "", Some("host-1")), (String::new(), 0));
     assert_eq!(
         driver.written(end),
         ["a has nothing", "a shall have None", "a is gone", "group epoch Some(3)"]
@@ -370,7 +370,10 @@ fn transactional_commit_with_a_stale_epoch_is_rejected() {
     let mut commit = |member: &str, epoch| {
         let topic = TxnOffsetCommitRequestTopic::default()
             .with_name(TopicName(text("orders")))
-            .with_partitions(vec![TxnOffsetCommitRequestPartition::default()]);
+            .with_partitions(vec![
+                TxnOffsetCommitRequestPartition::default()
+                    .with_committed_metadata(Some(text(&"m".repeat(5000)))),
+            ]);
         let request = TxnOffsetCommitRequest::default()
             .with_group_id(text(GROUP).into())
             .with_producer_id(5.into())
@@ -384,6 +387,11 @@ fn transactional_commit_with_a_stale_epoch_is_rejected() {
     };
     assert_eq!(commit("a", 1), ErrorCode::IllegalGeneration.code());
     assert_eq!(commit("c", 2), ErrorCode::UnknownMemberId.code());
+    assert_eq!(
+        commit("", -1),
+        ErrorCode::OffsetMetadataTooLarge.code(),
+        "without a member, it reaches the next check"
+    );
 }
 
 #[test]
@@ -419,4 +427,12 @@ fn invalid_heartbeat_is_rejected_and_creates_no_group() {
         other => panic!("{other:?}"),
     };
     assert_eq!((response.error_code, response.member_id.map(|id| id.len())), (0, Some(36)));
+}
+
+#[test]
+fn admin_can_remove_a_dynamic_member() {
+    let mut driver = two_members();
+    let member = MemberIdentity::default().with_member_id(text("b"));
+    driver.ask(5, LeaveGroupRequest::default().with_group_id(text(GROUP).into()).with_members(vec![member]));
+    assert_eq!(Vec::from_iter(driver.members()), ["a"]);
 }

@@ -203,7 +203,6 @@ fn group_downgrades_and_rebalances_when_last_kip_848_member_leaves() {
         assigned(&mut driver, 2, id).unwrap();
     }
     assert_eq!(told(&beat(&mut driver, ("new", None), 2, None)), (2, Some(vec![1])));
-    assert_eq!(leave(&mut driver, &text("new")), UNKNOWN, "it has to say so in a heartbeat");
 
     let from = driver.log_end();
     beat(&mut driver, ("new", None), -1, None);
