@@ -1,4 +1,6 @@
 // Conformance cases for the Java client. Argument: bootstrap servers. Run by scripts/conformance/java-client.
+//
+// They are compiled with the newest client and also run with old ones, which skip the cases whose calls they lack.
 
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -35,11 +37,15 @@ import org.apache.kafka.common.errors.*;
 import org.apache.kafka.common.quota.*;
 import org.apache.kafka.common.resource.*;
 import org.apache.kafka.common.serialization.*;
+import org.apache.kafka.common.utils.AppInfoParser;
 
 public class JavaCases {
     static final int WIDTH = 56;
     static final int RECORDS = 300;
     static final String RUN = "java-" + System.currentTimeMillis();
+    /** True before 4.0: no KIP-848 and no group types. */
+    static final boolean OLD = AppInfoParser.getVersion().compareTo("4") < 0;
+    static final List<String> PROTOCOLS = OLD ? List.of("classic") : List.of("classic", "consumer");
     static String servers;
     static boolean failed;
     static ExecutorService runner = Executors.newCachedThreadPool(task -> {
@@ -50,6 +56,13 @@ public class JavaCases {
 
     interface Body {
         void run() throws Exception;
+    }
+
+    /** A class of its own, so that JavaCases can be verified where TopicCollection is missing. */
+    static class ById {
+        static TopicCollection of(Uuid id) {
+            return TopicCollection.ofTopicIds(List.of(id));
+        }
     }
 
     static void test(String name, Body body) {
@@ -65,6 +78,10 @@ public class JavaCases {
             result = "FAIL: still not done after 60 s";
         } catch (ExecutionException wrong) {
             Throwable cause = wrong.getCause() instanceof ExecutionException ? wrong.getCause().getCause() : wrong.getCause();
+            if (OLD && (cause instanceof NoClassDefFoundError || cause instanceof IncompatibleClassChangeError)) {
+                System.out.printf("%-" + WIDTH + "s skipped: this client lacks %s%n", name, cause.getMessage());
+                return;
+            }
             String where = Arrays.stream(wrong.getCause().getStackTrace()).filter(at -> at.getClassName().startsWith("JavaCases"))
                 .map(at -> " (line " + at.getLineNumber() + ")").findFirst().orElse("");
             result = "FAIL: " + (cause.getClass().getSimpleName() + ": " + cause.getMessage()).replace('\n', ' ') + where;
@@ -87,7 +104,7 @@ public class JavaCases {
     static void refused(Class<? extends Throwable> wanted, Body body) {
         try {
             body.run();
-        } catch (Throwable got) {
+        } catch (Exception got) {
             for (Throwable cause = got; cause != null; cause = cause.getCause()) {
                 if (wanted.isInstance(cause)) return;
             }
@@ -122,7 +139,9 @@ public class JavaCases {
     }
 
     static Producer<String, String> producer(Object... pairs) {
-        return new KafkaProducer<>(config(pairs), new StringSerializer(), new StringSerializer());
+        Map<String, Object> config = config(pairs);
+        config.putIfAbsent("acks", "all"); // the default only from 3.0
+        return new KafkaProducer<>(config, new StringSerializer(), new StringSerializer());
     }
 
     static Consumer<String, String> consumer(Object... pairs) {
@@ -136,9 +155,20 @@ public class JavaCases {
         for (int i = 0; i < configs.length; i += 2) config.put(configs[i], configs[i + 1]);
         String full = RUN + "-" + name;
         admin.createTopics(List.of(new NewTopic(full, Optional.of(partitions), Optional.empty()).configs(config))).all().get();
-        eventually(() -> admin.describeTopics(List.of(full)).allTopicNames().get().get(full),
+        eventually(() -> describe(admin, full),
             found -> found.partitions().stream().allMatch(p -> p.leader() != null && p.leader().id() >= 0));
         return full;
+    }
+
+    /** Describes a topic. Clients before 3.1 have only `all`, and those from 4.0 only `allTopicNames`. */
+    static TopicDescription describe(Admin admin, String topic) throws Exception {
+        Object all = DescribeTopicsResult.class.getMethod(OLD ? "all" : "allTopicNames").invoke(admin.describeTopics(List.of(topic)));
+        return (TopicDescription) ((Map<?, ?>) ((Future<?>) all).get()).get(topic);
+    }
+
+    @SuppressWarnings({"deprecation", "removal"})
+    static String state(ConsumerGroupDescription group) {
+        return OLD ? group.state().toString() : group.groupState().toString();
     }
 
     static List<TopicPartition> partitions(String topic, int count) {
@@ -197,22 +227,22 @@ public class JavaCases {
         test("topics: create, list, describe", () -> {
             String name = topic(admin, "topics", 3);
             holds(admin.listTopics().names().get().contains(name), "not listed");
-            TopicDescription found = admin.describeTopics(List.of(name)).allTopicNames().get().get(name);
+            TopicDescription found = describe(admin, name);
             same(3, found.partitions().size());
             same(false, found.isInternal());
             holds(found.partitions().stream().allMatch(p -> p.isr().equals(p.replicas())), found);
         });
         test("topics: describe by id, new id when made again", () -> {
             String name = topic(admin, "again", 1);
-            Uuid first = admin.describeTopics(List.of(name)).allTopicNames().get().get(name).topicId();
-            same(name, admin.describeTopics(TopicCollection.ofTopicIds(List.of(first))).allTopicIds().get().get(first).name());
-            admin.deleteTopics(TopicCollection.ofTopicIds(List.of(first))).all().get();
+            Uuid first = describe(admin, name).topicId();
+            same(name, admin.describeTopics(ById.of(first)).allTopicIds().get().get(first).name());
+            admin.deleteTopics(ById.of(first)).all().get();
             eventually(() -> admin.listTopics().names().get(), names -> !names.contains(name));
             topic(admin, "again", 1);
-            Uuid second = eventually(() -> admin.describeTopics(List.of(name)).allTopicNames().get().get(name).topicId(),
+            Uuid second = eventually(() -> describe(admin, name).topicId(),
                 id -> !id.equals(first));
             refused(UnknownTopicIdException.class,
-                () -> admin.describeTopics(TopicCollection.ofTopicIds(List.of(first))).allTopicIds().get());
+                () -> admin.describeTopics(ById.of(first)).allTopicIds().get());
             holds(!second.equals(Uuid.ZERO_UUID), second);
         });
         test("topics: the answer to creation has partitions and configs", () -> {
@@ -237,7 +267,7 @@ public class JavaCases {
             String name = RUN + "-by-hand";
             int leader = admin.describeCluster().nodes().get().iterator().next().id();
             admin.createTopics(List.of(new NewTopic(name, Map.of(0, List.of(leader), 1, List.of(leader))))).all().get();
-            TopicDescription found = eventually(() -> admin.describeTopics(List.of(name)).allTopicNames().get().get(name), d -> true);
+            TopicDescription found = eventually(() -> describe(admin, name), d -> true);
             same(List.of(leader, leader), found.partitions().stream().map(p -> p.leader().id()).collect(Collectors.toList()));
         });
         test("topics: what cannot be made", () -> {
@@ -261,7 +291,7 @@ public class JavaCases {
         test("topics: more partitions", () -> {
             String name = topic(admin, "grown", 2);
             admin.createPartitions(Map.of(name, NewPartitions.increaseTo(4))).all().get();
-            eventually(() -> admin.describeTopics(List.of(name)).allTopicNames().get().get(name).partitions().size(), n -> n == 4);
+            eventually(() -> describe(admin, name).partitions().size(), n -> n == 4);
             refused(InvalidPartitionsException.class,
                 () -> admin.createPartitions(Map.of(name, NewPartitions.increaseTo(3))).all().get());
             refused(InvalidPartitionsException.class,
@@ -272,7 +302,7 @@ public class JavaCases {
         test("topics: what is not there", () -> {
             refused(UnknownTopicOrPartitionException.class, () -> admin.deleteTopics(List.of(RUN + "-missing")).all().get());
             refused(UnknownTopicOrPartitionException.class,
-                () -> admin.describeTopics(List.of(RUN + "-missing")).allTopicNames().get());
+                () -> describe(admin, RUN + "-missing"));
         });
     }
 
@@ -588,7 +618,8 @@ public class JavaCases {
                 reader.assign(partitions(RUN + "-missing", 1));
                 same(0, take(reader, 1, 2).size());
                 refused(UnknownTopicOrPartitionException.class, () -> {
-                    if (reader.partitionsFor(RUN + "-missing").isEmpty()) throw new UnknownTopicOrPartitionException();
+                    List<PartitionInfo> found = reader.partitionsFor(RUN + "-missing");
+                    if (found == null || found.isEmpty()) throw new UnknownTopicOrPartitionException();
                 });
                 holds(!admin.listTopics().names().get().contains(RUN + "-missing"), "it was made");
             }
@@ -617,7 +648,7 @@ public class JavaCases {
             variants.put("classic, " + assignor, List.of("partition.assignment.strategy", "org.apache.kafka.clients.consumer." + assignor));
         }
         for (String assignor : List.of("uniform", "range")) {
-            variants.put("consumer, " + assignor, List.of("group.protocol", "consumer", "group.remote.assignor", assignor));
+            if (!OLD) variants.put("consumer, " + assignor, List.of("group.protocol", "consumer", "group.remote.assignor", assignor));
         }
         variants.forEach((variant, pair) -> {
             test("groups: two members share (" + variant + ")", () -> {
@@ -644,16 +675,16 @@ public class JavaCases {
                     two.commitSync();
                     ConsumerGroupDescription found = admin.describeConsumerGroups(List.of(id)).all().get().get(id);
                     same(2, found.members().size());
-                    same(GroupState.STABLE, found.groupState());
-                    same(variant.startsWith("classic") ? GroupType.CLASSIC : GroupType.CONSUMER, found.type());
+                    same("Stable", state(found));
+                    if (!OLD) same(variant.startsWith("classic") ? GroupType.CLASSIC : GroupType.CONSUMER, found.type());
                     same(4, found.members().stream().mapToInt(m -> m.assignment().topicPartitions().size()).sum());
                 }
                 Map<TopicPartition, OffsetAndMetadata> committed = admin.listConsumerGroupOffsets(id).partitionsToOffsetAndMetadata().get();
                 same((long) RECORDS, committed.values().stream().mapToLong(OffsetAndMetadata::offset).sum());
-                eventually(() -> admin.describeConsumerGroups(List.of(id)).all().get().get(id).groupState(), GroupState.EMPTY::equals);
+                eventually(() -> state(admin.describeConsumerGroups(List.of(id)).all().get().get(id)), "Empty"::equals);
             });
         });
-        for (String protocol : List.of("classic", "consumer")) {
+        for (String protocol : PROTOCOLS) {
             test("groups: a static member comes back (" + protocol + ")", () -> {
                 String id = RUN + "-static-" + protocol;
                 String name = topic(admin, "static-" + protocol, 2);
@@ -737,7 +768,7 @@ public class JavaCases {
                 }
             });
         }
-        test("groups: subscription by RE2J pattern (consumer)", () -> {
+        if (!OLD) test("groups: subscription by RE2J pattern (consumer)", () -> {
             String name = topic(admin, "re2j-a", 1);
             topic(admin, "re2x-a", 1);
             fill(name, 5);
@@ -751,7 +782,7 @@ public class JavaCases {
                 refused(InvalidRegularExpression.class, () -> take(member, 1, 10));
             }
         });
-        test("groups: from one protocol to the other, while it runs", () -> {
+        if (!OLD) test("groups: from one protocol to the other, while it runs", () -> {
             String name = topic(admin, "migrated", 2), id = RUN + "-migrated";
             fill(name, RECORDS);
             try (Consumer<String, String> one = consumer("group.id", id)) {
@@ -799,12 +830,14 @@ public class JavaCases {
                 refused(GroupSubscribedToTopicException.class,
                     () -> admin.deleteConsumerGroupOffsets(id, Set.of(new TopicPartition(name, 0))).all().get());
             }
-            eventually(() -> admin.describeConsumerGroups(List.of(id)).all().get().get(id).groupState(), GroupState.EMPTY::equals);
+            eventually(() -> state(admin.describeConsumerGroups(List.of(id)).all().get().get(id)), "Empty"::equals);
             admin.deleteConsumerGroups(List.of(id)).all().get();
             refused(GroupIdNotFoundException.class, () -> admin.deleteConsumerGroups(List.of(id)).all().get());
         });
         test("groups: one that is not there", () -> {
-            refused(GroupIdNotFoundException.class, () -> admin.describeConsumerGroups(List.of(RUN + "-nobody")).all().get());
+            Future<ConsumerGroupDescription> found = admin.describeConsumerGroups(List.of(RUN + "-nobody")).describedGroups().get(RUN + "-nobody");
+            if (OLD) same("Dead", state(found.get()));
+            else refused(GroupIdNotFoundException.class, found::get);
             same(Map.of(), admin.listConsumerGroupOffsets(RUN + "-nobody").partitionsToOffsetAndMetadata().get());
         });
     }
@@ -886,9 +919,10 @@ public class JavaCases {
                     state.coordinatorEpoch().orElse(0))).all().get();
                 same(2L, eventually(() -> end(admin, name, OffsetSpec.latest()), n -> n == 2));
             }
-            same(List.of(), values(name, 1, "isolation.level", "read_committed").subList(0, 0));
+            fill(name, 1);
+            same(List.of("v0"), values(name, 1, "isolation.level", "read_committed"));
         });
-        for (String protocol : List.of("classic", "consumer")) {
+        for (String protocol : PROTOCOLS) {
             test("transactions: read, process, write (" + protocol + ")", () -> {
                 String in = topic(admin, "in-" + protocol, 2), out = topic(admin, "out-" + protocol, 1), id = RUN + "-eos-" + protocol;
                 fill(in, RECORDS);
@@ -1064,7 +1098,7 @@ public class JavaCases {
             admin.alterPartitionReassignments(Map.of(p, Optional.of(new NewPartitionReassignment(ids.subList(1, 3))))).all().get();
             eventually(() -> admin.listPartitionReassignments(Set.of(p)).reassignments().get(), Map::isEmpty);
             TopicPartitionInfo found = eventually(
-                () -> admin.describeTopics(List.of(name)).allTopicNames().get().get(name).partitions().get(0),
+                () -> describe(admin, name).partitions().get(0),
                 one -> one.isr().size() == 2 && one.replicas().size() == 2);
             same(new TreeSet<>(ids.subList(1, 3)), found.replicas().stream().map(Node::id).collect(Collectors.toCollection(TreeSet::new)));
             same(RECORDS, values(name, RECORDS).size());
@@ -1078,11 +1112,11 @@ public class JavaCases {
             String name = RUN + "-preferred";
             TopicPartition p = new TopicPartition(name, 0);
             admin.createTopics(List.of(new NewTopic(name, Map.of(0, List.of(ids.get(0), ids.get(1)))))).all().get();
-            eventually(() -> admin.describeTopics(List.of(name)).allTopicNames().get().get(name).partitions().get(0).isr().size(), n -> n == 2);
+            eventually(() -> describe(admin, name).partitions().get(0).isr().size(), n -> n == 2);
             admin.alterPartitionReassignments(Map.of(p, Optional.of(new NewPartitionReassignment(List.of(ids.get(1), ids.get(0)))))).all().get();
             eventually(() -> admin.listPartitionReassignments(Set.of(p)).reassignments().get(), Map::isEmpty);
             admin.electLeaders(ElectionType.PREFERRED, Set.of(p)).all().get();
-            eventually(() -> admin.describeTopics(List.of(name)).allTopicNames().get().get(name).partitions().get(0).leader().id(),
+            eventually(() -> describe(admin, name).partitions().get(0).leader().id(),
                 leader -> leader.equals(ids.get(1)));
         });
     }
