@@ -5,7 +5,7 @@
 
 use toml::{Table, Value};
 use trial_faults::FaultPlan;
-use trial_node::Rng;
+use trial_node::{Rng, Span};
 
 use crate::model::Scenario;
 use crate::nemesis::Aspect;
@@ -14,15 +14,6 @@ use crate::plan::broker_names;
 /// Broker configs that belong together, with the percentage of seeds that set them and their ranges. They
 /// make a short run reach states that take hours with Kafka's defaults.
 const SETTINGS: &[(u64, &[ConfigRange])] = &[
-    (75, &[("broker.session.timeout.ms", 1_500, 4_000), ("broker.heartbeat.interval.ms", 300, 500)]),
-    (75, &[("replica.lag.time.max.ms", 1_000, 5_000)]),
-    (
-        50,
-        &[
-            ("controller.quorum.fetch.timeout.ms", 700, 2_000),
-            ("controller.quorum.election.timeout.ms", 300, 1_000),
-        ],
-    ),
     (50, &[("metadata.log.max.record.bytes.between.snapshots", 500, 20_000)]),
     (95, &[("offsets.topic.num.partitions", 1, 4), ("transaction.state.log.num.partitions", 1, 4)]),
     (33, &[("log.flush.interval.messages", 1, 1)]),
@@ -33,6 +24,20 @@ const SETTINGS: &[(u64, &[ConfigRange])] = &[
     (33, &[("leader.imbalance.check.interval.seconds", 1, 10)]),
     (50, &[("transaction.abort.timed.out.transaction.cleanup.interval.ms", 300, 3_000)]),
 ];
+
+/// Like [`SETTINGS`], for short timeouts. A cluster on a slow network could never meet them.
+const TIMEOUTS: &[(u64, &[ConfigRange])] = &[
+    (75, &[("broker.session.timeout.ms", 1_500, 4_000), ("broker.heartbeat.interval.ms", 300, 500)]),
+    (75, &[("replica.lag.time.max.ms", 1_000, 5_000)]),
+    (
+        50,
+        &[
+            ("controller.quorum.fetch.timeout.ms", 700, 2_000),
+            ("controller.quorum.election.timeout.ms", 300, 1_000),
+        ],
+    ),
+];
+const SLOW_NETWORK: Span = Span::from_millis(25);
 
 /// A config's name, and its lowest and highest value.
 type ConfigRange = (&'static str, u64, u64);
@@ -59,7 +64,7 @@ impl Scenario {
             scenario.edited(|file| match aspect {
                 Aspect::Topology => vary_topology(&scenario, file, rng),
                 Aspect::Latency => vary_latency(file, models_costs, rng),
-                Aspect::Settings => vary_settings(table(file, "cluster"), rng),
+                Aspect::Settings => vary_settings(&scenario, table(file, "cluster"), rng),
             })
         })
     }
@@ -131,9 +136,10 @@ fn vary_latency(file: &mut Table, models_costs: bool, rng: &mut Rng) {
     }
 }
 
-fn vary_settings(cluster: &mut Table, rng: &mut Rng) {
+fn vary_settings(scenario: &Scenario, cluster: &mut Table, rng: &mut Rng) {
     let config = table(cluster, "config");
-    for (percent, group) in SETTINGS {
+    let is_quick = scenario.network.latency + scenario.network.jitter < SLOW_NETWORK;
+    for (percent, group) in TIMEOUTS.iter().filter(|_| is_quick).chain(SETTINGS) {
         if rng.chance(*percent, 100) && !group.iter().any(|(name, ..)| config.contains_key(*name)) {
             let drawn = group
                 .iter()

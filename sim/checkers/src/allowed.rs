@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use trial_node::Offset;
+
 use crate::client::History;
 use crate::forgotten::ForgottenBatches;
 
@@ -16,9 +18,14 @@ impl Allowed {
         forgotten.explain(&mut allowed);
         let unpromised =
             history.lost().filter(|(id, ..)| history.sent(*id).is_some_and(|sent| !sent.promised));
+        let mut by_acks = [0; 2];
+        unpromised.for_each(|(.., offset)| by_acks[usize::from(offset != Offset::UNKNOWN)] += 1);
+        for (acks, lost) in by_acks.into_iter().enumerate() {
+            allowed.add(lost, format!("got lost without a promise of durability (acks={acks})"));
+        }
         allowed.add(
-            unpromised.count(),
-            "got lost after only the leader had acknowledged them (acks=1)".to_owned(),
+            compacted_unread(history),
+            "gave way to newer values before any consumer read them (cleanup.policy=compact)".to_owned(),
         );
         allowed.add(
             retried_copies(history),
@@ -44,4 +51,13 @@ fn retried_copies(history: &History) -> usize {
         sent.is_some_and(|sent| !sent.idempotent && sent.audited() != Some((*slot, *offset)))
     });
     copies.count()
+}
+
+/// Counts the superseded records that consumers passed without reading them.
+fn compacted_unread(history: &History) -> usize {
+    let unread = history.partitions().flat_map(|(.., known)| {
+        let passed = known.acked.range(known.removable.below..known.read_to);
+        passed.filter(|(offset, _)| known.removable.superseded.contains(offset))
+    });
+    unread.filter(|(_, id)| !history.may_be_hidden(*id)).count()
 }

@@ -55,6 +55,8 @@ pub struct Cause {
     /// The number of violations traced back to it.
     pub violations: u64,
     latest: Time,
+    /// True once the fault has ended, so that it explains nothing more.
+    cured: bool,
 }
 
 /// The part of the cluster that a violation concerns.
@@ -66,6 +68,8 @@ pub(crate) enum Scope<'a> {
     Clients(&'a TopicPartition),
     /// Several partitions, or none.
     Cluster,
+    /// Processes that are down, or the quorum. No known cause affects these.
+    Processes,
 }
 
 /// The causes seen so far, by kind and partition.
@@ -74,31 +78,37 @@ pub(crate) struct Causes(BTreeMap<(CauseKind, Option<TopicPartition>), Cause>);
 
 impl Causes {
     pub(crate) fn add(&mut self, at: Time, kind: CauseKind, tp: Option<&TopicPartition>, what: String) {
-        let first = Cause { at, what, count: 0, violations: 0, latest: at };
+        let first = Cause { at, what, count: 0, violations: 0, latest: at, cured: false };
         let cause = self.0.entry((kind, tp.cloned())).or_insert(first);
         cause.count += 1;
-        cause.latest = at;
+        (cause.latest, cause.cured) = (at, false);
+    }
+
+    pub(crate) fn cure(&mut self, kind: CauseKind) {
+        self.0.entry((kind, None)).and_modify(|cause| cause.cured = true);
     }
 
     /// Finds the cause of a violation and counts the violation there. A cause in the same partition
     /// is preferred, and then the latest. A failure to recover goes to an outage before a loss of records.
     pub(crate) fn blame(&mut self, property: &str, scope: Scope<'_>) -> Option<CauseKind> {
-        let candidates = self.0.iter_mut().filter_map(|((kind, origin), cause)| {
-            let same_partition = match (scope, origin) {
-                (Scope::Replicas(tp) | Scope::Clients(tp), Some(origin)) if tp == origin => true,
-                (Scope::Clients(_), Some(origin))
-                    if trial_coordinator::is_internal(origin.topic.as_str()) =>
-                {
-                    false
-                }
-                (Scope::Cluster, _) | (_, None) => false,
-                _ => return None,
-            };
-            let outage = property == "liveness" && kind.breaks() != LOSS;
-            kind.breaks()
-                .contains(&property)
-                .then_some(((same_partition, outage, cause.latest, *kind), cause))
-        });
+        let candidates =
+            self.0.iter_mut().filter(|(_, cause)| !cause.cured).filter_map(|((kind, origin), cause)| {
+                let same_partition = match (scope, origin) {
+                    (Scope::Processes, _) => return None,
+                    (Scope::Replicas(tp) | Scope::Clients(tp), Some(origin)) if tp == origin => true,
+                    (Scope::Clients(_), Some(origin))
+                        if trial_coordinator::is_internal(origin.topic.as_str()) =>
+                    {
+                        false
+                    }
+                    (Scope::Cluster, _) | (_, None) => false,
+                    _ => return None,
+                };
+                let outage = property == "liveness" && !kind.breaks().contains(&"lost-write");
+                kind.breaks()
+                    .contains(&property)
+                    .then_some(((same_partition, outage, cause.latest, *kind), cause))
+            });
         let ((.., kind), cause) = candidates.max_by_key(|(rank, _)| *rank)?;
         cause.violations += 1;
         Some(kind)

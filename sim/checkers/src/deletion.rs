@@ -42,8 +42,9 @@ pub(crate) struct RemovableRecords {
     pub(crate) setting: String,
     /// The offset up to which keys have been read.
     pub(crate) keys_read: Offset,
-    /// The highest offset in a DeleteRecords request (KIP-107).
-    asked: Offset,
+    /// The offsets in DeleteRecords requests (KIP-107). Each allows a move to exactly that offset, so a
+    /// request that was out of range allows nothing.
+    asked: BTreeSet<Offset>,
     /// Number of requests to delete up to the high watermark that have not visibly taken effect. Only the
     /// leader knows when it handles one, but each moves the log start at most once.
     asked_for_all: u32,
@@ -98,7 +99,7 @@ impl RemovableRecords {
     /// Records a request to delete records before `offset`, or up to the high watermark if `None`.
     pub(crate) fn asked_for(&mut self, offset: Option<Offset>) {
         match offset {
-            Some(offset) => self.asked = self.asked.max(offset),
+            Some(offset) => self.asked.extend([offset]),
             None => self.asked_for_all += 1,
         }
     }
@@ -153,7 +154,7 @@ fn justification(
     if !cleanup.delete {
         return Err("the topic's cleanup.policy does not include delete".to_owned());
     }
-    if to <= removable.asked {
+    if removable.asked.contains(&to) {
         return Ok(REQUEST.to_owned());
     }
     let left: u64 = change.now.batches.from(to).map(|batch| u64::from(batch.size)).sum();

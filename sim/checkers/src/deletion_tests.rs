@@ -193,6 +193,7 @@ fn delete_records_justifies_only_the_requested_range() {
     assert_eq!(judged(&[None], false), 0);
     assert_eq!(judged(&[], true), 0);
     assert_eq!(judged(&[Some(Offset(1))], false), 1);
+    assert_eq!(judged(&[Some(Offset(1000))], false), 1, "the leader refuses that");
 }
 
 #[test]

@@ -45,7 +45,7 @@ mod violation;
 use std::collections::{BTreeMap, BTreeSet};
 
 use trial_node::{
-    ClientEvent, Disk, NodeId, Now, Offset, ProducerEpoch, ProducerId, Time, TopicIdPartition,
+    ClientEvent, Disk, KafkaFault, NodeId, Now, Offset, ProducerEpoch, ProducerId, Time, TopicIdPartition,
     TopicPartition, TraceEvent,
 };
 use trial_storage::UnifiedLog;
@@ -58,7 +58,6 @@ pub use load::{Load, Pipeline, PipelineCounts, Promise, Reader};
 pub use lost::LostRecords;
 pub use violation::Violation;
 
-use cause::Scope;
 use client::{Event, EventKinds, History, ObservedEvent, for_each_record};
 use coordinator_replay::CoordinatorReplay;
 use model::{ClusterModel, QuorumModel, ReplicaChanges};
@@ -219,6 +218,8 @@ pub struct Checkers {
     /// Partitions with records from before compaction was switched on, and the end of those records.
     unread_keys: Vec<(TopicIdPartition, Offset)>,
     data_loss: data_loss::DataLoss,
+    /// The brokers that a fault of Kafka keeps out of service until they restart.
+    stranded: BTreeMap<NodeId, KafkaFault>,
     findings: Findings,
 }
 
@@ -271,6 +272,7 @@ impl Checkers {
             excused: Vec::new(),
             compacted: BTreeSet::new(),
             unread_keys: Vec::new(),
+            stranded: BTreeMap::new(),
             data_loss: data_loss::DataLoss::default(),
             findings,
         })
@@ -307,9 +309,12 @@ impl Checkers {
     }
 
     /// Takes note of a trace event that may explain later violations. It never hides one.
-    pub fn traced(&mut self, at: Time, event: &TraceEvent) {
+    pub fn traced(&mut self, at: Time, node: NodeId, event: &TraceEvent) {
         match event {
             TraceEvent::KafkaFault { fault, tp, what } => {
+                if matches!(fault, KafkaFault::LateRegistration | KafkaFault::UnregisteredAlive) {
+                    self.stranded.insert(node, *fault);
+                }
                 self.findings.causes.add(at, CauseKind::Kafka(*fault), tp.as_ref(), what.clone());
             }
             TraceEvent::LeaderElected { tp, leader, leader_epoch, unclean: true } => {
@@ -331,6 +336,11 @@ impl Checkers {
 
     /// Records that a broker stopped. If `lost_power` is set, unsynced data may be lost.
     pub fn broker_down(&mut self, node: NodeId, lost_power: bool) {
+        if let Some(fault) = self.stranded.remove(&node)
+            && self.stranded.values().all(|other| *other != fault)
+        {
+            self.findings.causes.cure(CauseKind::Kafka(fault));
+        }
         self.model.down(node, lost_power);
         self.quorum_model.down(node);
         if let Some(coordinators) = &mut self.coordinators {
@@ -453,12 +463,12 @@ impl Checkers {
         }
         if self.liveness && !self.excused.contains(&liveness::INFO.name) {
             self.findings.of(liveness::INFO.name);
-            for Pending { what, replicas_of } in state {
+            for pending in state {
                 self.findings.report_in(
-                    replicas_of.as_ref().map_or(Scope::Cluster, Scope::Replicas),
+                    pending.scope(),
                     at,
                     vec![
-                        what.clone(),
+                        pending.what.clone(),
                         format!("the last fault ended at {}", self.last_heal.unwrap_or(Time::ZERO)),
                     ],
                 );

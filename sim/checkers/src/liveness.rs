@@ -7,6 +7,7 @@ use trial_node::view::{BrokerView, CoordinatorEntry, PartitionView, TransactionS
 use trial_node::{NodeId, Offset, TopicPartition};
 
 use crate::PropertyInfo;
+use crate::cause::Scope;
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     name: "liveness",
@@ -45,13 +46,29 @@ pub struct ClusterState<'a> {
 pub struct Pending {
     /// A one-line description.
     pub what: String,
-    /// The partition, if the problem is with its leader or replicas.
-    pub replicas_of: Option<TopicPartition>,
+    subject: Subject,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Subject {
+    Processes,
+    Replicas(TopicPartition),
+    Other,
+}
+
+impl Pending {
+    pub(crate) fn scope(&self) -> Scope<'_> {
+        match &self.subject {
+            Subject::Processes => Scope::Processes,
+            Subject::Replicas(tp) => Scope::Replicas(tp),
+            Subject::Other => Scope::Cluster,
+        }
+    }
 }
 
 impl From<String> for Pending {
     fn from(what: String) -> Pending {
-        Pending { what, replicas_of: None }
+        Pending { what, subject: Subject::Other }
     }
 }
 
@@ -61,16 +78,17 @@ pub fn pending(state: &ClusterState<'_>) -> Vec<Pending> {
         state.down.iter().map(|(id, why)| format!("broker {id} is not running: {why}")).collect();
     pending
         .extend(state.clients_down.iter().map(|(name, why)| format!("client {name} is not running: {why}")));
+    let of_processes = |what| Pending { what, subject: Subject::Processes };
     let newest = state.brokers.iter().max_by_key(|b| (b.quorum().epoch, b.quorum().is_leader));
     let Some(newest) = newest.filter(|b| b.quorum().is_leader) else {
         pending.push("the metadata quorum has no leader".to_owned());
-        return pending.into_iter().map(Pending::from).collect();
+        return pending.into_iter().map(of_processes).collect();
     };
-    let mut all: Vec<Pending> = pending.drain(..).map(Pending::from).collect();
+    let mut all: Vec<Pending> = pending.drain(..).map(of_processes).collect();
     newest.partitions(&mut |p| {
         let tp = TopicPartition { topic: p.topic.clone(), partition: p.id.partition };
         let lines = pending_in(state, &tp, p).into_iter();
-        all.extend(lines.map(|what| Pending { what, replicas_of: Some(tp.clone()) }));
+        all.extend(lines.map(|what| Pending { what, subject: Subject::Replicas(tp.clone()) }));
     });
     for broker in &state.brokers {
         pending_at(*broker, &mut pending);

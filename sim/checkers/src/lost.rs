@@ -13,7 +13,7 @@ pub struct LostRecords {
     pub count: u64,
     /// The partition they were written to.
     pub tp: TopicPartition,
-    /// The offset of the first record.
+    /// The offset of the first record; unknown with `acks=0`.
     pub offset: Offset,
 }
 
@@ -24,7 +24,7 @@ pub(crate) fn lost(history: &History) -> Vec<LostRecords> {
         if let Some(last) = list.last_mut()
             && (last.first.producer, &last.tp) == (id.producer, tp)
             && last.first.sequence + last.count == id.sequence
-            && last.offset + last.count as i64 == offset
+            && (last.offset + last.count as i64 == offset || offset == Offset::UNKNOWN)
         {
             last.count += 1;
         } else {

@@ -366,6 +366,12 @@ pub fn print_summary(record: &RunRecord, html: Option<PathBuf>) {
         record.failed_records,
         record.read_records
     );
+    if record.drawn_scenario.is_some() {
+        say!(
+            "  nemesis       {}; see scenario.toml in the report",
+            trial_reports::words::counted(record.timeline.faults.len() as u64, "fault")
+        );
+    }
     let t = record.transactions;
     if t != Transactions::default() {
         say!("  transactions  {} committed, {} aborted, {} in doubt", t.committed, t.aborted, t.unknown);

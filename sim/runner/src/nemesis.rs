@@ -12,7 +12,7 @@ impl<E: Engine<Member>> Run<E> {
     /// Runs until the scenario's nemesis, if any, has drawn its last fault.
     pub(crate) fn run_nemesis(&mut self, progress: &mut dyn FnMut(Time)) -> Result<(), RunError> {
         let Some(config) = self.scenario.nemesis_config() else { return Ok(()) };
-        let mut nemesis = Nemesis::new(config, self.seed);
+        let mut nemesis = Nemesis::new(config, self.seed, |fault| self.world.refuses(fault).is_none());
         while let Some(due) = nemesis.poll_timeout() {
             self.watch.cues = nemesis.cues().to_vec();
             self.advance(self.moments.front().map_or(due, |moment| moment.at.min(due)), progress)?;

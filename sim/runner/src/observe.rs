@@ -6,8 +6,8 @@ use std::ops::ControlFlow;
 use trial_checkers::{Checkers, Violation};
 use trial_node::view::BrokerView;
 use trial_node::{
-    ClientEvent, DiskError, Effect, Message, NodeId, Offset, ProducerEpoch, ProducerId, Time, TopicPartition,
-    TraceEvent,
+    ClientEvent, DiskError, Effect, KafkaFault, Message, NodeId, Offset, ProducerEpoch, ProducerId, Time,
+    TopicPartition, TraceEvent,
 };
 use trial_wire::{ApiKey, RequestKind, TopicName, Uuid};
 use trial_world::{HostId, Lifecycle, Observer, Step, StepInput};
@@ -40,6 +40,8 @@ pub(crate) struct RunObserver {
     pub(crate) disk_error: Option<DiskError>,
     /// The client history, if requested.
     pub(crate) history: Option<Vec<(Time, ClientEvent)>>,
+    /// The hosts whose clocks have been set ahead or behind.
+    pub(crate) wrong_clocks: BTreeSet<(HostId, KafkaFault)>,
     /// The APIs whose next message stops the run, for the nemesis.
     pub(crate) cues: Vec<ApiKey>,
     /// The host that received that message.
@@ -69,6 +71,7 @@ impl RunObserver {
             history: None,
             cues: Vec::new(),
             cued: None,
+            wrong_clocks: BTreeSet::new(),
             recent: VecDeque::with_capacity(TRACE_LINES),
         }
     }
@@ -99,7 +102,16 @@ impl RunObserver {
     }
 
     fn trace(&mut self, at: Time, host: HostId, event: &TraceEvent) {
-        self.checkers.traced(at, event);
+        // A broker only sees that two clocks disagree. The run knows which of them is wrong.
+        if let TraceEvent::KafkaFault {
+            fault: fault @ (KafkaFault::ClockAhead | KafkaFault::ClockBehind),
+            ..
+        } = event
+            && !self.wrong_clocks.contains(&(host, *fault))
+        {
+            return;
+        }
+        self.checkers.traced(at, NodeId(host.0 as i32 + 1), event);
         if at >= self.load_begins {
             self.reached.insert(event.kind());
         }

@@ -147,6 +147,14 @@ impl<E: Engine<Member>> Run<E> {
                 found: format!("{count} times"),
             });
         }
+        if self.scenario.nemesis.is_some() && self.plan.entries.len() == self.planned {
+            list.push(Expectation {
+                what: "the nemesis injects a fault".to_owned(),
+                met: false,
+                found: "none of the kinds that this seed picked fits the cluster, engine and duration"
+                    .to_owned(),
+            });
+        }
         for kind in &expect.reached {
             let met = self.watch.reached.contains(kind.as_str());
             let found = if met { "reached" } else { "never happened after load began" };

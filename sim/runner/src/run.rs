@@ -10,7 +10,7 @@ use trial_faults::{
     Fault, FaultAction, FaultEntry, FaultPlan, Hosts, Leadership, Moment, ResolveError, ResolvedFault, Target,
 };
 use trial_node::view::{BrokerView, CoordinatorEntry};
-use trial_node::{ClientEvent, NodeId, Offset, Span, Time, TopicPartition};
+use trial_node::{ClientEvent, KafkaFault, NodeId, Offset, Span, Time, TopicPartition};
 use trial_reports::{FaultSpan, GuestRecord, RunRecord};
 use trial_scenarios::corpus::{self, CorpusError};
 use trial_scenarios::{CheckerSelection, OUTSIDE, Scenario, plan};
@@ -429,7 +429,13 @@ impl<E: Engine<Member>> Run<E> {
         if fault.kind().harms_disks() {
             self.watch.checkers.enable_checksum_checks();
         }
-        if matches!(fault, Fault::ClockSkew { .. }) {
+        if let Fault::ClockSkew { on, offset, ppm } = &fault {
+            for error in [*offset, i64::from(*ppm)].into_iter().filter(|error| *error != 0) {
+                let way = if error > 0 { KafkaFault::ClockAhead } else { KafkaFault::ClockBehind };
+                self.watch
+                    .wrong_clocks
+                    .extend(on.names().iter().filter_map(|name| Some((self.world.find(name)?, way))));
+            }
             self.watch.checkers.clock_skewed();
         }
         // The operator's admin client requests partition leadership transfers on its own schedule.

@@ -494,11 +494,16 @@ impl History {
     /// locations.
     pub(crate) fn lost(&self) -> impl Iterator<Item = (RecordId, &TopicPartition, Offset)> {
         self.all_sent().filter_map(|(id, sent)| {
-            let (slot, offset) = sent.acked().filter(|(_, offset)| *offset != Offset::UNKNOWN)?;
+            let (slot, offset) = sent.acked()?;
             let is_there = self.transaction_of(sent).is_none_or(Transaction::is_committed);
             let (tp, known) = self.partition(slot);
-            let is_lost =
-                is_there && sent.audited().is_none() && self.is_audited(tp) && !known.removable.has(offset);
+            // With `acks=0` the offset is unknown, so any removal may have taken the record.
+            let removed = if offset == Offset::UNKNOWN {
+                !known.removable.is_empty()
+            } else {
+                known.removable.has(offset)
+            };
+            let is_lost = is_there && sent.audited().is_none() && self.is_audited(tp) && !removed;
             is_lost.then_some((id, tp, offset))
         })
     }

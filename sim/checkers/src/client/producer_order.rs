@@ -13,10 +13,12 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-98; Kafka documentation, Guarantees",
 };
 
+type LastRead = Option<(u64, Offset)>;
+
 #[derive(Default)]
 pub(crate) struct ProducerOrder {
     /// The last sequence read and its offset, indexed by consumer, partition slot and process.
-    last: Vec<Vec<Vec<Option<(u64, Offset)>>>>,
+    last: Vec<Vec<Vec<LastRead>>>,
     /// The processes of each producer. Kafka orders records only within one producer id, and a restart
     /// without a transactional id gets a new one.
     producers: Vec<Processes>,

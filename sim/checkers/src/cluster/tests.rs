@@ -345,7 +345,9 @@ fn a_power_failure_explains_only_unflushed_records_of_the_last_in_sync_replica()
 #[test]
 fn a_cause_explains_only_violations_of_its_kind_in_its_partition() {
     let tp = |partition| TopicPartition::new("orders", partition);
-    let cause = |event: TraceEvent| cause_of_loss(&ISR[1..], |checkers, _| checkers.traced(Time(0), &event));
+    let cause = |event: TraceEvent| {
+        cause_of_loss(&ISR[1..], |checkers, _| checkers.traced(Time(0), NodeId(1), &event))
+    };
     let unclean =
         |tp| TraceEvent::LeaderElected { tp, leader: NodeId(2), leader_epoch: LeaderEpoch(1), unclean: true };
     assert_eq!(cause(unclean(tp(0))), Some(CauseKind::UncleanElection));
@@ -379,4 +381,19 @@ fn a_replica_that_comes_back_empty_has_no_earlier_sequences() {
     one.step(&mut checkers, |_| ());
     one.step(&mut checkers, |r| r.batches = vec![sequenced(0)]);
     assert_eq!(evidence(&checkers), [""; 0]);
+}
+
+#[test]
+fn a_stranded_broker_explains_neither_a_dead_quorum_nor_anything_after_its_restart() {
+    let is_explained = |restarts: bool, pending: Vec<crate::Pending>| {
+        let mut checkers = only("liveness");
+        checkers.traced(Time(0), NodeId(3), &KafkaFault::UnregisteredAlive.met(None, ""));
+        checkers.broker_down(NodeId(if restarts { 3 } else { 2 }), false);
+        checkers.finish(Time(9), &pending);
+        checkers.violations()[0].cause.is_some()
+    };
+    let behind = || vec!["consumer 0 is behind".to_owned().into()];
+    assert!(is_explained(false, behind()));
+    assert!(!is_explained(true, behind()));
+    assert!(!is_explained(false, crate::pending(&crate::ClusterState::default())));
 }

@@ -155,7 +155,7 @@ fn a_power_failure_names_the_unflushed_topic_and_the_setting() {
 }
 
 #[test]
-fn the_drain_outlasts_the_longest_client_timeout() {
+fn the_default_settle_exceeds_the_longest_client_timeout() {
     let text = one_broker("10s", "", "") + "config = { 'delivery.timeout.ms' = 900000 }";
     assert_eq!(Scenario::from_toml("verdict.toml", &text).unwrap().settle(), Span::from_secs(900 + 180));
 }
@@ -179,9 +179,10 @@ fn a_known_fault_is_red_by_name_until_it_is_mended_or_allowed() {
 }
 
 #[test]
-fn every_known_fault_has_a_scenario_that_shows_it() {
+fn the_catalog_expects_every_known_fault() {
     for fault in KafkaFault::ALL {
-        let scenario = catalog::load(&format!("kafka-{}", fault.name())).expect(fault.name()).unwrap();
+        let scenario =
+            catalog::load(&format!("kafka-{}", fault.name())).unwrap_or_else(|| panic!("{fault:?}")).unwrap();
         assert!(scenario.expect.shows.contains(fault), "{fault:?}");
     }
 }
@@ -198,4 +199,12 @@ fn the_scenario_that_a_nemesis_drew_repeats_its_run() {
         assert_ne!(drawn.cluster.config, scenario.cluster.config);
         assert_eq!(run_seed(drawn, seed).trace_hash, random.trace_hash, "seed {seed}");
     }
+}
+
+#[test]
+fn records_lost_with_acks_0_are_counted() {
+    let crash = "[[fault]]\nat = '8s'\npause = 'broker-1'\nfor = '3s'\n[[fault]]\nat = '10s'\nkill = 'broker-1'\nfor = '1s'";
+    let text = one_broker("15s", "", crash) + "config = { acks = 0 }";
+    assert_eq!(notes(&text), ["got lost without a promise of durability (acks=0)"]);
+    assert_eq!(run(&(text + "\n[expect]\nlost_max = 0")).verdict, Verdict::Fail);
 }

@@ -12,6 +12,7 @@ use trial_wire::ApiKey;
 
 pub use attack::Attack;
 
+use crate::fault::Fault;
 use crate::plan::FaultEntry;
 use crate::target::Target;
 
@@ -71,11 +72,24 @@ pub struct Nemesis {
     damaged: Target,
 }
 
+impl NemesisConfig {
+    /// Leaves out the attacks that the engine does not support, or that would destroy a sole replica.
+    fn retain(&mut self, supports: impl Fn(&Fault) -> bool) {
+        let (config, mut rng) = (self.clone(), Rng::named(0, "sample"));
+        self.attacks.retain(|attack| {
+            let mut sample =
+                || attack.entries(Target::Controller, (Span::ZERO, LASTS_MIN), &config, &mut rng);
+            !(attack.damages_data() && config.replicated.is_empty())
+                && sample().iter().all(|entry| supports(&entry.fault))
+        });
+    }
+}
+
 impl Nemesis {
     /// Picks this seed's attacks. Leaving some out lets the others go deeper (swarm testing).
-    pub fn new(mut config: NemesisConfig, seed: u64) -> Nemesis {
+    pub fn new(mut config: NemesisConfig, seed: u64, supports: impl Fn(&Fault) -> bool) -> Nemesis {
         let mut rng = Rng::named(seed, "nemesis");
-        config.attacks.retain(|attack| !(attack.damages_data() && config.replicated.is_empty()));
+        config.retain(supports);
         if !config.attacks.is_empty() {
             let certain = *rng.pick(&config.attacks);
             config.attacks.retain(|attack| *attack == certain || rng.chance(2, 5));

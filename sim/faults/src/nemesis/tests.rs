@@ -20,7 +20,7 @@ fn config() -> NemesisConfig {
 
 /// Returns the attacks of a run in which no cue ever comes.
 fn attacks(seed: u64) -> Vec<FaultPlan> {
-    let mut nemesis = Nemesis::new(config(), seed);
+    let mut nemesis = Nemesis::new(config(), seed, |_| true);
     let decisions = std::iter::from_fn(|| Some(nemesis.handle_timeout(nemesis.poll_timeout()?)));
     decisions.filter(|entries| !entries.is_empty()).map(|entries| FaultPlan { entries }).collect()
 }
@@ -63,7 +63,8 @@ fn clocks_run_fast_and_slow() {
 fn a_cue_draws_an_attack_on_its_host_within_milliseconds() {
     let hits_the_host = |seed: &u64| {
         let attacks = vec![Attack::Fault(crate::FaultKind::Kill)];
-        let (mut nemesis, mut now) = (Nemesis::new(NemesisConfig { attacks, ..config() }, *seed), Time::ZERO);
+        let (mut nemesis, mut now) =
+            (Nemesis::new(NemesisConfig { attacks, ..config() }, *seed, |_| true), Time::ZERO);
         while !nemesis.cues().contains(&ApiKey::Vote) {
             now = nemesis.poll_timeout().unwrap();
             nemesis.handle_timeout(now);
