@@ -241,7 +241,7 @@ public class JavaCases {
             topic(admin, "again", 1);
             Uuid second = eventually(() -> describe(admin, name).topicId(),
                 id -> !id.equals(first));
-            refused(UnknownTopicIdException.class,
+            refused(OLD ? InvalidTopicException.class : UnknownTopicIdException.class,
                 () -> admin.describeTopics(ById.of(first)).allTopicIds().get());
             holds(!second.equals(Uuid.ZERO_UUID), second);
         });
@@ -571,6 +571,7 @@ public class JavaCases {
                 same(0, take(reader, 1, 2).size());
                 same(10L, reader.position(p));
             }
+            if (OLD) return;
             try (Consumer<String, String> reader = consumer("auto.offset.reset", "by_duration:PT1H")) {
                 reader.assign(List.of(p));
                 same(10, take(reader, 10, 15).size());
@@ -903,7 +904,8 @@ public class JavaCases {
                 writer.initTransactions();
                 writer.beginTransaction();
                 writer.send(new ProducerRecord<>(topic(admin, "admin-fenced", 1), "x")).get();
-                admin.fenceProducers(List.of(RUN + "-admin-fenced")).all().get();
+                // Old clients do not retry CONCURRENT_TRANSACTIONS themselves.
+                eventually(() -> admin.fenceProducers(List.of(RUN + "-admin-fenced")).all().get(), done -> true);
                 refused(ProducerFencedException.class, writer::commitTransaction);
             }
         });
