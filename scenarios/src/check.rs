@@ -8,7 +8,7 @@ use trial_faults::{DiskPart, Fault, FaultPlan, Leadership, Repeats, Target};
 use trial_metadata::BootstrapFeatures;
 use trial_metadata::config::{ConfigError, ConfigScope, StaticConfig};
 use trial_node::config::{Value, properties};
-use trial_node::{Span, TopicPartition, TraceEvent, nearest};
+use trial_node::{Behavior, Span, TopicPartition, TraceEvent, nearest};
 
 use crate::model::{CheckerSelection, Scenario};
 use crate::plan::{ClientNumbers, client_workload};
@@ -104,12 +104,15 @@ impl Scenario {
             return complain(0, "nodes", format!("nodes = {}: must be from 1 to 99", self.cluster.nodes));
         }
         for (key, value) in properties(&self.cluster.config) {
-            if let Some(what) = wrong_config(ConfigScope::Broker, &key, &value) {
+            if let Some(what) = wrong_config(self.behavior(), ConfigScope::Broker, &key, &value) {
                 return complain(0, &key, format!("cluster.config: {what}"));
             }
         }
         let config = properties(&self.cluster.config);
-        let together = StaticConfig::parse(config.iter().map(|(key, value)| (key.as_str(), value.as_str())));
+        let together = StaticConfig::parse_for(
+            self.behavior(),
+            config.iter().map(|(key, value)| (key.as_str(), value.as_str())),
+        );
         if let Err(error) = together {
             return complain(0, "[cluster]", format!("cluster.config: {error}"));
         }
@@ -197,7 +200,7 @@ impl Scenario {
                 return complain(&needle, format!("topic {:?}: {what}", topic.name));
             }
             for (key, value) in properties(&topic.config) {
-                if let Some(what) = wrong_config(ConfigScope::Topic, &key, &value) {
+                if let Some(what) = wrong_config(self.behavior(), ConfigScope::Topic, &key, &value) {
                     return complain(&key, format!("topic {:?}: config: {what}", topic.name));
                 }
             }
@@ -205,7 +208,7 @@ impl Scenario {
                 let default = self.cluster.config.get(&format!("log.cleaner.{name}"));
                 topic.config.get(name).or(default)?.text().trim().parse::<i64>().ok()
             });
-            if max.is_some() && min > max {
+            if max.is_some() && min > max && !self.legacy {
                 let what = "min.compaction.lag.ms must not exceed max.compaction.lag.ms";
                 return complain("compaction.lag.ms", format!("topic {:?}: {what}", topic.name));
             }
@@ -535,8 +538,13 @@ pub(crate) fn unknown_topic<'a, I: Iterator<Item = &'a str>>(
 
 /// Returns an error message for an invalid broker or topic config. Kafka configs that Trial does not
 /// implement are rejected too, unless they cannot matter.
-pub(crate) fn wrong_config(scope: ConfigScope, name: &str, value: &str) -> Option<String> {
-    let error = scope.check(name, value).err()?;
+pub(crate) fn wrong_config(
+    behavior: Behavior,
+    scope: ConfigScope,
+    name: &str,
+    value: &str,
+) -> Option<String> {
+    let error = scope.check(name, value, behavior).err()?;
     let ConfigError::Unknown { nearest, .. } = error else { return Some(error.to_string()) };
     let near = nearest.map_or(String::new(), |near| format!("; did you mean {near}?"));
     Some(format!("{name} is not a supported config (see `trial list --configs`){near}"))

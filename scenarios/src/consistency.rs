@@ -34,6 +34,19 @@ fn group(workload: &Workload) -> Option<&str> {
     workload.consumer()?.group
 }
 
+fn shared_instance_id<'a>(
+    workload: &'a Workload,
+    mut before: impl Iterator<Item = &'a Workload>,
+) -> Option<InvalidField> {
+    const KEY: &str = "group.instance.id";
+    let identity =
+        |workload: &'a Workload| Some((group(workload)?, workload.consumer()?.config.get(KEY)?.text()));
+    let own = identity(workload)?;
+    let (group, id) = before.find_map(|other| identity(other).filter(|other| *other == own))?;
+    let what = format!("{KEY} {id:?} is used by two workloads of group {group:?}");
+    misfit(KEY, format!("{what}, which would fence each other; change one"))
+}
+
 fn transactional_ids(workload: &Workload) -> impl Iterator<Item = String> {
     let prefix = workload.producer().and_then(|producer| producer.transactional_id_prefix());
     let clients = workload.clients();
@@ -58,6 +71,7 @@ impl Scenario {
         self.excessive_load(workload)
             .or_else(|| self.wrong_topics(workload, before()))
             .or_else(|| conflicting_ids(workload, before()))
+            .or_else(|| shared_instance_id(workload, before()).filter(|_| !self.legacy))
             .or_else(|| self.beyond_limits(workload))
     }
 

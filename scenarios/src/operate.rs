@@ -98,7 +98,7 @@ impl AdminEntry {
             .chain(&self.elect_unclean)
             .find_map(|name| unknown_partition(scenario, name))
             .or_else(|| self.reassign.values().find_map(|names| wrong_replicas(&brokers, names)))
-            .or_else(|| first_wrong_config(ConfigScope::Broker, &self.broker_config))
+            .or_else(|| first_wrong_config(scenario, ConfigScope::Broker, &self.broker_config))
             .or_else(|| {
                 let mut keys = self.client_quota.values().flat_map(BTreeMap::keys);
                 keys.find_map(|key| wrong_quota(key).map(|what| (key.clone(), what)))
@@ -107,7 +107,7 @@ impl AdminEntry {
                 self.topic_config.iter().find_map(|(topic, config)| {
                     let names = || scenario.topics.iter().map(|t| t.get_ref().name.as_str());
                     let unknown = unknown_topic(topic, names).map(|what| (topic.clone(), what));
-                    unknown.or_else(|| first_wrong_config(ConfigScope::Topic, config))
+                    unknown.or_else(|| first_wrong_config(scenario, ConfigScope::Topic, config))
                 })
             })
             .or_else(|| {
@@ -282,8 +282,14 @@ fn wrong_quota(key: &str) -> Option<String> {
     }
 }
 
-fn first_wrong_config(scope: ConfigScope, config: &BTreeMap<String, Value>) -> Option<EntryError> {
-    let wrong = |(key, value): (String, String)| Some((key.clone(), wrong_config(scope, &key, &value)?));
+fn first_wrong_config(
+    scenario: &Scenario,
+    scope: ConfigScope,
+    config: &BTreeMap<String, Value>,
+) -> Option<EntryError> {
+    let wrong = |(key, value): (String, String)| {
+        Some((key.clone(), wrong_config(scenario.behavior(), scope, &key, &value)?))
+    };
     properties(config).into_iter().find_map(wrong)
 }
 

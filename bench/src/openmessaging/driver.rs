@@ -110,7 +110,7 @@ impl Driver {
     /// Adds a topic config.
     fn topic(&mut self, file: &Path, setting: Setting) -> Result<(), OpenmessagingError> {
         let Setting { name, value, .. } = &setting;
-        match ConfigScope::Topic.check(name, value) {
+        match ConfigScope::Topic.check(name, value, trial_node::Behavior::default()) {
             Ok(_) => self.topic_config.insert(setting.name, setting.value),
             Err(ConfigError::Unsupported { .. }) => {
                 self.real_topic_config.insert(setting.name, setting.value)

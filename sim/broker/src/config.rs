@@ -62,7 +62,7 @@ impl BrokerConfig {
     /// [`OpenError::Config`] for the first unknown or invalid property.
     pub fn static_config(&self) -> Result<StaticConfig, OpenError> {
         let properties = self.properties.iter().map(|(name, value)| (name.as_str(), value.as_str()));
-        let parsed = StaticConfig::parse(properties).map(|config| config.with_behavior(self.behavior));
+        let parsed = StaticConfig::parse_for(self.behavior, properties);
         parsed.map_err(|error| OpenError::Config {
             key: match &error {
                 ConfigError::Unknown { name, .. } => name.clone(),

@@ -406,6 +406,11 @@ pub fn print_summary(record: &RunRecord, html: Option<PathBuf>) {
     {
         say!("  no effect     {} at {}", fault.what, trial_node::Time(fault.from_ns));
     }
+    for event in &record.timeline.events {
+        if let Some((_, why)) = event.what.split_once(trial_client::OperateWorkload::FAILED) {
+            say!("  admin failed  at {}: {}", trial_node::Time(event.at_ns), why.trim_end());
+        }
+    }
     let Latencies { produce, end_to_end } = &record.latency_ns;
     for (name, measured) in [("produce   ", produce), ("end to end", end_to_end)] {
         if measured.count > 0 {

@@ -97,6 +97,8 @@ pub trait ClusterMetadata {
 pub struct CoordinatorContext<'a> {
     /// Monotonic and wall-clock time.
     pub now: Now,
+    /// How far the wall clock is ahead of the others that the broker has seen, or 0 if it is not.
+    pub clock_ahead_ms: i64,
     /// The broker's random stream.
     pub rng: &'a mut Rng,
     /// The broker's view of the cluster metadata.

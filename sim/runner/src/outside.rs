@@ -33,7 +33,8 @@ impl Run {
     pub fn broker_config(&self) -> trial_metadata::config::BrokerConfig {
         let properties = properties(&self.scenario.cluster.config);
         let given = properties.iter().map(|(name, value)| (name.as_str(), value.as_str()));
-        let given = StaticConfig::parse(given).expect("the scenario was checked");
+        let given =
+            StaticConfig::parse_for(self.scenario.behavior(), given).expect("the scenario was checked");
         trial_metadata::config::BrokerConfig::resolve(&given, &MetadataImage::default(), NodeId(0))
     }
 

@@ -30,6 +30,8 @@ const CLIENT_HOST: &str = "/";
 pub(crate) struct Coordinators {
     pub groups: Runtime<GroupCoordinator>,
     pub transactions: Runtime<TransactionCoordinator>,
+    /// The partition count of `__consumer_offsets` at startup.
+    group_partitions: Option<i32>,
     pub calls: Calls,
     pub markers: Markers,
     pub verifier: Verifier,
@@ -79,6 +81,7 @@ impl Coordinators {
         Coordinators {
             groups: Runtime::new(groups, group_config(config)),
             transactions: Runtime::new(transactions, transaction_config(config)),
+            group_partitions: None,
             calls: Calls::default(),
             markers: Markers::default(),
             verifier: Verifier::default(),
@@ -167,8 +170,11 @@ impl Broker {
         self.last_id
     }
 
-    /// Reads the partition count of `__transaction_state` once and for all, as Kafka does at startup.
+    /// Reads the partition counts of the internal topics once and for all, as Kafka does at startup.
     pub(crate) fn start_coordinators(&mut self) {
+        if !self.effective.behavior.is_legacy() {
+            self.coordinators.group_partitions = Some(self.internal_partitions(CoordinatorKind::Group));
+        }
         if self.effective.behavior.has(KafkaFault::TransactionLogExpanded) {
             let count = self.internal_partitions(CoordinatorKind::Transaction);
             self.coordinators.transactions.pinned_partitions = Some(count);
@@ -178,7 +184,9 @@ impl Broker {
     /// Maps a group id or transactional id to its coordinator partition.
     pub(crate) fn coordinator_partition(&self, kind: CoordinatorKind, key: &str) -> i32 {
         let mut count = self.internal_partitions(kind);
-        if kind == CoordinatorKind::Transaction && !self.effective.behavior.is_legacy() {
+        if kind == CoordinatorKind::Group {
+            count = self.coordinators.group_partitions.unwrap_or(count);
+        } else if !self.effective.behavior.is_legacy() {
             // Unless the count is pinned, added partitions stay unused, so that no id ever moves.
             let configured = configured_partitions(&self.effective, kind);
             count = self.coordinators.transactions.pinned_partitions.unwrap_or(count.min(configured));

@@ -75,7 +75,12 @@ impl RuntimeContext<'_, '_> {
 
     /// Runs `call` with a coordinator context.
     fn env<T>(&mut self, call: impl FnOnce(&mut CoordinatorContext<'_>) -> T) -> T {
-        call(&mut CoordinatorContext { now: self.now, rng: &mut *self.io.rng, metadata: self.published })
+        call(&mut CoordinatorContext {
+            now: self.now,
+            clock_ahead_ms: self.replicas.clock_ahead_ms(self.now),
+            rng: &mut *self.io.rng,
+            metadata: self.published,
+        })
     }
 }
 

@@ -44,8 +44,12 @@ impl ReplicaManager {
                 && partition.log.high_watermark() > high_watermark
             {
                 self.after.met(KafkaFault::MinIsrRaised, partition, || {
-            format!("leader {} committed records with too few replicas before it applied min.insync.replicas={min_isr}", partition.leader)
-        });
+                    format!(
+                        "leader {} committed records with too few replicas before it applied \
+                         min.insync.replicas={min_isr}",
+                        partition.leader
+                    )
+                });
             }
         }
         for topic_id in &changes.configured_topics {
@@ -147,7 +151,12 @@ impl ReplicaManager {
         partition.report_stall(partition_ctx, &mut self.after);
         let start = partition.log.log_start_offset();
         if let Some(deleted_to) = partition.forgotten_start.take().filter(|to| start < *to) {
-            self.after.met(KafkaFault::DeletedRecordsReturn, partition, || format!("records before offset {deleted_to} were deleted, but after a crash the log starts at {start}"));
+            self.after.met(KafkaFault::DeletedRecordsReturn, partition, || {
+                format!(
+                    "records before offset {deleted_to} were deleted, but after a crash the log starts \
+                     at {start}"
+                )
+            });
         }
         if change.new_epoch {
             self.after.trace(TraceEvent::PartitionLeader {

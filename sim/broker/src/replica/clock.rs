@@ -28,10 +28,10 @@ impl ClockWitnesses {
 
     /// The wall-clock time by which a replica's records expire.
     pub fn expiry_time(&self, now: Now, partition: &Partition, after: &mut PendingWork) -> i64 {
-        let earliest = self.own.min(self.controller).saturating_add(self.uptime_ms(now.mono));
-        let ahead_ms = now.wall_ms.saturating_sub(earliest);
+        let ahead_ms = self.ahead_ms(now);
+        let earliest = now.wall_ms.saturating_sub(ahead_ms);
         let log = &partition.log;
-        if ahead_ms <= TOLERANCE_MS || log.retention_start(earliest) == log.retention_start(now.wall_ms) {
+        if ahead_ms == 0 || log.retention_start(earliest) == log.retention_start(now.wall_ms) {
             return now.wall_ms;
         }
         if !log.config().behavior.has(KafkaFault::ClockAhead) {
@@ -80,12 +80,23 @@ impl ClockWitnesses {
         now.wall_ms
     }
 
+    fn ahead_ms(&self, now: Now) -> i64 {
+        let earliest = self.own.min(self.controller).saturating_add(self.uptime_ms(now.mono));
+        let ahead_ms = now.wall_ms.saturating_sub(earliest);
+        if ahead_ms > TOLERANCE_MS { ahead_ms } else { 0 }
+    }
+
     fn uptime_ms(&self, now: Time) -> i64 {
         i64::try_from(now.since(self.started).as_millis()).unwrap_or(i64::MAX)
     }
 }
 
 impl ReplicaManager {
+    /// How far the wall clock is ahead of the earlier witness, or 0 if it is not.
+    pub fn clock_ahead_ms(&self, now: Now) -> i64 {
+        self.clock.ahead_ms(now)
+    }
+
     /// Takes note of a reading of the controller's wall clock from some time between the broker's start and `now`.
     pub fn compare_clock(&mut self, now: Time, timestamp: i64) {
         let clock = &mut self.clock;

@@ -101,13 +101,15 @@ fn settings_count_whoever_set_them_and_when() {
 
 #[test]
 fn the_default_retention_applies_to_old_timestamps() {
-    let rest = "[[fault]]\nat = '0s'\nclock_skew = { on = 'produce-0', offset = '-192h' }\n[expect]\nreached = ['log-start-advanced']";
+    let rest = "[[fault]]\nat = '0s'\nclock_skew = { on = 'produce-0', offset = '-192h' }\n\
+                [expect]\nreached = ['log-start-advanced']";
     assert_eq!(notes(&one_broker("10s", "", rest)), [""; 0]);
 }
 
 #[test]
 fn retention_may_take_half_a_transfer() {
-    let rest = "[[workload]]\nkind = 'bank'\ntopic = 'out'\nrate = '5/s'\n[[admin]]\nat = '9s'\ndelete_records = { out-0 = 6 }\n\
+    let rest = "[[workload]]\nkind = 'bank'\ntopic = 'out'\nrate = '5/s'\n\
+                [[admin]]\nat = '9s'\ndelete_records = { out-0 = 6 }\n\
                 [expect]\nreached = ['log-start-advanced']";
     assert_eq!(notes(&one_broker("10s", "", rest)), [""; 0]);
 }
@@ -137,7 +139,8 @@ fn duplicates_name_the_setting_that_allowed_them() {
 
 #[test]
 fn a_power_failure_names_the_unflushed_topic_and_the_setting() {
-    let rest = "[[workload]]\nkind = 'consume'\ntopic = 'in'\ngroup = 'billing'\nconfig = { 'auto.commit.interval.ms' = 200 }\n\
+    let rest = "[[workload]]\nkind = 'consume'\ntopic = 'in'\ngroup = 'billing'\n\
+                config = { 'auto.commit.interval.ms' = 200 }\n\
                 [[fault]]\nat = '9s'\npower_off = 'broker-1'\nfor = '1s'\n";
     let scenario = |before: &str| one_broker("12s", ", 'flush.messages' = 1", &format!("{before}\n{rest}"));
     let record = run(&scenario(""));
@@ -176,6 +179,60 @@ fn a_known_fault_is_red_by_name_until_it_is_mended_or_allowed() {
     assert_eq!(outcome(&["--allow", "late-registration"]), (1, true));
     assert_eq!(outcome(&["--allow", "elr-cleared"]), (0, true));
     assert_eq!(outcome(&["--mend", "ELR_Cleared"]), (0, false));
+}
+
+#[test]
+fn old_sessions_run_with_configs_that_are_now_refused() {
+    let six = "[[workload]]\nkind = 'produce'\ntopic = 'out'\nrate = '5/s'\n\
+               config = { 'max.in.flight.requests.per.connection' = 6 }";
+    for (topic, rest) in [
+        ("", six),
+        (", 'compression.type' = 'gzip'", "'compression.gzip.level' = 0"),
+        (", 'compression.gzip.level' = 0", ""),
+        (", 'min.compaction.lag.ms' = 5, 'max.compaction.lag.ms' = 4", ""),
+        ("", "[[admin]]\nat = '6s'\nbroker_config = { 'compression.gzip.level' = 0 }"),
+    ] {
+        let text = one_broker("7s", topic, rest);
+        assert!(Scenario::from_toml("old.toml", &text).is_err(), "{text}");
+        let record = run_seed(Scenario::recorded("old.toml", &text, true).unwrap(), 1);
+        assert!(record.verdict == Verdict::Pass && record.acked_records > 0, "{text}");
+        assert!(record.timeline.events.iter().all(|event| !event.what.contains("operator asked")), "{text}");
+    }
+}
+
+#[test]
+fn workloads_of_one_group_need_their_own_instance_ids() {
+    let member = "[[workload]]\nkind = 'consume'\ntopic = 'in'\ngroup = 'g'\n\
+                  config = { 'group.instance.id' = 'a' }\n";
+    let text = one_broker("7s", "", &member.repeat(2));
+    let error = Scenario::from_toml("s.toml", &text).unwrap_err();
+    assert!(error.what.starts_with("group.instance.id \"a\" is used by two workloads"), "{error}");
+    assert!(Scenario::recorded("s.toml", &text, true).is_ok());
+    for name in ["'a'", "'g'"] {
+        assert!(Scenario::from_toml("s.toml", &text.replacen(name, "'other'", 1)).is_ok());
+    }
+}
+
+#[test]
+fn the_summary_names_refused_admin_steps_and_a_missing_reset_policy() {
+    let rest = "[[workload]]\nkind = 'consume'\ntopic = 'in'\ngroup = 'g'\n\
+                config = { 'auto.offset.reset' = 'none' }\n\
+                [[admin]]\nat = '6s'\nbroker_config = { 'broker.session.timeout.ms' = 3000 }";
+    let folder = folder("refused-step");
+    let scenario = format!("settle = '5s'\n{}", one_broker("7s", "", rest));
+    std::fs::write(folder.join("mine.toml"), scenario).unwrap();
+    let output = trial_in(&folder).args(["run", "mine.toml"]).output().unwrap();
+    let summary = text(&output.stdout);
+    for parts in [["admin failed", "broker.session.timeout.ms"], ["is behind", "auto.offset.reset=none"]] {
+        assert!(summary.lines().any(|line| parts.iter().all(|part| line.contains(part))), "{summary}");
+    }
+}
+
+#[test]
+fn a_mended_clock_spares_group_offsets() {
+    let plan = include_str!("../../../../scenarios/regressions/clock-expires-offsets.toml");
+    let record = run(&plan.replace("[cluster]", "[cluster]\nmend = ['clock-ahead']"));
+    assert_eq!((record.verdict, record.violations.len()), (Verdict::Pass, 0));
 }
 
 #[test]

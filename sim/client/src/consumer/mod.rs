@@ -214,7 +214,9 @@ impl Consumer {
 
     /// Returns the oldest unanswered request and the last error.
     pub fn holdup(&self) -> Holdup {
-        self.network.holdup()
+        let no_reset = self.config.reset_policy == ResetPolicy::None
+            && self.partitions.iter().any(|assigned| matches!(assigned.state, FetchState::Failed));
+        Holdup { no_reset, ..self.network.holdup() }
     }
 
     /// Returns the cached cluster metadata.

@@ -114,7 +114,11 @@ impl<C> NetworkClient<C> {
         let requests = self.connections.iter().flat_map(|(_, connection)| &connection.in_flight);
         let oldest =
             requests.filter(|request| request.api != ApiKey::Fetch).min_by_key(|request| request.sent_at);
-        Holdup { request: oldest.map(|request| (request.api, request.sent_at)), error: self.last_error }
+        Holdup {
+            request: oldest.map(|request| (request.api, request.sent_at)),
+            error: self.last_error,
+            no_reset: false,
+        }
     }
 
     /// Returns the cached cluster metadata.

@@ -12,6 +12,8 @@ pub struct Holdup {
     pub request: Option<(ApiKey, Time)>,
     /// The last error and its time.
     pub error: Option<(&'static str, Time)>,
+    /// A consumer has given up on a partition and may not reset its position.
+    pub no_reset: bool,
 }
 
 impl fmt::Display for Holdup {
@@ -21,6 +23,9 @@ impl fmt::Display for Holdup {
         }
         if let Some((error, at)) = self.error {
             write!(f, "; its last error was {error}, at {at}")?;
+        }
+        if self.no_reset {
+            f.write_str("; it has no usable offset in a partition, and auto.offset.reset=none")?;
         }
         Ok(())
     }

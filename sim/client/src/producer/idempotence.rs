@@ -30,8 +30,18 @@ pub(super) struct PartitionSequences {
     /// The sequence number following a failed batch that may have been appended. New batches wait until we
     /// know whether it left a gap.
     unresolved: Option<i32>,
-    /// A later batch is known to have overtaken the first one.
-    overtaken: bool,
+    first: FirstBatch,
+}
+
+/// Whether a later batch can have overtaken the one with sequence number 0.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum FirstBatch {
+    /// Nothing suggests it.
+    Ahead,
+    /// It may have been rejected while a later one was in flight.
+    Exposed,
+    /// It has been rejected as out of order, which settled the question.
+    Judged,
 }
 
 impl Default for PartitionSequences {
@@ -42,7 +52,7 @@ impl Default for PartitionSequences {
             last_acked: None,
             tracked: Vec::new(),
             unresolved: None,
-            overtaken: false,
+            first: FirstBatch::Ahead,
         }
     }
 }
@@ -58,11 +68,27 @@ impl PartitionSequences {
         self.tracked.insert(at, (sequence, id));
     }
 
-    /// Notes that the batch from `sequence` to `last` was rejected as out of order. Returns true, once, if it
-    /// is the first batch and others followed it: the broker must have accepted one of those.
-    pub fn note_out_of_order(&mut self, sequence: Sequence, last: i32) -> bool {
+    /// The unfinished batches after the oldest.
+    pub fn later_batches(&self) -> impl Iterator<Item = BatchId> {
+        self.tracked.iter().skip(1).map(|(_, id)| *id)
+    }
+
+    /// Notes a failed attempt, which is `followed` if a later batch is in flight. Returns true, once, if the
+    /// first batch is out of order and a later one had a chance to overtake it. Otherwise the broker has
+    /// forgotten the batch in a restart, or a coordinator that lost data has handed out the epoch twice.
+    pub fn note_failure(&mut self, sequence: Sequence, error: ErrorCode, followed: bool) -> bool {
         let is_first = sequence.base == 0 && (sequence.id, sequence.epoch) == self.producer;
-        is_first && self.next != add_to_sequence(last, 1) && !std::mem::replace(&mut self.overtaken, true)
+        if !is_first || self.first == FirstBatch::Judged {
+            return false;
+        }
+        if error == ErrorCode::OutOfOrderSequenceNumber {
+            let before = std::mem::replace(&mut self.first, FirstBatch::Judged);
+            return before == FirstBatch::Exposed || self.last_acked.is_some();
+        }
+        if followed && error != ErrorCode::NetworkException {
+            self.first = FirstBatch::Exposed;
+        }
+        false
     }
 
     pub fn forget(&mut self, id: BatchId) {

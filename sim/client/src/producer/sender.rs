@@ -398,9 +398,7 @@ impl Producer {
         batch.maybe_written |= !is_rejection_before_append(error);
         let divisible = batch.record_count() > 1;
         self.network.note_error(now, error);
-        if error == ErrorCode::OutOfOrderSequenceNumber {
-            self.report_if_overtaken(io, sent);
-        }
+        self.report_if_overtaken(io, sent, error);
         if error == ErrorCode::MessageTooLarge && divisible {
             self.split(sent.id);
         } else if self.can_retry(now, sent.id, error, answer.log_start_offset) {
@@ -424,11 +422,14 @@ impl Producer {
         }
     }
 
-    fn report_if_overtaken(&mut self, io: &mut Io<'_>, InFlightBatch { slot, sequence, .. }: InFlightBatch) {
+    fn report_if_overtaken(&mut self, io: &mut Io<'_>, sent: InFlightBatch, error: ErrorCode) {
+        let InFlightBatch { slot, sequence, .. } = sent;
+        let in_flight = |id| self.accumulator.batch(id).is_some_and(|batch| !batch.queued);
+        let followed = self.accumulator.queue(slot).sequences.later_batches().any(in_flight);
         let sequences = &mut self.accumulator.queue_mut(slot).sequences;
         let fault = KafkaFault::FirstBatchOvertaken;
         if self.config.network.behavior.has(fault)
-            && sequence.is_some_and(|(sequence, last)| sequences.note_out_of_order(sequence, last))
+            && sequence.is_some_and(|(sequence, _)| sequences.note_failure(sequence, error, followed))
         {
             let topic = self.network.metadata().topic(slot.topic).name.clone();
             let tp = TopicPartition { topic, partition: slot.partition as i32 };

@@ -745,6 +745,7 @@ fn holdup_names_the_unanswered_request_and_the_last_error() {
     bench.answer(&request, Err(ErrorCode::NotEnoughReplicas));
     bench.run_until(millis(1_000));
     let expected = Holdup {
+        no_reset: false,
         request: Some((trial_wire::ApiKey::Produce, millis(105))),
         error: Some(("NOT_ENOUGH_REPLICAS", millis(5))),
     };

@@ -21,6 +21,11 @@ pub struct OperateWorkload {
     pub config: BTreeMap<String, String>,
 }
 
+impl OperateWorkload {
+    /// The start of the client error that reports a refused or timed-out call.
+    pub const FAILED: &str = "what the operator asked for: ";
+}
+
 /// One run of a command-line tool.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ScheduledCall {
@@ -120,7 +125,7 @@ impl App for Operator {
                 Ok(response) => refusal(&response),
             };
             if let Some(what) = refused {
-                io.trace(TraceEvent::ClientError { what: format!("what the operator asked for: {what}") });
+                io.trace(TraceEvent::ClientError { what: format!("{}{what}", OperateWorkload::FAILED) });
             }
             admin.close(io);
             self.asking = None;

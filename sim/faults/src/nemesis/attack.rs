@@ -44,7 +44,8 @@ impl Attack {
     }
 
     pub(super) fn suits_clients(self) -> bool {
-        !matches!(self, Attack::Fault(kind) if kind.harms_disks() || matches!(kind, FaultKind::SlowDisk | FaultKind::FsyncStall))
+        let Attack::Fault(kind) = self else { return true };
+        !kind.harms_disks() && !matches!(kind, FaultKind::SlowDisk | FaultKind::FsyncStall)
     }
 
     pub(super) fn entries(

@@ -237,6 +237,8 @@ configs! {
     "transaction.state.log.segment.bytes" transaction_state_log_segment_bytes: i32 = "104857600", Int(14, i32::MAX), ReadOnly;
     #[doc = "how long an idle transactional id is kept, in milliseconds."]
     "transactional.id.expiration.ms" transactional_id_expiration_ms: i32 = "604800000", Int(1, i32::MAX), ReadOnly;
+    #[doc = "how often the controller retries unclean elections where they are allowed, in milliseconds."]
+    "unclean.leader.election.interval.ms" unclean_leader_election_interval: Span = "300000", Long(1, i64::MAX), ReadOnly;
     #[doc = "whether API versions that Kafka has not released are served: version 10 of OffsetCommit and OffsetFetch."]
     "unstable.api.versions.enable" unstable_api_versions_enable: bool = "false", Bool, ReadOnly;
 }

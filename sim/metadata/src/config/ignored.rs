@@ -1,6 +1,6 @@
 //! Decides which configs a scenario may set: those that Trial implements, and those that cannot matter.
 
-use trial_node::nearest;
+use trial_node::{Behavior, nearest};
 
 use super::{ConfigError, ConfigScope};
 
@@ -50,7 +50,7 @@ impl ConfigScope {
     ///
     /// # Errors
     /// [`ConfigError`].
-    pub fn check(self, name: &str, value: &str) -> Result<&'static str, ConfigError> {
+    pub fn check(self, name: &str, value: &str, behavior: Behavior) -> Result<&'static str, ConfigError> {
         let def = self.def(name);
         def.map_or(Ok(()), |def| def.validate(value))?;
         let Some(key) = self.keys().get(name) else {
@@ -59,7 +59,8 @@ impl ConfigScope {
             return def.map(|def| def.name).ok_or_else(unknown);
         };
         // Small segments let a short run reach retention and compaction.
-        if !key.is_segment_size() {
+        let own_range = key.is_segment_size() || (behavior.is_legacy() && def.is_some());
+        if !own_range {
             key.check(value).map_err(|why| ConfigError::Refused { name: key.name, why })?;
         }
         let harmless = HARMLESS.iter().any(|part| name.contains(part)) && !SWITCHES.contains(&name);
@@ -77,7 +78,7 @@ mod tests {
 
     #[test]
     fn only_configs_that_would_matter_are_unsupported() {
-        let check = |name, value| ConfigScope::Broker.check(name, value);
+        let check = |name, value| ConfigScope::Broker.check(name, value, Behavior::default());
         for (name, value) in [
             ("num.io.threads", "16"),
             ("socket.send.buffer.bytes", "1048576"),

@@ -58,24 +58,29 @@ impl StaticConfig {
     pub fn parse<'a>(
         properties: impl IntoIterator<Item = (&'a str, &'a str)>,
     ) -> Result<StaticConfig, ConfigError> {
+        StaticConfig::parse_for(Behavior::default(), properties)
+    }
+
+    /// Like [`StaticConfig::parse`], for a cluster with the given behavior.
+    ///
+    /// # Errors
+    /// A [`ConfigError`] for the first unknown or invalid property.
+    pub fn parse_for<'a>(
+        behavior: Behavior,
+        properties: impl IntoIterator<Item = (&'a str, &'a str)>,
+    ) -> Result<StaticConfig, ConfigError> {
         let mut values = BTreeMap::new();
         for (name, value) in properties {
-            values.insert(ConfigScope::Broker.check(name, value)?, value.to_owned());
+            values.insert(ConfigScope::Broker.check(name, value, behavior)?, value.to_owned());
         }
         let mut converted = BTreeMap::new();
         for (name, in_ms, unit) in LARGER_UNITS {
             let count = values.get(name).and_then(|count| count.trim().parse::<i64>().ok());
             converted.extend(count.map(|count| (in_ms, (count * unit).max(-1).to_string())));
         }
-        let config = StaticConfig { behavior: Behavior::default(), values, converted };
+        let config = StaticConfig { behavior, values, converted };
         config.check_constraints()?;
         Ok(config)
-    }
-
-    /// Returns these properties with the given behavior.
-    #[must_use]
-    pub fn with_behavior(self, behavior: Behavior) -> StaticConfig {
-        StaticConfig { behavior, ..self }
     }
 
     pub(super) fn with_values(&self, more: &BTreeMap<&'static str, String>) -> StaticConfig {

@@ -74,6 +74,7 @@ impl QuorumController {
         ElectionRules {
             election: if unclean { Election::Unclean } else { Election::Online },
             elr_min_isr: self.tracks_eligible_leaders().then(min_isr),
+            elr_outlasts_minimum: !self.behavior().has(KafkaFault::ElrCleared),
             assumed_replicas: first_partition
                 .filter(|_| self.behavior().has(KafkaFault::MovedReplicaStaysEligible))
                 .map(|partition| partition.replicas.len()),

@@ -36,10 +36,6 @@ pub use signatures::FaultSignatures;
 /// The number of producer ids allocated to a broker at a time.
 pub const PRODUCER_ID_BLOCK_SIZE: i32 = 1_000;
 
-/// The time between checks for leaderless partitions that allow an unclean election (Kafka's internal config
-/// `unclean.leader.election.interval.ms`).
-const UNCLEAN_ELECTION_INTERVAL: Span = Span::from_secs(300);
-
 /// The controller's startup configuration.
 #[derive(Clone, Debug)]
 pub struct ControllerConfig {
@@ -173,6 +169,7 @@ impl QuorumController {
     ) -> (QuorumController, Vec<MetadataRecord>) {
         let broker_config = BrokerConfig::resolve(&config.static_config, &image, config.node_id);
         let behavior = broker_config.behavior;
+        let unclean_interval = broker_config.unclean_leader_election_interval;
         let sessions = Sessions::new(now, broker_config.broker_session_timeout, behavior, &image);
         let mut bootstrap = Vec::new();
         if image.features().is_empty() {
@@ -192,11 +189,7 @@ impl QuorumController {
             entering_shutdown: None,
             no_op_due: None,
             balance_due: None,
-            unclean_check_due: Some(if behavior.is_legacy() {
-                Time::ZERO
-            } else {
-                now + UNCLEAN_ELECTION_INTERVAL
-            }),
+            unclean_check_due: Some(if behavior.is_legacy() { Time::ZERO } else { now + unclean_interval }),
             signatures: FaultSignatures::default(),
             faults_met: Vec::new(),
         };
@@ -291,7 +284,8 @@ impl QuorumController {
             // Fence one broker at a time, so each decision sees the effects of the last.
             self.fence(broker, &mut records);
         } else if self.unclean_check_due.is_some_and(|due| due <= now) {
-            self.unclean_check_due = (!self.behavior().is_legacy()).then(|| now + UNCLEAN_ELECTION_INTERVAL);
+            let unclean_interval = self.broker_config.unclean_leader_election_interval;
+            self.unclean_check_due = (!self.behavior().is_legacy()).then(|| now + unclean_interval);
             records = self.elect_where_unclean_is_allowed();
         } else if self.balance_due.is_some_and(|due| due <= now) {
             records = self.balance_leaders(now);

@@ -29,6 +29,8 @@ pub(super) struct ElectionRules {
     /// The replica count of partition 0 before the change, which Kafka takes for that of every partition.
     /// `None` if `moved-replica-stays-eligible` is mended.
     pub(super) assumed_replicas: Option<usize>,
+    /// The ELR may date from a higher minimum, because `elr-cleared` is mended.
+    pub(super) elr_outlasts_minimum: bool,
 }
 
 /// The target state of a partition. [`PartitionChangeBuilder::build`] computes the change that reaches it.
@@ -102,8 +104,9 @@ impl<'a> PartitionChangeBuilder<'a> {
             Elected::Clean(leader) => leader,
             Elected::Eligible(leader) => {
                 self.target_isr = vec![leader];
-                // With a minimum of 1, the new leader commits without the others.
-                elr.retain(|id| *id != leader && self.rules.elr_min_isr != Some(1));
+                // If the minimum was lowered to 1, the new leader commits without the others.
+                let outdated = self.rules.elr_outlasts_minimum && self.rules.elr_min_isr == Some(1);
+                elr.retain(|id| *id != leader && !outdated);
                 leader
             }
             Elected::Unclean(leader) => {
@@ -256,7 +259,7 @@ mod tests {
     }
 
     fn rules(election: Election) -> ElectionRules {
-        ElectionRules { election, elr_min_isr: None, assumed_replicas: None }
+        ElectionRules { election, elr_min_isr: None, assumed_replicas: None, elr_outlasts_minimum: false }
     }
 
     fn no_directory(_: NodeId) -> Uuid {
@@ -265,6 +268,17 @@ mod tests {
 
     fn change() -> PartitionChange {
         PartitionChange { id: ID, ..PartitionChange::default() }
+    }
+
+    #[test]
+    fn other_replicas_stay_eligible_unless_the_minimum_may_have_dropped_to_one() {
+        let partition = PartitionRegistration { elr: nodes(&[1, 2]), ..partition(&[], -1) };
+        for (elr_outlasts_minimum, min_isr, left) in [(false, 1, &[2][..]), (true, 2, &[2]), (true, 1, &[])] {
+            let rules =
+                ElectionRules { elr_min_isr: Some(min_isr), elr_outlasts_minimum, ..rules(Election::Online) };
+            let built = PartitionChangeBuilder::new(ID, &partition, rules).build(|_| true, no_directory);
+            assert_eq!(built.unwrap().elr, Some(nodes(left)));
+        }
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! Removes offsets on OffsetDelete, on topic deletion and on expiry (KIP-211).
 
+use trial_node::KafkaFault;
 use trial_wire::messages::offset_delete_response::{
     OffsetDeleteResponsePartition, OffsetDeleteResponseTopic,
 };
@@ -101,29 +102,41 @@ fn expire_group(
     id: &StrBytes,
     group: &Group,
     offsets: &GroupOffsets,
-    ctx: &GroupContext<'_, '_>,
+    ctx: &mut GroupContext<'_, '_>,
     records: &mut Vec<Record>,
 ) -> bool {
     let expiry = match group {
         Group::Classic(group) => group.offsets_expire(),
         Group::Consumer(_) => Expiry::FromCommit,
     };
+    let earliest_ms = ctx.env.now.wall_ms.saturating_sub(ctx.env.clock_ahead_ms);
+    let now_ms =
+        if ctx.config.behavior.has(KafkaFault::ClockAhead) { ctx.env.now.wall_ms } else { earliest_ms };
+    let mut too_early = false;
     let mut all = offsets.pending.is_empty();
     for (topic, partition, committed) in iter(&offsets.committed) {
-        if has_expired(expiry, committed, ctx)
+        if has_expired(expiry, committed, now_ms, ctx)
             && !group.is_subscribed_to(topic)
             && !offsets.is_pending(topic, partition)
         {
             records.push(tombstone(OffsetCommitKey { group: id, topic, partition }));
+            too_early |= !has_expired(expiry, committed, earliest_ms, ctx);
         } else {
             all = false;
         }
     }
+    if too_early {
+        let what = format!(
+            "offsets of group {id} expired on a broker whose clock is {} s ahead of an earlier reading of \
+             its own or the controller's",
+            ctx.env.clock_ahead_ms / 1_000
+        );
+        ctx.out.trace(KafkaFault::ClockAhead.met(None, what));
+    }
     all
 }
 
-fn has_expired(expiry: Expiry, committed: &CommittedOffset, ctx: &GroupContext<'_, '_>) -> bool {
-    let now_ms = ctx.env.now.wall_ms;
+fn has_expired(expiry: Expiry, committed: &CommittedOffset, now_ms: i64, ctx: &GroupContext<'_, '_>) -> bool {
     let since_ms = match expiry {
         Expiry::Never => return false,
         Expiry::FromCommit => committed.commit_timestamp_ms,

@@ -117,7 +117,7 @@ impl Driver {
         let now = Now { mono: self.now, wall_ms };
         run(
             &mut self.coordinator,
-            &mut CoordinatorContext { now, rng: &mut self.rng, metadata: &self.topics },
+            &mut CoordinatorContext { now, clock_ahead_ms: 0, rng: &mut self.rng, metadata: &self.topics },
         );
         while let Some(output) = self.coordinator.poll_output() {
             match output {

@@ -127,11 +127,21 @@ impl Harness {
         &mut self,
         act: impl FnOnce(&mut TransactionCoordinator, &mut CoordinatorContext<'_>),
     ) -> Vec<String> {
-        let mut env = CoordinatorContext { now: self.now, rng: &mut self.rng, metadata: &self.metadata };
+        let mut env = CoordinatorContext {
+            now: self.now,
+            clock_ahead_ms: 0,
+            rng: &mut self.rng,
+            metadata: &self.metadata,
+        };
         act(&mut self.coordinator, &mut env);
         let mut lines = Vec::new();
         while let Some(output) = self.coordinator.poll_output() {
-            let mut env = CoordinatorContext { now: self.now, rng: &mut self.rng, metadata: &self.metadata };
+            let mut env = CoordinatorContext {
+                now: self.now,
+                clock_ahead_ms: 0,
+                rng: &mut self.rng,
+                metadata: &self.metadata,
+            };
             match output {
                 Output::Append { ticket, records, transaction: None } => {
                     lines.extend(records.iter().map(show_record));

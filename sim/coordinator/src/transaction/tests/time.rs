@@ -49,7 +49,12 @@ fn idle_transactional_id_expires() {
 }
 
 fn answer(harness: &mut Harness, body: RequestKind) -> ResponseKind {
-    let mut env = CoordinatorContext { now: harness.now, rng: &mut harness.rng, metadata: &harness.metadata };
+    let mut env = CoordinatorContext {
+        now: harness.now,
+        clock_ahead_ms: 0,
+        rng: &mut harness.rng,
+        metadata: &harness.metadata,
+    };
     let request =
         Request { call: CallId(0), version: 0, client_id: "", client_host: "", describes: None, body };
     harness.coordinator.handle(&mut env, request);

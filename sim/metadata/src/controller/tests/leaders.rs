@@ -133,15 +133,15 @@ fn an_unclean_election_needs_permission() {
 }
 
 #[test]
-fn a_cluster_wide_default_allows_unclean_elections_too() {
-    let mut cluster = TestCluster::of(2, &[]);
+fn a_cluster_wide_default_allows_unclean_elections_at_the_configured_interval() {
+    let mut cluster = TestCluster::of(2, &[("unclean.leader.election.interval.ms", "5000")]);
     let topic_id = cluster.create_assigned("orders", &[&[0, 1]], &[]);
     cluster.fence(1);
     cluster.heartbeat(1, false, false);
     cluster.fence(0);
     assert_eq!(cluster.state(topic_id), (-1, 1, nodes(&[0])));
     cluster.alter_config(&ConfigResource::BrokerDefault, SET, "unclean.leader.election.enable", Some("true"));
-    cluster.advance_with_heartbeats(300, &[1]);
+    cluster.advance_with_heartbeats(5, &[1]);
     assert_eq!(cluster.state(topic_id), (1, 2, nodes(&[1])));
 }
 

@@ -103,7 +103,8 @@ impl Driver {
         run: impl FnOnce(&mut GroupCoordinator, &mut CoordinatorContext<'_>) -> T,
     ) -> T {
         let now = Now { mono: self.now, wall_ms: 0 };
-        let mut env = CoordinatorContext { now, rng: &mut self.rng, metadata: &self.topics };
+        let mut env =
+            CoordinatorContext { now, clock_ahead_ms: 0, rng: &mut self.rng, metadata: &self.topics };
         let result = run(&mut self.coordinator, &mut env);
         self.drain();
         result
@@ -116,7 +117,12 @@ impl Driver {
                     assert_eq!(transaction, None);
                     let result = self.append(records);
                     let now = Now { mono: self.now, wall_ms: 0 };
-                    let mut env = CoordinatorContext { now, rng: &mut self.rng, metadata: &self.topics };
+                    let mut env = CoordinatorContext {
+                        now,
+                        clock_ahead_ms: 0,
+                        rng: &mut self.rng,
+                        metadata: &self.topics,
+                    };
                     self.coordinator.completed(&mut env, ticket, result);
                 }
                 Output::Respond { call, body } | Output::RespondOnceCommitted { call, body, .. } => {
