@@ -70,7 +70,7 @@ impl<T> Chunked<T> {
     }
 
     /// Iterates over a range of indexes, which must be in bounds.
-    pub(crate) fn range(&self, places: Range<usize>) -> impl Iterator<Item = &T> + Clone {
+    pub(crate) fn range(&self, places: Range<usize>) -> impl DoubleEndedIterator<Item = &T> + Clone {
         places.map(|place| &self.chunks[place / CHUNK_LEN][place % CHUNK_LEN])
     }
 

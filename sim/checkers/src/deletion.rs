@@ -29,6 +29,9 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 /// Allowed difference between broker and client wall clocks when no skew is injected.
 const CLOCK_TOLERANCE_MS: i64 = 2_000;
 
+/// Stands in for a setting where a client asked for the deletion.
+pub(crate) const REQUEST: &str = "a DeleteRecords request";
+
 /// The records of one partition that may legitimately be removed.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RemovableRecords {
@@ -149,7 +152,6 @@ fn justification(
     change: &Change<'_>,
     wall_ms: i64,
 ) -> Result<String, String> {
-    const REQUEST: &str = "a DeleteRecords request";
     let to = change.now.head.log_start_offset;
     if !cleanup.delete {
         return Err("the topic's cleanup.policy does not include delete".to_owned());

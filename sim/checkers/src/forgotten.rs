@@ -9,10 +9,15 @@ use trial_node::view::BatchView;
 use trial_node::{Offset, ProducerId, RecordId, Span, Time, TopicPartition};
 
 use crate::allowed::Allowed;
+use crate::deletion::REQUEST;
 use crate::model::{Change, PerSlot};
 
 /// The most batches that an idempotent producer has in flight per partition.
 const IN_FLIGHT_MAX: usize = 5;
+
+/// The default `delivery.timeout.ms`. If a producer that is still retrying expires after longer than this, the
+/// cause is a clock (`producer-forgotten`) and not the setting.
+const DELIVERY_TIMEOUT_MS: i64 = 120_000;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ForgottenBatches {
@@ -22,8 +27,8 @@ pub(crate) struct ForgottenBatches {
     last_append: PerSlot<BTreeMap<ProducerId, Time>>,
     /// The shortest `producer.id.expiration.ms` seen.
     expiration: Option<Span>,
-    /// The records that were written twice, by reason.
-    duplicated: BTreeMap<String, BTreeSet<RecordId>>,
+    /// The reason for each extra copy of a record, by record and offset.
+    duplicated: BTreeMap<(RecordId, Offset), String>,
 }
 
 impl ForgottenBatches {
@@ -45,31 +50,49 @@ impl ForgottenBatches {
             let own = |batch: &&BatchView| producer_of(batch) == Some(producer);
             let kept = change.now.batches.from(start).filter(own);
             if kept.clone().nth(IN_FLIGHT_MAX - 1).is_none() {
-                let reason = format!("retention ({setting}) was shorter than delivery.timeout.ms");
-                self.forget(change.name, deleted.clone().filter(own).chain(kept), &reason);
+                let reason = match setting {
+                    REQUEST => format!("{REQUEST} removed batches that their producer was still retrying"),
+                    _ => format!("retention ({setting}) was shorter than delivery.timeout.ms"),
+                };
+                let batches: Vec<_> = deleted
+                    .clone()
+                    .filter(|batch| batch.last_offset < start)
+                    .filter(own)
+                    .chain(kept)
+                    .collect();
+                self.forget(change.name, batches.into_iter().rev(), &reason);
             }
         }
     }
 
-    /// Notes a leader's appends, and finds the producers that had been silent for long enough to expire.
-    pub(crate) fn appended(&mut self, at: Time, change: &Change<'_>) {
+    /// Notes a leader's appends, and finds the producers that may have expired before them. `wall_start_ms` is
+    /// the wall-clock time at the start of the run, or `None` once a clock has been wrong.
+    pub(crate) fn appended(&mut self, at: Time, wall_start_ms: Option<i64>, change: &Change<'_>) {
         let Some(expiration) = self.expiration.filter(|_| change.now.head.leader && change.before.up) else {
             return;
         };
         for batch in change.appended {
             let Some(producer) = producer_of(batch) else { continue };
             let last = self.last_append.of(change.slot).insert(producer, at);
-            if last.is_some_and(|last| at.since(last) >= expiration) {
-                let earlier = change.now.batches.range(Offset::ZERO, batch.base_offset);
+            let was_silent = last.is_some_and(|last| at.since(last) >= expiration);
+            if !was_silent && !self.expired_sooner_than(DELIVERY_TIMEOUT_MS) {
+                continue;
+            }
+            let earlier =
+                change.now.batches.back_from(batch.base_offset).filter(|b| b.producer_id == producer);
+            let Some(previous) = earlier.clone().next() else { continue };
+            // Brokers go by the timestamp, which a batch gets when it is created, not when it is appended.
+            let due_ms = previous.max_timestamp.saturating_add_unsigned(expiration.as_millis());
+            let elapsed_ms = at.since(Time::ZERO).as_millis();
+            let looks_old =
+                wall_start_ms.is_none_or(|start| start.saturating_add_unsigned(elapsed_ms) >= due_ms);
+            let in_transaction = previous.transactional && !previous.control;
+            if (was_silent || looks_old) && !in_transaction {
                 let reason = format!(
                     "producer.id.expiration.ms={} was shorter than delivery.timeout.ms",
                     expiration.as_millis()
                 );
-                self.forget(
-                    change.name,
-                    earlier.filter(|batch| producer_of(batch) == Some(producer)),
-                    &reason,
-                );
+                self.forget(change.name, earlier.filter(|batch| !batch.control), &reason);
             }
         }
     }
@@ -79,16 +102,16 @@ impl ForgottenBatches {
         self.reason(tp, offset).is_some()
     }
 
-    /// Returns true if a record whose first copy is at `first` may be written again, and counts it if so.
-    pub(crate) fn excuse(&mut self, id: RecordId, tp: &TopicPartition, first: Offset) -> bool {
-        let Some(reason) = self.reason(tp, first).cloned() else { return false };
-        self.duplicated.entry(reason).or_default().insert(id);
+    /// Returns true if a record may be at both offsets, and counts the later copy if so.
+    pub(crate) fn excuse(&mut self, id: RecordId, tp: &TopicPartition, one: Offset, other: Offset) -> bool {
+        let Some(reason) = self.reason(tp, one.min(other)).cloned() else { return false };
+        self.duplicated.insert((id, one.max(other)), reason);
         true
     }
 
     pub(crate) fn explain(&self, allowed: &mut Allowed) {
-        for (reason, records) in &self.duplicated {
-            allowed.add(records.len(), format!("became duplicates on a retry, since {reason}"));
+        for reason in self.duplicated.values() {
+            allowed.add(1, format!("became duplicates on a retry, since {reason}"));
         }
     }
 
@@ -97,14 +120,14 @@ impl ForgottenBatches {
         (offset <= *last).then_some(reason)
     }
 
-    /// Marks the last few of one producer's batches.
+    /// Marks the last few of one producer's batches, which come newest first.
     fn forget<'a>(
         &mut self,
         tp: &TopicPartition,
-        batches: impl Iterator<Item = &'a BatchView> + Clone,
+        batches: impl Iterator<Item = &'a BatchView>,
         reason: &str,
     ) {
-        let last_few = batches.clone().skip(batches.count().saturating_sub(IN_FLIGHT_MAX));
+        let last_few = batches.take(IN_FLIGHT_MAX);
         let entries = last_few.map(|batch| (batch.base_offset, (batch.last_offset, reason.to_owned())));
         self.batches.entry(tp.clone()).or_default().extend(entries);
     }

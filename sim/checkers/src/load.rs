@@ -56,11 +56,11 @@ pub enum Promise {
 /// A pipeline's record counts at the end of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PipelineCounts {
-    /// Records in the input topic.
+    /// Input records, except those that were removed before the pipeline got to them.
     pub inputs: u64,
     /// Inputs below the group's committed offsets.
     pub committed: u64,
-    /// Committed output records.
+    /// Committed output records, including those removed since.
     pub outputs: u64,
     /// Inputs below the committed offset without an output.
     pub lost: u64,

@@ -20,13 +20,14 @@ impl Batches {
         self.0.last().map_or(log_start, |batch| batch.last_offset + 1).max(log_start)
     }
 
-    pub(crate) fn iter(&self) -> impl Iterator<Item = &BatchView> + Clone {
-        self.0.iter()
-    }
-
     /// The batches that end at or after `from`.
     pub(crate) fn from(&self, from: Offset) -> impl Iterator<Item = &BatchView> + Clone {
         self.0.range(first_from(&self.0, from)..self.0.len())
+    }
+
+    /// The batches that end before `offset`, newest first.
+    pub(crate) fn back_from(&self, offset: Offset) -> impl Iterator<Item = &BatchView> + Clone {
+        self.0.range(0..first_from(&self.0, offset)).rev()
     }
 
     /// The batches that hold an offset in `from..to`.
@@ -52,6 +53,9 @@ pub(crate) fn first_difference(
     from: Offset,
     to: Offset,
 ) -> Option<(Option<BatchView>, Option<BatchView>)> {
+    if from >= to {
+        return None;
+    }
     let (mut a, mut b) = (one.range(from, to), other.range(from, to));
     loop {
         match (a.next(), b.next()) {

@@ -43,14 +43,24 @@ impl State {
             aborted: Vec::new(),
             epochs: Vec::new(),
         };
-        log.producers(&mut |producer| {
-            let start = log.log_start_offset();
+        let start = log.log_start_offset();
+        // Recovery may know an open transaction only from its first batch after the log start.
+        let undeleted = |producer_id, first: Offset| match first < start {
+            true => batches.iter().find(|b| b.producer_id == producer_id).map(|b| b.base_offset),
+            false => Some(first),
+        };
+        log.producers(&mut |mut producer| {
+            producer.current_txn_first_offset =
+                producer.current_txn_first_offset.and_then(|first| undeleted(producer.producer_id, first));
             let in_log = start == Offset::ZERO || producer.last_offset >= start;
             if producer.current_txn_first_offset.is_some() || in_log {
                 state.producers.push(producer);
             }
         });
-        log.open_transactions(&mut |open| state.open.push(open));
+        log.open_transactions(&mut |open| {
+            let first = undeleted(open.producer_id, open.first_offset);
+            state.open.extend(first.map(|first_offset| OpenTransactionView { first_offset, ..open }));
+        });
         log.aborted_transactions(log.log_start_offset(), log.log_end_offset(), &mut |aborted| {
             // A rebuilt index cannot know of records that compaction or retention has removed.
             let from = batches.partition_point(|batch| batch.base_offset < aborted.first_offset);
@@ -170,7 +180,12 @@ fn compare(
     let may_have_expired = |producer: &ProducerDescription| {
         early_expiry || producer.last_timestamp <= expired_ms || old.contains(&producer.producer_id)
     };
+    let held_by_deleted = live.is_unstable_before_start();
     let (mut live, mut again) = (State::of(live, &batches), State::of(&again, &batches));
+    if held_by_deleted {
+        // The records that hold it back are gone, so recovery need not find them.
+        again.last_stable_offset = live.last_stable_offset;
+    }
     live.forget_like(&again, may_have_expired);
     again.forget_like(&live, may_have_expired);
     Ok(live.differences(&again))

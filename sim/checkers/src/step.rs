@@ -113,7 +113,8 @@ impl Checkers {
         let kinds = change.change_kinds();
         let diverged = kinds.intersects(ReplicaChanges::BECAME_LEADER)
             && self.data_loss.new_leader(at, broker, &change, &mut self.findings.causes);
-        self.findings.forgotten.appended(at, &change);
+        let wall_start_ms = (!self.skewed).then_some(self.history.load().wall_start_ms);
+        self.findings.forgotten.appended(at, wall_start_ms, &change);
         for place in &self.cluster_of[kinds.number()] {
             let (name, _, property) = &mut self.cluster[usize::from(*place)];
             self.findings.of(name);

@@ -14,7 +14,7 @@ use trial_wire::messages::list_offsets_request::{ListOffsetsPartition, ListOffse
 use trial_wire::messages::{
     ApiKey, BrokerId, FetchRequest, FetchResponse, ListOffsetsRequest, ListOffsetsResponse,
 };
-use trial_wire::{ErrorCode, RequestKind, ResponseKind, api};
+use trial_wire::{Batch, ErrorCode, RequestKind, ResponseKind, api};
 
 use super::list_offsets::{EARLIEST, LATEST};
 use super::slots::{PartitionSlots, Slot};
@@ -467,8 +467,13 @@ impl ReplicaManager {
         tp: TopicIdPartition,
         data: &mut PartitionData,
     ) -> Result<Option<Position>, AppendError> {
-        let Some(partition) = self.partitions.get_mut(&tp) else { return Ok(None) };
         let records = data.records.take().unwrap_or_default();
+        let Some(mut partition) = self.partitions.get_mut(&tp) else { return Ok(None) };
+        if let Some(base_offset) = batch_around_start(&partition.log, &records) {
+            self.truncate(ctx, tp, base_offset);
+            let Some(truncated) = self.partitions.get_mut(&tp) else { return Ok(None) };
+            partition = truncated;
+        }
         if partition.throttled.follower {
             self.follower_throttle.record(ctx.now.mono, records.len());
         }
@@ -631,6 +636,19 @@ impl ReplicaManager {
             self.after.fetchers.push(leader);
         }
     }
+}
+
+/// Returns the base offset of the first fetched batch, if the log is empty and starts in the middle of it.
+///
+/// DeleteRecords can move the leader's log start into a batch. A follower that starts over from there must go
+/// back to take the whole batch (KAFKA-6975).
+fn batch_around_start(log: &UnifiedLog, records: &[u8]) -> Option<Offset> {
+    let start = log.log_start_offset();
+    if start != log.log_end_offset() || log.config().behavior.is_legacy() {
+        return None;
+    }
+    let first = Batch::check(records, 0).ok()?;
+    (first.base_offset < start.0 && start.0 <= first.last_offset()).then_some(Offset(first.base_offset))
 }
 
 /// Returns true if any records were appended.

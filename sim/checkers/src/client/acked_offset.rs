@@ -54,8 +54,7 @@ fn check(
     read: (&TopicPartition, Offset),
     out: &mut Findings,
 ) {
-    if acked.1 != Offset::UNKNOWN
-        && !(acked.0 == read.0 && out.forgotten.excuse(id, read.0, read.1.min(acked.1)))
+    if acked.1 != Offset::UNKNOWN && !(acked.0 == read.0 && out.forgotten.excuse(id, read.0, read.1, acked.1))
     {
         out.report_in(
             Scope::Clients(read.0),

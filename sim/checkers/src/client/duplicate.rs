@@ -29,7 +29,7 @@ impl ClientProperty for Duplicate {
         let Some(sent) = sent.filter(|s| s.idempotent) else { return };
         let Some((first_slot, first)) = sent.read().or(sent.audited()) else { return };
         if (first_slot, first) != (slot, offset)
-            && !(first_slot == slot && out.forgotten.excuse(id, tp, first.min(offset)))
+            && !(first_slot == slot && out.forgotten.excuse(id, tp, first, offset))
         {
             let (first_tp, _) = history.partition(first_slot);
             out.report_in(

@@ -7,6 +7,7 @@ use trial_node::{Content, Offset, Time, TopicPartition};
 use crate::client::readers::Jump;
 use crate::client::transactions::{State, Transaction};
 use crate::client::{EventKinds, History};
+use crate::forgotten::ForgottenBatches;
 use crate::load::{Pipeline, PipelineCounts, Promise};
 use crate::violation::Findings;
 use crate::{ClientProperty, PropertyInfo};
@@ -27,10 +28,22 @@ pub(crate) struct ExactlyOnce;
 struct Input {
     exists: bool,
     outputs: u64,
+    /// Outputs that were acknowledged and committed, and that compaction or retention then removed.
+    removed: u64,
+    /// Outputs that were acknowledged and committed, and are gone for another reason.
+    missing: u64,
     /// Compaction or retention may have removed an output of this record.
     perhaps_removed: bool,
     /// An output that is missing was acknowledged without `acks=all`.
     unpromised: bool,
+}
+
+impl Input {
+    /// Returns true if the pipeline may never have seen this record. Replicas clean their logs independently,
+    /// so the audit can find a `removable` record that an earlier leader no longer had.
+    fn perhaps_unseen(&self, removable: bool) -> bool {
+        removable && self.missing == 0
+    }
 }
 
 /// A pipeline's inputs, keyed by partition slot and offset.
@@ -74,13 +87,40 @@ fn note_removed(pipeline: &Pipeline, history: &History, inputs: &mut Inputs) {
         let own = sent.acked().is_none_or(|(slot, _)| history.partition(slot).0.topic == pipeline.to);
         let removed = any_removed && sent.acked().is_none_or(removable);
         let unpromised = !sent.promised && sent.acked().is_some();
+        let written = sent.acked().is_some()
+            && history.transaction_of(sent).is_none_or(|t| t.state == State::Committed);
         if own
-            && (removed || unpromised)
+            && (removed || unpromised || written)
             && let Some(slot) = history.slot(source).filter(|_| source.topic == pipeline.from)
         {
             let input = inputs.entry((slot, *offset)).or_default();
+            input.missing += u64::from(written && !removed);
+            input.removed += u64::from(written && removed);
             input.perhaps_removed |= removed;
             input.unpromised |= unpromised;
+        }
+    }
+}
+
+/// Takes out the extra copies that the producer's retries wrote, where a setting allows them. The pipeline sent
+/// such an output only once.
+fn discount_retries(
+    pipeline: &Pipeline,
+    history: &History,
+    forgotten: &ForgottenBatches,
+    inputs: &mut Inputs,
+) {
+    for (slot, tp, known) in history.partitions_of(pipeline.to.as_str()) {
+        for &(copy, id) in known.audited.iter() {
+            if let Some(id) = id
+                && let Some(sent) = history.sent(id)
+                && let Some((_, other)) = sent.audited().filter(|other| other.0 == slot && other.1 != copy)
+                && (!sent.idempotent || forgotten.has(tp, other.min(copy)))
+                && let Some(Content::Copy { source, offset }) = history.contents().get(&id)
+                && let Some(input) = history.slot(source).and_then(|slot| inputs.get_mut(&(slot, *offset)))
+            {
+                input.outputs -= 1;
+            }
         }
     }
 }
@@ -94,14 +134,22 @@ fn committed(pipeline: &Pipeline, history: &History, tp: &TopicPartition) -> Off
 pub(crate) fn count(pipeline: &Pipeline, history: &History) -> PipelineCounts {
     let mut counts = PipelineCounts::default();
     for ((slot, offset), input) in inputs(pipeline, history) {
-        let below = offset < committed(pipeline, history, history.partition(slot).0);
-        counts.inputs += u64::from(input.exists);
-        counts.committed += u64::from(input.exists && below);
-        counts.outputs += input.outputs;
+        let (tp, partition) = history.partition(slot);
+        let below = offset < committed(pipeline, history, tp);
+        let removable = partition.removable.has(offset);
+        let written = input.outputs + input.removed;
+        let existed = match written {
+            0 => input.exists && !(below && input.perhaps_unseen(removable)),
+            _ => input.exists || removable,
+        };
+        counts.inputs += u64::from(existed);
+        counts.committed += u64::from(existed && below);
+        counts.outputs += written;
         if history.was_deleted(&pipeline.from) {
             continue;
         }
-        counts.lost += u64::from(input.exists && below && input.outputs == 0 && !input.perhaps_removed);
+        let excused = input.perhaps_removed || input.perhaps_unseen(removable);
+        counts.lost += u64::from(input.exists && below && input.outputs == 0 && !excused);
         counts.duplicated += u64::from(input.outputs > 1);
         counts.early += u64::from(!below && input.outputs > 0);
     }
@@ -129,7 +177,9 @@ impl ClientProperty for ExactlyOnce {
                 continue;
             }
             let (readers, member) = (&history.readers, history.readers.member_of(&pipeline.group));
-            for ((slot, offset), input) in inputs(pipeline, history) {
+            let mut inputs = inputs(pipeline, history);
+            discount_retries(pipeline, history, &out.forgotten, &mut inputs);
+            for ((slot, offset), input) in inputs {
                 let jumped =
                     |kind| member.is_some_and(|member| readers.jumped(member, (slot, offset), &kind));
                 let expired =
@@ -148,6 +198,7 @@ impl ClientProperty for ExactlyOnce {
                     (Promise::ExactlyOnce | Promise::AtLeastOnce, 0)
                         if offset < end
                             && !input.perhaps_removed
+                            && !input.perhaps_unseen(partition.removable.has(offset))
                             && !input.unpromised
                             && !jumped(Jump::ToLatest) =>
                     {

@@ -94,6 +94,11 @@ impl LogTransactions {
         exists
     }
 
+    /// Opens a transaction whose first batch has been deleted.
+    pub(crate) fn resume(&mut self, producer_id: ProducerId, open: OpenTransaction) {
+        self.open.insert(producer_id, open);
+    }
+
     /// Applies a transactional data batch.
     pub(crate) fn data(&mut self, batch: &BatchView) {
         let open = OpenTransaction { producer_epoch: batch.producer_epoch, first_offset: batch.base_offset };

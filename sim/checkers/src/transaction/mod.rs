@@ -85,17 +85,20 @@ impl TransactionChecks {
         }
         let key = (change.slot, change.broker);
         let transactional = change.appended.iter().any(|batch| batch.transactional);
-        if !transactional && !self.replicas.contains_key(&key) {
+        let is_new = !self.replicas.contains_key(&key);
+        if !transactional && is_new {
             return Ok(());
         }
         let fold = self.replicas.entry(key).or_default();
+        let emptied = change.now.head.log_start_offset > change.before.log_end_offset;
         // A restarted broker falls back to its checkpointed high watermark, so transactions that ended above
         // it are unstable again.
-        let again = change.truncated_to.is_some() || !change.before.up;
+        let again = change.truncated_to.is_some() || !change.before.up || emptied || is_new;
         if again {
-            *fold = LogTransactions::default();
+            *fold = stable_offset::at_log_start(broker, tp, change);
         }
-        let all = again.then(|| change.now.batches.iter()).into_iter().flatten();
+        let all =
+            again.then(|| change.now.batches.from(change.now.head.log_start_offset)).into_iter().flatten();
         let new = if again { &[] } else { change.appended };
         for batch in all.chain(new).filter(|batch| batch.transactional) {
             match batch.control {

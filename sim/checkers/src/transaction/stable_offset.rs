@@ -1,6 +1,6 @@
 //! Checks that a replica's last stable offset, open transactions and aborted transaction index match its log.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use trial_node::view::{AbortedTransactionView, BrokerView};
 use trial_node::{Disk, DiskError, Offset, ProducerId, Time, TopicIdPartition};
@@ -16,6 +16,25 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-98",
 };
 
+/// Returns the transactions that began before the log start and that the replica still holds open.
+///
+/// Whether it remembers them depends on its producer snapshots, so it is believed unless they had ended.
+pub(super) fn at_log_start(
+    broker: &dyn BrokerView,
+    tp: TopicIdPartition,
+    change: &Change<'_>,
+) -> LogTransactions {
+    let (mut fold, start) = (LogTransactions::default(), change.now.head.log_start_offset);
+    broker.open_transactions(tp, &mut |t| {
+        let mut deleted = change.committed.batches.range(t.first_offset, start);
+        if t.first_offset < start && !deleted.any(|b| b.control && b.producer_id == t.producer_id) {
+            let open = OpenTransaction { producer_epoch: t.producer_epoch, first_offset: t.first_offset };
+            fold.resume(t.producer_id, open);
+        }
+    });
+    fold
+}
+
 pub(crate) fn check(
     at: Time,
     broker: &dyn BrokerView,
@@ -27,8 +46,11 @@ pub(crate) fn check(
 ) -> Result<(), DiskError> {
     let Some(view) = broker.replica(tp) else { return Ok(()) };
     let (name, id) = (change.name, change.broker);
-    let expected = fold.last_stable_offset(view.high_watermark);
-    if view.last_stable_offset != expected {
+    let start = view.log_start_offset;
+    let expected = fold.last_stable_offset(view.high_watermark).max(start);
+    if view.last_stable_offset != expected
+        && !(view.last_stable_offset == start && start_may_be_unstable(change))
+    {
         out.report(
             at,
             vec![
@@ -65,19 +87,21 @@ pub(crate) fn check(
         return Ok(());
     }
     let from = match rebuilt {
-        true => Offset::ZERO,
-        false => fold.aborted().last().map_or(Offset::ZERO, |last| last.first_offset),
+        true => start,
+        false => fold.aborted().last().map_or(start, |last| last.first_offset.max(start)),
     };
     let mut indexed = Vec::new();
-    broker.aborted_transactions(disk, tp, from, view.log_end_offset, &mut |aborted| indexed.push(aborted))?;
+    broker.aborted_transactions(disk, tp, from, view.log_end_offset, &mut |aborted| {
+        indexed.extend(undeleted(change, aborted));
+    })?;
     indexed.sort_unstable();
-    let mut expected: Vec<_> =
-        fold.aborted().iter().filter(|aborted| aborted.last_offset >= from).copied().collect();
+    let recent = fold.aborted().iter().filter(|aborted| aborted.last_offset >= from);
+    let mut expected: Vec<_> = recent.filter_map(|aborted| undeleted(change, *aborted)).collect();
     expected.sort_unstable();
     if indexed == expected {
         return Ok(());
     }
-    if change.compacted && matches_compacted_log(broker, disk, tp, from, &indexed)? {
+    if change.compacted && matches_compacted_log(broker, disk, tp, (start, from), &indexed)? {
         // Adopt the compacted index, so that each cleaning costs only one full scan of the log.
         fold.replace_aborted(from, indexed);
     } else {
@@ -90,12 +114,33 @@ pub(crate) fn check(
                     indexed.len(),
                     expected.len()
                 ),
-                format!("in the index: {indexed:?}"),
-                format!("in the log: {expected:?}"),
+                format!("only in the index: {}", show_missing(&indexed, &expected)),
+                format!("only in the log: {}", show_missing(&expected, &indexed)),
             ],
         );
     }
     Ok(())
+}
+
+/// Returns true if an uncommitted marker may end a transaction that began before the log start.
+fn start_may_be_unstable(change: &Change<'_>) -> bool {
+    let (head, mut producers) = (&change.now.head, BTreeSet::new());
+    let mut markers = change.now.batches.from(head.log_start_offset).filter(|batch| batch.control);
+    head.log_start_offset > Offset::ZERO
+        && markers
+            .any(|marker| producers.insert(marker.producer_id) && marker.base_offset >= head.high_watermark)
+}
+
+/// Returns the part of an aborted transaction that lies after the log start, if any. The index may or may not
+/// know of the rest.
+fn undeleted(change: &Change<'_>, aborted: AbortedTransactionView) -> Option<AbortedTransactionView> {
+    let start = change.now.head.log_start_offset;
+    if aborted.first_offset >= start {
+        return Some(aborted);
+    }
+    let mut left = change.now.batches.range(start, aborted.last_offset);
+    let first = left.find(|batch| batch.producer_id == aborted.producer_id)?;
+    Some(AbortedTransactionView { first_offset: first.base_offset, ..aborted })
 }
 
 /// Returns true if the index is valid for a compacted log. It must cover all remaining records of each
@@ -105,11 +150,11 @@ fn matches_compacted_log(
     broker: &dyn BrokerView,
     disk: &mut dyn Disk,
     tp: TopicIdPartition,
-    from: Offset,
+    (start, from): (Offset, Offset),
     indexed: &[AbortedTransactionView],
 ) -> Result<bool, DiskError> {
     let mut batches = Vec::new();
-    broker.batches(disk, tp, Offset::ZERO, &mut |batch| batches.push(batch))?;
+    broker.batches(disk, tp, start, &mut |batch| batches.push(batch))?;
     let mut left = LogTransactions::default();
     let mut others = BTreeMap::new();
     for batch in batches.iter().filter(|batch| batch.transactional) {
@@ -137,6 +182,16 @@ fn matches_compacted_log(
         })
     };
     Ok(left.aborted().iter().filter(|left| left.last_offset >= from).all(named))
+}
+
+/// Lists the aborted transactions that `others` lacks.
+fn show_missing(aborted: &[AbortedTransactionView], others: &[AbortedTransactionView]) -> String {
+    let list: Vec<String> = aborted
+        .iter()
+        .filter(|t| !others.contains(t))
+        .map(|t| format!("producer {} from offset {} to {}", t.producer_id, t.first_offset, t.last_offset))
+        .collect();
+    if list.is_empty() { "none".to_owned() } else { list.join(", ") }
 }
 
 fn show(open: &BTreeMap<ProducerId, Offset>) -> String {

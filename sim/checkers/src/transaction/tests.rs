@@ -96,6 +96,30 @@ fn detects_a_wrong_stable_offset_or_index() {
 }
 
 #[test]
+fn an_aborted_transaction_stays_indexed_until_its_last_record_is_deleted() {
+    let unindexed_from = |start| {
+        let mut checkers = only("last-stable-offset");
+        let mut broker = FakeBroker::new(1);
+        broker.step(&mut checkers, |r| {
+            r.batches = vec![in_transaction(0, false), in_transaction(1, false)];
+            (r.high_watermark, r.last_stable_offset, r.open) = (2, Some(0), vec![open(0)]);
+        });
+        broker.step(&mut checkers, |r| (r.log_start_offset, r.last_stable_offset) = (start, Some(start)));
+        broker.step(&mut checkers, |r| {
+            r.batches.push(in_transaction(2, true));
+            (r.high_watermark, r.last_stable_offset, r.open) = (3, None, Vec::new());
+        });
+        let found = checkers.violations().iter().filter(|v| v.property == "last-stable-offset");
+        found.map(|v| v.evidence[1..].join("; ")).collect::<Vec<_>>()
+    };
+    assert_eq!(
+        unindexed_from(1),
+        ["only in the index: none; only in the log: producer 7 from offset 1 to 2"]
+    );
+    assert_eq!(unindexed_from(2), nothing());
+}
+
+#[test]
 fn a_compacted_index_is_verified_only_once() {
     let mut checkers = only("last-stable-offset");
     let mut broker = FakeBroker::new(1);

@@ -44,6 +44,11 @@ impl UnifiedLog {
         self.producers.open_transactions(each);
     }
 
+    /// Returns true if a transaction that began before the log start holds the last stable offset back.
+    pub fn is_unstable_before_start(&self) -> bool {
+        self.producers.first_unstable_offset().is_some_and(|first| first < self.log_start_offset)
+    }
+
     /// Calls `each` for every known producer, in id order.
     pub fn producers(&self, each: &mut dyn FnMut(ProducerDescription)) {
         self.producers.describe(each);
