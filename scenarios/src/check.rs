@@ -747,7 +747,9 @@ users = { alice = "secret" }"#;
         refused(
             "duration",
             "durration",
-            expect![[r#"s.toml:4: unknown field `durration`, expected one of `name`, `about`, `duration`, `warmup`, `settle`, `cluster`, `machine`, `network`, `topic`, `acl`, `workload`, `fault`, `nemesis`, `admin`, `variants`, `expect`; did you mean "duration"?"#]],
+            expect![[
+                r#"s.toml:4: unknown field `durration`, expected one of `name`, `about`, `duration`, `warmup`, `settle`, `cluster`, `machine`, `network`, `topic`, `acl`, `workload`, `fault`, `nemesis`, `admin`, `variants`, `expect`; did you mean "duration"?"#
+            ]],
         );
         refused(
             r#""20s""#,

@@ -199,8 +199,7 @@ impl ClientProperty for ExactlyOnce {
                         if offset < end
                             && !input.perhaps_removed
                             && !input.perhaps_unseen(partition.removable.has(offset))
-                            && !input.unpromised
-                            && !jumped(Jump::ToLatest) =>
+                            && !input.unpromised =>
                     {
                         "has no committed output".to_owned()
                     }

@@ -35,6 +35,14 @@ pub(super) fn at_log_start(
     fold
 }
 
+/// Returns true if compaction may have removed a transaction's record at `offset` while its marker is not below
+/// the replica's high watermark. After a restart, a producer snapshot still knows of that transaction.
+fn compacted_away(change: &Change<'_>, offset: Offset) -> bool {
+    let mut batches = change.committed.batches.range(offset, change.now.head.high_watermark);
+    let first = batches.next().filter(|first| change.compacted && first.transactional && !first.control);
+    first.is_some_and(|first| !batches.any(|batch| batch.control && batch.producer_id == first.producer_id))
+}
+
 pub(crate) fn check(
     at: Time,
     broker: &dyn BrokerView,
@@ -49,6 +57,7 @@ pub(crate) fn check(
     let start = view.log_start_offset;
     let expected = fold.last_stable_offset(view.high_watermark).max(start);
     if view.last_stable_offset != expected
+        && !(view.last_stable_offset < expected && compacted_away(change, view.last_stable_offset))
         && !(view.last_stable_offset == start && start_may_be_unstable(change))
     {
         out.report(

@@ -44,8 +44,13 @@ fn json_keys_exist() {
         trial_in(&folder).args(["run", "catalog/pipeline-broker-kill.toml", "--json"]).output().unwrap();
     let record: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
     let keys = read_to_string(folder.join("json-keys.txt")).unwrap();
-    let missing =
-        keys.lines().filter(|key| record.pointer(&key.replace("[]", ".0").replace('.', "/")).is_none());
+    // Only some lanes have periods as the controller.
+    let exists = |key: &str, lane: usize| {
+        record
+            .pointer(&key.replace("lanes[]", &format!("lanes.{lane}")).replace("[]", ".0").replace('.', "/"))
+            .is_some()
+    };
+    let missing = keys.lines().filter(|key| !(0..3).any(|lane| exists(key, lane)));
     assert_eq!(missing.collect::<Vec<_>>(), [""; 0]);
 }
 

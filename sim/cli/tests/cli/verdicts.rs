@@ -61,11 +61,19 @@ fn notes(text: &str) -> Vec<String> {
 }
 
 /// An exactly-once pipeline that stops at 10 s and stays away for `away`.
-fn pipeline(reset: &str, away: &str) -> String {
+fn pipeline(away: &str) -> String {
     format!(
         "[[workload]]\nkind = 'pipeline'\nfrom = 'in'\nto = 'out'\ngroup = 'billing'\n\
-         consumer = {{ 'auto.offset.reset' = '{reset}' }}\n\
          [[fault]]\nat = '10s'\nrestart = 'pipeline-0'\nfor = '{away}'"
+    )
+}
+
+/// Like [`pipeline`], for a consumer with `auto.offset.reset=latest`.
+fn latest(away: &str) -> String {
+    format!(
+        "[[workload]]\nkind = 'consume'\ntopic = 'in'\ngroup = 'billing'\n\
+         config = {{ 'auto.offset.reset' = 'latest' }}\n\
+         [[fault]]\nat = '10s'\nrestart = 'consume-0'\nfor = '{away}'"
     )
 }
 
@@ -75,15 +83,15 @@ const TO_LATEST: &str = "went unread, since group billing had no offset in range
 #[test]
 fn records_that_expire_unread_are_counted() {
     let expired = "expired before group billing read them (retention.ms=5000)";
-    assert_eq!(notes(&one_broker("30s", SHORT_RETENTION, &pipeline("earliest", "15s"))), [expired]);
-    assert_eq!(notes(&one_broker("30s", SHORT_RETENTION, &pipeline("latest", "15s"))), [expired, TO_LATEST]);
+    assert_eq!(notes(&one_broker("30s", SHORT_RETENTION, &pipeline("15s"))), [expired]);
+    assert_eq!(notes(&one_broker("30s", SHORT_RETENTION, &latest("15s"))), [expired, TO_LATEST]);
 }
 
 #[test]
 fn a_group_whose_offsets_expired_may_start_over() {
     let again = "reached group billing again after its offsets had expired (offsets.retention.minutes=1)";
-    assert_eq!(notes(&one_broker("85s", "", &pipeline("earliest", "70s"))), [again]);
-    assert_eq!(notes(&one_broker("85s", "", &pipeline("latest", "70s"))), [TO_LATEST]);
+    assert_eq!(notes(&one_broker("85s", "", &pipeline("70s"))), [again]);
+    assert_eq!(notes(&one_broker("85s", "", &latest("70s"))), [TO_LATEST]);
 }
 
 #[test]
@@ -246,9 +254,8 @@ fn the_catalog_expects_every_known_fault() {
 
 #[test]
 fn the_scenario_that_a_nemesis_drew_repeats_its_run() {
-    let scenario = Scenario::from_toml("verdict.toml", &one_broker("15s", "", &pipeline("earliest", "1s")))
-        .unwrap()
-        .under_nemesis();
+    let scenario =
+        Scenario::from_toml("verdict.toml", &one_broker("15s", "", &pipeline("1s"))).unwrap().under_nemesis();
     for seed in 1..=3 {
         let random = run_seed(scenario.clone(), seed);
         let drawn = Scenario::from_toml("scenario.toml", &random.drawn_scenario.unwrap()).unwrap();
