@@ -101,6 +101,7 @@ catalog! {
     "kafka-downgrade-forgets-partitions",
     "kafka-early-upgrade-kills-consumer",
     "kafka-reassignment-drops-kept-replica",
+    "kafka-compaction-duplicates",
 }
 
 /// Loads a built-in scenario, or returns `None` if the name is unknown.

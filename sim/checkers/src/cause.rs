@@ -78,6 +78,14 @@ pub(crate) struct Causes(BTreeMap<(CauseKind, Option<TopicPartition>), Cause>);
 
 impl Causes {
     pub(crate) fn add(&mut self, at: Time, kind: CauseKind, tp: Option<&TopicPartition>, what: String) {
+        // A coordinator that has lost the end of its log sends old markers again. The loss is to blame.
+        let lost_transactions = |(kind, tp): &(CauseKind, Option<TopicPartition>)| {
+            kind.breaks().contains(&"leader-completeness")
+                && tp.as_ref().is_some_and(|tp| tp.topic.as_str() == trial_coordinator::TRANSACTION_STATE)
+        };
+        if kind == CauseKind::Kafka(KafkaFault::LateMarker) && self.0.keys().any(lost_transactions) {
+            return;
+        }
         let first = Cause { at, what, count: 0, violations: 0, latest: at, cured: false };
         let cause = self.0.entry((kind, tp.cloned())).or_insert(first);
         cause.count += 1;

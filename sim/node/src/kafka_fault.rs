@@ -196,6 +196,9 @@ kafka_faults! {
 
     /// A changed reassignment deletes a replica that it was told to keep.
     ReassignmentDropsKeptReplica = 40, "reassignment-drops-kept-replica", legacy: Mended, breaks: &["liveness"];
+
+    /// Compaction lets a retry bring back a key's old value.
+    CompactionDuplicates = 41, "compaction-duplicates", legacy: Present, breaks: DUPLICATES;
 }
 
 impl KafkaFault {

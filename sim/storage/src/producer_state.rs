@@ -16,7 +16,7 @@ use crate::verification::{FirstWrite, VerificationGuard, Verifications};
 use crate::{producer_snapshot, whole_file};
 
 /// The number of batches cached per producer, which matches its maximum number in flight.
-const RETAINED_BATCHES: usize = 5;
+pub(crate) const RETAINED_BATCHES: usize = 5;
 
 /// The maximum decompressed size of a control batch, in bytes.
 const CONTROL_BATCH_LIMIT: usize = 1 << 20;
@@ -276,6 +276,14 @@ impl ProducerStateManager {
             entry.batches().first()?.first_sequence().wrapping_sub(header.last_sequence()) & i32::MAX;
         let is_earlier = entry.epoch.0 == header.producer_epoch && (1..i32::MAX / 2).contains(&behind);
         entry.cut_short_by.filter(|_| is_earlier && entry.batch_count < RETAINED_BATCHES)
+    }
+
+    /// Returns true if the batch lies between the producer's first and last sequence in the current epoch.
+    pub(crate) fn is_earlier(&self, header: &Header) -> bool {
+        let entry = self.producers.get(&ProducerId(header.producer_id));
+        entry.is_some_and(|entry| {
+            (1..entry.last_sequence(ProducerEpoch(header.producer_epoch))).contains(&header.base_sequence)
+        })
     }
 
     /// Rejects a batch that would overtake one with a lower sequence that is still being verified.

@@ -22,14 +22,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Range, RangeInclusive};
 
 use bytes::Bytes;
-use trial_node::{Disk, DiskError, Offset, ProducerEpoch, ProducerId};
+use trial_node::{Disk, DiskError, KafkaFault, Offset, ProducerEpoch, ProducerId};
 use trial_wire::{Batch, Header};
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::recovery::offset_of;
 use super::{ReadError, Repair, UnifiedLog};
 use crate::config::LogConfig;
-use crate::producer_state::ProducerStateManager;
+use crate::producer_state::{ProducerStateManager, RETAINED_BATCHES};
 use crate::segment::{self, Check, LogSegment};
 use crate::txn_index::AbortedTxn;
 
@@ -64,6 +64,8 @@ pub enum CleanError {
 
 /// The state the cleaner needs to decide which batches and records to keep.
 struct CleaningPlan {
+    /// The number of each producer's last batches that stay, empty if necessary.
+    batches_kept: usize,
     /// The exclusive end of the range being cleaned.
     end: Offset,
     /// The latest offset of each key in the dirty range, by key digest.
@@ -82,8 +84,8 @@ struct CleaningPlan {
 /// Identifies the batches needed to rebuild a producer's state.
 struct LastBatches {
     epoch: ProducerEpoch,
-    /// The last offset of the last data batch in this epoch.
-    records: Option<Offset>,
+    /// The last offsets of the last few data batches, newest first.
+    records: [Option<Offset>; RETAINED_BATCHES],
     /// The offset of the last marker in this epoch.
     marker: Option<Offset>,
 }
@@ -233,6 +235,11 @@ impl UnifiedLog {
         keys_max: usize,
     ) -> Result<CleaningPlan, ReadError> {
         let mut plan = CleaningPlan {
+            batches_kept: if self.config.behavior.has(KafkaFault::CompactionDuplicates) {
+                1
+            } else {
+                RETAINED_BATCHES
+            },
             end: self.segments[count - 1].next_offset(),
             offset_map: BTreeMap::new(),
             aborted: BTreeMap::new(),
@@ -334,12 +341,17 @@ impl CleaningPlan {
             return;
         }
         let epoch = ProducerEpoch(header.producer_epoch);
-        let new = || LastBatches { epoch, records: None, marker: None };
+        let new = || LastBatches { epoch, records: [None; RETAINED_BATCHES], marker: None };
         let last = self.producers.entry(ProducerId(header.producer_id)).or_insert_with(new);
         if last.epoch != epoch {
             *last = new();
         }
-        let at = if header.is_control() { &mut last.marker } else { &mut last.records };
+        let at = if header.is_control() {
+            &mut last.marker
+        } else {
+            last.records.rotate_right(1);
+            &mut last.records[0]
+        };
         *at = Some(Offset(header.last_offset()));
     }
 
@@ -398,14 +410,14 @@ impl CleaningPlan {
         Ok(Some(kept))
     }
 
-    /// Returns true if the batch carries its producer's last sequence. If the producer has written no data in
+    /// Returns true if the batch is among its producer's last ones. If the producer has written no data in
     /// its current epoch, returns true for the marker that carries the epoch.
     fn is_last_of_producer(&self, header: &Header) -> bool {
         let Some(last) = self.producers.get(&ProducerId(header.producer_id)) else { return false };
         let offset = Some(Offset(header.last_offset()));
-        match last.records {
+        match last.records[0] {
             None => header.is_control() && last.marker == offset,
-            records => records == offset,
+            Some(_) => last.records[..self.batches_kept].contains(&offset),
         }
     }
 }

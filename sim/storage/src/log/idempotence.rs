@@ -50,7 +50,15 @@ impl UnifiedLog {
                 self.fault_met = self.config.behavior.has(fault).then_some((fault, what));
             }
             Err(AppendError::OutOfOrderSequence { .. }) => {
-                let Some(fault) = self.producers.missed_retry(header) else { return checked };
+                // Reading the log takes disk time, which the first release did not spend.
+                let compacted_away = self.config.compact
+                    && !self.config.behavior.is_legacy()
+                    && self.producers.is_earlier(header)
+                    && self.find_original(disk, header)?.is_none();
+                let fault = compacted_away.then_some(KafkaFault::CompactionDuplicates);
+                let Some(fault) = fault.or_else(|| self.producers.missed_retry(header)) else {
+                    return checked;
+                };
                 if !self.config.behavior.has(fault) {
                     return self.find_original(disk, header)?.map_or(checked, |original| Ok(Some(original)));
                 }
@@ -58,6 +66,7 @@ impl UnifiedLog {
                 if !header.is_transactional() {
                     let why = match fault {
                         KafkaFault::ProducerForgotten => "the producer had expired by its timestamps",
+                        KafkaFault::CompactionDuplicates => "compaction had removed that batch",
                         _ => "the producer snapshot held only its last batch",
                     };
                     let what = format!(
