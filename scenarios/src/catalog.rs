@@ -102,6 +102,7 @@ catalog! {
     "kafka-early-upgrade-kills-consumer",
     "kafka-reassignment-drops-kept-replica",
     "kafka-compaction-duplicates",
+    "kafka-sixth-batch",
 }
 
 /// Loads a built-in scenario, or returns `None` if the name is unknown.

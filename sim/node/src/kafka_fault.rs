@@ -199,6 +199,9 @@ kafka_faults! {
 
     /// Compaction lets a retry bring back a key's old value.
     CompactionDuplicates = 41, "compaction-duplicates", legacy: Present, breaks: DUPLICATES;
+
+    /// A leader change lets an idempotent producer exceed five batches in flight.
+    SixthBatch = 42, "sixth-batch", legacy: Present, breaks: DUPLICATES;
 }
 
 impl KafkaFault {

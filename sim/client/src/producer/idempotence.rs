@@ -13,6 +13,9 @@ use super::accumulator::{Accumulator, Slot};
 use super::batch::{BatchId, ProducerBatch, Sequence, add_to_sequence};
 use super::transaction::is_retriable;
 
+/// The number of a producer's last batches whose retries a broker recognizes.
+const BROKER_CACHE: usize = 5;
+
 /// A producer id with its epoch.
 pub(super) type Producer = (ProducerId, ProducerEpoch);
 
@@ -31,6 +34,8 @@ pub(super) struct PartitionSequences {
     /// know whether it left a gap.
     unresolved: Option<i32>,
     first: FirstBatch,
+    /// The last batches that were given a sequence, oldest first.
+    recent: [Option<Sequence>; BROKER_CACHE],
 }
 
 /// Whether a later batch can have overtaken the one with sequence number 0.
@@ -53,6 +58,7 @@ impl Default for PartitionSequences {
             tracked: Vec::new(),
             unresolved: None,
             first: FirstBatch::Ahead,
+            recent: [None; BROKER_CACHE],
         }
     }
 }
@@ -66,6 +72,17 @@ impl PartitionSequences {
     fn track(&mut self, sequence: Sequence, id: BatchId) {
         let at = self.tracked.partition_point(|(other, _)| *other < sequence);
         self.tracked.insert(at, (sequence, id));
+    }
+
+    /// Returns true if one more batch could push an unfinished one out of the broker's cache.
+    fn fills_cache(&self) -> bool {
+        self.tracked.len() >= BROKER_CACHE
+            || self.tracked.first().is_some_and(|(oldest, _)| Some(*oldest) <= self.recent[0])
+    }
+
+    /// Returns true if this is the oldest unfinished batch, and enough have followed it to fill the broker's cache.
+    pub fn is_evicted(&self, sequence: Sequence) -> bool {
+        self.tracked.first().is_some_and(|(oldest, _)| *oldest == sequence) && Some(sequence) < self.recent[0]
     }
 
     /// The unfinished batches after the oldest.
@@ -161,7 +178,9 @@ impl Idempotence {
                 // (KAFKA-7190), so a second batch could overtake the first.
                 let unchecked =
                     sequences.last_acked.is_none() && !self.behavior.has(KafkaFault::FirstBatchOvertaken);
-                (!sequences.tracked.is_empty() && (another || unchecked)) || sequences.unresolved.is_some()
+                let too_many = !self.behavior.has(KafkaFault::SixthBatch) && sequences.fills_cache();
+                (!sequences.tracked.is_empty() && (another || unchecked || too_many))
+                    || sequences.unresolved.is_some()
             }
             // Retries go out one at a time, in order.
             Some(sequence) => sequences.tracked.first().is_some_and(|(head, _)| head.base != sequence.base),
@@ -183,6 +202,8 @@ impl Idempotence {
         let sequence = Sequence { id: producer.0, epoch: producer.1, base: sequences.next };
         sequences.next = add_to_sequence(sequences.next, count);
         sequences.track(sequence, id);
+        sequences.recent.copy_within(1.., 0);
+        sequences.recent[BROKER_CACHE - 1] = Some(sequence);
         accumulator.batch_mut(id).expect("checked earlier").set_sequence(sequence);
     }
 

@@ -398,7 +398,7 @@ impl Producer {
         batch.maybe_written |= !is_rejection_before_append(error);
         let divisible = batch.record_count() > 1;
         self.network.note_error(now, error);
-        self.report_if_overtaken(io, sent, error);
+        self.report_known_fault(io, sent, error);
         if error == ErrorCode::MessageTooLarge && divisible {
             self.split(sent.id);
         } else if self.can_retry(now, sent.id, error, answer.log_start_offset) {
@@ -422,19 +422,32 @@ impl Producer {
         }
     }
 
-    fn report_if_overtaken(&mut self, io: &mut Io<'_>, sent: InFlightBatch, error: ErrorCode) {
+    fn report_known_fault(&mut self, io: &mut Io<'_>, sent: InFlightBatch, error: ErrorCode) {
         let InFlightBatch { slot, sequence, .. } = sent;
         let in_flight = |id| self.accumulator.batch(id).is_some_and(|batch| !batch.queued);
         let followed = self.accumulator.queue(slot).sequences.later_batches().any(in_flight);
+        let Some((sequence, _)) = sequence else { return };
+        let maybe_written = self.accumulator.batch(sent.id).is_some_and(|batch| batch.maybe_written);
         let sequences = &mut self.accumulator.queue_mut(slot).sequences;
-        let fault = KafkaFault::FirstBatchOvertaken;
-        if self.config.network.behavior.has(fault)
-            && sequence.is_some_and(|(sequence, _)| sequences.note_failure(sequence, error, followed))
+        let (fault, batch, reason) = if sequences.note_failure(sequence, error, followed) {
+            (KafkaFault::FirstBatchOvertaken, "the first batch", "it accepted a later one")
+        } else if error == ErrorCode::OutOfOrderSequenceNumber
+            && maybe_written
+            && sequences.is_evicted(sequence)
         {
+            (
+                KafkaFault::SixthBatch,
+                "a retried batch",
+                "five later ones were sent before it was acknowledged",
+            )
+        } else {
+            return;
+        };
+        if self.config.network.behavior.has(fault) {
             let topic = self.network.metadata().topic(slot.topic).name.clone();
             let tp = TopicPartition { topic, partition: slot.partition as i32 };
             let producer = self.network.client_id();
-            let what = format!("{tp} rejects the first batch of {producer} because it accepted a later one");
+            let what = format!("{tp} rejects {batch} of {producer} because {reason}");
             io.trace(fault.met(Some(tp), what));
         }
     }
