@@ -20,12 +20,13 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 pub(crate) struct OneOwner {
     /// For each group and partition, the consumers that claim it.
     owners: BTreeMap<(StrBytes, TopicPartition), BTreeMap<u32, Claim>>,
-    /// The epoch of each consumer's latest assignment.
-    epochs: BTreeMap<u32, i32>,
+    /// The epoch and time of each consumer's latest assignment.
+    epochs: BTreeMap<u32, (i32, Time)>,
 }
 
 struct Claim {
     epoch: i32,
+    since: Time,
     /// True once the group is known to have left this epoch. A group that is deleted, or recreated under the
     /// other protocol, starts counting again, so the number may come up a second time.
     superseded: bool,
@@ -50,10 +51,12 @@ impl ClientProperty for OneOwner {
                 partitions,
             })) => {
                 // A consumer's own epoch only falls if the group has started counting again.
-                if self.epochs.insert(*consumer, *epoch).is_some_and(|before| before > *epoch) {
+                if let Some((before, then)) = self.epochs.insert(*consumer, (*epoch, at))
+                    && before > *epoch
+                {
                     let of_group = self.owners.iter_mut().filter(|((of, _), _)| of == group);
                     for claim in of_group.flat_map(|(_, owners)| owners.values_mut()) {
-                        claim.superseded |= claim.epoch > *epoch;
+                        claim.superseded |= claim.epoch > *epoch || claim.since < then;
                     }
                 }
                 // The consumer keeps its existing partitions in the new epoch.
@@ -126,6 +129,6 @@ impl OneOwner {
             );
         }
         owners.values_mut().for_each(|claim| claim.superseded |= claim.epoch < epoch);
-        owners.insert(consumer, Claim { epoch, superseded: false });
+        owners.insert(consumer, Claim { epoch, since: at, superseded: false });
     }
 }
