@@ -1,12 +1,15 @@
 //! Runs the load phase under a nemesis, whose faults join the plan as they are drawn.
 
-use trial_faults::{FaultEntry, FaultPlan, Moment, Nemesis, Target};
-use trial_node::Time;
+use trial_faults::{Fault, FaultEntry, FaultPlan, Moment, Nemesis, Target};
+use trial_node::{Span, Time};
 use trial_world::Engine;
 
 use crate::member::Member;
 use crate::roles::RoleResolver;
 use crate::run::{Run, RunError};
+
+/// Half of `initial.broker.registration.timeout.ms`, after which a broker that cannot register exits.
+const STARTUP_MAX: Span = Span::from_secs(30);
 
 impl<E: Engine<Member>> Run<E> {
     /// Runs until the scenario's nemesis, if any, has drawn its last fault.
@@ -25,6 +28,20 @@ impl<E: Engine<Member>> Run<E> {
                 self.add_attack(nemesis.handle_timeout(due));
             }
         }
+        self.restart_stragglers(progress)
+    }
+
+    /// Restarts the brokers that faults have long kept from joining, as a supervisor would once they give up.
+    fn restart_stragglers(&mut self, progress: &mut dyn FnMut(Time)) -> Result<(), RunError> {
+        let lasts = Span::from_millis(1);
+        let at = Time(self.scenario.duration.0.saturating_sub(lasts.0));
+        while let Some(moment) = self.moments.pop_front_if(|moment| moment.at < at) {
+            self.pass(moment, progress)?;
+        }
+        self.advance(at, progress)?;
+        let stragglers = self.watch.starting.iter().filter(|(_, since)| at.since(**since) > STARTUP_MAX);
+        let kills = stragglers.map(|(host, _)| Fault::Kill(Target::Host(self.world.name(*host).to_owned())));
+        self.add_attack(kills.map(|kill| FaultEntry::once(Span(at.0), kill, Some(lasts))).collect());
         Ok(())
     }
 

@@ -42,6 +42,8 @@ pub(crate) struct RunObserver {
     pub(crate) history: Option<Vec<(Time, ClientEvent)>>,
     /// The hosts whose clocks have been set ahead or behind.
     pub(crate) wrong_clocks: BTreeSet<(HostId, KafkaFault)>,
+    /// The start times of the brokers that have not been unfenced since.
+    pub(crate) starting: BTreeMap<HostId, Time>,
     /// The APIs whose next message stops the run, for the nemesis.
     pub(crate) cues: Vec<ApiKey>,
     /// The host that received that message.
@@ -71,6 +73,7 @@ impl RunObserver {
             history: None,
             cues: Vec::new(),
             cued: None,
+            starting: BTreeMap::new(),
             wrong_clocks: BTreeSet::new(),
             recent: VecDeque::with_capacity(TRACE_LINES),
         }
@@ -112,6 +115,11 @@ impl RunObserver {
             return;
         }
         self.checkers.traced(at, NodeId(host.0 as i32 + 1), event);
+        match event {
+            TraceEvent::BrokerStarted => self.starting.insert(host, at),
+            TraceEvent::BrokerUnfenced => self.starting.remove(&host),
+            _ => None,
+        };
         if at >= self.load_begins {
             self.reached.insert(event.kind());
         }
