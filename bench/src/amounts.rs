@@ -1,7 +1,7 @@
 //! Parses rates, sizes and durations given on the command line.
 
 use trial_node::Span;
-use trial_node::quantity::{parse_bytes, parse_rate, parse_span};
+use trial_text::quantity::{parse_bytes, parse_rate, parse_span};
 
 const RATE: &str = "a rate such as 50000/s, 200k/s, 1.5M/s or 3000/min";
 const SIZE: &str = "a size such as 100B, 1KiB, 64kB or 1.5MB (kB is 1,000 bytes, KiB is 1,024)";

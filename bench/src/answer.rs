@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use trial_reports::words::{self, span};
+use trial_reports::words::{self};
 use trial_reports::{BenchInterval, BenchRun, Histogram, RunState};
+use trial_text::format::span;
 
 use crate::limits;
 

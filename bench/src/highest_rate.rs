@@ -3,7 +3,7 @@
 use trial_client::{Pace, Rate};
 use trial_node::Span;
 use trial_reports::BenchRun;
-use trial_reports::words::span;
+use trial_text::format::span;
 
 use crate::answer::{Terms, acked_per_1000_s, bytes_rate, latencies_of, merged, rate_name, was_reached};
 use crate::limits;

@@ -6,7 +6,7 @@ use trial_client::producer::ProducerConfig;
 use trial_client::{Keys, Pace};
 use trial_memory::TooLarge;
 use trial_node::{Effect, Input, Message, Span, Time};
-use trial_reports::{BenchRun, words};
+use trial_reports::BenchRun;
 use trial_runner::Member;
 use trial_runner::footprint::{Flow, Footprint, sample_of};
 use trial_scenarios::Scenario;
@@ -143,7 +143,7 @@ impl Excess {
                 "The load is too high: the producers sent {} with acks=0, and the run ended when {} were waiting for \
                  the brokers. Use --acks 1 to find the highest rate.",
                 rate_name(sent),
-                words::bytes(self.bytes)
+                trial_text::format::bytes(self.bytes)
             )
         })
     }

@@ -5,8 +5,9 @@ use trial_net::engine::Driver;
 use trial_net::remote::Remote;
 use trial_node::Span;
 use trial_reports::BenchRun;
-use trial_reports::words::{self, span};
+use trial_reports::words::{self};
 use trial_runner::Member;
+use trial_text::format::span;
 use trial_world::{Engine, World};
 
 use crate::answer::{Terms, best_codec, best_of, latencies, merged, peak};

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use crate::FaultSpan;
 use crate::axis::{RIGHT, TimeAxis, WIDTH};
 use crate::chart::shade;
-use crate::format::counted;
 use crate::lanes;
 use crate::markup::{esc, shortened};
+use trial_text::format::counted;
 
 /// More bands than this would hide what lies under them.
 const BANDS_MAX: usize = 40;

@@ -1,8 +1,8 @@
 //! Renders the report section for a run against an external cluster.
 
-use crate::format::counted;
 use crate::markup::esc;
 use crate::{GuestRecord, RunRecord};
+use trial_text::format::counted;
 
 impl GuestRecord {
     /// Describes the cluster: `Kafka 4.1 at broker:9092, 3 brokers`.

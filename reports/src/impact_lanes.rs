@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use crate::axis::{TimeAxis, ValueAxis};
 use crate::chart::{Curve, CurveStyle, Ink, along_time};
-use crate::format::{counted, rate};
 use crate::latency::{POINTS_MAX, legend};
 use crate::markup::{esc, shortened};
 use crate::page::left_out;
 use crate::{Outage, OutageKind, RunRecord, fault_bands, lanes, timeline};
+use trial_text::format::{counted, rate};
 
 /// The most lanes for groups, and the most for everything else.
 const LANES_MAX: usize = 100;

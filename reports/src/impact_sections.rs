@@ -1,10 +1,10 @@
 //! Renders the sections on what clients suffered: records that went wrong, outages and consumer groups.
 
 use crate::axis::TimeAxis;
-use crate::format::{count, counted, listed, span};
 use crate::markup::esc;
 use crate::page::left_out;
 use crate::{Fencing, Outage, OutageKind, RunRecord};
+use trial_text::format::{count, counted, listed, span};
 
 /// Limits for the page. record.json has everything.
 const OUTAGES_OPEN_MAX: usize = 8;

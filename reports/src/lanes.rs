@@ -1,9 +1,9 @@
 //! Draws a host's lane on the timeline.
 
 use crate::axis::{LEFT, TimeAxis};
-use crate::format::{count, counted, seconds};
 use crate::markup::{esc, shortened};
 use crate::{HostState, Lane};
+use trial_text::format::{count, counted, seconds};
 
 /// Height of a detailed broker lane.
 pub(crate) const BROKER_HEIGHT: f64 = 64.0;

@@ -2,8 +2,8 @@
 
 use crate::axis::{TimeAxis, ValueAxis};
 use crate::chart::{Curve, CurveStyle, Ink, along_time, by_percentile};
-use crate::format::{bytes, count, rate, span};
 use crate::{Distribution, RunRecord};
+use trial_text::format::{bytes, count, rate, span};
 
 /// Longer series are downsampled so that no interval is narrower than a pixel.
 pub(crate) const POINTS_MAX: usize = 1_000;

@@ -10,7 +10,6 @@ mod axis;
 mod bench;
 mod chart;
 mod fault_bands;
-mod format;
 mod glyph;
 mod guest;
 mod history;
@@ -39,7 +38,6 @@ pub use bench::*;
 /// Formats numbers and commands for display.
 pub mod words {
     pub use crate::bench::{bytes_rate, rate, spreadsheet_text};
-    pub use crate::format::{bytes, counted, listed, seconds, span};
     pub use crate::shell::shell_word;
 }
 pub use history::{history_edn, history_ndjson};

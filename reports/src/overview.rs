@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::format::{bytes, count, counted, seconds, span};
 use crate::markup::esc;
 use crate::shell::shell_word;
 use crate::{RunRecord, Verdict};
+use trial_text::format::{bytes, count, counted, seconds, span};
 
 /// Maximum number of violations shown.
 const VIOLATIONS_MAX: usize = 50;

@@ -1,10 +1,10 @@
 //! Renders a run as a self-contained HTML page.
 
 use crate::axis::TimeAxis;
-use crate::format::{bytes, count, counted, seconds, seconds_fine, span};
 use crate::markup::{esc, shortened};
 use crate::overview::{self, command};
 use crate::{RunRecord, Verdict, alerts, guest, impact_lanes, impact_sections, latency, timeline};
+use trial_text::format::{bytes, count, counted, seconds, seconds_fine, span};
 
 /// Row limits for tables and lists. The JSON and CSV files hold the full data.
 const FAULTS_MAX: usize = 40;

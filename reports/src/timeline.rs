@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::axis::{LEFT, RIGHT, TimeAxis, WIDTH};
 use crate::fault_bands::{self, FAULT_ROW};
-use crate::format::{count, counted, seconds};
 use crate::glyph::Mark;
 use crate::lanes::{self, BROKER_HEIGHT, BarScale, COMPACT_HEIGHT, MARKS_Y, PLAIN_HEIGHT};
 use crate::markup::{esc, shortened};
 use crate::{HostState, Lane, Timeline, TimelineEvent, ViolationRecord};
+use trial_text::format::{count, counted, seconds};
 
 /// The most brokers with a detailed lane. The others get one row each.
 const BROKERS_IN_FULL_MAX: usize = 6;

@@ -5,8 +5,8 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::RunRecord;
-use crate::format::seconds;
 use crate::markup::esc;
+use trial_text::format::seconds;
 
 /// The most faults in a table.
 const FAULTS_MAX: usize = 40;

@@ -122,7 +122,7 @@ pub fn load(name: &str) -> Option<Result<Scenario, ScenarioError>> {
 
 /// Suggests the closest scenario name for a misspelled one.
 pub fn nearest(name: &str) -> Option<&'static str> {
-    trial_node::nearest(name, FILES.iter().map(|(n, _)| *n))
+    trial_text::nearest(name, FILES.iter().map(|(n, _)| *n))
 }
 
 #[cfg(test)]

@@ -4,7 +4,8 @@ use serde::de::Error;
 use serde::{Deserialize, Deserializer};
 use trial_checkers::CauseKind;
 use trial_node::kafka_fault::UnknownKafkaFault;
-use trial_node::{KafkaFault, KnownBug, dashed};
+use trial_node::{KafkaFault, KnownBug};
+use trial_text::dashed;
 
 /// Parses a fault's name, or `all`.
 ///

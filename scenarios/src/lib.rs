@@ -28,7 +28,6 @@ pub mod operate;
 pub mod plan;
 pub mod secret;
 pub mod server_properties;
-pub mod yaml;
 
 pub use causes::{causes, kafka_faults};
 pub use change::{ChangeError, RemovedFaults, Setting};

@@ -8,7 +8,8 @@ use trial_checkers::CauseKind;
 use trial_client::Workload;
 use trial_faults::{FaultEntry, FaultPlan};
 use trial_node::config::Value;
-use trial_node::{Behavior, KafkaFault, KnownBug, Span, quantity};
+use trial_node::{Behavior, KafkaFault, KnownBug, Span};
+use trial_text::quantity;
 
 use crate::machines::Machine;
 use crate::nemesis::NemesisEntry;

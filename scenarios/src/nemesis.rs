@@ -3,7 +3,8 @@
 use serde::{Deserialize, Deserializer};
 use trial_client::Workload;
 use trial_faults::{Attack, FaultKind, LASTS_MIN, NemesisConfig, Target};
-use trial_node::{Span, Time, TopicPartition, dashed, quantity};
+use trial_node::{Span, Time, TopicPartition};
+use trial_text::{dashed, quantity};
 
 use crate::causes::names;
 use crate::model::Scenario;

@@ -10,7 +10,8 @@ use trial_client::admin::{AdminCall, AlterConfig, AlterQuota, ConfigResource, El
 use trial_client::{NewTopic, Operation, ScheduledCall};
 use trial_faults::{Fault, FaultAction, Leadership, parse_partition};
 use trial_node::config::{Value, properties};
-use trial_node::{NodeId, Offset, Span, Time, TopicPartition, nearest, quantity};
+use trial_node::{NodeId, Offset, Span, Time, TopicPartition};
+use trial_text::{nearest, quantity};
 use trial_wire::{StrBytes, TopicName};
 
 use crate::check::unknown_topic;

@@ -7,10 +7,10 @@ use trial_broker::BrokerConfig;
 use trial_client::Workload;
 use trial_client::properties::jaas_config;
 use trial_node::config::{Value, properties};
-use trial_node::{folded, nearest};
 use trial_security::acl::{
     Acl, AclOperation, AclPermission, CLUSTER_NAME, PatternType, ResourceType, WILDCARD,
 };
+use trial_text::{folded, nearest};
 use trial_wire::StrBytes;
 
 use crate::model::Scenario;

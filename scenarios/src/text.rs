@@ -1,6 +1,6 @@
 //! Turns serde's errors into plain messages.
 
-use trial_node::nearest;
+use trial_text::nearest;
 
 /// Finds the key that causes an error: the first one whose removal makes the error change or go away.
 pub fn culprit<'a>(

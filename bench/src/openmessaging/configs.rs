@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use trial_client::consumer::ConsumerConfig;
 use trial_client::producer::ProducerConfig;
-use trial_node::{OpenError, nearest};
+use trial_node::OpenError;
+use trial_text::nearest;
 
 /// Config values by name.
 pub(super) type Configs = BTreeMap<String, String>;

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use trial_metadata::config::{ConfigError, ConfigScope};
 use trial_node::OpenError;
-use trial_node::properties;
+use trial_text::properties;
 
 use super::OpenmessagingError;
 use super::configs::{Client, Configs, is_connection, suggestion};

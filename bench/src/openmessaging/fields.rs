@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
-use trial_node::{Span, nearest};
-use trial_scenarios::yaml::{Content, Yaml};
+use trial_node::Span;
+use trial_text::nearest;
+use trial_text::yaml::{Content, Yaml};
 
 use super::OpenmessagingError;
 

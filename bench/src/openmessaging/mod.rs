@@ -16,8 +16,8 @@ use std::path::{Path, PathBuf};
 use trial_client::producer::ProducerConfig;
 use trial_client::{Keys, Rate};
 use trial_node::Span;
-use trial_reports::words::span;
 use trial_scenarios::corpus::Contents;
+use trial_text::format::span;
 
 use driver::Driver;
 use fields::Fields;

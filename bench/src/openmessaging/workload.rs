@@ -3,8 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use trial_client::{Keys, Rate};
-use trial_node::{Span, nearest};
+use trial_node::Span;
 use trial_scenarios::corpus::{self, Contents};
+use trial_text::nearest;
 
 use super::OpenmessagingError;
 use super::fields::{Fields, INT_MAX};

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use lapin::uri::{AMQPScheme, AMQPUri};
-use trial_node::nearest;
+use trial_text::nearest;
 
 /// The address format, for error messages.
 const FORM: &str = "amqp://user:password@host:5672/vhost";

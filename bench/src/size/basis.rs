@@ -1,7 +1,8 @@
 //! Says what an answer rests on, and checks it against rules of thumb.
 
 use trial_reports::size::{Rule, SizeRecord, duration};
-use trial_reports::words::{bytes, bytes_rate, counted, rate, span};
+use trial_reports::words::{bytes_rate, rate};
+use trial_text::format::{bytes, counted, span};
 use trial_wire::Compression;
 
 use super::bounds::{self, Bound, REPLICAS_PER_BROKER_MAX, VOLUME_BYTES_MAX};

@@ -2,8 +2,9 @@
 
 use trial_client::producer::ProducerConfig;
 use trial_reports::size::Cluster;
-use trial_reports::words::{bytes, bytes_rate};
+use trial_reports::words::bytes_rate;
 use trial_scenarios::machines::{MachineType, Volume, VolumeType};
+use trial_text::format::bytes;
 use trial_wire::Compression;
 use trial_world::costs::{self, SERIALIZE};
 use trial_world::{Allowance, Device, Hardware};

@@ -1,7 +1,7 @@
 //! Decides whether the goal is met, and says so in words.
 
 use trial_reports::size::{Run, SizeRecord, State, Verdict, dollars, duration};
-use trial_reports::words::{bytes, counted, span};
+use trial_text::format::{bytes, counted, span};
 use trial_wire::Compression;
 
 use super::alternatives::{CHEAPEST_HARDWARE, FEWEST_BROKERS};

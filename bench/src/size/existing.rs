@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use trial_net::remote::{LogDir, LogExtents, Survey, TopicInfo};
 use trial_node::Span;
 use trial_reports::size::State;
-use trial_reports::words::{bytes, bytes_rate, counted, listed, rate, span};
+use trial_reports::words::{bytes_rate, rate};
+use trial_text::format::{bytes, counted, listed, span};
 
 use super::candidate::{RECORD_FRAMING, REPLICA_SELECTOR, SOCKET_BUFFERS};
 use super::question::{Pins, Question, RETENTION, seconds};

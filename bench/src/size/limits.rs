@@ -1,7 +1,7 @@
 //! Names the limits of a cluster by experiment: a suspect counts only if raising it mends a run that failed.
 
 use trial_reports::size::{Limit, LoadCurve, Run, Verdict};
-use trial_reports::words::bytes;
+use trial_text::format::bytes;
 use trial_world::Resource;
 
 use super::bounds::ceiling;

@@ -1,8 +1,9 @@
 //! The monthly bill of a cluster.
 
 use trial_reports::size::Cost;
-use trial_reports::words::{bytes, bytes_rate};
+use trial_reports::words::bytes_rate;
 use trial_scenarios::machines::HOURS_PER_MONTH;
+use trial_text::format::bytes;
 
 use super::candidate::Candidate;
 use super::question::Question;

@@ -4,7 +4,7 @@ pub(crate) mod page;
 
 use serde::{Deserialize, Serialize};
 
-use crate::format::{counted, listed};
+use trial_text::format::{counted, listed};
 
 /// The results of `--alerts`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

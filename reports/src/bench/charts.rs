@@ -6,9 +6,9 @@ use super::text::plain;
 use super::{BenchInterval, BenchRecord, BenchRun, Histogram, LoadResult, RunState};
 use crate::axis::{LEFT, RIGHT, TimeAxis, ValueAxis, WIDTH};
 use crate::chart::{Curve, CurveStyle, Ink, along_time, by_percentile};
-use crate::format::count;
 use crate::latency::{legend, log_label, nines};
 use crate::markup::{esc, shortened};
+use trial_text::format::count;
 
 /// Longer series are downsampled by merging intervals.
 const POINTS_MAX: usize = 300;
@@ -260,7 +260,7 @@ fn axis_rate(per_second: f64) -> String {
             format!("{} {unit}", value.trim_end_matches('0').trim_end_matches('.'))
         }
         Some((value, unit)) => format!("{value} {unit}"),
-        None => format!("{}/s", crate::format::rate(per_second)),
+        None => format!("{}/s", trial_text::format::rate(per_second)),
     }
 }
 

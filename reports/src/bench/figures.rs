@@ -1,7 +1,7 @@
 //! Derives figures from a benchmark record and formats them.
 
 use super::{BenchRecord, BenchRun, GroupResult, Histogram, LoadResult, RunState};
-use crate::format::{bytes, count, span};
+use trial_text::format::{bytes, count, span};
 
 /// Placeholder for a missing figure.
 pub(crate) const NONE: &str = "–";

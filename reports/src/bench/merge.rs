@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use super::combine::{self, Part};
 use super::figures::{bytes_rate, rate, total};
 use super::{BenchRecord, BenchRun, RunState, Setting, TargetKind};
-use crate::format::span;
+use trial_text::format::span;
 
 /// The setting that holds a part's share of the load, such as `2/4`.
 pub const SHARE: &str = "share";

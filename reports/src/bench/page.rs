@@ -3,8 +3,8 @@
 use super::charts;
 use super::figures::{NONE, OVERLOADED_MARK, OVERLOADED_NOTE, bytes_rate, percent, rate, total};
 use super::{BenchRecord, BenchRun, GroupResult, LoadResult, RunState, Setting};
-use crate::format::{bytes, count, counted, seconds, span};
 use crate::markup::esc;
+use trial_text::format::{bytes, count, counted, seconds, span};
 
 /// Maximum number of workloads with full charts, across all runs. The tables include the rest.
 const CHARTED_MAX: usize = 24;

@@ -38,7 +38,7 @@ pub fn read_bench(path: &Path) -> Result<Vec<BenchRecord>, ReadError> {
             _ => error.to_string(),
         };
         let bytes = fs::read(path).map_err(|error| wrong(path, failed(error)))?;
-        return records(&trial_node::decode_text(&bytes)).map_err(|why| wrong(path, why));
+        return records(&trial_text::decode_text(&bytes)).map_err(|why| wrong(path, why));
     }
     if let Some(record) = RECORDS.iter().map(|name| path.join(name)).find(|file| file.is_file()) {
         return read_bench(&record);

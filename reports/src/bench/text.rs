@@ -2,7 +2,7 @@
 
 use super::figures::{NONE, OVERLOADED_MARK, OVERLOADED_NOTE, Row, bytes_rate, rate};
 use super::{BenchRecord, RunState};
-use crate::format::span;
+use trial_text::format::span;
 
 /// Renders a short summary: target, answer, caveats and a table.
 pub fn to_text(record: &BenchRecord) -> String {

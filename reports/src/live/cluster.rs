@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 
 use super::{Live, LiveNode, LivePartition, NodeState};
 use crate::alerts::clock;
-use crate::format::{count, counted};
 use crate::markup::esc;
+use trial_text::format::{count, counted};
 
 /// The most rows in a table. Beyond that, the worst are shown.
 const ROWS_MAX: usize = 60;

@@ -1,7 +1,7 @@
 //! Judges partitions and the whole cluster, in words for people who are new to Kafka.
 
 use super::{Live, LivePartition, NodeState};
-use crate::format::counted;
+use trial_text::format::counted;
 
 /// The condition of a partition, from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

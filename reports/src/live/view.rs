@@ -4,9 +4,9 @@ use super::cluster::{self, button};
 use super::{Live, StoryKind, network};
 use crate::alerts::clock;
 use crate::axis::TimeAxis;
-use crate::format::{count, span};
 use crate::markup::esc;
 use crate::{latency, timeline};
+use trial_text::format::{count, span};
 
 impl Live {
     /// Renders the page's content. Every part is always present, so that the script can update it in place.

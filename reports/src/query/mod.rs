@@ -5,7 +5,7 @@ mod topology;
 
 use serde::{Deserialize, Serialize};
 
-use crate::format::{bytes, count, counted, span};
+use trial_text::format::{bytes, count, counted, span};
 
 /// One persistent query, which is one Kafka Streams application.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

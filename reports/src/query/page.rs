@@ -5,10 +5,10 @@ use std::cmp::Reverse;
 use super::{QueryRecord, QueryResult, TaskRecord, topology};
 use crate::RunRecord;
 use crate::axis::TimeAxis;
-use crate::format::{bytes, count, counted, seconds, span};
 use crate::impact_lanes::{LAG_CURVES_MAX, lag_chart};
 use crate::markup::{esc, shortened};
 use crate::page::left_out;
+use trial_text::format::{bytes, count, counted, seconds, span};
 
 const TASKS_MAX: usize = 48;
 const CELL_CHARS_MAX: usize = 300;

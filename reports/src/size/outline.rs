@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::{Alternative, Interruption, Limit, Restore, Run, SizeRecord, Verdict, dollars, duration};
-use crate::format::span;
-use crate::words::counted;
+use trial_text::format::counted;
+use trial_text::format::span;
 
 const NONE: &str = "-";
 const TUNED: &str = "Tuned rows have the batches, socket buffers and nearest-replica reads that a search chooses; \

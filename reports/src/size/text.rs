@@ -3,7 +3,7 @@
 use super::outline::{Block, Table, sections};
 use super::{Run, SizeRecord};
 use crate::bench::unbroken;
-use crate::format::span;
+use trial_text::format::span;
 
 /// Paragraphs wrap at this column.
 const WIDTH: usize = 110;

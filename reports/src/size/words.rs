@@ -2,7 +2,7 @@
 
 use super::{Run, SizeRecord, State, Verdict};
 use crate::bench::{bytes_rate, rate};
-use crate::format::{count, span};
+use trial_text::format::{count, span};
 
 /// Formats a price: `$12,345`.
 pub fn dollars(usd: f64) -> String {

@@ -119,7 +119,7 @@ impl Setting {
             _ if self.set_field(file) => Ok(()),
             _ => {
                 let known = broker_configs().iter().chain(TOPIC_CONFIGS).map(|def| def.name).chain(FIELDS);
-                Err(ChangeError::UnknownKey { key: key.to_owned(), nearest: trial_node::nearest(key, known) })
+                Err(ChangeError::UnknownKey { key: key.to_owned(), nearest: trial_text::nearest(key, known) })
             }
         }
     }

@@ -2,7 +2,8 @@
 
 use trial_checkers::PROPERTIES;
 use trial_client::errors;
-use trial_node::{TraceEvent, nearest};
+use trial_node::TraceEvent;
+use trial_text::nearest;
 
 use super::Problems;
 use crate::model::{CheckerSelection, Scenario};

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use trial_faults::{DiskPart, Fault, Leadership, Target};
 use trial_metadata::config::ConfigScope;
+use trial_node::TopicPartition;
 use trial_node::config::Value;
-use trial_node::{TopicPartition, nearest};
 use trial_streams::TopicKind;
+use trial_text::nearest;
 
 use crate::model::Scenario;
 use crate::operate::most_partitions;

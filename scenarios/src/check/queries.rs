@@ -1,9 +1,10 @@
 //! Checks `[[query]]` and its expectations. The SQL has been compiled by now.
 
 use trial_metadata::config::ConfigScope;
+use trial_node::Span;
 use trial_node::config::Value;
-use trial_node::{Span, nearest};
 use trial_query::Settings;
+use trial_text::nearest;
 
 use super::{Problems, is_topic_name, wrong_configs};
 use crate::model::Scenario;

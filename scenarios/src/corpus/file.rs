@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use trial_client::Corpus;
-use trial_node::nearest;
+use trial_text::nearest;
 use walkdir::{DirEntry, WalkDir};
 
 use super::encoding::{

@@ -11,7 +11,7 @@ mod volume;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use trial_node::nearest;
+use trial_text::nearest;
 
 use crate::corpus::{self, CorpusError};
 

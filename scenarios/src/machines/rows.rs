@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use trial_node::nearest;
+use trial_text::nearest;
 
 use super::MachineError;
 

@@ -3,7 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
-use trial_node::{Span, quantity};
+use trial_node::Span;
+use trial_text::quantity;
 use trial_world::{Allowance, CpuProfile, Credits, DiskProfile, Hardware, Logs, MachineProfile};
 
 use super::{Catalog, Fleet, MachineError, MachineType, Volume};

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use trial_metadata::config::ConfigScope;
 use trial_metadata::quota::QuotaKey;
-use trial_node::{Span, nearest};
+use trial_node::Span;
+use trial_text::nearest;
 
 use super::{
     AdminEntry, EntryError, declared, no_such_topic, partitions_at, unknown_partition,

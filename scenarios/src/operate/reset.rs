@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use serde::Deserialize;
 use trial_client::admin::{OffsetReset, ResetTarget};
-use trial_node::{Offset, Span, folded, nearest, quantity};
+use trial_node::{Offset, Span};
+use trial_text::{folded, nearest, quantity};
 use trial_wire::StrBytes;
 
 use super::{EntryError, partitions_at, unknown_topic_or_partition};

@@ -6,10 +6,11 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use trial_node::config::Value;
-use trial_node::{Span, Time, quantity};
+use trial_node::{Span, Time};
 use trial_query::{InsertedRow, InstanceConfig, PullConfig, QueryNodeConfig, ServerConfig, Settings};
 use trial_sql::{Catalog, PullQuery, Source};
 use trial_streams::Plan;
+use trial_text::quantity;
 
 use crate::model::Scenario;
 use crate::plan::bootstrap;

@@ -6,7 +6,7 @@ use toml::Value;
 use trial_client::properties::{ClientKind, Translation};
 use trial_metadata::config::{ConfigKind, ConfigScope};
 use trial_node::config::plain_value;
-use trial_node::{folded, properties};
+use trial_text::{folded, properties};
 
 use super::findings::Findings;
 use super::tree::{Content, Node};

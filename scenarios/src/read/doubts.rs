@@ -1,7 +1,7 @@
 //! Finds what a readable file may mean in two ways: ambiguous numbers, and names that are given twice.
 
 use toml::de::{DeTable, DeValue};
-use trial_node::folded;
+use trial_text::folded;
 
 use super::tree::{Content, Node};
 use crate::secret::is_secret;

@@ -4,7 +4,7 @@ use serde::de::Error as _;
 use toml::Value;
 use trial_client::properties::ClientKind;
 use trial_metadata::config::ConfigScope;
-use trial_node::{dashed, folded, nearest};
+use trial_text::{dashed, folded, nearest};
 
 use super::configs;
 use super::findings::Findings;

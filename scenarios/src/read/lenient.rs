@@ -8,8 +8,8 @@ use serde::de::value::{MapAccessDeserializer, StrDeserializer};
 use serde::de::{self, DeserializeSeed, Deserializer, Error as _, IntoDeserializer, Visitor};
 use serde_spanned::de::{SpannedDeserializer, is_spanned};
 use toml::Value;
-use trial_node::folded;
-use trial_node::quantity::parse_count;
+use trial_text::folded;
+use trial_text::quantity::parse_count;
 
 use super::fields::{self, spelled};
 use super::findings::Findings;

@@ -11,7 +11,7 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-use trial_node::{folded, properties};
+use trial_text::{folded, properties};
 
 pub(crate) use find::pem_blocks;
 

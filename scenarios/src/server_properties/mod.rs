@@ -8,7 +8,7 @@ use toml::de::DeTable;
 use trial_metadata::config::ConfigScope;
 use trial_node::Behavior;
 use trial_node::config::Value;
-use trial_node::properties::{self, Malformed};
+use trial_text::properties::{self, Malformed};
 
 use crate::ScenarioError;
 use crate::model::Cluster;

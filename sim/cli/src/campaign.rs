@@ -9,8 +9,8 @@ use indicatif::{ProgressBar, ProgressFinish};
 use trial_campaign::Pool;
 use trial_campaign::campaign::{Allowed, Area, Campaign, Group, Setup, Shard, Summary, with_random_faults};
 use trial_campaign::shrink::Shrinker;
-use trial_reports::words::counted;
 use trial_scenarios::Scenario;
+use trial_text::format::counted;
 
 use crate::args::{self, Merge, Results, Seeds};
 use crate::out::{complain, say};

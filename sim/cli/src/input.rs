@@ -8,9 +8,9 @@ use std::sync::Mutex;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use bytes::Bytes;
-use trial_node::decode_text;
 use trial_runner::Finished;
 use trial_scenarios::{Scenario, catalog};
+use trial_text::decode_text;
 
 use crate::import;
 use crate::out::complain;

@@ -21,7 +21,7 @@ const FRUGAL: [(&str, &str); 2] = [("MIMALLOC_ARENA_RESERVE", "0"), ("MALLOC_ARE
 
 /// Parses `--max-memory`.
 pub fn parse(text: &str) -> Result<u64, String> {
-    let bytes = trial_node::quantity::parse_bytes(text);
+    let bytes = trial_text::quantity::parse_bytes(text);
     bytes.ok().filter(|bytes| *bytes >= BUDGET_MIN).ok_or_else(|| {
         "expected a size of at least 32MB with its unit, such as 500MB, 4GB or 4GiB".to_owned()
     })

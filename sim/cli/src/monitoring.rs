@@ -9,12 +9,12 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use anyhow::{Context, Result, ensure};
 use clap::Args;
 use trial_node::Span;
-use trial_node::quantity::{format_span, parse_span};
 use trial_reports::Alerts;
-use trial_reports::words::counted;
 use trial_runner::alerts::{Rules, check_expected};
 use trial_runner::prometheus::{Exporter, Kubernetes, Monitoring, SCRAPE_INTERVAL, Samples};
 use trial_scenarios::Scenario;
+use trial_text::format::counted;
+use trial_text::quantity::{format_span, parse_span};
 
 use crate::out::say;
 

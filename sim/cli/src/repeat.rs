@@ -35,7 +35,7 @@ pub fn command(run: &Run, mask: &Mask, variant: Variant, seed: u64) -> String {
         Engine::Tcp => command += " --engine tcp",
     }
     for (flag, names) in [("--mend", &run.causes.mend), ("--allow", &run.causes.allow)] {
-        command.extend(names.iter().map(|name| format!(" {flag} {}", shell_word(&trial_node::dashed(name)))));
+        command.extend(names.iter().map(|name| format!(" {flag} {}", shell_word(&trial_text::dashed(name)))));
     }
     command.extend(run.causes.bug.map(|bug| format!(" --bug {}", bug.name())));
     command.extend(run.nemesis.then_some(" --nemesis"));

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use anyhow::{Result, ensure};
 use trial_campaign::Excerpt;
 use trial_campaign::shrink::{Case, SCENARIO, SESSION, Saved, Shrinker};
-use trial_reports::words::counted;
 use trial_scenarios::{Scenario, Variant};
 use trial_server::session::{MAGIC, list_inputs};
+use trial_text::format::counted;
 
 use crate::args::Shrink;
 use crate::campaign::Status;

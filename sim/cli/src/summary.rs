@@ -43,7 +43,7 @@ pub fn print_summary(record: &RunRecord, html: Option<PathBuf>) {
     if record.drawn_scenario.is_some() {
         say!(
             "  nemesis       {}; see scenario.toml in the report",
-            trial_reports::words::counted(record.timeline.faults.len() as u64, "fault")
+            trial_text::format::counted(record.timeline.faults.len() as u64, "fault")
         );
     }
     let t = record.transactions;

@@ -1,9 +1,9 @@
 //! Judges the upper bounds in `[expect]` against the figures in a run's record.
 
 use trial_node::Span;
-use trial_reports::words::{counted, span};
 use trial_reports::{Expectation, RunRecord, Unavailability};
 use trial_scenarios::Expect;
+use trial_text::format::{counted, span};
 
 /// The longest time of some kind that a run had.
 struct Longest {

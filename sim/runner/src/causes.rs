@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use trial_checkers::{CauseKind, Checkers};
 use trial_node::KafkaFault;
-use trial_reports::words::counted;
 use trial_reports::{CauseRecord, Expectation, Note};
 use trial_scenarios::Scenario;
+use trial_text::format::counted;
 
 /// The number of occurrences whose facts are kept per cause.
 const EVIDENCE_MAX: usize = 3;

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use trial_node::quantity::format_span;
 use trial_node::{Span, Time};
 use trial_reports::ViolationRecord;
+use trial_text::quantity::format_span;
 use trial_world::{Engine, HostId};
 
 use crate::member::Member;

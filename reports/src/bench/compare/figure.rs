@@ -4,7 +4,7 @@ use super::noise::{Measured, WINDOWS};
 use crate::bench::combine::merged;
 use crate::bench::figures::{bytes_rate, rate, total};
 use crate::bench::{BenchInterval, BenchRun, Histogram, LoadResult, PackedHistogram};
-use crate::format::span;
+use trial_text::format::span;
 
 /// The 100th percentile (the maximum), in millionths.
 pub(crate) const ALL: u32 = 1_000_000;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::quantity::{parse_bandwidth, parse_bytes, parse_count, parse_span};
+use trial_text::quantity::{parse_bandwidth, parse_bytes, parse_count, parse_span};
 
 /// A config value: a string, an integer or a boolean.
 #[derive(Clone, Debug, Deserialize, Serialize, PartialEq)]

@@ -5,7 +5,9 @@
 
 use std::str::FromStr;
 
-use crate::{TopicPartition, TraceEvent, dashed, nearest};
+use trial_text::{dashed, nearest};
+
+use crate::{TopicPartition, TraceEvent};
 
 /// The names of the known causes that are no fault of Kafka: settings decide whether they lose records.
 pub const CAUSES_OF_LOSS: [&str; 2] = ["unclean-election", "power-loss"];

@@ -6,7 +6,7 @@
 
 use std::str::FromStr;
 
-use crate::dashed;
+use trial_text::dashed;
 
 macro_rules! known_bugs {
     ($($area:literal { $(#[doc = $title:literal] $variant:ident = $name:literal, $source:literal;)* })*) => {

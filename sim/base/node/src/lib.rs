@@ -15,16 +15,12 @@ mod behavior;
 pub mod config;
 mod deadlines;
 pub mod disk;
-mod encoding;
 pub mod history;
 pub mod id;
 pub mod io;
 pub mod kafka_fault;
 mod known_bug;
 pub mod measure;
-mod nearest;
-pub mod properties;
-pub mod quantity;
 pub mod rng;
 pub mod time;
 pub mod trace;
@@ -33,7 +29,6 @@ pub mod view;
 pub use behavior::Behavior;
 pub use deadlines::Deadlines;
 pub use disk::{Disk, DiskError, FileId, path_in};
-pub use encoding::decode_text;
 pub use history::{
     ClientEvent, Content, GroupEvent, PolledRecord, RecordId, RunMark, TransactionEvent, TransactionId,
     TransactionOutcome,
@@ -47,7 +42,6 @@ pub use io::{
 pub use kafka_fault::KafkaFault;
 pub use known_bug::{BugError, KnownBug};
 pub use measure::{Intended, Measure};
-pub use nearest::{dashed, folded, nearest};
 pub use rng::Rng;
 pub use time::{Now, Span, Time};
 pub use trace::TraceEvent;

@@ -1,4 +1,4 @@
-//! The fuzz targets. `sim/wire/tests/corpus.rs` also runs them on the corpus.
+//! The fuzz targets. `sim/base/wire/tests/corpus.rs` also runs them on the corpus.
 //!
 //! For any input, a target must return without panicking, aborting or using unbounded memory. Anything that
 //! decodes must survive an encode/decode round trip.

@@ -100,7 +100,7 @@ fn every_api_has_seeds() {
             let key = (api.key as i16).to_be_bytes();
             let named = format!("{:?}-", api.key);
             let found = files.iter().any(|(name, data)| name.starts_with(&named) && data.starts_with(&key));
-            assert!(found, "{target} has no seed for {:?}; see sim/wire/fuzz/README.md", api.key);
+            assert!(found, "{target} has no seed for {:?}; see sim/base/wire/fuzz/README.md", api.key);
         }
     }
 }

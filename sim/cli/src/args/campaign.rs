@@ -163,7 +163,7 @@ fn seeds(text: &str) -> Result<Seeds, &'static str> {
 }
 
 fn time(text: &str) -> Result<Duration, String> {
-    match trial_node::quantity::parse_span(text).map_err(|error| error.to_string())?.0 {
+    match trial_text::quantity::parse_span(text).map_err(|error| error.to_string())?.0 {
         0 => Err("expected a time longer than zero, as in 10m".to_owned()),
         nanos => Ok(Duration::from_nanos(nanos)),
     }

@@ -9,8 +9,9 @@ use trial_bench::amounts;
 use trial_bench::calibrate::{self, Budget, Calibration, Measurement, Probe};
 use trial_bench::session::{ProgressListener, Session};
 use trial_node::Span;
-use trial_reports::words::{bytes, bytes_rate, shell_word, span};
+use trial_reports::words::{bytes_rate, shell_word};
 use trial_scenarios::Machine;
+use trial_text::format::{bytes, span};
 use trial_world::Hardware;
 
 use super::machine::MachineFlags;

@@ -9,7 +9,8 @@ use indicatif::{ProgressBar, ProgressStyle};
 use rustix::time::{ClockId, clock_gettime};
 use trial_bench::session::{Phase, ProgressListener, Stage};
 use trial_reports::BenchInterval;
-use trial_reports::words::{rate, span};
+use trial_reports::words::rate;
+use trial_text::format::span;
 
 /// The progress line and Ctrl-C state of a benchmark.
 pub struct TerminalProgress {

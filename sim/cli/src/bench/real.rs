@@ -100,7 +100,7 @@ impl RemoteCluster {
         if let Some(topic) = &bench.topic {
             let known = &self.admin.info().topics;
             let Some(found) = known.iter().find(|known| known.name == *topic) else {
-                let near = trial_node::nearest(topic, known.iter().map(|known| known.name.as_str()));
+                let near = trial_text::nearest(topic, known.iter().map(|known| known.name.as_str()));
                 let near = near.map_or(String::new(), |near| format!("; did you mean {near}?"));
                 bail!(
                     "--topic {topic}: the cluster has no such topic, or you are not authorized to see it{near}"

@@ -2,9 +2,10 @@
 
 use trial_bench::question::{Answer, Question};
 use trial_node::Span;
-use trial_node::quantity::format_span;
-use trial_reports::words::{rate, span};
+use trial_reports::words::rate;
 use trial_reports::{BenchRun, RunState};
+use trial_text::format::span;
+use trial_text::quantity::format_span;
 
 use super::plan::Plan;
 

@@ -5,7 +5,8 @@ use std::path::PathBuf;
 use clap::{Args, ValueEnum, value_parser};
 use trial_bench::amounts;
 use trial_bench::size::Sweep;
-use trial_node::{Span, quantity};
+use trial_node::Span;
+use trial_text::quantity;
 
 use crate::bench::{setting, sweep};
 

@@ -7,8 +7,8 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use anyhow::{Result, ensure};
 use rustyline::DefaultEditor;
 use rustyline::error::ReadlineError;
-use trial_node::decode_text;
 use trial_shell::is_complete;
+use trial_text::decode_text;
 
 const STATEMENT_MIB_MAX: usize = 16;
 

@@ -14,9 +14,9 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use anyhow::{Context, Result, anyhow, bail};
 use clap::{Args, ValueEnum};
 use trial_node::Span;
-use trial_node::quantity::parse_span;
 use trial_scenarios::{BARE, Scenario};
 use trial_shell::{Error, Flow, Options, Session, Terminal};
+use trial_text::quantity::parse_span;
 
 use crate::out::{self, complain};
 use crate::{guest, input};
@@ -213,7 +213,7 @@ fn run_input(has_prompt: bool, session: &mut Session, interrupt: &AtomicBool) ->
 fn next_input(lines: &Lines, session: &mut Session, interrupt: &AtomicBool) -> Result<Option<Typed>> {
     let time = session.simulated_time();
     lines.ask(
-        time.map_or("sql> ".to_owned(), |time| format!("sql {}s> ", trial_reports::words::seconds(time.0))),
+        time.map_or("sql> ".to_owned(), |time| format!("sql {}s> ", trial_text::format::seconds(time.0))),
     );
     loop {
         match lines.typed.recv_timeout(Duration::from_millis(time.map_or(1, |_| TICK_MS))) {

@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 use trial_disk::{DiskFault, DiskPart, FailingOps};
-use trial_node::quantity::{self, format_bytes};
+use trial_text::quantity::{self, format_bytes};
 
 use crate::fault::Fault;
 use crate::plan::{PlanError, value};

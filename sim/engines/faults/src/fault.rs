@@ -6,8 +6,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use trial_disk::{DiskFault, DiskPart};
-use trial_node::quantity::{format_bandwidth, format_signed_span};
 use trial_node::{Span, TopicPartition};
+use trial_text::quantity::{format_bandwidth, format_signed_span};
 
 use crate::disk;
 use crate::target::{Hosts, ResolveError, Roles, Target};

@@ -2,7 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 use trial_disk::DiskFault;
-use trial_node::{Span, quantity};
+use trial_node::Span;
+use trial_text::quantity;
 
 use crate::disk::DiskForm;
 use crate::fault::{Commands, Fault, Leadership, Links};

@@ -4,7 +4,8 @@ use std::fmt;
 
 use serde::de::{self, Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde::ser::{Serialize, SerializeMap, SerializeSeq, Serializer};
-use trial_node::{TopicPartition, dashed};
+use trial_node::TopicPartition;
+use trial_text::dashed;
 use trial_wire::StrBytes;
 
 /// The target of a fault, as written in a plan.

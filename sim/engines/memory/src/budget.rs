@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use trial_reports::words::bytes;
+use trial_text::format::bytes;
 
 /// A limit on the memory of a command, with all its processes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::fmt;
 
 use trial_node::Time;
-use trial_reports::words::{counted, span};
+use trial_text::format::{counted, span};
 use trial_wire::{ApiKey, ErrorCode};
 
 use crate::{Assignment, Event, Fact, HostIndex, Offsets, Outcome, Ownership, Process, Records, Roster};

@@ -101,7 +101,7 @@ fn settings(Recording { roster, events }: &Recording, record: &RunRecord) -> BTr
 
 impl fmt::Display for Parting {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let common = trial_reports::words::counted(self.common_events as u64, "recorded event");
+        let common = trial_text::format::counted(self.common_events as u64, "recorded event");
         match self.at_ns {
             Some(at) => write!(f, "The runs part at {}, after {common} in common.", Time(at))?,
             None if self.identical => write!(f, "The runs are identical: they have the same trace hash.")?,

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use trial_node::{Span, Time, nearest, quantity};
+use trial_node::{Span, Time};
+use trial_text::{nearest, quantity};
 
 use crate::{Event, Fact};
 

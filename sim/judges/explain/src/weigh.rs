@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use trial_reports::words::{counted, span};
 use trial_reports::{Outage, RunRecord, Verdict, ViolationRecord};
+use trial_text::format::{counted, span};
 
 /// The most faults that are tested. Those that the chains of causes name come first.
 const RERUNS_MAX: usize = 16;

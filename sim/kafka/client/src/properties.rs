@@ -6,8 +6,8 @@ mod translate;
 use std::collections::BTreeMap;
 use std::str::FromStr;
 
-use trial_node::quantity::parse_span;
 use trial_node::{OpenError, Span};
+use trial_text::quantity::parse_span;
 
 pub use translate::{ClientKind, Translation, jaas_config};
 pub(crate) use translate::{not_implemented, simple_name};
@@ -115,7 +115,7 @@ impl<'a> Properties<'a> {
         match self.given.keys().find(|name| !self.known.contains(&name.as_str())) {
             None => Ok(()),
             Some(name) => {
-                let near = match trial_node::nearest(name, self.known.iter().copied()) {
+                let near = match trial_text::nearest(name, self.known.iter().copied()) {
                     Some(near) => format!("; did you mean {near}?"),
                     None => format!("; valid configs are {}", self.known.join(", ")),
                 };

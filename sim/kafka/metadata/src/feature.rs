@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use trial_node::{Behavior, nearest};
+use trial_node::Behavior;
+use trial_text::nearest;
 use trial_wire::StrBytes;
 
 use crate::config::suggestion;

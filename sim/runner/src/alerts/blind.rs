@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use trial_client::errors;
-use trial_node::nearest;
+use trial_text::nearest;
 
 use super::Rules;
 use super::promtool::Evaluation;

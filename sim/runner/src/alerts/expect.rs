@@ -1,9 +1,9 @@
 //! The `[expect]` keys about alerts.
 
-use trial_node::nearest;
-use trial_node::quantity::format_span;
 use trial_reports::{AlertRecord, Alerts, Expectation};
 use trial_scenarios::Expect;
+use trial_text::nearest;
+use trial_text::quantity::format_span;
 
 use super::{AlertError, Rules};
 

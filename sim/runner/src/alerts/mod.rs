@@ -8,9 +8,9 @@ mod rules;
 mod selectors;
 
 use trial_node::{Span, Time};
-use trial_reports::words::{counted, span};
 use trial_reports::{AlertRecord, Alerts, RunRecord, Verdict};
 use trial_scenarios::Expect;
+use trial_text::format::{counted, span};
 
 pub use expect::check_expected;
 pub use rules::Rules;

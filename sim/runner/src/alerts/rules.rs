@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use serde_json::{Map, Value};
-use trial_node::nearest;
 use trial_scenarios::corpus::read_text;
-use trial_scenarios::yaml::{Content, Yaml};
+use trial_text::nearest;
+use trial_text::yaml::{Content, Yaml};
 
 use super::selectors::{Selector, selectors, tokens, words};
 use super::{AlertError, promtool};

@@ -137,7 +137,7 @@ impl Figures {
         let start = what.strip_suffix(" within request.timeout.ms")?;
         let wait = self.hosts.get(host.0 as usize)?.connections.waits.last()?;
         (wait.awaited == Awaited::JoinGroup && wait.period.to == at).then(|| {
-            let waited = trial_reports::words::span(wait.period.length().0);
+            let waited = trial_text::format::span(wait.period.length().0);
             let what = format!("{start} to JoinGroup within {waited} (at least max.poll.interval.ms + 5 s)");
             TraceEvent::ClientError { what }
         })

@@ -2,7 +2,7 @@
 
 use trial_node::{Span, TopicPartition};
 use trial_reports::ReasonKind;
-use trial_reports::words::counted;
+use trial_text::format::counted;
 use trial_world::HostId;
 
 use super::blame::{Harm, Suspect};

@@ -1,8 +1,8 @@
 //! Finds the periods without a working metadata quorum.
 
 use trial_node::{Span, Time};
-use trial_reports::words::seconds;
 use trial_reports::{ReasonKind, Timeline};
+use trial_text::format::seconds;
 use trial_world::HostId;
 
 use super::blame::Harm;

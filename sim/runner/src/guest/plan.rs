@@ -6,10 +6,11 @@ use trial_client::{Kind, Namespace};
 use trial_faults::{Fault, FaultEntry, FaultPlan, Target};
 use trial_metadata::config::{ConfigLink, MIN_SEGMENT_BYTES, TOPIC_CONFIGS};
 use trial_net::remote::{ClusterInfo, NewTopic, TopicInfo};
+use trial_node::Span;
 use trial_node::config::{Value, properties};
-use trial_node::quantity::format_span;
-use trial_node::{Span, nearest};
 use trial_scenarios::{CheckerSelection, Expect, Network, PROPERTIES, Scenario, Topic, plan};
+use trial_text::nearest;
+use trial_text::quantity::format_span;
 
 /// Topic configs that disable retention and compaction, since deleted records would count as lost.
 const RETAIN_ALL: [(&str, &str); 3] =

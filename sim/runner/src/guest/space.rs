@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use trial_net::remote::{ClusterInfo, LogDir};
-use trial_reports::words::bytes;
 use trial_scenarios::Scenario;
+use trial_text::format::bytes;
 
 /// Bytes per record besides the value: id, key, lengths and a share of the batch header.
 const RECORD_OVERHEAD: u64 = 70;

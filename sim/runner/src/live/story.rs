@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, VecDeque};
 use trial_node::{NodeId, Span, Time, TraceEvent};
 use trial_reports::FaultSpan;
 use trial_reports::live::{StoryKind, StoryLine};
-use trial_reports::words::{counted, listed};
+use trial_text::format::{counted, listed};
 
 /// The number of sentences that are kept.
 const LINES_MAX: usize = 300;

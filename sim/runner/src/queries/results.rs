@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use trial_client::consumer::ResetPolicy;
-use trial_node::quantity::format_span;
 use trial_query::audit::{Differences, Outcome};
 use trial_query::{PullStats, Settings};
 use trial_reports::Expectation;
-use trial_reports::words::counted;
 use trial_scenarios::{ExpectedQuery, QueryEntry};
 use trial_sql::PullQuery;
 use trial_streams::Context;
+use trial_text::format::counted;
+use trial_text::quantity::format_span;
 use trial_world::Engine;
 
 use super::suspects::{Suspects, Symptom, weak_settings};

@@ -6,8 +6,8 @@ use trial_client::producer::ProducerConfig;
 use trial_explain::{Fact, Harm, Host, HostIndex, Injection, list};
 use trial_faults::{Fault, Hosts, Links, ResolvedFault};
 use trial_node::Time;
-use trial_node::quantity::{format_bandwidth, format_span};
 use trial_scenarios::{Scenario, Workload, properties};
+use trial_text::quantity::{format_bandwidth, format_span};
 
 use super::{Detail, Recorder};
 use crate::hosts::HostPlan;

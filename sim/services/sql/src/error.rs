@@ -66,7 +66,7 @@ pub(crate) fn suggestion<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
     known
         .clone()
         .find(|known| known.eq_ignore_ascii_case(name))
-        .or_else(|| trial_node::nearest(name, &mut known))
+        .or_else(|| trial_text::nearest(name, &mut known))
 }
 
 /// Returns a [`Mistake`] at an offset.

@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use trial_scenarios::server_properties::Configs;
-use trial_scenarios::yaml::Yaml;
+use trial_text::yaml::Yaml;
 
 use crate::ImportError;
 use crate::files::Document;

@@ -6,7 +6,7 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use trial_scenarios::server_properties::{self, Configs};
-use trial_scenarios::yaml::Yaml;
+use trial_text::yaml::Yaml;
 use walkdir::{DirEntry, WalkDir};
 
 use crate::description::{Description, Node, listed};
@@ -308,7 +308,7 @@ pub(crate) fn read(path: &Path) -> Result<String, ImportError> {
             format!("exceeds the limit of {FILE_MIB_MAX} MiB; {EXPECTED}"),
         ));
     }
-    Ok(trial_node::decode_text(&bytes))
+    Ok(trial_text::decode_text(&bytes))
 }
 
 pub(crate) fn documents(path: &Path, text: &str) -> Result<Vec<Document>, ImportError> {

@@ -72,7 +72,7 @@ fn select(cluster: &mut Description, patterns: &[String]) -> Result<(), ImportEr
     cluster.leave_out("topics with reserved or invalid names", &illegal);
     let is_unused = |pattern: &&String| !cluster.topics.iter().any(|topic| matches(pattern, &topic.name));
     if let Some(pattern) = patterns.iter().find(is_unused) {
-        let near = trial_node::nearest(pattern, cluster.topics.iter().map(|topic| topic.name.as_str()));
+        let near = trial_text::nearest(pattern, cluster.topics.iter().map(|topic| topic.name.as_str()));
         let hint = near.map_or("`*` stands for any text".to_owned(), |near| format!("did you mean {near}?"));
         return Err(ImportError::new(format!("--topic {pattern}"), format!("matches no topic; {hint}")));
     }

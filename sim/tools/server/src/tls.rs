@@ -152,7 +152,7 @@ fn refusal(error: &io::Error) -> String {
 fn read(path: &Path) -> Result<String, TlsError> {
     let bytes = std::fs::read(path).map_err(|error| unreadable(path, pem::Error::Io(error)))?;
     // The PEM parser silently skips a section whose header does not start its line.
-    let text = trial_node::decode_text(&bytes).replace("-----BEGIN", "\n-----BEGIN");
+    let text = trial_text::decode_text(&bytes).replace("-----BEGIN", "\n-----BEGIN");
     Ok(text.lines().flat_map(|line| [line.trim(), "\n"]).collect())
 }
 

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use trial_reports::words::{counted, spreadsheet_text};
+use trial_reports::words::spreadsheet_text;
 use trial_sql::Listing;
 use trial_streams::{Column, Type, Value};
+use trial_text::format::counted;
 
 /// The most rows that a table holds back to find the widths of its columns.
 const HELD_MAX: usize = 1_000;

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use tokio_rustls::rustls::pki_types::CertificateDer;
-use trial_node::properties::{Entry, Malformed};
+use trial_text::properties::{Entry, Malformed};
 
 use super::security::{Reader, at};
 use super::store::{self, Identity, Passwords, StoreError};

@@ -8,9 +8,10 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-use trial_node::properties::{self, Entry, Malformed};
-use trial_node::{Endpoint, nearest};
+use trial_node::Endpoint;
 use trial_security::SaslMechanism;
+use trial_text::nearest;
+use trial_text::properties::{self, Entry, Malformed};
 
 use super::bootstrap::bootstrap;
 use super::certificates::{IdentitySettings, Trust, read};

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use trial_node::{LeaderEpoch, Offset, Time};
-use trial_reports::words::counted;
+use trial_text::format::counted;
 
 use super::facts::{Facts, Found, pick};
 use super::inquiry::Inquiry;

@@ -106,7 +106,7 @@ pub fn answer(
         Question::Violation(name) => {
             let names: Vec<String> = record.violations.iter().map(|it| it.property.clone()).collect();
             let mut is_meant =
-                |index: usize| names[index] == trial_node::dashed(name) || name.parse() == Ok(index + 1);
+                |index: usize| names[index] == trial_text::dashed(name) || name.parse() == Ok(index + 1);
             let chains = Some(facts.violations(record, &mut is_meant)).filter(|chains| !chains.is_empty());
             chains.ok_or_else(|| {
                 QueryError::unknown("violation", name, &Vec::from_iter(BTreeSet::from_iter(names)))

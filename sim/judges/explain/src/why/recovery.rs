@@ -1,8 +1,8 @@
 //! Explains why a cluster did not recover.
 
-use trial_node::quantity::parse_span;
 use trial_node::{Span, Time};
 use trial_reports::{GroupRecord, Outage, ReasonKind, RunRecord};
+use trial_text::quantity::parse_span;
 
 use super::facts::before;
 use super::inquiry::Inquiry;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use trial_node::quantity::parse_span;
 use trial_node::{OpenError, Span};
+use trial_text::quantity::parse_span;
 use trial_wire::StrBytes;
 
 use crate::network::NetworkConfig;

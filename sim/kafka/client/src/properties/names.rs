@@ -1,6 +1,6 @@
 //! The properties of Kafka's Java clients and of librdkafka, and what Trial's clients make of each.
 
-use trial_node::{folded, nearest};
+use trial_text::{folded, nearest};
 
 use super::ClientKind;
 

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use trial_node::OpenError;
 use trial_node::config::plain_value;
-use trial_node::{OpenError, dashed, folded};
+use trial_text::{dashed, folded};
 
 use super::names::{Meaning, meaning, suggestion};
 use crate::consumer::ConsumerConfig;

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 use trial_node::config::Value;
-use trial_node::{ConnId, Content, Input, Io, Now, OpenError, ProducerEpoch, Span, Time, quantity};
+use trial_node::{ConnId, Content, Input, Io, Now, OpenError, ProducerEpoch, Span, Time};
+use trial_text::quantity;
 use trial_wire::TopicName;
 
 use crate::producer::{ProducerConfig, partition_for_key};

@@ -6,8 +6,8 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use trial_node::quantity::parse_rate;
 use trial_node::{Behavior, Endpoint, Io, OpenError, RunMark, Span, Time};
+use trial_text::quantity::parse_rate;
 use trial_wire::StrBytes;
 
 use crate::consumer::ConsumerConfig;

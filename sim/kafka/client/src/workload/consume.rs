@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 use trial_node::config::Value;
-use trial_node::{ConnId, Input, Io, Now, Offset, OpenError, Span, Time, quantity};
+use trial_node::{ConnId, Input, Io, Now, Offset, OpenError, Span, Time};
+use trial_text::quantity;
 use trial_wire::{StrBytes, TopicName};
 
 use crate::consumer::{CommitId, ConsumerConfig, GroupConfig};

@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 use trial_node::config::Value;
-use trial_node::{ConnId, Content, Input, Io, Now, OpenError, Span, Time, quantity};
+use trial_node::{ConnId, Content, Input, Io, Now, OpenError, Span, Time};
+use trial_text::quantity;
 use trial_wire::TopicName;
 
 use crate::consumer::ConsumerConfig;

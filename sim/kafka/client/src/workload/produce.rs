@@ -7,8 +7,9 @@ use serde::Deserialize;
 use trial_node::config::Value;
 use trial_node::{
     ClientEvent, ConnId, Content, Input, Io, Now, OpenError, RecordId, RunMark, Span, Time, TopicPartition,
-    TraceEvent, quantity,
+    TraceEvent,
 };
+use trial_text::quantity;
 use trial_wire::{ErrorCode, StrBytes, TopicName};
 
 use crate::errors;

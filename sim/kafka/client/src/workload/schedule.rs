@@ -1,7 +1,8 @@
 //! Computes exact, drift-free times for records and transactions at a rate that changes in steps.
 
 use serde::{Deserialize, Deserializer, de};
-use trial_node::{Span, Time, quantity};
+use trial_node::{Span, Time};
+use trial_text::quantity;
 
 use super::config::Rate;
 

@@ -1,7 +1,7 @@
 //! The size of a workload's record values.
 
 use serde::Deserialize;
-use trial_node::quantity::parse_bytes;
+use trial_text::quantity::parse_bytes;
 
 /// The largest value. Kafka's default `socket.request.max.bytes` is well below it.
 const BYTES_MAX: u32 = 256 << 20;

@@ -1,6 +1,7 @@
 //! Decides which configs a scenario may set: those that Trial implements, and those that cannot matter.
 
-use trial_node::{Behavior, nearest};
+use trial_node::Behavior;
+use trial_text::nearest;
 
 use super::{ConfigError, ConfigScope};
 

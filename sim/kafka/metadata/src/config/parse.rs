@@ -2,7 +2,8 @@
 
 use std::fmt;
 
-use trial_node::{Span, nearest};
+use trial_node::Span;
+use trial_text::nearest;
 
 /// The definition of one config.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

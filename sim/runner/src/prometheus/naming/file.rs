@@ -1,7 +1,7 @@
 //! Reads an exporter's config: the JMX exporter's file, a ConfigMap that holds one, or Strimzi's `Kafka` resource.
 
 use regex::Regex;
-use trial_scenarios::yaml::{Content, Yaml};
+use trial_text::yaml::{Content, Yaml};
 
 use super::Source;
 use super::jmx::{JmxConfig, JmxRule, ObjectName};

@@ -16,8 +16,8 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use regex::Regex;
-use trial_node::{folded, nearest};
 use trial_scenarios::corpus::read_text;
+use trial_text::{folded, nearest};
 
 pub(super) use beans::{Attribute, Role, is_of_jmx};
 pub(crate) use requested::{Advice, Naming};

@@ -8,8 +8,9 @@ use trial_client::consumer::{Assignor, ConsumerConfig, GroupProtocol};
 use trial_client::producer::ProducerConfig;
 use trial_client::properties::{ClientKind, Properties, Translation, invalid};
 use trial_node::config::plain_value;
-use trial_node::{OpenError, Span, folded, nearest};
+use trial_node::{OpenError, Span};
 use trial_streams::{COMPILER_SETTINGS, standard_setting_name};
+use trial_text::{folded, nearest};
 
 const NAMES: [&str; 17] = [
     "acceptable.recovery.lag",

@@ -6,7 +6,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use trial_node::Span;
 use trial_reports::Alerts;
-use trial_reports::words::counted;
+use trial_text::format::counted;
 
 /// The alerts of one run, as the journal keeps them.
 #[derive(Debug, Serialize, Deserialize)]

@@ -3,10 +3,10 @@
 use serde::{Deserialize, Serialize};
 use toml::{Table, Value};
 use trial_faults::FaultPlan;
-use trial_node::quantity::format_span;
 use trial_node::{Rng, Span};
 use trial_runner::coverage::{self, Reached};
 use trial_scenarios::{Branch, Scenario, Variant};
+use trial_text::quantity::format_span;
 
 use crate::scenario_file::{pin_variant, render, section};
 

@@ -7,11 +7,11 @@ use serde::{Deserialize, Serialize};
 use toml::{Table, Value};
 use trial_faults::{Fault, FaultEntry, FaultPlan, Target};
 use trial_node::Span;
-use trial_node::quantity::{format_span, parse_span};
 use trial_reports::RunRecord;
-use trial_reports::words::counted;
 use trial_scenarios::{Scenario, ScenarioError};
 use trial_server::session::InputRef;
+use trial_text::format::counted;
+use trial_text::quantity::{format_span, parse_span};
 
 use crate::job::{Excerpt, Job, TopicShape};
 use crate::scenario_file::{pin_variant, render, tables, tables_mut};

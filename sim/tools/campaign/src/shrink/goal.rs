@@ -26,7 +26,7 @@ impl Goal {
         let first = failures.first().ok_or(Error::NothingToShrink(case.seed))?;
         let head = first.group();
         let (chosen, loss) = match violation {
-            Some(name) => (named(&failures, trial_node::dashed(name))?, None),
+            Some(name) => (named(&failures, trial_text::dashed(name))?, None),
             None => (first, failures.iter().find(|f| f.property() == "lost-write" && f.group() == head)),
         };
         let settings = chosen.settings(answer);

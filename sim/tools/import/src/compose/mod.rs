@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use trial_scenarios::server_properties::Configs;
-use trial_scenarios::yaml::Yaml;
+use trial_text::yaml::Yaml;
 
 use crate::description::{BROKERS_MAX, Description, Node, listed};
 use crate::files::{self, Document};

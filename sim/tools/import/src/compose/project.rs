@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use trial_scenarios::server_properties::Configs;
-use trial_scenarios::yaml::Yaml;
+use trial_text::yaml::Yaml;
 
 use super::service::{Context, Service, cleared, is_reset, kept, replaces, short_or};
 use super::variables::Scope;

@@ -5,7 +5,7 @@ mod provisioning;
 mod values;
 
 use trial_scenarios::server_properties::Configs;
-use trial_scenarios::yaml::Yaml;
+use trial_text::yaml::Yaml;
 
 use crate::description::{BROKERS_MAX, Description, Node, release};
 use crate::fields::{self, config_value, scalar};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use trial_scenarios::yaml::{Content, Yaml};
+use trial_text::yaml::{Content, Yaml};
 
 use super::layouts::OLD_SETTINGS;
 use crate::description::release;

@@ -5,7 +5,7 @@ mod strimzi;
 
 use std::collections::BTreeSet;
 
-use trial_scenarios::yaml::Yaml;
+use trial_text::yaml::Yaml;
 
 use crate::description::{BROKERS_MAX, Description};
 use crate::files::Document;

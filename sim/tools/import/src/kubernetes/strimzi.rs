@@ -1,7 +1,7 @@
 //! Reads Strimzi's `Kafka`, `KafkaNodePool` and `KafkaTopic` resources.
 
 use trial_scenarios::server_properties::Configs;
-use trial_scenarios::yaml::Yaml;
+use trial_text::yaml::Yaml;
 
 use super::{
     ZONE_LABELS, agree, kind, name, namespace, pinned_zones, title, unused_fields, warn_of_unused_racks,

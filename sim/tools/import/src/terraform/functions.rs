@@ -1,6 +1,6 @@
 //! The functions of Terraform that clusters and their configs are usually computed with.
 
-use trial_scenarios::yaml::{Content, Yaml};
+use trial_text::yaml::{Content, Yaml};
 
 use super::expressions::equals;
 use super::value::{Fields, SIZE_MAX, Value};

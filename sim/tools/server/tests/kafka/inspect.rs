@@ -211,8 +211,9 @@ fn security_protocol_mismatch_is_diagnosed() {
     let (server, trusting) = secured(folder.path(), TlsOptions::default());
     let to = server.addresses[0];
     assert_eq!(cause(to, ""), ConnectFailure::TlsRequired);
-    let nobody =
-        include_str!("../../../net/src/remote/store/samples/client.pem").replace('\r', "").replace('\n', " ");
+    let nobody = include_str!("../../../../engines/net/src/remote/store/samples/client.pem")
+        .replace('\r', "")
+        .replace('\n', " ");
     let untrusting = format!("security.protocol=SSL\nssl.ca.pem={nobody}\n");
     let untrusted = cause(to, &untrusting).to_string();
     assert!(

@@ -1,7 +1,7 @@
 //! The statements that concern the prompt and not the catalog.
 
 use trial_node::Span;
-use trial_node::quantity::parse_span;
+use trial_text::quantity::parse_span;
 
 use super::{Flow, Session};
 use crate::Error;

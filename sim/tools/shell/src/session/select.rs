@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use trial_client::consumer::ResetPolicy;
 use trial_query::Instance;
-use trial_reports::words::counted;
 use trial_sql::{PullQuery, PushQuery, Ranking, SourceKind};
 use trial_streams::{Codec, Context, RecordError, TopicKind, Value};
+use trial_text::format::counted;
 
 use super::Session;
 use super::scan::{RecordSink, Scan};

@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::io::AsyncReadExt;
 use tokio::process::Command;
 use tokio::time::timeout;
-use trial_node::decode_text;
+use trial_text::decode_text;
 
 use crate::remote::certificates::read;
 

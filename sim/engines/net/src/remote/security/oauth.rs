@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use percent_encoding::percent_decode_str;
 use serde_json::{Map, Value};
-use trial_node::properties::{Entry, Malformed};
+use trial_text::properties::{Entry, Malformed};
 
 use super::sasl::{self, CLIENT_HANDLER, LOGIN_HANDLER, class, missing};
 use super::{Reader, at, unknown};

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use trial_node::properties::{Entry, Malformed};
 use trial_security::{JaasConfig, JaasEntry, SaslMechanism};
+use trial_text::properties::{Entry, Malformed};
 
 use super::{Reader, at, oauth};
 use crate::remote::login::aws::{self, Chain, Iam, Keys, Role};

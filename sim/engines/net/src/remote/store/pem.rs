@@ -3,7 +3,7 @@
 use pkcs8::EncryptedPrivateKeyInfoRef;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
-use trial_node::decode_text;
+use trial_text::decode_text;
 
 use super::{StoreError, malformed};
 

@@ -12,7 +12,8 @@ use super::*;
 
 /// Loads a fully populated request from the `trial-wire` corpus.
 fn seed(api: &Api, version: i16) -> RequestKind {
-    let path = format!("{}/../wire/corpus/request/{:?}-{version}", env!("CARGO_MANIFEST_DIR"), api.key);
+    let path =
+        format!("{}/../../base/wire/corpus/request/{:?}-{version}", env!("CARGO_MANIFEST_DIR"), api.key);
     let seed = std::fs::read(&path).unwrap_or_else(|error| panic!("{path}: {error}"));
     // Skip the API key and version.
     decode_request(api.key, version, Bytes::from(seed).slice(4..)).expect("the corpus is up to date")

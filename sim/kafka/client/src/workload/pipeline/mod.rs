@@ -8,7 +8,8 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 use trial_node::config::Value;
-use trial_node::{Content, Io, Now, Offset, OpenError, Span, Time, TopicPartition, quantity};
+use trial_node::{Content, Io, Now, Offset, OpenError, Span, Time, TopicPartition};
+use trial_text::quantity;
 use trial_wire::{RecordRef, StrBytes, TopicName};
 
 use crate::consumer::ConsumerConfig;

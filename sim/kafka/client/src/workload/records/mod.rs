@@ -11,7 +11,8 @@ mod generator;
 use bytes::Bytes;
 use serde::Deserialize;
 use serde_json::Value as Json;
-use trial_node::{Rng, Span, Time, quantity};
+use trial_node::{Rng, Span, Time};
+use trial_text::quantity;
 
 use field::Field;
 pub use generator::RecordGenerator;

@@ -10,8 +10,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use trial_reports::words::counted;
 use trial_reports::{QueryResult, RunRecord};
+use trial_text::format::counted;
 
 use super::Campaign;
 use super::journal::Entry;

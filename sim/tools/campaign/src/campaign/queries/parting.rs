@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::Serialize;
-use trial_reports::words::counted;
 use trial_reports::{QueryResult, ResultRow};
+use trial_text::format::counted;
 
 /// The characters per line in each of the two columns.
 const COLUMN_CHARS: usize = 56;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use trial_node::decode_text;
+use trial_text::decode_text;
 
 use crate::remote::certificates::read;
 use crate::remote::login::environment::Environment;

@@ -185,20 +185,20 @@ macro_rules! as_text {
 }
 
 as_text! {
-    /// `#[serde(with = "trial_node::quantity::span")]` on a [`Span`].
+    /// `#[serde(with = "trial_text::quantity::span")]` on a [`Span`].
     span, Span, parse_span, format_span, SPAN
 }
 as_text! {
-    /// `#[serde(with = "trial_node::quantity::signed_span")]` on an `i64` of nanoseconds.
+    /// `#[serde(with = "trial_text::quantity::signed_span")]` on an `i64` of nanoseconds.
     signed_span, i64, parse_signed_span, format_signed_span, SIGNED_SPAN
 }
 as_text! {
-    /// `#[serde(with = "trial_node::quantity::bandwidth")]` on a `u64` of bytes per second.
+    /// `#[serde(with = "trial_text::quantity::bandwidth")]` on a `u64` of bytes per second.
     bandwidth, u64, parse_bandwidth, format_bandwidth, BANDWIDTH
 }
 
 as_text! {
-    /// `#[serde(with = "trial_node::quantity::bytes")]` on a `u64` of bytes.
+    /// `#[serde(with = "trial_text::quantity::bytes")]` on a `u64` of bytes.
     bytes, u64, parse_bytes, format_bytes, BYTES
 }
 

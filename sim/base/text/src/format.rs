@@ -19,12 +19,12 @@ pub fn seconds(ns: u64) -> String {
 }
 
 /// Formats a time as seconds with microsecond precision and no unit: `20.134512`.
-pub(crate) fn seconds_fine(ns: u64) -> String {
+pub fn seconds_fine(ns: u64) -> String {
     format!("{}.{:06}", ns / 1_000_000_000, ns / 1_000 % 1_000_000)
 }
 
 /// Formats a count: `59,873`.
-pub(crate) fn count(n: u64) -> String {
+pub fn count(n: u64) -> String {
     grouped(n.to_string())
 }
 
@@ -58,7 +58,7 @@ pub fn bytes(n: u64) -> String {
 }
 
 /// Formats a rate for an axis or a note: `0`, `2.5`, `1,200`.
-pub(crate) fn rate(per_second: f64) -> String {
+pub fn rate(per_second: f64) -> String {
     let decimals = usize::from(per_second < 10.0 && per_second.fract().abs() > 1e-9);
     grouped(format!("{per_second:.decimals$}"))
 }

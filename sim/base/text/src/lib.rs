@@ -1,0 +1,16 @@
+//! Reads text as people write it, and writes numbers as people read them.
+//!
+//! Encodings, spellings, quantities and the file formats that several crates read are handled here once, so that
+//! a flag, a scenario and an imported file all accept the same input.
+
+mod encoding;
+pub mod format;
+mod nearest;
+pub mod properties;
+pub mod quantity;
+mod span;
+pub mod yaml;
+
+pub use encoding::decode_text;
+pub use nearest::{dashed, folded, nearest};
+pub use span::Span;
