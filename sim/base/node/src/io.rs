@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use trial_wire::http::{HttpRequest, HttpResponse};
 use trial_wire::{RequestKind, ResponseKind, StrBytes};
 
 use crate::disk::Disk;
@@ -61,13 +62,25 @@ pub struct Response {
     pub body: Box<ResponseKind>,
 }
 
-/// A message on a connection.
+/// A message on a connection, in Kafka's protocol or in HTTP.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Message {
     /// Sent by the side that connected.
     Request(Request),
     /// Sent by the side that accepted.
     Response(Response),
+    /// Sent by the side that connected, to a service.
+    HttpRequest(Box<HttpRequest>),
+    /// Sent by the service.
+    HttpResponse(Box<HttpResponse>),
+}
+
+impl Message {
+    /// Returns true for a request of either protocol.
+    #[inline]
+    pub fn is_request(&self) -> bool {
+        matches!(self, Message::Request(_) | Message::HttpRequest(_))
+    }
 }
 
 /// An event delivered to a node.
@@ -108,6 +121,20 @@ pub enum Input {
         conn: ConnId,
         /// The response.
         response: Response,
+    },
+    /// An HTTP request arrived on a connection that this node accepted.
+    HttpRequest {
+        /// The connection.
+        conn: ConnId,
+        /// The request.
+        request: Box<HttpRequest>,
+    },
+    /// An HTTP response arrived on a connection that this node opened.
+    HttpResponse {
+        /// The connection.
+        conn: ConnId,
+        /// The response.
+        response: Box<HttpResponse>,
     },
     /// The operator sent a signal.
     Signal(Signal),
@@ -241,6 +268,16 @@ impl Io<'_> {
     #[inline]
     pub fn respond(&mut self, conn: ConnId, response: Response) {
         self.effects.push(Effect::Send { conn, message: Message::Response(response) });
+    }
+
+    /// Sends an HTTP request on a connection that this node opened.
+    pub fn http_request(&mut self, conn: ConnId, request: HttpRequest) {
+        self.effects.push(Effect::Send { conn, message: Message::HttpRequest(Box::new(request)) });
+    }
+
+    /// Answers the oldest open HTTP request on a connection that this node accepted.
+    pub fn http_respond(&mut self, conn: ConnId, response: HttpResponse) {
+        self.effects.push(Effect::Send { conn, message: Message::HttpResponse(Box::new(response)) });
     }
 
     /// Closes a connection.

@@ -18,6 +18,7 @@ pub mod control;
 mod double;
 mod fields;
 pub mod frame;
+pub mod http;
 pub mod message;
 pub mod older;
 pub mod primitive;

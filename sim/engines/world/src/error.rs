@@ -2,6 +2,8 @@
 
 use trial_node::Time;
 use trial_wire::ApiKey;
+use trial_wire::http::HttpError;
+use trial_wire::message::MessageError;
 
 /// A bug in a node or engine that ends the run. No peer, disk or user can cause one.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -19,6 +21,16 @@ pub enum WorldError {
         version: i16,
         /// The codec error.
         what: String,
+    },
+    /// A node sent an HTTP message that cannot be encoded or, in bytes mode, decoded again.
+    #[error("{at} {host}: {error}")]
+    BadHttp {
+        /// Time of the error.
+        at: Time,
+        /// The sending host.
+        host: String,
+        /// The codec error.
+        error: HttpError,
     },
     /// A node sent a request on a connection that it accepted, or a response on one that it opened.
     #[error("{at} {host}: sent a {what} on the wrong end of connection {conn}")]
@@ -52,4 +64,27 @@ pub enum WorldError {
         /// Number of steps at that instant.
         steps: u64,
     },
+}
+
+/// A node's message has no encoding.
+#[derive(Debug, thiserror::Error)]
+pub enum Unsendable {
+    /// In Kafka's protocol.
+    #[error(transparent)]
+    Kafka(#[from] MessageError),
+    /// In HTTP.
+    #[error(transparent)]
+    Http(#[from] HttpError),
+}
+
+impl Unsendable {
+    /// Blames the node that sent the message.
+    #[cold]
+    pub fn sent_by(self, at: Time, host: &str) -> WorldError {
+        let host = host.to_owned();
+        match self {
+            Unsendable::Kafka(MessageError { api, version, what }) => WorldError::BadMessage { at, host, api, version, what },
+            Unsendable::Http(error) => WorldError::BadHttp { at, host, error },
+        }
+    }
 }

@@ -18,6 +18,7 @@ mod engine;
 mod error;
 mod faults;
 mod host;
+mod hosts;
 mod lifecycle;
 mod machine;
 mod messages;
@@ -37,16 +38,17 @@ pub use config::{
     CpuProfile, DiskProfile, HostSpec, Latency, LinkProfile, MachineProfile, Wire, WorldConfig,
 };
 pub use engine::Engine;
-pub use error::WorldError;
+pub use error::{Unsendable, WorldError};
 pub use faults::FaultError;
 pub use host::HostCore;
+pub use hosts::{ClusterId, HostRow, HostTable, Role, Server};
 pub use lifecycle::HostControl;
 pub use machine::Work;
 pub use model::{
     Allowance, BrokerProcess, Credits, Device, Hardware, Logs, Model, Process, Resource, Stall, StallKind,
     StandIn, Usage, costs,
 };
-pub use observer::{Delivery, Ignore, Lifecycle, Observer, Step, StepInput};
+pub use observer::{Delivery, Ignore, Lifecycle, Observer, Step, StepFacts, StepInput};
 pub use outside::Arrival;
 pub use platform::{Exit, LinkFault, Platform};
 pub use step::hash_notice;

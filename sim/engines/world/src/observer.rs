@@ -56,6 +56,28 @@ pub struct Step<'a, N> {
     pub disk: &'a mut SimDisk,
 }
 
+/// A [`Step`] without its node and disk, for observers that do not know the run's type of node.
+#[derive(Clone, Copy, Debug)]
+pub struct StepFacts<'a> {
+    /// See [`Step::at`].
+    pub at: Time,
+    /// See [`Step::done`].
+    pub done: Time,
+    /// The node's host.
+    pub host: HostId,
+    /// The input it handled.
+    pub input: StepInput,
+    /// The effects it produced.
+    pub effects: &'a [Effect],
+}
+
+impl<'a, N> Step<'a, N> {
+    /// Returns the part of the step that is the same for every type of node.
+    pub fn facts(&self) -> StepFacts<'a> {
+        StepFacts { at: self.at, done: self.done, host: self.host, input: self.input, effects: self.effects }
+    }
+}
+
 /// A summary of a [`trial_node::Input`], without message bodies.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum StepInput {
@@ -73,6 +95,10 @@ pub enum StepInput {
     Request(ConnId, ApiKey),
     /// A response arrived.
     Response(ConnId, ApiKey),
+    /// An HTTP request arrived.
+    HttpRequest(ConnId),
+    /// An HTTP response arrived.
+    HttpResponse(ConnId),
     /// The operator sent a signal.
     Signal(Signal),
 }

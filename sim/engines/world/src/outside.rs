@@ -6,8 +6,8 @@
 //! the same times produce the same run.
 
 use trial_node::{CloseReason, ConnId, Effect, Endpoint, Input, Message, Node, Request, Time};
-use trial_wire::message::MessageError;
 
+use crate::error::Unsendable;
 use crate::config::MachineProfile;
 use crate::machine::Machine;
 use crate::net::EndState;
@@ -58,13 +58,13 @@ impl<N: Node> World<N> {
     /// request is dropped.
     ///
     /// # Errors
-    /// [`MessageError`] if the request cannot be encoded in its version. The world is unchanged.
+    /// [`Unsendable`] if the request cannot be encoded in its version. The world is unchanged.
     pub fn outside_request(
         &mut self,
         host: HostId,
         conn: ConnId,
         request: Request,
-    ) -> Result<(), MessageError> {
+    ) -> Result<(), Unsendable> {
         let Some(pipe) = self.outside_mut(host).conns.get(conn) else { return Ok(()) };
         let mut message = Message::Request(request);
         let (now, wire) = (self.sim.now, self.config.wire);

@@ -7,13 +7,14 @@ use bytes::Bytes;
 use trial_node::{Effect, Input, Io, Message, Node, Span, Time};
 use trial_wire::ApiKey;
 use trial_wire::api::lookup;
+use trial_wire::http::{HttpRequest, HttpResponse};
 use trial_wire::message::{
-    MessageError, decode_request, decode_response, encode_request, encode_response, encode_response_vectored,
+    decode_request, decode_response, encode_request, encode_response, encode_response_vectored,
     request_api, request_overhead, response_api, response_overhead,
 };
 
 use crate::config::Wire;
-use crate::error::WorldError;
+use crate::error::{Unsendable, WorldError};
 use crate::lifecycle::HostControl;
 use crate::machine::{Busy, Pending};
 use crate::model::Threads;
@@ -237,7 +238,7 @@ impl<N: Node> World<N> {
         for effect in &mut self.effects {
             let size = match effect {
                 Effect::Send { conn, message } => hash_message(trace, now, host, conn.0, message, wire)
-                    .map_err(|error| bad_message(now, name, error))?,
+                    .map_err(|error| error.sent_by(now, name))?,
                 _ => {
                     hash_notice(trace, now, host, effect);
                     0
@@ -289,7 +290,7 @@ impl<N: Node> World<N> {
                     // A node may not know yet that a connection is gone.
                     let Some(pipe) = self.sim.machines[host as usize].conns.get(*conn) else { continue };
                     let opened = pipe & 1 == 0;
-                    if matches!(message, Message::Request(_)) != opened {
+                    if message.is_request() != opened {
                         let what = if opened { "response" } else { "request" };
                         let (at, host) = (self.sim.now, self.sim.machines[host as usize].core.name.clone());
                         self.failed.get_or_insert(WorldError::WrongEnd { at, host, conn: conn.0, what });
@@ -336,12 +337,6 @@ fn body_version(api: ApiKey, version: i16) -> i16 {
     if known { version } else { 0 }
 }
 
-#[cold]
-fn bad_message(at: Time, host: &str, error: MessageError) -> WorldError {
-    let MessageError { api, version, what } = error;
-    WorldError::BadMessage { at, host: host.to_owned(), api, version, what }
-}
-
 impl Sim {
     /// Sets the receiver's connection id on a message and hashes its delivery. Returns `None` if the
     /// connection has closed.
@@ -363,6 +358,15 @@ impl Sim {
                 self.counters.rpcs += 1;
                 (Kind::Response, StepInput::Response(end.id, response_api(&response.body)))
             }
+            Input::HttpRequest { conn, .. } => {
+                *conn = end.id;
+                (Kind::Request, StepInput::HttpRequest(end.id))
+            }
+            Input::HttpResponse { conn, .. } => {
+                *conn = end.id;
+                self.counters.rpcs += 1;
+                (Kind::Response, StepInput::HttpResponse(end.id))
+            }
             _ => unreachable!("the input is not a message"),
         };
         self.trace.event(self.now, end.host, kind, end.id.0, serial);
@@ -378,7 +382,7 @@ pub(crate) fn hash_message(
     conn: u64,
     message: &mut Message,
     wire: Wire,
-) -> Result<u32, MessageError> {
+) -> Result<u32, Unsendable> {
     let about = |api: ApiKey, version: i16, correlation_id: i32| {
         u64::from(correlation_id as u32)
             | u64::from(version as u16) << 32
@@ -412,7 +416,26 @@ pub(crate) fn hash_message(
             let apart: usize = apart.iter().map(|(_, records)| records.len()).sum();
             out.len() - start + apart + response_overhead(api, version)
         }
+        Message::HttpRequest(request) => {
+            let out = trace.begin(now, host, Kind::SendHttp, conn, 0);
+            let start = out.len();
+            request.encode(out)?;
+            if wire == Wire::Bytes {
+                **request = HttpRequest::decode(&Bytes::copy_from_slice(&out[start..]))?;
+            }
+            out.len() - start
+        }
+        Message::HttpResponse(response) => {
+            let out = trace.begin(now, host, Kind::SendHttp, conn, 0);
+            let start = out.len();
+            response.encode(out);
+            if wire == Wire::Bytes {
+                **response = HttpResponse::decode(&Bytes::copy_from_slice(&out[start..]))?;
+            }
+            out.len() - start
+        }
     };
+
     trace.finish(now);
     Ok(u32::try_from(size).unwrap_or(u32::MAX))
 }

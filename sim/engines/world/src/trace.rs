@@ -90,6 +90,7 @@ pub enum Kind {
     Fault,
     Heal,
     Measure,
+    SendHttp,
 }
 
 /// Size of an event's header: previous hash, time, host, kind and two kind-specific numbers.

@@ -6,6 +6,7 @@ use bytes::{Bytes, BytesMut};
 use trial_node::{Message, Request, Response};
 use trial_wire::frame::{encode_request_frame, encode_request_frame_vectored, encode_response_frame};
 use trial_wire::message::MessageError;
+use trial_world::Unsendable;
 
 /// Allocation size for everything in a frame except large records.
 const BUFFER: usize = 64 << 10;
@@ -23,16 +24,19 @@ pub(super) struct Frames {
 
 impl Frames {
     /// Encodes a message as one contiguous frame and returns it.
-    pub fn put_whole(&mut self, message: &Message) -> Result<&Bytes, MessageError> {
+    pub fn put_whole(&mut self, message: &Message) -> Result<&Bytes, Unsendable> {
         let mut frame = BytesMut::new();
         match message {
             Message::Request(Request { correlation_id, api_version, client_id, body }) => {
-                encode_request_frame(*correlation_id, *api_version, client_id, body, &mut frame)
+                encode_request_frame(*correlation_id, *api_version, client_id, body, &mut frame)?
             }
             Message::Response(Response { correlation_id, api_version, body }) => {
-                encode_response_frame(*correlation_id, *api_version, body, &mut frame)
+                encode_response_frame(*correlation_id, *api_version, body, &mut frame)?
             }
-        }?;
+            Message::HttpRequest(request) => request.encode(&mut frame)?,
+            Message::HttpResponse(response) => response.encode(&mut frame),
+        }
+
         self.pieces.push_back(frame.freeze());
         self.counts.push_back(1);
         Ok(self.pieces.back().expect("just pushed"))

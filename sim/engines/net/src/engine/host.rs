@@ -2,20 +2,19 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use bytes::Bytes;
 use tokio::sync::mpsc::UnboundedSender;
 use trial_node::{CloseReason, ConnId, Endpoint, Node, Signal, Time};
 use trial_wire::ApiKey;
 use trial_world::{HostCore, HostSpec, WorldConfig};
 
-use super::kernel::{Call, Socket, SocketId};
+use super::kernel::{Frame, Call, Socket, SocketId};
 
 /// An input queued for a node.
 #[derive(Debug)]
 pub(super) enum Waiting {
     Accepted { process: u32, port: u16, socket: Socket },
     Connected { socket: SocketId },
-    Frame { socket: SocketId, frame: Bytes },
+    Frame { socket: SocketId, frame: Frame },
     Closed { socket: SocketId, reason: CloseReason },
     Signal(Signal),
 }

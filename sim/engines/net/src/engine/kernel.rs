@@ -14,6 +14,7 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::JoinSet;
 use trial_node::{CloseReason, Endpoint};
 use trial_wire::frame::{self, FRAME_MAX};
+use trial_wire::http;
 
 /// Maximum bytes received on a connection but not yet consumed by the node. Beyond this, reading stops and
 /// the sender sees backpressure. A larger frame is admitted on its own.
@@ -35,6 +36,8 @@ pub trait Stack: 'static {
     type Stream: AsyncRead + AsyncWrite + Unpin + 'static;
     /// Maximum size of a single write; `None` for no limit.
     const SEGMENT: Option<usize> = None;
+    /// True if the peers are nodes, some of which speak HTTP. From anyone else, HTTP means a wrong address.
+    const CARRIES_HTTP: bool = false;
 
     /// Listens on a port of this host.
     async fn listen(&self, port: u16) -> io::Result<Self::Listener>;
@@ -113,6 +116,30 @@ pub enum Call {
     Kill,
 }
 
+/// The bytes of one message.
+#[derive(Debug)]
+pub enum Frame {
+    /// A Kafka frame without its length prefix.
+    Kafka(Bytes),
+    /// An HTTP message.
+    Http(Bytes),
+}
+
+impl Frame {
+    /// Removes the first message from `received`, once all of it is there.
+    fn split(received: &mut BytesMut, may_be_http: bool) -> Result<Option<Frame>, String> {
+        if may_be_http && http::starts_message(received) {
+            return Ok(http::split(received).map_err(|error| error.to_string())?.map(Frame::Http));
+        }
+        Ok(frame::split(received, FRAME_MAX).map_err(|error| error.to_string())?.map(Frame::Kafka))
+    }
+
+    pub(super) fn size(&self) -> usize {
+        let (Frame::Kafka(bytes) | Frame::Http(bytes)) = self;
+        bytes.len()
+    }
+}
+
 /// A notification from a kernel to the driver.
 #[derive(Debug)]
 pub enum Event {
@@ -120,8 +147,8 @@ pub enum Event {
     Accepted { host: u32, process: u32, port: u16, socket: Socket },
     /// An outbound connection was established.
     Connected { host: u32, socket: SocketId },
-    /// A frame arrived. Excludes the length prefix.
-    Frame { host: u32, socket: SocketId, frame: Bytes },
+    /// A whole message arrived.
+    Frame { host: u32, socket: SocketId, frame: Frame },
     /// A connection closed or failed to connect.
     Closed { host: u32, socket: SocketId, reason: CloseReason },
     /// The peer sent an invalid frame, which closes the connection.
@@ -265,14 +292,14 @@ impl<S: Stack> Running<S> {
     ) -> Result<CloseReason, String> {
         let mut received = BytesMut::with_capacity(READ);
         loop {
-            while let Some(frame) =
-                frame::split(&mut received, FRAME_MAX).map_err(|error| error.to_string())?
+            while let Some(frame) = Frame::split(&mut received, S::CARRIES_HTTP)?
             {
                 let permits =
-                    window.acquire_many(cost(frame.len())).await.map_err(|error| error.to_string())?;
+                    window.acquire_many(cost(frame.size())).await.map_err(|error| error.to_string())?;
                 permits.forget();
                 self.notify(Event::Frame { host: self.kernel.host, socket, frame });
             }
+
             // Logs keep references into this buffer, so fill it before allocating another.
             let room = received.capacity() - received.len();
             let missing = missing(&received);
@@ -295,8 +322,11 @@ impl<S: Stack> Running<S> {
     }
 }
 
-/// Bytes still needed to complete the current frame.
+/// Bytes still needed to complete the current Kafka frame.
 fn missing(received: &BytesMut) -> usize {
+    if http::starts_message(received) {
+        return 0;
+    }
     let length = received.first_chunk().map_or(0, |length| u32::from_be_bytes(*length) as usize + 4);
     length.saturating_sub(received.len())
 }

@@ -6,15 +6,16 @@ use std::ops::ControlFlow;
 use bytes::Bytes;
 use trial_node::{ConnId, Effect, Input, Io, Message, Node, Request, Response};
 use trial_wire::frame::decode_response_frame;
+use trial_wire::http::{HttpError, HttpRequest, HttpResponse};
 use trial_wire::message::{request_api, response_api};
 use trial_world::{
-    Delivery, HostControl, HostId, HostState, Kind, Observer, Step, StepInput, WorldError, hash_notice,
+    Delivery, HostControl, HostId, HostState, Kind, Observer, Step, StepInput, Unsendable, WorldError, hash_notice,
 };
 
 use super::driver::Driver;
 use super::fabric::Fabric;
 use super::host::{End, Host, InFlightRequest, Waiting};
-use super::kernel::{Call, Socket};
+use super::kernel::{Call, Frame, Socket};
 use crate::edge;
 
 /// More steps than this at one instant count as a livelock.
@@ -79,7 +80,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
             Waiting::Frame { socket, frame } => {
                 let conn = h.ends.name(socket)?;
                 let end = h.ends.get_mut(conn).expect("the connection was just looked up");
-                let bytes = frame.len();
+                let bytes = frame.size();
                 end.socket.taken(bytes);
                 let (input, summary) = match decoded(conn, end, frame) {
                     Ok(decoded) => decoded,
@@ -90,7 +91,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
                 };
                 self.counters.messages += 1;
                 let kind = match input {
-                    Input::Response { .. } => {
+                    Input::Response { .. } | Input::HttpResponse { .. } => {
                         self.counters.rpcs += 1;
                         Kind::Response
                     }
@@ -168,12 +169,13 @@ impl<N: Node, F: Fabric> Driver<N, F> {
         for effect in &self.effects {
             if let Effect::Send { conn, message } = effect {
                 let bytes = match message {
-                    Message::Request(request) if !F::HASHES => self.frames.put_around(request),
+                    Message::Request(request) if !F::HASHES => self.frames.put_around(request).map_err(Unsendable::from),
                     message => self.frames.put_whole(message).map(|frame| {
                         if F::HASHES {
                             let kind = match message {
                                 Message::Request(_) => Kind::SendRequest,
                                 Message::Response(_) => Kind::SendResponse,
+Message::HttpRequest(_) | Message::HttpResponse(_) => Kind::SendHttp,
                             };
                             self.trace.begin(self.now, host, kind, conn.0, 0).extend_from_slice(frame);
                             self.trace.finish(self.now);
@@ -181,13 +183,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
                         frame.len()
                     }),
                 };
-                let bytes = bytes.map_err(|error| WorldError::BadMessage {
-                    at: self.now,
-                    host: name.clone(),
-                    api: error.api,
-                    version: error.version,
-                    what: error.what,
-                })?;
+let bytes = bytes.map_err(|error| error.sent_by(self.now, name))?;
                 self.counters.bytes += bytes as u64;
             } else if F::HASHES {
                 hash_notice(&mut self.trace, self.now, host, effect);
@@ -215,7 +211,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
                         (Some(in_flight), Message::Request(request)) => {
                             in_flight.extend(expected_response(request))
                         }
-                        (None, Message::Response(_)) => {}
+                        (Some(_), Message::HttpRequest(_)) | (None, Message::Response(_) | Message::HttpResponse(_)) => {}
                         (in_flight, _) => {
                             let what = if in_flight.is_some() { "response" } else { "request" };
                             let (at, host) = (self.now, h.core.name.clone());
@@ -259,12 +255,33 @@ fn expected_response(request: &Request) -> Option<InFlightRequest> {
 }
 
 /// Decodes a frame: a request on an accepted connection, otherwise a response.
-fn decoded(conn: ConnId, end: &mut End, frame: Bytes) -> Result<(Input, StepInput), String> {
+fn decoded(conn: ConnId, end: &mut End, frame: Frame) -> Result<(Input, StepInput), String> {
+    match frame {
+        Frame::Kafka(frame) => decoded_kafka(conn, end, frame),
+        Frame::Http(message) => decoded_http(conn, end, &message).map_err(|error| error.to_string()),
+    }
+}
+
+fn decoded_http(conn: ConnId, end: &End, message: &Bytes) -> Result<(Input, StepInput), HttpError> {
+    Ok(match end.in_flight {
+        None => {
+            let request = Box::new(HttpRequest::decode(message)?);
+            (Input::HttpRequest { conn, request }, StepInput::HttpRequest(conn))
+        }
+        Some(_) => {
+            let response = Box::new(HttpResponse::decode(message)?);
+            (Input::HttpResponse { conn, response }, StepInput::HttpResponse(conn))
+        }
+    })
+}
+
+fn decoded_kafka(conn: ConnId, end: &mut End, frame: Bytes) -> Result<(Input, StepInput), String> {
     let Some(in_flight) = &mut end.in_flight else {
         let request = edge::read_request(frame, None).map_err(|refused| refused.to_string())?;
         let summary = StepInput::Request(conn, request_api(&request.body));
         return Ok((Input::Request { conn, request }, summary));
     };
+
     let expected_response =
         in_flight.pop_front().ok_or_else(|| format!("unexpected response on {conn:?}"))?;
     let (correlation_id, body) =

@@ -63,6 +63,7 @@ impl Drop for Listener {
 impl Stack for Sockets {
     type Listener = Listener;
     type Stream = TcpStream;
+    const CARRIES_HTTP: bool = true;
 
     async fn listen(&self, port: u16) -> io::Result<Listener> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;

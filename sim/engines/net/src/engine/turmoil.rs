@@ -56,6 +56,7 @@ pub struct Sockets;
 impl Stack for Sockets {
     type Listener = TcpListener;
     type Stream = TcpStream;
+    const CARRIES_HTTP: bool = true;
     const SEGMENT: Option<usize> = Some(16 << 10);
 
     async fn listen(&self, port: u16) -> io::Result<TcpListener> {

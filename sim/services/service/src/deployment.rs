@@ -1,0 +1,81 @@
+//! A service as one scenario sets it up.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::sync::Arc;
+
+use toml::{Spanned, Table};
+use trial_node::config::Value;
+use trial_workloads::WorkloadConfig;
+
+use crate::{Problem, Process, ScenarioView, WatchOptions, Watcher};
+
+/// A scenario's entries of one service. It never changes, and all runs of the scenario share it.
+pub trait Deployment: fmt::Debug + Send + Sync {
+    /// Declares the hosts, topics and names that it adds to the scenario.
+    fn inventory(&self) -> Inventory;
+
+    /// Returns all mistakes in the entries and in the expectations about them.
+    fn check(&self, scenario: &dyn ScenarioView) -> Vec<Problem>;
+
+    /// Returns the process of each host of the inventory.
+    fn processes(&self, scenario: &dyn ScenarioView) -> Vec<Process>;
+
+    /// Returns work for the operator, which also creates the topics.
+    fn operator_workloads(&self) -> Vec<Arc<dyn WorkloadConfig>> {
+        Vec::new()
+    }
+
+    /// Creates the watcher for one run.
+    fn watcher(self: Arc<Self>, options: WatchOptions) -> Box<dyn Watcher>;
+
+    /// Copies the expectations that must hold under any faults from the file as `written` to the one that a
+    /// campaign `runs`, which has none of them. Names what it left out or changed, or returns `None` to have
+    /// them all left out.
+    fn keep_under_random_faults(&self, _written: &Table, _runs: &mut Table) -> Option<Vec<String>> {
+        None
+    }
+}
+
+/// Everything of a deployment that the rest of its scenario can refer to or must allow for.
+#[derive(Clone, Debug, Default)]
+pub struct Inventory {
+    /// Its hosts. Faults can name them, and the nemesis attacks them as it does clients.
+    pub hosts: Vec<ServiceHost>,
+    /// Topics for the operator to create, each with the span of the entry that asks for it.
+    pub topics: Vec<Spanned<NewTopic>>,
+    /// The topics that it creates itself, with their numbers of partitions.
+    pub internal_topics: Vec<(String, u32)>,
+    /// Its consumer groups.
+    pub groups: Vec<String>,
+    /// Its transactional ids.
+    pub transactional_ids: Vec<String>,
+    /// The client configs that its entries set. Their timeouts decide how long a run may take to recover.
+    pub client_configs: Vec<BTreeMap<String, Value>>,
+    /// The client properties that were accepted but have no effect.
+    pub ignored_configs: BTreeSet<String>,
+    /// Sentences to show before a run.
+    pub notes: Vec<String>,
+}
+
+/// A host of a service.
+#[derive(Clone, Debug)]
+pub struct ServiceHost {
+    /// Its name.
+    pub name: String,
+    /// True if its process keeps files, so that disk faults can hit it.
+    pub has_disk: bool,
+}
+
+/// A topic that exists before the load starts.
+#[derive(Clone, Debug)]
+pub struct NewTopic {
+    /// Its name.
+    pub name: String,
+    /// The number of partitions.
+    pub partitions: u32,
+    /// Replicas per partition.
+    pub replication_factor: u32,
+    /// Topic configs, by their Kafka names.
+    pub config: BTreeMap<String, Value>,
+}

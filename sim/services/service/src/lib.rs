@@ -1,0 +1,92 @@
+//! The interface between a scenario's run and a service that runs beside its cluster.
+//!
+//! A service is one crate and one line in the list of `trial_scenarios::Services`. It has three stages:
+//!
+//! 1. [`Service`] names its table in the scenario file, and turns the entries into a [`Deployment`].
+//! 2. The [`Deployment`] checks them, declares its hosts and topics, and gives each host a [`Process`].
+//! 3. Its [`Watcher`] follows one run. It says what is still pending, and at the end what it found.
+//!
+//! A service knows neither the runner nor an engine. It sees a scenario through [`ScenarioView`] and a run through
+//! [`RunView`]. `docs/dev/services.md` walks through a small one.
+
+mod deployment;
+mod process;
+mod scenario;
+mod watcher;
+
+use serde::de::DeserializeOwned;
+pub use toml::Spanned;
+use trial_node::PropertyInfo;
+use trial_reports::{ResultSet, ServiceRecord};
+
+pub use deployment::{Deployment, Inventory, NewTopic, ServiceHost};
+pub use process::{Process, ServiceConfig, ServiceNode};
+pub use scenario::{Problem, ScenarioView};
+pub use watcher::{Findings, LogEnds, RunView, RunningProcess, ServiceViolation, WatchOptions, Watcher};
+
+/// Something that scenarios can run beside their cluster.
+pub trait Service: Send + Sync + 'static {
+    /// One entry of its table. It is read as leniently as the rest of the file; unknown fields are refused.
+    type Entry: DeserializeOwned;
+    /// One entry of its list under `[expect]`.
+    type Expected: DeserializeOwned;
+
+    /// Its names, and the facts that do not depend on a scenario.
+    const MANIFEST: Manifest;
+
+    /// Prepares a scenario's entries. It is called only if the scenario has any, or expectations about them.
+    ///
+    /// # Errors
+    /// A problem that leaves its hosts or topics unknown, so that the rest of the file cannot be checked. All
+    /// others are for [`Deployment::check`].
+    fn deploy(
+        &self,
+        entries: Vec<Spanned<Self::Entry>>,
+        expected: Vec<Self::Expected>,
+        scenario: &dyn ScenarioView,
+    ) -> Result<Box<dyn Deployment>, Problem>;
+}
+
+/// The fixed facts about a [`Service`]. Start from [`Manifest::new`].
+#[derive(Clone, Copy, Debug)]
+pub struct Manifest {
+    /// The name of its table, as in `[[name]]`.
+    pub table: &'static str,
+    /// The key of its list under `[expect]`, and of its results in `record.json`.
+    pub plural: &'static str,
+    /// The properties that its watcher checks.
+    pub properties: &'static [PropertyInfo],
+    /// Set if its entries have a `config` table of Kafka properties, which `--set` then reaches.
+    pub configs: Option<ConfigNames>,
+    /// Set if its results should be the same for every seed. Reads them from its record, each with a name, so
+    /// that a campaign can compare them.
+    pub results: Option<ResultReader>,
+    /// The end of the message that refuses it under `--bootstrap`, after the table's name.
+    pub on_a_real_cluster: &'static str,
+}
+
+/// See [`Manifest::results`].
+pub type ResultReader = fn(&ServiceRecord) -> Vec<(String, ResultSet)>;
+
+impl Manifest {
+    /// Describes a service without properties, configs or results to compare.
+    pub const fn new(table: &'static str, plural: &'static str) -> Manifest {
+        Manifest {
+            table,
+            plural,
+            properties: &[],
+            configs: None,
+            results: None,
+            on_a_real_cluster: "only runs beside a simulated cluster; remove it",
+        }
+    }
+}
+
+/// The names in a service's `config` table, which also takes those of producers and consumers.
+#[derive(Clone, Copy, Debug)]
+pub struct ConfigNames {
+    /// Returns true for a config that the service has but clients do not.
+    pub is_own: fn(&str) -> bool,
+    /// Turns any accepted spelling into the documented one.
+    pub standard: fn(&str) -> String,
+}

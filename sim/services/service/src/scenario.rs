@@ -1,0 +1,65 @@
+//! A scenario as a service sees it.
+
+use std::collections::BTreeMap;
+
+use trial_node::config::Value;
+use trial_node::{Behavior, Endpoint, Span};
+
+use crate::NewTopic;
+
+/// The rest of the scenario in which a service is deployed.
+pub trait ScenarioView {
+    /// The text of the file, for finding the place of a [`Problem`].
+    fn source(&self) -> &str;
+    /// The time at which the load starts. The cluster has formed by then, and its topics exist.
+    fn warmup(&self) -> Span;
+    /// The time at which the load ends.
+    fn duration(&self) -> Span;
+    /// The wall clock at the start of a run without outside clients, in milliseconds since the epoch.
+    fn wall_start_ms(&self) -> i64;
+    /// The behavior that Kafka's clients must have.
+    fn behavior(&self) -> Behavior;
+    /// Returns true if any `[[workload]]` runs.
+    fn has_workloads(&self) -> bool;
+
+    /// The number of brokers.
+    fn broker_count(&self) -> u32;
+    /// The brokers' endpoints for clients.
+    fn bootstrap(&self) -> Vec<Endpoint>;
+    /// A broker config, if the file sets it.
+    fn broker_config(&self, name: &str) -> Option<String>;
+    /// A numeric broker config, or else its default.
+    fn broker_limit(&self, name: &str) -> u64;
+
+    /// The topics of the file and of the services that are deployed so far.
+    fn topics(&self) -> Vec<NewTopic>;
+    /// Returns a message for each invalid topic config, by name.
+    fn wrong_topic_configs(&self, configs: &BTreeMap<String, Value>) -> BTreeMap<String, String>;
+
+    /// The client properties with which `user` logs in.
+    fn login(&self, user: Option<&str>) -> BTreeMap<String, String>;
+    /// Returns a field and a message if a client cannot connect as `user`. `logs_in` means that its own
+    /// properties have a login.
+    fn wrong_login(&self, user: Option<&str>, logs_in: bool) -> Option<(&'static str, String)>;
+
+    /// The names of all hosts, unless a wrong count leaves them unknown.
+    fn host_names(&self) -> Option<Vec<String>>;
+}
+
+/// A mistake in a scenario file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Problem {
+    /// The offset from which to look for `key`: the start of the entry's span, or 0.
+    pub from: usize,
+    /// The key whose line the message names. If empty, it names the line of `from`.
+    pub key: String,
+    /// The mistake and its fix.
+    pub what: String,
+}
+
+impl Problem {
+    /// Describes a mistake at the first `key` after the offset `from`.
+    pub fn new(from: usize, key: impl Into<String>, what: impl Into<String>) -> Problem {
+        Problem { from, key: key.into(), what: what.into() }
+    }
+}

@@ -1,0 +1,118 @@
+//! The judge that a service brings to each run.
+
+use std::collections::BTreeMap;
+
+use trial_node::view::BrokerView;
+use trial_node::{Disk, DiskError, Offset, Pending, Property, Time, TopicPartition};
+use trial_reports::{Expectation, ServiceRecord};
+
+use crate::ServiceNode;
+
+/// Follows a service through one run. Like every observer, it changes nothing.
+///
+/// The methods stand in the order in which a run calls them. Only [`Watcher::findings`] is required.
+pub trait Watcher: Send {
+    /// Sees one of the service's nodes after each of its steps.
+    fn node_stepped(&mut self, _at: Time, _node: &ServiceNode) {}
+
+    /// Sees a broker after each of its steps.
+    ///
+    /// # Errors
+    /// If its logs cannot be read, which ends the run.
+    fn broker_stepped(&mut self, _broker: &dyn BrokerView, _disk: &mut dyn Disk) -> Result<(), DiskError> {
+        Ok(())
+    }
+
+    /// Takes samples for charts. It is called at least once per simulated second.
+    fn sample(&mut self, _run: &dyn RunView) {}
+
+    /// Names the hosts that process a partition now, which are the fault target `instance_of`.
+    fn hosts_reading(&self, _run: &dyn RunView, _partition: &TopicPartition) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// Lists what has not recovered since the last fault. The run goes on until nothing is left or `settle` is
+    /// over; what remains then violates `liveness`.
+    fn pending(&self, _run: &dyn RunView) -> Vec<Pending> {
+        Vec::new()
+    }
+
+    /// Checks the service's properties at the end. `is_drained` is false if anything in the run is still pending.
+    fn violations(&mut self, _run: &dyn RunView, _is_drained: bool) -> Vec<ServiceViolation> {
+        Vec::new()
+    }
+
+    /// Judges the scenario's expectations, and reports. A run that is cut short comes here without `violations`.
+    fn findings(&mut self, run: &dyn RunView) -> Findings;
+}
+
+/// The choices of a run that concern its watchers.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct WatchOptions {
+    /// True to keep every row of the results in the record, and not just the first few.
+    pub all_rows: bool,
+}
+
+/// A run at one moment, as a service sees it.
+pub trait RunView {
+    /// The simulated time.
+    fn now(&self) -> Time;
+    /// The service's processes that exist, running or paused, in the order of their hosts.
+    fn processes(&self) -> Vec<RunningProcess<'_>>;
+    /// The ends of every partition that has a running leader.
+    fn log_ends(&self) -> BTreeMap<TopicPartition, LogEnds>;
+    /// Returns true if retention, compaction or a request may have removed the record.
+    fn may_be_removed(&self, partition: &TopicPartition, offset: Offset) -> bool;
+    /// Returns true if a log was compacted since the load began.
+    fn has_compacted(&self) -> bool;
+    /// Returns true if an admin step or an outside client can add partitions.
+    fn may_add_partitions(&self) -> bool;
+    /// Returns true if real clients take part, so that the scenario does not decide the input.
+    fn has_outside_clients(&self) -> bool;
+    /// Returns true if the run has any faults.
+    fn has_faults(&self) -> bool;
+    /// Returns true if any property was violated so far.
+    fn has_violations(&self) -> bool;
+}
+
+/// One of a service's processes.
+#[derive(Clone, Copy, Debug)]
+pub struct RunningProcess<'a> {
+    /// The name of its host.
+    pub host: &'a str,
+    /// Its node.
+    pub node: &'a ServiceNode,
+    /// True while a fault is aimed at its host. A process that a fault never lets go need not recover.
+    pub is_struck: bool,
+}
+
+/// The ends of a partition on its leader.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LogEnds {
+    /// The end of the committed records.
+    pub high_watermark: Offset,
+    /// The end of all records.
+    pub log_end_offset: Offset,
+}
+
+/// A violation of one of [`Manifest::properties`](crate::Manifest::properties).
+#[derive(Clone, Debug)]
+pub struct ServiceViolation {
+    /// The property.
+    pub property: Property,
+    /// The facts, one line each.
+    pub evidence: Vec<String>,
+}
+
+/// A service's part of a run's results.
+#[derive(Debug, Default)]
+pub struct Findings {
+    /// Its expectations, met or not. One that is not fails the run.
+    pub expectations: Vec<Expectation>,
+    /// Sentences about what it skipped or could not check.
+    pub remarks: Vec<String>,
+    /// Its figures, for `record.json`, the printed summary and the report's page.
+    pub record: Option<ServiceRecord>,
+    /// True if it wrote records. The run then has no compression ratio, which counts only those of workloads.
+    pub has_written: bool,
+}
