@@ -8,7 +8,7 @@ use trial_client::{Corpus, Keys, topic_name};
 use trial_metadata::MetadataImage;
 use trial_metadata::config::{BrokerConfig, StaticConfig, TopicConfig, topic_value};
 use trial_node::{NodeId, Span};
-use trial_scenarios::{Scenario, Topic, properties};
+use crate::{Scenario, Topic, properties};
 use trial_wire::Compression;
 use trial_wire::batch::{BatchBuilder, HEADER_LEN};
 

@@ -14,7 +14,7 @@ use trial_client::producer::ProducerConfig;
 use trial_client::{Keys, ProduceEntry, Workload};
 use trial_memory::TooLarge;
 use trial_node::Span;
-use trial_scenarios::{Scenario, corpus, properties};
+use crate::{Scenario, corpus, properties};
 
 pub use flow::{Flow, SampleRecord, Written, sample_of};
 
@@ -215,7 +215,7 @@ fn predictable_load(scenario: &Scenario, workload: &Workload) -> (u64, Span) {
 /// are the largest, so the rest is weighted by its smaller mean.
 fn sendable_part(
     scenario: &Scenario,
-    topic: &trial_scenarios::Topic,
+    topic: &crate::Topic,
     entry: &ProduceEntry,
     producer: &ProducerConfig,
 ) -> f64 {

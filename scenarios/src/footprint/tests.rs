@@ -66,7 +66,7 @@ fn a_corpus_decides_the_size_of_the_values() {
 
 #[test]
 fn every_built_in_scenario_fits_in_a_small_container() {
-    for (name, text) in trial_scenarios::catalog::FILES {
+    for (name, text) in crate::catalog::FILES {
         let scenario = Scenario::from_toml(name, text).unwrap();
         assert!(Footprint::of(&scenario, None).bytes() < 200_000_000, "{name}");
     }

@@ -5,9 +5,7 @@ use std::fmt;
 
 use trial_node::view::{BrokerView, CoordinatorEntry, PartitionView, TransactionState};
 use trial_node::{Effect, LeaderEpoch, NodeId, Offset, Time, TopicIdPartition, TraceEvent};
-use trial_world::{HostId, Step};
-
-use crate::member::Member;
+use trial_world::{HostId, StepFacts};
 
 /// Indexes into [`points`], each with the time at which a run first reached it.
 pub type Reached = Vec<(usize, Time)>;
@@ -126,7 +124,7 @@ enum Instance {
 
 /// Follows the state machines of one run.
 #[derive(Clone, Default)]
-pub(crate) struct Coverage {
+pub struct Coverage {
     now: Time,
     states: BTreeMap<(&'static str, Instance), &'static str>,
     reached: BTreeMap<Point, Time>,
@@ -138,7 +136,8 @@ pub(crate) struct Coverage {
 }
 
 impl Coverage {
-    pub(crate) fn step(&mut self, step: &Step<'_, Member>) {
+    /// Follows a step. `broker` is the node that took it, if it is a broker or controller.
+    pub fn step(&mut self, step: &StepFacts<'_>, broker: Option<&dyn BrokerView>) {
         self.now = step.at;
         let mut traced = false;
         for effect in step.effects {
@@ -147,8 +146,8 @@ impl Coverage {
                 traced = true;
             }
         }
-        let Member::Broker(broker) = step.node else { return };
-        let broker: &dyn BrokerView = &**broker;
+
+        let Some(broker) = broker else { return };
         if broker.quorum_changed() {
             self.quorum(step.host, broker);
         }
@@ -161,13 +160,15 @@ impl Coverage {
         broker.changed_coordinators().iter().for_each(|tp| self.coordinator(broker, *tp));
     }
 
-    pub(crate) fn broker_down(&mut self, at: Time, host: HostId) {
+    /// Notes the end of a broker's process.
+    pub fn broker_down(&mut self, at: Time, host: HostId) {
         self.now = at;
         self.enter(&QUORUM, Instance::Host(host), "down");
         self.enter(&BROKER, Instance::Host(host), "down");
     }
 
-    pub(crate) fn finish(&self) -> Reached {
+    /// Returns the points that were reached.
+    pub fn finish(&self) -> Reached {
         let points = points().into_iter().enumerate();
         points.filter_map(|(index, point)| Some((index, *self.reached.get(&point)?))).collect()
     }

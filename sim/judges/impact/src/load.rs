@@ -46,7 +46,7 @@ struct Silence {
 }
 
 /// Collects metrics during a run.
-pub(crate) struct Metrics {
+pub struct LoadFigures {
     records: Vec<Vec<Sent>>,
     produce: Latency,
     end_to_end: Latency,
@@ -55,13 +55,18 @@ pub(crate) struct Metrics {
     acks: BTreeMap<TopicPartition, Acks>,
     /// The time each paused host last resumed. Waiting before that is not the cluster's fault.
     resumed: BTreeMap<HostId, Time>,
-    pub(crate) sent: u64,
-    pub(crate) acked: u64,
-    pub(crate) acked_bytes: u64,
-    pub(crate) transactions: Transactions,
+    /// Records handed to a producer.
+    pub sent: u64,
+    /// Records that were acknowledged.
+    pub acked: u64,
+    /// Their size.
+    pub acked_bytes: u64,
+    /// The outcomes of transactions.
+    pub transactions: Transactions,
     /// Failed record counts, by error.
-    pub(crate) failed: BTreeMap<&'static str, u64>,
-    pub(crate) read: u64,
+    pub failed: BTreeMap<&'static str, u64>,
+    /// Records that consumers read.
+    pub read: u64,
 }
 
 #[derive(Default)]
@@ -95,9 +100,9 @@ impl Latency {
     }
 }
 
-impl Metrics {
-    pub(crate) fn new() -> Metrics {
-        Metrics {
+impl Default for LoadFigures {
+    fn default() -> LoadFigures {
+        LoadFigures {
             records: Vec::new(),
             produce: Latency::new(),
             end_to_end: Latency::new(),
@@ -113,9 +118,11 @@ impl Metrics {
             read: 0,
         }
     }
+}
 
+impl LoadFigures {
     /// Records that a paused host has resumed.
-    pub(crate) fn resumed(&mut self, at: Time, host: HostId) {
+    pub fn resumed(&mut self, at: Time, host: HostId) {
         self.resumed.insert(host, at);
     }
 
@@ -244,12 +251,14 @@ impl Metrics {
     }
 
     /// Returns the series up to `end`, including the last partial interval.
-    pub(crate) fn series(&mut self, end: Time) -> Series {
+    /// Returns the figures per second, up to `end`.
+    pub fn series(&mut self, end: Time) -> Series {
         self.advance(Time(end.0.next_multiple_of(INTERVAL.0)));
         self.series.clone()
     }
 
-    pub(crate) fn latencies(&self) -> Latencies {
+    /// Returns the distributions of all latencies so far.
+    pub fn latencies(&self) -> Latencies {
         Latencies { produce: distribution(&self.produce), end_to_end: distribution(&self.end_to_end) }
     }
 
@@ -348,7 +357,7 @@ mod tests {
     use trial_node::{Content, Offset};
     use trial_wire::TopicName;
 
-    fn invoke(metrics: &mut Metrics, sequence: u64, intended: u64) {
+    fn invoke(load: &mut LoadFigures, sequence: u64, intended: u64) {
         let id = RecordId { producer: 0, sequence };
         let topic = TopicName("t".into());
         let intended = Time(intended);
@@ -361,47 +370,47 @@ mod tests {
             acks: -1,
             content: Content::Plain,
         };
-        metrics.event(intended, HostId(0), &invoked);
+        load.event(intended, HostId(0), &invoked);
     }
 
-    fn send(metrics: &mut Metrics, sequence: u64, intended: u64, acked: u64) {
-        invoke(metrics, sequence, intended);
+    fn send(load: &mut LoadFigures, sequence: u64, intended: u64, acked: u64) {
+        invoke(load, sequence, intended);
         let tp = TopicPartition::new("t", 0);
         let base_offset = Offset(0);
         let acknowledged = ClientEvent::SendAcked { producer: 0, sequences: vec![sequence], tp, base_offset };
-        metrics.event(Time(acked), HostId(0), &acknowledged);
+        load.event(Time(acked), HostId(0), &acknowledged);
     }
 
     #[test]
     fn latency_counts_from_the_intended_time() {
-        let mut metrics = Metrics::new();
-        send(&mut metrics, 0, 1_000, 4_000);
-        send(&mut metrics, 1, 1_500_000_000, 1_500_000_500);
-        let series = metrics.series(Time(1_600_000_000));
+        let mut metrics = LoadFigures::default();
+        send(&mut load, 0, 1_000, 4_000);
+        send(&mut load, 1, 1_500_000_000, 1_500_000_500);
+        let series = load.series(Time(1_600_000_000));
         assert_eq!((series.sent, series.acked), (vec![1, 1], vec![1, 1]));
         assert_eq!((series.produce_p50, series.produce_max), (vec![3_000, 500], vec![3_000, 500]));
-        let produce = metrics.latencies().produce;
+        let produce = load.latencies().produce;
         // The histogram alone would round these up to three significant digits.
         assert_eq!((produce.count, produce.min, produce.max), (2, 500, 3_000));
     }
 
     #[test]
     fn a_stretch_without_acknowledgements_is_a_gap() {
-        let mut metrics = Metrics::new();
+        let mut metrics = LoadFigures::default();
         for (sequence, intended, at) in [
             (0, 1_000_000_000, 1_000_000_000),
             (1, 1_100_000_000, 1_100_000_000),
             (2, 2_000_000_000, 3_000_000_000),
             (3, 9_000_000_000, 9_000_000_500),
         ] {
-            send(&mut metrics, sequence, intended, at);
+            send(&mut load, sequence, intended, at);
         }
-        assert_eq!(gaps(&metrics), [(2_000, Some(3_000))], "nobody wrote from 3 s to 9 s");
+        assert_eq!(gaps(&load), [(2_000, Some(3_000))], "nobody wrote from 3 s to 9 s");
     }
 
     /// The gaps of the only partition, in ms.
-    fn gaps(metrics: &Metrics) -> Vec<(u64, Option<u64>)> {
-        let acks = &metrics.acks()[&TopicPartition::new("t", 0)];
+    fn gaps(load: &LoadFigures) -> Vec<(u64, Option<u64>)> {
+        let acks = &load.acks()[&TopicPartition::new("t", 0)];
         acks.gaps().map(|(from, to)| (from.0 / 1_000_000, to.map(|to| to.0 / 1_000_000))).collect()
     }
 
@@ -424,37 +433,37 @@ mod tests {
 
     #[test]
     fn failed_records_count_as_waiting() {
-        let fail = |metrics: &mut Metrics, sequence, at| {
+        let fail = |load: &mut LoadFigures, sequence, at| {
             let (sequences, tp) = (vec![sequence], Some(TopicPartition::new("t", 0)));
             let error = "REQUEST_TIMED_OUT";
             let failed = ClientEvent::SendFailed { producer: 0, sequences, tp, error, ambiguous: true };
-            metrics.event(Time(at), HostId(0), &failed);
+            load.event(Time(at), HostId(0), &failed);
         };
-        let mut metrics = Metrics::new();
-        send(&mut metrics, 0, 1_000_000_000, 1_000_000_000);
-        invoke(&mut metrics, 1, 2_000_000_000);
-        fail(&mut metrics, 1, 6_000_000_000);
-        assert_eq!(gaps(&metrics), [(2_000, None)]);
-        send(&mut metrics, 2, 7_000_000_000, 9_000_000_000);
-        assert_eq!(gaps(&metrics), [(2_000, Some(9_000))]);
-        invoke(&mut metrics, 3, 20_000_000_000);
-        fail(&mut metrics, 3, 20_000_000_500);
-        assert_eq!(gaps(&metrics), [(2_000, Some(9_000))], "refused at once");
+        let mut metrics = LoadFigures::default();
+        send(&mut load, 0, 1_000_000_000, 1_000_000_000);
+        invoke(&mut load, 1, 2_000_000_000);
+        fail(&mut load, 1, 6_000_000_000);
+        assert_eq!(gaps(&load), [(2_000, None)]);
+        send(&mut load, 2, 7_000_000_000, 9_000_000_000);
+        assert_eq!(gaps(&load), [(2_000, Some(9_000))]);
+        invoke(&mut load, 3, 20_000_000_000);
+        fail(&mut load, 3, 20_000_000_500);
+        assert_eq!(gaps(&load), [(2_000, Some(9_000))], "refused at once");
     }
 
     #[test]
     fn a_record_does_not_wait_for_the_cluster_while_its_producer_is_paused() {
-        let mut metrics = Metrics::new();
-        send(&mut metrics, 0, 1_000_000_000, 1_000_000_000);
-        metrics.resumed(Time(8_000_000_000), HostId(1));
-        send(&mut metrics, 1, 2_000_000_000, 9_000_000_000);
-        assert_eq!(gaps(&metrics), [(2_000, Some(9_000))], "another host was paused");
-        metrics.resumed(Time(19_000_000_000), HostId(0));
-        send(&mut metrics, 2, 10_000_000_000, 19_100_000_000);
-        assert_eq!(gaps(&metrics), [(2_000, Some(9_000))], "nobody waited for long");
-        metrics.resumed(Time(29_000_000_000), HostId(0));
-        send(&mut metrics, 3, 20_000_000_000, 31_000_000_000);
-        assert_eq!(gaps(&metrics), [(2_000, Some(9_000)), (29_000, Some(31_000))], "it was awake for 2 s");
+        let mut metrics = LoadFigures::default();
+        send(&mut load, 0, 1_000_000_000, 1_000_000_000);
+        load.resumed(Time(8_000_000_000), HostId(1));
+        send(&mut load, 1, 2_000_000_000, 9_000_000_000);
+        assert_eq!(gaps(&load), [(2_000, Some(9_000))], "another host was paused");
+        load.resumed(Time(19_000_000_000), HostId(0));
+        send(&mut load, 2, 10_000_000_000, 19_100_000_000);
+        assert_eq!(gaps(&load), [(2_000, Some(9_000))], "nobody waited for long");
+        load.resumed(Time(29_000_000_000), HostId(0));
+        send(&mut load, 3, 20_000_000_000, 31_000_000_000);
+        assert_eq!(gaps(&load), [(2_000, Some(9_000)), (29_000, Some(31_000))], "it was awake for 2 s");
     }
 
     #[test]

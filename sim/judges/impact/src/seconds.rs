@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use trial_node::{Span, Time};
 use trial_reports::Series;
 
-use crate::metrics::quantiles;
+use crate::load::quantiles;
 
 /// The seconds that had traffic, by number.
 #[derive(Clone, Debug, Default)]

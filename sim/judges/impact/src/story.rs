@@ -16,7 +16,7 @@ const NAMED_MAX: usize = 3;
 
 /// The cluster's reactions so far, oldest first.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Story(VecDeque<Sentence>);
+pub struct Story(VecDeque<Sentence>);
 
 #[derive(Clone, Debug)]
 struct Sentence {

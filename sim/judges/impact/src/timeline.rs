@@ -2,17 +2,24 @@
 
 use trial_node::{Time, TraceEvent};
 use trial_reports::{FaultSpan, HostState, Lane, StateSpan, Timeline, TimelineEvent};
-use trial_world::{HostId, Lifecycle};
+use trial_world::{ClusterId, HostId, HostTable, Lifecycle};
 
 /// The maximum number of trace events kept. Later events are only counted.
 const EVENTS_MAX: usize = 20_000;
 
 /// Collects the timeline during a run.
 #[derive(Clone)]
-pub(crate) struct TimelineBuilder {
+pub struct TimelineBuilder {
     lanes: Vec<LaneBuilder>,
     events: Vec<TimelineEvent>,
     dropped: u64,
+}
+
+/// The numbers of partitions that a broker leads, and is in sync for.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct ReplicaCounts {
+    pub leads: u32,
+    pub in_isr: u32,
 }
 
 #[derive(Clone)]
@@ -24,22 +31,23 @@ struct LaneBuilder {
 }
 
 impl TimelineBuilder {
-    /// Creates a lane for each host. The first `brokers` hosts are the brokers.
-    pub(crate) fn new(hosts: &[String], brokers: usize) -> TimelineBuilder {
-        let lane = |(index, host): (usize, &String)| LaneBuilder {
-            lane: Lane { host: host.clone(), broker: index < brokers, ..Lane::default() },
-            since: Time::ZERO,
-            state: HostState::Down,
-            controller_since: None,
-        };
-        TimelineBuilder {
-            lanes: hosts.iter().enumerate().map(lane).collect(),
-            events: Vec::new(),
-            dropped: 0,
-        }
+    /// Creates a lane for each host, in which only the servers of `cluster` show their roles. Hosts that join
+    /// later have none.
+    pub fn new(hosts: &HostTable, cluster: ClusterId) -> TimelineBuilder {
+        let lanes = hosts.all().map(|(_, row)| {
+            let broker = row.cluster == cluster && row.server().is_some();
+            LaneBuilder {
+                lane: Lane { host: row.name.clone(), broker, ..Lane::default() },
+                since: Time::ZERO,
+                state: HostState::Down,
+                controller_since: None,
+            }
+        });
+        TimelineBuilder { lanes: lanes.collect(), events: Vec::new(), dropped: 0 }
     }
 
-    pub(crate) fn lifecycle(&mut self, at: Time, host: HostId, event: &Lifecycle) {
+    /// Records that a process started, stopped or was paused.
+    pub fn lifecycle(&mut self, at: Time, host: HostId, event: &Lifecycle) {
         let state = match event {
             Lifecycle::Started | Lifecycle::Resumed => HostState::Up,
             Lifecycle::Paused => HostState::Paused,
@@ -55,7 +63,7 @@ impl TimelineBuilder {
     }
 
     /// Records a trace event.
-    pub(crate) fn trace(&mut self, at: Time, host: HostId, name: &str, event: &TraceEvent) {
+    pub fn trace(&mut self, at: Time, host: HostId, name: &str, event: &TraceEvent) {
         self.note(at, name, event.kind(), event.to_string());
         let Some(lane) = self.lanes.get_mut(host.0 as usize) else { return };
         match event {
@@ -68,7 +76,7 @@ impl TimelineBuilder {
     }
 
     /// Adds an event, which need not come from a node.
-    pub(crate) fn note(&mut self, at: Time, host: &str, kind: &str, what: String) {
+    pub fn note(&mut self, at: Time, host: &str, kind: &str, what: String) {
         // The summary lists every failed admin step.
         if self.events.len() < EVENTS_MAX || what.contains(trial_client::OperateWorkload::FAILED) {
             self.events.push(TimelineEvent {
@@ -82,16 +90,17 @@ impl TimelineBuilder {
         }
     }
 
-    /// Sets the number of partitions that each broker leads and is in sync for. Missing entries are zero.
-    pub(crate) fn roles(&mut self, at: Time, counts: &[(u32, u32)]) {
-        let counts = counts.iter().copied().chain(std::iter::repeat((0, 0)));
-        for (lane, (leads, in_isr)) in self.lanes.iter_mut().take_while(|l| l.lane.broker).zip(counts) {
-            push_if_new(&mut lane.lane.leads, at, leads);
-            push_if_new(&mut lane.lane.in_isr, at, in_isr);
+    /// Sets the counts of each broker, by host. Missing entries are zero.
+    pub(crate) fn roles(&mut self, at: Time, counts: &[ReplicaCounts]) {
+        let counts = counts.iter().copied().chain(std::iter::repeat(ReplicaCounts::default()));
+        for (lane, counts) in self.lanes.iter_mut().zip(counts).filter(|(lane, _)| lane.lane.broker) {
+            push_if_new(&mut lane.lane.leads, at, counts.leads);
+            push_if_new(&mut lane.lane.in_isr, at, counts.in_isr);
         }
     }
 
-    pub(crate) fn finish(mut self, at: Time, faults: Vec<FaultSpan>) -> Timeline {
+    /// Ends every lane at `at`.
+    pub fn finish(mut self, at: Time, faults: Vec<FaultSpan>) -> Timeline {
         for lane in &mut self.lanes {
             lane.enter(at, HostState::Down);
             lane.controls(at, false);

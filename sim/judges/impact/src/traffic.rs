@@ -5,30 +5,32 @@ use std::collections::{BTreeMap, VecDeque};
 use bytes::Bytes;
 use trial_client::errors;
 use trial_node::{ConnId, Input, Request, Time};
+use trial_reports::Series;
 use trial_reports::OutsideTraffic;
 use trial_wire::messages::{FetchResponse, ProduceResponse};
 use trial_wire::{Batch, ErrorCode, RequestKind, ResponseKind, TopicName, Uuid};
 
-use crate::live::Seconds;
-use crate::metrics::{Latency, distribution};
+use crate::seconds::Seconds;
+use crate::load::{Latency, distribution};
 
 /// Totals for a whole run.
-pub(crate) struct Traffic {
+pub struct Traffic {
     counts: OutsideTraffic,
     latency: Latency,
-    pub(crate) seconds: Seconds,
+    seconds: Seconds,
     /// Produce requests awaiting a response, in send order.
     produces: BTreeMap<ConnId, VecDeque<Produced>>,
 }
 
 /// The parts of a request needed for statistics.
-pub(crate) struct RequestStats {
+pub struct RequestStats {
     produced: Option<Produced>,
     is_answered: bool,
 }
 
 impl RequestStats {
-    pub(crate) fn new(at: Time, request: &Request) -> RequestStats {
+    /// Measures a request that is sent at `at`.
+    pub fn new(at: Time, request: &Request) -> RequestStats {
         let RequestKind::Produce(produce) = &*request.body else {
             return RequestStats { produced: None, is_answered: true };
         };
@@ -73,20 +75,29 @@ impl Default for Traffic {
 
 impl Traffic {
     /// Returns the totals so far.
-    pub(crate) fn record(&self) -> OutsideTraffic {
+    /// Returns the totals so far.
+    pub fn record(&self) -> OutsideTraffic {
         OutsideTraffic { produce_latency_ns: distribution(&self.latency), ..self.counts.clone() }
     }
 
-    pub(crate) fn connected(&mut self) {
+    /// Adds the traffic per second to that of the scenario's own clients.
+    pub fn add_to(&mut self, series: &mut Series) {
+        self.seconds.add_to(series);
+    }
+
+    /// Counts a new connection.
+    pub fn connected(&mut self) {
         self.counts.connections += 1;
     }
 
-    pub(crate) fn closed(&mut self, conn: ConnId) {
+    /// Forgets the open requests of a connection.
+    pub fn closed(&mut self, conn: ConnId) {
         self.produces.remove(&conn);
     }
 
     /// Counts a sent request.
-    pub(crate) fn request(&mut self, conn: ConnId, requested: RequestStats) {
+    /// Counts a request that was sent.
+    pub fn request(&mut self, conn: ConnId, requested: RequestStats) {
         self.counts.requests += 1;
         let Some(Produced { at, partitions, .. }) = &requested.produced else { return };
         for sent in partitions {
@@ -102,7 +113,8 @@ impl Traffic {
     }
 
     /// Counts a response or disconnect delivered to an external client.
-    pub(crate) fn arrived(&mut self, at: Time, input: &Input) {
+    /// Counts a response, or the end of a connection.
+    pub fn arrived(&mut self, at: Time, input: &Input) {
         match input {
             Input::Response { conn, response } => {
                 self.counts.responses += 1;
@@ -165,7 +177,7 @@ impl Traffic {
 }
 
 /// Returns the record count, taken from the batch headers, and the total size in bytes.
-pub(crate) fn batches(records: Option<&Bytes>) -> (u64, u64) {
+pub fn batches(records: Option<&Bytes>) -> (u64, u64) {
     let Some(records) = records else { return (0, 0) };
     let (mut rest, mut count) = (&records[..], 0);
     while let Ok(header) = Batch::peek(rest) {

@@ -1,6 +1,6 @@
 //! Records the history of the scenario's clients, a batch at a time.
 
-use trial_explain::{Fact, HostIndex, Offsets, Ownership, PartitionIndex, Records};
+use crate::{Fact, HostIndex, Offsets, Ownership, PartitionIndex, Records};
 use trial_node::{ClientEvent, Content, GroupEvent, Offset, Time};
 
 use super::{Recorder, note, slot};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use trial_explain::{
+use crate::{
     Append, Assignment, BatchId, Cut, Fact, HostIndex, Log, Offsets, PartitionIndex, Setting,
 };
 use trial_node::view::{BrokerView, MetadataView};
@@ -86,7 +86,7 @@ impl Recorder {
     }
 
     /// Returns true if it is time for a sample in a run that lasts at least `duration`.
-    pub(crate) fn wants_sample(&self, at: Time, duration: Span) -> bool {
+    pub fn wants_sample(&self, at: Time, duration: Span) -> bool {
         let since = at.since(self.samples.last().copied().unwrap_or_default());
         // A session can go on for days after its scenario, so its samples get ever rarer.
         let length = duration.max(at.since(Time::ZERO + duration).times(4));
@@ -94,7 +94,7 @@ impl Recorder {
     }
 
     /// Records the current state of the running brokers.
-    pub(crate) fn sample(&mut self, at: Time, brokers: &[(HostId, &dyn BrokerView)]) {
+    pub fn sample(&mut self, at: Time, brokers: &[(HostId, &dyn BrokerView)]) {
         self.samples.push(at);
         for &(host, broker) in brokers {
             self.quorum(at, HostIndex(host.0), broker);

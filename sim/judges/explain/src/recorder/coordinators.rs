@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use trial_explain::{Fact, Group, HostIndex, PartitionIndex, Transaction};
+use crate::{Fact, Group, HostIndex, PartitionIndex, Transaction};
 use trial_node::view::{BrokerView, CoordinatorEntry, CoordinatorKind};
 use trial_node::{LeaderEpoch, Offset, Time, TopicIdPartition};
 

@@ -9,12 +9,11 @@ mod roster;
 use std::collections::BTreeMap;
 
 use trial_checkers::Violation;
-use trial_explain::{Event, Fact, HostIndex, Note, Partition, PartitionIndex, Process, Recording};
+use crate::{Event, Fact, HostIndex, Note, Partition, PartitionIndex, Process, Recording};
 use trial_node::view::BrokerView;
-use trial_node::{DiskError, Effect, HaltReason, Message, NodeId, Span, Time, TopicPartition, TraceEvent};
-use trial_world::{HostId, Lifecycle, Step};
+use trial_node::{Disk, DiskError, Effect, HaltReason, Message, NodeId, Span, Time, TopicPartition, TraceEvent};
+use trial_world::{HostId, Lifecycle, StepFacts};
 
-use crate::member::Member;
 
 /// The shortest step that is recorded as busy.
 const BUSY_MIN: Span = Span::from_micros(500);
@@ -33,7 +32,7 @@ pub enum Detail {
 
 /// Turns what an observer sees into events.
 #[derive(Default)]
-pub(crate) struct Recorder {
+pub struct Recorder {
     recording: Recording,
     /// The time of the latest event.
     now: Time,
@@ -50,13 +49,14 @@ pub(crate) struct Recorder {
 }
 
 impl Recorder {
-    pub(crate) fn is_full(&self) -> bool {
+    /// Returns true if it follows every step.
+    pub fn is_full(&self) -> bool {
         !self.recording.roster.sampled
     }
 
-    /// Records a node's step.
-    pub(crate) fn step(&mut self, step: &mut Step<'_, Member>) -> Result<(), DiskError> {
-        let (at, host) = (step.at, step.host);
+    /// Records what a node sent and told.
+    pub fn step(&mut self, step: &StepFacts<'_>) {
+        let StepFacts { at, host, .. } = *step;
         for effect in step.effects {
             match effect {
                 Effect::Connect { conn, to } => self.connect(host, *conn, to),
@@ -68,15 +68,23 @@ impl Recorder {
                 Effect::Send { .. } | Effect::Trace(_) | Effect::Measure(_) | Effect::Halt(_) => {}
             }
         }
-        let Member::Broker(broker) = step.node else { return Ok(()) };
-        if step.done != Time::MAX && step.done.since(at) >= BUSY_MIN {
-            self.push(at, HostIndex(host.0), Fact::Busy(step.done.since(at)));
+    }
+
+    /// Records the changes in a broker's state, after [`Recorder::step`].
+    ///
+    /// # Errors
+    /// If its logs cannot be read.
+    pub fn server_stepped(&mut self, step: &StepFacts<'_>, broker: &dyn BrokerView, disk: &mut dyn Disk) -> Result<(), DiskError> {
+        let host = HostIndex(step.host.0);
+        let took = step.done.since(step.at);
+        if step.done != Time::MAX && took >= BUSY_MIN {
+            self.push(step.at, host, Fact::Busy(took));
         }
-        self.broker_stepped(at, HostIndex(host.0), &**broker as &dyn BrokerView, step.disk)
+        self.broker_stepped(step.at, host, broker, disk)
     }
 
     /// Records a trace event.
-    pub(crate) fn trace(&mut self, at: Time, host: HostId, event: &TraceEvent) {
+    pub fn trace(&mut self, at: Time, host: HostId, event: &TraceEvent) {
         let fact = match event {
             TraceEvent::ControllerFencedBroker { broker } => Fact::Fenced(self.node(*broker)),
             TraceEvent::ControllerUnfencedBroker { broker } => Fact::Unfenced(self.node(*broker)),
@@ -100,7 +108,7 @@ impl Recorder {
     }
 
     /// Records a change in a host's state.
-    pub(crate) fn lifecycle(&mut self, at: Time, host: HostId, event: &Lifecycle) {
+    pub fn lifecycle(&mut self, at: Time, host: HostId, event: &Lifecycle) {
         let process = match event {
             Lifecycle::Started => Process::Started,
             Lifecycle::Killed => Process::Killed,
@@ -120,19 +128,19 @@ impl Recorder {
     }
 
     /// Records a violation at the time at which it was found.
-    pub(crate) fn violated(&mut self, violation: &Violation) {
+    pub fn violated(&mut self, violation: &Violation) {
         let partition = violation.partition.as_ref().map(|tp| self.partition(tp));
         let note = note(violation.property, violation.evidence.first().cloned().unwrap_or_default());
         self.push(violation.at, HostIndex::NONE, Fact::Violated(partition, violation.offset, note));
     }
 
     /// Adds the explanation and the slider's frames to `record`. Returns the recording if it is a full one.
-    pub(crate) fn finish(mut self, record: &mut trial_reports::RunRecord) -> Option<Recording> {
+    pub fn finish(mut self, record: &mut trial_reports::RunRecord) -> Option<Recording> {
         self.recording.roster.end = Time(record.simulated_ns);
-        record.why = self.is_full().then(|| trial_explain::explain(&self.recording, record));
+        record.why = self.is_full().then(|| crate::explain(&self.recording, record));
         let links = record.why.iter().flat_map(|why| why.chains.first()).flat_map(|chain| &chain.steps);
         self.samples.extend(links.map(|step| Time(step.at_ns)));
-        record.frames = trial_explain::frames(&self.recording, self.samples.drain(..));
+        record.frames = crate::frames(&self.recording, self.samples.drain(..));
         self.is_full().then_some(self.recording)
     }
 

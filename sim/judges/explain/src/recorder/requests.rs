@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use trial_explain::{Attempt, BatchId, Call, Fact, HostIndex, Offsets, Outcome, PartitionIndex};
+use crate::{Attempt, BatchId, Call, Fact, HostIndex, Offsets, Outcome, PartitionIndex};
 use trial_node::{ConnId, Endpoint, Input, Offset, Request, Response, Time, TopicIdPartition};
 use trial_scenarios::OUTSIDE;
 use trial_wire::message::request_api;
@@ -34,13 +34,13 @@ struct Waiting {
 
 impl Recorder {
     /// Notes the host that a new connection leads to.
-    pub(crate) fn connect(&mut self, host: HostId, conn: ConnId, to: &Endpoint) {
+    pub fn connect(&mut self, host: HostId, conn: ConnId, to: &Endpoint) {
         let to = self.find_host(&to.host).map_or(HostIndex::NONE, HostIndex);
         self.connections(host).insert(conn, Connection { to, waiting: VecDeque::new() });
     }
 
     /// Records that a host sent a request.
-    pub(crate) fn request(&mut self, at: Time, host: HostId, conn: ConnId, request: &Request) {
+    pub fn request(&mut self, at: Time, host: HostId, conn: ConnId, request: &Request) {
         let Some(to) = self.connections(host).get(&conn).map(|connection| connection.to) else { return };
         self.requests.count = self.requests.count.wrapping_add(1);
         let call = Call { number: self.requests.count, to, api: request_api(&request.body) as i16, sent: at };
@@ -54,7 +54,7 @@ impl Recorder {
     }
 
     /// Records an input that may end requests.
-    pub(crate) fn deliver(&mut self, at: Time, host: HostId, input: &Input) {
+    pub fn deliver(&mut self, at: Time, host: HostId, input: &Input) {
         match input {
             Input::Response { conn, response } => self.response(at, host, *conn, response),
             Input::Closed { conn, .. } => self.disconnect(at, host, *conn, Outcome::Disconnected),
@@ -63,7 +63,7 @@ impl Recorder {
     }
 
     /// Records that a host closed a connection.
-    pub(crate) fn close(&mut self, at: Time, host: HostId, conn: ConnId) {
+    pub fn close(&mut self, at: Time, host: HostId, conn: ConnId) {
         self.disconnect(at, host, conn, Outcome::Abandoned);
     }
 

@@ -3,44 +3,46 @@
 use std::collections::BTreeMap;
 
 use trial_client::producer::ProducerConfig;
-use trial_explain::{Fact, Harm, Host, HostIndex, Injection, list};
+use crate::{Fact, Harm, Host, HostIndex, Injection, list};
 use trial_faults::{Fault, Hosts, Links, ResolvedFault};
 use trial_node::Time;
 use trial_scenarios::{Scenario, Workload, properties};
 use trial_text::quantity::{format_bandwidth, format_span};
+use trial_world::{ClusterId, HostTable, Role};
 
 use super::{Detail, Recorder};
-use crate::hosts::HostPlan;
-use crate::member::MemberConfig;
 
 impl Recorder {
-    /// Creates a recorder, unless `detail` is off. The workloads' clients are the last of `hosts`.
-    pub(crate) fn new(detail: Detail, scenario: &Scenario, hosts: &[HostPlan]) -> Option<Box<Recorder>> {
+    /// Creates a recorder for the cluster of `scenario`, unless `detail` is off.
+    pub fn new(detail: Detail, scenario: &Scenario, hosts: &HostTable, cluster: ClusterId) -> Option<Box<Recorder>> {
         let mut recorder = (detail != Detail::Off).then(Box::<Recorder>::default)?;
+        recorder.nodes = hosts.servers(cluster).map(|(host, server)| (server.node, HostIndex(host.0))).collect();
+
         let roster = &mut recorder.recording.roster;
         roster.sampled = detail == Detail::Samples;
         roster.settings = scenario.values_in(&["machine", "network"]);
         roster.settings.extend(scenario.settle.map(|settle| ("settle".to_owned(), format_span(settle))));
         roster.load_end = Time::ZERO + scenario.duration;
-        for (index, HostPlan { name, config }) in (0..).zip(hosts) {
-            if let MemberConfig::Broker(config) = config {
-                recorder.nodes.insert(config.node_id, HostIndex(index));
+
+        for (_, row) in hosts.all() {
+            let mut host = Host { name: row.name.clone(), ..Host::default() };
+            match row.role {
+                _ if row.cluster != cluster => {}
+                Role::Server(_) => host.is_server = true,
+                Role::Workload(index) => {
+                    let workload = scenario.workloads[index].get_ref();
+                    host.group = workload.consumer().and_then(|role| role.group).map(str::to_owned);
+                    host.settings = settings(workload);
+                }
+                Role::Operator | Role::Service(_) | Role::Auditor | Role::Outside => {}
             }
-            let is_server = matches!(config, MemberConfig::Broker(_));
-            roster.hosts.push(Host { name: name.clone(), is_server, ..Host::default() });
-        }
-        let workloads = scenario.workloads.iter().map(|workload| workload.get_ref());
-        let clients =
-            workloads.flat_map(|workload| std::iter::repeat_n(workload, workload.clients() as usize));
-        for (host, workload) in roster.hosts.iter_mut().rev().zip(clients.rev()) {
-            host.group = workload.consumer().and_then(|role| role.group).map(str::to_owned);
-            host.settings = settings(workload);
+            roster.hosts.push(host);
         }
         Some(recorder)
     }
 
     /// Registers a client that joins mid-run.
-    pub(crate) fn add_host(&mut self, name: &str) {
+    pub fn add_host(&mut self, name: &str) {
         self.recording.roster.hosts.push(Host { name: name.to_owned(), ..Host::default() });
     }
 
@@ -49,7 +51,7 @@ impl Recorder {
     }
 
     /// Records a fault that has just taken effect. `span` is its index on the timeline.
-    pub(crate) fn injected(&mut self, at: Time, number: usize, span: usize, fault: &ResolvedFault) {
+    pub fn injected(&mut self, at: Time, number: usize, span: usize, fault: &ResolvedFault) {
         let (harm, what) = effect(fault);
         let (mut hosts, mut links) = (Vec::new(), Vec::new());
         if let Fault::Partition(on) | Fault::LinkDelay { on, .. } | Fault::LinkBandwidth { on, .. } = fault {
@@ -75,7 +77,7 @@ impl Recorder {
     }
 
     /// Records the end of a fault.
-    pub(crate) fn healed(&mut self, at: Time, span: usize) {
+    pub fn healed(&mut self, at: Time, span: usize) {
         let faults = &mut self.recording.roster.faults;
         if let Ok(index) = faults.binary_search_by_key(&span, |fault| fault.span) {
             faults[index].to = Some(at);

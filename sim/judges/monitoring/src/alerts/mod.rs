@@ -46,7 +46,10 @@ pub enum AlertError {
 }
 
 /// Evaluates the monitor's rules, if it has any, and adds the alerts and their expectations to the record.
-pub(crate) fn judge(monitor: &Monitor, expect: &Expect, record: &mut RunRecord) -> Result<(), AlertError> {
+///
+/// # Errors
+/// [`AlertError`] if `promtool` cannot evaluate them.
+pub fn judge(monitor: &Monitor, expect: &Expect, record: &mut RunRecord) -> Result<(), AlertError> {
     let Some(rules) = &monitor.settings.rules else { return Ok(()) };
     let samples = &monitor.samples;
     let evaluation = promtool::evaluate(rules, samples)?;

@@ -6,11 +6,10 @@ use trial_broker::{Broker, CONTROLLER_PORT};
 use trial_node::{ConnId, Effect, Input, Message, Request, Response, Span, Time, TraceEvent};
 use trial_wire::message::{request_api, throttle_time_ms};
 use trial_wire::{ApiKey, RequestKind, ResponseKind, Uuid};
-use trial_world::{Step, StepInput};
+use trial_world::{StepFacts, StepInput};
 
 use super::requests::{RequestMetrics, RequestName, Stages};
 use super::topics::{self, Append, TopicMetrics};
-use crate::Member;
 
 /// The counters of a broker or controller. They start again with its process.
 #[derive(Clone, Debug, Default)]
@@ -85,11 +84,11 @@ impl Counters {
                 }
                 self.forget_refused_proposals(&response.body);
             }
-            Input::Timeout | Input::Connected { .. } | Input::Signal(_) => {}
+            Input::Timeout | Input::Connected { .. } | Input::HttpRequest { .. } | Input::HttpResponse { .. } | Input::Signal(_) => {}
         }
     }
 
-    pub fn step(&mut self, step: &Step<'_, Member>, broker: &Broker) {
+    pub fn step(&mut self, step: &StepFacts<'_>, broker: &Broker) {
         if let Some(since) = self.stalled_since.take() {
             self.busy += step.at.since(since);
         }

@@ -11,6 +11,7 @@ mod lag;
 mod monitor;
 mod naming;
 mod node;
+mod probe;
 mod quantiles;
 mod requests;
 mod series;
@@ -27,8 +28,8 @@ use trial_node::Span;
 
 pub use catalog::Metric;
 pub(crate) use lag::Survey;
-pub use monitor::Unanswered;
-pub(crate) use monitor::{Monitor, Probe};
+pub use monitor::Monitor;
+pub use probe::{Probe, Unanswered};
 pub(crate) use naming::{Advice, Naming};
 pub use naming::{Exporter, ExporterError};
 pub use store::Samples;
@@ -51,7 +52,7 @@ pub struct Monitoring {
     pub labels: BTreeMap<String, String>,
     /// The rules to evaluate at the end of the run.
     pub rules: Option<Arc<Rules>>,
-    /// Keeps every sample for [`crate::Finished::samples`] if true.
+    /// Keeps every sample for an export if true.
     pub export: bool,
     /// The exporter that names the brokers' metrics. Without one, the names of all usual exporters work.
     pub exporter: Option<Arc<Exporter>>,

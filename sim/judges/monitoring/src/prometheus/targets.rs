@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
-use trial_world::HostId;
+use trial_node::NodeId;
 
 use super::Monitoring;
 
@@ -45,15 +45,15 @@ impl fmt::Display for Kubernetes {
 
 impl Kubernetes {
     /// Returns the name of a node's pod, which ends in its node id.
-    pub(super) fn pod(&self, host: HostId) -> String {
-        format!("{}-kafka-{}", self.cluster, host.0 + 1)
+    pub(super) fn pod(&self, node: NodeId) -> String {
+        format!("{}-kafka-{node}", self.cluster)
     }
 
     /// Returns the labels that Strimzi's example PodMonitor gives a target.
     fn labels(&self, source: Source) -> Vec<(&'static str, String)> {
         let mut labels = vec![("namespace", self.namespace.clone())];
         let (component, pod) = match source {
-            Source::Node(host) => ("kafka", self.pod(host)),
+            Source::Node(node) => ("kafka", self.pod(node)),
             Source::Exporter => ("kafka-exporter", format!("{}-kafka-exporter", self.cluster)),
             Source::Kubelet => return labels,
         };
@@ -76,7 +76,7 @@ pub(super) enum Source {
     /// kafka_exporter, which asks the brokers as a client.
     Exporter,
     /// The JMX exporter inside a broker or controller.
-    Node(HostId),
+    Node(NodeId),
     /// Kubernetes, for containers and volumes.
     Kubelet,
 }
@@ -92,7 +92,7 @@ pub struct ScrapeTarget {
 }
 
 /// Lists the exporter, then the nodes, then the kubelet if there is one.
-pub(super) fn targets(settings: &Monitoring, nodes: &[String]) -> Vec<ScrapeTarget> {
+pub(super) fn targets(settings: &Monitoring, nodes: &[(NodeId, &str)]) -> Vec<ScrapeTarget> {
     let target = |source, job: &str, name: &str, port: u16| {
         let mut labels = vec![("job", job.to_owned()), ("instance", format!("{name}:{port}"))];
         labels.extend(settings.kubernetes.iter().flat_map(|kubernetes| kubernetes.labels(source)));
@@ -105,9 +105,10 @@ pub(super) fn targets(settings: &Monitoring, nodes: &[String]) -> Vec<ScrapeTarg
             .filter(|(name, _)| name != "job" || matches!(source, Source::Node(_)));
         ScrapeTarget { source, name: name.to_owned(), labels: labels.chain(chosen).collect() }
     };
+
     let mut targets = vec![target(Source::Exporter, "kafka-exporter", "kafka-exporter", 9308)];
     targets
-        .extend((0..).zip(nodes).map(|(host, name)| target(Source::Node(HostId(host)), "kafka", name, 9404)));
+        .extend(nodes.iter().map(|(node, name)| target(Source::Node(*node), "kafka", name, 9404)));
     targets.extend(settings.kubernetes.iter().map(|_| target(Source::Kubelet, "kubelet", "kubelet", 10250)));
     targets
 }

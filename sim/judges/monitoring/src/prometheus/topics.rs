@@ -8,7 +8,7 @@ use trial_wire::{ErrorCode, TopicName, Uuid};
 
 use super::store::Label::Text;
 use super::{Metric, Samples};
-use crate::traffic::batches;
+use trial_impact::batches;
 
 /// One partition's share of a Produce request.
 #[derive(Clone, Copy, Debug)]

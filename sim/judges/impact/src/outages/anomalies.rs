@@ -7,7 +7,7 @@ use trial_node::{RecordId, Span, Time, TopicPartition};
 use trial_reports::{Anomaly, AnomalyKind, RunRecord};
 
 use super::blame::Harm;
-use super::outages::Analysis;
+use super::analysis::Analysis;
 use super::period::{Period, Periods};
 
 /// Records written at most this far apart belong to one incident.
@@ -38,7 +38,7 @@ impl Analysis<'_> {
     fn incidents(&self, kind: AnomalyKind, tp: &TopicPartition, ids: &[RecordId]) -> Vec<Anomaly> {
         let mut writes: Vec<Period> = ids
             .iter()
-            .map(|id| self.metrics.under_way(*id))
+            .map(|id| self.load.under_way(*id))
             .map(|(from, to)| Period::new(from, to))
             .collect();
         writes.sort_unstable();

@@ -7,9 +7,9 @@ use trial_world::HostId;
 
 use super::blame::Harm;
 use super::explanation::Explanation;
-use super::outages::Analysis;
+use super::analysis::Analysis;
 use super::period::{Period, Periods};
-use crate::metrics::GAP_MIN;
+use crate::load::GAP_MIN;
 
 /// The time that voters take to notice a fault: 1.5 times the default `controller.quorum.fetch.timeout.ms`.
 const DETECTION: Span = Span::from_secs(3);

@@ -1,9 +1,10 @@
 //! Works out what clients suffered during a run, and why.
 //!
-//! While the run lasts, [`Figures`] only takes notes: each partition's leader and ISR, the times when hosts
-//! were away, long waits on connections, and each group's progress. At the end, [`Figures::finish`] lays these
+//! While the run lasts, [`Impact`] only takes notes: each partition's leader and ISR, the times when hosts
+//! were away, long waits on connections, and each group's progress. At the end, [`Impact::finish`] lays these
 //! over each other to find the outages and their reasons. Each reason points to hosts, and so to faults.
 
+mod analysis;
 mod anomalies;
 mod blame;
 mod connections;
@@ -11,7 +12,6 @@ mod explanation;
 mod group;
 mod group_outages;
 mod groups;
-mod outages;
 mod partition_outages;
 mod partitions;
 mod period;
@@ -28,15 +28,15 @@ use trial_node::{ClientEvent, Effect, Message, NodeId, RecordId, Time, TraceEven
 use trial_reports::{BrokerError, Fencing, RunRecord};
 use trial_scenarios::Scenario;
 use trial_wire::{ErrorCode, RequestKind, ResponseKind};
-use trial_world::{HostId, Lifecycle, Step, StepInput};
+use trial_workloads::ClientNode;
+use trial_world::{ClusterId, HostId, HostTable, Lifecycle, StepFacts, StepInput};
 
-use crate::member::Member;
-use crate::metrics::Metrics;
-use crate::timeline::TimelineBuilder;
+use crate::load::LoadFigures;
+use crate::timeline::{ReplicaCounts, TimelineBuilder};
 use blame::Faults;
 use connections::{Awaited, Connections};
 use groups::Groups;
-use outages::Analysis;
+use analysis::Analysis;
 use partitions::Partitions;
 use period::Periods;
 
@@ -57,65 +57,61 @@ struct Host {
 
 /// Collects the facts behind a run's outages and record counts.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Figures {
+pub struct Impact {
     hosts: Vec<Host>,
     /// The members of the metadata quorum.
     voters: Vec<HostId>,
+    servers: ServerHosts,
     load_begins: Time,
     partitions: Partitions,
     groups: Groups,
     /// True if two workloads have the same `transactional.id`.
-    pub(crate) has_rival_producers: bool,
+    pub has_rival_producers: bool,
     /// Failed records, by the producer's error and the broker's.
     broker_errors: BTreeMap<(&'static str, &'static str), u64>,
 }
 
-impl Figures {
-    /// Prepares to follow `hosts`. Hosts that join later, such as the auditor, are ignored.
-    pub(crate) fn new(scenario: &Scenario, hosts: &[String]) -> Figures {
-        let hosts = hosts.iter().map(|name| Host { name: name.clone(), ..Host::default() }).collect();
-        let voters = scenario.cluster.voters().map(HostId).collect();
-        Figures {
-            hosts,
-            voters,
+impl Impact {
+    /// Prepares to follow a cluster and its clients. Hosts that join later, such as the auditor, are ignored.
+    pub fn new(scenario: &Scenario, table: &HostTable, cluster: ClusterId) -> Impact {
+        let servers = table.servers(cluster);
+        Impact {
+            hosts: table.all().map(|(_, row)| Host { name: row.name.clone(), ..Host::default() }).collect(),
+            voters: servers.clone().filter(|(_, server)| server.is_voter).map(|(host, _)| host).collect(),
+            servers: ServerHosts(servers.map(|(host, server)| (server.node, host)).collect()),
             load_begins: Time::ZERO + scenario.warmup,
             groups: Groups::new(scenario),
             has_rival_producers: scenario.shared_transactional_id().is_some(),
-            ..Figures::default()
+            ..Impact::default()
         }
     }
 
-    /// Takes notes on a step, and passes on what concerns the metrics and the timeline.
-    pub(crate) fn step(
-        &mut self,
-        step: &Step<'_, Member>,
-        metrics: &mut Metrics,
-        timeline: &mut TimelineBuilder,
-    ) {
-        match step.node {
-            _ if step.host.0 as usize >= self.hosts.len() => {}
-            Member::Broker(broker) => {
-                step.effects.iter().for_each(|effect| self.broker_effect(step.at, step.host, effect));
-                if self.partitions.advance(broker.metadata()) {
-                    self.metadata_changed(step.at, &**broker, timeline);
-                }
-            }
-            Member::Query(_) => {}
-            Member::Client(_) => {
-                let connections = &mut self.hosts[step.host.0 as usize].connections;
-                match step.input {
-                    StepInput::Connected(conn) | StepInput::Response(conn, _) => {
-                        connections.answered(step.at, conn)
-                    }
-                    StepInput::Closed(conn, _) => connections.closed(step.at, conn),
-                    _ => {}
-                }
-                step.effects.iter().for_each(|effect| self.client_effect(step, effect, metrics));
-            }
+    /// Takes notes on a step of a broker or controller.
+    pub fn broker_stepped(&mut self, step: &StepFacts<'_>, broker: &dyn BrokerView, timeline: &mut TimelineBuilder) {
+        for effect in step.effects {
+            self.broker_effect(step.at, step.host, effect);
+        }
+        if self.partitions.advance(broker.metadata()) {
+            self.metadata_changed(step.at, broker, timeline);
         }
     }
 
-    pub(crate) fn lifecycle(&mut self, at: Time, id: HostId, event: &Lifecycle) {
+    /// Takes notes on a step of a client, and passes its history on to `load`.
+    pub fn client_stepped(&mut self, step: &StepFacts<'_>, client: &ClientNode, load: &mut LoadFigures) {
+        let Some(Host { connections, .. }) = self.hosts.get_mut(step.host.0 as usize) else { return };
+        match step.input {
+            StepInput::Connected(conn) | StepInput::Response(conn, _) => connections.answered(step.at, conn),
+            StepInput::Closed(conn, _) => connections.closed(step.at, conn),
+            _ => {}
+        }
+
+        for effect in step.effects {
+            self.client_effect(step, client, effect, load);
+        }
+    }
+
+    /// Notes that a process started, stopped or was paused.
+    pub fn lifecycle(&mut self, at: Time, id: HostId, event: &Lifecycle) {
         let Some(host) = self.hosts.get_mut(id.0 as usize) else { return };
         let stopped = !matches!(event, Lifecycle::Started | Lifecycle::Resumed);
         let ended = stopped && *event != Lifecycle::Paused;
@@ -132,7 +128,7 @@ impl Figures {
 
     /// Corrects the line for a JoinGroup that timed out, which has a timeout of its own. The client cannot,
     /// because its wording is part of the trace hash.
-    pub(crate) fn corrected(&self, at: Time, host: HostId, event: &TraceEvent) -> Option<TraceEvent> {
+    pub fn corrected(&self, at: Time, host: HostId, event: &TraceEvent) -> Option<TraceEvent> {
         let TraceEvent::ClientError { what } = event else { return None };
         let start = what.strip_suffix(" within request.timeout.ms")?;
         let wait = self.hosts.get(host.0 as usize)?.connections.waits.last()?;
@@ -144,11 +140,11 @@ impl Figures {
     }
 
     /// Adds the outages, groups and record counts to a record that has everything else.
-    pub(crate) fn finish(
+    pub fn finish(
         mut self,
         record: &mut RunRecord,
         injected: &FaultPlan<Hosts>,
-        metrics: &Metrics,
+        load: &LoadFigures,
         checkers: &Checkers,
     ) {
         let end = Time(record.simulated_ns);
@@ -160,7 +156,7 @@ impl Figures {
         self.groups.finish(end);
 
         let faults = Faults::new(&record.timeline, injected);
-        let analysis = Analysis::new(&self, metrics, faults, &record.timeline, end);
+        let analysis = Analysis::new(&self, load, faults, &record.timeline, end);
         analysis.add_outages(record);
         analysis.add_anomalies(record, &lost, checkers);
         record.fenced = self.fenced();
@@ -195,37 +191,37 @@ impl Figures {
     }
 
     fn metadata_changed(&mut self, at: Time, broker: &dyn BrokerView, timeline: &mut TimelineBuilder) {
-        let mut counts: Vec<(u32, u32)> = Vec::new();
-        self.partitions.update(at, broker, &mut |view, switched| {
-            let leader = host_of(view.leader);
-            leader.iter().for_each(|host| grown(&mut counts, host.0 as usize).0 += 1);
-            view.isr
-                .iter()
-                .filter_map(|id| host_of(*id))
-                .for_each(|host| grown(&mut counts, host.0 as usize).1 += 1);
+        let mut counts: Vec<ReplicaCounts> = Vec::new();
+        self.partitions.update(at, broker, &self.servers, &mut |view, switched| {
+            let leader = self.servers.host(view.leader);
+            if let Some(host) = leader {
+                grown(&mut counts, host.0 as usize).leads += 1;
+            }
+            for host in self.servers.hosts(view.isr) {
+                grown(&mut counts, host.0 as usize).in_isr += 1;
+            }
+
             if switched {
-                let (kind, has) = leader
-                    .map_or(("partition-offline", "no leader"), |_| ("partition-online", "a leader again"));
-                timeline.note(
-                    at,
-                    "",
-                    kind,
-                    format!("{kind} {}-{} has {has}", view.topic.as_str(), view.id.partition),
-                );
+                let (kind, has) = match leader {
+                    None => ("partition-offline", "no leader"),
+                    Some(_) => ("partition-online", "a leader again"),
+                };
+                let what = format!("{kind} {}-{} has {has}", view.topic.as_str(), view.id.partition);
+                timeline.note(at, "", kind, what);
             }
         });
         timeline.roles(at, &counts);
     }
 
-    fn client_effect(&mut self, step: &Step<'_, Member>, effect: &Effect, metrics: &mut Metrics) {
+    fn client_effect(&mut self, step: &StepFacts<'_>, client: &ClientNode, effect: &Effect, load: &mut LoadFigures) {
         let host = &mut self.hosts[step.host.0 as usize];
         match effect {
             Effect::History(event) => {
-                metrics.event(step.at, step.host, event);
+                load.event(step.at, step.host, event);
                 match event {
                     ClientEvent::SendInvoked { .. } => {}
-                    ClientEvent::SendFailed { .. } => self.failed(step.node, event, metrics),
-                    _ => self.groups.event(step.at, step.host, event, metrics),
+                    ClientEvent::SendFailed { .. } => self.failed(client, event, load),
+                    _ => self.groups.event(step.at, step.host, event, load),
                 }
             }
             Effect::Connect { conn, to } => host.connections.connecting(step.at, *conn, to.host.clone()),
@@ -248,12 +244,9 @@ impl Figures {
     }
 
     /// Finds the error that the broker last gave while failed records were waiting.
-    fn failed(&mut self, node: &Member, event: &ClientEvent, metrics: &Metrics) {
-        let (Member::Client(client), ClientEvent::SendFailed { producer, sequences, tp, error, .. }) =
-            (node, event)
-        else {
-            return;
-        };
+    fn failed(&mut self, client: &ClientNode, event: &ClientEvent, load: &LoadFigures) {
+        let ClientEvent::SendFailed { producer, sequences, tp, error, .. } = event else { return };
+
         let last = match tp.as_ref().and_then(|tp| self.partitions.get(tp)) {
             Some(partition) => partition.refusals.last().map(|(run, error)| (*error, run.to)),
             // On a real cluster, or before a partition was chosen, only the producer knows.
@@ -266,7 +259,7 @@ impl Figures {
         };
         let sent = sequences
             .first()
-            .and_then(|first| metrics.intended(RecordId { producer: *producer, sequence: *first }));
+            .and_then(|first| load.intended(RecordId { producer: *producer, sequence: *first }));
         if let Some((answer, _)) = last.filter(|(answer, at)| answer != error && sent <= Some(*at)) {
             *self.broker_errors.entry((error, answer)).or_default() += sequences.len() as u64;
         }
@@ -285,9 +278,19 @@ impl Figures {
     }
 }
 
-/// Returns a broker's host, or `None` for [`NodeId::NONE`].
-fn host_of(node: NodeId) -> Option<HostId> {
-    u32::try_from(node.0).ok()?.checked_sub(1).map(HostId)
+/// The hosts of one cluster's brokers and controllers.
+#[derive(Clone, Debug, Default)]
+struct ServerHosts(BTreeMap<NodeId, HostId>);
+
+impl ServerHosts {
+    /// Returns `None` for [`NodeId::NONE`].
+    fn host(&self, node: NodeId) -> Option<HostId> {
+        self.0.get(&node).copied()
+    }
+
+    fn hosts(&self, nodes: &[NodeId]) -> impl Iterator<Item = HostId> {
+        nodes.iter().filter_map(|node| self.host(*node))
+    }
 }
 
 /// Returns the element at `index`, growing the list if needed.

@@ -13,7 +13,7 @@ use trial_world::HostId;
 use super::group::{Group, STALL_MIN};
 use super::grown;
 use super::period::Period;
-use crate::metrics::Metrics;
+use crate::load::LoadFigures;
 
 /// A transaction and the offsets that it wrote. They add to the lag once it commits.
 #[derive(Clone, Debug)]
@@ -74,15 +74,15 @@ impl Groups {
         Some(&mut self.all[(*self.by_host.get(host.0 as usize)?)?])
     }
 
-    pub fn event(&mut self, at: Time, host: HostId, event: &ClientEvent, metrics: &mut Metrics) {
+    pub fn event(&mut self, at: Time, host: HostId, event: &ClientEvent, load: &mut LoadFigures) {
         match (event, self.of_host(host)) {
             (ClientEvent::Polled { tp, records, .. }, Some(group)) => {
-                group.polled(at, host, tp, records, metrics)
+                group.polled(at, host, tp, records, load)
             }
             (ClientEvent::Polled { records, .. }, None) => {
                 for record in records {
-                    if let Some(intended) = record.id.and_then(|id| metrics.intended(id)) {
-                        metrics.delivered(at.since(intended));
+                    if let Some(intended) = record.id.and_then(|id| load.intended(id)) {
+                        load.delivered(at.since(intended));
                     }
                 }
             }

@@ -8,10 +8,10 @@ use trial_world::HostId;
 use super::blame::{Harm, Suspect};
 use super::connections::Awaited;
 use super::explanation::{Explanation, RELAPSE, during};
-use super::outages::Analysis;
+use super::analysis::Analysis;
 use super::partitions::{Partition, State};
 use super::period::{Period, Periods};
-use crate::metrics::GAP_MIN;
+use crate::load::GAP_MIN;
 
 /// A shorter wait without any reason or fault is put down to lingering, quotas or load.
 const UNEXPLAINED_MIN: Span = Span::from_secs(10);
@@ -45,7 +45,7 @@ impl Analysis<'_> {
 
     /// Returns the periods in which records waited and none was acknowledged.
     pub(super) fn write_gaps(&self, tp: &TopicPartition) -> Vec<Period> {
-        let gaps = self.metrics.acks().get(tp).into_iter().flat_map(|acks| acks.gaps());
+        let gaps = self.load.acks().get(tp).into_iter().flat_map(|acks| acks.gaps());
         gaps.map(|(from, to)| Period::new(from, to.unwrap_or(self.run.to))).collect()
     }
 
@@ -63,7 +63,7 @@ impl Analysis<'_> {
 
     /// Returns the producers that ever had to wait for a partition.
     fn producers(&self, tp: &TopicPartition) -> Vec<HostId> {
-        self.metrics.acks().get(tp).into_iter().flat_map(|acks| &acks.kept_waiting).copied().collect()
+        self.load.acks().get(tp).into_iter().flat_map(|acks| &acks.kept_waiting).copied().collect()
     }
 
     /// Returns the faults during `window` that concern a partition's ISR or its producers.
@@ -125,7 +125,7 @@ impl Analysis<'_> {
         }
         if period.to == self.run.to
             && self.notes.partitions.get(tp).is_some()
-            && let Some(acks) = self.metrics.acks().get(tp)
+            && let Some(acks) = self.load.acks().get(tp)
         {
             // No acknowledgement followed, but that may be because the load ended before the recovery.
             outage.period.to =

@@ -9,7 +9,7 @@ use trial_world::HostId;
 
 use super::grown;
 use super::period::{Period, Periods};
-use crate::metrics::Metrics;
+use crate::load::LoadFigures;
 
 /// A partition is stalled if records wait this long and none is read.
 pub(super) const STALL_MIN: Span = Span::from_secs(1);
@@ -105,7 +105,7 @@ impl Group {
         host: HostId,
         tp: &TopicPartition,
         records: &[PolledRecord],
-        metrics: &mut Metrics,
+        load: &mut LoadFigures,
     ) {
         let Some(last) = records.last() else { return };
         let (furthest, ready) = self.change(at, tp, true, |progress| {
@@ -117,9 +117,9 @@ impl Group {
         self.record.read_records += records.len() as u64;
         for record in records {
             // External clients can write any id, and an unknown one must not size `seen`.
-            let sent = record.id.and_then(|id| Some((id, metrics.intended(id)?)));
+            let sent = record.id.and_then(|id| Some((id, load.intended(id)?)));
             match sent {
-                Some((_, intended)) if intended >= ready => metrics.delivered(at.since(intended)),
+                Some((_, intended)) if intended >= ready => load.delivered(at.since(intended)),
                 Some(_) => self.record.backlog_records += 1,
                 None => {}
             }

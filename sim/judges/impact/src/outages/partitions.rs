@@ -9,7 +9,7 @@ use trial_wire::messages::ProduceResponse;
 use trial_wire::{ErrorCode, TopicName, Uuid};
 
 use super::period::Period;
-use super::{grown, host_of};
+use super::{ServerHosts, grown};
 use trial_world::HostId;
 
 /// Equal errors at most this far apart form one run. Producers back off for up to a second by default.
@@ -70,13 +70,13 @@ impl Partition {
     }
 
     /// Starts a new state if anything changed. Returns true if the partition went offline or came back.
-    fn update(&mut self, at: Time, view: &PartitionView<'_>, unmet_min_isr: Option<usize>) -> bool {
-        let leader = host_of(view.leader);
+    fn update(&mut self, at: Time, servers: &ServerHosts, view: &PartitionView<'_>, unmet_min_isr: Option<usize>) -> bool {
+        let leader = servers.host(view.leader);
         let mut was_offline = false;
         if let Some(state) = self.current() {
             if (state.leader, state.unmet_min_isr) == (leader, unmet_min_isr)
-                && hosts(view.isr).eq(state.isr.iter().copied())
-                && hosts(view.replicas).eq(state.replicas.iter().copied())
+                && servers.hosts(view.isr).eq(state.isr.iter().copied())
+                && servers.hosts(view.replicas).eq(state.replicas.iter().copied())
             {
                 return false;
             }
@@ -86,7 +86,9 @@ impl Partition {
             // Most partitions of a large cluster never change.
             self.states.reserve_exact(1);
         }
-        let (isr, replicas) = (hosts(view.isr).collect(), hosts(view.replicas).collect());
+
+        let isr = servers.hosts(view.isr).collect();
+        let replicas = servers.hosts(view.replicas).collect();
         self.states.push(State { period: Period::new(at, Time::MAX), leader, isr, replicas, unmet_min_isr });
         was_offline != leader.is_none()
     }
@@ -104,7 +106,7 @@ impl Partitions {
         &mut self,
         at: Time,
         broker: &dyn BrokerView,
-        each: &mut dyn FnMut(&PartitionView<'_>, bool),
+servers: &ServerHosts,         each: &mut dyn FnMut(&PartitionView<'_>, bool),
     ) {
         let mut current = (Uuid::nil(), 0);
         broker.partitions(&mut |view| {
@@ -121,7 +123,7 @@ impl Partitions {
                 .filter(|min| view.isr.len() < *min);
             each(
                 &view,
-                grown(&mut topic.partitions, view.id.partition as usize).update(at, &view, unmet_min_isr),
+                grown(&mut topic.partitions, view.id.partition as usize).update(at, servers, &view, unmet_min_isr),
             );
         });
         self.topics.iter_mut().filter(|topic| topic.seen != self.newest).for_each(|topic| topic.delete(at));
@@ -177,8 +179,4 @@ impl Topic {
     fn delete(&mut self, at: Time) {
         self.partitions.iter_mut().filter_map(Partition::current).for_each(|state| state.period.to = at);
     }
-}
-
-fn hosts(nodes: &[NodeId]) -> impl Iterator<Item = HostId> {
-    nodes.iter().copied().filter_map(host_of)
 }

@@ -6,7 +6,7 @@ use trial_node::{Span, Time};
 use trial_reports::{Outage, OutageKind, Reason, ReasonKind};
 
 use super::period::{Period, Periods};
-use crate::metrics::GAP_MIN;
+use crate::load::GAP_MIN;
 
 /// A reason that returns within this time has not ended.
 pub(super) const RELAPSE: Span = Span::from_secs(2);

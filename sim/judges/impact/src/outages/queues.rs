@@ -7,14 +7,14 @@ use trial_reports::ReasonKind;
 use trial_world::HostId;
 
 use super::explanation::{Explanation, during};
-use super::outages::Analysis;
+use super::analysis::Analysis;
 use super::partitions::State;
 use super::period::Period;
 
 impl Analysis<'_> {
     pub(super) fn find_held_requests(&self) -> BTreeMap<HostId, Vec<Explanation>> {
         let mut by_leader: BTreeMap<HostId, Vec<Explanation>> = BTreeMap::new();
-        for tp in self.metrics.acks().keys() {
+        for tp in self.load.acks().keys() {
             let Some(partition) = self.notes.partitions.get(tp) else { continue };
             for (part, state) in self.write_gaps(tp).into_iter().flat_map(|gap| partition.states(gap)) {
                 let mut held = Explanation::new(part);

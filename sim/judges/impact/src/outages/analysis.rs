@@ -12,16 +12,16 @@ use super::blame::{Faults, Harm};
 use super::connections::{Awaited, Wait};
 use super::explanation::{Explanation, during};
 use super::period::Period;
-use super::{Figures, Host};
-use crate::metrics::Metrics;
+use super::{Impact, Host};
+use crate::load::LoadFigures;
 
 /// Partitions share an entry only if their outages start and end this close to each other.
 const SAME_TIME: Span = Span::from_secs(2);
 
 /// The notes of a finished run, and the outages on which others depend.
 pub(super) struct Analysis<'a> {
-    pub notes: &'a Figures,
-    pub metrics: &'a Metrics,
+    pub notes: &'a Impact,
+    pub load: &'a LoadFigures,
     pub faults: Faults,
     /// The whole run.
     pub run: Period,
@@ -33,8 +33,8 @@ pub(super) struct Analysis<'a> {
 
 impl<'a> Analysis<'a> {
     pub fn new(
-        notes: &'a Figures,
-        metrics: &'a Metrics,
+        notes: &'a Impact,
+        load: &'a LoadFigures,
         faults: Faults,
         timeline: &Timeline,
         end: Time,
@@ -42,7 +42,7 @@ impl<'a> Analysis<'a> {
         let run = Period::new(Time::ZERO, end);
         let mut analysis = Analysis {
             notes,
-            metrics,
+            load,
             faults,
             run,
             quorum: Vec::new(),
@@ -59,7 +59,7 @@ impl<'a> Analysis<'a> {
                 .filter(move |tp| is_internal(tp.topic.as_str()) == internal)
         };
         // A real cluster's partitions are known only from what producers saw.
-        let remote = metrics.acks().keys().filter(|tp| notes.partitions.get(tp).is_none()).cloned();
+        let remote = load.acks().keys().filter(|tp| notes.partitions.get(tp).is_none()).cloned();
         // Internal topics go first, because their outages explain others.
         for tp in known(true).chain(known(false)).chain(remote) {
             let outages = analysis.partition_outages(&tp);
@@ -197,7 +197,7 @@ impl<'a> Analysis<'a> {
     /// Lists the parts of the outages in which producers were waiting.
     fn unavailability(&self, timeline: &Timeline) -> Vec<Unavailability> {
         let mut list = Vec::new();
-        for tp in self.metrics.acks().keys() {
+        for tp in self.load.acks().keys() {
             for outage in self.write_gaps(tp).into_iter().flat_map(|gap| self.outages_of(tp, gap)) {
                 let faults: Vec<&str> =
                     outage.faults().iter().map(|index| &*timeline.faults[*index].what).collect();

@@ -1,0 +1,20 @@
+//! Measures what clients suffered in a run. Everything here watches one cluster and changes nothing.
+//!
+//! - [`LoadFigures`] counts the scenario's records and their latencies; [`Traffic`] those of outside clients.
+//! - [`Impact`] finds the outages, and the fault behind each.
+//! - [`TimelineBuilder`] and [`Story`] tell what happened, for a report and for the live page.
+//! - [`coverage`] notes the protocol states that a run reaches.
+
+pub mod coverage;
+mod load;
+mod outages;
+mod seconds;
+mod story;
+mod timeline;
+mod traffic;
+
+pub use load::LoadFigures;
+pub use outages::Impact;
+pub use story::Story;
+pub use timeline::TimelineBuilder;
+pub use traffic::{RequestStats, Traffic, batches};
