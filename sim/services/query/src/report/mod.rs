@@ -1,11 +1,17 @@
 //! The figures of a scenario's persistent queries.
 
-pub(crate) mod page;
+mod page;
 mod topology;
 
 use serde::{Deserialize, Serialize};
-
+use trial_reports::draw::TimeAxis;
+use trial_reports::layout::{Section, Summary};
+use trial_reports::{Presentation, ResultSet, RunRecord};
 use trial_text::format::{bytes, count, counted, span};
+
+/// All persistent queries of a run.
+#[derive(Debug, Serialize)]
+pub(crate) struct QueryRecords(pub Vec<QueryRecord>);
 
 /// One persistent query, which is one Kafka Streams application.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,7 +41,7 @@ pub struct QueryRecord {
     /// Its tasks.
     pub tasks: Vec<TaskRecord>,
     /// Its output at the end of the run.
-    pub result: QueryResult,
+    pub result: ResultSet,
 }
 
 /// A source, processor or sink.
@@ -96,42 +102,17 @@ pub struct StoreRecord {
     pub bytes: u64,
 }
 
-/// The committed records of a stream, or the last row of each key of a table.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct QueryResult {
-    /// The sink topic.
-    pub topic: String,
-    /// True for a table.
-    pub is_table: bool,
-    /// The number of rows.
-    pub row_count: u64,
-    /// A hash of their keys and values, in any order.
-    pub digest: String,
-    /// The same for the records that producers wrote upstream, with their timestamps.
-    pub input_digest: String,
-    /// The same with their partitions.
-    #[serde(default)]
-    pub placement_digest: String,
-    /// True if the query, or one that feeds it, ended with unread input.
-    #[serde(default)]
-    pub is_partial: bool,
-    /// The first rows by event time.
-    pub rows: Vec<ResultRow>,
-}
+impl Presentation for QueryRecords {
+    fn summarize(&self, summary: &mut Summary) {
+        for query in &self.0 {
+            summary.line("query", format!("{} ({}): {}", query.title(), query.guarantee, query.records_in_words()));
+            summary.more(query.tasks_in_words());
+        }
+    }
 
-/// A record of a sink topic. Rows sort by event time.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct ResultRow {
-    /// Event time, in milliseconds since the epoch.
-    pub timestamp_ms: i64,
-    /// The key as text, with its window.
-    pub key: Option<String>,
-    /// The value as text.
-    pub value: Option<String>,
-    /// The partition.
-    pub partition: i32,
-    /// The offset.
-    pub offset: i64,
+    fn sections(&self, run: &RunRecord, time: TimeAxis) -> Vec<Section> {
+        vec![page::section(&self.0, run, time)]
+    }
 }
 
 impl QueryRecord {

@@ -2,99 +2,90 @@
 
 use std::cmp::Reverse;
 
-use super::{QueryRecord, QueryResult, TaskRecord, topology};
-use crate::RunRecord;
-use crate::axis::TimeAxis;
-use crate::impact_lanes::{LAG_CURVES_MAX, lag_chart};
-use crate::markup::{esc, shortened};
-use crate::page::left_out;
+use trial_reports::draw::{LAG_CURVES_MAX, TimeAxis, lag_chart};
+use trial_reports::layout::{Block, Cell, Column, Section, Table, Text, shortened};
+use trial_reports::{ResultSet, RunRecord};
 use trial_text::format::{bytes, count, counted, seconds, span};
+
+use super::{QueryRecord, TaskRecord, topology};
 
 const TASKS_MAX: usize = 48;
 const CELL_CHARS_MAX: usize = 300;
 
-pub(crate) fn section(record: &RunRecord, time: TimeAxis) -> String {
-    if record.queries.is_empty() {
-        return String::new();
-    }
-    format!(
-        "<section id=\"queries\">\n<style>\n{}</style>\n<h2>Queries</h2>\n\
-         <p>Each query is a Kafka Streams application, with one task per sub-topology and partition. In the drawings, \
-         topics are round, steps with a store are green, and a dashed line is a lookup.</p>\n{}</section>\n",
-        include_str!("style.css"),
-        String::from_iter(record.queries.iter().map(|query| entry(query, record, time)))
-    )
+pub(super) fn section(queries: &[QueryRecord], run: &RunRecord, time: TimeAxis) -> Section {
+    let mut blocks = vec![
+        Block::html(format!("<style>\n{}</style>\n", include_str!("style.css"))),
+        Block::paragraph(
+            "Each query is a Kafka Streams application, with one task per sub-topology and partition. In the \
+             drawings, topics are round, steps with a store are green, and a dashed line is a lookup.",
+        ),
+    ];
+    blocks.extend(queries.iter().flat_map(|query| entry(query, run, time)));
+    Section::new("queries", "Queries", blocks)
 }
 
-fn entry(query: &QueryRecord, record: &RunRecord, time: TimeAxis) -> String {
-    let mut tasks = Vec::from_iter(&query.tasks);
+fn entry(query: &QueryRecord, run: &RunRecord, time: TimeAxis) -> Vec<Block> {
+    let mut blocks = vec![
+        Block::heading(Text::from(query.title()).aside(query.guarantee.as_str())),
+        Block::Code(query.sql.clone()),
+        Block::paragraph(format!("{}.", query.records_in_words())),
+        Block::paragraph(format!("{}.", query.tasks_in_words())),
+        Block::html(topology::draw(query)),
+        lag(&query.tasks, run, time),
+        Block::Table(task_table(&query.tasks)),
+    ];
+    blocks.extend(Block::left_out(query.tasks.len(), TASKS_MAX, "record.json"));
+    blocks.push(result(&query.result));
+    blocks
+}
+
+fn lag(tasks: &[TaskRecord], run: &RunRecord, time: TimeAxis) -> Block {
+    let mut tasks = Vec::from_iter(tasks);
     tasks.sort_by_key(|task| Reverse(task.lag_max()));
     let worst = tasks.iter().take(LAG_CURVES_MAX).map(|task| (task.id.as_str(), task.lag.as_slice()));
-    format!(
-        "<h3>{} <small>{}</small></h3>\n<pre>{}</pre>\n<p>{}.<br>{}.</p>\n{}\
-         <h4>Lag per task <small>offsets not yet processed; at most the worst {LAG_CURVES_MAX} tasks</small></h4>\n\
-         <div class=\"scroll\">\n{}</div>\n{}{}",
-        esc(&query.title()),
-        esc(&query.guarantee),
-        esc(&query.sql),
-        query.records_in_words(),
-        esc(&query.tasks_in_words()),
-        topology::draw(query),
-        lag_chart(
-            "Lag per task",
-            &Vec::from_iter(worst),
-            tasks.first().map_or(0, |task| task.lag_max()),
-            record,
-            time
-        ),
-        task_table(&query.tasks),
-        result(&query.result),
-    )
+    let highest = tasks.first().map_or(0, |task| task.lag_max());
+
+    Block::html(format!(
+        "<h4>Lag per task <small>offsets not yet processed; at most the worst {LAG_CURVES_MAX} tasks</small></h4>\n\
+         <div class=\"scroll\">\n{}</div>\n",
+        lag_chart("Lag per task", &Vec::from_iter(worst), highest, run, time)
+    ))
 }
 
-fn task_table(tasks: &[TaskRecord]) -> String {
-    format!(
-        "<div class=\"scroll\">\n<table class=\"numbers\">\n<thead><tr><th class=\"text\">task</th><th>processed</th>\
-         <th>late</th><th>highest lag</th><th>last lag</th><th>restored records</th><th>time restoring</th>\
-         <th>stored keys</th><th>store size</th><th class=\"text\">ran on</th></tr></thead>\n<tbody>\n{}</tbody>\n\
-         </table>\n</div>\n{}",
-        String::from_iter(tasks.iter().take(TASKS_MAX).map(task_row)),
-        left_out(tasks.len(), TASKS_MAX, "record.json")
-    )
+fn task_table(tasks: &[TaskRecord]) -> Table {
+    let figures = ["processed", "late", "highest lag", "last lag", "restored records", "time restoring", "stored keys", "store size"];
+    let columns = [Column::names("task")].into_iter().chain(figures.map(Column::figures));
+
+    let mut table = Table::numbers(columns.chain([Column::words("ran on")]));
+    for task in tasks.iter().take(TASKS_MAX) {
+        table.push(task_row(task));
+    }
+    table
 }
 
-fn task_row(task: &TaskRecord) -> String {
-    let ((entries, size), (records, took_ns)) = (task.stored(), task.restored());
-    let flow =
-        [task.processed, task.late, task.lag_max(), task.lag.last().map_or(0, |(_, lag)| *lag)].map(count);
-    let pair =
-        |applies: bool, cells: [String; 2]| cells.map(|cell| if applies { cell } else { "–".to_owned() });
-    let restored = pair(records > 0, [count(records), span(took_ns)]);
-    let stored = pair(!task.stores.is_empty(), [count(entries), bytes(size)]);
-    let hosts =
-        task.restorations.iter().map(|start| format!("{} from {} s", start.instance, seconds(start.at_ns)));
-    format!(
-        "<tr><th>{}</th><td>{}</td><td class=\"text hosts\">{}</td></tr>\n",
-        esc(&task.id),
-        [&flow[..], &restored, &stored].concat().join("</td><td>"),
-        esc(&shortened(&Vec::from_iter(hosts).join(", "), CELL_CHARS_MAX))
-    )
+fn task_row(task: &TaskRecord) -> Vec<Cell> {
+    let pair = |applies: bool, cells: [String; 2]| cells.map(|cell| if applies { cell } else { "–".to_owned() });
+    let (entries, size) = task.stored();
+    let (records, took_ns) = task.restored();
+    let last_lag = task.lag.last().map_or(0, |(_, lag)| *lag);
+
+    let mut cells = vec![Cell::from(task.id.as_str())];
+    cells.extend([task.processed, task.late, task.lag_max(), last_lag].map(count).map(Cell::from));
+    cells.extend(pair(records > 0, [count(records), span(took_ns)]).map(Cell::from));
+    cells.extend(pair(!task.stores.is_empty(), [count(entries), bytes(size)]).map(Cell::from));
+
+    let hosts = task.restorations.iter().map(|start| format!("{} from {} s", start.instance, seconds(start.at_ns)));
+    cells.push(Cell::of_class("text hosts", shortened(&Vec::from_iter(hosts).join(", "), CELL_CHARS_MAX)));
+    cells
 }
 
-fn result(result: &QueryResult) -> String {
-    let cell = |text: &Option<String>| {
-        format!(
-            "<td class=\"text\"><code>{}</code></td>",
-            esc(&shortened(text.as_deref().unwrap_or("null"), CELL_CHARS_MAX))
-        )
-    };
-    let rows = result.rows.iter().map(|row| format!("<tr>{}{}</tr>\n", cell(&row.key), cell(&row.value)));
-    format!(
-        "<details><summary>Result <small>{} of {} in {}</small></summary>\n<table>\n<thead><tr><th class=\"text\">key</th>\
-         <th class=\"text\">value</th></tr></thead>\n<tbody>\n{}</tbody>\n</table></details>\n",
-        result.rows.len(),
-        counted(result.row_count, "row"),
-        esc(&result.topic),
-        String::from_iter(rows)
-    )
+fn result(result: &ResultSet) -> Block {
+    let cell = |text: &Option<String>| Text::code(&shortened(text.as_deref().unwrap_or("null"), CELL_CHARS_MAX));
+    let mut table = Table::new(["key", "value"].map(Column::words));
+    for row in &result.rows {
+        table.push([cell(&row.key), cell(&row.value)]);
+    }
+
+    let shown = format!("{} of {} in {}", result.rows.len(), counted(result.row_count, "row"), result.topic);
+    Block::folded(Text::from("Result").aside(shown), vec![Block::Table(table)])
 }

@@ -1,7 +1,8 @@
 //! Draws each sub-topology as a graph in which records flow downwards.
 
+use trial_reports::layout::{esc, shortened};
+
 use super::{QueryRecord, TopologyNode};
-use crate::markup::{esc, shortened};
 
 const BOX_WIDTH: usize = 290;
 const BOX_HEIGHT: usize = 36;
@@ -32,14 +33,20 @@ pub(super) fn draw(query: &QueryRecord) -> String {
 fn figure(index: usize, nodes: &[TopologyNode], prefix: &str) -> String {
     let places = lay_out(nodes);
     let place_of = |name: &String| nodes.iter().position(|node| node.name == *name).map(|at| places[at]);
-    let (mut edges, mut boxes, mut width, mut height) = (String::new(), String::new(), 0, 0);
+
+    let mut edges = String::new();
+    let mut boxes = String::new();
+    let mut width = 0;
+    let mut height = 0;
     for (node, &place) in nodes.iter().zip(&places) {
         edges.extend(node.children.iter().filter_map(place_of).map(|child| edge("flow", place, child)));
         edges.extend(node.reads.iter().filter_map(place_of).map(|table| edge("lookup", table, place)));
         boxes += &node_box(node, place, prefix);
         let (x, y) = place.top();
-        (width, height) = (width.max(x + BOX_WIDTH / 2 + 1), height.max(y + BOX_HEIGHT + GAP));
+        width = width.max(x + BOX_WIDTH / 2 + 1);
+        height = height.max(y + BOX_HEIGHT + GAP);
     }
+
     format!(
         "<figure><figcaption>Sub-topology {index}</figcaption><svg role=\"img\" aria-label=\"Sub-topology {index}\" \
          width=\"{width}\" height=\"{height}\">{edges}{boxes}</svg></figure>\n"
@@ -48,7 +55,8 @@ fn figure(index: usize, nodes: &[TopologyNode], prefix: &str) -> String {
 
 /// Puts each node below its inputs. It continues the column of a parent that ends one, or else opens another.
 fn lay_out(nodes: &[TopologyNode]) -> Vec<Place> {
-    let (mut places, mut column_ends) = (Vec::<Place>::new(), Vec::<&TopologyNode>::new());
+    let mut places = Vec::<Place>::new();
+    let mut column_ends = Vec::<&TopologyNode>::new();
     for node in nodes {
         let is_parent = |other: &TopologyNode| other.children.contains(&node.name);
         let inputs = nodes

@@ -1,111 +1,106 @@
 //! Checks `[[query]]` and its expectations. The SQL has been compiled by now.
 
-use trial_metadata::config::ConfigScope;
 use trial_node::Span;
 use trial_node::config::Value;
-use trial_query::Settings;
+use trial_service::{Problem, ScenarioView};
 use trial_text::nearest;
 
-use super::{Problems, is_topic_name, wrong_configs};
-use crate::model::Scenario;
-use crate::plan::host_names;
-use crate::query::QueryEntry;
-use crate::text::meant;
+use super::{QueryDeployment, QueryEntry};
+use crate::Settings;
 
 const NAME_BYTES_MAX: usize = 60;
 
-impl Scenario {
-    pub(super) fn check_queries(&self, problems: &mut Problems) {
-        problems.of_each(&self.queries, |index, query, problems| {
-            problems.extend(
-                self.wrong_name(index, query).map(|rule| ("name", format!("name {:?}: {rule}", query.name))),
-            );
-            self.check_query_fields(query, problems);
-            problems.extend(
-                self.wrong_login(query.user.as_deref(), query.config.contains_key("security.protocol")),
-            );
-            query
-                .program
-                .applications
-                .iter()
-                .for_each(|it| self.check_query_settings(&it.settings, problems));
-        });
-        let names = || self.query_entries().map(|query| query.name.as_str());
-        for expected in &self.expect.queries {
-            for name in
-                expected.same_as.iter().chain([&expected.name]).filter(|name| names().all(|it| it != *name))
-            {
-                problems
-                    .add("queries", format!("there is no query {name:?}{}", meant(nearest(name, names()))));
-            }
-            let has_no_pull =
-                |query: &QueryEntry| query.name == expected.name && query.program.pulls.is_empty();
-            if expected.unanswered_max.is_some() && self.query_entries().any(has_no_pull) {
-                problems.add(
-                    "unanswered_max",
-                    "unanswered_max: add a pull query such as SELECT * FROM counts".to_owned(),
-                );
-            }
+pub(super) fn problems(queries: &QueryDeployment, scenario: &dyn ScenarioView) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    for (index, entry) in queries.entries.iter().enumerate() {
+        let query = entry.get_ref();
+        let add = &mut |key: &str, what: String| problems.push(Problem::new(entry.span().start, key, what));
+
+        let is_last_of_name = queries.entries().skip(index + 1).all(|later| later.name != query.name);
+        if let Some(rule) = wrong_name(query, is_last_of_name, scenario) {
+            add("name", format!("name {:?}: {rule}", query.name));
+        }
+        check_fields(query, scenario, add);
+
+        let logs_in = query.config.contains_key("security.protocol");
+        if let Some((key, what)) = scenario.wrong_login(query.user.as_deref(), logs_in) {
+            add(key, what);
+        }
+        for application in &query.program.applications {
+            check_settings(&application.settings, scenario, add);
         }
     }
 
-    fn wrong_name(&self, index: usize, query: &QueryEntry) -> Option<String> {
-        let name = &query.name;
-        if !is_topic_name(name) || name.len() > NAME_BYTES_MAX || name.contains(char::is_uppercase) {
-            return Some(format!(
-                "use up to {NAME_BYTES_MAX} lower-case letters, digits, dots, dashes or underscores"
-            ));
-        }
-        let is_last_of_name = self.query_entries().skip(index + 1).all(|later| later.name != *name);
-        let hosts = (is_last_of_name && self.hosts_are_known()).then(|| host_names(self))?;
-        let taken = query.host_names().find(|own| hosts.iter().filter(|host| *host == own).count() > 1)?;
-        Some(format!("there is another host {taken}; give each [[query]] a name of its own"))
-    }
+    check_expected(queries, &mut |key, what| problems.push(Problem::new(0, key, what)));
+    problems
+}
 
-    fn check_query_fields(&self, query: &QueryEntry, problems: &mut Problems) {
-        let (start, duration, most) =
-            (query.start.unwrap_or(self.warmup), self.duration, QueryEntry::INSTANCES_MAX);
-        if !(1..=most).contains(&query.instances) {
-            problems.add("instances", format!("instances = {}: must be from 1 to {most}", query.instances));
+fn check_expected(queries: &QueryDeployment, add: &mut dyn FnMut(&str, String)) {
+    let names = || queries.entries().map(|query| query.name.as_str());
+    for expected in &queries.expected {
+        for name in expected.same_as.iter().chain([&expected.name]).filter(|name| names().all(|it| it != *name)) {
+            let meant = nearest(name, names()).map(|near| format!("; did you mean {near:?}?"));
+            add("queries", format!("there is no query {name:?}{}", meant.unwrap_or_default()));
         }
-        if query.start >= Some(duration) {
-            problems.add("start", format!("start: must be before the load ends (duration {duration})"));
-        }
-        if query.stop.is_some_and(|stop| stop <= start || stop > duration) {
-            problems.add(
-                "stop",
-                format!("stop: must be after {start}, when the query starts, and at most {duration}"),
-            );
-        }
-        if query.pull_every.is_some_and(|every| every < Span::from_millis(10)) {
-            problems.add("pull_every", "pull_every: must be at least 10ms".to_owned());
+
+        let has_no_pull = |query: &QueryEntry| query.name == expected.name && query.program.pulls.is_empty();
+        if expected.unanswered_max.is_some() && queries.entries().any(has_no_pull) {
+            add("unanswered_max", "unanswered_max: add a pull query such as SELECT * FROM counts".to_owned());
         }
     }
+}
 
-    fn check_query_settings(&self, settings: &Settings, problems: &mut Problems) {
-        let mut within = |key: &str, value: Option<u64>, least: u64, most: u64| {
-            if let Some(value) = value.filter(|value| !(least..=most).contains(value)) {
-                problems
-                    .add(key, format!("config {key}: this cluster allows {least} to {most}, not {value}"));
-            }
-        };
-        let session = settings.consumer.group.as_ref().map(|group| group.session_timeout.as_millis());
-        let transaction = settings.exactly_once.then_some(settings.producer.transaction_timeout.as_millis());
-        within(
-            "replication.factor",
-            settings.replication_factor.try_into().ok(),
-            1,
-            self.cluster.nodes.max(1).into(),
-        );
-        within(
-            "session.timeout.ms",
-            session,
-            self.limit("group.min.session.timeout.ms"),
-            self.limit("group.max.session.timeout.ms"),
-        );
-        within("transaction.timeout.ms", transaction, 1, self.limit("transaction.max.timeout.ms"));
-        let topic =
-            settings.topic.iter().map(|(name, value)| (name.clone(), Value::Text(value.clone()))).collect();
-        problems.extend_about("config: ", wrong_configs(self.behavior(), ConfigScope::Topic, &topic));
+/// Of several entries with one name, only the last is blamed.
+fn wrong_name(query: &QueryEntry, is_last_of_name: bool, scenario: &dyn ScenarioView) -> Option<String> {
+    // The name becomes a part of the names of internal topics.
+    let name = &query.name;
+    let is_legal = |byte: u8| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'.' | b'-' | b'_');
+    let is_reserved = name == "." || name == ".." || name.starts_with("__");
+    if !(1..=NAME_BYTES_MAX).contains(&name.len()) || !name.bytes().all(is_legal) || is_reserved {
+        return Some(format!("use up to {NAME_BYTES_MAX} lower-case letters, digits, dots, dashes or underscores"));
+    }
+
+    let hosts = scenario.host_names().filter(|_| is_last_of_name)?;
+    let taken = query.host_names().find(|own| hosts.iter().filter(|host| *host == own).count() > 1)?;
+    Some(format!("there is another host {taken}; give each [[query]] a name of its own"))
+}
+
+fn check_fields(query: &QueryEntry, scenario: &dyn ScenarioView, add: &mut dyn FnMut(&str, String)) {
+    let most = QueryEntry::INSTANCES_MAX;
+    if !(1..=most).contains(&query.instances) {
+        add("instances", format!("instances = {}: must be from 1 to {most}", query.instances));
+    }
+
+    let start = query.start.unwrap_or(scenario.warmup());
+    let duration = scenario.duration();
+    if query.start >= Some(duration) {
+        add("start", format!("start: must be before the load ends (duration {duration})"));
+    }
+    if query.stop.is_some_and(|stop| stop <= start || stop > duration) {
+        add("stop", format!("stop: must be after {start}, when the query starts, and at most {duration}"));
+    }
+    if query.pull_every.is_some_and(|every| every < Span::from_millis(10)) {
+        add("pull_every", "pull_every: must be at least 10ms".to_owned());
+    }
+}
+
+fn check_settings(settings: &Settings, scenario: &dyn ScenarioView, add: &mut dyn FnMut(&str, String)) {
+    let mut within = |key: &str, value: Option<u64>, least: u64, most: u64| {
+        if let Some(value) = value.filter(|value| !(least..=most).contains(value)) {
+            add(key, format!("config {key}: this cluster allows {least} to {most}, not {value}"));
+        }
+    };
+    let limit = |name| scenario.broker_limit(name);
+
+    let replicas = settings.replication_factor.try_into().ok();
+    within("replication.factor", replicas, 1, scenario.broker_count().max(1).into());
+    let session = settings.consumer.group.as_ref().map(|group| group.session_timeout.as_millis());
+    within("session.timeout.ms", session, limit("group.min.session.timeout.ms"), limit("group.max.session.timeout.ms"));
+    let transaction = settings.exactly_once.then_some(settings.producer.transaction_timeout.as_millis());
+    within("transaction.timeout.ms", transaction, 1, limit("transaction.max.timeout.ms"));
+
+    let topic = settings.topic.iter().map(|(name, value)| (name.clone(), Value::Text(value.clone())));
+    for (name, what) in scenario.wrong_topic_configs(&topic.collect()) {
+        add(&name, format!("config: {what}"));
     }
 }

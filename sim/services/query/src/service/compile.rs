@@ -1,18 +1,16 @@
-//! Compiles each `[[query]]`, and adds the topics that its statements create to the scenario.
+//! Compiles the SQL of a `[[query]]`.
 
 use std::collections::BTreeMap;
 
-use toml::Spanned;
 use trial_client::topic_name;
 use trial_node::OpenError;
 use trial_node::config::{Value, properties};
-use trial_query::{InsertedRow, Settings};
-use trial_sql::{Catalog, Caveat, Insert, NewTopic, Statement};
+use trial_service::{NewTopic, Problem, ScenarioView, Spanned};
+use trial_sql::{Catalog, Caveat, Insert, Statement};
 use trial_streams::{COMPILER_SETTINGS, Plan};
 
 use super::{Application, QueryEntry};
-use crate::check::CheckError;
-use crate::model::{Scenario, Topic};
+use crate::{InsertedRow, Settings};
 
 const NOTHING_TO_RUN: &str =
     "nothing to run; add CREATE STREAM ... AS SELECT or CREATE TABLE ... AS SELECT to `sql`";
@@ -20,27 +18,27 @@ const NOT_PERSISTENT: &str =
     "nobody would see this query's rows; put CREATE STREAM name AS or CREATE TABLE name AS before it";
 const INTERACTIVE: &str = "this statement only works in `trial sql`; remove it";
 
-impl Scenario {
-    /// Stops at the first error, because later statements may depend on the failed one.
-    pub(crate) fn compile_queries(&mut self) -> Result<(), CheckError> {
-        let mut queries = std::mem::take(&mut self.queries);
-        let result = queries.iter_mut().try_for_each(|query| {
-            Compiler {
-                scenario: self,
-                from: query.span().start,
-                entry: query.get_mut(),
-                catalog: Catalog::default(),
-                unused_settings: Vec::new(),
-            }
-            .run()
-        });
-        self.queries = queries;
-        result
-    }
+/// Fills in the entry's program, and adds the topics that its statements create to `topics`.
+pub(super) fn compile(
+    entry: &mut Spanned<QueryEntry>,
+    plans: &[Plan],
+    scenario: &dyn ScenarioView,
+    topics: &mut Vec<NewTopic>,
+) -> Result<(), Problem> {
+    let compiler = Compiler {
+        scenario,
+        topics,
+        from: entry.span().start,
+        entry: entry.get_mut(),
+        catalog: Catalog::default(),
+        unused_settings: Vec::new(),
+    };
+    compiler.run(plans)
 }
 
 struct Compiler<'a> {
-    scenario: &'a mut Scenario,
+    scenario: &'a dyn ScenarioView,
+    topics: &'a mut Vec<NewTopic>,
     /// The entry's offset in the file.
     from: usize,
     entry: &'a mut QueryEntry,
@@ -50,18 +48,18 @@ struct Compiler<'a> {
 }
 
 impl Compiler<'_> {
-    fn run(mut self) -> Result<(), CheckError> {
+    fn run(mut self, plans: &[Plan]) -> Result<(), Problem> {
         self.catalog.set_service_id(format!("{}_", self.entry.name));
-        self.catalog.set_clock(trial_world::WorldConfig::new(0).wall_start_ms);
+        self.catalog.set_clock(self.scenario.wall_start_ms());
         self.catalog.set_topics(
-            self.topics().map(|topic| (topic.name.clone(), topic.partitions)).collect::<Vec<_>>(),
+            self.topics.iter().map(|topic| (topic.name.clone(), topic.partitions)).collect::<Vec<_>>(),
         );
         for (name, value) in properties(&self.entry.config) {
             let fixed = self.catalog.fix_setting(&name, &value);
-            fixed.map_err(|why| CheckError {
+            fixed.map_err(|why| Problem {
                 from: self.from,
                 what: format!("config {name}: {why}"),
-                needle: name,
+                key: name,
             })?;
         }
 
@@ -71,7 +69,7 @@ impl Compiler<'_> {
                 .map_err(|it| self.at_line(it.line, &format!("{}\n{}", it.message, it.excerpt())))?;
             self.add(statement, text.line())?;
         }
-        if let Some(plan) = self.scenario.plans.iter().find(|plan| plan.application_id() == self.entry.name) {
+        if let Some(plan) = plans.iter().find(|plan| plan.application_id() == self.entry.name) {
             let application = self.application(plan, 1)?;
             self.entry.program.applications.push(application);
             self.unused_settings.clear();
@@ -85,11 +83,7 @@ impl Compiler<'_> {
         if self.entry.program.applications.is_empty() { Err(self.at_line(0, NOTHING_TO_RUN)) } else { Ok(()) }
     }
 
-    fn topics(&self) -> impl Iterator<Item = &Topic> {
-        self.scenario.topics.iter().map(|topic| topic.get_ref())
-    }
-
-    fn add(&mut self, statement: Statement, line: usize) -> Result<(), CheckError> {
+    fn add(&mut self, statement: Statement, line: usize) -> Result<(), Problem> {
         match statement {
             Statement::CreateSource { create_topic, .. } => self.create(create_topic),
             Statement::Persistent { query, create_topic, replaces: None } => {
@@ -97,7 +91,7 @@ impl Compiler<'_> {
                 let application = self.application(&query.plan, line)?;
                 self.unused_settings.clear();
                 // A scenario's load keeps closing the windows of all partitions, unlike a few inserted rows.
-                let has_load = !self.scenario.workloads.is_empty();
+                let has_load = self.scenario.has_workloads();
                 match &query.caveat {
                     Some(Caveat::OpenWindows { .. }) if has_load => {}
                     Some(caveat) => self.note(&format!("{}: {caveat}", query.sink.name)),
@@ -143,33 +137,30 @@ impl Compiler<'_> {
         self.entry.program.notes.push(format!("query {}: {text}", self.entry.name));
     }
 
-    fn setting_error(&self, error: &OpenError) -> CheckError {
-        let needle = if let OpenError::Config { key, .. } = error { key.clone() } else { String::new() };
-        CheckError { from: self.from, needle, what: error.to_string() }
+    fn setting_error(&self, error: &OpenError) -> Problem {
+        let key = if let OpenError::Config { key, .. } = error { key.clone() } else { String::new() };
+        Problem { from: self.from, key, what: error.to_string() }
     }
 
     /// The default for new topics: the brokers' if the file sets one, or else the highest among its topics.
     fn replication_factor(&self) -> u32 {
-        let cluster = &self.scenario.cluster;
-        let given =
-            cluster.config.get("default.replication.factor").and_then(|factor| factor.text().parse().ok());
+        let given = self.scenario.broker_config("default.replication.factor").and_then(|factor| factor.parse().ok());
         given
-            .or(self.topics().map(|topic| topic.replication_factor).max())
+            .or(self.topics.iter().map(|topic| topic.replication_factor).max())
             .unwrap_or(3)
-            .min(cluster.nodes)
+            .min(self.scenario.broker_count())
             .max(1)
     }
 
-    fn create(&mut self, topic: Option<NewTopic>) {
-        let Some(NewTopic { name, partitions, replicas, configs }) = topic else { return };
+    fn create(&mut self, topic: Option<trial_sql::NewTopic>) {
+        let Some(trial_sql::NewTopic { name, partitions, replicas, configs }) = topic else { return };
         let replication_factor = replicas.map_or(self.replication_factor(), u32::from);
         let config = configs.into_iter().map(|(name, value)| (name, Value::Text(value))).collect();
-        let topic = Topic { name, partitions, replication_factor, assignments: Vec::new(), config };
-        self.scenario.topics.push(Spanned::new(self.from..self.from, topic));
+        self.topics.push(NewTopic { name, partitions, replication_factor, config });
     }
 
-    fn application(&self, plan: &Plan, line: usize) -> Result<Application, CheckError> {
-        let partitions = |name: &str| Some(self.topics().find(|topic| topic.name == name)?.partitions);
+    fn application(&self, plan: &Plan, line: usize) -> Result<Application, Problem> {
+        let partitions = |name: &str| Some(self.topics.iter().find(|topic| topic.name == name)?.partitions);
         plan.partition_counts(partitions).map_err(|error| self.at_line(line, &error.to_string()))?;
         let settings =
             Settings::from_properties(&self.properties()).map_err(|error| self.setting_error(&error))?;
@@ -196,14 +187,15 @@ impl Compiler<'_> {
     }
 
     /// Places an error on a line of the script, by finding its lines in the file one after the other.
-    fn at_line(&self, line: usize, what: &str) -> CheckError {
-        let (mut from, mut end) = (self.from, self.from);
+    fn at_line(&self, line: usize, what: &str) -> Problem {
+        let mut from = self.from;
+let mut end = self.from;
         for text in self.entry.sql.lines().take(line).map(str::trim) {
-            if let Some(found) = self.scenario.source.get(end..).and_then(|rest| rest.find(text)) {
+            if let Some(found) = self.scenario.source().get(end..).and_then(|rest| rest.find(text)) {
                 from = end + found;
                 end = from + text.len();
             }
         }
-        CheckError { from, needle: String::new(), what: format!("sql: {what}") }
+        Problem { from, key: String::new(), what: format!("sql: {what}") }
     }
 }

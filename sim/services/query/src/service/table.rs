@@ -1,19 +1,17 @@
 //! `[[query]]`: a stream program and the instances that run it.
 
-mod compile;
-
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use trial_node::config::Value;
 use trial_node::{Span, Time};
-use trial_query::{InsertedRow, InstanceConfig, PullConfig, QueryNodeConfig, ServerConfig, Settings};
+use trial_service::{Process, ScenarioView};
 use trial_sql::{Catalog, PullQuery, Source};
 use trial_streams::Plan;
 use trial_text::quantity;
 
-use crate::model::Scenario;
-use crate::plan::bootstrap;
+use crate::node::{QUERY_PORT, QueryNode, QueryNodeConfig, ServerConfig};
+use crate::{InsertedRow, InstanceConfig, PullConfig, Settings};
 
 /// A SQL script that runs on several instances, as on a cluster of ksqlDB servers.
 #[derive(Clone, Debug, Deserialize)]
@@ -46,12 +44,12 @@ pub struct QueryEntry {
     pub config: BTreeMap<String, Value>,
     /// The compiled statements.
     #[serde(skip)]
-    pub program: Program,
+    pub(crate) program: Program,
 }
 
 /// The work that a script asks for.
 #[derive(Clone, Debug, Default)]
-pub struct Program {
+pub(crate) struct Program {
     /// The persistent queries, in order. A valid scenario has at least one.
     pub applications: Vec<Application>,
     /// The streams, tables and queries after the last statement.
@@ -66,7 +64,7 @@ pub struct Program {
 
 /// A persistent query, which runs as a Kafka Streams application of its own.
 #[derive(Clone, Debug)]
-pub struct Application {
+pub(crate) struct Application {
     /// The query's id, such as `CTAS_COUNTS_0`.
     pub id: String,
     /// Its statement; empty for a plan from the builder.
@@ -113,12 +111,12 @@ impl QueryEntry {
     pub(crate) const INSTANCES_MAX: u32 = 100;
 
     /// Returns the names of the hosts that run instances.
-    pub fn servers(&self) -> impl Iterator<Item = String> {
+    pub(crate) fn servers(&self) -> impl Iterator<Item = String> {
         (0..self.instances.min(QueryEntry::INSTANCES_MAX)).map(|index| format!("{}-{index}", self.name))
     }
 
     /// Returns each pull query with the name of the host that sends it.
-    pub fn pull_clients(&self) -> impl Iterator<Item = (String, &PullQuery)> {
+    pub(crate) fn pull_clients(&self) -> impl Iterator<Item = (String, &PullQuery)> {
         self.program
             .pulls
             .iter()
@@ -130,35 +128,38 @@ impl QueryEntry {
         self.servers().chain(self.pull_clients().map(|(host, _)| host))
     }
 
-    /// Returns the name and config of each of its hosts.
-    pub fn hosts(&self, scenario: &Scenario) -> Vec<(String, QueryNodeConfig)> {
-        let start_at = Time::ZERO + self.start.unwrap_or(scenario.warmup);
+    /// Returns the process of each of its hosts.
+    pub(crate) fn processes(&self, scenario: &dyn ScenarioView) -> Vec<Process> {
+        let start_at = Time::ZERO + self.start.unwrap_or(scenario.warmup());
         let stop_at = self.stop.map(|stop| Time::ZERO + stop);
+        let process = |host, config| Process::new::<QueryNode>(host, vec![QUERY_PORT], config);
+
         let servers = self.servers().map(|name| {
             let instances = self.program.applications.iter().map(|application| InstanceConfig {
                 plan: application.plan.clone(),
                 settings: application.settings.clone(),
                 name: name.clone(),
-                bootstrap: bootstrap(scenario),
+                bootstrap: scenario.bootstrap(),
                 behavior: scenario.behavior(),
                 audited: true,
             });
-            let (instances, keep_state) = (instances.collect(), self.keep_state.unwrap_or(true));
-            (name, QueryNodeConfig::Server(ServerConfig { instances, start_at, stop_at, keep_state }))
+            let keep_state = self.keep_state.unwrap_or(true);
+            let config = ServerConfig { instances: instances.collect(), start_at, stop_at, keep_state };
+            process(name, QueryNodeConfig::Server(config))
         });
+
         let clients = self.pull_clients().filter_map(|(name, pull)| {
-            let application =
-                self.program.applications.iter().find(|application| application.id == pull.query)?;
+            let application = self.program.applications.iter().find(|application| application.id == pull.query)?;
             let config = PullConfig {
                 servers: self.servers().collect(),
                 application: application.plan.application_id().to_owned(),
                 store: pull.store.clone(),
                 keys: pull.keys.clone(),
                 start_at,
-                stop_at: stop_at.unwrap_or(Time::ZERO + scenario.duration),
+                stop_at: stop_at.unwrap_or(Time::ZERO + scenario.duration()),
                 every: self.pull_every.unwrap_or(Span::from_secs(1)),
             };
-            Some((name, QueryNodeConfig::Pull(config)))
+            Some(process(name, QueryNodeConfig::Pull(config)))
         });
         servers.chain(clients).collect()
     }
@@ -166,18 +167,6 @@ impl QueryEntry {
     pub(crate) fn transactional_ids(&self) -> impl Iterator<Item = String> {
         let applications =
             self.program.applications.iter().filter(|application| application.settings.exactly_once);
-        applications.flat_map(|it| self.servers().map(|name| trial_query::transactional_id(&it.plan, &name)))
-    }
-}
-
-impl Scenario {
-    /// The `[[query]]` entries.
-    pub fn query_entries(&self) -> impl Iterator<Item = &QueryEntry> {
-        self.queries.iter().map(|query| query.get_ref())
-    }
-
-    /// The persistent queries of all entries.
-    pub fn applications(&self) -> impl Iterator<Item = &Application> {
-        self.query_entries().flat_map(|query| &query.program.applications)
+        applications.flat_map(|it| self.servers().map(|name| crate::transactional_id(&it.plan, &name)))
     }
 }

@@ -3,14 +3,13 @@
 use std::collections::BTreeMap;
 
 use trial_node::{Offset, Span, Time, TopicPartition};
-use trial_query::audit::Outcome;
-use trial_query::{Instance, InstanceView, Role, TaskId};
-use trial_reports::{QueryRecord, RestorationRecord, StoreRecord, TaskRecord, TopologyNode};
+use trial_service::RunView;
 use trial_streams::{NodeDescription, Plan};
-use trial_world::Engine;
 
-use crate::member::Member;
-use crate::run::Run;
+use super::QueryWatcher;
+use crate::audit::Outcome;
+use crate::report::{QueryRecord, RestorationRecord, StoreRecord, TaskRecord, TopologyNode};
+use crate::{InstanceView, Role, TaskId};
 
 const SAMPLE_INTERVAL_MIN: Span = Span::from_millis(250);
 /// Samples thin out as a run gets long: each waits for this part of the time so far.
@@ -18,9 +17,7 @@ const SAMPLE_FRACTION: u64 = 500;
 
 /// The samples of all tasks.
 #[derive(Default)]
-pub(crate) struct QueryFigures {
-    /// See [`RunOptions::all_rows`](crate::RunOptions::all_rows).
-    pub all_rows: bool,
+pub(super) struct QueryFigures {
     next_sample: Time,
     /// The high watermarks. That of a partition without a leader stays as it was.
     ends: BTreeMap<TopicPartition, Offset>,
@@ -36,36 +33,12 @@ struct TaskSamples {
     stores: Vec<StoreRecord>,
 }
 
-impl<E: Engine<Member>> Run<E> {
-    /// Lists the instances of the scenario's queries whose processes exist.
-    pub fn query_instances(&self) -> impl Iterator<Item = &Instance> {
-        super::instances(&self.world).map(|(_, instance)| instance)
-    }
-
-    /// Samples the tasks, if there are any and a sample is due.
-    pub(crate) fn sample_queries(&mut self) {
-        let now = self.world.now();
-        if self.scenario.queries.is_empty() || now < self.watch.query_figures.next_sample {
-            return;
-        }
-        let (views, ends) = (Vec::from_iter(self.query_instances().map(Instance::view)), self.ends());
-        let figures = &mut self.watch.query_figures;
-        figures.next_sample = now + SAMPLE_INTERVAL_MIN.max(Span(now.0 / SAMPLE_FRACTION));
-        figures.ends.extend(ends.into_iter().map(|(tp, (high_watermark, _))| (tp, high_watermark)));
-        views.into_iter().for_each(|view| figures.see(view));
-        figures.note_lag(now);
-    }
-
-    pub(crate) fn query_records(&mut self) -> Vec<QueryRecord> {
-        self.watch.query_figures.next_sample = Time::ZERO;
-        self.sample_queries();
-        let (Some(audit), figures) = (&self.watch.queries, &self.watch.query_figures) else {
-            return Vec::new();
-        };
-        let applications = self
-            .scenario
-            .query_entries()
+impl QueryWatcher {
+    pub(super) fn records(&self) -> Vec<QueryRecord> {
+        let QueryWatcher { queries, options, audit, figures } = self;
+        let applications = queries.entries()
             .flat_map(|entry| entry.program.applications.iter().map(move |it| (entry, it)));
+
         let records = applications.zip(audit.outcomes()).map(|((entry, application), outcome)| QueryRecord {
             name: entry.name.clone(),
             id: application.id.clone(),
@@ -80,13 +53,28 @@ impl<E: Engine<Member>> Run<E> {
             outputs: outcome.outputs,
             topology: topology(&application.plan),
             tasks: figures.task_records(outcome),
-            result: super::rows::result(application, &self.scenario, audit, figures.all_rows),
+            result: super::rows::result(application, queries, audit, options.all_rows),
         });
         records.collect()
     }
 }
 
 impl QueryFigures {
+    pub fn is_due(&self, now: Time) -> bool {
+        self.next_sample <= now
+    }
+
+    pub fn sample(&mut self, run: &dyn RunView) {
+        let now = run.now();
+        self.next_sample = now + SAMPLE_INTERVAL_MIN.max(Span(now.0 / SAMPLE_FRACTION));
+
+        self.ends.extend(run.log_ends().into_iter().map(|(tp, ends)| (tp, ends.high_watermark)));
+        for instance in run.processes().into_iter().flat_map(super::instances) {
+            self.see(instance.view());
+        }
+        self.note_lag(now);
+    }
+
     fn see(&mut self, instance: InstanceView) {
         let tasks = self.tasks.entry(instance.application).or_default();
         for task in instance.tasks.into_iter().filter(|task| task.role == Role::Active) {

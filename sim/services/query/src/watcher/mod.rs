@@ -1,114 +1,113 @@
-//! Waits for a scenario's queries to catch up, and hands their audit to the checkers.
+//! Follows the queries of a run: waits for them to catch up, audits them, and reports.
 
-pub(crate) mod figures;
+mod figures;
+mod pending;
 mod results;
 mod rows;
 mod suspects;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
-use trial_checkers::query;
-use trial_client::AssignedPartition;
-use trial_node::{Offset, TopicPartition};
-use trial_query::audit::{Audit, Ending, Property};
-use trial_query::{Instance, InstanceView, Role, State};
-use trial_scenarios::{Application, Scenario};
-use trial_world::{Engine, HostId};
+use trial_node::view::BrokerView;
+use trial_node::{Disk, DiskError, Pending, Time, TopicPartition};
+use trial_reports::ServiceRecord;
+use trial_service::{Findings, RunView, RunningProcess, Service, ServiceNode, ServiceViolation, WatchOptions, Watcher};
 
-use crate::member::Member;
-use crate::run::Run;
+use crate::audit::{Audit, Ending};
+use crate::report::QueryRecords;
+use crate::service::{Queries, QueryDeployment};
+use crate::{Instance, PullStats, QueryNode, Role, TaskView};
+use figures::QueryFigures;
 
-type Ends = BTreeMap<TopicPartition, (Offset, Offset)>;
-
-/// Returns the audit for a scenario that has queries.
-pub(crate) fn audit(scenario: &Scenario) -> Option<Box<Audit>> {
-    let mut audit: Option<Box<Audit>> = None;
-    scenario.applications().for_each(|it| audit.get_or_insert_default().watch(&it.plan, &it.settings));
-    audit
+pub(crate) struct QueryWatcher {
+    queries: Arc<QueryDeployment>,
+    options: WatchOptions,
+    audit: Audit,
+    figures: QueryFigures,
 }
 
-/// Lists the instances whose processes run.
-pub(crate) fn instances(world: &impl Engine<Member>) -> impl Iterator<Item = (HostId, &Instance)> {
-    (0..world.host_count() as u32).map(HostId).flat_map(|host| {
-        let instances = if let Some(Member::Query(node)) = world.node(host) { node.instances() } else { &[] };
-        instances.iter().map(move |instance| (host, instance))
-    })
-}
-
-impl<E: Engine<Member>> Run<E> {
-    /// Leaves out the instances that a fault never lets go.
-    fn healthy_instances(&self) -> impl Iterator<Item = &Instance> {
-        instances(&self.world).filter(|(host, _)| !self.is_struck(*host)).map(|(_, instance)| instance)
-    }
-
-    /// Names what each application still has to do.
-    pub(crate) fn unfinished_queries(&self, ends: &Ends) -> Vec<String> {
-        let unfinished = self.scenario.applications().filter_map(|application| {
-            let id = application.plan.application_id();
-            let views = self.healthy_instances().map(Instance::view);
-            let views =
-                Vec::from_iter(views.filter(|view| view.application == id && view.state != State::Stopped));
-            let failure = views.iter().find(|view| matches!(view.state, State::Failed(_)));
-            let busy = failure.into_iter().chain(&views).find_map(|view| unfinished_at(view, ends));
-            Some(format!("query {id} {}", busy.or_else(|| unread_partition(application, &views, ends))?))
-        });
-        unfinished.collect()
-    }
-
-    /// Compares the queries' results with their input. Most of that needs a run that has `drained`.
-    pub(crate) fn check_queries(&mut self, drained: bool) {
-        let Some(mut audit) = self.watch.queries.take() else { return };
-        let may_be_removed = &|tp: &TopicPartition, offset| self.watch.checkers.may_be_removed(tp, offset);
-        let partitions_fixed = self.outside.is_none()
-            && self.scenario.admin.iter().all(|step| step.get_ref().add_partitions.is_empty());
-        let clients = self.scenario.query_entries().flat_map(|query| query.pull_clients());
-        audit.finish(&Ending {
-            pulls: clients.filter_map(|(host, _)| self.pull_stats(&host)).collect(),
-            instances: self.healthy_instances().collect(),
-            drained,
-            partitions_fixed,
-            may_be_removed,
-        });
-        for outcome in audit.outcomes() {
-            for (property, what) in &outcome.violations {
-                let property = match property {
-                    Property::Result => query::RESULT,
-                    Property::Changelog => query::CHANGELOG,
-                    Property::Standby => query::STANDBY,
-                    Property::FinalWindow => query::FINAL_WINDOW,
-                };
-                let evidence = vec![format!("query {}: {what}", outcome.application)];
-                self.watch.checkers.query_violated(self.world.now(), property, evidence);
-            }
+impl QueryWatcher {
+    pub fn new(queries: Arc<QueryDeployment>, options: WatchOptions) -> QueryWatcher {
+        let mut audit = Audit::default();
+        for application in queries.applications() {
+            audit.watch(&application.plan, &application.settings);
         }
-        self.watch.queries = Some(audit);
+        QueryWatcher { queries, options, audit, figures: QueryFigures::default() }
     }
 }
 
-fn unfinished_at(view: &InstanceView, ends: &Ends) -> Option<String> {
-    let host = &view.name;
-    let is_behind = |input: &&AssignedPartition| input.position < ends.get(&input.tp).map(|(end, _)| *end);
-    Some(match &view.state {
-        State::Failed(why) => format!("failed on {host}: {why}"),
-        State::Starting => format!("is still looking up its topics on {host}"),
-        State::Rebalancing => format!("is still rebalancing or restoring on {host}"),
-        _ if view.uncommitted => format!("has uncommitted work on {host}"),
-        _ => format!(
-            "is behind in {} on {host}",
-            view.tasks.iter().flat_map(|task| &task.inputs).find(is_behind)?.tp
-        ),
-    })
+impl Watcher for QueryWatcher {
+    fn node_stepped(&mut self, at: Time, node: &ServiceNode) {
+        if let Some(node) = node.downcast() {
+            self.audit.node_stepped(at, node);
+        }
+    }
+
+    fn broker_stepped(&mut self, broker: &dyn BrokerView, disk: &mut dyn Disk) -> Result<(), DiskError> {
+        self.audit.broker_stepped(broker, disk)
+    }
+
+    fn sample(&mut self, run: &dyn RunView) {
+        if self.figures.is_due(run.now()) {
+            self.figures.sample(run);
+        }
+    }
+
+    fn hosts_reading(&self, run: &dyn RunView, partition: &TopicPartition) -> Vec<String> {
+        let reads = |task: &TaskView| task.role != Role::Standby && task.inputs.iter().any(|input| input.tp == *partition);
+        let views = run.processes().into_iter().flat_map(instances).map(Instance::view);
+        views.filter(|view| view.tasks.iter().any(reads)).map(|view| view.name).collect()
+    }
+
+    fn pending(&self, run: &dyn RunView) -> Vec<Pending> {
+        let ends = run.log_ends();
+        let instances = healthy_instances(run);
+        self.queries.applications().filter_map(|it| pending::of_application(it, &instances, &ends)).collect()
+    }
+
+    /// Compares the results with their input. Most of that needs a run that has drained.
+    fn violations(&mut self, run: &dyn RunView, drained: bool) -> Vec<ServiceViolation> {
+        let clients = self.queries.entries().flat_map(|query| query.pull_clients());
+        self.audit.finish(&Ending {
+            pulls: clients.filter_map(|(host, _)| pull_stats(run, &host)).collect(),
+            instances: healthy_instances(run),
+            drained,
+            partitions_fixed: !run.may_add_partitions(),
+            may_be_removed: &|partition, offset| run.may_be_removed(partition, offset),
+        });
+
+        let mut violations = Vec::new();
+        for outcome in self.audit.outcomes() {
+            violations.extend(outcome.violations.iter().map(|(property, what)| ServiceViolation {
+                property: (*property).into(),
+                evidence: vec![format!("query {}: {what}", outcome.application)],
+            }));
+        }
+        violations
+    }
+
+    fn findings(&mut self, run: &dyn RunView) -> Findings {
+        self.figures.sample(run);
+        let records = QueryRecords(self.records());
+        Findings {
+            expectations: self.expectations(run),
+            remarks: self.remarks(run),
+            record: (!records.0.is_empty()).then(|| ServiceRecord::new(Queries::MANIFEST.plural, records)),
+            has_written: true,
+        }
+    }
 }
 
-fn unread_partition(
-    Application { plan, .. }: &Application,
-    views: &[InstanceView],
-    ends: &Ends,
-) -> Option<String> {
-    let active = views.iter().flat_map(|view| &view.tasks).filter(|task| task.role == Role::Active);
-    let read = BTreeSet::from_iter(active.flat_map(|task| &task.inputs).map(|input| &input.tp));
-    let sources = plan.sub_topologies().iter().flat_map(|part| &part.sources);
-    let sources = BTreeSet::from_iter(sources.map(|topic| plan.topic(*topic).name.as_str()));
-    let unread = ends.keys().find(|tp| sources.contains(tp.topic.as_str()) && !read.contains(tp))?;
-    (!views.is_empty()).then(|| format!("has no active task for {unread}"))
+fn instances(process: RunningProcess<'_>) -> &[Instance] {
+    process.node.downcast().map_or(&[], QueryNode::instances)
+}
+
+/// Leaves out the instances that a fault never lets go.
+fn healthy_instances(run: &dyn RunView) -> Vec<&Instance> {
+    run.processes().into_iter().filter(|process| !process.is_struck).flat_map(instances).collect()
+}
+
+fn pull_stats<'a>(run: &'a dyn RunView, host: &str) -> Option<&'a PullStats> {
+    let process = run.processes().into_iter().find(|process| process.host == host)?;
+    process.node.downcast::<QueryNode>()?.pulls()
 }

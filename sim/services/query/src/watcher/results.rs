@@ -3,112 +3,68 @@
 use std::collections::BTreeMap;
 
 use trial_client::consumer::ResetPolicy;
-use trial_query::audit::{Differences, Outcome};
-use trial_query::{PullStats, Settings};
-use trial_reports::Expectation;
-use trial_scenarios::{ExpectedQuery, QueryEntry};
+use trial_reports::{Expectation, Subject};
+use trial_service::RunView;
 use trial_sql::PullQuery;
 use trial_streams::Context;
 use trial_text::format::counted;
 use trial_text::quantity::format_span;
-use trial_world::Engine;
 
-use super::suspects::{Suspects, Symptom, weak_settings};
-use crate::member::Member;
-use crate::run::Run;
+use super::suspects::{Miss, Suspects, weak_settings};
+use super::{QueryWatcher, pull_stats};
+use crate::audit::{Differences, Outcome};
+use crate::service::{ExpectedQuery, QueryEntry};
+use crate::{PullStats, Settings};
 
 /// The rows of a pull query's last answer that its note shows.
 const ROWS_SHOWN: usize = 3;
 
 type Row<'a> = (Option<&'a [u8]>, Option<&'a [u8]>);
 
-impl<E: Engine<Member>> Run<E> {
+impl QueryWatcher {
     fn outcomes(&self, query: &QueryEntry) -> impl Iterator<Item = &Outcome> {
-        let all = self.watch.queries.iter().flat_map(|audit| audit.outcomes());
-        all.filter(|outcome| {
+        self.audit.outcomes().iter().filter(|outcome| {
             query.program.applications.iter().any(|it| it.plan.application_id() == outcome.application)
         })
     }
 
-    pub(super) fn pull_stats(&self, host: &str) -> Option<&PullStats> {
-        let Member::Query(node) = self.world.node(self.world.find(host)?)? else { return None };
-        node.pulls()
-    }
-
-    pub(crate) fn query_remarks(&self) -> Vec<String> {
+    pub(super) fn remarks(&self, run: &dyn RunView) -> Vec<String> {
         let mut remarks = Vec::new();
-        for query in self.scenario.query_entries() {
+        for query in self.queries.entries() {
             for (outcome, application) in self.outcomes(query).zip(&query.program.applications) {
                 remarks.extend(outcome_remarks(outcome, &application.settings));
             }
-            remarks.extend(
-                query
-                    .pull_clients()
-                    .filter_map(|(host, pull)| Some(pull_remark(pull, self.pull_stats(&host)?))),
-            );
+            for (host, pull) in query.pull_clients() {
+                remarks.extend(pull_stats(run, &host).map(|stats| pull_remark(pull, stats)));
+            }
         }
         remarks
     }
 
-    /// With `needs_work`, a query that read nothing fails the run, because it would pass every checker.
-    pub(crate) fn query_expectations(&self, needs_work: bool) -> Vec<Expectation> {
+    pub(super) fn expectations(&self, run: &dyn RunView) -> Vec<Expectation> {
         let mut list = Vec::new();
-        for query in self.scenario.query_entries() {
-            let compacted = self.watch.reached.contains("log-compacted");
-            let suspects = Suspects { query, outcomes: self.outcomes(query).collect(), compacted };
-            // Faults can keep such a query from running while its input is there.
-            let may_miss_input = query.stop.is_some()
-                || query
-                    .program
-                    .applications
-                    .iter()
-                    .any(|it| it.settings.consumer.reset_policy != ResetPolicy::Earliest);
-            if needs_work && self.outside.is_none() && (!may_miss_input || self.plan.entries.is_empty()) {
-                let read = self.outcomes(query).map(|it| it.counts.processed - it.counts.undecodable).sum();
-                let what = format!("{} processes at least 1 record", query.name);
-                let found = counted(read, "readable record");
-                list.push(suspects.annotate(Symptom::NoInput, Expectation { what, met: read > 0, found }));
-            }
-            for expected in self.scenario.expect.queries.iter().filter(|expected| expected.name == query.name)
-            {
+        for query in self.queries.entries() {
+            let outcomes = self.outcomes(query).collect();
+            let suspects = Suspects { query, outcomes, compacted: run.has_compacted() };
+            list.extend(some_work(run, &suspects));
+
+            for expected in self.queries.expected.iter().filter(|expected| expected.name == query.name) {
                 list.extend(count_bounds(&suspects, expected));
-                list.extend(
-                    self.pull_bounds(query, expected)
-                        .into_iter()
-                        .map(|it| suspects.annotate(Symptom::Unanswered, it)),
-                );
-                let other = self
-                    .scenario
-                    .query_entries()
-                    .find(|other| Some(&other.name) == expected.same_as.as_ref());
-                list.extend(
-                    other.map(|other| suspects.annotate(Symptom::OtherRows, self.same_rows(query, other))),
-                );
+                for bound in pull_bounds(run, query, expected) {
+                    list.push(suspects.annotate(Miss::Unanswered, bound));
+                }
+
+                let other = self.queries.entries().find(|other| Some(&other.name) == expected.same_as.as_ref());
+                list.extend(other.map(|other| suspects.annotate(Miss::OtherRows, self.same_rows(query, other))));
             }
         }
         list
     }
 
-    fn pull_bounds(&self, query: &QueryEntry, expected: &ExpectedQuery) -> Vec<Expectation> {
-        let Some(limit) = expected.unanswered_max else { return Vec::new() };
-        let bounds = query.pull_clients().map(|(host, pull)| {
-            let gap =
-                self.pull_stats(&host).filter(|stats| stats.answered > 0).map(|stats| stats.longest_gap);
-            Expectation {
-                what: format!(
-                    "the pull query on {} is unanswered for at most {}",
-                    pull.table,
-                    format_span(limit)
-                ),
-                met: gap.is_some_and(|gap| gap <= limit),
-                found: gap.map_or("never answered".to_owned(), |gap| gap.to_string()),
-            }
-        });
-        bounds.collect()
-    }
-
     fn same_rows(&self, query: &QueryEntry, other: &QueryEntry) -> Expectation {
-        let (ours, theirs) = (self.final_rows(query), self.final_rows(other));
+        let ours = self.final_rows(query);
+let theirs = self.final_rows(other);
+
         let mut surplus: BTreeMap<Row<'_>, i64> = BTreeMap::new();
         for (rows, sign) in [(&ours, 1), (&theirs, -1)] {
             rows.iter().for_each(|row| *surplus.entry(*row).or_default() += sign);
@@ -118,17 +74,50 @@ impl<E: Engine<Member>> Run<E> {
             what: format!("{} ends with the same rows as {}", query.name, other.name),
             met: surplus.values().all(|count| *count == 0),
             found: format!("{} and {} rows, {common} in common", ours.len(), theirs.len()),
+subject: Subject::Other,
         }
     }
 
     /// Returns the records of the last persistent query, or only each key's last if it writes a table.
     fn final_rows(&self, query: &QueryEntry) -> Vec<Row<'_>> {
-        let Some((audit, last)) = self.watch.queries.as_ref().zip(query.program.applications.last()) else {
-            return Vec::new();
-        };
-        let rows = super::rows::final_rows(last, audit).into_iter();
+        let Some(last) = query.program.applications.last() else { return Vec::new() };
+        let rows = super::rows::final_rows(last, &self.audit).into_iter();
         rows.map(|(_, record)| (record.key.as_deref(), record.value.as_deref())).collect()
     }
+}
+
+/// Demands that a query has read something, because it would otherwise pass every checker.
+fn some_work(run: &dyn RunView, suspects: &Suspects<'_>) -> Option<Expectation> {
+    // Faults can keep such a query from running while its input is there.
+    let query = suspects.query;
+    let skips_old_input = |it: &crate::service::Application| it.settings.consumer.reset_policy != ResetPolicy::Earliest;
+    let may_miss_input = query.stop.is_some() || query.program.applications.iter().any(skips_old_input);
+    if run.has_violations() || run.has_outside_clients() || (may_miss_input && run.has_faults()) {
+        return None;
+    }
+
+    let read = suspects.outcomes.iter().map(|it| it.counts.processed - it.counts.undecodable).sum();
+    let expectation = Expectation {
+        what: format!("{} processes at least 1 record", query.name),
+        met: read > 0,
+        found: counted(read, "readable record"),
+        subject: Subject::Other,
+    };
+    Some(suspects.annotate(Miss::NoInput, expectation))
+}
+
+fn pull_bounds(run: &dyn RunView, query: &QueryEntry, expected: &ExpectedQuery) -> Vec<Expectation> {
+    let Some(limit) = expected.unanswered_max else { return Vec::new() };
+    let bounds = query.pull_clients().map(|(host, pull)| {
+        let gap = pull_stats(run, &host).filter(|stats| stats.answered > 0).map(|stats| stats.longest_gap);
+        Expectation {
+            what: format!("the pull query on {} is unanswered for at most {}", pull.table, format_span(limit)),
+            met: gap.is_some_and(|gap| gap <= limit),
+            found: gap.map_or("never answered".to_owned(), |gap| gap.to_string()),
+            subject: Subject::Other,
+        }
+    });
+    bounds.collect()
 }
 
 fn count_bounds(suspects: &Suspects<'_>, expected: &ExpectedQuery) -> Vec<Expectation> {
@@ -137,14 +126,15 @@ fn count_bounds(suspects: &Suspects<'_>, expected: &ExpectedQuery) -> Vec<Expect
     let total = |count: fn(&Outcome) -> u64| outcomes.iter().copied().map(count).sum::<u64>();
     let bound = |verb: &str, limit: Option<u64>, noun, found: u64, holds: fn(&u64, &u64) -> bool| {
         let what = format!("{} {verb} {}", query.name, counted(limit?, noun));
-        Some(Expectation { what, met: holds(&found, &limit?), found: counted(found, noun) })
+        Some(Expectation { what, met: holds(&found, &limit?), found: counted(found, noun), subject: Subject::Other })
     };
-    let suspect = |symptom| move |expectation| suspects.annotate(symptom, expectation);
+    let suspect = |miss| move |expectation| suspects.annotate(miss, expectation);
+
     let bounds = [
         bound("writes at least", expected.outputs_min, "record", outputs, u64::ge)
-            .map(suspect(Symptom::FewRows)),
+            .map(suspect(Miss::FewRows)),
         bound("writes at most", expected.outputs_max, "record", outputs, u64::le)
-            .map(suspect(Symptom::Repeats)),
+            .map(suspect(Miss::Repeats)),
         bound(
             "has at most",
             expected.differences_max,
@@ -152,7 +142,7 @@ fn count_bounds(suspects: &Suspects<'_>, expected: &ExpectedQuery) -> Vec<Expect
             total(|it| it.differences.total()),
             u64::le,
         )
-        .map(suspect(Symptom::Repeats)),
+        .map(suspect(Miss::Repeats)),
         bound("drops at most", expected.late_max, "late record", total(|it| it.counts.late), u64::le),
     ];
     bounds.into_iter().flatten().collect()

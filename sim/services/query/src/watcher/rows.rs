@@ -2,12 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use trial_query::audit::{Audit, LogRecord};
-use trial_reports::{QueryResult, ResultRow};
-use trial_scenarios::{Application, Scenario};
+use trial_reports::{ResultSet, ResultRow};
 use trial_sql::{SourceKind, key_text, value_text};
 use trial_streams::Plan;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+use crate::audit::{Audit, LogRecord};
+use crate::service::{Application, QueryDeployment};
 
 /// The rows that a record keeps by default.
 const ROWS_KEPT: usize = 10;
@@ -28,11 +29,12 @@ fn is_table(application: &Application) -> bool {
 
 pub(super) fn result(
     application: &Application,
-    scenario: &Scenario,
+    queries: &QueryDeployment,
     audit: &Audit,
     all_rows: bool,
-) -> QueryResult {
-    let (sink, mut rows) = (application.sink.as_ref(), final_rows(application, audit));
+) -> ResultSet {
+    let sink = application.sink.as_ref();
+    let mut rows = final_rows(application, audit);
     rows.sort_by_key(|&(_, record)| (record.timestamp, &record.key, &record.value));
     let kept = rows.iter().take(if all_rows { usize::MAX } else { ROWS_KEPT }).map(|(partition, record)| {
         ResultRow {
@@ -43,10 +45,11 @@ pub(super) fn result(
             offset: record.offset.0,
         }
     });
-    let (plans, origins) = upstream(&application.plan, scenario);
+
+    let (plans, origins) = upstream(&application.plan, queries);
     let inputs = || origins.iter().flat_map(|topic| audit.committed(topic));
     let with_time = |record: &LogRecord| hash(record, record.timestamp.cast_unsigned());
-    QueryResult {
+    ResultSet {
         topic: application.plan.output_topics().join(", "),
         is_table: is_table(application),
         row_count: rows.len() as u64,
@@ -62,13 +65,16 @@ pub(super) fn result(
 }
 
 /// Returns the ids of a plan and of those that feed it, and the topics upstream that no query writes.
-fn upstream<'a>(plan: &'a Plan, scenario: &'a Scenario) -> (BTreeSet<&'a str>, Vec<&'a str>) {
+fn upstream<'a>(plan: &'a Plan, queries: &'a QueryDeployment) -> (BTreeSet<&'a str>, Vec<&'a str>) {
     let mut plans = BTreeSet::from([plan.application_id()]);
-    let (mut unvisited, mut seen, mut origins) = (plan.input_topics(), BTreeSet::new(), Vec::new());
+    let mut origins = Vec::new();
+
+    let mut unvisited = plan.input_topics();
+    let mut seen = BTreeSet::new();
     while let Some(topic) = unvisited.pop() {
         if seen.insert(topic) {
             let writers =
-                Vec::from_iter(scenario.applications().filter(|it| it.plan.output_topics().contains(&topic)));
+                Vec::from_iter(queries.applications().filter(|it| it.plan.output_topics().contains(&topic)));
             unvisited.extend(writers.iter().flat_map(|it| it.plan.input_topics()));
             plans.extend(writers.iter().map(|it| it.plan.application_id()));
             origins.extend(writers.is_empty().then_some(topic));

@@ -1,14 +1,15 @@
 //! Names the settings that can account for a query's unmet expectation.
 
 use trial_client::consumer::ResetPolicy;
-use trial_query::Settings;
-use trial_query::audit::Outcome;
 use trial_reports::Expectation;
-use trial_scenarios::QueryEntry;
+
+use crate::Settings;
+use crate::audit::Outcome;
+use crate::service::QueryEntry;
 
 /// How a query missed an expectation.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Symptom {
+pub(super) enum Miss {
     NoInput,
     FewRows,
     OtherRows,
@@ -26,22 +27,23 @@ pub(super) struct Suspects<'a> {
 
 impl Suspects<'_> {
     /// Adds the likeliest cause to an unmet expectation.
-    pub fn annotate(&self, symptom: Symptom, mut expectation: Expectation) -> Expectation {
-        if let Some(cause) = self.likeliest(symptom).filter(|_| !expectation.met) {
+    pub fn annotate(&self, miss: Miss, mut expectation: Expectation) -> Expectation {
+        if let Some(cause) = self.likeliest(miss).filter(|_| !expectation.met) {
             expectation.found += &format!("; likely cause: {cause}");
         }
         expectation
     }
 
-    fn likeliest(&self, symptom: Symptom) -> Option<String> {
-        use Symptom::{FewRows, NoInput, OtherRows, Repeats, Unanswered};
+    fn likeliest(&self, miss: Miss) -> Option<String> {
+        use Miss::{FewRows, NoInput, OtherRows, Repeats, Unanswered};
         let any = |holds: fn(&Settings) -> bool| {
             self.query.program.applications.iter().any(|it| holds(&it.settings))
         };
         let mut applications = self.outcomes.iter().zip(&self.query.program.applications);
         let weak = applications.find_map(|(outcome, it)| weak_settings(outcome, &it.settings));
         let skipped = self.outcomes.iter().find_map(|it| it.first_error.as_deref());
-        let cause = match symptom {
+
+        let cause = match miss {
             NoInput | FewRows | OtherRows if skipped.is_some() => skipped?,
             FewRows | OtherRows | Repeats if weak.is_some() => return weak,
             NoInput | FewRows | OtherRows if any(|it| it.consumer.reset_policy != ResetPolicy::Earliest) => {
@@ -63,7 +65,8 @@ impl Suspects<'_> {
 
 /// Names the settings that allowed an application's differences, if it has any.
 pub(super) fn weak_settings(outcome: &Outcome, settings: &Settings) -> Option<String> {
-    let (differences, producer) = (outcome.differences, &settings.producer);
+    let differences = outcome.differences;
+    let producer = &settings.producer;
     if differences.total() == 0 || !outcome.violations.is_empty() {
         return None;
     }

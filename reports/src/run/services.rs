@@ -1,0 +1,187 @@
+//! The parts of a run's record that its services bring.
+
+use std::fmt;
+use std::sync::Arc;
+
+use serde::de::{DeserializeOwned, MapAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use crate::RunRecord;
+use crate::draw::TimeAxis;
+use crate::layout::{Section, Summary};
+
+/// Shows a service's figures to people.
+pub trait Presentation: fmt::Debug + Send + Sync {
+    /// Adds lines to the summary that a run prints.
+    fn summarize(&self, summary: &mut Summary);
+
+    /// Returns sections for the report's page. Charts over the `run` share its `time` axis.
+    fn sections(&self, _run: &RunRecord, _time: TimeAxis) -> Vec<Section> {
+        Vec::new()
+    }
+}
+
+/// The figures of one service. This crate knows no service, so it keeps them as JSON.
+#[derive(Clone, Debug)]
+pub struct ServiceRecord {
+    key: String,
+    json: Json,
+    /// Lost in the JSON form. Reports are written by the process that made the run.
+    presentation: Option<Arc<dyn Presentation>>,
+}
+
+impl ServiceRecord {
+    /// Puts `figures` under `key` in the run's JSON.
+    ///
+    /// # Panics
+    /// If they have no JSON form, as a map with keys that are not text.
+    pub fn new(key: &str, figures: impl Serialize + Presentation + 'static) -> ServiceRecord {
+        let json = serde_json::to_string(&figures).and_then(|text| serde_json::from_str(&text));
+        ServiceRecord {
+            key: key.to_owned(),
+            json: json.expect("figures are plain data"),
+            presentation: Some(Arc::new(figures)),
+        }
+    }
+
+    /// Returns the figures, unless they are of another type.
+    pub fn figures<T: DeserializeOwned>(&self) -> Option<T> {
+        serde_json::to_value(&self.json).and_then(serde_json::from_value).ok()
+    }
+}
+
+impl PartialEq for ServiceRecord {
+    fn eq(&self, other: &ServiceRecord) -> bool {
+        self.key == other.key && self.json == other.json
+    }
+}
+
+/// The records of a run's services. In JSON, each is a field of the run.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct ServiceRecords(pub Vec<ServiceRecord>);
+
+impl ServiceRecords {
+    /// Returns the record under `key`.
+    pub fn get(&self, key: &str) -> Option<&ServiceRecord> {
+        self.0.iter().find(|record| record.key == key)
+    }
+
+    pub(crate) fn presentations(&self) -> impl Iterator<Item = &dyn Presentation> {
+        self.0.iter().filter_map(|record| record.presentation.as_deref())
+    }
+}
+
+impl Serialize for ServiceRecords {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_map(self.0.iter().map(|record| (&record.key, &record.json)))
+    }
+}
+
+impl<'de> Deserialize<'de> for ServiceRecords {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<ServiceRecords, D::Error> {
+        let fields = Fields::deserialize(deserializer)?.0.into_iter();
+        Ok(ServiceRecords(fields.map(|(key, json)| ServiceRecord { key, json, presentation: None }).collect()))
+    }
+}
+
+/// Rows that a service wrote, with hashes by which two runs can be compared: the committed records of a stream,
+/// or the last row of each key of a table.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ResultSet {
+    /// The sink topic.
+    pub topic: String,
+    /// True for a table.
+    pub is_table: bool,
+    /// The number of rows.
+    pub row_count: u64,
+    /// A hash of their keys and values, in any order.
+    pub digest: String,
+    /// The same for the records that producers wrote upstream, with their timestamps.
+    pub input_digest: String,
+    /// The same with their partitions.
+    #[serde(default)]
+    pub placement_digest: String,
+    /// True if its writer, or one that feeds it, ended with unread input.
+    #[serde(default)]
+    pub is_partial: bool,
+    /// The first rows by event time.
+    pub rows: Vec<ResultRow>,
+}
+
+/// A record of a sink topic. Rows sort by event time.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct ResultRow {
+    /// Event time, in milliseconds since the epoch.
+    pub timestamp_ms: i64,
+    /// The key as text, with its window.
+    pub key: Option<String>,
+    /// The value as text.
+    pub value: Option<String>,
+    /// The partition.
+    pub partition: i32,
+    /// The offset.
+    pub offset: i64,
+}
+
+/// A JSON value whose objects keep the order of their fields, which `serde_json::Value` would sort.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(untagged)]
+enum Json {
+    Object(Fields),
+    List(Vec<Json>),
+    Scalar(serde_json::Value),
+}
+
+#[derive(Clone, Debug, PartialEq)]
+struct Fields(Vec<(String, Json)>);
+
+impl Serialize for Fields {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_map(self.0.iter().map(|(key, value)| (key, value)))
+    }
+}
+
+impl<'de> Deserialize<'de> for Fields {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Fields, D::Error> {
+        deserializer.deserialize_map(Fields(Vec::new()))
+    }
+}
+
+impl<'de> Visitor<'de> for Fields {
+    type Value = Fields;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an object")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(mut self, mut map: A) -> Result<Fields, A::Error> {
+        while let Some(field) = map.next_entry()? {
+            self.0.push(field);
+        }
+        Ok(self)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    impl Presentation for ResultRow {
+        fn summarize(&self, _: &mut Summary) {}
+    }
+
+    #[test]
+    fn figures_are_a_field_of_the_run_and_keep_their_order() {
+        let row = ResultRow { timestamp_ms: -1, key: Some("a".into()), ..ResultRow::default() };
+        let services = ServiceRecords(vec![ServiceRecord::new("rows", row.clone())]);
+        let record = RunRecord { services, ..RunRecord::default() };
+
+        let json = serde_json::to_string(&record).unwrap();
+        let field = r#""rows":{"timestamp_ms":-1,"key":"a","value":null,"partition":0,"offset":0}"#;
+        assert!(json.contains(field), "{json}");
+
+        let read: RunRecord = serde_json::from_str(&json).unwrap();
+        assert_eq!(read, record);
+        assert_eq!(read.services.get("rows").unwrap().figures(), Some(row));
+    }
+}

@@ -1,0 +1,114 @@
+//! The list of services, and the ones that a scenario deploys.
+
+mod view;
+
+use std::fmt;
+use std::sync::Arc;
+
+use serde::Deserialize;
+use toml::Spanned;
+use trial_service::{Deployment, Inventory, Manifest, Problem, ScenarioView, Service};
+
+use crate::read::{ReadError, ServiceTables};
+use crate::{Scenario, Topic};
+
+/// The services that a scenario file can use.
+#[derive(Clone)]
+pub struct Services(Vec<Arc<dyn AnyService>>);
+
+impl Services {
+    /// Returns the services of the `trial` binary. A new one needs its line here, and nothing else.
+    pub fn built_in() -> Services {
+        Services(Vec::new()) //
+            .with(trial_query::Queries::default())
+    }
+
+    /// Adds a service, in place of any that has the same table.
+    #[must_use]
+    pub fn with<S: Service>(mut self, service: S) -> Services {
+        self.0.retain(|other| other.manifest().table != S::MANIFEST.table);
+        self.0.push(Arc::new(service));
+        self
+    }
+
+    /// Lists their manifests.
+    pub fn manifests(&self) -> impl Iterator<Item = Manifest> {
+        self.0.iter().map(|service| service.manifest())
+    }
+
+    /// Reads the entries of each service that the file uses.
+    pub(crate) fn read(&self, file: &mut ServiceTables<'_>) -> Result<Vec<Undeployed>, ReadError> {
+        self.0.iter().filter_map(|service| Arc::clone(service).read(file).transpose()).collect()
+    }
+}
+
+impl Default for Services {
+    fn default() -> Services {
+        Services::built_in()
+    }
+}
+
+impl fmt::Debug for Services {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_list().entries(self.manifests().map(|manifest| manifest.table)).finish()
+    }
+}
+
+/// A service that a scenario uses.
+#[derive(Clone, Debug)]
+pub struct DeployedService {
+    /// Its names and fixed facts.
+    pub manifest: Manifest,
+    /// The scenario's entries.
+    pub deployment: Arc<dyn Deployment>,
+    /// The hosts, topics and names that they add.
+    pub inventory: Inventory,
+}
+
+/// A service's entries that have been read. Deploying them takes the rest of the scenario.
+pub(crate) type Undeployed = Box<dyn FnOnce(&dyn ScenarioView) -> Result<DeployedService, Problem>>;
+
+/// A [`Service`] without the types of its entries.
+trait AnyService: Send + Sync {
+    fn manifest(&self) -> Manifest;
+    fn read(self: Arc<Self>, file: &mut ServiceTables<'_>) -> Result<Option<Undeployed>, ReadError>;
+}
+
+impl<S: Service> AnyService for S {
+    fn manifest(&self) -> Manifest {
+        S::MANIFEST
+    }
+
+    fn read(self: Arc<Self>, file: &mut ServiceTables<'_>) -> Result<Option<Undeployed>, ReadError> {
+        let manifest = S::MANIFEST;
+        let entries: Vec<Spanned<S::Entry>> = file.read(&manifest, &[manifest.table], |at| Vec::deserialize(at))?;
+        let expected: Vec<S::Expected> = file.read(&manifest, &["expect", manifest.plural], |at| Vec::deserialize(at))?;
+        if entries.is_empty() && expected.is_empty() {
+            return Ok(None);
+        }
+
+        Ok(Some(Box::new(move |scenario| {
+            let deployment: Arc<dyn Deployment> = self.deploy(entries, expected, scenario)?.into();
+            Ok(DeployedService { manifest, inventory: deployment.inventory(), deployment })
+        })))
+    }
+}
+
+impl Scenario {
+    /// Deploys a service, and adds the topics that it asks for.
+    pub(crate) fn deploy(&mut self, service: Undeployed) -> Result<(), Problem> {
+        let service = service(self)?;
+        for topic in &service.inventory.topics {
+            let trial_service::NewTopic { name, partitions, replication_factor, config } = topic.get_ref().clone();
+            let own = Topic { name, partitions, replication_factor, assignments: Vec::new(), config };
+            self.topics.push(Spanned::new(topic.span(), own));
+        }
+        self.services.push(service);
+        Ok(())
+    }
+
+    /// Lists what each of its services adds to it.
+    pub(crate) fn inventories(&self) -> impl Iterator<Item = &Inventory> + Clone {
+        self.services.iter().map(|service| &service.inventory)
+    }
+}

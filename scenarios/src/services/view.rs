@@ -1,0 +1,81 @@
+//! Shows a scenario to its services.
+
+use std::collections::BTreeMap;
+
+use trial_metadata::config::ConfigScope;
+use trial_node::config::Value;
+use trial_node::{Behavior, Endpoint, Span};
+use trial_service::{NewTopic, ScenarioView};
+use trial_world::WorldConfig;
+
+use crate::tables::cluster::wrong_configs;
+use crate::{Scenario, plan};
+
+impl ScenarioView for Scenario {
+    fn source(&self) -> &str {
+        &self.source
+    }
+
+    fn warmup(&self) -> Span {
+        self.warmup
+    }
+
+    fn duration(&self) -> Span {
+        self.duration
+    }
+
+    fn wall_start_ms(&self) -> i64 {
+        WorldConfig::new(0).wall_start_ms
+    }
+
+    fn behavior(&self) -> Behavior {
+        Scenario::behavior(self)
+    }
+
+    fn has_workloads(&self) -> bool {
+        !self.workloads.is_empty()
+    }
+
+    fn broker_count(&self) -> u32 {
+        self.cluster.nodes
+    }
+
+    fn bootstrap(&self) -> Vec<Endpoint> {
+        plan::bootstrap(self)
+    }
+
+    fn broker_config(&self, name: &str) -> Option<String> {
+        self.cluster.config.get(name).map(Value::text)
+    }
+
+    fn broker_limit(&self, name: &str) -> u64 {
+        self.limit(name)
+    }
+
+    fn topics(&self) -> Vec<NewTopic> {
+        let topics = self.topics.iter().map(|topic| topic.get_ref());
+        let topics = topics.map(|topic| NewTopic {
+            name: topic.name.clone(),
+            partitions: topic.partitions,
+            replication_factor: topic.replication_factor,
+            config: topic.config.clone(),
+        });
+        topics.collect()
+    }
+
+    fn wrong_topic_configs(&self, configs: &BTreeMap<String, Value>) -> BTreeMap<String, String> {
+        wrong_configs(Scenario::behavior(self), ConfigScope::Topic, configs)
+    }
+
+    fn login(&self, user: Option<&str>) -> BTreeMap<String, String> {
+        Scenario::login(self, user)
+    }
+
+    fn wrong_login(&self, user: Option<&str>, logs_in: bool) -> Option<(&'static str, String)> {
+        Scenario::wrong_login(self, user, logs_in)
+    }
+
+    fn host_names(&self) -> Option<Vec<String>> {
+        self.hosts_are_known().then(|| plan::host_names(self))
+    }
+}

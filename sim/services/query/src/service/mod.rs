@@ -1,0 +1,143 @@
+//! `[[query]]` as a service of scenarios.
+
+mod check;
+mod compile;
+mod random_faults;
+mod table;
+
+use std::sync::Arc;
+
+use toml::Table;
+use trial_reports::{ResultSet, ServiceRecord};
+use trial_service::{
+    ConfigNames, Deployment, Inventory, Manifest, NewTopic, Problem, Process, ScenarioView, Service, ServiceHost,
+    Spanned, WatchOptions, Watcher,
+};
+use trial_streams::{Plan, TopicKind};
+use trial_workloads::WorkloadConfig;
+
+pub(crate) use table::Application;
+pub use table::{ExpectedQuery, QueryEntry};
+
+use crate::report::QueryRecord;
+use crate::watcher::QueryWatcher;
+use crate::{InsertWorkload, Settings};
+
+/// Runs stream programs beside a scenario's cluster.
+#[derive(Clone, Debug, Default)]
+pub struct Queries {
+    /// Programs that were written in Rust. Each runs in the `[[query]]` whose name is its application id.
+    pub plans: Vec<Plan>,
+}
+
+impl Service for Queries {
+    type Entry = QueryEntry;
+    type Expected = ExpectedQuery;
+
+    const MANIFEST: Manifest = Manifest {
+        table: "query",
+        plural: "queries",
+        properties: crate::properties::ALL,
+        configs: Some(ConfigNames { is_own: Settings::is_own, standard: Settings::standard_name }),
+        results: Some(results),
+        on_a_real_cluster: "is checked against simulated brokers' logs; use `trial sql --bootstrap`",
+    };
+
+    /// Stops at the first error, because later statements may depend on the failed one.
+    fn deploy(
+        &self,
+        mut entries: Vec<Spanned<QueryEntry>>,
+        expected: Vec<ExpectedQuery>,
+        scenario: &dyn ScenarioView,
+    ) -> Result<Box<dyn Deployment>, Problem> {
+        let mut topics = scenario.topics();
+        let mut created = Vec::new();
+        for entry in &mut entries {
+            let known = topics.len();
+            compile::compile(entry, &self.plans, scenario, &mut topics)?;
+            created.extend(topics[known..].iter().map(|topic| Spanned::new(entry.span(), topic.clone())));
+        }
+
+        Ok(Box::new(QueryDeployment { entries, expected, topics, created }))
+    }
+}
+
+fn results(record: &ServiceRecord) -> Vec<(String, ResultSet)> {
+    let queries: Vec<QueryRecord> = record.figures().unwrap_or_default();
+    queries.into_iter().map(|query| (query.title(), query.result)).collect()
+}
+
+/// The compiled `[[query]]` entries of a scenario.
+#[derive(Debug)]
+pub(crate) struct QueryDeployment {
+    entries: Vec<Spanned<QueryEntry>>,
+    pub expected: Vec<ExpectedQuery>,
+    /// All topics of the scenario.
+    topics: Vec<NewTopic>,
+    /// Those among them that statements create.
+    created: Vec<Spanned<NewTopic>>,
+}
+
+impl QueryDeployment {
+    pub fn entries(&self) -> impl Iterator<Item = &QueryEntry> {
+        self.entries.iter().map(Spanned::get_ref)
+    }
+
+    /// Lists the persistent queries of all entries.
+    pub fn applications(&self) -> impl Iterator<Item = &Application> {
+        self.entries().flat_map(|query| &query.program.applications)
+    }
+
+    /// Lists the repartition and changelog topics, with their numbers of partitions.
+    fn internal_topics(&self) -> Vec<(String, u32)> {
+        let declared = |name: &str| Some(self.topics.iter().find(|topic| topic.name == name)?.partitions);
+        let mut internal = Vec::new();
+        for Application { plan, .. } in self.applications() {
+            let Ok(counts) = plan.partition_counts(declared) else { continue };
+            let own = plan.topics().iter().zip(counts.topics).filter(|(topic, _)| topic.kind != TopicKind::External);
+            internal.extend(own.map(|(topic, count)| (topic.name.clone(), count)));
+        }
+        internal
+    }
+}
+
+impl Deployment for QueryDeployment {
+    fn inventory(&self) -> Inventory {
+        let hosts = self.entries().flat_map(|query| {
+            let servers = query.servers().map(|name| ServiceHost { name, has_disk: true });
+            servers.chain(query.pull_clients().map(|(name, _)| ServiceHost { name, has_disk: false }))
+        });
+
+        Inventory {
+            hosts: hosts.collect(),
+            topics: self.created.clone(),
+            internal_topics: self.internal_topics(),
+            groups: self.applications().map(|it| it.plan.application_id().to_owned()).collect(),
+            transactional_ids: self.entries().flat_map(QueryEntry::transactional_ids).collect(),
+            client_configs: self.entries().map(|query| query.config.clone()).collect(),
+            ignored_configs: self.applications().flat_map(|it| it.settings.ignored.iter().cloned()).collect(),
+            notes: self.entries().flat_map(|query| query.program.notes.clone()).collect(),
+        }
+    }
+
+    fn check(&self, scenario: &dyn ScenarioView) -> Vec<Problem> {
+        check::problems(self, scenario)
+    }
+
+    fn processes(&self, scenario: &dyn ScenarioView) -> Vec<Process> {
+        self.entries().flat_map(|query| query.processes(scenario)).collect()
+    }
+
+    fn operator_workloads(&self) -> Vec<Arc<dyn WorkloadConfig>> {
+        let rows = Vec::from_iter(self.entries().flat_map(|query| query.program.rows.clone()));
+        if rows.is_empty() { Vec::new() } else { vec![Arc::new(InsertWorkload(rows))] }
+    }
+
+    fn watcher(self: Arc<Self>, options: WatchOptions) -> Box<dyn Watcher> {
+        Box::new(QueryWatcher::new(self, options))
+    }
+
+    fn keep_under_random_faults(&self, written: &Table, runs: &mut Table) -> Option<Vec<String>> {
+        Some(random_faults::keep_expectations(self, written, runs))
+    }
+}
