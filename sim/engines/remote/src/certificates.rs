@@ -5,8 +5,8 @@ use std::path::Path;
 use tokio_rustls::rustls::pki_types::CertificateDer;
 use trial_text::properties::{Entry, Malformed};
 
-use super::security::{Reader, at};
-use super::store::{self, Identity, Passwords, StoreError};
+use crate::security::{Reader, at};
+use crate::store::{self, Identity, Passwords, StoreError};
 
 /// File size limit, far above any real certificate store.
 const FILE_MAX: u64 = 64 << 20;

@@ -12,11 +12,11 @@ use trial_wire::message::request_api;
 use trial_wire::messages::{ApiVersionsRequest, ApiVersionsResponse, MetadataRequest, SaslHandshakeRequest};
 use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes, api, older};
 
-use super::connect::{Stream, reach, secure};
-use super::error::{ConnectFailure, classify_tls_error};
-use super::login::{Broker, Session};
-use super::security::Security;
-use super::tls::ClientTls;
+use crate::connect::{Stream, reach, secure};
+use crate::error::{ConnectFailure, classify_tls_error};
+use crate::login::{Broker, Session};
+use crate::security::Security;
+use crate::tls::ClientTls;
 
 /// Timeout for each setup step: connect, TLS handshake and first response.
 pub(super) const SETUP_TIMEOUT: Duration = Duration::from_secs(5);

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use super::connect::Reactor;
-use super::connections::Connections;
-use super::error::ClusterError;
-use super::security::Security;
-use super::software::Software;
+use crate::connect::Reactor;
+use crate::connections::Connections;
+use crate::error::ClusterError;
+use crate::security::Security;
+use crate::software::Software;
 use trial_node::Endpoint;
 
 /// A snapshot of cluster metadata.

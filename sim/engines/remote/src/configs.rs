@@ -6,9 +6,9 @@ use trial_wire::StrBytes;
 use trial_wire::messages::DescribeConfigsRequest;
 use trial_wire::messages::describe_configs_request::DescribeConfigsResource;
 
-use super::cluster::ClusterAdmin;
-use super::connections::{Connections, answer};
-use super::error::ClusterError;
+use crate::cluster::ClusterAdmin;
+use crate::connections::{Connections, answer};
+use crate::error::ClusterError;
 
 /// The DescribeConfigs resource type for topics.
 pub(super) const TOPIC: i8 = 2;

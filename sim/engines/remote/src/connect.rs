@@ -13,8 +13,8 @@ use tokio::time::timeout;
 use tokio_rustls::client::TlsStream;
 use trial_node::Endpoint;
 
-use super::error::{ConnectFailure, classify_tls_error};
-use super::tls::ClientTls;
+use crate::error::{ConnectFailure, classify_tls_error};
+use crate::tls::ClientTls;
 
 /// A single-threaded Tokio runtime that does not wait for pending DNS lookups when dropped.
 pub(super) struct Reactor(Option<Runtime>);

@@ -8,11 +8,11 @@ use trial_node::Endpoint;
 use trial_wire::messages::{ApiVersionsResponse, DescribeLogDirsRequest, MetadataRequest, MetadataResponse};
 use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes};
 
-use super::channel::Channel;
-use super::cluster::{BrokerInfo, ClusterInfo, LogDir, TopicInfo};
-use super::error::{ClusterError, ConnectError};
-use super::security::Security;
-use super::software::Software;
+use crate::channel::Channel;
+use crate::cluster::{BrokerInfo, ClusterInfo, LogDir, TopicInfo};
+use crate::error::{ClusterError, ConnectError};
+use crate::security::Security;
+use crate::software::Software;
 
 /// Timeout for a change to take effect, such as new topics getting leaders or a group becoming empty.
 pub(super) const CHANGE_MAX: Duration = Duration::from_secs(30);

@@ -10,7 +10,7 @@ use tokio_rustls::rustls::{self, AlertDescription, CertificateError, InvalidMess
 use trial_node::Endpoint;
 use trial_wire::ErrorCode;
 
-use super::trust::{Refusal, date};
+use crate::trust::{Refusal, date};
 
 /// A failed or lost connection.
 #[derive(Clone, Debug, PartialEq, Eq)]

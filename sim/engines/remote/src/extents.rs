@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use trial_node::{Offset, TopicPartition};
 use trial_wire::messages::DescribeLogDirsRequest;
 
-use super::cluster::ClusterAdmin;
-use super::connections::{Connections, answer};
-use super::error::ClusterError;
-use super::offsets::{EARLIEST, LATEST};
+use crate::cluster::ClusterAdmin;
+use crate::connections::{Connections, answer};
+use crate::error::ClusterError;
+use crate::offsets::{EARLIEST, LATEST};
 
 /// The extent of each partition's log.
 pub type LogExtents = BTreeMap<TopicPartition, LogExtent>;

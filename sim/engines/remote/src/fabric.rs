@@ -13,15 +13,15 @@ use tokio::task::{LocalSet, yield_now};
 use trial_faults::Fault;
 use trial_node::{Endpoint, Time};
 
-use super::alarm::Alarm;
-use super::channel::Channel;
-use super::connect::{Reactor, Stream, connect};
-use super::error::{ConnectError, ConnectFailure, classify_tls_error};
-use super::login::relay::hand_over;
-use super::security::Security;
-use crate::engine::fabric::{Fabric, ToDriver};
-use crate::engine::kernel::{Call, Event, Kernel, Stack};
-use crate::engine::links::Link;
+use crate::alarm::Alarm;
+use crate::channel::Channel;
+use crate::connect::{Reactor, Stream, connect};
+use crate::error::{ConnectError, ConnectFailure, classify_tls_error};
+use crate::login::relay::hand_over;
+use crate::security::Security;
+use trial_net::engine::fabric::{Fabric, ToDriver};
+use trial_net::engine::kernel::{Call, Event, Kernel, Stack};
+use trial_net::engine::links::Link;
 
 /// Connect timeout, including TLS (Kafka's `socket.connection.setup.timeout.ms`).
 const SETUP_MAX: Duration = Duration::from_secs(10);

@@ -8,8 +8,8 @@ use trial_wire::messages::{
 };
 use trial_wire::{ApiKey, ErrorCode, StrBytes};
 
-use super::connections::{CHANGE_MAX, Connections, POLL_INTERVAL, answer};
-use super::error::ClusterError;
+use crate::connections::{CHANGE_MAX, Connections, POLL_INTERVAL, answer};
+use crate::error::ClusterError;
 
 /// The member epoch that signals leaving the group (KIP-848).
 pub(super) const LEAVE_EPOCH: i32 = -1;

@@ -1,12 +1,14 @@
 //! Access to an external Kafka cluster.
 //!
-//! - [`Remote`] is the fabric on which a [`Driver`](crate::engine::Driver) runs Trial's clients against it.
+//! - [`Remote`] is the fabric on which a [`Driver`](trial_net::engine::Driver) runs Trial's clients against it.
 //! - [`bootstrap`] and [`ClientProperties`] parse standard Kafka connection settings.
 //! - [`inspect`] quickly checks that the cluster is reachable and describes it.
 //! - [`ClusterAdmin`] creates and cleans up topics, and reports free disk space.
 //! - [`Needs`] is what a run requires of the cluster, and [`Pushback`] what the cluster refused or throttled.
 //! - [`Survey`] holds the configs, quotas and groups that [`ClusterAdmin::survey`] reads.
 //! - [`ClusterError`] and [`ConnectError`] explain failures to the user.
+
+#![allow(clippy::disallowed_types, reason = "engines and servers may read the real clock; nodes may not")]
 
 mod alarm;
 mod bootstrap;
@@ -24,7 +26,6 @@ mod login;
 mod needs;
 mod offsets;
 mod policy;
-mod pushback;
 mod security;
 mod software;
 mod store;
@@ -39,8 +40,8 @@ pub use error::{ClusterError, ConnectError, ConnectFailure};
 pub use extents::{LogExtent, LogExtents};
 pub use fabric::Remote;
 pub use needs::Needs;
-pub use pushback::{Pushback, Refusal, Throttles};
 pub use security::{ClientProperties, PropertiesError, Property, Security};
 pub use software::Software;
 pub use survey::{GroupInfo, QuotaInfo, Survey};
 pub use tls::ClientTls;
+pub use trial_net::pushback::{Pushback, Refusal, Throttles};

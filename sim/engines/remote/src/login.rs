@@ -28,8 +28,8 @@ use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
 
 use self::aws::Iam;
 use self::bearer::Bearer;
-use super::connections::answer;
-use super::error::ConnectFailure;
+use crate::connections::answer;
+use crate::error::ConnectFailure;
 
 /// A broker rejects a second re-authentication within a second.
 const RENEWAL_GAP: Duration = Duration::from_secs(1);

@@ -11,11 +11,11 @@ use trial_wire::messages::{
 };
 use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes};
 
-use super::cluster::ClusterAdmin;
-use super::connections::{Connections, POLL_INTERVAL, answer, text};
-use super::error::ClusterError;
-use super::groups::{GROUP, LEAVE_EPOCH};
-use super::topics::metadata_of;
+use crate::cluster::ClusterAdmin;
+use crate::connections::{Connections, POLL_INTERVAL, answer, text};
+use crate::error::ClusterError;
+use crate::groups::{GROUP, LEAVE_EPOCH};
+use crate::topics::metadata_of;
 
 /// The FindCoordinator key type of a transactional id.
 const TRANSACTION: i8 = 1;

@@ -10,11 +10,11 @@ use trial_wire::messages::offset_fetch_request::OffsetFetchRequestGroup;
 use trial_wire::messages::{BrokerId, GroupId, ListOffsetsRequest, OffsetCommitRequest, OffsetFetchRequest};
 use trial_wire::{ErrorCode, StrBytes, TopicName};
 
-use super::cluster::ClusterAdmin;
-use super::connections::{Connections, answer, text};
-use super::error::ClusterError;
-use super::groups::GROUP;
-use super::topics::metadata_of;
+use crate::cluster::ClusterAdmin;
+use crate::connections::{Connections, answer, text};
+use crate::error::ClusterError;
+use crate::groups::GROUP;
+use crate::topics::metadata_of;
 
 /// The ListOffsets timestamp for the latest offset.
 pub(super) const LATEST: i64 = -1;

@@ -7,10 +7,10 @@ use std::collections::BTreeMap;
 
 use trial_wire::ErrorCode;
 
-use super::cluster::NewTopic;
-use super::connections::{Connections, answer};
-use super::error::ClusterError;
-use super::topics::{Change, Outcome, metadata_of};
+use crate::cluster::NewTopic;
+use crate::connections::{Connections, answer};
+use crate::error::ClusterError;
+use crate::topics::{Change, Outcome, metadata_of};
 
 /// The replication factor that stands for the cluster's default (KIP-464).
 const DEFAULT_FACTOR: i16 = -1;

@@ -13,12 +13,12 @@ use trial_security::SaslMechanism;
 use trial_text::nearest;
 use trial_text::properties::{self, Entry, Malformed};
 
-use super::bootstrap::bootstrap;
-use super::certificates::{IdentitySettings, Trust, read};
-use super::login::environment::Environment;
-use super::login::{Login, Password};
-use super::tls::{ClientTls, Suites, Versions};
-use super::trust::Verification;
+use crate::bootstrap::bootstrap;
+use crate::certificates::{IdentitySettings, Trust, read};
+use crate::login::environment::Environment;
+use crate::login::{Login, Password};
+use crate::tls::{ClientTls, Suites, Versions};
+use crate::trust::Verification;
 
 /// A client's TLS and SASL settings. Defaults to `PLAINTEXT`.
 #[derive(Clone, Debug, Default)]

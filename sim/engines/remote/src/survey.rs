@@ -11,10 +11,10 @@ use trial_wire::messages::{
 };
 use trial_wire::{ApiKey, StrBytes, TopicName};
 
-use super::cluster::{ClusterAdmin, ClusterInfo};
-use super::configs::TOPIC;
-use super::connections::{Connections, answer, text};
-use super::error::ClusterError;
+use crate::cluster::{ClusterAdmin, ClusterInfo};
+use crate::configs::TOPIC;
+use crate::connections::{Connections, answer, text};
+use crate::error::ClusterError;
 
 /// The DescribeConfigs resource type for brokers.
 const BROKER: i8 = 4;

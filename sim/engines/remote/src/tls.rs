@@ -15,8 +15,8 @@ use tokio_rustls::rustls::{
     self, ClientConfig, InconsistentKeys, SupportedCipherSuite, SupportedProtocolVersion,
 };
 
-use super::store::Identity;
-use super::trust::{Verification, Verifier};
+use crate::store::Identity;
+use crate::trust::{Verification, Verifier};
 
 /// `ssl.enabled.protocols`.
 pub(super) struct Versions(Vec<&'static SupportedProtocolVersion>);

@@ -10,9 +10,9 @@ use trial_wire::messages::metadata_request::MetadataRequestTopic;
 use trial_wire::messages::{CreateTopicsRequest, DeleteTopicsRequest, MetadataRequest};
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName};
 
-use super::cluster::NewTopic;
-use super::connections::{CHANGE_MAX, Connections, POLL_INTERVAL, answer, text};
-use super::error::ClusterError;
+use crate::cluster::NewTopic;
+use crate::connections::{CHANGE_MAX, Connections, POLL_INTERVAL, answer, text};
+use crate::error::ClusterError;
 
 /// The longest that one change waits for `controller_mutation_rate`. At one partition a second, that pays
 /// for 900 partitions.

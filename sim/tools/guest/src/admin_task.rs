@@ -4,15 +4,15 @@ use std::sync::mpsc::{Receiver, TryRecvError, channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use trial_net::remote::{ClusterAdmin, ClusterError, Security};
 use trial_node::Endpoint;
+use trial_remote::{ClusterAdmin, ClusterError, Security};
 
 /// The delay between retries.
 const RETRY_BACKOFF: Duration = Duration::from_millis(500);
 
 /// A cluster's bootstrap servers and security settings.
 #[derive(Clone)]
-pub(super) struct Address {
+pub(crate) struct Address {
     pub bootstrap: Vec<Endpoint>,
     pub security: Security,
 }
@@ -47,7 +47,7 @@ fn is_retriable(error: &ClusterError) -> bool {
 }
 
 /// An admin request running on a background thread.
-pub(super) struct AdminTask<T>(Receiver<Result<T, ClusterError>>);
+pub(crate) struct AdminTask<T>(Receiver<Result<T, ClusterError>>);
 
 impl<T: Send + 'static> AdminTask<T> {
     /// Runs [`Address::ask`] on a new thread.

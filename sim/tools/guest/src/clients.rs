@@ -12,12 +12,12 @@ use trial_scenarios::Scenario;
 use trial_scenarios::plan::{ClientNumbers, host_names};
 use trial_wire::StrBytes;
 
-use crate::hosts::HostPlan;
-use crate::member::MemberConfig;
+use trial_runner::MemberConfig;
+use trial_runner::hosts::HostPlan;
 
 /// Settings shared by all clients in the run.
 #[derive(Clone)]
-pub(super) struct ClientSettings {
+pub(crate) struct ClientSettings {
     pub bootstrap: Vec<Endpoint>,
     /// Authentication configs.
     pub login: BTreeMap<String, String>,

@@ -5,18 +5,18 @@ use std::time::Duration;
 
 use trial_faults::{Fault, FaultAction, FaultEntry, Hosts, Moment, Roles};
 use trial_net::engine::Driver;
-use trial_net::remote::{ClusterAdmin, ClusterError, Pushback, Remote};
 use trial_node::{Offset, Span, Time, TopicPartition};
+use trial_remote::{ClusterAdmin, ClusterError, Pushback, Remote};
 use trial_reports::{Expectation, FaultSpan, RunRecord, Verdict};
 use trial_world::{Engine, HostControl, HostId, HostSpec, Ignore, MachineProfile, Observer, Platform};
 
-use crate::hosts::{self, HostPlan};
-use crate::member::Member;
-use crate::run::{Finished, Run, RunError, unfinished_at};
+use trial_runner::Member;
+use trial_runner::hosts::{self, HostPlan};
+use trial_runner::{Finished, Run, RunError, unfinished_at};
 
-use super::admin_task::{Address, AdminTask};
-use super::injected::{CommandEvent, CommandEventKind, InjectedCommands};
-use super::{GuestError, GuestProgress, needs, readers};
+use crate::admin_task::{Address, AdminTask};
+use crate::injected::{CommandEvent, CommandEventKind, InjectedCommands};
+use crate::{GuestError, GuestProgress, needs, readers};
 
 /// Clients run for this long between polls of commands, connection errors and interrupts.
 const STEP: Span = Span::from_millis(100);
@@ -36,10 +36,10 @@ const OUTPUT_CHARS_MAX: usize = 300;
 const NO_HOST: &str = "";
 
 /// A run with clients only.
-pub(super) type ClientRun = Run<Driver<Member, Remote>>;
+pub(crate) type ClientRun = Run<Driver<Member, Remote>>;
 
 /// The reason a run stops early.
-pub(super) enum Stop {
+pub(crate) enum Stop {
     /// The user asked to end the run early.
     BrokenOff,
     /// The run failed or the user aborted it.
@@ -53,13 +53,13 @@ impl From<RunError> for Stop {
 }
 
 /// A delay that a quota imposed.
-pub(super) struct Throttled {
+pub(crate) struct Throttled {
     until: Time,
     quota: &'static str,
 }
 
 /// A run in progress against a real cluster.
-pub(super) struct GuestRun<'a> {
+pub(crate) struct GuestRun<'a> {
     pub run: ClientRun,
     pub commands: InjectedCommands,
     pub address: Address,

@@ -3,7 +3,7 @@
 use trial_faults::{Commands, Moment};
 use trial_node::{Span, Time};
 
-use super::shell::{self, Ended, Task};
+use crate::shell::{self, Ended, Task};
 
 /// Maximum time a heal command waits for the fault command, which may never exit.
 const WAIT_MAX: Span = Span::from_secs(30);
@@ -28,14 +28,14 @@ struct Injected {
 
 /// A change in the state of an `exec` fault.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct CommandEvent {
+pub(crate) struct CommandEvent {
     /// The fault's index in the timeline.
     pub span: usize,
     pub what: CommandEventKind,
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum CommandEventKind {
+pub(crate) enum CommandEventKind {
     /// A command exited or failed to start.
     Ended(Ended),
     /// The fault is over.
@@ -43,7 +43,7 @@ pub(super) enum CommandEventKind {
 }
 
 /// All active `exec` faults.
-pub(super) struct InjectedCommands {
+pub(crate) struct InjectedCommands {
     environment: Vec<(&'static str, String)>,
     list: Vec<Injected>,
 }

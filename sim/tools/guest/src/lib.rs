@@ -12,7 +12,7 @@
 #![allow(
     clippy::disallowed_types,
     clippy::disallowed_methods,
-    reason = "real clusters need the wall clock and threads; simulated runs never use this module"
+    reason = "real clusters need the wall clock and threads; simulated runs never use this crate"
 )]
 
 mod admin_task;
@@ -33,17 +33,17 @@ use bytes::Bytes;
 use trial_checkers::{Checkers, Load};
 use trial_client::Namespace;
 use trial_net::engine::Driver;
-use trial_net::remote::{ClusterAdmin, ClusterError, Pushback, Refusal, Remote, Security};
 use trial_node::{Endpoint, RunMark, Time};
+use trial_remote::{ClusterAdmin, ClusterError, Pushback, Refusal, Remote, Security};
 use trial_reports::GuestRecord;
 use trial_scenarios::corpus::CorpusError;
 use trial_scenarios::{CheckerSelection, Scenario};
 use trial_world::{Engine, HostSpec, MachineProfile, WorldConfig};
 
-use crate::hosts;
-use crate::member::Member;
-use crate::observe::RunObserver;
-use crate::run::{Finished, Run, RunError, with_values};
+use trial_runner::Member;
+use trial_runner::RunObserver;
+use trial_runner::hosts;
+use trial_runner::{Finished, Run, RunError, with_values};
 
 use admin_task::Address;
 use clients::ClientSettings;

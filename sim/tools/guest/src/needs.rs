@@ -1,11 +1,11 @@
 //! Lists what a scenario's clients need of a real cluster.
 
-use trial_net::remote::Needs;
+use trial_remote::Needs;
 use trial_scenarios::{GroupProtocol, Scenario};
 use trial_wire::ErrorCode;
 
 /// Returns the needs of a scenario whose names are already those on the cluster.
-pub(super) fn of(scenario: &Scenario) -> Needs {
+pub(crate) fn of(scenario: &Scenario) -> Needs {
     // The audit reads every topic.
     let read = scenario.topics.iter().map(|topic| topic.get_ref().name.clone()).collect();
     let mut needs = Needs { read, ..Needs::default() };
@@ -37,6 +37,6 @@ pub(super) fn of(scenario: &Scenario) -> Needs {
 }
 
 /// Returns true if the scenario demands that records fail with this error.
-pub(super) fn expects(scenario: &Scenario, error: ErrorCode) -> bool {
+pub(crate) fn expects(scenario: &Scenario, error: ErrorCode) -> bool {
     scenario.expect.failed_min.contains_key(trial_client::errors::name(error))
 }

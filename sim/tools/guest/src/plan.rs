@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use trial_client::{Kind, Namespace};
 use trial_faults::{Fault, FaultEntry, FaultPlan, Target};
 use trial_metadata::config::{ConfigLink, MIN_SEGMENT_BYTES, TOPIC_CONFIGS};
-use trial_net::remote::{ClusterInfo, NewTopic, TopicInfo};
 use trial_node::Span;
 use trial_node::config::{Value, properties};
+use trial_remote::{ClusterInfo, NewTopic, TopicInfo};
 use trial_scenarios::{CheckerSelection, Expect, Network, PROPERTIES, Scenario, Topic, plan};
 use trial_text::nearest;
 use trial_text::quantity::format_span;
@@ -21,7 +21,7 @@ const NAME_MAX: usize = 249;
 const CLIENT_ERROR: &str = "client-error";
 
 /// A scenario adapted to a real cluster.
-pub(super) struct Plan {
+pub(crate) struct Plan {
     /// The scenario with prefixed names and no brokers.
     pub scenario: Scenario,
     /// The `exec` faults and client faults.
@@ -171,7 +171,7 @@ fn existing_topics(
 }
 
 /// Returns an error message if retention or compaction could delete records before they are checked.
-pub(super) fn retention_risk(topic: &str, configs: &BTreeMap<String, String>, run: Span) -> Option<String> {
+pub(crate) fn retention_risk(topic: &str, configs: &BTreeMap<String, String>, run: Span) -> Option<String> {
     let number = |name: &str| configs.get(name)?.parse::<u64>().ok();
     let name = if configs.get("cleanup.policy").is_some_and(|policy| policy.contains("compact")) {
         "cleanup.policy"
@@ -342,8 +342,8 @@ fn new_topic(
 
 #[cfg(test)]
 mod tests {
-    use trial_net::remote::{BrokerInfo, Software};
     use trial_node::Endpoint;
+    use trial_remote::{BrokerInfo, Software};
     use trial_scenarios::catalog;
 
     use super::*;

@@ -6,12 +6,12 @@ use trial_client::ConsumerView;
 use trial_scenarios::plan::ClientNumbers;
 use trial_world::{Engine, HostId};
 
-use crate::member::Member;
+use trial_runner::Member;
 
-use super::guest_run::ClientRun;
+use crate::guest_run::ClientRun;
 
 /// Lists the partitions that each group, or each workload without a group, has not read to the end.
-pub(super) fn behind(run: &ClientRun) -> Vec<String> {
+pub(crate) fn behind(run: &ClientRun) -> Vec<String> {
     let mut consumers: BTreeMap<u32, ConsumerView> = BTreeMap::new();
     for host in (0..run.world.host_count() as u32).map(HostId) {
         if let Some(Member::Client(client)) = run.world.node(host) {

@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
-use trial_net::remote::{ClusterAdmin, ClusterError, NewTopic};
+use trial_remote::{ClusterAdmin, ClusterError, NewTopic};
 
-use super::admin_task::Address;
+use crate::admin_task::Address;
 
 /// Retry limit for cleanup. The cluster may still be recovering from a fault.
 const CLEANUP_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The topics and groups a run owns. Any that remain are deleted on drop.
-pub(super) struct ClusterResources {
+pub(crate) struct ClusterResources {
     address: Address,
     topics: Vec<String>,
     groups: Vec<String>,

@@ -10,7 +10,7 @@ use trial_node::{Span, Time};
 const OUTPUT_MAX: u64 = 4_000;
 
 /// A running command.
-pub(super) struct Task {
+pub(crate) struct Task {
     command: String,
     child: Child,
     /// A file rather than a pipe, because a server started by the command inherits it and keeps writing after
@@ -23,7 +23,7 @@ pub(super) struct Task {
 
 /// The result of a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Ended {
+pub(crate) struct Ended {
     /// True if the command exited with 0 or we terminated it.
     pub succeeded: bool,
     /// The command, its exit status and its output.
@@ -34,7 +34,7 @@ pub(super) struct Ended {
 ///
 /// # Errors
 /// A failed [`Ended`] if the command cannot be started.
-pub(super) fn start(command: &str, environment: &[(&str, String)], now: Time) -> Result<Task, Ended> {
+pub(crate) fn start(command: &str, environment: &[(&str, String)], now: Time) -> Result<Task, Ended> {
     let begin = || {
         let output = tempfile::tempfile()?;
         let mut shell = shell(command);

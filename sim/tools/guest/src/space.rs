@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use trial_net::remote::{ClusterInfo, LogDir};
+use trial_remote::{ClusterInfo, LogDir};
 use trial_scenarios::Scenario;
 use trial_text::format::bytes;
 
@@ -14,7 +14,7 @@ const SMALL_VALUE: u64 = 16;
 const TRANSACTION_RECORDS: u64 = 4;
 
 /// Returns an upper bound on the bytes written across all brokers, assuming no compression.
-pub(super) fn planned(scenario: &Scenario) -> u64 {
+pub(crate) fn planned(scenario: &Scenario) -> u64 {
     let mut of_topic: BTreeMap<&str, u64> = BTreeMap::new();
     let workloads = || scenario.workloads.iter().map(|workload| workload.get_ref());
     for workload in workloads() {
@@ -45,7 +45,7 @@ pub(super) fn planned(scenario: &Scenario) -> u64 {
 
 /// Returns an error message if a broker lacks space for its share of `planned` bytes. Brokers that do not
 /// report free space are assumed to have enough.
-pub(super) fn lacking(planned: u64, look: &ClusterInfo, dirs: &[LogDir]) -> Option<String> {
+pub(crate) fn lacking(planned: u64, look: &ClusterInfo, dirs: &[LogDir]) -> Option<String> {
     let each = planned / (look.brokers.len() as u64).max(1);
     look.brokers.iter().find_map(|broker| {
         let of_broker = dirs.iter().filter(|dir| dir.broker == broker.id);
@@ -65,8 +65,8 @@ pub(super) fn lacking(planned: u64, look: &ClusterInfo, dirs: &[LogDir]) -> Opti
 
 #[cfg(test)]
 mod tests {
-    use trial_net::remote::{BrokerInfo, Software};
     use trial_node::Endpoint;
+    use trial_remote::{BrokerInfo, Software};
 
     use super::*;
 

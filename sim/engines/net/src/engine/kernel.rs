@@ -28,6 +28,7 @@ const PREALLOCATE_MAX: usize = 1 << 20;
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 
 /// The sockets of one host.
+#[allow(async_fn_in_trait, reason = "kernels run on one thread, so their futures need not be `Send`")]
 pub trait Stack: 'static {
     /// A listening socket.
     type Listener: 'static;
@@ -102,6 +103,7 @@ fn cost(bytes: usize) -> u32 {
 
 /// A request from the driver to a kernel.
 #[derive(Debug)]
+#[allow(missing_docs, reason = "each variant explains its fields")]
 pub enum Call {
     /// Listen on a port for the given process generation.
     Listen { process: u32, port: u16 },
@@ -115,6 +117,7 @@ pub enum Call {
 
 /// A notification from a kernel to the driver.
 #[derive(Debug)]
+#[allow(missing_docs, reason = "each variant explains its fields")]
 pub enum Event {
     /// An inbound connection was accepted.
     Accepted { host: u32, process: u32, port: u16, socket: Socket },
@@ -132,10 +135,14 @@ pub enum Event {
 
 /// The kernel of a powered-on host.
 pub struct Kernel<S> {
-    pub(crate) host: u32,
-    pub(crate) stack: S,
-    pub(crate) events: UnboundedSender<Event>,
-    pub(crate) ids: SocketIds,
+    /// The number of the host.
+    pub host: u32,
+    /// Its sockets.
+    pub stack: S,
+    /// Channel to the driver.
+    pub events: UnboundedSender<Event>,
+    /// Shared socket id allocator.
+    pub ids: SocketIds,
 }
 
 /// State shared by one host's tasks.
@@ -147,7 +154,7 @@ struct Running<S> {
 
 impl<S: Stack> Kernel<S> {
     /// Handles calls until the host is powered off.
-    pub(crate) async fn run(self, mut calls: UnboundedReceiver<Call>) {
+    pub async fn run(self, mut calls: UnboundedReceiver<Call>) {
         let running =
             Rc::new(Running { kernel: self, listening: RefCell::default(), connected: RefCell::default() });
         while let Some(call) = calls.recv().await {

@@ -4,7 +4,7 @@
 //! [`Driver`] implements [`trial_world::Engine`] on one of three fabrics:
 //! - [`Turmoil`]: simulated sockets in virtual time, with 1 ms ticks. Deterministic for a given seed.
 //! - [`Tcp`]: loopback sockets in real time. Not reproducible.
-//! - [`Remote`](crate::remote::Remote): connections to an external cluster, in real time.
+//! - `trial_remote::Remote`: connections to an external cluster, in real time.
 //!
 //! Each host has an async *kernel* that listens, connects, and reads and writes frames. The synchronous
 //! driver owns the nodes, disks and clocks. It delivers one input at a time, calls the observer, then applies
@@ -13,11 +13,11 @@
 //! Disk latency is not modeled: disk operations are instant and effects apply immediately.
 
 mod driver;
-pub(crate) mod fabric;
+pub mod fabric;
 mod frames;
 mod host;
-pub(crate) mod kernel;
-pub(crate) mod links;
+pub mod kernel;
+pub mod links;
 mod platform;
 mod step;
 mod tcp;

@@ -14,15 +14,15 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde_json::{Map, Value};
 use trial_wire::messages::SaslAuthenticateResponse;
 
-pub(in crate::remote) use self::chain::{Chain, Role};
-pub(in crate::remote) use self::keys::Keys;
+pub(crate) use self::chain::{Chain, Role};
+pub(crate) use self::keys::Keys;
 use self::keys::{Query, Scope};
 use super::http::form;
 use super::renewed::{Renewed, Schedule};
 use super::{Broker, broker_says, round};
-use crate::remote::error::ConnectFailure;
+use crate::error::ConnectFailure;
 
-pub(in crate::remote) const MECHANISM: &str = "AWS_MSK_IAM";
+pub(crate) const MECHANISM: &str = "AWS_MSK_IAM";
 pub(super) const PRINCIPAL: &str = "the IAM identity";
 pub(super) const USER_AGENT: &str = concat!("trial/", env!("CARGO_PKG_VERSION"));
 
@@ -35,7 +35,7 @@ const SIGNED_FOR: Duration = Duration::from_secs(900);
 const SCHEDULE: Schedule = Schedule { share: 0.8, otherwise: Duration::from_secs(900) };
 
 /// An IAM identity.
-pub(in crate::remote) struct Iam {
+pub(crate) struct Iam {
     chain: Arc<Chain>,
     /// Fetching starts with the first login.
     keys: OnceLock<Renewed<Keys>>,

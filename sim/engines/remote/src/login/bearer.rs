@@ -13,17 +13,17 @@ use super::provider::Provider;
 use super::renewed::{Lease, Renewed, Schedule};
 use super::token::{Token, Unsecured};
 use super::{Broker, broker_says, command, redacted, round};
-use crate::remote::error::ConnectFailure;
+use crate::error::ConnectFailure;
 
-pub(in crate::remote) const MECHANISM: &str = "OAUTHBEARER";
+pub(crate) const MECHANISM: &str = "OAUTHBEARER";
 /// Trial's own property, which names a command that prints a token.
-pub(in crate::remote) const COMMAND: &str = "sasl.oauthbearer.token.command";
+pub(crate) const COMMAND: &str = "sasl.oauthbearer.token.command";
 
 /// The pause between fetches of a token that does not say when it expires.
 const OPAQUE_REFRESH: Duration = Duration::from_secs(60);
 
 /// The origin of tokens.
-pub(in crate::remote) enum Source {
+pub(crate) enum Source {
     Provider(Box<Provider>),
     Command(String),
     File(PathBuf),
@@ -33,7 +33,7 @@ pub(in crate::remote) enum Source {
 
 /// The rules for replacing a token.
 #[derive(Clone, Copy)]
-pub(in crate::remote) struct Refresh {
+pub(crate) struct Refresh {
     /// `sasl.login.refresh.window.factor`.
     pub share: f64,
     /// Strimzi's `oauth.max.token.expiry.seconds`.
@@ -48,7 +48,7 @@ enum Tokens {
 }
 
 /// An OAUTHBEARER login.
-pub(in crate::remote) struct Bearer {
+pub(crate) struct Bearer {
     tokens: Tokens,
     extensions: BTreeMap<String, String>,
 }

@@ -9,7 +9,7 @@ use tokio::process::Command;
 use tokio::time::timeout;
 use trial_text::decode_text;
 
-use crate::remote::certificates::read;
+use crate::certificates::read;
 
 /// Time limit for a command.
 const RUN_MAX: Duration = Duration::from_secs(60);

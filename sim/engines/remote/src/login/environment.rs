@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 /// A copy of the environment, so that tests can supply their own.
 #[derive(Clone, Default)]
-pub(in crate::remote) struct Environment(BTreeMap<String, String>);
+pub(crate) struct Environment(BTreeMap<String, String>);
 
 impl Environment {
     /// Copies this process's variables, except those that are not Unicode.

@@ -13,9 +13,9 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use tokio::time::{sleep, timeout};
 use trial_node::Endpoint;
 
-use crate::remote::connect::connect;
-use crate::remote::error::ConnectFailure;
-use crate::remote::tls::ClientTls;
+use crate::connect::connect;
+use crate::error::ConnectFailure;
+use crate::tls::ClientTls;
 
 /// Size limit for a response.
 const BODY_MAX: usize = 1 << 20;
@@ -26,7 +26,7 @@ pub(super) const FORM: (&str, &str) = ("content-type", "application/x-www-form-u
 
 /// An `http` or `https` URL. Displays without its query, which may hold secrets.
 #[derive(Clone)]
-pub(in crate::remote) struct Url(Uri);
+pub(crate) struct Url(Uri);
 
 impl Url {
     pub fn parse(text: &str) -> Result<Url, String> {
@@ -70,7 +70,7 @@ impl fmt::Display for Url {
 
 /// Timeouts and retries.
 #[derive(Clone, Copy)]
-pub(in crate::remote) struct Patience {
+pub(crate) struct Patience {
     pub connect: Duration,
     pub read: Duration,
     /// The first pause before a retry. It doubles each time.
@@ -88,7 +88,7 @@ impl Default for Patience {
 
 /// A client for one URL.
 #[derive(Clone)]
-pub(in crate::remote) struct Http {
+pub(crate) struct Http {
     pub url: Url,
     /// Set if and only if the URL is `https`.
     pub tls: Option<ClientTls>,

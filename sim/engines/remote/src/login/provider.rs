@@ -13,7 +13,7 @@ use super::token::Token;
 use super::{command, redacted};
 
 /// A field of a token request.
-pub(in crate::remote) enum Field {
+pub(crate) enum Field {
     Public(String),
     Secret(String),
     /// A secret in a file. It is read each time, because Kubernetes replaces such files.
@@ -21,7 +21,7 @@ pub(in crate::remote) enum Field {
 }
 
 /// A client's id and secret.
-pub(in crate::remote) struct Client {
+pub(crate) struct Client {
     pub id: String,
     pub secret: String,
     /// `sasl.oauthbearer.header.urlencode`.
@@ -29,7 +29,7 @@ pub(in crate::remote) struct Client {
 }
 
 /// A token endpoint, and the request to send to it.
-pub(in crate::remote) struct Provider {
+pub(crate) struct Provider {
     pub http: Http,
     pub client: Option<Client>,
     pub fields: Vec<(&'static str, Field)>,

@@ -18,9 +18,9 @@ use trial_wire::message::request_api;
 use trial_wire::{ApiKey, RequestKind, ResponseKind};
 
 use super::{Broker, Session};
-use crate::remote::channel::{CLIENT_ID, Channel};
-use crate::remote::connect::Stream;
-use crate::remote::error::ConnectFailure;
+use crate::channel::{CLIENT_ID, Channel};
+use crate::connect::Stream;
+use crate::error::ConnectFailure;
 
 /// The correlation id of the relay's requests. Java reserves the highest ids for SASL too.
 const CORRELATION_ID: i32 = i32::MAX;
@@ -29,7 +29,7 @@ const BUFFER: usize = 64 << 10;
 
 /// Hands a logged-in connection to a client. If the login must be renewed, this spawns a local task, which
 /// calls `failed` if a renewal fails and ends when the client closes its stream.
-pub(in crate::remote) fn hand_over(
+pub(crate) fn hand_over(
     channel: Channel,
     failed: impl FnOnce(ConnectFailure) + 'static,
 ) -> Result<Stream, ConnectFailure> {

@@ -7,7 +7,7 @@ use tokio::select;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-use crate::remote::connect::Reactor;
+use crate::connect::Reactor;
 
 /// The shortest pause between fetches, and the first pause after a failure.
 const PAUSE_MIN: Duration = Duration::from_secs(1);

@@ -18,9 +18,9 @@ use super::environment::Environment;
 use super::renewed::{Lease, Renewed, Schedule};
 use super::token::Token;
 use super::*;
-use crate::remote::channel::Channel;
-use crate::remote::connect::Reactor;
-use crate::remote::{ClientProperties, Security};
+use crate::channel::Channel;
+use crate::connect::Reactor;
+use crate::{ClientProperties, Security};
 
 const OAUTH: &str = "sasl.mechanism=OAUTHBEARER\n";
 const MODULE: &str =

@@ -66,7 +66,7 @@ fn seconds(value: &Value) -> Option<Duration> {
 }
 
 /// The contents of an unsigned JWT, which a broker without a validator accepts (KIP-255).
-pub(in crate::remote) struct Unsecured {
+pub(crate) struct Unsecured {
     pub claims: Map<String, Value>,
     pub life: Duration,
 }

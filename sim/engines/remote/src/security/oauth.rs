@@ -10,11 +10,11 @@ use trial_text::properties::{Entry, Malformed};
 
 use super::sasl::{self, CLIENT_HANDLER, LOGIN_HANDLER, class, missing};
 use super::{Reader, at, unknown};
-use crate::remote::login::bearer::{Bearer, COMMAND, Refresh, Source};
-use crate::remote::login::environment::Environment;
-use crate::remote::login::http::{Http, Patience, Url};
-use crate::remote::login::provider::{Client, Field, Provider};
-use crate::remote::login::token::Unsecured;
+use crate::login::bearer::{Bearer, COMMAND, Refresh, Source};
+use crate::login::environment::Environment;
+use crate::login::http::{Http, Patience, Url};
+use crate::login::provider::{Client, Field, Provider};
+use crate::login::token::Unsecured;
 
 const ENDPOINT: &str = "sasl.oauthbearer.token.endpoint.url";
 const RETRIEVER: &str = "sasl.oauthbearer.jwt.retriever.class";

@@ -6,9 +6,9 @@ use trial_security::{JaasConfig, JaasEntry, SaslMechanism};
 use trial_text::properties::{Entry, Malformed};
 
 use super::{Reader, at, oauth};
-use crate::remote::login::aws::{self, Chain, Iam, Keys, Role};
-use crate::remote::login::environment::Environment;
-use crate::remote::login::{Login, Password, bearer};
+use crate::login::aws::{self, Chain, Iam, Keys, Role};
+use crate::login::environment::Environment;
+use crate::login::{Login, Password, bearer};
 
 pub(super) const JAAS: &str = "sasl.jaas.config";
 pub(super) const LOGIN_HANDLER: &str = "sasl.login.callback.handler.class";

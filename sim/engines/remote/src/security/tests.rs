@@ -13,7 +13,7 @@ fn wrong(text: &str) -> String {
 
 /// Path of a file in `store/samples`.
 fn sample(name: &str) -> String {
-    format!("{}/src/remote/store/samples/{name}", env!("CARGO_MANIFEST_DIR"))
+    format!("{}/src/store/samples/{name}", env!("CARGO_MANIFEST_DIR"))
 }
 
 fn login(text: &str) -> (SaslMechanism, String, String) {

@@ -10,7 +10,7 @@ use super::date;
 
 /// A reason to refuse a certificate. The text continues "the broker's certificate ...".
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(in crate::remote) enum Refusal {
+pub(crate) enum Refusal {
     #[error(
         "is signed by {issuer:?}, which is not trusted here; add that authority's certificate with \
          ssl.truststore.location (or ssl.ca.location)"

@@ -3,9 +3,9 @@
 use super::keys::Keys;
 use super::profile::{self, Profile};
 use super::remote::{self, Sts};
-use crate::remote::login::command;
-use crate::remote::login::environment::Environment;
-use crate::remote::login::renewed::Lease;
+use crate::login::command;
+use crate::login::environment::Environment;
+use crate::login::renewed::Lease;
 
 const IN_ENVIRONMENT: [&str; 3] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"];
 const IN_PROFILE: [&str; 3] = ["aws_access_key_id", "aws_secret_access_key", "aws_session_token"];
@@ -16,7 +16,7 @@ const DEPTH_MAX: u32 = 8;
 const WAY_OUT: &str = "run `eval \"$(aws configure export-credentials --format env)\"` first";
 
 /// A role to assume.
-pub(in crate::remote) struct Role {
+pub(crate) struct Role {
     pub arn: String,
     pub session_name: Option<String>,
     pub external_id: Option<String>,
@@ -29,7 +29,7 @@ impl Role {
 }
 
 /// The options of `IAMLoginModule`, and the environment.
-pub(in crate::remote) struct Chain {
+pub(crate) struct Chain {
     pub environment: Environment,
     /// `awsProfileName`. As in Java, it goes before the role.
     pub profile: Option<String>,

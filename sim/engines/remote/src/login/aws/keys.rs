@@ -8,12 +8,12 @@ use aws_sigv4::sign::v4::SigningParams;
 use chrono::DateTime;
 use serde_json::Value;
 
-use crate::remote::login::http::{encoded, form};
-use crate::remote::login::renewed::Lease;
+use crate::login::http::{encoded, form};
+use crate::login::renewed::Lease;
 
 /// An access key, with a session token if it is temporary.
 #[derive(Clone)]
-pub(in crate::remote) struct Keys {
+pub(crate) struct Keys {
     pub id: String,
     pub secret: String,
     pub session: Option<String>,

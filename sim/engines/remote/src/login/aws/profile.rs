@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 use trial_text::decode_text;
 
-use crate::remote::certificates::read;
-use crate::remote::login::environment::Environment;
+use crate::certificates::read;
+use crate::login::environment::Environment;
 
 /// A profile's settings, by lowercase name.
 pub(super) type Profile = BTreeMap<String, String>;

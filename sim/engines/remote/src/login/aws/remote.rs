@@ -10,12 +10,12 @@ use quick_xml::events::Event;
 use super::SIGNED_FOR;
 use super::chain::Role;
 use super::keys::{Keys, Scope};
-use crate::remote::certificates::aws_authorities;
-use crate::remote::login::environment::Environment;
-use crate::remote::login::http::{FORM, Http, Patience, Reply, Url, encoded, form};
-use crate::remote::login::renewed::Lease;
-use crate::remote::login::{command, redacted};
-use crate::remote::tls::ClientTls;
+use crate::certificates::aws_authorities;
+use crate::login::environment::Environment;
+use crate::login::http::{FORM, Http, Patience, Reply, Url, encoded, form};
+use crate::login::renewed::Lease;
+use crate::login::{command, redacted};
+use crate::tls::ClientTls;
 
 pub(super) const INSTANCE_ENDPOINT: &str = "AWS_EC2_METADATA_SERVICE_ENDPOINT";
 const INSTANCE_DEFAULT: &str = "http://169.254.169.254";

@@ -4,8 +4,8 @@
 use std::time::UNIX_EPOCH;
 
 use super::*;
-use crate::remote::channel::Channel;
-use crate::remote::login::tests::{FakeBroker, FakeWeb, log_in, run, security};
+use crate::channel::Channel;
+use crate::login::tests::{FakeBroker, FakeWeb, log_in, run, security};
 
 const IAM: &str = "sasl.mechanism=AWS_MSK_IAM\n\
                    sasl.client.callback.handler.class=software.amazon.msk.auth.iam.IAMClientCallbackHandler\n\
