@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::ControlFlow;
 
-use trial_net::remote::{Pushback, Throttles};
 use trial_node::{Effect, HaltReason, Intended, Measure, Span, Time, TopicPartition, TraceEvent};
+use trial_remote::{Pushback, Throttles};
 use trial_reports::{BenchInterval, GroupResult, Histogram, LoadResult, PackedHistogram, Throttled};
 use trial_runner::Member;
 use trial_wire::TopicName;

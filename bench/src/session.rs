@@ -42,7 +42,7 @@ pub enum SessionError {
     },
     /// The cluster does not allow what the clients do.
     #[error(transparent)]
-    Refused(#[from] trial_net::remote::Refusal),
+    Refused(#[from] trial_remote::Refusal),
     /// No record was acknowledged during warm-up.
     #[error(
         "nothing was acknowledged within {waited}{last_error}; check write permissions, min.insync.replicas and the brokers' disks"

@@ -2,8 +2,8 @@
 
 use trial_client::{Keys, Pace};
 use trial_net::engine::Driver;
-use trial_net::remote::Remote;
 use trial_node::Span;
+use trial_remote::Remote;
 use trial_reports::BenchRun;
 use trial_runner::Member;
 use trial_scenarios::corpus;

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use trial_net::remote::{LogDir, LogExtents, Survey, TopicInfo};
 use trial_node::Span;
+use trial_remote::{LogDir, LogExtents, Survey, TopicInfo};
 use trial_reports::size::State;
 use trial_reports::words::{bytes_rate, rate};
 use trial_text::format::{bytes, counted, listed, span};

@@ -10,11 +10,11 @@ use std::time::{Instant, SystemTime, UNIX_EPOCH};
 use anyhow::{Context, Result, anyhow};
 use clap::Args;
 use indicatif::{ProgressBar, ProgressStyle};
-use trial_net::remote::{ClientProperties, Security, bootstrap};
+use trial_guest::{GuestOptions, GuestProgress, prefix, run_on_cluster};
 use trial_node::{Endpoint, RunMark, Time};
+use trial_remote::{ClientProperties, Security, bootstrap};
 use trial_reports::words::shell_word;
 use trial_runner::Finished;
-use trial_runner::guest::{GuestOptions, GuestProgress, prefix, run_on_cluster};
 use trial_scenarios::Scenario;
 
 use crate::args::Run;

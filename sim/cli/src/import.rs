@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Result, ensure};
 use clap::{Args, value_parser};
 use trial_import::{Failure, Imported, Options, PARTITIONS_DEFAULT};
-use trial_net::remote::ClusterAdmin;
+use trial_remote::ClusterAdmin;
 
 use crate::out::{complain, say};
 use crate::{guest, input};

@@ -23,9 +23,11 @@ use crate::member::MemberConfig;
 
 /// A host's name and node config.
 #[derive(Clone, Debug)]
-pub(crate) struct HostPlan {
-    pub(crate) name: String,
-    pub(crate) config: MemberConfig,
+pub struct HostPlan {
+    /// The host's name.
+    pub name: String,
+    /// Its node's config.
+    pub config: MemberConfig,
 }
 
 /// Endpoints of the trusted listener, used by the operator and the auditor.
@@ -173,7 +175,7 @@ fn add_readers(readers: &mut Vec<Reader>, role: &ConsumerRole<'_>, consumers: st
 }
 
 /// Describes the load to the checkers.
-pub(crate) fn load(scenario: &Scenario) -> Load {
+pub fn load(scenario: &Scenario) -> Load {
     let (numbers, _) = ClientNumbers::of(scenario);
     let observers =
         (0..scenario.cluster.nodes).filter(|broker| scenario.cluster.voters().all(|voter| voter != *broker));

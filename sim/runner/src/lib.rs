@@ -2,7 +2,6 @@
 //!
 //! - [`Run`] runs a scenario with one seed and produces a [`trial_reports::RunRecord`]. External clients can
 //!   take part.
-//! - [`guest`] runs a scenario's clients against a real cluster.
 //! - [`DataDir`] keeps a served cluster's data between sessions.
 
 pub mod alerts;
@@ -15,8 +14,7 @@ mod data_dir;
 mod engines;
 mod figures;
 pub mod footprint;
-pub mod guest;
-mod hosts;
+pub mod hosts;
 mod live;
 mod member;
 mod metrics;
@@ -37,6 +35,7 @@ mod traffic;
 pub use data_dir::{DataDir, DataDirError};
 pub use engines::{EngineChoice, run_scenario};
 pub use member::{Member, MemberConfig};
+pub use observe::RunObserver;
 pub use recorder::Detail;
-pub use run::{Finished, Run, RunError, RunOptions};
+pub use run::{Finished, Run, RunError, RunOptions, unfinished_at, with_values};
 pub use trial_world::Wire;

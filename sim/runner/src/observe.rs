@@ -25,12 +25,14 @@ use crate::timeline::TimelineBuilder;
 const TRACE_LINES: usize = 12;
 
 /// Holds a run's checkers, metrics and timeline.
-pub(crate) struct RunObserver {
-    pub(crate) checkers: Checkers,
+pub struct RunObserver {
+    /// The checkers.
+    pub checkers: Checkers,
     pub(crate) metrics: Metrics,
     pub(crate) figures: Figures,
     pub(crate) query_figures: QueryFigures,
-    pub(crate) timeline: TimelineBuilder,
+    /// The timeline.
+    pub timeline: TimelineBuilder,
     /// Set if the scenario has queries.
     pub(crate) queries: Option<Box<trial_query::audit::Audit>>,
     /// Set if anybody wants metrics.
@@ -54,7 +56,7 @@ pub(crate) struct RunObserver {
     /// Set if the checkers failed to read a log.
     pub(crate) disk_error: Option<DiskError>,
     /// The client history, if requested.
-    pub(crate) history: Option<Vec<(Time, ClientEvent)>>,
+    pub history: Option<Vec<(Time, ClientEvent)>>,
     /// The hosts whose clocks have been set ahead or behind.
     pub(crate) wrong_clocks: BTreeSet<(HostId, KafkaFault)>,
     /// The start times of the brokers that have not been unfenced since.
@@ -66,19 +68,15 @@ pub(crate) struct RunObserver {
     /// The recorder, unless the run records nothing.
     pub(crate) recorder: Option<Box<Recorder>>,
     /// Set if the cluster is real.
-    pub(crate) pushback: Option<trial_net::remote::Pushback>,
+    pub pushback: Option<trial_net::pushback::Pushback>,
     /// False while somebody else ends the run when memory is spent.
     pub(crate) stops_at_budget: bool,
     recent: VecDeque<(Time, HostId, TraceEvent)>,
 }
 
 impl RunObserver {
-    pub(crate) fn new(
-        checkers: Checkers,
-        hosts: Vec<String>,
-        brokers: u32,
-        load_begins: Time,
-    ) -> RunObserver {
+    /// Creates an observer with nothing optional turned on.
+    pub fn new(checkers: Checkers, hosts: Vec<String>, brokers: u32, load_begins: Time) -> RunObserver {
         RunObserver {
             checkers,
             metrics: Metrics::new(),
@@ -110,7 +108,7 @@ impl RunObserver {
     }
 
     /// Registers a host that joins mid-run.
-    pub(crate) fn add_host(&mut self, name: String) {
+    pub fn add_host(&mut self, name: String) {
         if let Some(recorder) = &mut self.recorder {
             recorder.add_host(&name);
         }
@@ -131,7 +129,7 @@ impl RunObserver {
     }
 
     /// Saves the recent trace lines for each new violation.
-    pub(crate) fn keep_traces(&mut self) {
+    pub fn keep_traces(&mut self) {
         while let Some(violation) = self.checkers.violations().get(self.traces.len()) {
             self.traces.push(self.recent(violation.at));
             if let Some(recorder) = &mut self.recorder {

@@ -18,7 +18,8 @@ use crate::{bounds, causes};
 const LOST_NAMED: usize = 20;
 
 impl<E: Engine<Member>> Run<E> {
-    pub(crate) fn record(mut self) -> Result<RunRecord, RunError> {
+    /// Judges the run and returns its record.
+    pub fn record(mut self) -> Result<RunRecord, RunError> {
         let now = self.world.now();
         let compression = self.compression().map_err(|error| RunError::Disk { seed: self.seed, error })?;
 

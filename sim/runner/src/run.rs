@@ -26,8 +26,8 @@ use crate::prometheus::{Monitor, Monitoring, Samples};
 use crate::recorder::Detail;
 use crate::traffic::Traffic;
 
-pub(crate) use recovery::unfinished_at;
-pub(crate) use setup::with_values;
+pub use recovery::unfinished_at;
+pub use setup::with_values;
 
 /// Run settings that are not part of the scenario.
 #[derive(Clone, Debug, Default)]
@@ -146,33 +146,40 @@ const PROGRESS_STEP: Span = Span::from_secs(1);
 
 /// A scenario run in progress.
 pub struct Run<E = World<Member>> {
-    pub(crate) scenario: Scenario,
+    /// The scenario.
+    pub scenario: Scenario,
     pub(crate) seed: u64,
-    pub(crate) world: E,
-    pub(crate) watch: RunObserver,
-    pub(crate) plan: FaultPlan,
+    /// The engine.
+    pub world: E,
+    /// The observers.
+    pub watch: RunObserver,
+    /// The faults to inject.
+    pub plan: FaultPlan,
     /// The number of plan entries from the scenario. Later entries were injected by hand.
     pub(crate) planned: usize,
-    pub(crate) injected: FaultPlan<Hosts>,
-    pub(crate) spans: Vec<FaultSpan>,
+    /// The faults injected so far.
+    pub injected: FaultPlan<Hosts>,
+    /// The time that each of them lasted.
+    pub spans: Vec<FaultSpan>,
     /// The host shared by external clients, if enabled.
     pub(crate) outside: Option<HostId>,
     /// Upcoming injections and heals, in order.
-    pub(crate) moments: VecDeque<Moment>,
+    pub moments: VecDeque<Moment>,
     begun: bool,
-    pub(crate) active: Vec<Active>,
+    /// The faults that are not yet healed.
+    pub active: Vec<Active>,
     /// Traffic from external clients.
     pub(crate) traffic: Traffic,
     /// Set when running against a real cluster, in which case no host is a broker.
-    pub(crate) guest: Option<GuestRecord>,
+    pub guest: Option<GuestRecord>,
     /// False if `expect.violations` need not occur, because their cause was skipped.
-    pub(crate) demands_violations: bool,
+    pub demands_violations: bool,
     /// Set once the run has been cut short.
-    pub(crate) stopped: Option<OutOfMemory>,
+    pub stopped: Option<OutOfMemory>,
 }
 
 /// A fault that has been injected and not yet healed.
-pub(crate) struct Active {
+pub struct Active {
     /// The schedule entry that injected the fault.
     pub(crate) moment: Moment,
     pub(crate) fault: ResolvedFault,
@@ -309,7 +316,7 @@ impl<E: Engine<Member>> Run<E> {
     }
 
     /// Starts every host. Later calls do nothing.
-    pub(crate) fn begin(&mut self) {
+    pub fn begin(&mut self) {
         if !std::mem::replace(&mut self.begun, true) {
             for host in 0..self.world.host_count() as u32 {
                 self.world.start(HostId(host), &mut self.watch);
@@ -317,7 +324,8 @@ impl<E: Engine<Member>> Run<E> {
         }
     }
 
-    pub(crate) fn advance(&mut self, until: Time, progress: &mut dyn FnMut(Time)) -> Result<(), RunError> {
+    /// Runs the engine up to `until`.
+    pub fn advance(&mut self, until: Time, progress: &mut dyn FnMut(Time)) -> Result<(), RunError> {
         while self.world.now() < until {
             let next = (self.world.now() + PROGRESS_STEP).min(until).min(self.next_scrape());
             let end = self.world.run_until(next, &mut self.watch);

@@ -9,7 +9,7 @@ const EVENTS_MAX: usize = 20_000;
 
 /// Collects the timeline during a run.
 #[derive(Clone)]
-pub(crate) struct TimelineBuilder {
+pub struct TimelineBuilder {
     lanes: Vec<LaneBuilder>,
     events: Vec<TimelineEvent>,
     dropped: u64,
@@ -68,7 +68,7 @@ impl TimelineBuilder {
     }
 
     /// Adds an event, which need not come from a node.
-    pub(crate) fn note(&mut self, at: Time, host: &str, kind: &str, what: String) {
+    pub fn note(&mut self, at: Time, host: &str, kind: &str, what: String) {
         // The summary lists every failed admin step.
         if self.events.len() < EVENTS_MAX || what.contains(trial_client::OperateWorkload::FAILED) {
             self.events.push(TimelineEvent {

@@ -14,10 +14,8 @@ use trial_bench::scenario::Cluster;
 use trial_bench::simulated::Setup;
 use trial_metadata::config::{ConfigError, ConfigScope};
 use trial_net::engine::Driver;
-use trial_net::remote::{
-    ClientProperties, ClusterAdmin, LogDir, Needs, NewTopic, Remote, Security, bootstrap,
-};
 use trial_node::{Behavior, Endpoint, Span};
+use trial_remote::{ClientProperties, ClusterAdmin, LogDir, Needs, NewTopic, Remote, Security, bootstrap};
 use trial_reports::words;
 use trial_runner::Member;
 use trial_scenarios::machines::Fleet;

@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 
-use trial_net::remote::{ClientProperties, ClusterAdmin, bootstrap};
+use trial_remote::{ClientProperties, ClusterAdmin, bootstrap};
 
 /// Creates an empty folder for one test.
 pub fn folder(test: &str) -> PathBuf {

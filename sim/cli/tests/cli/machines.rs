@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Output;
 
 use trial_bench::limits;
-use trial_net::remote::NewTopic;
+use trial_remote::NewTopic;
 use trial_reports::{BenchRecord, BenchRun, RunState};
 use trial_world::Resource;
 

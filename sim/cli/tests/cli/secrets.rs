@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
-use trial_net::remote::{ClientProperties, ClusterAdmin, bootstrap};
+use trial_remote::{ClientProperties, ClusterAdmin, bootstrap};
 
 use crate::harness::{folder, text, trial_in};
 

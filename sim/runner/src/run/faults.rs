@@ -36,7 +36,7 @@ impl<E: Engine<Member>> Run<E> {
     }
 
     /// Injects a fault whose targets have been resolved to hosts.
-    pub(crate) fn strike(&mut self, moment: Moment, fault: ResolvedFault) -> Result<(), RunError> {
+    pub fn strike(&mut self, moment: Moment, fault: ResolvedFault) -> Result<(), RunError> {
         let entry = &self.plan.entries[moment.entry];
         let lasts = match fault {
             Fault::Restart(_) => Some(entry.lasts.unwrap_or(Span::ZERO)),
@@ -99,7 +99,8 @@ impl<E: Engine<Member>> Run<E> {
         Ok(())
     }
 
-    pub(crate) fn heal(&mut self, moment: Moment) -> Result<(), RunError> {
+    /// Heals the fault that `moment` injected.
+    pub fn heal(&mut self, moment: Moment) -> Result<(), RunError> {
         let of_moment =
             |a: &Active| (a.moment.entry, a.moment.repetition) == (moment.entry, moment.repetition);
         // A fault that had no target needs no healing.
@@ -108,7 +109,7 @@ impl<E: Engine<Member>> Run<E> {
     }
 
     /// Heals the active fault at `index`.
-    pub(crate) fn heal_active(&mut self, index: usize) -> Result<(), RunError> {
+    pub fn heal_active(&mut self, index: usize) -> Result<(), RunError> {
         let Active { moment, fault, span, injected } = self.active.remove(index);
         let now = self.world.now();
         if let Some(recorder) = &mut self.watch.recorder {
@@ -126,7 +127,7 @@ impl<E: Engine<Member>> Run<E> {
     }
 
     /// Returns true if an unhealed fault targets this host.
-    pub(crate) fn is_struck(&self, host: HostId) -> bool {
+    pub fn is_struck(&self, host: HostId) -> bool {
         let name = self.world.name(host);
         self.active.iter().any(|active| active.fault.hosts().names().iter().any(|n| n == name))
     }

@@ -122,14 +122,14 @@ impl<E: Engine<Member>> Run<E> {
     }
 
     /// Explains why a host's process is down.
-    pub(crate) fn why_down(&self, host: HostId) -> String {
+    pub fn why_down(&self, host: HostId) -> String {
         let halted = self.watch.halted.get(&host);
         halted.map_or("it is down".to_owned(), |(at, why)| format!("{why} (at {at})"))
     }
 }
 
 /// Lists a client's unfinished sends, transactions, rebalances and offset commits, and what holds each up.
-pub(crate) fn unfinished_at(view: &ClientView) -> Vec<String> {
+pub fn unfinished_at(view: &ClientView) -> Vec<String> {
     let transactions = view.producers.iter().filter_map(|producer| {
         let (number, holdup) = (producer.number, producer.holdup);
         let Some(transaction) = producer.transaction else {

@@ -94,13 +94,7 @@ impl<E: Engine<Member>> Run<E> {
     }
 
     /// Creates a run from an engine that already has its hosts.
-    pub(crate) fn of(
-        scenario: Scenario,
-        seed: u64,
-        plan: FaultPlan,
-        world: E,
-        mut watch: RunObserver,
-    ) -> Run<E> {
+    pub fn of(scenario: Scenario, seed: u64, plan: FaultPlan, world: E, mut watch: RunObserver) -> Run<E> {
         watch.figures = Figures::new(&scenario, &watch.hosts);
         Run {
             scenario,
@@ -124,7 +118,7 @@ impl<E: Engine<Member>> Run<E> {
 }
 
 /// Calls `make` with a source of record values, taken from `corpus` or else the built-in text.
-pub(crate) fn with_values<T>(
+pub fn with_values<T>(
     corpus: Option<&(String, Bytes)>,
     make: impl FnOnce(&mut dyn FnMut(ValueSize) -> Corpus) -> T,
 ) -> Result<T, CorpusError> {

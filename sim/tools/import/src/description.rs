@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use trial_net::remote::GroupInfo;
+use trial_remote::GroupInfo;
 use trial_scenarios::server_properties::Configs;
 
 use crate::{ImportError, Options};

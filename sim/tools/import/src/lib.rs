@@ -31,7 +31,7 @@ mod write;
 
 use std::path::PathBuf;
 
-use trial_net::remote::Survey;
+use trial_remote::Survey;
 use trial_scenarios::Scenario;
 use trial_scenarios::server_properties::LeftOut;
 

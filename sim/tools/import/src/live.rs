@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use trial_net::remote::{ClusterError, QuotaInfo, Survey};
+use trial_remote::{ClusterError, QuotaInfo, Survey};
 
 use crate::description::{Description, FEATURES, Node, Topic, counted};
 use crate::properties::{self, QUORUM_LISTS};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use trial_net::remote::GroupInfo;
+use trial_remote::GroupInfo;
 use trial_scenarios::server_properties::{Configs, LeftOut, quoted};
 
 use crate::description::{Description, Machine, Node, Topic, counted, listed, number};

@@ -1,7 +1,7 @@
 //! The reasons why a statement fails.
 
-use trial_net::remote::ClusterError;
 use trial_node::OpenError;
+use trial_remote::ClusterError;
 use trial_runner::RunError;
 use trial_sql::SqlError;
 use trial_streams::PartitionError;

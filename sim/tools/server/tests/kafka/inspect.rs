@@ -8,10 +8,10 @@ use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedName, DnType, IsCa, KeyPair,
     date_time_ymd,
 };
-use trial_net::remote::{
+use trial_node::Endpoint;
+use trial_remote::{
     ClientProperties, ClusterAdmin, ClusterError, ConnectFailure, NewTopic, Security, bootstrap, inspect,
 };
-use trial_node::Endpoint;
 use trial_server::{BrokerListeners, TimeScale, Tls};
 use trial_wire::ErrorCode;
 
@@ -211,7 +211,7 @@ fn security_protocol_mismatch_is_diagnosed() {
     let (server, trusting) = secured(folder.path(), TlsOptions::default());
     let to = server.addresses[0];
     assert_eq!(cause(to, ""), ConnectFailure::TlsRequired);
-    let nobody = include_str!("../../../../engines/net/src/remote/store/samples/client.pem")
+    let nobody = include_str!("../../../../engines/remote/src/store/samples/client.pem")
         .replace('\r', "")
         .replace('\n', " ");
     let untrusting = format!("security.protocol=SSL\nssl.ca.pem={nobody}\n");

@@ -12,8 +12,8 @@ use trial_client::{
     Share, WorkloadConfig,
 };
 use trial_net::engine::Driver;
-use trial_net::remote::{ClientProperties, ClusterAdmin, ConnectFailure, Remote, Security};
 use trial_node::{ClientEvent, Effect, Endpoint, RunMark, Span, Time};
+use trial_remote::{ClientProperties, ClusterAdmin, ConnectFailure, Remote, Security};
 use trial_wire::{StrBytes, TopicName};
 use trial_world::{
     Engine, HostControl, HostId, HostSpec, Lifecycle, MachineProfile, Observer, Platform, RunEnd, Step,

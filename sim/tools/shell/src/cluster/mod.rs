@@ -3,9 +3,9 @@
 mod real;
 mod simulated;
 
-use trial_net::remote::Needs;
 use trial_node::{Now, Time};
 use trial_query::Instance;
+use trial_remote::Needs;
 
 use crate::Error;
 use crate::console::Console;

@@ -3,8 +3,8 @@
 use std::ops::ControlFlow;
 
 use trial_net::engine::Driver;
-use trial_net::remote::{ClusterAdmin, ClusterError, Needs, NewTopic, Remote, Security};
 use trial_node::{Endpoint, Now, Time};
+use trial_remote::{ClusterAdmin, ClusterError, Needs, NewTopic, Remote, Security};
 use trial_world::{
     Engine, HostControl, HostId, HostSpec, Ignore, Lifecycle, MachineProfile, Observer, Step, WorldConfig,
 };

@@ -11,8 +11,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use trial_net::remote::Security;
 use trial_node::{Endpoint, RunMark, Span, Time};
+use trial_remote::Security;
 use trial_scenarios::Scenario;
 use trial_sql::{Catalog, Insert, Statement, StatementText};
 use trial_streams::Plan;
@@ -103,7 +103,7 @@ impl Session {
         options: Options,
     ) -> Result<Session, Error> {
         let mut catalog = Catalog::default();
-        catalog.set_service_id(trial_runner::guest::prefix(RunMark(options.seed)));
+        catalog.set_service_id(trial_guest::prefix(RunMark(options.seed)));
         let cluster = Real::connect(bootstrap, security, options.seed, wall_ms)?;
         Ok(Session::new(Box::new(cluster), catalog, options))
     }

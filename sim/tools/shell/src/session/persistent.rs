@@ -1,9 +1,9 @@
 //! Starts and stops persistent queries. Each has one instance, in the session's own process.
 
 use trial_client::App;
-use trial_net::remote::Needs;
 use trial_node::Behavior;
 use trial_query::{Instance, InstanceConfig, Settings, transactional_id};
+use trial_remote::Needs;
 use trial_sql::{NewTopic, Query, Source};
 use trial_streams::{Plan, TopicKind};
 

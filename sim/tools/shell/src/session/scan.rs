@@ -1,7 +1,7 @@
 //! Reads topics for a push query or PRINT, and decides when that ends.
 
-use trial_net::remote::Needs;
 use trial_node::{Span, Time};
+use trial_remote::Needs;
 
 use super::Session;
 use crate::Error;
