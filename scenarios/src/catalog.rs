@@ -1,6 +1,6 @@
 //! The built-in scenarios, embedded in the binary.
 
-use crate::model::Scenario;
+use crate::Scenario;
 use crate::read::ScenarioError;
 
 macro_rules! catalog {

@@ -9,43 +9,48 @@
 mod causes;
 mod change;
 mod check;
-mod consistency;
-pub mod machines;
-mod model;
-mod nemesis;
 mod notes;
 mod query;
 mod read;
-mod security;
+mod scenario;
+mod tables;
 mod text;
-mod topology;
-mod variant;
-mod vary;
 
 pub mod catalog;
 pub mod corpus;
-pub mod operate;
+pub mod machines;
 pub mod plan;
 pub mod secret;
 pub mod server_properties;
 
 pub use causes::{causes, kafka_faults};
 pub use change::{ChangeError, RemovedFaults, Setting};
-pub use check::{KnownNames, NO_SLOW_DISK, is_topic_name, log_dirs, too_often};
+pub use check::{KnownNames, log_dirs};
 pub use corpus::CorpusError;
 pub use machines::Machine;
-pub use model::{CheckerSelection, Cluster, Expect, ExpectedPipeline, Network, Scenario, Topic};
-pub use nemesis::{Aspect, Branch, NemesisEntry};
-pub use operate::AdminEntry;
 pub use plan::OUTSIDE;
 pub use query::{Application, ExpectedQuery, Program, QueryEntry};
 pub use read::ScenarioError;
+pub use scenario::Scenario;
+pub use tables::admin as operate; // SHIM
+pub use tables::admin::{self, AdminEntry};
+pub use tables::cluster::Cluster;
+pub use tables::expect::{CheckerSelection, Expect, ExpectedPipeline};
+pub use tables::fault::{NO_SLOW_DISK, too_often};
+pub use tables::nemesis::{Aspect, Branch, NemesisEntry};
+pub use tables::network::Network;
+pub use tables::topic::{Topic, is_topic_name};
+pub use tables::variants::{GroupProtocol, NoSuchVariant, Variant, Variants};
 pub use text::{culprit, explain, of_key};
 pub use trial_checkers::PROPERTIES;
-pub use trial_client::Workload;
 pub use trial_metadata::config::{TOPIC_CONFIGS, broker_configs};
 pub use trial_node::config::{Value, properties};
-pub use variant::{GroupProtocol, NoSuchVariant, Variant, Variants};
+pub use trial_workloads::Workload;
+
+// SHIM
+mod model {
+    pub(crate) use crate::{Scenario, Topic};
+}
 
 /// A scenario with three brokers and no topics, load or faults. Parse it with [`Scenario::to_serve`].
 pub const BARE: &str = include_str!("../serve.toml");

@@ -4,8 +4,8 @@ use trial_client::network::NetworkConfig;
 use trial_metadata::config::ConfigScope;
 use trial_node::Span;
 
-use crate::consistency::number;
-use crate::model::Scenario;
+use crate::Scenario;
+use crate::tables::cluster::number;
 
 /// Broker configs that give the same time in different units. Kafka uses the first that is set.
 const UNITS: [&[&str]; 3] = [

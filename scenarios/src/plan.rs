@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use trial_broker::BrokerConfig;
-use trial_client::{ClientContext, Corpus, InvalidField, Workload, WorkloadConfig};
 use trial_metadata::config::{MIN_SEGMENT_BYTES, MIN_SEGMENT_BYTES_CONFIG};
 use trial_node::config::properties;
 use trial_node::{Endpoint, Time};
 use trial_wire::StrBytes;
+use trial_workloads::{ClientContext, Corpus, InvalidField, Workload, WorkloadConfig};
 
-use crate::model::Scenario;
+use crate::Scenario;
 
-pub use trial_client::topic_name;
+pub use trial_workloads::topic_name;
 
 /// The name of the host shared by all external clients.
 pub const OUTSIDE: &str = "outside";

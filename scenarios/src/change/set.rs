@@ -5,17 +5,16 @@ use std::fmt;
 use std::str::FromStr;
 
 use toml::{Table, Value};
-use trial_client::Workload;
 use trial_client::consumer::ConsumerConfig;
 use trial_client::producer::ProducerConfig;
 use trial_metadata::config::{ConfigLink, ConfigScope, TOPIC_CONFIGS, broker_configs};
 use trial_query::Settings;
+use trial_workloads::Workload;
 
-use super::ChangeError;
+use super::{ChangeError, table};
+use crate::Scenario;
 use crate::machines::is_inert;
-use crate::model::Scenario;
 use crate::secret::{Mask, is_secret};
-use crate::vary::table;
 
 const FIELDS: [&str; 6] = ["name", "about", "duration", "warmup", "settle", "machine"];
 const TABLES: [&str; 6] = ["cluster", "machine", "network", "expect", "nemesis", "variants"];

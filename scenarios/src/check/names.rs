@@ -9,8 +9,8 @@ use trial_node::config::Value;
 use trial_streams::TopicKind;
 use trial_text::nearest;
 
-use crate::model::Scenario;
-use crate::operate::most_partitions;
+use crate::Scenario;
+use crate::admin::most_partitions;
 use crate::text::meant;
 
 /// The topics that brokers create for their coordinators, and the configs with their partition counts.

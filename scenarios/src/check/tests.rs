@@ -2,6 +2,7 @@
 
 use super::*;
 use expect_test::{Expect, expect};
+use trial_node::Span;
 
 const GOOD: &str = r#"
 name = "good"

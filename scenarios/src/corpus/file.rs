@@ -5,8 +5,8 @@ use std::io::{self, BufRead, BufReader, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
-use trial_client::Corpus;
 use trial_text::nearest;
+use trial_workloads::Corpus;
 use walkdir::{DirEntry, WalkDir};
 
 use super::encoding::{

@@ -14,7 +14,7 @@ mod random;
 mod sample;
 mod text;
 
-use trial_client::Corpus;
+use trial_workloads::Corpus;
 
 pub use file::{RECORD_BYTES_MAX, read, read_text, read_whole, records};
 pub use random::random;

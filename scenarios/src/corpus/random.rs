@@ -1,8 +1,8 @@
 //! Generates values with a given share of random bytes.
 
 use bytes::Bytes;
-use trial_client::Corpus;
 use trial_node::Rng;
+use trial_workloads::Corpus;
 
 use super::{Contents, counted};
 

@@ -3,8 +3,8 @@
 use std::mem::size_of;
 
 use bytes::Bytes;
-use trial_client::Corpus;
 use trial_node::Rng;
+use trial_workloads::Corpus;
 
 /// Fixed, so the same file always yields the same sample.
 const SEED: u64 = 1;

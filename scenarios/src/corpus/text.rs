@@ -1,8 +1,8 @@
 //! Generates the built-in record values.
 
 use bytes::Bytes;
-use trial_client::{Corpus, ValueSize};
 use trial_node::Rng;
+use trial_workloads::{Corpus, ValueSize};
 
 /// The maximum number of values cut from the built-in text. A run cycles through them.
 const VALUES_MAX: usize = 4_096;

@@ -1,9 +1,8 @@
-//! Named machines and volumes with their prices, and the `[machine]` table that chooses among them.
+//! Named machines and volumes with their prices. The `[machine]` table chooses among them.
 
 mod fleet;
 mod machine_type;
 mod rows;
-mod table;
 #[cfg(test)]
 mod tests;
 mod volume;
@@ -15,9 +14,9 @@ use trial_text::nearest;
 
 use crate::corpus::{self, CorpusError};
 
+pub use crate::tables::machine::Machine;
 pub use fleet::{Fleet, is_inert};
 pub use machine_type::{LocalDisks, MachineType};
-pub use table::Machine;
 pub use volume::{Volume, VolumeType};
 
 /// The brokers' machine in a benchmark that names none.

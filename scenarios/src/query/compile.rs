@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use toml::Spanned;
-use trial_client::topic_name;
 use trial_node::OpenError;
 use trial_node::config::{Value, properties};
 use trial_query::{InsertedRow, Settings};
 use trial_sql::{Catalog, Caveat, Insert, NewTopic, Statement};
 use trial_streams::{COMPILER_SETTINGS, Plan};
+use trial_workloads::topic_name;
 
 use super::{Application, QueryEntry};
 use crate::check::CheckError;

@@ -13,8 +13,8 @@ use std::path::Path;
 use serde::Deserialize;
 use trial_streams::Plan;
 
+use crate::Scenario;
 use crate::check::CheckError;
-use crate::model::Scenario;
 use crate::server_properties;
 
 use doubts::Doubts;

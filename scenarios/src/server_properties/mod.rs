@@ -10,8 +10,8 @@ use trial_node::Behavior;
 use trial_node::config::Value;
 use trial_text::properties::{self, Malformed};
 
+use crate::Cluster;
 use crate::ScenarioError;
-use crate::model::Cluster;
 use crate::read::spelled;
 use sort::{Reason, THREAD_POOLS, flat_log_dirs};
 

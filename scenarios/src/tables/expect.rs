@@ -1,16 +1,142 @@
-//! Checks `[expect]`.
+//! The `[expect]` table.
 
-use trial_checkers::PROPERTIES;
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+use trial_checkers::{CauseKind, PROPERTIES};
 use trial_client::errors;
-use trial_node::TraceEvent;
-use trial_text::nearest;
+use trial_node::{KafkaFault, Span, TraceEvent};
+use trial_text::{nearest, quantity};
 
-use super::Problems;
-use crate::model::{CheckerSelection, Scenario};
+use crate::Scenario;
+use crate::check::Problems;
+use crate::query::ExpectedQuery;
 use crate::text::meant;
 
+/// The conditions a run must meet to pass.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Expect {
+    /// `"all"`, or the names of the properties to check.
+    #[serde(default)]
+    pub checkers: CheckerSelection,
+    /// Properties this scenario is meant to violate. All of them must be violated, and no others.
+    #[serde(default)]
+    pub violations: Vec<String>,
+    /// Causes whose violations do not fail the run: `"power-loss"`, `"unclean-election"`, the name of a known
+    /// fault of Kafka, or `"kafka-faults"` for all of those faults.
+    #[serde(default, deserialize_with = "crate::causes::cause_list")]
+    pub allow: Vec<CauseKind>,
+    /// Known faults of Kafka that must strike unless they are mended. Their violations do not fail the run.
+    #[serde(default, deserialize_with = "crate::causes::fault_list")]
+    pub shows: Vec<KafkaFault>,
+    /// Trace event kinds that must occur after the load starts.
+    #[serde(default)]
+    pub reached: Vec<String>,
+    /// Alerts that must fire, by their names in the rules of `--alerts`.
+    #[serde(default)]
+    pub alerts: Vec<String>,
+    /// The longest time from a fault until each of `alerts` fires.
+    #[serde(default, with = "quantity::span::option")]
+    pub alerts_within: Option<Span>,
+    /// Alerts that must not fire.
+    #[serde(default)]
+    pub alerts_silent: Vec<String>,
+    /// The built-in exporter whose names the alert rules and metrics have, such as `"strimzi"`. `--exporter` wins.
+    #[serde(default)]
+    pub exporter: Option<String>,
+    /// Expected pipeline results, by group.
+    #[serde(default)]
+    pub pipelines: Vec<ExpectedPipeline>,
+    /// Expected query results, by name.
+    #[serde(default)]
+    pub queries: Vec<ExpectedQuery>,
+    /// The minimum number of acknowledged records.
+    pub acked_min: Option<u64>,
+    /// The minimum number of failed records, by Kafka error name.
+    #[serde(default)]
+    pub failed_min: BTreeMap<String, u64>,
+    /// The maximum number of acknowledged records that may be lost, regardless of `acks`.
+    pub lost_max: Option<u64>,
+    /// The maximum number of extra copies of records in the log.
+    pub duplicated_max: Option<u64>,
+    /// The maximum number of records that follow one which their producer sent later.
+    pub out_of_order_max: Option<u64>,
+    /// The maximum number of times that a group reads a record it has read before.
+    pub read_again_max: Option<u64>,
+    /// The longest allowed outage of a partition, a consumer group or the quorum.
+    #[serde(default, with = "quantity::span::option")]
+    pub outage_max: Option<Span>,
+    /// Like `outage_max`, but counts only the time in which producers waited for a partition.
+    #[serde(default, with = "quantity::span::option")]
+    pub write_outage_max: Option<Span>,
+    /// The most time that any one partition may spend without a working leader, over the whole run.
+    #[serde(default, with = "quantity::span::option")]
+    pub leaderless_max: Option<Span>,
+    /// Upper limit on p99 produce latency. A number without a unit is in simulated milliseconds.
+    #[serde(default, deserialize_with = "milliseconds")]
+    pub p99_ms_max: Option<Span>,
+}
+
+/// Expected results for one pipeline.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ExpectedPipeline {
+    /// The pipeline's `group.id`.
+    pub group: String,
+    /// The minimum number of records written. Defaults to 1, including for pipelines not listed here,
+    /// unless input expired before the pipeline read it.
+    pub outputs_min: Option<u64>,
+    /// The minimum number of records lost.
+    pub lost_min: Option<u64>,
+    /// The minimum number of records written more than once.
+    pub duplicated_min: Option<u64>,
+    /// The maximum number of records lost.
+    pub lost_max: Option<u64>,
+    /// The maximum number of records written more than once.
+    pub duplicated_max: Option<u64>,
+}
+
+/// The checkers to run.
+#[derive(Clone, Debug, Default)]
+pub enum CheckerSelection {
+    /// Every checker.
+    #[default]
+    All,
+    /// Only the named checkers.
+    Named(Vec<String>),
+}
+
+impl<'de> Deserialize<'de> for CheckerSelection {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        #[derive(Deserialize)]
+        #[serde(untagged, expecting = "checkers: either \"all\" or a list of names")]
+        enum Form {
+            Word(String),
+            Names(Vec<String>),
+        }
+        match Form::deserialize(deserializer)? {
+            Form::Word(word) if word == "all" => Ok(CheckerSelection::All),
+            Form::Word(word) => Err(serde::de::Error::custom(format!(
+                "checkers: {word:?} is neither \"all\" nor a list of names, as in [\"lost-write\"]"
+            ))),
+            Form::Names(names) => Ok(CheckerSelection::Named(names)),
+        }
+    }
+}
+
+/// Reads a duration, or a number of milliseconds.
+fn milliseconds<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<Span>, D::Error> {
+    let text = String::deserialize(deserializer)?;
+    let count = || Some(Span(quantity::parse_count(&text)?.saturating_mul(1_000_000)));
+    quantity::parse_span(&text)
+        .or_else(|error| quantity::parse_span(&format!("{text} ms")).ok().or_else(count).ok_or(error))
+        .map(Some)
+        .map_err(serde::de::Error::custom)
+}
+
 impl Scenario {
-    pub(super) fn check_expect(&self, problems: &mut Problems) {
+    pub(crate) fn check_expect(&self, problems: &mut Problems) {
         let expect = &self.expect;
         let properties = || PROPERTIES.iter().map(|p| p.name);
         let named = match &expect.checkers {

@@ -1,16 +1,21 @@
-//! Checks `[[fault]]` and `[nemesis]`.
+//! The `[[fault]]` table. Its entries are those of a fault plan.
 
-use trial_faults::{Fault, Repeats};
+use trial_faults::{Fault, FaultPlan, Repeats};
 
-use super::Problems;
-use crate::model::Scenario;
+use crate::Scenario;
+use crate::check::Problems;
 
 /// Error message for a `slow_disk` fault in a scenario without disk costs.
 pub const NO_SLOW_DISK: &str = "slow_disk needs disk costs; set fsync, disk or page_cache in [machine], \
                                        for example fsync = \"1ms\"";
 
 impl Scenario {
-    pub(super) fn check_faults(&self, problems: &mut Problems) {
+    /// Builds the fault plan.
+    pub fn plan(&self) -> FaultPlan {
+        FaultPlan { entries: self.faults.iter().map(|f| f.get_ref().clone()).collect() }
+    }
+
+    pub(crate) fn check_faults(&self, problems: &mut Problems) {
         let names = self.names();
         problems.of_each(&self.faults, |_, entry, problems| {
             let is_free = matches!(entry.fault, Fault::SlowDisk { .. }) && !self.machine.has_disk();
@@ -22,13 +27,6 @@ impl Scenario {
             ];
             problems.extend_about("fault: ", errors.into_iter().flatten());
         });
-    }
-
-    pub(super) fn check_nemesis(&self, problems: &mut Problems) {
-        if let Some((key, rule)) = self.nemesis.as_ref().and_then(|nemesis| nemesis.misfit()) {
-            problems.from = self.source.find("[nemesis]").unwrap_or(0);
-            problems.add(key, format!("nemesis.{key}: {rule}"));
-        }
     }
 }
 

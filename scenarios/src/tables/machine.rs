@@ -7,7 +7,7 @@ use trial_node::Span;
 use trial_text::quantity;
 use trial_world::{Allowance, CpuProfile, Credits, DiskProfile, Hardware, Logs, MachineProfile};
 
-use super::{Catalog, Fleet, MachineError, MachineType, Volume};
+use crate::machines::{Catalog, Fleet, MachineError, MachineType, Volume};
 use crate::text::explain;
 
 /// The keys that work without a `type`.

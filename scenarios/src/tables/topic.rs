@@ -1,14 +1,37 @@
-//! Checks `[[topic]]`.
+//! The `[[topic]]` table.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use serde::Deserialize;
 use trial_metadata::config::ConfigScope;
+use trial_node::config::Value;
 
-use super::{Problems, wrong_configs};
-use crate::model::{Scenario, Topic};
+use super::admin::wrong_replicas;
+use super::cluster::wrong_configs;
+use crate::Scenario;
+use crate::check::Problems;
+
+/// A topic of a scenario.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Topic {
+    /// The topic name.
+    pub name: String,
+    /// The number of partitions, at least 1.
+    pub partitions: u32,
+    /// Replicas per partition, from 1 to the number of brokers.
+    pub replication_factor: u32,
+    /// Each partition's replicas by broker name, preferred leader first. By default the controller assigns
+    /// them.
+    #[serde(default)]
+    pub assignments: Vec<Vec<String>>,
+    /// Topic configs, by their Kafka names.
+    #[serde(default)]
+    pub config: BTreeMap<String, Value>,
+}
 
 impl Scenario {
-    pub(super) fn check_topics(&self, problems: &mut Problems) {
+    pub(crate) fn check_topics(&self, problems: &mut Problems) {
         let mut seen = BTreeSet::new();
         problems.of_each(&self.topics, |_, topic, problems| {
             if !seen.insert(&topic.name) {
@@ -37,7 +60,7 @@ impl Scenario {
         }
     }
 
-    pub(super) fn check_assignments(&self, topic: &Topic, problems: &mut Problems) {
+    pub(crate) fn check_assignments(&self, topic: &Topic, problems: &mut Problems) {
         if topic.assignments.is_empty() {
             return;
         }
@@ -48,7 +71,7 @@ impl Scenario {
             problems.add("assignments", format!("topic {:?}: {what}", topic.name));
         }
         let brokers = crate::plan::broker_names(self);
-        let wrong = assigned.iter().filter_map(|replicas| crate::operate::wrong_replicas(&brokers, replicas));
+        let wrong = assigned.iter().filter_map(|replicas| wrong_replicas(&brokers, replicas));
         problems.extend_about(&format!("topic {:?}: ", topic.name), wrong);
     }
 

@@ -1,10 +1,11 @@
-//! Scenario variants, which run the same cluster, load and faults with different protocols.
+//! The `[variants]` table, which runs the same cluster, load and faults with different protocols.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::Scenario;
+use crate::Scenario;
+use crate::check::Problems;
 
 /// The variants of a scenario: every combination of the listed values. The first value in each list is the
 /// default.
@@ -157,6 +158,19 @@ impl Scenario {
             transaction_version: wanted.transaction_version.or(default.transaction_version),
         };
         Ok(self)
+    }
+
+    pub(crate) fn check_variants(&self, problems: &mut Problems) {
+        if self.cluster.features.contains_key("transaction.version")
+            && !self.variants.transaction_version.is_empty()
+        {
+            let what = "cluster.features: transaction.version is also set in [variants]; remove one of them";
+            problems.add("features", what.to_owned());
+        }
+        if let Some(version) = self.variants.transaction_version.iter().find(|v| !(1..=2).contains(*v)) {
+            let what = format!("transaction_version: there is no version {version}, only 1 and 2");
+            problems.add("transaction_version", what);
+        }
     }
 }
 

@@ -11,9 +11,10 @@ use super::{
     AdminEntry, EntryError, declared, no_such_topic, partitions_at, unknown_partition,
     unknown_topic_or_partition, wrong_replicas,
 };
-use crate::check::{is_coordinator_topic, wrong_configs};
-use crate::model::Scenario;
+use crate::Scenario;
+use crate::check::is_coordinator_topic;
 use crate::plan::broker_names;
+use crate::tables::cluster::wrong_configs;
 use crate::text::meant;
 
 const NO_OPERATION: &str = "no operation given; set delete_topics, create_topics, add_partitions, reassign, \

@@ -1,24 +1,27 @@
-//! Scheduled admin operations: elections, reassignments, and changes to topics, configs and quotas.
+//! The `[[admin]]` table: elections, reassignments, and changes to topics, configs and quotas.
 
 mod check;
+mod placement;
 mod reset;
 
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
+use trial_client::NewTopic;
 use trial_client::admin::{AdminCall, AlterConfig, AlterQuota, ConfigResource, ElectionType};
-use trial_client::{NewTopic, Operation, ScheduledCall};
 use trial_faults::{Fault, FaultAction, Leadership, parse_partition};
 use trial_node::config::{Value, properties};
 use trial_node::{NodeId, Offset, Span, Time, TopicPartition};
 use trial_text::{nearest, quantity};
 use trial_wire::{StrBytes, TopicName};
+use trial_workloads::{Operation, ScheduledCall};
 
 use crate::check::unknown_topic;
-use crate::model::{Scenario, Topic};
 use crate::plan::{broker_names, topic_name};
 use crate::text::meant;
+use crate::{Scenario, Topic};
 
+pub use placement::assignments;
 pub use reset::ResetEntry;
 
 /// The client id that stands for the default quota, as in Kafka's tools.
@@ -300,198 +303,5 @@ pub fn calls(scenario: &Scenario) -> Vec<ScheduledCall> {
     calls
 }
 
-/// Returns the acceptable final replica lists of each reassigned partition. A cancelled reassignment allows
-/// several, because the cancellation may arrive too late.
-pub fn assignments(scenario: &Scenario) -> BTreeMap<TopicPartition, Vec<Vec<NodeId>>> {
-    let brokers = broker_names(scenario);
-    let mut placed: BTreeMap<TopicPartition, Placement> = BTreeMap::new();
-    for topic in scenario.topics.iter().map(|topic| topic.get_ref()) {
-        for (replicas, partition) in topic.assignments.iter().zip(0..) {
-            let now = vec![node_ids(&brokers, replicas)];
-            placed.insert(
-                TopicPartition::new(topic.name.clone(), partition),
-                Placement { now, ..Placement::default() },
-            );
-        }
-    }
-    let mut entries: Vec<&AdminEntry> = scenario.admin.iter().map(|entry| entry.get_ref()).collect();
-    entries.sort_by_key(|entry| entry.at);
-    let tp = |name: &str| parse_partition(name).expect("partition names were validated");
-    for entry in entries {
-        placed.retain(|tp, _| !entry.delete_topics.iter().any(|name| name == tp.topic.as_str()));
-        for (name, target) in &entry.reassign {
-            let placed = placed.entry(tp(name)).or_default();
-            placed.moved = true;
-            placed.before.append(&mut placed.now);
-            placed.now.push(node_ids(&brokers, target));
-        }
-        for name in &entry.cancel_reassignment {
-            let tp = tp(name);
-            match placed.get_mut(&tp).filter(|placed| !placed.before.is_empty()) {
-                Some(placed) => placed.now.append(&mut placed.before),
-                // The original assignment is unknown.
-                None => drop(placed.remove(&tp)),
-            }
-        }
-    }
-    let moved = placed.into_iter().filter(|(_, placed)| placed.moved);
-    moved.map(|(tp, placed)| (tp, placed.now)).collect()
-}
-
-/// The possible replica lists of a partition.
-#[derive(Default)]
-struct Placement {
-    now: Vec<Vec<NodeId>>,
-    /// The lists to revert to if the reassignment is cancelled.
-    before: Vec<Vec<NodeId>>,
-    /// True if the operator reassigned the partition.
-    moved: bool,
-}
-
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    const BASE: &str = r#"
-        name = "moves"
-        about = "Partitions move."
-        duration = "60s"
-        [cluster]
-        nodes = 4
-        [[topic]]
-        name = "orders"
-        partitions = 2
-        replication_factor = 2
-        assignments = [["broker-1", "broker-2"], ["broker-2", "broker-1"]]
-    "#;
-
-    fn scenario(admin: &str) -> Result<Scenario, String> {
-        let text = format!("{BASE}\n{admin}");
-        Scenario::from_toml("moves.toml", &text).map_err(|error| error.what)
-    }
-
-    #[test]
-    fn where_partitions_end_up() {
-        let placed = |admin: &str| {
-            let assignments = assignments(&scenario(admin).unwrap());
-            let show = |(tp, wanted): (TopicPartition, Vec<Vec<NodeId>>)| {
-                let wanted = wanted.iter().map(|ids| ids.iter().map(|id| id.0).collect::<Vec<_>>());
-                (tp.to_string(), wanted.collect::<Vec<_>>())
-            };
-            assignments.into_iter().map(show).collect::<Vec<_>>()
-        };
-        assert_eq!(placed(""), [], "what nobody moves may be moved by others");
-        let moved = r#"
-            [[admin]]
-            at = "20s"
-            reassign = { "orders-0" = ["broker-4", "broker-1"] }
-            [[admin]]
-            at = "10s"
-            reassign = { "orders-0" = ["broker-3"], "orders-1" = ["broker-4", "broker-3"] }
-        "#;
-        let expected = [("orders-0".to_owned(), vec![vec![4, 1]]), ("orders-1".to_owned(), vec![vec![4, 3]])];
-        assert_eq!(placed(moved), expected);
-        let cancelled = format!("{moved}\n[[admin]]\nat = \"30s\"\ncancel_reassignment = [\"orders-1\"]");
-        let expected = [
-            ("orders-0".to_owned(), vec![vec![4, 1]]),
-            // The cancellation may arrive too late.
-            ("orders-1".to_owned(), vec![vec![4, 3], vec![2, 1]]),
-        ];
-        assert_eq!(placed(&cancelled), expected);
-    }
-
-    #[test]
-    fn operations_of_one_entry_run_in_a_fixed_order() {
-        let entry = r#"
-            [[admin]]
-            at = "10s"
-            via = "broker-3"
-            unregister_broker = "broker-2"
-            elect_unclean = ["orders-0"]
-            delete_records = { "orders-2" = 100 }
-            add_partitions = { orders = 3, __consumer_offsets = 60 }
-            create_topics = ["orders"]
-            delete_topics = ["orders"]
-        "#;
-        let calls = calls(&scenario(entry).unwrap());
-        let apis: Vec<_> = calls
-            .iter()
-            .filter_map(|scheduled| match &scheduled.call {
-                Operation::Call(call) => Some(call.api()),
-                Operation::ResetOffsets(_) => None,
-            })
-            .collect();
-        assert_eq!(
-            format!("{apis:?}"),
-            "[DeleteTopics, CreateTopics, CreatePartitions, DeleteRecords, ElectLeaders, UnregisterBroker]"
-        );
-        assert_eq!(
-            (&calls[5].call, calls[5].via),
-            (&Operation::Call(AdminCall::UnregisterBroker(NodeId(2))), Some(NodeId(3)))
-        );
-    }
-
-    #[test]
-    fn rejects_invalid_admin_entries() {
-        let wrong = |entry: &str| scenario(&format!("[[admin]]\nat = \"10s\"\n{entry}")).unwrap_err();
-        assert!(wrong("").contains("no operation given"));
-        assert!(wrong("add_partitions = { orders = 2 }").contains("at least 3"));
-        assert!(wrong("delete_records = { orders-0 = -2 }").contains("not an offset"));
-        assert!(wrong(r#"create_topics = ["new"]"#).contains("in a [[topic]]"));
-        assert!(wrong(r#"unregister_broker = "broker-5""#).contains("there is no broker"));
-        assert_eq!(
-            wrong(r#"reassign = { "orders-0" = ["broker-5"] }"#),
-            "admin: there is no broker \"broker-5\"; did you mean \"broker-1\"?"
-        );
-        assert_eq!(
-            wrong(r#"reassign = { "orders-2" = ["broker-1"] }"#),
-            "admin: there is no partition orders-2: orders has 2, numbered from 0"
-        );
-        assert_eq!(
-            wrong(r#"reassign = { "orders-1" = ["broker-1", "broker-1"] }"#),
-            "admin: broker \"broker-1\" is listed twice"
-        );
-        assert_eq!(
-            wrong(r#"topic_config = { odrers = { "retention.ms" = 1 } }"#),
-            "admin: there is no topic \"odrers\"; did you mean \"orders\"?"
-        );
-        assert_eq!(
-            wrong(r#"client_quota = { "<default>" = { producer_byte_rat = 20000 } }"#),
-            "admin: there is no quota \"producer_byte_rat\", only producer_byte_rate, consumer_byte_rate, \
-             controller_mutation_rate; did you mean \"producer_byte_rate\"?"
-        );
-        let late = scenario("[[admin]]\nat = \"60s\"\ncancel_reassignment = [\"orders-0\"]").unwrap_err();
-        assert!(late.contains("before the load ends"), "{late}");
-    }
-
-    #[test]
-    fn steps_and_roles_may_name_internal_topics() {
-        let steps = r#"
-            [[admin]]
-            at = "10s"
-            elect_unclean = ["__consumer_offsets", "__transaction_state-3"]
-            reassign = { "__consumer_offsets-49" = ["broker-4"] }
-            topic_config = { __consumer_offsets = { "segment.ms" = 1000 } }
-            [[fault]]
-            at = "9s"
-            kill = { leader_of = "__consumer_offsets-0" }
-        "#;
-        let last = calls(&scenario(steps).unwrap()).pop().unwrap().call;
-        let Operation::Call(AdminCall::ElectLeaders(_, Some(partitions))) = last else { panic!("{last:?}") };
-        assert_eq!(partitions.len(), 51);
-
-        let wrong = |entry: &str| scenario(&format!("[[admin]]\nat = \"10s\"\n{entry}")).unwrap_err();
-        assert!(wrong("elect_unclean = '__consumer_offsets-50'").contains("has 50, numbered from 0"));
-        assert!(wrong("delete_records = { __consumer_offsets-1 = 5 }").contains("Kafka refuses"));
-    }
-
-    #[test]
-    fn a_topic_may_be_named_like_a_partition() {
-        let text = "duration = '20s'\ncluster.nodes = 3\n\
-                    [[topic]]\nname = 'a'\npartitions = 2\nreplication_factor = 3\n\
-                    [[topic]]\nname = 'a-2024'\npartitions = 1\nreplication_factor = 3\n";
-        let both = Scenario::to_serve("s.toml", text).unwrap();
-        assert_eq!(partitions_at(&both, "a-2024", Span::ZERO), [TopicPartition::new("a-2024", 0)]);
-        assert_eq!(partitions_at(&both, "a-1", Span::ZERO), [TopicPartition::new("a", 1)]);
-    }
-}
+mod tests;

@@ -9,7 +9,7 @@ use trial_text::{folded, nearest, quantity};
 use trial_wire::StrBytes;
 
 use super::{EntryError, partitions_at, unknown_topic_or_partition};
-use crate::model::Scenario;
+use crate::Scenario;
 use crate::text::meant;
 
 /// New offsets for one group. Set exactly one of `to`, `shift_by` and `by_duration`.

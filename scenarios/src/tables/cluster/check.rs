@@ -1,4 +1,4 @@
-//! Checks `[cluster]` and `[variants]`.
+//! Checks `[cluster]`.
 
 use std::collections::BTreeMap;
 
@@ -7,11 +7,32 @@ use trial_metadata::config::{ConfigError, ConfigScope, StaticConfig};
 use trial_node::Behavior;
 use trial_node::config::{Value, properties};
 
-use super::{NODES_MAX, Problems};
-use crate::model::Scenario;
+use super::Cluster;
+use crate::Scenario;
+use crate::check::Problems;
+
+pub(crate) const NODES_MAX: u32 = 99;
+
+impl Cluster {
+    /// Returns the key that makes the quorum impossible, with an error message.
+    pub(crate) fn wrong_quorum(&self) -> Option<(&'static str, String)> {
+        let Cluster { nodes, controllers, .. } = *self;
+        if controllers > Cluster::CONTROLLERS_MAX {
+            let most = Cluster::CONTROLLERS_MAX;
+            return Some(("controllers", format!("controllers = {controllers}: must be from 0 to {most}")));
+        }
+        let least = u32::from(controllers == 0);
+        if let Some(combined) = self.combined.filter(|combined| !(least..=nodes).contains(combined)) {
+            return Some(("combined", format!("combined = {combined}: must be from {least} to {nodes}")));
+        }
+        let racks = self.controller_racks.len();
+        let what = format!("controller_racks: got {racks} for {controllers} controllers; list one for each");
+        (racks != 0 && racks != controllers as usize).then_some(("controller_racks", what))
+    }
+}
 
 impl Scenario {
-    pub(super) fn check_cluster(&self, problems: &mut Problems) {
+    pub(crate) fn check_cluster(&self, problems: &mut Problems) {
         let (nodes, racks) = (self.cluster.nodes, self.cluster.racks.len());
         if !(1..=NODES_MAX).contains(&nodes) {
             problems.add("nodes", format!("nodes = {nodes}: must be from 1 to {NODES_MAX}"));
@@ -46,16 +67,6 @@ impl Scenario {
         let features = self.cluster.features.iter().map(|(name, level)| (name.as_str(), *level));
         if let Err(error) = BootstrapFeatures::new(features) {
             problems.add("features", format!("cluster.features: {error}"));
-        }
-        if self.cluster.features.contains_key("transaction.version")
-            && !self.variants.transaction_version.is_empty()
-        {
-            let what = "cluster.features: transaction.version is also set in [variants]; remove one of them";
-            problems.add("features", what.to_owned());
-        }
-        if let Some(version) = self.variants.transaction_version.iter().find(|v| !(1..=2).contains(*v)) {
-            let what = format!("transaction_version: there is no version {version}, only 1 and 2");
-            problems.add("transaction_version", what);
         }
     }
 }

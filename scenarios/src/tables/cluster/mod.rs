@@ -1,6 +1,61 @@
-//! Lays out a cluster's servers: the brokers, then the dedicated controllers. Server `i` has node id `i + 1`.
+//! The `[cluster]` table. Its servers are the brokers, then the dedicated controllers. Server `i` has node
+//! id `i + 1`.
 
-use crate::model::Cluster;
+mod check;
+mod users;
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+use trial_metadata::config::{ConfigDef, broker_configs};
+use trial_node::config::Value;
+use trial_node::{KafkaFault, KnownBug};
+
+use crate::Scenario;
+
+pub(crate) use check::{NODES_MAX, wrong_configs};
+
+/// The brokers of a scenario.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Cluster {
+    /// The number of brokers, 1 to 99. Their hosts are named `broker-1` and up.
+    pub nodes: u32,
+    /// The number of controllers on machines of their own, up to 9. Their hosts are named `controller-1` and
+    /// up. Defaults to 0.
+    #[serde(default)]
+    pub controllers: u32,
+    /// The number of brokers, counted from `broker-1`, that are also controllers. By default all are, or none
+    /// if `controllers` is set.
+    pub combined: Option<u32>,
+    /// Broker configs, by their Kafka names.
+    #[serde(default)]
+    pub config: BTreeMap<String, Value>,
+    /// A broker's `server.properties`: its path from the scenario's folder, or its lines. Whatever Trial cannot
+    /// use is left out with a note, and `config` overrides the rest.
+    pub properties: Option<String>,
+    /// Notes on the configs that have no effect.
+    #[serde(skip)]
+    pub(crate) notes: Vec<String>,
+    /// SASL user names and passwords. Each user can use any mechanism in `sasl.enabled.mechanisms`.
+    #[serde(default)]
+    pub users: BTreeMap<String, String>,
+    /// Each broker's `broker.rack`, in order. Unset by default.
+    #[serde(default)]
+    pub racks: Vec<String>,
+    /// The rack of each of the `controllers`, in order. By default they take the brokers' racks in turn.
+    #[serde(default)]
+    pub controller_racks: Vec<String>,
+    /// Initial feature levels, by their Kafka names.
+    #[serde(default)]
+    pub features: BTreeMap<String, i16>,
+    /// Known faults of Apache Kafka to fix in brokers and clients, by name, or `"all"`.
+    #[serde(default, deserialize_with = "crate::causes::fault_list")]
+    pub mend: Vec<KafkaFault>,
+    /// A fixed bug of Apache Kafka to put back. Needs a build with the feature `known-bugs`.
+    #[serde(default, deserialize_with = "crate::causes::bug")]
+    pub bug: Option<KnownBug>,
+}
 
 impl Cluster {
     /// The most dedicated controllers that a cluster may have.
@@ -42,20 +97,17 @@ impl Cluster {
     pub fn all_racks(&self) -> Vec<String> {
         [&self.racks[..], &self.controller_racks].concat()
     }
+}
 
-    /// Returns the key that makes the quorum impossible, with an error message.
-    pub(crate) fn wrong_quorum(&self) -> Option<(&'static str, String)> {
-        let Cluster { nodes, controllers, .. } = *self;
-        if controllers > Cluster::CONTROLLERS_MAX {
-            let most = Cluster::CONTROLLERS_MAX;
-            return Some(("controllers", format!("controllers = {controllers}: must be from 0 to {most}")));
-        }
-        let least = u32::from(controllers == 0);
-        if let Some(combined) = self.combined.filter(|combined| !(least..=nodes).contains(combined)) {
-            return Some(("combined", format!("combined = {combined}: must be from {least} to {nodes}")));
-        }
-        let racks = self.controller_racks.len();
-        let what = format!("controller_racks: got {racks} for {controllers} controllers; list one for each");
-        (racks != 0 && racks != controllers as usize).then_some(("controller_racks", what))
+impl Scenario {
+    /// The effective value of a numeric broker config.
+    pub(crate) fn limit(&self, key: &str) -> u64 {
+        let default = ConfigDef::find(broker_configs(), key).ok().and_then(|def| def.default.parse().ok());
+        number(&self.cluster.config, key).or(default).expect("the config has a numeric default")
     }
+}
+
+/// Reads a numeric config, if it is set.
+pub(crate) fn number(config: &BTreeMap<String, Value>, key: &str) -> Option<u64> {
+    config.get(key)?.text().parse().ok()
 }

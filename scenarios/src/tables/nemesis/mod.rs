@@ -1,13 +1,16 @@
 //! The `[nemesis]` table, which draws faults from the seed.
 
+mod vary;
+
 use serde::{Deserialize, Deserializer};
-use trial_client::Workload;
 use trial_faults::{Attack, FaultKind, LASTS_MIN, NemesisConfig, Target};
 use trial_node::{Span, Time, TopicPartition};
 use trial_text::{dashed, quantity};
+use trial_workloads::Workload;
 
+use crate::Scenario;
 use crate::causes::names;
-use crate::model::Scenario;
+use crate::check::Problems;
 use crate::plan::host_names;
 
 /// Random faults, drawn from the seed, in addition to any `[[fault]]`. All of them heal by `duration`.
@@ -68,7 +71,7 @@ pub enum Aspect {
 
 impl NemesisEntry {
     /// Returns the first invalid key and its rule.
-    pub(crate) fn misfit(&self) -> Option<(&'static str, &'static str)> {
+    fn misfit(&self) -> Option<(&'static str, &'static str)> {
         let too_short = |span: Option<Span>| span.is_some_and(|span| span < LASTS_MIN);
         let rules = [
             (self.kinds.is_empty(), ("kinds", "must list at least one kind")),
@@ -82,6 +85,13 @@ impl NemesisEntry {
 }
 
 impl Scenario {
+    pub(crate) fn check_nemesis(&self, problems: &mut Problems) {
+        if let Some((key, rule)) = self.nemesis.as_ref().and_then(|nemesis| nemesis.misfit()) {
+            problems.from = self.source.find("[nemesis]").unwrap_or(0);
+            problems.add(key, format!("nemesis.{key}: {rule}"));
+        }
+    }
+
     /// Describes the cluster and the limits to the nemesis, if the scenario has one.
     pub fn nemesis_config(&self) -> Option<NemesisConfig> {
         let entry = self.nemesis.as_ref()?;

@@ -9,8 +9,9 @@ use toml::{Table, Value};
 use trial_faults::FaultPlan;
 use trial_node::{Rng, Span};
 
-use crate::model::Scenario;
-use crate::nemesis::Aspect;
+use super::Aspect;
+use crate::Scenario;
+use crate::change::table;
 use crate::plan::broker_names;
 
 /// Broker configs that belong together, with the percentage of seeds that set them and their ranges. They
@@ -82,25 +83,6 @@ impl Scenario {
         file.remove("nemesis");
         file.remove("fault");
         format!("{file}\n{}", plan.to_toml())
-    }
-
-    /// Returns the scenario's TOML, including what flags have mended or allowed.
-    pub fn file(&self) -> Table {
-        let mut file: Table = self.source.parse().expect("the scenario was parsed from this text");
-        let mend: Vec<&str> = self.cluster.mend.iter().map(|fault| fault.name()).collect();
-        let allow: Vec<&str> = self.expect.allow.iter().map(|cause| cause.name()).collect();
-        for (section, key, names) in [("cluster", "mend", mend), ("expect", "allow", allow)] {
-            if !names.is_empty() {
-                table(&mut file, section).insert(key.to_owned(), names.into());
-            }
-        }
-        if let Some(bug) = self.cluster.bug {
-            table(&mut file, "cluster").insert("bug".to_owned(), bug.name().into());
-        }
-        if let Some(path) = &self.machine.machines {
-            table(&mut file, "machine").insert("machines".to_owned(), path.to_string_lossy().as_ref().into());
-        }
-        file
     }
 
     /// Applies `edit`, unless the result contradicts something that the file sets.
@@ -190,12 +172,4 @@ fn draw_configs(
             config.extend(drawn);
         }
     }
-}
-
-/// Returns the table at `key`, creating it if there is none.
-pub(crate) fn table<'a>(parent: &'a mut Table, key: &str) -> &'a mut Table {
-    if !parent.get(key).is_some_and(Value::is_table) {
-        parent.insert(key.to_owned(), Table::new().into());
-    }
-    parent[key].as_table_mut().expect("it was just made a table")
 }

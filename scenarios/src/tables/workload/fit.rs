@@ -1,14 +1,14 @@
 //! Checks that a scenario's workloads are consistent with each other and with the cluster.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use trial_client::{InvalidField, Pipeline, ProducerRole, Workload};
-use trial_metadata::config::{ConfigDef, broker_configs};
+use trial_node::Span;
 use trial_node::config::Value;
-use trial_node::{Span, Time};
+use trial_workloads::{InvalidField, Pipeline, ProducerRole, Workload};
 
-use crate::model::Scenario;
-use crate::variant::GroupProtocol;
+use super::group;
+use crate::tables::cluster::number;
+use crate::{GroupProtocol, Scenario};
 
 /// Limit on the records or transactions one workload may schedule, which the checkers count in 32 bits.
 const MOST_PLANNED: u64 = 4_000_000_000;
@@ -24,14 +24,6 @@ fn misfit(needle: &'static str, what: String) -> Option<InvalidField> {
 /// Returns the text an error should point at: the key if the workload sets it, otherwise nothing.
 fn place(config: &BTreeMap<String, Value>, key: &'static str) -> &'static str {
     if config.contains_key(key) { key } else { "" }
-}
-
-pub(crate) fn number(config: &BTreeMap<String, Value>, key: &str) -> Option<u64> {
-    config.get(key)?.text().parse().ok()
-}
-
-fn group(workload: &Workload) -> Option<&str> {
-    workload.consumer()?.group
 }
 
 fn shared_instance_id<'a>(
@@ -51,40 +43,9 @@ fn shared_instance_id<'a>(
     misfit(KEY, format!("{what}, which would fence each other; change one"))
 }
 
-fn transactional_ids(workload: &Workload) -> impl Iterator<Item = String> {
-    let prefix = workload.producer().and_then(|producer| producer.transactional_id_prefix());
-    let clients = workload.clients();
-    prefix.into_iter().flat_map(move |prefix| (0..clients).map(move |client| format!("{prefix}-{client}")))
-}
-
 impl Scenario {
-    /// The group ids of all workloads and queries.
-    pub(crate) fn groups(&self) -> impl Iterator<Item = &str> {
-        let of_queries = self.applications().map(|application| application.plan.application_id());
-        self.workloads.iter().filter_map(|workload| group(workload.get_ref())).chain(of_queries)
-    }
-
-    /// The pipelines. Workloads that are instances of the same one count once.
-    pub fn pipelines(&self) -> impl Iterator<Item = Pipeline<'_>> {
-        let mut groups = BTreeSet::new();
-        let all = self.workloads.iter().filter_map(|workload| workload.get_ref().pipeline());
-        all.filter(move |pipeline| groups.insert(pipeline.group))
-    }
-
-    /// The transactional ids of all workloads and queries.
-    pub(crate) fn transactional_ids(&self) -> impl Iterator<Item = String> {
-        let of_queries = self.query_entries().flat_map(crate::QueryEntry::transactional_ids);
-        self.workloads.iter().flat_map(|workload| transactional_ids(workload.get_ref())).chain(of_queries)
-    }
-
-    /// The first transactional id that two workloads have in common.
-    pub fn shared_transactional_id(&self) -> Option<String> {
-        let mut seen = BTreeSet::new();
-        self.transactional_ids().find(|id| !seen.insert(id.clone()))
-    }
-
     /// Checks a workload against the cluster and the workloads before it.
-    pub(crate) fn misfits(&self, index: usize) -> impl Iterator<Item = InvalidField> {
+    pub(super) fn misfits(&self, index: usize) -> impl Iterator<Item = InvalidField> {
         let workload = self.workloads[index].get_ref();
         let before = || self.workloads[..index].iter().map(|workload| workload.get_ref());
         let misfits = [
@@ -96,43 +57,6 @@ impl Scenario {
             self.beyond_limits(workload),
         ];
         misfits.into_iter().flatten()
-    }
-
-    /// The earliest simulated time at which the run can end.
-    pub fn planned_end(&self) -> Time {
-        (Time::ZERO + self.duration).max(self.plan().last_heal())
-    }
-
-    /// The time allowed for recovery; see [`Scenario::settle`](#structfield.settle).
-    pub fn settle(&self) -> Span {
-        const TIMEOUTS: [&str; 8] = [
-            "commit.interval.ms",
-            "max.task.idle.ms",
-            "delivery.timeout.ms",
-            "max.poll.interval.ms",
-            "metadata.max.age.ms",
-            "request.timeout.ms",
-            "session.timeout.ms",
-            "transaction.timeout.ms",
-        ];
-        let configs = self
-            .workloads
-            .iter()
-            .map(|w| w.get_ref())
-            .flat_map(|w| [w.producer().map(|role| role.config), w.consumer().map(|role| role.config)]);
-        let longest_ms = configs
-            .flatten()
-            .chain(self.query_entries().map(|query| &query.config))
-            .flat_map(|config| TIMEOUTS.map(|key| number(config, key)))
-            .max()
-            .flatten();
-        let longest_ms = if self.legacy { 0 } else { longest_ms.unwrap_or(0).clamp(305_000, 3_600_000) };
-        self.settle.unwrap_or(Span::from_millis(longest_ms) + Span::from_secs(180))
-    }
-
-    /// The total number of records and transactions that rate-driven workloads will start.
-    pub fn planned_load(&self) -> u128 {
-        self.workloads.iter().map(|w| u128::from(w.get_ref().scheduled(self.warmup, self.duration))).sum()
     }
 
     fn wrong_timing(&self, workload: &Workload) -> Option<InvalidField> {
@@ -227,12 +151,6 @@ impl Scenario {
         let chosen = config.get("group.protocol").map(Value::text);
         let of_variant = self.variant.group_protocol != Some(GroupProtocol::Consumer);
         chosen.map_or(of_variant, |name| name == GroupProtocol::Classic.name())
-    }
-
-    /// The effective value of a numeric broker config.
-    pub(crate) fn limit(&self, key: &str) -> u64 {
-        let default = ConfigDef::find(broker_configs(), key).ok().and_then(|def| def.default.parse().ok());
-        number(&self.cluster.config, key).or(default).expect("the config has a numeric default")
     }
 }
 

@@ -1,14 +1,50 @@
-//! Checks `[[workload]]`.
+//! The `[[workload]]` table. Its entries are defined by `trial_workloads`.
 
-use trial_client::{Corpus, InvalidField, Workload};
+mod fit;
+
+use std::collections::BTreeSet;
+
 use trial_node::OpenError;
+use trial_workloads::{Corpus, InvalidField, Pipeline, Workload};
 
-use super::{CLIENTS_MAX, Problems, unknown_topic};
-use crate::model::Scenario;
+use crate::Scenario;
+use crate::check::{Problems, unknown_topic};
 use crate::plan::{ClientNumbers, client_workload};
 
+pub(crate) const CLIENTS_MAX: u32 = 1_000;
+
 impl Scenario {
-    pub(super) fn check_workload(&self, index: usize, workload: &Workload, problems: &mut Problems) {
+    /// The group ids of all workloads and queries.
+    pub(crate) fn groups(&self) -> impl Iterator<Item = &str> {
+        let of_queries = self.applications().map(|application| application.plan.application_id());
+        self.workloads.iter().filter_map(|workload| group(workload.get_ref())).chain(of_queries)
+    }
+
+    /// The pipelines. Workloads that are instances of the same one count once.
+    pub fn pipelines(&self) -> impl Iterator<Item = Pipeline<'_>> {
+        let mut groups = BTreeSet::new();
+        let all = self.workloads.iter().filter_map(|workload| workload.get_ref().pipeline());
+        all.filter(move |pipeline| groups.insert(pipeline.group))
+    }
+
+    /// The transactional ids of all workloads and queries.
+    pub(crate) fn transactional_ids(&self) -> impl Iterator<Item = String> {
+        let of_queries = self.query_entries().flat_map(crate::QueryEntry::transactional_ids);
+        self.workloads.iter().flat_map(|workload| transactional_ids(workload.get_ref())).chain(of_queries)
+    }
+
+    /// The first transactional id that two workloads have in common.
+    pub fn shared_transactional_id(&self) -> Option<String> {
+        let mut seen = BTreeSet::new();
+        self.transactional_ids().find(|id| !seen.insert(id.clone()))
+    }
+
+    /// The total number of records and transactions that rate-driven workloads will start.
+    pub fn planned_load(&self) -> u128 {
+        self.workloads.iter().map(|w| u128::from(w.get_ref().scheduled(self.warmup, self.duration))).sum()
+    }
+
+    pub(crate) fn check_workload(&self, index: usize, workload: &Workload, problems: &mut Problems) {
         let clients = workload.clients();
         if (1..=CLIENTS_MAX).contains(&clients) {
             problems.extend(self.wrong_client(index));
@@ -54,4 +90,14 @@ impl Scenario {
         }
         None
     }
+}
+
+fn group(workload: &Workload) -> Option<&str> {
+    workload.consumer()?.group
+}
+
+fn transactional_ids(workload: &Workload) -> impl Iterator<Item = String> {
+    let prefix = workload.producer().and_then(|producer| producer.transactional_id_prefix());
+    let clients = workload.clients();
+    prefix.into_iter().flat_map(move |prefix| (0..clients).map(move |client| format!("{prefix}-{client}")))
 }

@@ -4,13 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::Deserialize;
+use trial_client::producer::{ProducerConfig, partition_for_key};
+use trial_client::properties::invalid;
 use trial_node::config::Value;
 use trial_node::{ConnId, Content, Input, Io, Now, OpenError, ProducerEpoch, Span, Time};
 use trial_text::quantity;
 use trial_wire::TopicName;
-
-use crate::producer::{ProducerConfig, partition_for_key};
-use crate::properties::invalid;
 
 use super::app::App;
 use super::config::{ClientConfig, HostedClients, Rate, Share, WorkloadConfig, check_percent, transactional};

@@ -6,13 +6,12 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use trial_client::consumer::ConsumerConfig;
+use trial_client::producer::ProducerConfig;
+use trial_client::properties::invalid;
 use trial_node::{Behavior, Endpoint, Io, OpenError, RunMark, Span, Time};
 use trial_text::quantity::parse_rate;
 use trial_wire::StrBytes;
-
-use crate::consumer::ConsumerConfig;
-use crate::producer::ProducerConfig;
-use crate::properties::invalid;
 
 use super::app::App;
 

@@ -4,13 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::Deserialize;
+use trial_client::consumer::{CommitId, ConsumerConfig, GroupConfig};
+use trial_client::timeout;
 use trial_node::config::Value;
 use trial_node::{ConnId, Input, Io, Now, Offset, OpenError, Span, Time};
 use trial_text::quantity;
 use trial_wire::{StrBytes, TopicName};
-
-use crate::consumer::{CommitId, ConsumerConfig, GroupConfig};
-use crate::timeout;
 
 use super::app::App;
 use super::config::{ClientConfig, HostedClients, Share, WorkloadConfig, consumer_config, number};

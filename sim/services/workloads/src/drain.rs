@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use trial_client::timeout;
 use trial_node::{ConnId, Input, Io, Now, OpenError, Time};
 use trial_wire::{StrBytes, TopicName};
-
-use crate::timeout;
 
 use super::app::App;
 use super::config::{ClientConfig, HostedClients, Share, WorkloadConfig};

@@ -5,13 +5,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::Deserialize;
+use trial_client::consumer::ConsumerConfig;
+use trial_client::producer::ProducerConfig;
 use trial_node::config::Value;
 use trial_node::{ConnId, Content, Input, Io, Now, OpenError, Span, Time};
 use trial_text::quantity;
 use trial_wire::TopicName;
-
-use crate::consumer::ConsumerConfig;
-use crate::producer::ProducerConfig;
 
 use super::app::App;
 use super::config::{

@@ -49,7 +49,7 @@ impl Namespace {
 mod tests {
     use serde::Deserialize;
 
-    use crate::workload::Workload;
+    use crate::Workload;
 
     use super::*;
 

@@ -2,11 +2,10 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use trial_client::admin::{Admin, AdminCall, AdminConfig, OffsetReset, Resetter};
+use trial_client::errors;
 use trial_node::{ConnId, Endpoint, Input, Io, NodeId, Now, OpenError, Span, Time, TraceEvent};
 use trial_wire::{ErrorCode, ResponseKind, StrBytes};
-
-use crate::admin::{Admin, AdminCall, AdminConfig, OffsetReset, Resetter};
-use crate::errors;
 
 use super::app::App;
 use super::config::{ClientConfig, WorkloadConfig};

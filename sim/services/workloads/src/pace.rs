@@ -3,10 +3,9 @@
 
 use std::sync::Arc;
 
+use trial_client::producer::TokenRun;
+use trial_client::properties::invalid;
 use trial_node::{Intended, OpenError, Span, Time};
-
-use crate::producer::TokenRun;
-use crate::properties::invalid;
 
 use super::config::Rate;
 

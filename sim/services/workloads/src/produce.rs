@@ -4,6 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::Deserialize;
+use trial_client::errors;
+use trial_client::network::TopicSlot;
+use trial_client::producer::{Delivery, Producer, ProducerConfig, ProducerRecord, SendError};
+use trial_client::properties::invalid;
+use trial_client::timeout;
 use trial_node::config::Value;
 use trial_node::{
     ClientEvent, ConnId, Content, Input, Io, Now, OpenError, RecordId, RunMark, Span, Time, TopicPartition,
@@ -11,12 +16,6 @@ use trial_node::{
 };
 use trial_text::quantity;
 use trial_wire::{ErrorCode, StrBytes, TopicName};
-
-use crate::errors;
-use crate::network::TopicSlot;
-use crate::producer::{Delivery, Producer, ProducerConfig, ProducerRecord, SendError};
-use crate::properties::invalid;
-use crate::timeout;
 
 use super::app::App;
 use super::config::{ClientConfig, Corpus, HostedClients, Keys, Rate, Share, WorkloadConfig};

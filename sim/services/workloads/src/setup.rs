@@ -2,12 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use trial_client::admin::{Admin, AdminCall, AdminConfig, NewTopic};
+use trial_client::errors;
+use trial_client::network::TopicSlot;
 use trial_node::{ConnId, HaltReason, Input, Io, Now, OpenError, Time};
 use trial_wire::{ErrorCode, ResponseKind, StrBytes};
-
-use crate::admin::{Admin, AdminCall, AdminConfig, NewTopic};
-use crate::errors;
-use crate::network::TopicSlot;
 
 use super::app::App;
 use super::config::{ClientConfig, WorkloadConfig};

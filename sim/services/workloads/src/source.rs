@@ -1,14 +1,15 @@
 //! Wraps a workload's consumer and records its activity in the history.
 
+use trial_client::consumer::{
+    CommitId, Consumer, ConsumerConfig, ConsumerEvent, FetchedBatch, GroupMetadata,
+};
+use trial_client::network::{Holdup, TopicSlot};
+use trial_client::{errors, timeout};
 use trial_node::{
     ClientEvent, ConnId, Effect, GroupEvent, Input, Io, KafkaFault, Measure, Now, Offset, OpenError,
     PolledRecord, RecordId, RunMark, Span, Time, TopicPartition, TraceEvent,
 };
 use trial_wire::{ErrorCode, RecordRef, StrBytes, TopicName};
-
-use crate::consumer::{CommitId, Consumer, ConsumerConfig, ConsumerEvent, FetchedBatch, GroupMetadata};
-use crate::network::{Holdup, TopicSlot};
-use crate::{errors, timeout};
 
 use super::config::ClientConfig;
 use super::view::{AssignedPartition, ConsumerView};

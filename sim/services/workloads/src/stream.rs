@@ -2,19 +2,18 @@
 
 use std::collections::BTreeMap;
 
+use trial_client::errors;
+use trial_client::network::TopicSlot;
+use trial_client::producer::{
+    Delivery, Producer, ProducerConfig, ProducerRecord, SendError, Series, TokenRun, Tokens, TransactionState,
+};
+use trial_client::properties::invalid;
+use trial_client::timeout;
 use trial_node::{
     ConnId, Endpoint, Input, Intended, Io, Measure, Now, OpenError, Rng, Span, Time, TopicPartition,
     TraceEvent, TransactionId,
 };
 use trial_wire::{ErrorCode, StrBytes, TopicName};
-
-use crate::errors;
-use crate::network::TopicSlot;
-use crate::producer::{
-    Delivery, Producer, ProducerConfig, ProducerRecord, SendError, Series, TokenRun, Tokens, TransactionState,
-};
-use crate::properties::invalid;
-use crate::timeout;
 
 use super::app::App;
 use super::config::{ClientConfig, Corpus, HostedClients, Keys, Share, WorkloadConfig, transactional};

@@ -4,20 +4,31 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use trial_client::admin::NewTopic;
+use trial_client::testing::{Bench, Cluster, Machine, World, properties, topic_name};
 use trial_node::{
-    ClientEvent, HaltReason, Input, Node, Offset, OpenError, PolledRecord, RecordId, RunMark, Signal, Span,
-    Time, TopicPartition,
+    ClientEvent, HaltReason, Input, Io, Node, Now, Offset, OpenError, PolledRecord, RecordId, RunMark,
+    Signal, Span, Time, TopicPartition,
 };
 use trial_wire::StrBytes;
-
-use crate::admin::NewTopic;
-use crate::testing::{Bench, Cluster, World, properties, topic_name};
 
 use super::*;
 
 mod pipeline;
 mod stream;
 mod transactions;
+
+impl Machine for ClientNode {
+    fn input(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
+        Node::handle(self, now, input, io);
+    }
+    fn act(&mut self, now: Now, io: &mut Io<'_>) {
+        Node::handle(self, now, Input::Timeout, io);
+    }
+    fn timeout(&self) -> Option<Time> {
+        Node::poll_timeout(self)
+    }
+}
 
 fn produce(share: Share, config: &[(&str, &str)]) -> Arc<dyn WorkloadConfig> {
     Arc::new(ProduceWorkload {

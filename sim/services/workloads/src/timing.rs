@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
+use trial_client::timeout;
 use trial_node::{ConnId, Input, Io, Now, OpenError, Span, Time};
 
 use super::app::App;
 use super::config::{ClientConfig, HostedClients, WorkloadConfig};
 use super::view::ClientView;
-use crate::timeout;
 
 /// The part of a run in which a workload's clients exist. Both times count from the start of the run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

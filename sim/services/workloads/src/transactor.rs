@@ -3,15 +3,14 @@
 //! Recovers as an application should: aborts after an abortable error, and replaces the producer after a
 //! fatal one.
 
+use trial_client::consumer::GroupMetadata;
+use trial_client::errors;
+use trial_client::producer::TransactionState;
 use trial_node::{
     ClientEvent, Io, Now, Offset, Time, TopicPartition, TraceEvent, TransactionEvent, TransactionId,
     TransactionOutcome,
 };
 use trial_wire::ErrorCode;
-
-use crate::consumer::GroupMetadata;
-use crate::errors;
-use crate::producer::TransactionState;
 
 use super::view::{ProducerView, TransactionView};
 use super::writer::Writer;

@@ -1,9 +1,8 @@
 //! Read-only snapshots of a client process, taken by observers between events.
 
+use trial_client::network::Holdup;
 use trial_node::{Offset, Time, TopicPartition, TransactionId};
 use trial_wire::StrBytes;
-
-use crate::network::Holdup;
 
 /// A snapshot of a client process.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -1,14 +1,13 @@
 //! Wraps a workload's producer and records every send in the history.
 
+use trial_client::errors;
+use trial_client::network::{Holdup, TopicSlot};
+use trial_client::producer::{Delivery, Producer, ProducerConfig, ProducerRecord, SendError};
 use trial_node::{
     ClientEvent, ConnId, Content, Endpoint, Input, Io, Now, OpenError, RecordId, RunMark, Time,
     TopicPartition, TraceEvent,
 };
 use trial_wire::{ErrorCode, StrBytes, TopicName};
-
-use crate::errors;
-use crate::network::{Holdup, TopicSlot};
-use crate::producer::{Delivery, Producer, ProducerConfig, ProducerRecord, SendError};
 
 use super::config::ClientConfig;
 

@@ -4,7 +4,7 @@ use toml::{Table, Value};
 use trial_node::Rng;
 
 use super::{ConfigRange, draw_configs, step, table};
-use crate::model::Scenario;
+use crate::Scenario;
 use crate::plan::broker_names;
 
 /// Broker configs that make a short run roll, clean and reload its logs; see [`super::SETTINGS`].

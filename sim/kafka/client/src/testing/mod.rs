@@ -1,8 +1,10 @@
-//! A scripted mock cluster for client tests.
+//! A scripted mock cluster for the tests of clients and of what is built on them.
 //!
 //! It answers ApiVersions, Metadata and InitProducerId automatically. The test answers everything else,
 //! unless [`Cluster::serve`] is set. Messages are delivered instantly, and time advances only in
 //! [`Bench::run_until`].
+
+#![allow(missing_docs, reason = "only tests use this module")]
 
 mod cluster;
 mod group;
@@ -22,7 +24,6 @@ use trial_wire::{RequestKind, ResponseKind, StrBytes, TopicName, message};
 use crate::admin::Admin;
 use crate::consumer::Consumer;
 use crate::producer::Producer;
-use crate::workload::ClientNode;
 
 pub use cluster::{Answer, Cluster, Partition};
 
@@ -70,18 +71,6 @@ impl Machine for Admin {
     }
     fn timeout(&self) -> Option<Time> {
         self.poll_timeout()
-    }
-}
-
-impl Machine for ClientNode {
-    fn input(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
-        trial_node::Node::handle(self, now, input, io);
-    }
-    fn act(&mut self, now: Now, io: &mut Io<'_>) {
-        trial_node::Node::handle(self, now, Input::Timeout, io);
-    }
-    fn timeout(&self) -> Option<Time> {
-        trial_node::Node::poll_timeout(self)
     }
 }
 

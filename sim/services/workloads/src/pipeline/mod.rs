@@ -7,14 +7,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::Deserialize;
+use trial_client::consumer::ConsumerConfig;
+use trial_client::producer::ProducerConfig;
+use trial_client::properties::invalid;
 use trial_node::config::Value;
 use trial_node::{Content, Io, Now, Offset, OpenError, Span, Time, TopicPartition};
 use trial_text::quantity;
 use trial_wire::{RecordRef, StrBytes, TopicName};
-
-use crate::consumer::ConsumerConfig;
-use crate::producer::ProducerConfig;
-use crate::properties::invalid;
 
 use super::app::App;
 use super::config::{

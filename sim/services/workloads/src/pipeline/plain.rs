@@ -1,6 +1,7 @@
 //! Non-transactional pipelines, for comparison with exactly-once. At-least-once commits offsets after the
 //! output is acknowledged; at-most-once commits them before it is sent.
 
+use trial_client::consumer::CommitId;
 use trial_node::{ConnId, Content, Input, Io, Now, Offset, OpenError, Time, TopicPartition};
 
 use trial_wire::RecordRef;
@@ -13,7 +14,6 @@ use super::super::source::{Signal, Source};
 use super::super::view::{ClientView, ProducerView};
 use super::super::writer::{Output, Writer};
 use super::{MAX_OUTSTANDING, PipelineWorkload, Semantics, UncommittedOffsets, copy};
-use crate::consumer::CommitId;
 
 #[derive(Clone, Debug)]
 pub(super) struct Plain {

@@ -2,7 +2,7 @@
 
 use super::field::{Field, Range, scale};
 use super::{Format, Records};
-use crate::workload::InvalidField;
+use crate::InvalidField;
 
 const FIELDS_MAX: usize = 200;
 const LIST_MAX: f64 = 1000.0;
@@ -23,7 +23,7 @@ fn names_one_of(needle: &'static str, name: Option<&str>, fields: &[Field]) -> R
 }
 
 impl Records {
-    pub(in crate::workload) fn check(&self) -> Result<(), InvalidField> {
+    pub(crate) fn check(&self) -> Result<(), InvalidField> {
         let Records { fields, rows, .. } = self;
         require(fields.is_empty() != rows.is_empty(), "records", "records: give either `fields` or `rows`")?;
         require(

@@ -2,13 +2,12 @@
 //! time.
 
 use proptest::prelude::*;
+use trial_client::network::TopicSlot;
+use trial_client::producer::{Producer, ProducerConfig, ProducerRecord, SendError};
+use trial_client::testing::Machine;
+use trial_client::timeout;
 use trial_node::{Io, Now, TopicPartition};
 use trial_wire::{Batches, ErrorCode, RequestKind};
-
-use crate::network::TopicSlot;
-use crate::producer::{Producer, ProducerConfig, ProducerRecord, SendError};
-use crate::testing::Machine;
-use crate::timeout;
 
 use super::*;
 

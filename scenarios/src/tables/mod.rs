@@ -1,0 +1,13 @@
+//! One module for each table of a scenario file, with its fields and its checks.
+
+pub(crate) mod acl;
+pub mod admin;
+pub(crate) mod cluster;
+pub(crate) mod expect;
+pub(crate) mod fault;
+pub(crate) mod machine;
+pub(crate) mod nemesis;
+pub(crate) mod network;
+pub(crate) mod topic;
+pub(crate) mod variants;
+pub(crate) mod workload;

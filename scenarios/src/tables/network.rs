@@ -1,0 +1,30 @@
+//! The `[network]` table.
+
+use serde::Deserialize;
+use trial_node::Span;
+use trial_text::quantity;
+
+/// The network of a scenario.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Network {
+    /// One-way latency of every message. Defaults to 100 µs.
+    #[serde(default = "hundred_micros", with = "quantity::span")]
+    pub latency: Span,
+    /// Maximum extra latency, uniformly distributed. Defaults to zero.
+    #[serde(default, with = "quantity::span")]
+    pub jitter: Span,
+    /// Bandwidth of each link in bytes per second. Unlimited by default.
+    #[serde(default, with = "quantity::bandwidth::option")]
+    pub bandwidth: Option<u64>,
+}
+
+impl Default for Network {
+    fn default() -> Self {
+        Network { latency: hundred_micros(), jitter: Span::ZERO, bandwidth: None }
+    }
+}
+
+fn hundred_micros() -> Span {
+    Span::from_micros(100)
+}
