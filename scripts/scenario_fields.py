@@ -44,7 +44,7 @@ def scenario_tables() -> str:
 
 
 def workload_tables() -> str:
-    source = sources("sim/kafka/client/src/workload")
+    source = sources("sim/services/workloads/src")
     kinds = re.findall(r'"(.*)" => \w+\((?:\w+::)*(\w+)\)', source.split("\nkinds! {")[1].split("}")[0])
     known = {name: struct for name, struct in structs(source).items() if name.endswith("Entry")}
     return "".join(tables(known, entry, f'`kind = "{kind}"`') for kind, entry in kinds)

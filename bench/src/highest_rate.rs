@@ -1,9 +1,9 @@
 //! Plans the runs that find the highest sustained rate, by the same rules for every target.
 
-use trial_client::{Pace, Rate};
 use trial_node::Span;
 use trial_reports::BenchRun;
 use trial_text::format::span;
+use trial_workloads::{Pace, Rate};
 
 use crate::answer::{Terms, acked_per_1000_s, bytes_rate, latencies_of, merged, rate_name, was_reached};
 use crate::limits;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use trial_client::{Corpus, Keys, Pace};
 use trial_node::Span;
+use trial_workloads::{Corpus, Keys, Pace};
 
 /// Client configs, keyed by their Kafka names.
 pub type Properties = BTreeMap<String, String>;

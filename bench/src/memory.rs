@@ -3,7 +3,6 @@
 use std::ops::ControlFlow;
 
 use trial_client::producer::ProducerConfig;
-use trial_client::{Keys, Pace};
 use trial_memory::TooLarge;
 use trial_node::{Effect, Input, Message, Span, Time};
 use trial_reports::BenchRun;
@@ -11,6 +10,7 @@ use trial_runner::Member;
 use trial_runner::footprint::{Flow, Footprint, sample_of};
 use trial_scenarios::Scenario;
 use trial_wire::RequestKind;
+use trial_workloads::{Keys, Pace};
 use trial_world::{Delivery, HostId, Lifecycle, Observer, Step};
 
 use crate::answer::{acked_per_1000_s, rate_name};
@@ -74,7 +74,7 @@ fn log_bytes(scenario: &Scenario, load: &Load, length: Span, miniature: bool) ->
         return 0.0;
     };
 
-    let slowest = |stages: &[trial_client::Stage]| {
+    let slowest = |stages: &[trial_workloads::Stage]| {
         stages.iter().flat_map(|stage| [stage.from, stage.to]).map(per_ns).fold(f64::INFINITY, f64::min)
     };
     let records_per_ns = match &load.pace {
@@ -105,7 +105,7 @@ fn log_bytes(scenario: &Scenario, load: &Load, length: Span, miniature: bool) ->
     if miniature { stand_ins.min(written.kept_bytes) } else { written.kept_bytes }
 }
 
-fn per_ns(rate: trial_client::Rate) -> f64 {
+fn per_ns(rate: trial_workloads::Rate) -> f64 {
     rate.records as f64 / rate.per.0.max(1) as f64
 }
 

@@ -5,10 +5,10 @@
 
 use bytes::Bytes;
 use trial_client::producer::ProducerConfig;
-use trial_client::{Corpus, Keys, Pace};
 use trial_node::Span;
 use trial_wire::batch::{BatchBuilder, HEADER_LEN, RECORD_OVERHEAD_MAX};
 use trial_wire::codec::Compression;
+use trial_workloads::{Corpus, Keys, Pace};
 use trial_world::StandIn;
 
 use crate::load::{Load, Properties};

@@ -1,6 +1,5 @@
 //! Answers benchmark questions: picks the stages to run and interprets their results.
 
-use trial_client::{Pace, Rate};
 use trial_net::engine::Driver;
 use trial_net::remote::Remote;
 use trial_node::Span;
@@ -8,6 +7,7 @@ use trial_reports::BenchRun;
 use trial_reports::words::{self};
 use trial_runner::Member;
 use trial_text::format::span;
+use trial_workloads::{Pace, Rate};
 use trial_world::{Engine, World};
 
 use crate::answer::{Terms, best_codec, best_of, latencies, merged, peak};

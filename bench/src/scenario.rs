@@ -2,10 +2,10 @@
 //! faults.
 
 use toml::{Table, Value};
-use trial_client::{Keys, Lifetime, Pace, ProduceEntry, Rate, Workload};
 use trial_node::Span;
 use trial_scenarios::corpus::{Contents, CorpusError};
 use trial_scenarios::{Scenario, properties};
+use trial_workloads::{Keys, Lifetime, Pace, ProduceEntry, Rate, Workload};
 
 use crate::load::{Group, Load, Properties, Topic};
 
@@ -138,7 +138,7 @@ pub enum LoadError {
     Secured,
     /// A rate is invalid.
     #[error(transparent)]
-    Rate(#[from] trial_client::RateError),
+    Rate(#[from] trial_workloads::RateError),
     /// Record values could not be generated.
     #[error(transparent)]
     Corpus(#[from] CorpusError),

@@ -3,11 +3,11 @@
 mod clients;
 mod join;
 
-use trial_client::{ClientView, Pace, topic_name};
 use trial_faults::ResolvedFault;
 use trial_node::{Endpoint, Span, Time};
 use trial_reports::{BenchInterval, BenchRun, MachineUse, RunState};
 use trial_runner::Member;
+use trial_workloads::{ClientView, Pace, topic_name};
 use trial_world::{Engine, FaultError, HostId, Usage, WorldError};
 
 use crate::load::{Load, Properties};
@@ -483,9 +483,9 @@ fn offered(pace: &Pace, within: Span) -> Option<u64> {
 
 /// Divides a pace's rate by `parts`.
 fn part(pace: &Pace, parts: u64) -> Pace {
-    let slower = |rate: trial_client::Rate| trial_client::Rate { per: rate.per.times(parts), ..rate };
-    let stages = |stages: &[trial_client::Stage]| {
-        let slower = |stage: &trial_client::Stage| trial_client::Stage {
+    let slower = |rate: trial_workloads::Rate| trial_workloads::Rate { per: rate.per.times(parts), ..rate };
+    let stages = |stages: &[trial_workloads::Stage]| {
+        let slower = |stage: &trial_workloads::Stage| trial_workloads::Stage {
             from: slower(stage.from),
             to: slower(stage.to),
             length: stage.length,

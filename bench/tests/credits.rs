@@ -4,11 +4,11 @@ use trial_bench::load::{Load, Properties, Topic};
 use trial_bench::scenario::Cluster;
 use trial_bench::session::{Stage, Timing, Unattended};
 use trial_bench::simulated::{self, Setup};
-use trial_client::{Keys, Pace, Rate};
 use trial_node::Span;
 use trial_reports::{BenchRun, RunState};
 use trial_scenarios::corpus::Contents;
 use trial_scenarios::machines::Catalog;
+use trial_workloads::{Keys, Pace, Rate};
 use trial_world::{Credits, Hardware};
 
 const SECOND: Span = Span::from_secs(1);
@@ -40,8 +40,8 @@ fn run(credits: Credits, quiet: Span) -> BenchRun {
     let timing = Timing { interval: SECOND, warmup_max: Span::ZERO, measured: SECOND };
     let mut session = simulated::form(&setup, &[load], timing, 1).unwrap();
     let stage = |pace| Stage { paces: vec![pace], ..Stage::default() };
-    let trickle = trial_client::Stage::steady(Rate { records: 1, per: SECOND }, quiet);
-    let paces = [trickle, trial_client::Stage::steady(RATE, SECOND.times(9))];
+    let trickle = trial_workloads::Stage::steady(Rate { records: 1, per: SECOND }, quiet);
+    let paces = [trickle, trial_workloads::Stage::steady(RATE, SECOND.times(9))];
     session.measure(&stage(Pace::Unlimited), SECOND.times(9), &mut Unattended).unwrap();
     session.begin(&stage(Pace::Stages(paces.into()))).unwrap();
     session.measure(&stage(Pace::Unlimited), quiet + SECOND, &mut Unattended).unwrap();

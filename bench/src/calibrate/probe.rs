@@ -1,12 +1,12 @@
 //! The loads that a calibration runs, on the real cluster and on its simulation.
 
-use trial_client::{Keys, Pace};
 use trial_net::engine::Driver;
 use trial_net::remote::Remote;
 use trial_node::Span;
 use trial_reports::BenchRun;
 use trial_runner::Member;
 use trial_scenarios::corpus;
+use trial_workloads::{Keys, Pace};
 use trial_world::Engine;
 
 use crate::load::{Load, Properties, Topic};

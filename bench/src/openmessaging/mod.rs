@@ -14,10 +14,10 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use trial_client::producer::ProducerConfig;
-use trial_client::{Keys, Rate};
 use trial_node::Span;
 use trial_scenarios::corpus::Contents;
 use trial_text::format::span;
+use trial_workloads::{Keys, Rate};
 
 use driver::Driver;
 use fields::Fields;

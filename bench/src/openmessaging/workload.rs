@@ -2,10 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use trial_client::{Keys, Rate};
 use trial_node::Span;
 use trial_scenarios::corpus::{self, Contents};
 use trial_text::nearest;
+use trial_workloads::{Keys, Rate};
 
 use super::OpenmessagingError;
 use super::fields::{Fields, INT_MAX};

@@ -12,8 +12,8 @@ use lapin::options::{BasicAckOptions, BasicConsumeOptions, BasicPublishOptions};
 use lapin::types::{AMQPValue, FieldTable, ShortString};
 use lapin::{BasicProperties, Channel};
 use trial_client::producer::partition_for_key;
-use trial_client::{Corpus, Keys};
 use trial_node::{Rng, Time};
+use trial_workloads::{Corpus, Keys};
 
 use super::schedule::{Clock, Schedule};
 use super::tally::{Confirmed, Tally};

@@ -1,7 +1,7 @@
 //! Report content for a RabbitMQ benchmark: its settings, and caveats for comparing it with Kafka.
 
-use trial_client::Keys;
 use trial_reports::{BenchRun, Setting};
+use trial_workloads::Keys;
 
 use super::address::Address;
 use super::topology::{Topology, kafka_only_settings};

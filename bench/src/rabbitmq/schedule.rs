@@ -5,8 +5,8 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 use tokio::sync::Notify;
-use trial_client::{Pace, Timetable};
 use trial_node::{Span, Time};
+use trial_workloads::{Pace, Timetable};
 
 /// Minimum time between producer wake-ups. A message due in between waits for the next one.
 const SLEEP_MIN: Span = Span::from_micros(100);
@@ -120,7 +120,7 @@ impl Schedule {
 
 #[cfg(test)]
 mod tests {
-    use trial_client::Rate;
+    use trial_workloads::Rate;
 
     use super::*;
 

@@ -9,9 +9,9 @@ use lapin::types::ShortString;
 use lapin::{Channel, Connection};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
-use trial_client::Pace;
 use trial_node::{Span, Time};
 use trial_reports::{BenchInterval, BenchRun, RunState};
+use trial_workloads::Pace;
 
 use super::address::Address;
 use super::broker::connect;

@@ -185,7 +185,7 @@ pub fn kafka_only_settings(loads: &[Load]) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
-    use trial_client::{Corpus, Keys, Pace};
+    use trial_workloads::{Corpus, Keys, Pace};
 
     use super::*;
     use crate::load::{Group, Properties, Topic};

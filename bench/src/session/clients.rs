@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use trial_client::{ClientConfig, DrainWorkload, Share, StreamWorkload, WorkloadConfig, topic_name};
 use trial_faults::{Fault, Hosts};
 use trial_node::{Behavior, KafkaFault, RunMark, Span, Time};
 use trial_runner::{Member, MemberConfig};
 use trial_wire::StrBytes;
+use trial_workloads::{ClientConfig, DrainWorkload, Share, StreamWorkload, WorkloadConfig, topic_name};
 use trial_world::{Engine, HostId, HostSpec, MachineProfile};
 
 use super::{Client, Join, Session, SessionError, Stage, part};

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use trial_client::Pace;
 use trial_node::Span;
 use trial_reports::BenchInterval;
 use trial_runner::Member;
+use trial_workloads::Pace;
 use trial_world::Engine;
 
 use super::{Session, SessionError, Stage, has_caught_up};

@@ -1,10 +1,10 @@
 //! A sizing question: the load, the goal, and the choices that are already made.
 
-use trial_client::{Keys, Pace, Rate};
 use trial_node::Span;
 use trial_reports::size::State;
 use trial_scenarios::corpus::Contents;
 use trial_scenarios::machines::{MachineType, VolumeType};
+use trial_workloads::{Keys, Pace, Rate};
 
 use super::existing::{Existing, Lasting};
 use crate::load::{Load, Properties, Topic};

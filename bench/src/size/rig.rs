@@ -3,13 +3,13 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use trial_client::Pace;
 use trial_faults::{Fault, Hosts};
 use trial_node::view::BrokerView;
 use trial_node::{Span, Time, TopicIdPartition};
 use trial_reports::size::State;
 use trial_reports::{BenchInterval, BenchRun};
 use trial_runner::Member;
+use trial_workloads::Pace;
 use trial_world::{Engine, HostId, Ignore, World};
 
 use super::error::{Result, SizeError, require};
@@ -63,7 +63,7 @@ impl<'a> Rig<'a> {
         let timing = Timing { interval: window, warmup_max: Span::ZERO, measured: window };
         let rates = [(TRICKLE_PER_PRODUCER * f64::from(load.producers)).min(rate), rate];
         let pace =
-            Pace::Stages(rates.map(|rate| trial_client::Stage::steady(per_second(rate), LEAD_IN)).into());
+            Pace::Stages(rates.map(|rate| trial_workloads::Stage::steady(per_second(rate), LEAD_IN)).into());
         let stage = Stage { paces: vec![pace], consumes: true, reuse: true, ..Stage::default() };
         let mut session = simulated::form(&setup, &[load], timing, question.seed)?;
         session.engine.suspend_stalls();

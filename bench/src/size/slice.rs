@@ -1,7 +1,7 @@
 //! Decides how much of a cluster is simulated, and for how long.
 
-use trial_client::Keys;
 use trial_node::Span;
+use trial_workloads::Keys;
 
 use super::candidate::{Candidate, Tuning};
 use super::error::{Result, require};

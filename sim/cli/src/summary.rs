@@ -80,7 +80,7 @@ pub fn print_summary(record: &RunRecord, html: Option<PathBuf>) {
         idle.map(|fault| format!("{} at {}", fault.what, trial_node::Time(fault.from_ns))).collect(),
     );
     for event in &record.timeline.events {
-        if let Some((_, why)) = event.what.split_once(trial_client::OperateWorkload::FAILED) {
+        if let Some((_, why)) = event.what.split_once(trial_workloads::OperateWorkload::FAILED) {
             say!("  admin failed  at {}: {}", trial_node::Time(event.at_ns), why.trim_end());
         }
     }

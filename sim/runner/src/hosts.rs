@@ -6,10 +6,6 @@ use std::sync::Arc;
 use trial_broker::{BrokerConfig, ProcessRoles};
 use trial_checkers::{Load, Promise, Reader};
 use trial_client::consumer::ResetPolicy;
-use trial_client::{
-    ClientConfig, ConsumeWorkload, ConsumerRole, Corpus, OperateWorkload, Semantics, SetupWorkload, Share,
-    ValueSize, WorkloadConfig,
-};
 use trial_node::{Endpoint, NodeId, RunMark, Time};
 use trial_scenarios::Scenario;
 use trial_scenarios::operate::{calls, new_topic};
@@ -18,6 +14,10 @@ use trial_scenarios::plan::{
     topic_name,
 };
 use trial_wire::{StrBytes, TopicName};
+use trial_workloads::{
+    ClientConfig, ConsumeWorkload, ConsumerRole, Corpus, OperateWorkload, Semantics, SetupWorkload, Share,
+    ValueSize, WorkloadConfig,
+};
 
 use crate::member::MemberConfig;
 

@@ -1,9 +1,9 @@
 //! The node type of a scenario run: either a broker or a client.
 
 use trial_broker::{Broker, BrokerConfig};
-use trial_client::{ClientConfig, ClientNode};
 use trial_node::{Input, Io, Node, Now, OpenError, Time};
 use trial_query::{QueryNode, QueryNodeConfig};
+use trial_workloads::{ClientConfig, ClientNode};
 
 /// A broker or a client.
 #[derive(Clone, Debug)]

@@ -70,7 +70,7 @@ impl TimelineBuilder {
     /// Adds an event, which need not come from a node.
     pub(crate) fn note(&mut self, at: Time, host: &str, kind: &str, what: String) {
         // The summary lists every failed admin step.
-        if self.events.len() < EVENTS_MAX || what.contains(trial_client::OperateWorkload::FAILED) {
+        if self.events.len() < EVENTS_MAX || what.contains(trial_workloads::OperateWorkload::FAILED) {
             self.events.push(TimelineEvent {
                 at_ns: at.0,
                 host: host.to_owned(),

@@ -1,10 +1,10 @@
 //! Tests of questions about a running cluster.
 
-use trial_client::topic_name;
 use trial_net::remote::{
     BrokerInfo, ClusterInfo, LogDir, LogExtent, LogExtents, Software, Survey, TopicInfo,
 };
 use trial_node::{Endpoint, Offset, TopicPartition};
+use trial_workloads::topic_name;
 
 use super::*;
 use crate::load::Properties;

@@ -10,12 +10,12 @@ use trial_bench::openmessaging::Openmessaging;
 use trial_bench::question::{Question, Side};
 use trial_bench::scenario::{self, Cluster};
 use trial_bench::simulated::short_retention;
-use trial_client::{
-    DrainWorkload, Keys, Pace, Rate, Share, Stage, StreamWorkload, WorkloadConfig, topic_name,
-};
 use trial_node::{Span, Time};
 use trial_scenarios::Machine;
 use trial_scenarios::corpus::{self, Contents};
+use trial_workloads::{
+    DrainWorkload, Keys, Pace, Rate, Share, Stage, StreamWorkload, WorkloadConfig, topic_name,
+};
 
 use super::args::Bench;
 use super::wishes::Wishes;
@@ -472,7 +472,7 @@ fn stream(config: Properties, transaction: Option<Span>) -> StreamWorkload {
         start_at: Time::ZERO,
         stop_at: None,
         keys: Keys::None,
-        corpus: trial_client::Corpus::new(vec![bytes::Bytes::from_static(b"x")]),
+        corpus: trial_workloads::Corpus::new(vec![bytes::Bytes::from_static(b"x")]),
         config,
         transaction,
         reuse: false,

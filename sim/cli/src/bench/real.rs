@@ -202,7 +202,7 @@ impl RemoteCluster {
         let bytes_of = |load: &Load| {
             let mean = load.mean_value_bytes();
             let per_s = match &load.pace {
-                trial_client::Pace::Steady(rate) => {
+                trial_workloads::Pace::Steady(rate) => {
                     let records = u128::from(rate.records) * 1_000_000_000 / u128::from(rate.per.0.max(1));
                     u64::try_from(records).unwrap_or(u64::MAX).saturating_mul(mean)
                 }

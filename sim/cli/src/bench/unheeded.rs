@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use trial_bench::question::Question;
-use trial_client::Pace;
 use trial_metadata::config::ConfigScope;
 use trial_scenarios::machines::is_inert;
+use trial_workloads::Pace;
 
 use super::args::{BROKERS, Bench};
 use super::plan::{Plan, producer_properties};

@@ -3,7 +3,7 @@
 use trial_node::Time;
 
 /// Returns the earliest of `times`, ignoring `None`.
-pub(crate) fn first<const N: usize>(times: [Option<Time>; N]) -> Option<Time> {
+pub fn first<const N: usize>(times: [Option<Time>; N]) -> Option<Time> {
     times.into_iter().fold(None, |first, at| match (first, at) {
         (Some(first), Some(at)) => Some(at.min(first)),
         _ => first.or(at),

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use trial_client::producer::ProducerConfig;
-use trial_client::{Corpus, Keys, topic_name};
 use trial_metadata::MetadataImage;
 use trial_metadata::config::{BrokerConfig, StaticConfig, TopicConfig, topic_value};
 use trial_node::{NodeId, Span};
 use trial_scenarios::{Scenario, Topic, properties};
 use trial_wire::Compression;
 use trial_wire::batch::{BatchBuilder, HEADER_LEN};
+use trial_workloads::{Corpus, Keys, topic_name};
 
 /// The most records in a sample.
 pub(super) const SAMPLE_RECORDS: u64 = 256;

@@ -11,10 +11,10 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use trial_client::producer::ProducerConfig;
-use trial_client::{Keys, ProduceEntry, Workload};
 use trial_memory::TooLarge;
 use trial_node::Span;
 use trial_scenarios::{Scenario, corpus, properties};
+use trial_workloads::{Keys, ProduceEntry, Workload};
 
 pub use flow::{Flow, SampleRecord, Written, sample_of};
 

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use trial_client::{
-    ClientConfig, ClientContext, ConsumeWorkload, Corpus, InvalidField, Share, ValueSize, WorkloadConfig,
-    topic_name,
-};
 use trial_node::{Behavior, Endpoint, KafkaFault, RunMark, Time};
 use trial_scenarios::Scenario;
 use trial_scenarios::plan::{ClientNumbers, host_names};
 use trial_wire::StrBytes;
+use trial_workloads::{
+    ClientConfig, ClientContext, ConsumeWorkload, Corpus, InvalidField, Share, ValueSize, WorkloadConfig,
+    topic_name,
+};
 
 use crate::hosts::HostPlan;
 use crate::member::MemberConfig;

@@ -31,13 +31,13 @@ use std::io;
 
 use bytes::Bytes;
 use trial_checkers::{Checkers, Load};
-use trial_client::Namespace;
 use trial_net::engine::Driver;
 use trial_net::remote::{ClusterAdmin, ClusterError, Pushback, Refusal, Remote, Security};
 use trial_node::{Endpoint, RunMark, Time};
 use trial_reports::GuestRecord;
 use trial_scenarios::corpus::CorpusError;
 use trial_scenarios::{CheckerSelection, Scenario};
+use trial_workloads::Namespace;
 use trial_world::{Engine, HostSpec, MachineProfile, WorldConfig};
 
 use crate::hosts;

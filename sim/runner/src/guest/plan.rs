@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use trial_client::{Kind, Namespace};
 use trial_faults::{Fault, FaultEntry, FaultPlan, Target};
 use trial_metadata::config::{ConfigLink, MIN_SEGMENT_BYTES, TOPIC_CONFIGS};
 use trial_net::remote::{ClusterInfo, NewTopic, TopicInfo};
@@ -11,6 +10,7 @@ use trial_node::config::{Value, properties};
 use trial_scenarios::{CheckerSelection, Expect, Network, PROPERTIES, Scenario, Topic, plan};
 use trial_text::nearest;
 use trial_text::quantity::format_span;
+use trial_workloads::{Kind, Namespace};
 
 /// Topic configs that disable retention and compaction, since deleted records would count as lost.
 const RETAIN_ALL: [(&str, &str); 3] =

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use trial_client::ConsumerView;
 use trial_scenarios::plan::ClientNumbers;
+use trial_workloads::ConsumerView;
 use trial_world::{Engine, HostId};
 
 use crate::member::Member;

@@ -8,11 +8,11 @@ mod suspects;
 use std::collections::{BTreeMap, BTreeSet};
 
 use trial_checkers::query;
-use trial_client::AssignedPartition;
 use trial_node::{Offset, TopicPartition};
 use trial_query::audit::{Audit, Ending, Property};
 use trial_query::{Instance, InstanceView, Role, State};
 use trial_scenarios::{Application, Scenario};
+use trial_workloads::AssignedPartition;
 use trial_world::{Engine, HostId};
 
 use crate::member::Member;

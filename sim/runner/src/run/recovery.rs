@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use trial_checkers::{ClusterState, Pending, pending};
-use trial_client::ClientView;
 use trial_node::view::BrokerView;
 use trial_node::{NodeId, Offset, Span, Time, TopicPartition};
+use trial_workloads::ClientView;
 use trial_world::{Engine, HostId};
 
 use super::{DRAIN_STEP, METADATA_PROPAGATION, Run};

@@ -2,11 +2,11 @@
 
 use bytes::Bytes;
 use trial_checkers::{Checkers, Load};
-use trial_client::{Corpus, ValueSize};
 use trial_faults::{Fault, FaultPlan, Target};
 use trial_node::{Span, Time};
 use trial_scenarios::corpus::{self, CorpusError};
 use trial_scenarios::{CheckerSelection, OUTSIDE, Scenario};
+use trial_workloads::{Corpus, ValueSize};
 use trial_world::{Engine, HostSpec, Latency, LinkProfile, WorldConfig};
 
 use super::{Run, RunError, RunOptions};

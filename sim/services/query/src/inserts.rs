@@ -3,10 +3,11 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
+use trial_client::errors;
 use trial_client::producer::{Producer, ProducerConfig, ProducerRecord, SendError};
-use trial_client::{App, ClientConfig, ClientView, WorkloadConfig, errors};
 use trial_node::{ConnId, HaltReason, Input, Io, Now, OpenError, Time};
 use trial_wire::{ErrorCode, TopicName};
+use trial_workloads::{App, ClientConfig, ClientView, WorkloadConfig};
 
 /// A record to insert.
 #[derive(Clone, Debug)]

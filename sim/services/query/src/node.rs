@@ -1,8 +1,8 @@
 //! The processes of a scenario's queries.
 
-use trial_client::App;
-use trial_client::workload::conn_of;
 use trial_node::{DiskError, HaltReason, Input, Io, Node, Now, OpenError, Signal, Time};
+use trial_workloads::App;
+use trial_workloads::conn_of;
 
 use crate::pull::{self, PullClient};
 use crate::{Instance, InstanceConfig, PullConfig, PullStats, state_directory};

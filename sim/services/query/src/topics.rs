@@ -1,11 +1,12 @@
 //! Finds the partition counts of a plan's topics and creates the internal ones.
 
 use trial_client::admin::{Admin, AdminCall, NewTopic};
+use trial_client::errors;
 use trial_client::network::TopicSlot;
-use trial_client::{errors, topic_name};
 use trial_node::{Now, Span, Time, TopicPartition};
 use trial_streams::{PartitionCounts, PartitionError, Plan, Topic, TopicId, TopicKind};
 use trial_wire::{ErrorCode, ResponseKind, TopicName};
+use trial_workloads::topic_name;
 
 use crate::Settings;
 

@@ -1,7 +1,7 @@
 //! Read-only snapshots of an instance.
 
-use trial_client::AssignedPartition;
 use trial_streams::Counts;
+use trial_workloads::AssignedPartition;
 
 use crate::TaskId;
 

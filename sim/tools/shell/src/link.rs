@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use trial_client::NewTopic;
 use trial_client::admin::{AdminCall, CallError, OffsetCall};
-use trial_client::{NewTopic, topic_name};
 use trial_node::{Offset, Span, Time, TopicPartition};
 use trial_sql::Insert;
 use trial_wire::{ErrorCode, ResponseKind};
+use trial_workloads::topic_name;
 
 use crate::Error;
 use crate::cluster::Cluster;

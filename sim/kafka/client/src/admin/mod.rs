@@ -15,8 +15,8 @@ use crate::properties::Properties;
 use call::Destination;
 
 pub use call::{AdminCall, AlterConfig, AlterQuota, ConfigResource, ElectionType, NewTopic};
-pub(crate) use reset::Resetter;
 pub use reset::{OffsetCall, OffsetReset, ResetTarget};
+pub use reset::{ResetError, Resetter};
 
 /// Admin client configuration, with Kafka 4 defaults.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -124,22 +124,26 @@ pub(super) fn error(response: &ResponseKind) -> Option<ErrorCode> {
 
 /// The reason why a reset failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum ResetError {
+pub enum ResetError {
+    /// A call got no answer.
     #[error(transparent)]
     Call(#[from] CallError),
+    /// A broker answered with an error.
     #[error("{}", errors::name(*.0))]
     Refused(ErrorCode),
+    /// The group has members.
     #[error(
         "group {0} still has members; stop its consumers first, or wait until their sessions have expired"
     )]
     GroupIsActive(String),
+    /// The group has committed nothing for this partition.
     #[error("the group has no offset to shift in {0}")]
     NoOffset(TopicPartition),
 }
 
 /// A reset in progress. It looks up the logs' offsets and the group's, and then commits the new ones.
 #[derive(Clone, Debug)]
-pub(crate) struct Resetter {
+pub struct Resetter {
     reset: OffsetReset,
     /// The partition and timestamp of each unanswered ListOffsets.
     lookups: BTreeMap<CallId, (TopicPartition, i64)>,
@@ -155,7 +159,8 @@ struct KnownOffsets {
 }
 
 impl Resetter {
-    pub(crate) fn start(now: Now, reset: OffsetReset, admin: &mut Admin) -> Resetter {
+    /// Sends the look-ups.
+    pub fn start(now: Now, reset: OffsetReset, admin: &mut Admin) -> Resetter {
         let mut timestamps = vec![EARLIEST, LATEST];
         if let ResetTarget::ByDuration(age) = reset.target {
             timestamps.push((now.wall_ms - age.as_millis() as i64).max(0));
@@ -172,7 +177,7 @@ impl Resetter {
     }
 
     /// Takes the admin client's answers, and commits after the last. Returns true once the offsets have moved.
-    pub(crate) fn advance(&mut self, now: Now, admin: &mut Admin) -> Result<bool, ResetError> {
+    pub fn advance(&mut self, now: Now, admin: &mut Admin) -> Result<bool, ResetError> {
         for (id, answer) in admin.answers() {
             let response = answer?;
             match error(&response) {

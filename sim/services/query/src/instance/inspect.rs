@@ -3,10 +3,10 @@
 use std::cmp::max_by_key;
 use std::collections::BTreeMap;
 
-use trial_client::AssignedPartition;
 use trial_client::producer::partition_for_key;
 use trial_node::{Offset, Time};
 use trial_streams::{Plan, Record, StoreId, Value};
+use trial_workloads::AssignedPartition;
 
 use super::{Instance, Phase};
 use crate::assignor::Placement;

@@ -12,11 +12,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use trial_client::admin::{Admin, CallId};
 use trial_client::consumer::{Consumer, ConsumerEvent};
-use trial_client::workload::conn_of;
-use trial_client::{App, ClientView, topic_name};
 use trial_node::{ConnId, Input, Io, Now, OpenError, ProducerId, Span, Time};
 use trial_streams::{Emitted, PartitionCounts, TopicId};
 use trial_wire::ErrorCode;
+use trial_workloads::conn_of;
+use trial_workloads::{App, ClientView, topic_name};
 
 use crate::TaskId;
 use crate::assignor::Placement;

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use toml::{Table, Value};
-use trial_client::Rate;
 use trial_faults::Target;
 use trial_node::{Span, TopicPartition};
+use trial_workloads::Rate;
 
 use super::case::Case;
 use super::search::{Edit, chunks, edit};

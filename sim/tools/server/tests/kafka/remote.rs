@@ -7,14 +7,15 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use trial_client::{
-    ClientConfig, ClientNode, ConsumeWorkload, Corpus, Keys, NewTopic, ProduceWorkload, Rate, SetupWorkload,
-    Share, WorkloadConfig,
-};
+use trial_client::NewTopic;
 use trial_net::engine::Driver;
 use trial_net::remote::{ClientProperties, ClusterAdmin, ConnectFailure, Remote, Security};
 use trial_node::{ClientEvent, Effect, Endpoint, RunMark, Span, Time};
 use trial_wire::{StrBytes, TopicName};
+use trial_workloads::{
+    ClientConfig, ClientNode, ConsumeWorkload, Corpus, Keys, ProduceWorkload, Rate, SetupWorkload, Share,
+    WorkloadConfig,
+};
 use trial_world::{
     Engine, HostControl, HostId, HostSpec, Lifecycle, MachineProfile, Observer, Platform, RunEnd, Step,
     WorldConfig, WorldError,

@@ -5,11 +5,11 @@ mod writer;
 
 use std::collections::BTreeMap;
 
-use trial_client::App;
 use trial_client::admin::{Admin, AdminConfig, CallError, CallId};
 use trial_node::{ConnId, Endpoint, Input, Io, Node, Now, OpenError, Time};
 use trial_query::Instance;
 use trial_wire::{ResponseKind, StrBytes};
+use trial_workloads::App;
 
 pub(crate) use reader::{Fetched, Reader};
 use writer::Writer;

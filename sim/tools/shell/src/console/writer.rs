@@ -1,10 +1,10 @@
 //! Produces the records of INSERT statements, one at a time.
 
 use trial_client::producer::{Producer, ProducerConfig, ProducerRecord, SendError};
-use trial_client::topic_name;
 use trial_node::{ConnId, Input, Io, Now, OpenError, Time};
 use trial_sql::Insert;
 use trial_wire::ErrorCode;
+use trial_workloads::topic_name;
 
 use super::{Access, client_id};
 

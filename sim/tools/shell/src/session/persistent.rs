@@ -1,11 +1,11 @@
 //! Starts and stops persistent queries. Each has one instance, in the session's own process.
 
-use trial_client::App;
 use trial_net::remote::Needs;
 use trial_node::Behavior;
 use trial_query::{Instance, InstanceConfig, Settings, transactional_id};
 use trial_sql::{NewTopic, Query, Source};
 use trial_streams::{Plan, TopicKind};
+use trial_workloads::App;
 
 use super::Session;
 use crate::Error;
