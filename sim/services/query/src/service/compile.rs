@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use trial_client::topic_name;
 use trial_node::OpenError;
 use trial_node::config::{Value, properties};
 use trial_service::{NewTopic, Problem, ScenarioView, Spanned};
 use trial_sql::{Catalog, Caveat, Insert, Statement};
 use trial_streams::{COMPILER_SETTINGS, Plan};
+use trial_workloads::topic_name;
 
 use super::{Application, QueryEntry};
 use crate::{InsertedRow, Settings};
