@@ -4,10 +4,10 @@ use super::figures::{rate, total};
 use super::tables::curve;
 use super::text::plain;
 use super::{BenchInterval, BenchRecord, BenchRun, Histogram, LoadResult, RunState};
-use crate::axis::{LEFT, RIGHT, TimeAxis, ValueAxis, WIDTH};
-use crate::chart::{Curve, CurveStyle, Ink, along_time, by_percentile};
-use crate::latency::{legend, log_label, nines};
-use crate::markup::{esc, shortened};
+use crate::draw::axis::{LEFT, RIGHT, TimeAxis, ValueAxis, WIDTH};
+use crate::draw::chart::{Curve, CurveStyle, Ink, along_time, by_percentile};
+use crate::draw::labels::{legend, log_label, nines};
+use crate::layout::{esc, shortened};
 use trial_text::format::count;
 
 /// Longer series are downsampled by merging intervals.

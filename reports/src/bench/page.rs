@@ -3,7 +3,8 @@
 use super::charts;
 use super::figures::{NONE, OVERLOADED_MARK, OVERLOADED_NOTE, bytes_rate, percent, rate, total};
 use super::{BenchRecord, BenchRun, GroupResult, LoadResult, RunState, Setting};
-use crate::markup::esc;
+use crate::layout::esc;
+pub(crate) use crate::layout::unbroken; // SHIM
 use trial_text::format::{bytes, count, counted, seconds, span};
 
 /// Maximum number of workloads with full charts, across all runs. The tables include the rest.
@@ -43,26 +44,9 @@ pub(crate) fn head(title: &str) -> String {
          <meta name=\"color-scheme\" content=\"light dark\">\n<link rel=\"icon\" href=\"data:,\">\n\
          <title>{}</title>\n<style>\n{}{}</style>\n</head>\n<body>\n<main>\n",
         esc(title),
-        include_str!("../style.css"),
+        include_str!("../layout/style.css"),
         include_str!("style.css"),
     )
-}
-
-/// Keeps numbers and their units on one line.
-pub(crate) fn unbroken(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    let mut words = text.split(' ').peekable();
-    while let Some(word) = words.next() {
-        out += word;
-        let number = word.ends_with(|c: char| c.is_ascii_digit()) && !word.starts_with(char::is_alphabetic);
-        let unit = |next: &&str| {
-            next.chars().count() <= 5 && next.starts_with(|c: char| c.is_alphabetic() || c == '%')
-        };
-        if let Some(next) = words.peek() {
-            out.push(if number && unit(next) { '\u{a0}' } else { ' ' });
-        }
-    }
-    out
 }
 
 /// Renders the list of caveats.
@@ -421,16 +405,4 @@ fn footer(record: &BenchRecord) -> String {
         counted(records, "record"),
         bytes(sent)
     )
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn numbers_stay_with_their_units() {
-        let text = "p99 is 4.21 ms, 3 brokers took 98.4 MB/s, +10 % of p50 -5 %.";
-        let kept = "p99 is 4.21~ms, 3 brokers took 98.4~MB/s, +10~% of p50 -5~%.".replace('~', "\u{a0}");
-        assert_eq!(unbroken(text), kept);
-    }
 }

@@ -2,7 +2,7 @@
 
 use super::figures::total;
 use super::{BenchRecord, Histogram};
-use crate::tables::table;
+use crate::spreadsheet::{spreadsheet_text, table};
 
 /// The exported percentiles, in millionths, with their column name suffixes.
 const PERCENTILES: [(u32, &str); 5] = [
@@ -184,24 +184,9 @@ fn percentiles(histogram: &Histogram) -> impl Iterator<Item = String> {
     PERCENTILES.iter().map(|(ppm, _)| histogram.percentile(*ppm).map_or(String::new(), |ns| ns.to_string()))
 }
 
-/// Escapes untrusted text. A leading apostrophe keeps spreadsheets from evaluating it as a formula.
-pub fn spreadsheet_text(text: &str) -> String {
-    let formula = |c: char| "=+-@\t\r\n＝＋－＠".contains(c);
-    let begins = text.trim_start_matches(' ').starts_with(formula);
-    if begins { format!("'{text}") } else { text.to_owned() }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn no_cell_is_a_formula() {
-        for text in ["=1+1", "+1", "-1", "@SUM(A1)", "\t=1", "  =1", "＝1"] {
-            assert_eq!(spreadsheet_text(text), format!("'{text}"));
-        }
-        assert_eq!([spreadsheet_text("batch.size=1"), spreadsheet_text("")], ["batch.size=1", ""]);
-    }
 
     #[test]
     fn a_curve_ends_where_samples_run_out() {

@@ -2,6 +2,7 @@
 
 use super::figures::{NONE, OVERLOADED_MARK, OVERLOADED_NOTE, Row, bytes_rate, rate};
 use super::{BenchRecord, RunState};
+use crate::layout::Grid;
 use trial_text::format::span;
 
 /// Renders a short summary: target, answer, caveats and a table.
@@ -60,27 +61,12 @@ fn table(rows: &[Row<'_>]) -> String {
     }
     let head = columns.iter().map(|(name, _)| (*name).to_owned()).collect();
     let body = rows.iter().map(|row| columns.iter().map(|(_, cell)| cell(row)).collect());
-    aligned([head].into_iter().chain(body).collect())
+    Grid::FIGURES.lines(&Vec::from_iter([head].into_iter().chain(body)))
 }
 
 /// Lays out a table with the first column left-aligned and the others right-aligned.
 pub(crate) fn aligned(lines: Vec<Vec<String>>) -> String {
-    let width = |cell: &String| cell.chars().count();
-    let columns = lines.iter().map(Vec::len).max().unwrap_or(0);
-    let widths: Vec<usize> = (0..columns)
-        .map(|i| lines.iter().filter_map(|line| line.get(i)).map(width).max().unwrap_or(0))
-        .collect();
-    let mut out = String::new();
-    for line in lines {
-        let mut text = String::new();
-        for (i, cell) in line.iter().enumerate() {
-            let fill = " ".repeat(widths[i] - width(cell));
-            text += &if i == 0 { format!("{cell}{fill}") } else { format!("  {fill}{cell}") };
-        }
-        out += text.trim_end();
-        out.push('\n');
-    }
-    out
+    Grid::FIGURES.lines(&lines) // SHIM
 }
 
 /// Flattens untrusted text to one line and replaces terminal control characters.
@@ -101,13 +87,6 @@ pub(crate) fn plain(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn columns_line_up_with_letters_of_any_alphabet() {
-        let line = |cells: [&str; 2]| cells.map(str::to_owned).to_vec();
-        let text = aligned(vec![line(["", "p50"]), line(["öräers", "4 µs"]), line(["a", "–"])]);
-        assert_eq!(text, "        p50\nöräers  4 µs\na          –\n".replace("        p50", "         p50"));
-    }
 
     #[test]
     fn control_characters_are_replaced() {

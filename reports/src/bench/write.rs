@@ -7,7 +7,7 @@ use super::{
     BenchRecord, bench_html, bench_latency_csv, bench_series_csv, groups_csv, interval_logs, runs_csv,
 };
 use crate::ReportError;
-use crate::write::put;
+use crate::file::put;
 
 /// The report's subfolder for interval logs.
 const LOGS: &str = "hlog";

@@ -9,12 +9,13 @@ pub(crate) const RIGHT: u32 = 20;
 
 /// Simulated time from the start of the run to its end.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct TimeAxis {
+pub struct TimeAxis {
     end_ns: u64,
 }
 
 impl TimeAxis {
-    pub(crate) fn new(end_ns: u64) -> TimeAxis {
+    /// Makes the axis of a run that ends at `end_ns`.
+    pub fn new(end_ns: u64) -> TimeAxis {
         TimeAxis { end_ns: end_ns.max(1) }
     }
 

@@ -9,9 +9,9 @@ use plotters::coord::Shift;
 use plotters::coord::ranged1d::{DefaultFormatting, KeyPointHint};
 use plotters::prelude::*;
 
+use super::axis::{LEFT, RIGHT, TimeAxis, ValueAxis, WIDTH};
 use crate::FaultSpan;
-use crate::axis::{LEFT, RIGHT, TimeAxis, ValueAxis, WIDTH};
-use crate::markup::esc;
+use crate::layout::esc;
 
 /// A colour role; `style.css` defines the actual colour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -133,7 +133,7 @@ pub(crate) fn along_time(
     const TOP: u32 = 18;
     let ticks = time.ticks().into_iter().map(|t| t as f64).collect();
     let x = ValueAxis { low: 0.0, high: time.end_ns() as f64, bold: ticks, light: Vec::new() };
-    let faults = crate::fault_bands::banded(faults);
+    let faults = super::fault_bands::banded(faults);
     let bands: Vec<(f64, f64)> = faults
         .iter()
         .map(|f| {

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use super::axis::{RIGHT, TimeAxis, WIDTH};
+use super::chart::shade;
+use super::lanes;
 use crate::FaultSpan;
-use crate::axis::{RIGHT, TimeAxis, WIDTH};
-use crate::chart::shade;
-use crate::lanes;
-use crate::markup::{esc, shortened};
+use crate::layout::{esc, shortened};
 use trial_text::format::counted;
 
 /// More bands than this would hide what lies under them.

@@ -1,7 +1,7 @@
 //! Draws a host's lane on the timeline.
 
-use crate::axis::{LEFT, TimeAxis};
-use crate::markup::{esc, shortened};
+use super::axis::{LEFT, TimeAxis};
+use crate::layout::{esc, shortened};
 use crate::{HostState, Lane};
 use trial_text::format::{count, counted, seconds};
 

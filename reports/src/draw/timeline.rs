@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::axis::{LEFT, RIGHT, TimeAxis, WIDTH};
-use crate::fault_bands::{self, FAULT_ROW};
-use crate::glyph::Mark;
-use crate::lanes::{self, BROKER_HEIGHT, BarScale, COMPACT_HEIGHT, MARKS_Y, PLAIN_HEIGHT};
-use crate::markup::{esc, shortened};
+use super::axis::{LEFT, RIGHT, TimeAxis, WIDTH};
+use super::fault_bands::{self, FAULT_ROW};
+use super::glyph::Mark;
+use super::lanes::{self, BROKER_HEIGHT, BarScale, COMPACT_HEIGHT, MARKS_Y, PLAIN_HEIGHT};
+use crate::layout::{esc, shortened};
 use crate::{HostState, Lane, Timeline, TimelineEvent, ViolationRecord};
 use trial_text::format::{count, counted, seconds};
 

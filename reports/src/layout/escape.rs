@@ -3,14 +3,14 @@
 use std::fmt::{self, Write};
 
 /// Displays text with HTML escaping, safe for both element content and quoted attributes.
-#[derive(Clone, Copy)]
-pub(crate) struct Escaped<'a>(&'a str);
+#[derive(Clone, Copy, Debug)]
+pub struct Escaped<'a>(&'a str);
 
 /// The characters that XML forbids, besides control characters.
 pub(crate) const NOT_IN_XML: [char; 2] = ['\u{fffe}', '\u{ffff}'];
 
 /// Escapes untrusted text.
-pub(crate) fn esc(text: &str) -> Escaped<'_> {
+pub fn esc(text: &str) -> Escaped<'_> {
     Escaped(text)
 }
 
@@ -34,7 +34,7 @@ impl fmt::Display for Escaped<'_> {
 }
 
 /// Truncates text to `max` characters, ending with an ellipsis if it was cut.
-pub(crate) fn shortened(text: &str, max: usize) -> String {
+pub fn shortened(text: &str, max: usize) -> String {
     if text.chars().count() <= max {
         return text.to_owned();
     }

@@ -5,8 +5,8 @@ use std::cmp::Reverse;
 use serde_json::{Value, json};
 
 use super::{Live, LiveNode, LivePartition, NodeState};
-use crate::alerts::clock;
-use crate::markup::esc;
+use crate::layout::esc;
+use crate::run::alerts::clock;
 use trial_text::format::{count, counted};
 
 /// The most rows in a table. Beyond that, the worst are shown.

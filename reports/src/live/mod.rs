@@ -13,7 +13,7 @@ use crate::RunRecord;
 /// The page's frame.
 pub const PAGE: &str = include_str!("page.html");
 /// The report's style sheet, extended for the page.
-pub const STYLE: &str = concat!(include_str!("../style.css"), include_str!("live.css"));
+pub const STYLE: &str = concat!(include_str!("../layout/style.css"), include_str!("live.css"));
 /// The page's script.
 pub const SCRIPT: &str = include_str!("live.js");
 

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::cluster::button;
 use super::{Live, LiveNode};
-use crate::markup::esc;
+use crate::layout::esc;
 
 /// Renders a checkbox per node and a button per rack. The script turns the checkboxes into an order.
 pub(super) fn splitter(live: &Live) -> String {

@@ -2,10 +2,11 @@
 
 use super::cluster::{self, button};
 use super::{Live, StoryKind, network};
-use crate::alerts::clock;
-use crate::axis::TimeAxis;
-use crate::markup::esc;
-use crate::{latency, timeline};
+use crate::draw::axis::TimeAxis;
+use crate::draw::timeline;
+use crate::layout::esc;
+use crate::run::alerts::clock;
+use crate::run::latency;
 use trial_text::format::{count, span};
 
 impl Live {

@@ -1,6 +1,6 @@
 //! Renders the report section for a run against an external cluster.
 
-use crate::markup::esc;
+use crate::layout::esc;
 use crate::{GuestRecord, RunRecord};
 use trial_text::format::counted;
 

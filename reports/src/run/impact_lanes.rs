@@ -2,19 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use crate::axis::{TimeAxis, ValueAxis};
-use crate::chart::{Curve, CurveStyle, Ink, along_time};
-use crate::latency::{POINTS_MAX, legend};
-use crate::markup::{esc, shortened};
-use crate::page::left_out;
-use crate::{Outage, OutageKind, RunRecord, fault_bands, lanes, timeline};
-use trial_text::format::{counted, rate};
+use trial_text::format::counted;
+
+use super::page::left_out;
+use crate::draw::{LAG_CURVES_MAX, TimeAxis, fault_bands, lag_chart, lanes, timeline};
+use crate::layout::{esc, shortened};
+use crate::{Outage, OutageKind, RunRecord};
 
 /// The most lanes for groups, and the most for everything else.
 const LANES_MAX: usize = 100;
-const INKS: [Ink; 4] = [Ink::First, Ink::Second, Ink::Third, Ink::Base];
-/// Each ink, solid and dashed.
-pub(crate) const LAG_CURVES_MAX: usize = 2 * INKS.len();
 const BAR_HEIGHT: f64 = 16.0;
 /// The most outages in a bar's tooltip.
 const TITLE_OUTAGES_MAX: usize = 3;
@@ -130,44 +126,4 @@ pub(crate) fn lag(record: &RunRecord, time: TimeAxis) -> String {
         lag_chart("Consumer lag", &series, groups[0].lag_max, record, time),
         left_out(record.groups.len(), groups.len(), "record.json"),
     )
-}
-
-/// Draws up to [`LAG_CURVES_MAX`] named series of `(ns, lag)`, with their legend.
-pub(crate) fn lag_chart(
-    what: &str,
-    series: &[(&str, &[(u64, u64)])],
-    lag_max: u64,
-    record: &RunRecord,
-    time: TimeAxis,
-) -> String {
-    let styles =
-        [CurveStyle::Line(2), CurveStyle::Dashed].into_iter().flat_map(|style| INKS.map(|ink| (ink, style)));
-    let names: Vec<String> = series.iter().map(|(name, _)| esc(name).to_string()).collect();
-    let keys: Vec<_> =
-        styles.clone().zip(&names).map(|((ink, style), name)| (ink, style, name.as_str())).collect();
-    let curves: Vec<Curve> = styles
-        .zip(series)
-        .map(|((ink, curve_style), (_, lag))| Curve {
-            ink,
-            curve_style,
-            segments: vec![lag_points(lag, time)],
-        })
-        .collect();
-    let y = ValueAxis::linear(lag_max.max(4) as f64);
-    legend(&keys) + &along_time(what, time, &record.timeline.faults, &y, &|lag| rate(*lag), &curves)
-}
-
-/// Returns the corners of a step curve. In a long series, several samples share a step at their peak.
-fn lag_points(lag: &[(u64, u64)], time: TimeAxis) -> Vec<(f64, f64)> {
-    let width = (time.end_ns() / POINTS_MAX as u64).max(1);
-    let (mut points, mut level) = (vec![(0.0, 0.0)], 0.0);
-    for samples in lag.chunk_by(|a, b| a.0 / width == b.0 / width) {
-        let (at, last) = samples[samples.len() - 1];
-        let peak = samples.iter().map(|(_, lag)| *lag).max().unwrap_or(last);
-        points.extend([level, peak as f64, last as f64].map(|lag| (at as f64, lag)));
-        level = last as f64;
-    }
-    points.push((time.end_ns() as f64, level));
-    points.dedup();
-    points
 }

@@ -1,8 +1,8 @@
 //! Renders the sections on what clients suffered: records that went wrong, outages and consumer groups.
 
-use crate::axis::TimeAxis;
-use crate::markup::esc;
-use crate::page::left_out;
+use super::page::left_out;
+use crate::draw::axis::TimeAxis;
+use crate::layout::esc;
 use crate::{Fencing, Outage, OutageKind, RunRecord};
 use trial_text::format::{count, counted, listed, span};
 

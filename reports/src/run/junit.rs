@@ -8,7 +8,7 @@ use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use serde::{Deserialize, Serialize};
 use tempfile::SpooledTempFile;
 
-use crate::markup::{NOT_IN_XML, esc};
+use crate::layout::{NOT_IN_XML, esc};
 use crate::{RunRecord, Verdict};
 
 /// The size in bytes from which a suite's cases are kept on disk.

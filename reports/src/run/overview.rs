@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::markup::esc;
-use crate::shell::shell_word;
+use crate::layout::esc;
+use crate::words::shell_word;
 use crate::{RunRecord, Verdict};
 use trial_text::format::{bytes, count, counted, seconds, span};
 
@@ -20,7 +20,7 @@ pub(crate) fn header(record: &RunRecord) -> String {
     let mut out = format!(
         "<header>\n<h1>{} <span class=\"badge {class}\">{verdict}</span></h1>\n{}<p class=\"about\">{}</p>\n",
         esc(&record.scenario),
-        crate::why::lead(record),
+        super::why::lead(record),
         esc(&record.about)
     );
     out += &format!("<p class=\"story\">{}</p>\n", story(record));

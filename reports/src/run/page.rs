@@ -1,9 +1,11 @@
 //! Renders a run as a self-contained HTML page.
 
-use crate::axis::TimeAxis;
-use crate::markup::{esc, shortened};
-use crate::overview::{self, command};
-use crate::{RunRecord, Verdict, alerts, guest, impact_lanes, impact_sections, latency, timeline};
+use super::overview::{self, command};
+use super::{alerts, guest, impact_lanes, impact_sections, latency};
+use crate::draw::axis::TimeAxis;
+use crate::draw::timeline;
+use crate::layout::{Block, blocks_to_html, esc, shortened};
+use crate::{RunRecord, Verdict};
 use trial_text::format::{bytes, count, counted, seconds, seconds_fine, span};
 
 /// Row limits for tables and lists. The JSON and CSV files hold the full data.
@@ -27,10 +29,10 @@ pub fn to_html(record: &RunRecord) -> String {
          <title>{}, seed {}: {verdict}</title>\n<style>\n{}</style>\n</head>\n<body>\n<main>\n",
         esc(&record.scenario),
         record.seed,
-        include_str!("style.css"),
+        include_str!("../layout/style.css"),
     );
     out += &overview::header(record);
-    out += &crate::why::section(record);
+    out += &super::why::section(record);
     out += &overview::causes(record);
     out += &overview::violations(record);
     out += &overview::expectations(record);
@@ -39,7 +41,7 @@ pub fn to_html(record: &RunRecord) -> String {
     out += &outside(record);
     out += &pipelines(record);
     out += &over_time(record, time);
-    out += &crate::why::slider(record);
+    out += &super::why::slider(record);
     out += &crate::query::page::section(record, time);
     out += &alerts::page::section(record);
     out += &impact_sections::outages(record, time);
@@ -273,12 +275,5 @@ fn footer(record: &RunRecord) -> String {
 
 /// Renders a note under a truncated table, pointing to the file with all rows.
 pub(crate) fn left_out(rows: usize, max: usize, file: &str) -> String {
-    if rows <= max {
-        return String::new();
-    }
-    format!(
-        "<p class=\"note\">Showing the first {}; all {} are in {file}.</p>\n",
-        count(max as u64),
-        count(rows as u64)
-    )
+    blocks_to_html(&Block::left_out(rows, max, file))
 }

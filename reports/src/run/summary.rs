@@ -1,214 +1,212 @@
-//! Prints the results of a run on the terminal.
+//! Sums up a run for the terminal.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::path::Path;
 
-use trial_reports::{
-    Distribution, Fencing, GuestRecord, Latencies, OutsideTraffic, RunRecord, Transactions, Verdict,
+use trial_node::Time;
+use trial_text::format::counted;
+
+use crate::layout::Summary;
+use crate::{
+    Alerts, Distribution, Fencing, GuestRecord, OutsideTraffic, RunRecord, Transactions, Verdict,
+    ViolationRecord,
 };
-
-use crate::out::say;
 
 /// The most entries of one kind that the summary lists. The report has more.
 const LISTED_MAX: usize = 5;
 /// The most outages that the summary explains.
 const OUTAGES_MAX: usize = 4;
+/// The most chains that the summary mentions after the first.
+const OTHER_CHAINS_MAX: usize = 3;
+/// The names of silent alerts in one line.
+const SILENT_PER_LINE: usize = 4;
 
-/// Returns the verdict as a word.
-pub fn verdict(record: &RunRecord) -> &'static str {
-    match record.verdict {
-        Verdict::Pass => "pass",
-        Verdict::Fail if record.inconclusive().is_some() => "STOPPED",
-        Verdict::Fail => "FAIL",
+/// An `[[admin]]` step that the cluster refused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct FailedAdminStep<'a> {
+    /// The time of the refusal.
+    pub at: Time,
+    /// The step and its error.
+    pub what: &'a str,
+}
+
+impl RunRecord {
+    /// Returns the verdict as a word for the terminal.
+    pub fn verdict_in_words(&self) -> &'static str {
+        match self.verdict {
+            Verdict::Pass => "pass",
+            Verdict::Fail if self.inconclusive().is_some() => "STOPPED",
+            Verdict::Fail => "FAIL",
+        }
     }
 }
 
-/// Prints a run's summary.
-pub fn print_summary(record: &RunRecord, html: Option<PathBuf>) {
+/// Sums up a run. `html` is the path of its page, if one was written.
+pub fn run_summary(record: &RunRecord, admin: &[FailedAdminStep<'_>], html: Option<&Path>) -> Summary {
+    let mut out = Summary::default();
     let chosen = if record.variant.is_empty() { String::new() } else { format!(", {}", record.variant) };
-    say!("{}: {} (seed {}{chosen})", record.scenario, verdict(record), record.seed);
-    crate::explain::print_chains(record);
+    out.unlabelled(format!(
+        "{}: {} (seed {}{chosen})",
+        record.scenario,
+        record.verdict_in_words(),
+        record.seed
+    ));
+    chains(&mut out, record);
     if !record.about.trim().is_empty() {
-        say!("  {}\n", record.about);
+        out.unlabelled(format!("  {}", record.about));
+        out.blank();
     }
-    print_failures(record);
-    say!(
-        "  records       {} scheduled, {} sent, {} acknowledged, {} failed, {} read",
-        record.scheduled_records,
-        record.sent_records,
-        record.acked_records,
-        record.failed_records,
-        record.read_records
+    failures(&mut out, record);
+
+    traffic(&mut out, record);
+    record_counts(&mut out, record);
+    remarks(&mut out, record);
+    for step in admin {
+        out.line("admin failed", format!("at {}: {}", step.at, step.what));
+    }
+
+    latencies(&mut out, record);
+    groups(&mut out, record);
+    if record.compression.is_measured() {
+        out.line("compression", format!("{:.2} record bytes per batch byte", record.compression.ratio()));
+    }
+    outages(&mut out, record);
+    if let Some(rules) = &record.alerts {
+        alerts(&mut out, rules);
+    }
+
+    if let Some(cluster) = &record.guest {
+        guest(&mut out, cluster);
+    }
+    effort(&mut out, record);
+    out.each("report", html.map(Path::display));
+    out
+}
+
+/// Sums up why a run is red: its chains of causes, unmet expectations and violations.
+pub fn failure_summary(record: &RunRecord) -> Summary {
+    let mut out = Summary::default();
+    chains(&mut out, record);
+    failures(&mut out, record);
+    out
+}
+
+fn chains(out: &mut Summary, record: &RunRecord) {
+    let Some((first, others)) = record.why.as_ref().and_then(|why| why.chains.split_first()) else { return };
+    out.line("WHY", &first.headline);
+    out.each("", first.steps.iter().map(|step| format!("- {}", step.what)));
+    out.each("ALSO", others.iter().take(OTHER_CHAINS_MAX).map(|chain| &chain.headline));
+    out.blank();
+}
+
+/// Lists causes, unmet expectations and violations.
+fn failures(out: &mut Summary, record: &RunRecord) {
+    for cause in &record.causes {
+        out.line(if cause.violations > 0 { "CAUSE" } else { "met" }, cause.headline());
+        out.each("", &cause.evidence);
+        out.more(cause.advice());
+    }
+    if record.verdict == Verdict::Fail {
+        let slow =
+            record.groups.iter().filter_map(|group| Some(format!("{}: {}", group.name, group.slow_polls()?)));
+        first_few(out, "too slow", slow.collect());
+    }
+
+    let unmet: Vec<_> = record.expectations.iter().filter(|expectation| !expectation.met).collect();
+    for expectation in &unmet {
+        out.line("EXPECTED", format!("{}; found: {}", expectation.what, expectation.found));
+    }
+    violations(out, &record.violations);
+
+    if !unmet.is_empty() || !record.violations.is_empty() || !record.causes.is_empty() {
+        out.blank();
+    }
+}
+
+fn violations(out: &mut Summary, violations: &[ViolationRecord]) {
+    let mut traced = BTreeSet::new();
+    let mut explained = BTreeSet::new();
+    for violation in violations {
+        // Once the cause is known, one example per property is enough.
+        if violation.cause.is_some() && !explained.insert((&violation.property, &violation.cause)) {
+            continue;
+        }
+
+        let at = Time(violation.at_ns);
+        let note = if violation.expected { " (expected by the scenario)" } else { "" };
+        let cause = violation.cause.as_ref().map_or(String::new(), |name| format!(", caused by {name}"));
+        out.line("VIOLATION", format!("{} at {at}{cause}{note}", violation.property));
+        out.each("", &violation.evidence);
+
+        // Print one trace per property; the report has them all.
+        if !violation.expected && !violation.trace.is_empty() && traced.insert(&violation.property) {
+            out.more("last trace lines before it:");
+            out.each("", violation.trace.iter().map(|line| format!("  {line}")));
+        }
+    }
+}
+
+/// Counts what the clients wrote and read.
+fn traffic(out: &mut Summary, record: &RunRecord) {
+    let RunRecord { scheduled_records, sent_records, acked_records, failed_records, read_records, .. } =
+        record;
+    out.line(
+        "records",
+        format!(
+            "{scheduled_records} scheduled, {sent_records} sent, {acked_records} acknowledged, \
+             {failed_records} failed, {read_records} read"
+        ),
     );
     if record.drawn_scenario.is_some() {
-        say!(
-            "  nemesis       {}; see scenario.toml in the report",
-            trial_text::format::counted(record.timeline.faults.len() as u64, "fault")
-        );
+        let faults = counted(record.timeline.faults.len() as u64, "fault");
+        out.line("nemesis", format!("{faults}; see scenario.toml in the report"));
     }
-    let t = record.transactions;
-    if t != Transactions::default() {
-        say!("  transactions  {} committed, {} aborted, {} in doubt", t.committed, t.aborted, t.unknown);
+
+    if record.transactions != Transactions::default() {
+        let Transactions { committed, aborted, unknown } = record.transactions;
+        out.line("transactions", format!("{committed} committed, {aborted} aborted, {unknown} in doubt"));
     }
     for p in &record.pipelines {
-        say!(
-            "  pipeline      {} ({}): {} of {} records read, {} written, {} lost, {} duplicated",
-            p.group,
-            p.semantics,
-            p.committed,
-            p.inputs,
-            p.outputs,
-            p.lost,
-            p.duplicated
+        let counts = format!(
+            "{} of {} records read, {} written, {} lost, {} duplicated",
+            p.committed, p.inputs, p.outputs, p.lost, p.duplicated
         );
+        out.line("pipeline", format!("{} ({}): {counts}", p.group, p.semantics));
     }
+
     for query in &record.queries {
-        say!("  query         {} ({}): {}", query.title(), query.guarantee, query.records_in_words());
-        say!("                {}", query.tasks_in_words());
+        out.line("query", format!("{} ({}): {}", query.title(), query.guarantee, query.records_in_words()));
+        out.more(query.tasks_in_words());
     }
-    if let Some(outside) = &record.outside {
-        print_outside(outside);
-    }
-    print_record_counts(record);
-    record.remarks.iter().for_each(|remark| say!("  note          {remark}"));
-    record.notes.iter().for_each(|note| say!("  allowed       {}", note.what));
-    record.failures_in_words().for_each(|failure| say!("  failed        {failure}"));
-    print_lines("fenced", record.fenced.iter().map(Fencing::in_words).collect());
-    let idle = record.timeline.faults.iter().filter(|fault| fault.had_no_effect());
-    print_lines(
-        "no effect",
-        idle.map(|fault| format!("{} at {}", fault.what, trial_node::Time(fault.from_ns))).collect(),
-    );
-    for event in &record.timeline.events {
-        if let Some((_, why)) = event.what.split_once(trial_client::OperateWorkload::FAILED) {
-            say!("  admin failed  at {}: {}", trial_node::Time(event.at_ns), why.trim_end());
-        }
-    }
-    let Latencies { produce, end_to_end } = &record.latency_ns;
-    for (name, measured) in [("produce   ", produce), ("end to end", end_to_end)] {
-        if measured.count > 0 {
-            say!("  {name}    {}", latency(measured));
-        }
-    }
-    print_groups(record);
-    if record.compression.is_measured() {
-        say!("  compression   {:.2} record bytes per batch byte", record.compression.ratio());
-    }
-    print_outages(record);
-    record.alerts.iter().for_each(crate::monitoring::print_alerts);
-    if let Some(guest) = &record.guest {
-        print_guest(guest);
-    }
-    if record.in_real_time() {
-        let (events, rpcs) = (record.events, record.rpcs);
-        say!("  real time     {}, {events} events, {rpcs} RPCs", seconds(record.simulated_ns));
-    } else {
-        say!(
-            "  simulated     {} in {} of wall time, {} events, {} RPCs",
-            seconds(record.simulated_ns),
-            seconds(record.wall_ns),
-            record.events,
-            record.rpcs
-        );
-        say!("  trace hash    {}", record.trace_hash);
-    }
-    if let Some(html) = html {
-        say!("  report        {}", html.display());
+    if let Some(traffic) = &record.outside {
+        outside(out, traffic);
     }
 }
 
-/// Prints the first few of `lines`, each under `label`.
-fn print_lines(label: &str, lines: Vec<String>) {
-    lines.iter().take(LISTED_MAX).for_each(|line| say!("  {label:<14}{line}"));
-    print_left_out(lines.len(), LISTED_MAX);
-}
-
-fn print_left_out(entries: usize, max: usize) {
-    if entries > max {
-        say!("                and {} more; see the report", entries - max);
-    }
-}
-
-/// Prints the counts of lost, duplicated, reordered and reread records, unless all are zero.
-fn print_record_counts(record: &RunRecord) {
-    let counts = record.record_counts();
-    if counts.iter().all(|figure| figure.count == 0) {
-        return;
-    }
-    for figure in counts {
-        match figure.count {
-            0 => say!("  {:<14}0", figure.name),
-            count => say!("  {:<14}{count} {}", figure.name, figure.meaning),
-        }
-        let anomalies = record.anomalies.iter().filter(|anomaly| Some(anomaly.kind) == figure.kind);
-        print_lines("", anomalies.map(|anomaly| record.anomaly_in_words(anomaly)).collect());
-    }
-}
-
-fn print_groups(record: &RunRecord) {
-    for group in record.worst_groups(LISTED_MAX) {
-        say!("  consumers     {}: {}", group.name, group.in_words().join("\n                "));
-    }
-    print_left_out(record.groups.len(), LISTED_MAX);
-}
-
-fn print_outages(record: &RunRecord) {
-    let bound = if record.has_ongoing_outage() { "or more" } else { "at most" };
-    let end = record.simulated_ns;
-    if let Some(longest) = record.longest_outage() {
-        let length = seconds(longest.length_ns(end));
-        say!("  unavailable   {length} {bound} ({})", longest.subject(1));
-    }
-    if let Some(worst) = &record.leaderless {
-        let total = if worst.ongoing { "or more" } else { "in total" };
-        say!("  no leader     {} {total} ({})", seconds(worst.total_ns), worst.partition);
-    }
-    for outage in record.worst_outages(OUTAGES_MAX) {
-        say!("  outage        {}, {}", outage.subject(2), outage.when());
-        print_lines("", outage.reasons_in_words(end).collect());
-        if !outage.faults.is_empty() {
-            say!("                caused by {}", record.faults_in_words(&outage.faults));
-        }
-    }
-    if record.outages.len() > OUTAGES_MAX {
-        say!("  outages       {} in all; see the report", record.outages.len());
-    }
-}
-
-fn seconds(ns: u64) -> String {
-    format!("{}.{:03} s", ns / 1_000_000_000, ns / 1_000_000 % 1_000)
-}
-
-/// Prints the real cluster's details and anything skipped or left behind.
-fn print_guest(guest: &GuestRecord) {
-    say!("  cluster       {}", guest.cluster());
-    if !guest.not_judged.is_empty() {
-        say!("  not judged    {} checkers need broker internals; see the report", guest.not_judged.len());
-    }
-    guest.skipped.iter().for_each(|what| say!("  skipped       {what}"));
-    guest.left_behind.iter().for_each(|what| say!("  LEFT BEHIND   {what}"));
-}
-
-/// Prints external client traffic.
-fn print_outside(outside: &OutsideTraffic) {
+/// Counts the traffic of external clients.
+fn outside(out: &mut Summary, outside: &OutsideTraffic) {
     let OutsideTraffic { connections, ended_connections, requests, responses, .. } = outside;
-    say!(
-        "  outside       {connections} connections ({ended_connections} closed by the cluster), {requests} requests, {responses} responses"
+    out.line(
+        "outside",
+        format!(
+            "{connections} connections ({ended_connections} closed by the cluster), {requests} requests, \
+             {responses} responses"
+        ),
     );
+
     if outside.sent_records > 0 {
-        say!(
-            "                {} records produced, {} acknowledged{}",
-            outside.sent_records,
-            outside.acked_records,
-            throughput(outside).map_or(String::new(), |bytes| format!(", {bytes} kB/s of batches"))
-        );
-        say!("                {}", latency(&outside.produce_latency_ns));
+        let rate = throughput(outside).map_or(String::new(), |bytes| format!(", {bytes} kB/s of batches"));
+        out.more(format!(
+            "{} records produced, {} acknowledged{rate}",
+            outside.sent_records, outside.acked_records
+        ));
+        out.more(percentiles(&outside.produce_latency_ns));
     }
     for (error, count) in &outside.failures {
-        say!("                {count} refused with {error}");
+        out.more(format!("{count} refused with {error}"));
     }
     if outside.fetched_records > 0 {
-        say!("                {} records fetched", outside.fetched_records);
+        out.more(format!("{} records fetched", outside.fetched_records));
     }
 }
 
@@ -218,55 +216,148 @@ fn throughput(outside: &OutsideTraffic) -> Option<u64> {
     u64::try_from(u128::from(outside.acked_bytes) * 1_000_000 / u128::from(span)).ok()
 }
 
-/// Prints causes, unmet expectations and violations.
-pub fn print_failures(record: &RunRecord) {
-    for cause in &record.causes {
-        say!("  {:<14}{}", if cause.violations > 0 { "CAUSE" } else { "met" }, cause.headline());
-        cause.evidence.iter().for_each(|line| say!("                {line}"));
-        say!("                {}", cause.advice());
+/// Counts lost, duplicated, reordered and reread records, unless all are zero.
+fn record_counts(out: &mut Summary, record: &RunRecord) {
+    let counts = record.record_counts();
+    if counts.iter().all(|figure| figure.count == 0) {
+        return;
     }
-    if record.verdict == Verdict::Fail {
-        let slow =
-            record.groups.iter().filter_map(|group| Some(format!("{}: {}", group.name, group.slow_polls()?)));
-        print_lines("too slow", slow.collect());
-    }
-    for expectation in record.expectations.iter().filter(|e| !e.met) {
-        say!("  EXPECTED      {}; found: {}", expectation.what, expectation.found);
-    }
-    let mut traced = BTreeSet::new();
-    let mut explained = BTreeSet::new();
-    for violation in &record.violations {
-        // Once the cause is known, one example per property is enough.
-        if violation.cause.is_some() && !explained.insert((&violation.property, &violation.cause)) {
-            continue;
+
+    for figure in counts {
+        match figure.count {
+            0 => out.line(figure.name, 0),
+            count => out.line(figure.name, format!("{count} {}", figure.meaning)),
         }
-        let at = trial_node::Time(violation.at_ns);
-        let note = if violation.expected { " (expected by the scenario)" } else { "" };
-        let cause = violation.cause.as_ref().map_or(String::new(), |name| format!(", caused by {name}"));
-        say!("  VIOLATION     {} at {at}{cause}{note}", violation.property);
-        violation.evidence.iter().for_each(|line| say!("                {line}"));
-        // Print one trace per property; the report has them all.
-        if !violation.expected && !violation.trace.is_empty() && traced.insert(&violation.property) {
-            say!("                last trace lines before it:");
-            violation.trace.iter().for_each(|line| say!("                  {line}"));
-        }
-    }
-    if record.expectations.iter().any(|e| !e.met)
-        || !record.violations.is_empty()
-        || !record.causes.is_empty()
-    {
-        say!("");
+        let anomalies = record.anomalies.iter().filter(|anomaly| Some(anomaly.kind) == figure.kind);
+        first_few(out, "", anomalies.map(|anomaly| record.anomaly_in_words(anomaly)).collect());
     }
 }
 
-fn latency(d: &Distribution) -> String {
-    let ms = |ns: u64| format!("{}.{:03}", ns / 1_000_000, ns / 1_000 % 1_000);
-    format!(
-        "p50 {} ms, p99 {} ms, p99.9 {} ms, p99.99 {} ms, max {} ms",
-        ms(d.p50),
-        ms(d.p99),
-        ms(d.p99_9),
-        ms(d.p99_99),
-        ms(d.max)
-    )
+fn remarks(out: &mut Summary, record: &RunRecord) {
+    out.each("note", &record.remarks);
+    out.each("allowed", record.notes.iter().map(|note| &note.what));
+    out.each("failed", record.failures_in_words());
+    first_few(out, "fenced", record.fenced.iter().map(Fencing::in_words).collect());
+
+    let idle = record.timeline.faults.iter().filter(|fault| fault.had_no_effect());
+    first_few(
+        out,
+        "no effect",
+        idle.map(|fault| format!("{} at {}", fault.what, Time(fault.from_ns))).collect(),
+    );
+}
+
+fn latencies(out: &mut Summary, record: &RunRecord) {
+    let latencies = &record.latency_ns;
+    for (name, measured) in [("produce", &latencies.produce), ("end to end", &latencies.end_to_end)] {
+        if measured.count > 0 {
+            out.line(name, percentiles(measured));
+        }
+    }
+}
+
+fn groups(out: &mut Summary, record: &RunRecord) {
+    for group in record.worst_groups(LISTED_MAX) {
+        let mut lines = group.in_words().into_iter();
+        out.line("consumers", format!("{}: {}", group.name, lines.next().unwrap_or_default()));
+        out.each("", lines);
+    }
+    left_out(out, record.groups.len());
+}
+
+fn outages(out: &mut Summary, record: &RunRecord) {
+    let end = record.simulated_ns;
+    if let Some(longest) = record.longest_outage() {
+        let length = seconds(longest.length_ns(end));
+        let bound = if record.has_ongoing_outage() { "or more" } else { "at most" };
+        out.line("unavailable", format!("{length} {bound} ({})", longest.subject(1)));
+    }
+    if let Some(worst) = &record.leaderless {
+        let total = if worst.ongoing { "or more" } else { "in total" };
+        out.line("no leader", format!("{} {total} ({})", seconds(worst.total_ns), worst.partition));
+    }
+
+    for outage in record.worst_outages(OUTAGES_MAX) {
+        out.line("outage", format!("{}, {}", outage.subject(2), outage.when()));
+        first_few(out, "", outage.reasons_in_words(end).collect());
+        if !outage.faults.is_empty() {
+            out.more(format!("caused by {}", record.faults_in_words(&outage.faults)));
+        }
+    }
+    if record.outages.len() > OUTAGES_MAX {
+        out.line("outages", format!("{} in all; see the report", record.outages.len()));
+    }
+}
+
+fn alerts(out: &mut Summary, alerts: &Alerts) {
+    let mut line = |label: &str, text: &str| out.line(label, text.replace(char::is_control, " "));
+    line("alerts", &alerts.headline());
+
+    let (notable, silent): (Vec<_>, Vec<_>) =
+        alerts.by_interest().into_iter().partition(|rule| rule.stirred() || !rule.blind.is_empty());
+    for rule in notable {
+        if rule.stirred() {
+            let label = if rule.firings.is_empty() { "  pending" } else { "  FIRED" };
+            line(label, &format!("{}: {}", rule.title(), rule.outcome()));
+            if let Some(about) = rule.about() {
+                line("", &about);
+            }
+        }
+        for why in &rule.blind {
+            line("  blind", &format!("{}: {why}", rule.title()));
+        }
+    }
+
+    for rules in silent.chunks(SILENT_PER_LINE) {
+        line("  silent", &rules.iter().map(|rule| rule.name.as_str()).collect::<Vec<_>>().join(", "));
+    }
+}
+
+/// Describes the real cluster, and lists anything skipped or left behind.
+fn guest(out: &mut Summary, guest: &GuestRecord) {
+    out.line("cluster", guest.cluster());
+    if !guest.not_judged.is_empty() {
+        out.line(
+            "not judged",
+            format!("{} checkers need broker internals; see the report", guest.not_judged.len()),
+        );
+    }
+    out.each("skipped", &guest.skipped);
+    out.each("LEFT BEHIND", &guest.left_behind);
+}
+
+/// Says how long the run was and how much happened in it.
+fn effort(out: &mut Summary, record: &RunRecord) {
+    let length = seconds(record.simulated_ns);
+    let work = format!("{} events, {} RPCs", record.events, record.rpcs);
+    if record.in_real_time() {
+        out.line("real time", format!("{length}, {work}"));
+    } else {
+        out.line("simulated", format!("{length} in {} of wall time, {work}", seconds(record.wall_ns)));
+        out.line("trace hash", &record.trace_hash);
+    }
+}
+
+/// Adds the first few of `lines`, each under `label`.
+fn first_few(out: &mut Summary, label: &str, lines: Vec<String>) {
+    out.each(label, lines.iter().take(LISTED_MAX));
+    left_out(out, lines.len());
+}
+
+fn left_out(out: &mut Summary, entries: usize) {
+    if entries > LISTED_MAX {
+        out.more(format!("and {} more; see the report", entries - LISTED_MAX));
+    }
+}
+
+/// Formats seconds without the thousands separators that a page has.
+fn seconds(ns: u64) -> String {
+    format!("{}.{:03} s", ns / 1_000_000_000, ns / 1_000_000 % 1_000)
+}
+
+fn percentiles(latency: &Distribution) -> String {
+    let Distribution { p50, p99, p99_9, p99_99, max, .. } = latency;
+    let [p50, p99, p99_9, p99_99, max] =
+        [p50, p99, p99_9, p99_99, max].map(|ns| format!("{}.{:03}", ns / 1_000_000, ns / 1_000 % 1_000));
+    format!("p50 {p50} ms, p99 {p99} ms, p99.9 {p99_9} ms, p99.99 {p99_99} ms, max {max} ms")
 }

@@ -1,6 +1,7 @@
 //! Exports a run's tables as CSV (RFC 4180). Each has a header line, with units in the column names.
 
 use crate::RunRecord;
+use crate::spreadsheet::table;
 
 /// Renders `series.csv`: one row per interval.
 pub fn series_csv(record: &RunRecord) -> String {
@@ -59,14 +60,4 @@ pub fn timeline_csv(record: &RunRecord) -> String {
         .iter()
         .map(|e| vec![e.at_ns.to_string(), e.host.clone(), e.kind.clone(), e.what.clone()]);
     table(&["at_ns", "host", "kind", "what"], rows)
-}
-
-pub(crate) fn table(header: &[&str], rows: impl Iterator<Item = Vec<String>>) -> String {
-    let mut writer = csv::Writer::from_writer(Vec::new());
-    writer.write_record(header).expect("writing to a Vec cannot fail");
-    for row in rows {
-        writer.write_record(&row).expect("every row has as many fields as the header");
-    }
-    let bytes = writer.into_inner().expect("writing to a Vec cannot fail");
-    String::from_utf8(bytes).expect("the fields are UTF-8")
 }

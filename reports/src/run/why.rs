@@ -5,7 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::RunRecord;
-use crate::markup::esc;
+use crate::layout::esc;
 use trial_text::format::seconds;
 
 /// The most faults in a table.
@@ -126,35 +126,6 @@ impl fmt::Display for Chain {
             write!(f, "\n  This concerns: {}.", self.explains.join("; "))
         }
     }
-}
-
-/// Prints rows as indented, left-aligned columns.
-pub fn aligned(rows: &[Vec<impl AsRef<str>>]) -> String {
-    const WIDTH_MAX: usize = 200;
-    const GAP: usize = 2;
-    let length = |text: &str| if text.is_ascii() { text.len() } else { text.chars().count() };
-    let mut widths = vec![0; rows.iter().map(Vec::len).max().unwrap_or_default()];
-    for row in rows {
-        for (cell, width) in row.iter().zip(&mut widths) {
-            *width = length(cell.as_ref()).clamp(*width, WIDTH_MAX);
-        }
-    }
-    // A slider has tens of thousands of cells, and `format!` pads one space at a time.
-    let spaces = " ".repeat(widths.iter().map(|width| width + GAP).sum());
-    let mut out = String::with_capacity(rows.len() * (spaces.len() + 1));
-    for row in rows {
-        let mut indent = GAP;
-        for (cell, width) in row.iter().map(AsRef::as_ref).zip(&widths) {
-            if !cell.is_empty() {
-                out.push_str(&spaces[..std::mem::take(&mut indent)]);
-                out.push_str(cell);
-            }
-            indent += width.saturating_sub(length(cell)) + GAP;
-        }
-        out.push('\n');
-    }
-    out.pop();
-    out
 }
 
 /// Renders the first chain, for the top of the page.

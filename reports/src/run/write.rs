@@ -1,20 +1,9 @@
 //! Writes a run report to disk.
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::{RunRecord, latency_csv, series_csv, timeline_csv, to_html};
-
-/// A report that could not be written.
-#[derive(Debug, thiserror::Error)]
-#[error("{file}: {error}")]
-pub struct ReportError {
-    /// The file.
-    pub file: PathBuf,
-    /// The underlying I/O error.
-    pub error: io::Error,
-}
+use super::{RunRecord, latency_csv, series_csv, timeline_csv, to_html};
+use crate::file::{ReportError, put};
 
 /// Writes a run report to an existing folder and returns the path of the HTML page.
 ///
@@ -39,27 +28,4 @@ pub fn to_json(record: &RunRecord) -> String {
     let mut text = serde_json::to_string_pretty(record).expect("a record has string keys only");
     text.push('\n');
     text
-}
-
-pub(crate) fn put(folder: &Path, name: &str, text: &str) -> Result<PathBuf, ReportError> {
-    let file = folder.join(name);
-    let part = folder.join(format!("{name}.part"));
-    let put = fs::write(&part, text).and_then(|()| fs::rename(&part, &file));
-    match put {
-        Ok(()) => Ok(file),
-        Err(error) => Err(ReportError { file, error }),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_error_names_the_file() {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("no-such-folder");
-        let error = put(&folder, "series.csv", "").unwrap_err();
-        assert_eq!(error.file, folder.join("series.csv"));
-        assert_eq!(error.error.kind(), io::ErrorKind::NotFound);
-    }
 }

@@ -1,11 +1,15 @@
-//! Draws p99 against load.
+//! Draws p99 against load, for the page and for the terminal.
 
-use super::SizeRecord;
-use crate::axis::ValueAxis;
+use trial_text::format::span;
+
+use super::{Run, SizeRecord};
 use crate::bench::bytes_rate;
-use crate::chart::{Curve, CurveStyle, Ink, by_percentile};
-use crate::latency::{legend, log_label};
+use crate::draw::axis::ValueAxis;
+use crate::draw::chart::{Curve, CurveStyle, Ink, by_percentile};
+use crate::draw::labels::{legend, log_label};
 
+/// The length of a bar that reaches the goal.
+const BAR: usize = 30;
 const NOTE: &str = "p99 of producing, simulated, on a logarithmic scale. A dashed line that leaves the chart \
                     leads to the first load that overloads the cluster.";
 
@@ -40,4 +44,28 @@ pub(super) fn p99_against_load(record: &SizeRecord) -> String {
     draw(Ink::Base, CurveStyle::Line(3), Some("peak load"), vec![(peak, y.low), (peak, y.high)]);
     let svg = by_percentile("p99 against load", &x, &|at| bytes_rate(*at), &y, &log_label, &curves);
     format!("{}<div class=\"scroll\">{svg}</div>\n<p class=\"note\">{NOTE}</p>\n", legend(&names))
+}
+
+/// Draws a bar for each run's p99, with the goal as a vertical line.
+pub(super) fn bars(record: &SizeRecord) -> String {
+    let slowest = record.curves.iter().flat_map(|curve| &curve.runs).filter_map(|run| run.p99_ns).max();
+    let full = record.p99_goal_ns.or(slowest).unwrap_or(1).max(1);
+    let line = if record.p99_goal_ns.is_some() { "|" } else { "" };
+    let bar = |run: &Run| {
+        let Some(p99) = run.p99_ns else {
+            return format!("overloaded: carries {}", record.throughput(run.carried));
+        };
+        let marks = "#".repeat(((p99 * BAR as u64).div_ceil(full) as usize).min(2 * BAR));
+        let (within, beyond) = marks.split_at(marks.len().min(BAR));
+        format!("{:>8}  {within:BAR$}{line}{beyond}", span(p99))
+    };
+    let goal = record.p99_goal_ns.map(|goal| format!("{:1$}| goal: {2}\n", "", 40 + BAR, span(goal)));
+    let mut out = goal.unwrap_or_default();
+    for curve in &record.curves {
+        for (n, run) in curve.runs.iter().enumerate() {
+            let state = if n == 0 { curve.state.describe() } else { "" };
+            out += &format!("  {state:15}{:>11}  {}\n", record.throughput(run.rate), bar(run).trim_end());
+        }
+    }
+    out
 }

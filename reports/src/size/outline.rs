@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use super::{Alternative, Interruption, Limit, Restore, Run, SizeRecord, Verdict, dollars, duration};
-use trial_text::format::counted;
-use trial_text::format::span;
+use trial_text::format::{counted, span};
+
+use super::{Alternative, Interruption, Limit, Restore, Run, SizeRecord, Verdict, chart, dollars, duration};
+use crate::layout::{Block, Column, Section, Table, Text};
 
 const NONE: &str = "-";
 const TUNED: &str = "Tuned rows have the batches, socket buffers and nearest-replica reads that a search chooses; \
@@ -12,31 +13,9 @@ const TUNED: &str = "Tuned rows have the batches, socket buffers and nearest-rep
 const SLOW_RESTORE: &str =
     "While replicas catch up, p99 is above the goal. Bring brokers back outside the peak.";
 
-pub(super) struct Section {
-    pub title: &'static str,
-    pub blocks: Vec<Block>,
-}
-
-/// A part of a section. All text is plain.
-pub(super) enum Block {
-    Paragraph(String),
-    List(Vec<String>),
-    Table(Table),
-    /// The chart of p99 against load.
-    Chart,
-    Code(String),
-}
-
-pub(super) struct Table {
-    pub head: &'static [&'static str],
-    /// The number of leading columns that hold words rather than figures.
-    pub text_columns: usize,
-    pub rows: Vec<Vec<String>>,
-}
-
 /// Returns the sections that have something to show.
 pub(super) fn sections(record: &SizeRecord) -> impl Iterator<Item = Section> {
-    let advice = record.next_step.clone().map(Block::Paragraph);
+    let advice = record.next_step.clone().map(paragraph);
     let sections = [
         ("What limits it", record.limits.iter().enumerate().map(|(n, at)| limit(record, n, at)).collect()),
         ("p99 against load", latency(record)),
@@ -45,7 +24,25 @@ pub(super) fn sections(record: &SizeRecord) -> impl Iterator<Item = Section> {
         ("Where the money goes", costs(record).into_iter().collect()),
         ("Settings", settings(record)),
     ];
-    sections.into_iter().map(|(title, blocks)| Section { title, blocks }).filter(|at| !at.blocks.is_empty())
+    sections
+        .into_iter()
+        .map(|(title, blocks)| Section::new("", title, blocks))
+        .filter(|at| !at.blocks.is_empty())
+}
+
+fn paragraph(text: String) -> Block {
+    Block::paragraph(Text::unbroken(&text))
+}
+
+/// Makes a table whose columns of `words` are followed by those of `figures`.
+fn table(words: &[&str], figures: &[&str], rows: impl IntoIterator<Item = Vec<String>>) -> Block {
+    let words = words.iter().copied().map(Column::words);
+    let figures = figures.iter().copied().map(Column::figures);
+    let mut table = Table::new(words.chain(figures));
+    for row in rows {
+        table.push(row);
+    }
+    Block::Table(table)
 }
 
 fn limit(record: &SizeRecord, place: usize, limit: &Limit) -> Block {
@@ -73,7 +70,7 @@ fn limit(record: &SizeRecord, place: usize, limit: &Limit) -> Block {
     if !limit.ruled_out.is_empty() {
         text += &format!(" No help: {}.", limit.ruled_out.join("; "));
     }
-    Block::Paragraph(text)
+    paragraph(text)
 }
 
 fn time(ns: Option<u64>) -> String {
@@ -100,26 +97,30 @@ fn latency(record: &SizeRecord) -> Vec<Block> {
     };
     let steady = record.runs.iter().map(|run| row(run.state.describe().to_owned(), run));
     let restoring = record.restores.iter().map(|at| row(format!("restoring {}", restored(at)), &at.run));
-    let mut blocks = Vec::from_iter((!record.curves.is_empty()).then_some(Block::Chart));
-    blocks.push(Block::Table(Table {
-        head: &["at the peak load", "goal", "p50", "p99", "CPU", "network", "disk"],
-        text_columns: 2,
-        rows: steady.chain(restoring).collect(),
-    }));
+
+    let mut blocks = Vec::new();
+    if !record.curves.is_empty() {
+        blocks.push(Block::Drawing { html: chart::p99_against_load(record), text: chart::bars(record) });
+    }
+    blocks.push(table(
+        &["at the peak load", "goal"],
+        &["p50", "p99", "CPU", "network", "disk"],
+        steady.chain(restoring),
+    ));
     blocks.extend(record.interruption.iter().map(interruption));
     blocks.extend(record.restores.iter().map(restore));
     // A throttled run replaces the one before it.
     let verdicts =
         BTreeMap::from_iter(record.restores.iter().map(|at| (at.run.state.describe(), &at.run.verdict)));
     if verdicts.values().any(|verdict| **verdict == Verdict::TooSlow) {
-        blocks.push(Block::Paragraph(SLOW_RESTORE.to_owned()));
+        blocks.push(paragraph(SLOW_RESTORE.to_owned()));
     }
     blocks
 }
 
 fn interruption(interruption: &Interruption) -> Block {
     let wait = |ns: Option<u64>| ns.map_or("time out".to_owned(), |ns| format!("wait up to {}", span(ns)));
-    Block::Paragraph(format!(
+    paragraph(format!(
         "Interruption: when {} loses power, records {} (run under a light load). With {}, they {}, but a \
          short pause then counts as a failure.",
         interruption.state.casualty(),
@@ -149,7 +150,7 @@ fn restore(restore: &Restore) -> Block {
             assignments(&restore.throttle, ", ")
         );
     }
-    Block::Paragraph(match restore.extrapolated_outage_s.zip(restore.extrapolated_empty_s) {
+    paragraph(match restore.extrapolated_outage_s.zip(restore.extrapolated_empty_s) {
         Some((outage, empty)) => format!(
             "Restoring {casualty} (extrapolated): all replicas are back {} after an outage of 10 min, or \
              after {} with empty disks. Each broker gains {} on the peak load.",
@@ -166,7 +167,7 @@ fn certainty(record: &SizeRecord) -> Vec<Block> {
         let verdict = rule.binds.as_deref().unwrap_or("Fine.");
         format!("Rule of thumb: {}; here {}. {verdict}", rule.rule, rule.found)
     });
-    vec![Block::List(record.rests_on.iter().cloned().chain(rules).collect())]
+    vec![Block::list(record.rests_on.iter().cloned().chain(rules))]
 }
 
 fn alternatives(record: &SizeRecord) -> Option<Block> {
@@ -184,8 +185,8 @@ fn alternatives(record: &SizeRecord) -> Option<Block> {
         ]
     };
     let rows: Vec<_> = record.alternatives.iter().map(row).collect();
-    let head = &["change", "cluster", "goal", "p99 (carried)", "CPU", "a month"];
-    (!rows.is_empty()).then_some(Block::Table(Table { head, text_columns: 3, rows }))
+    (!rows.is_empty())
+        .then(|| table(&["change", "cluster", "goal"], &["p99 (carried)", "CPU", "a month"], rows))
 }
 
 /// Says what the alternatives take for granted.
@@ -201,7 +202,7 @@ fn assumptions(record: &SizeRecord) -> Option<Block> {
         )
     });
     let tuned = others().any(|other| other.change.ends_with("tuned")).then(|| TUNED.to_owned());
-    codec.into_iter().chain(tuned).reduce(|a, b| format!("{a} {b}")).map(Block::Paragraph)
+    codec.into_iter().chain(tuned).reduce(|a, b| format!("{a} {b}")).map(paragraph)
 }
 
 fn costs(record: &SizeRecord) -> Option<Block> {
@@ -210,8 +211,8 @@ fn costs(record: &SizeRecord) -> Option<Block> {
         vec![item.to_owned(), basis.to_owned(), dollars(usd), format!("{:.0} %", usd * 100.0 / total)]
     };
     let items = record.costs.iter().map(|cost| row(&cost.item, &cost.basis, cost.usd_per_month));
-    let rows = items.chain([row("total", "", total)]).collect();
-    Some(Block::Table(Table { head: &["item", "basis", "a month", "share"], text_columns: 2, rows }))
+    let rows = items.chain([row("total", "", total)]);
+    Some(table(&["item", "basis"], &["a month", "share"], rows))
 }
 
 fn settings(record: &SizeRecord) -> Vec<Block> {
@@ -223,8 +224,5 @@ fn settings(record: &SizeRecord) -> Vec<Block> {
     } else {
         ""
     };
-    [Block::Paragraph(format!("The topics have {partitions} in all.{caveat}"))]
-        .into_iter()
-        .chain(files)
-        .collect()
+    [paragraph(format!("The topics have {partitions} in all.{caveat}"))].into_iter().chain(files).collect()
 }

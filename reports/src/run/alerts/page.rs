@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 
 use super::AlertRecord;
-use crate::axis::{LEFT, TimeAxis};
-use crate::markup::{esc, shortened};
-use crate::page::left_out;
-use crate::{RunRecord, fault_bands, lanes, timeline};
+use crate::RunRecord;
+use crate::draw::axis::{LEFT, TimeAxis};
+use crate::draw::{fault_bands, lanes, timeline};
+use crate::layout::{esc, shortened};
+use crate::run::page::left_out;
 
 const LANES_MAX: usize = 50;
 const FIRINGS_MAX: usize = 10;

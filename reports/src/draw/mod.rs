@@ -1,0 +1,16 @@
+//! Draws charts and timelines as inline SVG.
+
+pub(crate) mod axis;
+pub(crate) mod chart;
+pub(crate) mod fault_bands;
+mod glyph;
+pub(crate) mod labels;
+mod lag;
+pub(crate) mod lanes;
+pub(crate) mod timeline;
+
+pub use axis::TimeAxis;
+pub use lag::{LAG_CURVES_MAX, lag_chart};
+
+/// Longer series are downsampled so that no interval is narrower than a pixel.
+pub(crate) const POINTS_MAX: usize = 1_000;

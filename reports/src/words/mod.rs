@@ -1,0 +1,8 @@
+//! Formats numbers and commands for display.
+
+mod shell;
+
+pub use shell::shell_word;
+
+pub use crate::bench::{bytes_rate, rate};
+pub use crate::spreadsheet::spreadsheet_text;
