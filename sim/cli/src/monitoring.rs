@@ -9,14 +9,11 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use anyhow::{Context, Result, ensure};
 use clap::Args;
 use trial_node::Span;
-use trial_reports::Alerts;
 use trial_runner::alerts::{Rules, check_expected};
 use trial_runner::prometheus::{Exporter, Kubernetes, Monitoring, SCRAPE_INTERVAL, Samples};
 use trial_scenarios::Scenario;
 use trial_text::format::counted;
 use trial_text::quantity::{format_span, parse_span};
-
-use crate::out::say;
 
 /// The most scrapes in a run with alerts. promtool loads at most 10,000 samples per query.
 const SCRAPES_MAX: u64 = 9_000;
@@ -177,23 +174,4 @@ pub fn export(mut samples: Samples, file: &Path, end_ms: Option<i64>, may_thin: 
         counted(exported.samples, "sample"),
         exported.series
     ))
-}
-
-/// Prints the alerts' lines of a run's summary.
-pub fn print_alerts(alerts: &Alerts) {
-    let line = |label: &str, text: &str| say!("  {label:<14}{}", text.replace(char::is_control, " "));
-    line("alerts", &alerts.headline());
-    let (notable, silent): (Vec<_>, Vec<_>) =
-        alerts.by_interest().into_iter().partition(|rule| rule.stirred() || !rule.blind.is_empty());
-    for rule in notable {
-        if rule.stirred() {
-            let label = if rule.firings.is_empty() { "  pending" } else { "  FIRED" };
-            line(label, &format!("{}: {}", rule.title(), rule.outcome()));
-            rule.about().iter().for_each(|about| line("", about));
-        }
-        rule.blind.iter().for_each(|why| line("  blind", &format!("{}: {why}", rule.title())));
-    }
-    for rules in silent.chunks(4) {
-        line("  silent", &rules.iter().map(|rule| rule.name.as_str()).collect::<Vec<_>>().join(", "));
-    }
 }

@@ -16,7 +16,7 @@ use crate::explain::recipe::Recipe;
 use crate::junit::Suites;
 use crate::out::{complain, say};
 use crate::repeat::command;
-use crate::summary::{print_failures, verdict};
+use crate::summary::print_failures;
 
 /// Runs the seeds. Returns true if all passed.
 pub fn run(
@@ -118,7 +118,7 @@ fn print(Completed { record, output }: &Completed, repeat: &str, json: bool) {
         "{:<20} seed {:<6} {} {} {} records acknowledged, {} violations{}{}{causes}{harm}",
         record.scenario,
         record.seed,
-        verdict(record),
+        record.verdict_in_words(),
         record.trace_hash,
         record.acked_records,
         record.violations.len(),
@@ -126,7 +126,6 @@ fn print(Completed { record, output }: &Completed, repeat: &str, json: bool) {
         record.variant,
     );
     if record.verdict == Verdict::Fail {
-        crate::explain::print_chains(record);
         print_failures(record);
         say!("repeat: {repeat}");
     }

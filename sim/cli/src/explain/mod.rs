@@ -10,16 +10,13 @@ use std::io::{BufRead, IsTerminal, Write};
 use anyhow::{Context, Result};
 use trial_explain::{Debugger, Question, Roster, Selection, Snapshot};
 use trial_node::Time;
-use trial_reports::{Explanation, RunRecord};
+use trial_reports::RunRecord;
 use trial_runner::Detail;
 
 use crate::input;
 use crate::out::{complain, say};
 use recipe::Recipe;
 use source::Subject;
-
-/// The most chains that a summary mentions after the first.
-const OTHER_CHAINS_MAX: usize = 3;
 
 /// Shows the cluster at the given times.
 pub fn inspect(arguments: &args::Inspect) -> Result<bool> {
@@ -133,14 +130,4 @@ fn weigh(recipe: &Recipe, record: &mut RunRecord) -> Result<()> {
         rerun(without).map(|it| it.record).map_err(|it| format!("{it:#}"))
     });
     Ok(())
-}
-
-/// Prints the first lines of a red run's summary.
-pub fn print_chains(record: &RunRecord) {
-    let Some(Explanation { chains, .. }) = &record.why else { return };
-    let Some((first, others)) = chains.split_first() else { return };
-    say!("  WHY           {}", first.headline);
-    first.steps.iter().for_each(|step| say!("                - {}", step.what));
-    others.iter().take(OTHER_CHAINS_MAX).for_each(|chain| say!("  ALSO          {}", chain.headline));
-    say!("");
 }
