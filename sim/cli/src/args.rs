@@ -1,7 +1,10 @@
 //! Command-line arguments and help text.
 
+#[path = "campaign/args.rs"]
 mod campaign;
+#[path = "flags/causes.rs"]
 mod causes;
+#[path = "compare/args.rs"]
 mod compare;
 
 use std::net::SocketAddr;

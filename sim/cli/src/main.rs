@@ -11,26 +11,33 @@ mod args;
 mod bench;
 mod campaign;
 mod compare;
+#[path = "why.rs"]
 mod explain;
 mod guest;
 mod import;
 mod input;
+#[path = "run/junit.rs"]
 mod junit;
 mod list;
 mod log;
 mod manual;
 mod memory;
+#[path = "flags/monitoring.rs"]
 mod monitoring;
 mod out;
+#[path = "out/repeat.rs"]
 mod repeat;
 mod replay;
 mod run;
+#[path = "run/seeds.rs"]
 mod seeds;
 mod serve;
+#[path = "../../tools/server/src/served.rs"]
 mod session;
 mod shrink;
 mod size;
 mod sql;
+#[path = "out/stale.rs"]
 mod stale;
 mod summary;
 mod verify;

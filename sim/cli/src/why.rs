@@ -1,8 +1,12 @@
 //! `trial inspect`, `trial debug` and `trial why`, and the explanation in a red run's summary.
 
+#[path = "flags/past_run.rs"]
 pub mod args;
+#[path = "compare/runs.rs"]
 pub mod compare;
+#[path = "input/recipe.rs"]
 pub mod recipe;
+#[path = "input/past_run.rs"]
 mod source;
 
 use std::io::{BufRead, IsTerminal, Write};
