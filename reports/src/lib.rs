@@ -10,7 +10,6 @@ pub mod draw;
 mod file;
 pub mod layout;
 pub mod live;
-mod query;
 mod run;
 pub mod size;
 mod spreadsheet;
@@ -18,15 +17,10 @@ pub mod words;
 
 pub use bench::*;
 pub use file::ReportError;
-pub use query::{
-    QueryRecord, QueryResult, RestorationRecord, ResultRow, StoreRecord, TaskRecord, TopologyNode,
-};
 pub use run::*;
 pub use words::spreadsheet_text;
 
 // SHIM
 pub use layout::aligned;
-// SHIM: for query/
-use {draw as impact_lanes, draw::axis, run::page};
-// SHIM: for query/ and bench/compare/
+// SHIM: for bench/compare/
 use {draw::chart, layout as markup};

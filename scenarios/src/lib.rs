@@ -3,6 +3,8 @@
 //! - [`Scenario`]: a parsed and validated scenario file ([`Scenario::from_toml`]).
 //! - [`catalog`]: the built-in scenarios.
 //! - [`corpus`]: record payloads.
+//! - [`footprint`]: the memory that a run would take.
+//! - [`Services`]: the list of what can run beside a cluster.
 //! - [`plan`]: host names and client configs derived from a scenario.
 //! - [`secret`]: keeps passwords, keys and tokens out of files and messages.
 
@@ -10,14 +12,15 @@ mod causes;
 mod change;
 mod check;
 mod notes;
-mod query;
 mod read;
 mod scenario;
+mod services;
 mod tables;
 mod text;
 
 pub mod catalog;
 pub mod corpus;
+pub mod footprint;
 pub mod machines;
 pub mod plan;
 pub mod secret;
@@ -29,9 +32,9 @@ pub use check::{KnownNames, log_dirs};
 pub use corpus::CorpusError;
 pub use machines::Machine;
 pub use plan::OUTSIDE;
-pub use query::{Application, ExpectedQuery, Program, QueryEntry};
-pub use read::ScenarioError;
+pub use read::{ReadOptions, ScenarioError};
 pub use scenario::Scenario;
+pub use services::{DeployedService, Services};
 pub use tables::admin as operate; // SHIM
 pub use tables::admin::{self, AdminEntry};
 pub use tables::cluster::Cluster;
@@ -46,11 +49,6 @@ pub use trial_checkers::PROPERTIES;
 pub use trial_metadata::config::{TOPIC_CONFIGS, broker_configs};
 pub use trial_node::config::{Value, properties};
 pub use trial_workloads::Workload;
-
-// SHIM
-mod model {
-    pub(crate) use crate::{Scenario, Topic};
-}
 
 /// A scenario with three brokers and no topics, load or faults. Parse it with [`Scenario::to_serve`].
 pub const BARE: &str = include_str!("../serve.toml");

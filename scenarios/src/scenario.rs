@@ -8,7 +8,8 @@ use trial_text::quantity;
 use trial_workloads::Workload;
 
 use crate::check::Problems;
-use crate::query::QueryEntry;
+use crate::read::ReadOptions;
+use crate::services::DeployedService;
 use crate::tables::acl::AclEntry;
 use crate::tables::cluster::number;
 use crate::{AdminEntry, Cluster, Expect, Machine, NemesisEntry, Network, Topic, Variant, Variants};
@@ -51,12 +52,12 @@ pub struct Scenario {
     /// The client workloads.
     #[serde(rename = "workload", default)]
     pub workloads: Vec<Spanned<Workload>>,
-    /// Stream programs in SQL.
-    #[serde(rename = "query", default)]
-    pub queries: Vec<Spanned<QueryEntry>>,
-    /// The plans of the queries that were written in Rust.
+    /// The services that the file uses. Each reads a table of its own.
     #[serde(skip)]
-    pub(crate) plans: Vec<trial_streams::Plan>,
+    pub services: Vec<DeployedService>,
+    /// The options with which the file was read, for reading an edited copy.
+    #[serde(skip)]
+    pub(crate) read_with: ReadOptions,
     /// Faults to inject.
     #[serde(rename = "fault", default)]
     pub faults: Vec<Spanned<FaultEntry>>,
@@ -122,7 +123,7 @@ impl Scenario {
             .flat_map(|w| [w.producer().map(|role| role.config), w.consumer().map(|role| role.config)]);
         let longest_ms = configs
             .flatten()
-            .chain(self.query_entries().map(|query| &query.config))
+            .chain(self.inventories().flat_map(|inventory| &inventory.client_configs))
             .flat_map(|config| TIMEOUTS.map(|key| number(config, key)))
             .max()
             .flatten();

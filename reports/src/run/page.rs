@@ -42,7 +42,7 @@ pub fn to_html(record: &RunRecord) -> String {
     out += &pipelines(record);
     out += &over_time(record, time);
     out += &super::why::slider(record);
-    out += &crate::query::page::section(record, time);
+    out.extend(record.services.presentations().flat_map(|it| it.sections(record, time)).map(|it| it.to_html()));
     out += &alerts::page::section(record);
     out += &impact_sections::outages(record, time);
     out += &impact_sections::groups(record);
@@ -183,7 +183,7 @@ fn compression(record: &RunRecord) -> String {
     let mut out = String::from("<section id=\"compression\">\n<h2>Compression</h2>\n");
     if c.partial {
         return out
-            + "<p class=\"none\">Not measured: some batches were deleted, compacted or offline at the end, or written by a query.</p>\n</section>\n";
+            + "<p class=\"none\">Not measured: some batches were deleted, compacted or offline at the end, or written by a service.</p>\n</section>\n";
     }
     if c.batch_bytes == 0 {
         return out + "<p class=\"none\">No batch was committed.</p>\n</section>\n";

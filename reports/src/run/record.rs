@@ -104,9 +104,9 @@ pub struct RunRecord {
     /// Results per pipeline.
     #[serde(default)]
     pub pipelines: Vec<PipelineRecord>,
-    /// The persistent queries.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub queries: Vec<crate::QueryRecord>,
+    /// The figures of each service.
+    #[serde(flatten)]
+    pub services: crate::ServiceRecords,
     /// External client traffic, for a `trial serve` session or its replay.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outside: Option<OutsideTraffic>,

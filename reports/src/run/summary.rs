@@ -174,9 +174,8 @@ fn traffic(out: &mut Summary, record: &RunRecord) {
         out.line("pipeline", format!("{} ({}): {counts}", p.group, p.semantics));
     }
 
-    for query in &record.queries {
-        out.line("query", format!("{} ({}): {}", query.title(), query.guarantee, query.records_in_words()));
-        out.more(query.tasks_in_words());
+    for service in record.services.presentations() {
+        service.summarize(out);
     }
     if let Some(traffic) = &record.outside {
         outside(out, traffic);

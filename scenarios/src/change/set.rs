@@ -8,7 +8,7 @@ use toml::{Table, Value};
 use trial_client::consumer::ConsumerConfig;
 use trial_client::producer::ProducerConfig;
 use trial_metadata::config::{ConfigLink, ConfigScope, TOPIC_CONFIGS, broker_configs};
-use trial_query::Settings;
+use trial_service::ConfigNames;
 use trial_workloads::Workload;
 
 use super::{ChangeError, table};
@@ -18,7 +18,7 @@ use crate::secret::{Mask, is_secret};
 
 const FIELDS: [&str; 6] = ["name", "about", "duration", "warmup", "settle", "machine"];
 const TABLES: [&str; 6] = ["cluster", "machine", "network", "expect", "nemesis", "variants"];
-const LISTS: [&str; 6] = ["topic", "workload", "query", "fault", "admin", "acl"];
+const LISTS: [&str; 5] = ["topic", "workload", "fault", "admin", "acl"];
 /// The tables whose keys have dots in them.
 const PROPERTY_TABLES: [&str; 5] = ["config", "features", "producer", "consumer", "users"];
 const CLIENTS: [&str; 2] = ["producer", "consumer"];
@@ -87,10 +87,8 @@ impl Setting {
     pub(super) fn apply(&self, scenario: &Scenario, file: &mut Table) -> Result<(), ChangeError> {
         let key = self.key.as_str();
         // `replication.factor` is also a field of topics, which internal topics follow by default.
-        if Settings::is_own(key)
-            && Settings::standard_name(key) != "replication.factor"
-            && self.set_on_queries(file, key)
-        {
+        let is_own = |names: ConfigNames| (names.is_own)(key) && (names.standard)(key) != "replication.factor";
+        if self.set_on_services(scenario, file, is_own) {
             return Ok(());
         }
         let is_set_on_servers = scenario.cluster.config.contains_key(key)
@@ -108,8 +106,8 @@ impl Setting {
             (client, name) if CLIENTS.contains(&client) => {
                 found(self.set_on_clients(scenario, file, &[client], name), client.to_owned())
             }
-            (list, path) if LISTS.contains(&list) => {
-                found(self.set_in_list(file, list, path), format!("such {list}"))
+            (list, path) if scenario.lists().any(|known| known == list) => {
+                found(self.set_in_list(scenario, file, list, path), format!("such {list}"))
             }
             (name, _) if TABLES.contains(&name) || FIELDS.contains(&key) => {
                 self.set_at(file, key);
@@ -140,7 +138,7 @@ impl Setting {
     }
 
     fn set_on_clients(&self, scenario: &Scenario, file: &mut Table, clients: &[&str], name: &str) -> bool {
-        let mut is_set = !clients.is_empty() && self.set_on_queries(file, &self.key);
+        let mut is_set = !clients.is_empty() && self.set_on_services(scenario, file, |_| true);
         for (entry, workload) in entries(file, "workload").zip(&scenario.workloads) {
             for config in clients.iter().filter_map(|client| config_table(workload.get_ref(), client)) {
                 table(entry, config).insert(name.to_owned(), self.value());
@@ -150,10 +148,17 @@ impl Setting {
         is_set
     }
 
-    fn set_on_queries(&self, file: &mut Table, name: &str) -> bool {
-        entries(file, "query")
-            .for_each(|entry| _ = table(entry, "config").insert(Settings::standard_name(name), self.value()));
-        entries(file, "query").next().is_some()
+    /// Sets a config in all entries of each service that `takes` it.
+    fn set_on_services(&self, scenario: &Scenario, file: &mut Table, takes: impl Fn(ConfigNames) -> bool) -> bool {
+        let mut is_set = false;
+        for service in scenario.read_with.services.manifests() {
+            let Some(names) = service.configs.filter(|names| takes(*names)) else { continue };
+            for entry in entries(file, service.table) {
+                table(entry, "config").insert((names.standard)(&self.key), self.value());
+                is_set = true;
+            }
+        }
+        is_set
     }
 
     /// Sets a broker or topic config, so that it holds for every topic.
@@ -185,22 +190,23 @@ impl Setting {
     }
 
     /// Sets `NAME.path` in the entries with that name, kind or number, or a single field in all entries.
-    fn set_in_list(&self, file: &mut Table, list: &str, path: &str) -> bool {
+    fn set_in_list(&self, scenario: &Scenario, file: &mut Table, list: &str, path: &str) -> bool {
+        let service = scenario.read_with.services.manifests().find(|service| service.table == list);
+        let names = service.and_then(|service| service.configs);
         let is_for_all = is_topic_config(path)
-            || (list == "query"
-                && (Settings::is_own(path) || CLIENTS.iter().any(|client| is_client_config(client, path))))
+            || names.is_some_and(|names| (names.is_own)(path) || CLIENTS.iter().any(|client| is_client_config(client, path)))
             || path.split_once('.').is_none_or(|(first, _)| PROPERTY_TABLES.contains(&first));
         let mut is_set = false;
         for (entry, number) in entries(file, list).zip(1..) {
-            let names =
+            let own_names =
                 ["name", "kind"].into_iter().filter_map(|key| Some(entry.get(key)?.as_str()?.to_owned()));
-            let own = names
+            let own = own_names
                 .chain([number.to_string()])
                 .find_map(|name| path.strip_prefix(&name)?.strip_prefix('.'));
             let Some(path) = own.or(is_for_all.then_some(path)) else { continue };
-            if list == "query" && path.contains('.') {
+            if let Some(names) = names.filter(|_| path.contains('.')) {
                 table(entry, "config")
-                    .insert(Settings::standard_name(path.trim_start_matches("config.")), self.value());
+                    .insert((names.standard)(path.trim_start_matches("config.")), self.value());
                 is_set = true;
                 continue;
             }
@@ -234,6 +240,13 @@ impl Setting {
             Some((name, rest)) => self.set_at(table(parent, name), rest),
             None => _ = parent.insert(path.to_owned(), self.value()),
         }
+    }
+}
+
+impl Scenario {
+    /// Lists the tables of a file that have entries, as `[[topic]]` does.
+    pub fn lists(&self) -> impl Iterator<Item = &'static str> {
+        LISTS.into_iter().chain(self.read_with.services.manifests().map(|service| service.table))
     }
 }
 

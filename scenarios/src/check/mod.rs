@@ -1,7 +1,6 @@
 //! Validates a scenario that has been read. Each table reports all of its problems, with a fix.
 
 mod names;
-mod queries;
 
 use toml::Spanned;
 
@@ -19,6 +18,12 @@ pub(crate) struct CheckError {
     pub from: usize,
     pub needle: String,
     pub what: String,
+}
+
+impl From<Problem> for CheckError {
+    fn from(Problem { from, key, what }: Problem) -> CheckError {
+        CheckError { from, needle: key, what }
+    }
 }
 
 /// The errors found so far.
@@ -82,7 +87,9 @@ impl Scenario {
             });
             self.check_faults(&mut problems);
         }
-        self.check_queries(&mut problems);
+        for service in &self.services {
+            problems.errors.extend(service.deployment.check(self).into_iter().map(CheckError::from));
+        }
         self.check_expect(&mut problems);
         self.check_nemesis(&mut problems);
         problems.errors

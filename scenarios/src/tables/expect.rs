@@ -10,7 +10,6 @@ use trial_text::{nearest, quantity};
 
 use crate::Scenario;
 use crate::check::Problems;
-use crate::query::ExpectedQuery;
 use crate::text::meant;
 
 /// The conditions a run must meet to pass.
@@ -48,9 +47,6 @@ pub struct Expect {
     /// Expected pipeline results, by group.
     #[serde(default)]
     pub pipelines: Vec<ExpectedPipeline>,
-    /// Expected query results, by name.
-    #[serde(default)]
-    pub queries: Vec<ExpectedQuery>,
     /// The minimum number of acknowledged records.
     pub acked_min: Option<u64>,
     /// The minimum number of failed records, by Kafka error name.
