@@ -7,52 +7,50 @@ use std::str::FromStr;
 
 use trial_text::{dashed, nearest};
 
+use crate::Property::{self, *};
 use crate::{TopicPartition, TraceEvent};
 
-/// The names of the known causes that are no fault of Kafka: settings decide whether they lose records.
-pub const CAUSES_OF_LOSS: [&str; 2] = ["unclean-election", "power-loss"];
-
 /// The properties that can fail once a partition has lost committed records.
-pub const LOSS: &[&str] = &[
-    "lost-write",
-    "unseen-after-heal",
-    "duplicate",
-    "two-values-at-one-offset",
-    "producer-order",
-    "consumer-skip",
-    "consumer-backwards",
-    "acked-offset",
-    "refused-read",
-    "aborted-read",
-    "read-before-commit",
-    "torn-transaction",
-    "write-read-cycle",
-    "exactly-once",
-    "conservation",
-    "one-owner",
-    "stale-commit",
-    "group-position",
-    "leader-completeness",
-    "log-matching",
-    "isr-admission",
-    "isr-completeness",
-    "elr-completeness",
-    "committed-regression",
-    "committed-kept",
-    "safe-compaction",
-    "producer-sequence",
-    "transaction-registered",
-    "transaction-marker",
-    "unwarranted-deletion",
-    "liveness",
+pub const LOSS: &[Property] = &[
+    LostWrite,
+    UnseenAfterHeal,
+    Duplicate,
+    TwoValuesAtOneOffset,
+    ProducerOrder,
+    ConsumerSkip,
+    ConsumerBackwards,
+    AckedOffset,
+    RefusedRead,
+    AbortedRead,
+    ReadBeforeCommit,
+    TornTransaction,
+    WriteReadCycle,
+    ExactlyOnce,
+    Conservation,
+    OneOwner,
+    StaleCommit,
+    GroupPosition,
+    LeaderCompleteness,
+    LogMatching,
+    IsrAdmission,
+    IsrCompleteness,
+    ElrCompleteness,
+    CommittedRegression,
+    CommittedKept,
+    SafeCompaction,
+    ProducerSequence,
+    TransactionRegistered,
+    TransactionMarker,
+    UnwarrantedDeletion,
+    Liveness,
 ];
 /// The properties that can fail when a broker does not recognize a retried batch.
-const DUPLICATES: &[&str] =
-    &["duplicate", "acked-offset", "producer-order", "producer-sequence", "exactly-once", "conservation"];
+const DUPLICATES: &[Property] =
+    &[Duplicate, AckedOffset, ProducerOrder, ProducerSequence, ExactlyOnce, Conservation];
 /// The properties that can fail when a member commits for a partition that it no longer owns.
-const STALE_COMMIT: &[&str] = &["exactly-once", "stale-commit", "group-position"];
+const STALE_COMMIT: &[Property] = &[ExactlyOnce, StaleCommit, GroupPosition];
 /// The properties that can fail when part of the cluster never recovers.
-const OUTAGE: &[&str] = &["liveness", "unseen-after-heal", "exactly-once", "conservation"];
+const OUTAGE: &[Property] = &[Liveness, UnseenAfterHeal, ExactlyOnce, Conservation];
 
 /// The state of a fault in [legacy](crate::Behavior::legacy) behavior.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -83,8 +81,8 @@ macro_rules! kafka_faults {
                 match self { $(KafkaFault::$variant => $title.trim_start(),)* }
             }
 
-            /// The names of the properties that the fault can violate.
-            pub fn breaks(self) -> &'static [&'static str] {
+            /// The properties that the fault can violate.
+            pub fn breaks(self) -> &'static [Property] {
                 match self { $(KafkaFault::$variant => $breaks,)* }
             }
 
@@ -109,10 +107,10 @@ kafka_faults! {
     MinIsrRaised = 4, "min-isr-raised", legacy: Present, breaks: LOSS;
 
     /// An abandoned delete request removes a re-created topic.
-    LateDelete = 7, "late-delete", legacy: Present, breaks: &["lost-write"];
+    LateDelete = 7, "late-delete", legacy: Present, breaks: &[LostWrite];
 
     /// Running consumers skip the first records of a re-created topic.
-    RecreatedTopic = 8, "recreated-topic", legacy: Present, breaks: &["consumer-skip", "unseen-after-heal"];
+    RecreatedTopic = 8, "recreated-topic", legacy: Present, breaks: &[ConsumerSkip, UnseenAfterHeal];
 
     /// A producer that starts at the wrong moment drops its first records.
     FirstBatchOvertaken = 10, "first-batch-overtaken", legacy: Mended, breaks: DUPLICATES;
@@ -131,8 +129,8 @@ kafka_faults! {
 
     /// A late marker aborts part of a committed transaction.
     LateMarker = 15, "late-marker", legacy: Mended, breaks: &[
-        "transaction-marker", "torn-transaction", "aborted-read", "read-before-commit", "write-read-cycle",
-        "lost-write", "unseen-after-heal", "consumer-skip", "group-position", "exactly-once", "conservation",
+        TransactionMarker, TornTransaction, AbortedRead, ReadBeforeCommit, WriteReadCycle,
+        LostWrite, UnseenAfterHeal, ConsumerSkip, GroupPosition, ExactlyOnce, Conservation,
     ];
 
     /// A clean restart can duplicate an idempotent producer's records.
@@ -190,19 +188,19 @@ kafka_faults! {
     MigrationPause = 34, "migration-pause", legacy: Mended, breaks: &[];
 
     /// A cancelled reassignment leaves extra replicas.
-    CancelledMove = 35, "cancelled-move", legacy: Present, breaks: &["liveness"];
+    CancelledMove = 35, "cancelled-move", legacy: Present, breaks: &[Liveness];
 
     /// A partition that was moved gets no leader after its broker crashes.
     MovedReplicaStaysEligible = 37, "moved-replica-stays-eligible", legacy: Mended, breaks: OUTAGE;
 
     /// A coordinator change after a protocol downgrade leaves partitions unread.
-    DowngradeForgetsPartitions = 38, "downgrade-forgets-partitions", legacy: Mended, breaks: &["liveness", "unseen-after-heal"];
+    DowngradeForgetsPartitions = 38, "downgrade-forgets-partitions", legacy: Mended, breaks: &[Liveness, UnseenAfterHeal];
 
     /// Starting consumers of both group protocols together kills the upgraded ones.
     EarlyUpgradeKillsConsumer = 39, "early-upgrade-kills-consumer", legacy: Mended, breaks: &[];
 
     /// A changed reassignment deletes a replica that it was told to keep.
-    ReassignmentDropsKeptReplica = 40, "reassignment-drops-kept-replica", legacy: Mended, breaks: &["liveness"];
+    ReassignmentDropsKeptReplica = 40, "reassignment-drops-kept-replica", legacy: Mended, breaks: &[Liveness];
 
     /// Compaction lets a retry bring back a key's old value.
     CompactionDuplicates = 41, "compaction-duplicates", legacy: Present, breaks: DUPLICATES;

@@ -12,6 +12,7 @@
 //!    2.
 
 mod behavior;
+mod cause;
 pub mod config;
 mod deadlines;
 pub mod disk;
@@ -21,12 +22,15 @@ pub mod io;
 pub mod kafka_fault;
 mod known_bug;
 pub mod measure;
+mod pending;
+mod property;
 pub mod rng;
 pub mod time;
 pub mod trace;
 pub mod view;
 
 pub use behavior::Behavior;
+pub use cause::CauseKind;
 pub use deadlines::Deadlines;
 pub use disk::{Disk, DiskError, FileId, path_in};
 pub use history::{
@@ -42,6 +46,8 @@ pub use io::{
 pub use kafka_fault::KafkaFault;
 pub use known_bug::{BugError, KnownBug};
 pub use measure::{Intended, Measure};
+pub use pending::{Pending, Symptom};
+pub use property::{Property, PropertyInfo, ServiceProperty};
 pub use rng::Rng;
 pub use time::{Now, Span, Time};
 pub use trace::TraceEvent;

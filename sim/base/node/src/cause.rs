@@ -1,0 +1,72 @@
+//! The known causes of violations.
+
+use crate::kafka_fault::LOSS;
+use crate::{KafkaFault, Property};
+
+/// A known way in which Kafka breaks its guarantees. Later variants are more specific.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum CauseKind {
+    /// A replica that was out of sync became the leader.
+    UncleanElection,
+    /// A known fault of Apache Kafka.
+    Kafka(KafkaFault),
+    /// A flaw of transaction version 1, which only version 2 mends (KAFKA-17754).
+    LateEndTxn,
+    /// A replica lost unflushed records in a power failure and then became the leader.
+    PowerLoss,
+}
+
+impl CauseKind {
+    /// Finds a cause by its exact name.
+    pub fn named(name: &str) -> Option<CauseKind> {
+        let faults = KafkaFault::ALL.iter().copied().map(CauseKind::Kafka);
+        let others = [CauseKind::UncleanElection, CauseKind::LateEndTxn, CauseKind::PowerLoss];
+        faults.chain(others).find(|cause| cause.name() == name)
+    }
+
+    /// The name used in `expect.allow` and in reports.
+    pub fn name(self) -> &'static str {
+        match self {
+            CauseKind::UncleanElection => "unclean-election",
+            CauseKind::Kafka(fault) => fault.name(),
+            CauseKind::LateEndTxn => "late-end-txn",
+            CauseKind::PowerLoss => "power-loss",
+        }
+    }
+
+    /// A one-sentence description.
+    pub fn title(self) -> &'static str {
+        match self {
+            CauseKind::UncleanElection => "An unclean leader election lost committed records.",
+            CauseKind::Kafka(fault) => fault.title(),
+            CauseKind::LateEndTxn => "A delayed EndTxn request ended the next transaction (KAFKA-17754).",
+            CauseKind::PowerLoss => "A power failure lost committed records that had not been flushed.",
+        }
+    }
+
+    /// Returns true if it can violate the property.
+    pub fn can_break(self, property: Property) -> bool {
+        match property {
+            Property::Service(property) => self.can_break(property.caused_like),
+            _ => self.breaks().contains(&property),
+        }
+    }
+
+    /// Returns true if it does its harm by taking committed records from a partition.
+    pub fn loses_records(self) -> bool {
+        self.breaks() == LOSS
+    }
+
+    /// Returns true if it is no fault of Kafka: settings decide whether it loses records.
+    pub fn depends_on_settings(self) -> bool {
+        matches!(self, CauseKind::UncleanElection | CauseKind::PowerLoss)
+    }
+
+    fn breaks(self) -> &'static [Property] {
+        match self {
+            CauseKind::Kafka(fault) => fault.breaks(),
+            CauseKind::LateEndTxn => KafkaFault::LateMarker.breaks(),
+            CauseKind::UncleanElection | CauseKind::PowerLoss => LOSS,
+        }
+    }
+}
