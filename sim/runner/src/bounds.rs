@@ -1,7 +1,7 @@
 //! Judges the upper bounds in `[expect]` against the figures in a run's record.
 
 use trial_node::Span;
-use trial_reports::{Expectation, RunRecord, Unavailability};
+use trial_reports::{Expectation, RunRecord, Subject, Unavailability};
 use trial_scenarios::Expect;
 use trial_text::format::{counted, span};
 
@@ -10,29 +10,38 @@ struct Longest {
     ns: u64,
     /// True if one such time lasted until the run ended, which no bound allows.
     ongoing: bool,
-    subject: String,
+    /// The partition or group that had it.
+    place: String,
 }
 
 pub(crate) fn judge(expect: &Expect, record: &RunRecord) -> Vec<Expectation> {
+    // A real cluster's leaders are not visible.
+    let leaderless_max = expect.leaderless_max.filter(|_| record.guest.is_none());
     let mut list = vec![
-        records(expect.duplicated_max, "duplicates", record.duplicated_records),
-        records(expect.out_of_order_max, "reorders", record.out_of_order_records),
-        records(expect.read_again_max, "reads again", record.read_again_records),
-        time(expect.outage_max, "the longest outage", outage(record)),
-        time(expect.write_outage_max, "the longest wait of producers", write_outage(record)),
-        // A real cluster's leaders are not visible.
+        records(Subject::Duplicated, "duplicates", expect.duplicated_max, record.duplicated_records),
+        records(Subject::OutOfOrder, "reorders", expect.out_of_order_max, record.out_of_order_records),
+        records(Subject::ReadAgain, "reads again", expect.read_again_max, record.read_again_records),
+        time(Subject::LongestOutage, "the longest outage", expect.outage_max, outage(record)),
         time(
-            expect.leaderless_max.filter(|_| record.guest.is_none()),
-            "a partition's time without a leader",
-            leaderless(record),
+            Subject::WriteOutage,
+            "the longest wait of producers",
+            expect.write_outage_max,
+            write_outage(record),
         ),
+        time(Subject::Leaderless, "a partition's time without a leader", leaderless_max, leaderless(record)),
     ];
+
     for expected in &expect.pipelines {
-        for found in record.pipelines.iter().filter(|found| found.group == expected.group) {
-            list.push(records(expected.lost_max, &format!("{} loses", found.group), found.lost));
+        let group = &expected.group;
+        for found in record.pipelines.iter().filter(|found| found.group == *group) {
+            let lost = Subject::PipelineLost { group: group.clone() };
+            list.push(records(lost, &format!("{group} loses"), expected.lost_max, found.lost));
+
+            let duplicated = Subject::PipelineDuplicated { group: group.clone() };
             list.push(records(
+                duplicated,
+                &format!("{group} duplicates"),
                 expected.duplicated_max,
-                &format!("{} duplicates", found.group),
                 found.duplicated,
             ));
         }
@@ -40,21 +49,23 @@ pub(crate) fn judge(expect: &Expect, record: &RunRecord) -> Vec<Expectation> {
     list.into_iter().flatten().collect()
 }
 
-fn records(max: Option<u64>, verb: &str, count: u64) -> Option<Expectation> {
-    let what = format!("{verb} at most {}", counted(max?, "record"));
-    Some(Expectation { what, met: count <= max?, found: counted(count, "record") })
+fn records(subject: Subject, verb: &str, max: Option<u64>, count: u64) -> Option<Expectation> {
+    let max = max?;
+    let what = format!("{verb} at most {}", counted(max, "record"));
+    Some(Expectation { what, met: count <= max, found: counted(count, "record"), subject })
 }
 
-fn time(max: Option<Span>, name: &str, longest: Option<Longest>) -> Option<Expectation> {
+fn time(subject: Subject, name: &str, max: Option<Span>, longest: Option<Longest>) -> Option<Expectation> {
     let max = max?.0;
-    let (met, found) = match longest {
-        None => (true, "none".to_owned()),
-        Some(Longest { ns, ongoing: false, subject }) => (ns <= max, format!("{} ({subject})", span(ns))),
-        Some(Longest { ns, subject, .. }) => {
-            (false, format!("{} or more ({subject}); one never ended", span(ns)))
+    let met = longest.as_ref().is_none_or(|longest| !longest.ongoing && longest.ns <= max);
+    let found = match longest {
+        None => "none".to_owned(),
+        Some(Longest { ns, ongoing: false, place }) => format!("{} ({place})", span(ns)),
+        Some(Longest { ns, ongoing: true, place }) => {
+            format!("{} or more ({place}); one never ended", span(ns))
         }
     };
-    Some(Expectation { what: format!("{name} is at most {}", span(max)), met, found })
+    Some(Expectation { what: format!("{name} is at most {}", span(max)), met, found, subject })
 }
 
 fn outage(record: &RunRecord) -> Option<Longest> {
@@ -62,7 +73,7 @@ fn outage(record: &RunRecord) -> Option<Longest> {
     Some(Longest {
         ns: outage.length_ns(record.simulated_ns),
         ongoing: record.has_ongoing_outage(),
-        subject: outage.subject(1),
+        place: outage.subject(1),
     })
 }
 
@@ -70,10 +81,10 @@ fn write_outage(record: &RunRecord) -> Option<Longest> {
     let length = |gap: &Unavailability| gap.to_ns.unwrap_or(record.simulated_ns) - gap.from_ns;
     let longest = record.unavailability.iter().max_by_key(|gap| length(gap))?;
     let ongoing = record.unavailability.iter().any(|gap| gap.to_ns.is_none());
-    Some(Longest { ns: length(longest), ongoing, subject: longest.partition.clone() })
+    Some(Longest { ns: length(longest), ongoing, place: longest.partition.clone() })
 }
 
 fn leaderless(record: &RunRecord) -> Option<Longest> {
     let found = record.leaderless.as_ref()?;
-    Some(Longest { ns: found.total_ns, ongoing: found.ongoing, subject: found.partition.clone() })
+    Some(Longest { ns: found.total_ns, ongoing: found.ongoing, place: found.partition.clone() })
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use trial_checkers::{CauseKind, Checkers};
 use trial_node::KafkaFault;
-use trial_reports::{CauseRecord, Expectation, Note};
+use trial_reports::{CauseRecord, Expectation, Note, Subject};
 use trial_scenarios::Scenario;
 use trial_text::format::counted;
 
@@ -28,11 +28,14 @@ pub(crate) fn is_allowed(scenario: &Scenario, kind: CauseKind) -> bool {
 pub(crate) fn records(scenario: &Scenario, checkers: &Checkers) -> Vec<CauseRecord> {
     let mut causes: Vec<_> = checkers.causes().collect();
     causes.retain(|(kind, cause)| cause.violations > 0 || matches!(kind, CauseKind::Kafka(_)));
+    // Occurrences that did harm come first, so that the evidence shows them.
     causes.sort_by_key(|(_, cause)| (cause.violations == 0, cause.at));
+
     let mut records = BTreeMap::new();
     for (kind, cause) in causes {
         let mut blamed = checkers.violations().iter().filter(|v| v.cause == Some(kind));
-        let expected = blamed.all(|v| scenario.expect.violations.iter().any(|name| name == v.property));
+        let expected =
+            blamed.all(|v| scenario.expect.violations.iter().any(|name| name == v.property.name()));
         let record = records.entry(kind).or_insert_with(|| CauseRecord {
             name: kind.name().to_owned(),
             kafka_fault: if let CauseKind::Kafka(fault) = kind { Some(fault as u8) } else { None },
@@ -43,6 +46,7 @@ pub(crate) fn records(scenario: &Scenario, checkers: &Checkers) -> Vec<CauseReco
             violations: 0,
             allowed: is_allowed(scenario, kind) || (expected && cause.violations > 0),
         });
+
         record.at_ns = record.at_ns.min(cause.at.0);
         record.count += cause.count;
         record.violations += cause.violations;
@@ -50,6 +54,7 @@ pub(crate) fn records(scenario: &Scenario, checkers: &Checkers) -> Vec<CauseReco
             record.evidence.push(format!("at {}, {}", cause.at, cause.what));
         }
     }
+
     let mut records: Vec<_> = records.into_values().collect();
     records.sort_by_key(|record| record.at_ns);
     records
@@ -67,11 +72,17 @@ pub(crate) fn expectations(scenario: &Scenario, causes: &[CauseRecord]) -> Vec<E
                 counted(cause.violations, "violation")
             )
         });
+
         if scenario.behavior().has(*fault) {
             let met = cause.is_some_and(|cause| cause.violations > 0 || fault.breaks().is_empty());
-            Expectation { what: format!("shows {name}"), met, found }
+            Expectation { what: format!("shows {name}"), met, found, subject: Subject::Other }
         } else {
-            Expectation { what: format!("{name} is mended"), met: cause.is_none(), found }
+            Expectation {
+                what: format!("{name} is mended"),
+                met: cause.is_none(),
+                found,
+                subject: Subject::Other,
+            }
         }
     };
     scenario.expect.shows.iter().map(judge).collect()

@@ -16,9 +16,10 @@ pub(crate) fn notes(sides: &[Side], loads: &[Matched<'_>]) -> Vec<String> {
             _ => letters.concat(),
         }
     };
-    if kinds.iter().any(|kind| kind.time() != kinds[0].time()) {
-        let simulated = those(&|side| kinds[side].time() == "simulated");
-        let real = those(&|side| kinds[side].time() == "real");
+
+    let simulated = those(&|side| kinds[side] == TargetKind::Simulated);
+    let real = those(&|side| kinds[side] != TargetKind::Simulated);
+    if !simulated.is_empty() && !real.is_empty() {
         notes.push(format!(
             "times are simulated in {simulated} and real in {real}: differences may come from the model rather than the cluster"
         ));

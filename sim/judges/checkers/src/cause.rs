@@ -2,51 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use trial_node::kafka_fault::LOSS;
-use trial_node::{KafkaFault, Time, TopicPartition};
-
-/// A known way in which Kafka breaks its guarantees. Later variants are more specific.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum CauseKind {
-    /// A replica that was out of sync became the leader.
-    UncleanElection,
-    /// A known fault of Apache Kafka.
-    Kafka(KafkaFault),
-    /// A flaw of transaction version 1, which only version 2 mends (KAFKA-17754).
-    LateEndTxn,
-    /// A replica lost unflushed records in a power failure and then became the leader.
-    PowerLoss,
-}
-
-impl CauseKind {
-    /// The name used in `expect.allow` and in reports.
-    pub fn name(self) -> &'static str {
-        match self {
-            CauseKind::UncleanElection => "unclean-election",
-            CauseKind::Kafka(fault) => fault.name(),
-            CauseKind::LateEndTxn => "late-end-txn",
-            CauseKind::PowerLoss => "power-loss",
-        }
-    }
-
-    /// A one-sentence description.
-    pub fn title(self) -> &'static str {
-        match self {
-            CauseKind::UncleanElection => "An unclean leader election lost committed records.",
-            CauseKind::Kafka(fault) => fault.title(),
-            CauseKind::LateEndTxn => "A delayed EndTxn request ended the next transaction (KAFKA-17754).",
-            CauseKind::PowerLoss => "A power failure lost committed records that had not been flushed.",
-        }
-    }
-
-    fn breaks(self) -> &'static [&'static str] {
-        match self {
-            CauseKind::Kafka(fault) => fault.breaks(),
-            CauseKind::LateEndTxn => KafkaFault::LateMarker.breaks(),
-            CauseKind::UncleanElection | CauseKind::PowerLoss => LOSS,
-        }
-    }
-}
+use trial_node::{CauseKind, KafkaFault, Property, Time, TopicPartition};
 
 /// The occurrences of one kind of cause in one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -77,6 +33,36 @@ pub(crate) enum Scope<'a> {
     Processes,
 }
 
+impl<'a> Scope<'a> {
+    fn partition(self) -> Option<&'a TopicPartition> {
+        match self {
+            Scope::Replicas(tp) | Scope::Clients(tp) => Some(tp),
+            Scope::Cluster | Scope::Processes => None,
+        }
+    }
+
+    /// Returns true if a cause in the partition `origin`, or in none, can do harm here.
+    fn is_reached_from(self, origin: Option<&TopicPartition>) -> bool {
+        match (self, origin) {
+            (Scope::Processes, _) => false,
+            (Scope::Cluster, _) | (_, None) => true,
+            (Scope::Replicas(tp), Some(origin)) => tp == origin,
+            (Scope::Clients(tp), Some(origin)) => {
+                tp == origin || trial_coordinator::is_internal(origin.topic.as_str())
+            }
+        }
+    }
+}
+
+/// Orders the causes that could explain a violation. The greatest is blamed.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    same_partition: bool,
+    is_outage: bool,
+    latest: Time,
+    kind: CauseKind,
+}
+
 /// The causes seen so far, by kind and partition.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Causes(BTreeMap<(CauseKind, Option<TopicPartition>), Cause>);
@@ -85,7 +71,7 @@ impl Causes {
     pub(crate) fn add(&mut self, at: Time, kind: CauseKind, tp: Option<&TopicPartition>, what: String) {
         // A coordinator that has lost the end of its log sends old markers again. The loss is to blame.
         let lost_transactions = |(kind, tp): &(CauseKind, Option<TopicPartition>)| {
-            kind.breaks().contains(&"leader-completeness")
+            kind.loses_records()
                 && tp.as_ref().is_some_and(|tp| tp.topic.as_str() == trial_coordinator::TRANSACTION_STATE)
         };
         if kind == CauseKind::Kafka(KafkaFault::LateMarker) && self.0.keys().any(lost_transactions) {
@@ -103,28 +89,22 @@ impl Causes {
 
     /// Finds the cause of a violation and counts the violation there. A cause in the same partition
     /// is preferred, and then the latest. A failure to recover goes to an outage before a loss of records.
-    pub(crate) fn blame(&mut self, property: &str, scope: Scope<'_>) -> Option<CauseKind> {
-        let candidates =
-            self.0.iter_mut().filter(|(_, cause)| !cause.cured).filter_map(|((kind, origin), cause)| {
-                let same_partition = match (scope, origin) {
-                    (Scope::Processes, _) => return None,
-                    (Scope::Replicas(tp) | Scope::Clients(tp), Some(origin)) if tp == origin => true,
-                    (Scope::Clients(_), Some(origin))
-                        if trial_coordinator::is_internal(origin.topic.as_str()) =>
-                    {
-                        false
-                    }
-                    (Scope::Cluster, _) | (_, None) => false,
-                    _ => return None,
-                };
-                let outage = property == "liveness" && !kind.breaks().contains(&"lost-write");
-                kind.breaks()
-                    .contains(&property)
-                    .then_some(((same_partition, outage, cause.latest, *kind), cause))
-            });
-        let ((.., kind), cause) = candidates.max_by_key(|(rank, _)| *rank)?;
+    pub(crate) fn blame(&mut self, property: Property, scope: Scope<'_>) -> Option<CauseKind> {
+        let candidates = self.0.iter_mut().filter_map(|((kind, origin), cause)| {
+            let is_candidate =
+                !cause.cured && kind.can_break(property) && scope.is_reached_from(origin.as_ref());
+            let rank = Rank {
+                same_partition: origin.is_some() && origin.as_ref() == scope.partition(),
+                is_outage: property == Property::Liveness && !kind.can_break(Property::LostWrite),
+                latest: cause.latest,
+                kind: *kind,
+            };
+            is_candidate.then_some((rank, cause))
+        });
+
+        let (rank, cause) = candidates.max_by_key(|(rank, _)| *rank)?;
         cause.violations += 1;
-        Some(kind)
+        Some(rank.kind)
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = (CauseKind, &Cause)> {

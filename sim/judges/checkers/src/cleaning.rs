@@ -7,10 +7,10 @@ use trial_node::{Disk, DiskError, Offset, ProducerId, Time, TopicPartition};
 
 use crate::cause::Scope;
 use crate::deletion::CLOCK_TOLERANCE_MS;
-use crate::{Checkers, PropertyInfo};
+use crate::{Checkers, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "safe-compaction",
+    property: Property::SafeCompaction,
     about: "Compaction leaves uncommitted records and open transactions alone. It keeps the last committed record \
             of each key, the last batch of each producer, and a marker for as long as its transaction has records.",
     source: "KIP-98; KIP-534; Kafka documentation, Log Compaction",
@@ -65,7 +65,7 @@ impl Checkers {
                 .map(|it| format!("removed offset {it}, the last committed record of its key"));
         }
         if let Some(mistake) = mistake {
-            self.findings.of(INFO.name);
+            self.findings.of(INFO.property);
             let what = format!("compaction of {name} on broker {node} {mistake}");
             self.findings.report_in(Scope::Replicas(name), at, vec![what]);
         }
@@ -136,7 +136,7 @@ mod tests {
     fn mistakes(removed: &[i64]) -> String {
         let of = |producer, offset| BatchView { producer_id: ProducerId(producer), ..batch(offset, 0, 0) };
         let in_transaction = |offset, control| BatchView { transactional: true, control, ..of(2, offset) };
-        let (mut checkers, mut broker) = (only(INFO.name), FakeBroker::new(1));
+        let (mut checkers, mut broker) = (only(INFO.property), FakeBroker::new(1));
         broker.configs.push(("cleanup.policy", "compact"));
         broker.step(&mut checkers, |r| {
             r.batches = vec![of(1, 0), of(1, 1), in_transaction(2, false), in_transaction(3, true)];

@@ -9,11 +9,11 @@ use trial_node::view::{BrokerView, CoordinatorEntry, CoordinatorKind, Coordinato
 use trial_node::{Disk, DiskError, LeaderEpoch, NodeId, Offset, ProducerId, Time, TopicIdPartition};
 use trial_wire::ControlType;
 
-use crate::PropertyInfo;
 use crate::violation::Findings;
+use crate::{Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "coordinator-replay",
+    property: Property::CoordinatorReplay,
     about: "A group or transaction coordinator's offsets, groups, members and transactions match a full \
             replay of its log, so its successor starts with the same state.",
     source: "Kafka documentation, Group coordinator; KIP-98",

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use trial_node::view::BrokerView;
 use trial_node::{LeaderEpoch, NodeId, Time, TopicPartition};
 
-use crate::cause::{CauseKind, Causes};
+use crate::CauseKind;
+use crate::cause::Causes;
 use crate::model::{Change, first_difference};
 
 #[derive(Default)]

@@ -12,15 +12,15 @@ use trial_node::{Disk, DiskError, NodeId, Now, Offset, ProducerId, Time, TopicId
 use trial_storage::{LogOpen, UnifiedLog};
 use trial_wire::{ControlType, Uuid};
 
-use crate::PropertyInfo;
 use crate::cause::Scope;
 use crate::load::Load;
 use crate::model::Change;
 use crate::settings::Cleanup;
 use crate::violation::Findings;
+use crate::{Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "unwarranted-deletion",
+    property: Property::UnwarrantedDeletion,
     about: "The log start offset only advances as far as retention.ms, retention.bytes or a DeleteRecords \
             request allows, and compaction keeps the last record of each key on every replica.",
     source: "KIP-107; Kafka documentation, Log Compaction",

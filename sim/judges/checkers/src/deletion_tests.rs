@@ -4,8 +4,8 @@ use bytes::Bytes;
 use trial_disk::SimDisk;
 use trial_node::view::BatchView;
 use trial_node::{
-    ClientEvent, Content, LeaderEpoch, NodeId, Now, Offset, ProducerId, RecordId, Time, TopicIdPartition,
-    TopicPartition,
+    ClientEvent, Content, LeaderEpoch, NodeId, Now, Offset, ProducerId, Property, RecordId, Time,
+    TopicIdPartition, TopicPartition,
 };
 use trial_storage::{AppendOrigin, LogConfig, LogOpen, UnifiedLog};
 use trial_wire::{BatchBuilder, Compression, Uuid};
@@ -16,8 +16,8 @@ use crate::{Checkers, Load};
 type Configs = &'static [(&'static str, &'static str)];
 
 fn setup(configs: Configs) -> (Checkers, FakeBroker) {
-    let names = ["unwarranted-deletion", "lost-write"].map(str::to_owned);
-    let mut checkers = Checkers::new(Some(&names)).unwrap();
+    let properties = [Property::UnwarrantedDeletion, Property::LostWrite];
+    let mut checkers = Checkers::new(&properties);
     checkers.describe(Load { wall_start_ms: 10_000, ..Load::default() });
     let mut broker = FakeBroker::new(1);
     broker.configs = configs.to_vec();

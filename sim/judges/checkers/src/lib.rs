@@ -34,7 +34,6 @@ mod load;
 mod lost;
 mod misplaced;
 mod model;
-pub mod query;
 mod quorum;
 mod rebuilt_state;
 mod served;
@@ -56,11 +55,12 @@ use trial_storage::UnifiedLog;
 use trial_wire::{ResponseKind, TopicName, Uuid};
 
 pub use allowed::Allowed;
-pub use cause::{Cause, CauseKind};
-pub use liveness::{ClusterState, Pending, pending};
+pub use cause::Cause;
+pub use liveness::{ClusterState, pending};
 pub use load::{Load, Pipeline, PipelineCounts, Promise, Reader};
 pub use lost::LostRecords;
 pub use misplaced::Misplaced;
+pub use trial_node::{CauseKind, Pending, Property, PropertyInfo};
 pub use violation::Violation;
 
 use client::{Event, EventKinds, History, ObservedEvent, for_each_record};
@@ -68,17 +68,6 @@ use coordinator_replay::CoordinatorReplay;
 use model::{ClusterModel, QuorumModel, ReplicaChanges};
 use transaction::TransactionChecks;
 use violation::Findings;
-
-/// Describes a property that scenarios can select by name.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct PropertyInfo {
-    /// The name used in `expect.checkers` and in violations.
-    pub name: &'static str,
-    /// The guarantee being checked.
-    pub about: &'static str,
-    /// The KIP, paper or document that defines the guarantee.
-    pub source: &'static str,
-}
 
 /// A property of the clients' history.
 trait ClientProperty {
@@ -116,7 +105,7 @@ trait QuorumProperty {
 
 macro_rules! properties {
     ($($list:ident, $object:ident: [$($kind:ty => $info:expr),* $(,)?])*) => {
-        /// All available properties.
+        /// The properties that the checkers test.
         pub const PROPERTIES: &[PropertyInfo] = &[
             $($($info,)*)*
             quorum::resignation::INFO,
@@ -133,16 +122,12 @@ macro_rules! properties {
             liveness::INFO,
             served::INFO,
             quorum::metadata_agreement::INFO,
-            query::RESULT,
-            query::CHANGELOG,
-            query::STANDBY,
-            query::FINAL_WINDOW,
         ];
 
-        $(fn $list(wanted: &dyn Fn(&str) -> bool) -> Vec<(&'static str, Box<dyn $object>)> {
-            let mut list: Vec<(&'static str, Box<dyn $object>)> = Vec::new();
-            $(if wanted($info.name) {
-                list.push(($info.name, Box::new(<$kind>::default())));
+        $(fn $list(wanted: &dyn Fn(Property) -> bool) -> Vec<(Property, Box<dyn $object>)> {
+            let mut list: Vec<(Property, Box<dyn $object>)> = Vec::new();
+            $(if wanted($info.property) {
+                list.push(($info.property, Box::new(<$kind>::default())));
             })*
             list
         })*
@@ -192,8 +177,8 @@ properties! {
 
 /// Returns true if the property needs only the client history and the final audit, with no access to broker
 /// internals.
-pub fn is_client_side(name: &str) -> bool {
-    name == liveness::INFO.name || !client_properties(&|property| property == name).is_empty()
+pub fn is_client_side(property: Property) -> bool {
+    property == Property::Liveness || !client_properties(&|other| other == property).is_empty()
 }
 
 /// Returns the indexes of the properties that subscribe to an event.
@@ -204,15 +189,15 @@ fn places(concerned: impl Iterator<Item = bool>) -> Vec<u8> {
 /// The checkers of one run.
 pub struct Checkers {
     history: History,
-    client: Vec<(&'static str, EventKinds, Box<dyn ClientProperty>)>,
+    client: Vec<(Property, EventKinds, Box<dyn ClientProperty>)>,
     /// Dispatch table from each set of event kinds to indexes into `client`.
     client_of: [Vec<u8>; EventKinds::SETS],
     model: ClusterModel,
-    cluster: Vec<(&'static str, ReplicaChanges, Box<dyn ClusterProperty>)>,
+    cluster: Vec<(Property, ReplicaChanges, Box<dyn ClusterProperty>)>,
     /// Dispatch table from each set of replica changes to indexes into `cluster`.
     cluster_of: [Vec<u8>; ReplicaChanges::SETS],
     quorum_model: QuorumModel,
-    quorum: Vec<(&'static str, Box<dyn QuorumProperty>)>,
+    quorum: Vec<(Property, Box<dyn QuorumProperty>)>,
     metadata: Option<quorum::metadata_agreement::MetadataAgreement>,
     resignation: quorum::resignation::Resignation,
     /// The partitions that were compacted in the current step.
@@ -231,7 +216,7 @@ pub struct Checkers {
     served: Option<bool>,
     last_heal: Option<Time>,
     /// Properties whose final check is skipped.
-    excused: Vec<&'static str>,
+    excused: Vec<Property>,
     /// The topics that have been compacted at any time.
     compacted: BTreeSet<TopicName>,
     /// Partitions with records from before compaction was switched on, and the end of those records.
@@ -244,17 +229,9 @@ pub struct Checkers {
 }
 
 impl Checkers {
-    /// Enables the named properties, or all of them if `names` is `None`.
-    ///
-    /// # Errors
-    /// Returns the first unknown name.
-    pub fn new(names: Option<&[String]>) -> Result<Checkers, String> {
-        if let Some(unknown) =
-            names.iter().copied().flatten().find(|n| PROPERTIES.iter().all(|p| p.name != n.as_str()))
-        {
-            return Err(unknown.clone());
-        }
-        let wanted = |name: &str| names.is_none_or(|names| names.iter().any(|n| n == name));
+    /// Enables these properties. Those of services are only reported, with [`Checkers::service_violated`].
+    pub fn new(properties: &[Property]) -> Checkers {
+        let wanted = |property| properties.contains(&property);
         let client: Vec<_> = client_properties(&wanted)
             .into_iter()
             .map(|(name, property)| (name, property.concerns(), property))
@@ -268,9 +245,8 @@ impl Checkers {
         let cluster_of = |set| {
             places(cluster.iter().map(|(_, concerns, _)| concerns.intersects(ReplicaChanges::nth(set))))
         };
-        let mut findings = Findings::default();
-        findings.muted = PROPERTIES.iter().map(|p| p.name).filter(|name| !wanted(name)).collect();
-        Ok(Checkers {
+
+        Checkers {
             history: History::default(),
             client_of: std::array::from_fn(client_of),
             client,
@@ -279,18 +255,18 @@ impl Checkers {
             cluster,
             quorum_model: QuorumModel::default(),
             quorum: quorum_properties(&wanted),
-            metadata: wanted(quorum::metadata_agreement::INFO.name).then(Default::default),
+            metadata: wanted(quorum::metadata_agreement::INFO.property).then(Default::default),
             resignation: Default::default(),
             cleaned: Vec::new(),
             transactions: TransactionChecks::new(&wanted),
-            coordinators: wanted(coordinator_replay::INFO.name).then(Default::default),
-            above_high_watermark: wanted(client::above_high_watermark::INFO.name),
-            rebuilt_state: wanted(rebuilt_state::INFO.name),
+            coordinators: wanted(coordinator_replay::INFO.property).then(Default::default),
+            above_high_watermark: wanted(client::above_high_watermark::INFO.property),
+            rebuilt_state: wanted(rebuilt_state::INFO.property),
             skewed: false,
             damaged: false,
-            deletion: wanted(deletion::INFO.name),
-            liveness: wanted(liveness::INFO.name),
-            served: wanted(served::INFO.name).then_some(false),
+            deletion: wanted(deletion::INFO.property),
+            liveness: wanted(liveness::INFO.property),
+            served: wanted(served::INFO.property).then_some(false),
             last_heal: None,
             excused: Vec::new(),
             compacted: BTreeSet::new(),
@@ -298,8 +274,8 @@ impl Checkers {
             stranded: BTreeMap::new(),
             data_loss: data_loss::DataLoss::default(),
             late_end_txn: Default::default(),
-            findings,
-        })
+            findings: Findings::new(properties),
+        }
     }
 
     /// Checks a client event and adds it to the history.
@@ -307,7 +283,7 @@ impl Checkers {
         let slot = self.history.slot_of(event);
         let current = !self.history.is_earlier_poll(slot, event);
         if self.above_high_watermark && current {
-            self.findings.of(client::above_high_watermark::INFO.name);
+            self.findings.of(client::above_high_watermark::INFO.property);
             client::above_high_watermark::check(at, event, &self.model, &mut self.findings);
         }
         if current {
@@ -325,7 +301,7 @@ impl Checkers {
             let seen = ObservedEvent { at, event, slot, sent };
             for place in &self.client_of[self.history.kinds(kind, &seen).number()] {
                 let (name, _, property) = &mut self.client[usize::from(*place)];
-                self.findings.of(name);
+                self.findings.of(*name);
                 property.event(&seen, &self.history, &mut self.findings);
             }
             self.history.apply(&event, slot);
@@ -341,7 +317,7 @@ impl Checkers {
                 }
                 self.findings.causes.add(at, CauseKind::Kafka(*fault), tp.as_ref(), what.clone());
             }
-            TraceEvent::LogCompacted { tp, .. } if !self.findings.muted.contains(&cleaning::INFO.name) => {
+            TraceEvent::LogCompacted { tp, .. } if self.findings.wants(Property::SafeCompaction) => {
                 self.cleaned.push(tp.clone());
             }
             TraceEvent::LeaderElected { tp, leader, leader_epoch, unclean: true } => {
@@ -427,8 +403,7 @@ impl Checkers {
     /// Records that a fault destroys flushed data, which no single broker can be blamed for losing.
     pub fn data_damaged(&mut self) {
         if !std::mem::replace(&mut self.damaged, true) {
-            let unfair = [cluster::committed_kept::INFO, quorum::durable::INFO, cleaning::INFO];
-            self.findings.muted.extend(unfair.map(|property| property.name));
+            self.findings.mute(&[Property::CommittedKept, Property::QuorumDurable, Property::SafeCompaction]);
         }
     }
 
@@ -449,7 +424,7 @@ impl Checkers {
     /// Checks a response sent by a broker.
     pub fn responded(&mut self, at: Time, broker: NodeId, response: &ResponseKind) {
         if let (Some(true), ResponseKind::Fetch(response)) = (self.served, response) {
-            self.findings.of(served::INFO.name);
+            self.findings.of(served::INFO.property);
             served::check(at, broker, response, &mut self.findings);
         }
     }
@@ -462,7 +437,7 @@ impl Checkers {
     /// Checks a running broker's log at the end of the run by reopening it on a copy of the broker's disk.
     pub fn at_rest(&mut self, now: Now, node: NodeId, log: &UnifiedLog, copy: &mut dyn Disk) {
         if self.rebuilt_state {
-            self.findings.of(rebuilt_state::INFO.name);
+            self.findings.of(rebuilt_state::INFO.property);
             let expiration_ms = log.config().producer_id_expiration_ms;
             let early_expiry = self.skewed || self.findings.forgotten.expired_sooner_than(expiration_ms);
             rebuilt_state::check(now, early_expiry, node, log, copy, &mut self.findings);
@@ -470,7 +445,7 @@ impl Checkers {
         if self.deletion
             && let Some((name, removable)) = self.history.removable(log.folder())
         {
-            self.findings.of(deletion::INFO.name);
+            self.findings.of(deletion::INFO.property);
             deletion::at_rest(now, node, (log, copy), (name, removable), &mut self.findings);
         }
     }
@@ -504,24 +479,33 @@ impl Checkers {
         pipelines.map(|pipeline| client::exactly_once::count(pipeline, &self.history)).collect()
     }
 
+    /// Records a violation that a service found of one of its own properties.
+    pub fn service_violated(&mut self, at: Time, property: Property, evidence: Vec<String>) {
+        self.findings.of(property);
+        self.findings.report(at, evidence);
+    }
+
+    /// Returns true if retention, compaction or a request may have removed the record.
+    pub fn may_be_removed(&self, tp: &TopicPartition, offset: Offset) -> bool {
+        self.history.partitions().any(|(_, name, known)| name == tp && known.removable.has(offset))
+    }
+
     /// Records that the run was interrupted, and skips the checks that need it to drain and recover.
     pub fn interrupted(&mut self) {
-        self.excused = vec![client::unseen::INFO.name, liveness::INFO.name];
+        self.excused = vec![client::unseen::INFO.property, liveness::INFO.property];
     }
 
     /// Runs the end-of-run checks. `state` lists everything that has not recovered, as returned by
     /// [`pending`].
     pub fn finish(&mut self, at: Time, state: &[Pending]) {
         for (name, _, property) in self.client.iter_mut().filter(|(name, ..)| !self.excused.contains(name)) {
-            self.findings.of(name);
+            self.findings.of(*name);
             property.finish(at, &self.history, &mut self.findings);
         }
-        if self.liveness && !self.excused.contains(&liveness::INFO.name) {
-            self.findings.of(liveness::INFO.name);
+        if self.liveness && !self.excused.contains(&liveness::INFO.property) {
+            self.findings.of(liveness::INFO.property);
             for pending in state {
-                let mut evidence = vec![pending.what.clone()];
-                evidence.extend(self.last_heal.map(|healed| format!("the last fault ended at {healed}")));
-                self.findings.report_in(pending.scope(), at, evidence);
+                liveness::report(at, pending, self.last_heal, &mut self.findings);
             }
         }
     }
@@ -547,7 +531,7 @@ impl Checkers {
         self.findings.violations()
     }
 
-    /// Returns the total number of violations per property, including unlisted ones.
+    /// Returns the total number of violations by property name, including unlisted ones.
     pub fn counts(&self) -> &BTreeMap<&'static str, u64> {
         self.findings.counts()
     }

@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 
 use trial_coordinator::{CONSUMER_OFFSETS, TRANSACTION_STATE};
 use trial_node::view::{BrokerView, CoordinatorEntry, PartitionView, TransactionState};
-use trial_node::{NodeId, Offset, TopicPartition};
+use trial_node::{LeaderEpoch, NodeId, Offset, Pending, Symptom, Time, TopicPartition};
 
-use crate::PropertyInfo;
 use crate::cause::Scope;
+use crate::violation::Findings;
+use crate::{Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "liveness",
+    property: Property::Liveness,
     about: "The cluster recovers after the last fault. All brokers run, and the quorum and every partition \
             have a leader. All replicas are in sync, reassignments are complete and no stray replicas \
             remain. Producers have no pending sends and consumers have caught up. All coordinators are \
@@ -49,83 +50,81 @@ impl ClusterState<'_> {
     }
 }
 
-/// Something that has not recovered yet.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Pending {
-    /// A one-line description.
-    pub what: String,
-    subject: Subject,
+/// Reports something that had not recovered when the run ended.
+pub(crate) fn report(at: Time, pending: &Pending, last_heal: Option<Time>, out: &mut Findings) {
+    let scope = match (pending.symptom, &pending.partition) {
+        (Symptom::BrokerDown | Symptom::ClientDown | Symptom::NoQuorumLeader, _) => Scope::Processes,
+        (_, Some(tp)) => Scope::Replicas(tp),
+        (_, None) => Scope::Cluster,
+    };
+
+    let mut evidence = vec![pending.to_string()];
+    evidence.extend(last_heal.map(|healed| format!("the last fault ended at {healed}")));
+    out.add(scope, at, evidence, Some(pending));
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
-enum Subject {
-    Processes,
-    Replicas(TopicPartition),
-    Other,
-}
-
-impl Pending {
-    pub(crate) fn scope(&self) -> Scope<'_> {
-        match &self.subject {
-            Subject::Processes => Scope::Processes,
-            Subject::Replicas(tp) => Scope::Replicas(tp),
-            Subject::Other => Scope::Cluster,
-        }
-    }
-}
-
-impl From<String> for Pending {
-    fn from(what: String) -> Pending {
-        Pending { what, subject: Subject::Other }
-    }
-}
-
-/// Lists everything that has not recovered yet, one line each.
+/// Lists everything that has not recovered yet.
 pub fn pending(state: &ClusterState<'_>) -> Vec<Pending> {
-    let mut pending: Vec<String> =
-        state.down.iter().map(|(id, why)| format!("{} is not running: {why}", state.name(*id))).collect();
-    pending
-        .extend(state.clients_down.iter().map(|(name, why)| format!("client {name} is not running: {why}")));
-    let of_processes = |what| Pending { what, subject: Subject::Processes };
+    let mut pending = Vec::new();
+    for (id, why) in &state.down {
+        let summary = format!("{} is not running", state.name(*id));
+        pending.push(Pending::new(Symptom::BrokerDown, summary).because(why));
+    }
+    for (name, why) in &state.clients_down {
+        pending.push(Pending::new(Symptom::ClientDown, format!("client {name} is not running")).because(why));
+    }
+
+    // The rest is measured against the quorum leader's metadata.
     let newest = state.brokers.iter().max_by_key(|b| (b.quorum().epoch, b.quorum().is_leader));
     let Some(newest) = newest.filter(|b| b.quorum().is_leader) else {
-        pending.push("the metadata quorum has no leader".to_owned());
-        return pending.into_iter().map(of_processes).collect();
+        pending.push(Pending::new(Symptom::NoQuorumLeader, "the metadata quorum has no leader"));
+        return pending;
     };
-    let mut all: Vec<Pending> = pending.drain(..).map(of_processes).collect();
+
     let mut holders: BTreeMap<_, Vec<NodeId>> = BTreeMap::new();
     for broker in &state.brokers {
         broker.hosted(&mut |p, _| holders.entry(p.id).or_default().push(broker.node_id()));
     }
     newest.partitions(&mut |p| {
         let tp = TopicPartition { topic: p.topic.clone(), partition: p.id.partition };
-        let lines = pending_in(state, &tp, p, holders.get(&p.id).map_or(&[], Vec::as_slice)).into_iter();
-        all.extend(lines.map(|what| Pending { what, subject: Subject::Replicas(tp.clone()) }));
+        let found = pending_in(state, &tp, p, holders.get(&p.id).map_or(&[], Vec::as_slice));
+        pending.extend(found.into_iter().map(|it| Pending { partition: Some(tp.clone()), ..it }));
     });
+
     for broker in &state.brokers {
         pending_at(*broker, &mut pending);
-        if broker.quorum().epoch != newest.quorum().epoch {
-            pending.push(format!(
-                "{} is not in quorum epoch {}",
-                state.name(broker.node_id()),
-                newest.quorum().epoch
-            ));
-        } else if broker.metadata().offset < state.metadata_due {
-            pending.push(format!(
-                "{} has metadata up to {} but should have reached {}, which was committed a while ago",
-                state.name(broker.node_id()),
-                broker.metadata().offset,
-                state.metadata_due
-            ));
-        }
+        pending.extend(stale_metadata(state, *broker, newest.quorum().epoch));
     }
+
     if state.outstanding > 0 {
-        pending.push(format!("{} records are neither acknowledged nor failed", state.outstanding));
+        let summary = format!("{} records are neither acknowledged nor failed", state.outstanding);
+        pending.push(Pending::new(Symptom::RecordsOutstanding, summary));
+    }
+    for (id, tp, position) in &state.behind {
+        let summary = format!("consumer {id} is behind in {tp}");
+        pending.push(Pending::new(Symptom::ConsumerBehind, summary).because(position));
     }
     pending
-        .extend(state.behind.iter().map(|(id, tp, what)| format!("consumer {id} is behind in {tp}: {what}")));
-    all.extend(pending.into_iter().map(Pending::from));
-    all
+}
+
+fn stale_metadata(state: &ClusterState<'_>, broker: &dyn BrokerView, epoch: LeaderEpoch) -> Option<Pending> {
+    let name = || state.name(broker.node_id());
+    if broker.quorum().epoch != epoch {
+        return Some(Pending::new(
+            Symptom::OldQuorumEpoch,
+            format!("{} is not in quorum epoch {epoch}", name()),
+        ));
+    }
+
+    let applied = broker.metadata().offset;
+    let due = state.metadata_due;
+    (applied < due).then(|| {
+        let summary = format!(
+            "{} has metadata up to {applied} but should have reached {due}, which was committed a while ago",
+            name()
+        );
+        Pending::new(Symptom::MetadataBehind, summary)
+    })
 }
 
 /// Lists the problems with one partition's leader and replicas. `holders` are the brokers that have one.
@@ -134,29 +133,35 @@ fn pending_in(
     name: &TopicPartition,
     p: PartitionView<'_>,
     holders: &[NodeId],
-) -> Vec<String> {
+) -> Vec<Pending> {
     let mut pending = Vec::new();
+
     // Ignore order: a cancelled reassignment leaves the replicas reordered.
     let same = |wanted: &Vec<NodeId>| {
         wanted.len() == p.replicas.len() && wanted.iter().all(|id| p.replicas.contains(id))
     };
     if state.assignments.get(name).is_some_and(|wanted| !wanted.iter().any(same)) {
-        pending
-            .push(format!("{name} has replicas {}, which does not match its reassignment", ids(p.replicas)));
+        let summary =
+            format!("{name} has replicas {}, which does not match its reassignment", ids(p.replicas));
+        pending.push(Pending::new(Symptom::WrongReplicas, summary));
     }
     for broker in holders.iter().filter(|id| !p.replicas.contains(id)) {
-        pending.push(format!("broker {broker} still has a replica of {name}, which is not assigned to it"));
+        let summary = format!("broker {broker} still has a replica of {name}, which is not assigned to it");
+        pending.push(Pending::new(Symptom::StrayReplica, summary));
     }
+
     if p.leader == NodeId::NONE {
-        pending.push(format!("{name} has no leader"));
+        pending.push(Pending::new(Symptom::NoLeader, format!("{name} has no leader")));
     } else if p.replicas.iter().any(|id| !p.isr.contains(id) && !state.struck.contains(id)) {
-        let why = offline(state, p.replicas.iter().filter(|id| !p.isr.contains(id)));
-        pending.push(format!("{name} has ISR [{}] but replicas [{}]{why}", ids(p.isr), ids(p.replicas)));
-    } else if let Some(leader) = state.brokers.iter().find(|b| b.node_id() == p.leader) {
-        let leads = leader.replica(p.id).is_some_and(|r| r.leader && r.leader_epoch == p.leader_epoch);
-        if !leads {
-            pending.push(format!("broker {} does not lead {name} in epoch {}", p.leader, p.leader_epoch));
-        }
+        let offline = offline(state, p.replicas.iter().filter(|id| !p.isr.contains(id)));
+        let symptom = if offline.is_empty() { Symptom::UnderReplicated } else { Symptom::LogDirOffline };
+        let summary = format!("{name} has ISR [{}] but replicas [{}]", ids(p.isr), ids(p.replicas));
+        pending.push(Pending::new(symptom, summary).remarking(offline));
+    } else if let Some(leader) = state.brokers.iter().find(|b| b.node_id() == p.leader)
+        && !leader.replica(p.id).is_some_and(|r| r.leader && r.leader_epoch == p.leader_epoch)
+    {
+        let summary = format!("broker {} does not lead {name} in epoch {}", p.leader, p.leader_epoch);
+        pending.push(Pending::new(Symptom::LeaderUnaware, summary));
     }
     pending
 }
@@ -178,45 +183,46 @@ fn ids(ids: &[NodeId]) -> String {
 }
 
 /// Lists one broker's open transactions, rebalances and unloaded coordinators.
-fn pending_at(broker: &dyn BrokerView, pending: &mut Vec<String>) {
+fn pending_at(broker: &dyn BrokerView, pending: &mut Vec<Pending>) {
+    let id = broker.node_id();
     broker.hosted(&mut |p, replica| {
         let name = || format!("{}-{}", p.topic.as_str(), p.id.partition);
-        broker.open_transactions(p.id, &mut |t| {
-            pending.push(format!(
-                "broker {} has a transaction of producer {} open in {} since offset {}",
-                broker.node_id(),
-                t.producer_id,
+        broker.open_transactions(p.id, &mut |open| {
+            let summary = format!(
+                "broker {id} has a transaction of producer {} open in {} since offset {}",
+                open.producer_id,
                 name(),
-                t.first_offset
-            ));
+                open.first_offset
+            );
+            pending.push(Pending::new(Symptom::TransactionOpenInLog, summary));
         });
+
         let internal = matches!(p.topic.as_str(), CONSUMER_OFFSETS | TRANSACTION_STATE);
         if !internal || !replica.leader || replica.leader_epoch != p.leader_epoch {
             return;
         }
+
         if broker.coordinator(p.id).is_none() {
-            pending.push(format!(
-                "broker {} leads {} and has not loaded its coordinator",
-                broker.node_id(),
-                name()
-            ));
+            let summary = format!("broker {id} leads {} and has not loaded its coordinator", name());
+            pending.push(Pending::new(Symptom::CoordinatorNotLoaded, summary));
         }
-        broker.coordinator_entries(p.id, &mut |entry| match entry {
-            CoordinatorEntry::Transaction { transactional_id, state, .. }
-                if !matches!(
-                    state,
-                    TransactionState::Empty
-                        | TransactionState::CompleteCommit
-                        | TransactionState::CompleteAbort
-                        | TransactionState::Dead
-                ) =>
-            {
-                pending.push(format!("the transaction of {transactional_id} is in state {state:?}"));
-            }
-            CoordinatorEntry::Group { group, rebalancing: true, epoch, .. } => {
-                pending.push(format!("group {group} is rebalancing after epoch {epoch}"));
-            }
-            _ => {}
-        });
+        broker.coordinator_entries(p.id, &mut |entry| pending.extend(unfinished(&entry)));
     });
+}
+
+fn unfinished(entry: &CoordinatorEntry<'_>) -> Option<Pending> {
+    use TransactionState::{CompleteAbort, CompleteCommit, Dead, Empty};
+
+    match entry {
+        CoordinatorEntry::Transaction { state: Empty | CompleteCommit | CompleteAbort | Dead, .. } => None,
+        CoordinatorEntry::Transaction { transactional_id, state, .. } => {
+            let summary = format!("the transaction of {transactional_id} is in state {state:?}");
+            Some(Pending::new(Symptom::TransactionOpenAtCoordinator, summary))
+        }
+        CoordinatorEntry::Group { group, rebalancing: true, epoch, .. } => {
+            let summary = format!("group {group} is rebalancing after epoch {epoch}");
+            Some(Pending::new(Symptom::GroupRebalancing, summary))
+        }
+        _ => None,
+    }
 }

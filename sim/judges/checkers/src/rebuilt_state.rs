@@ -7,11 +7,11 @@ use trial_node::view::{AbortedTransactionView, BatchView, OpenTransactionView};
 use trial_node::{Disk, LeaderEpoch, NodeId, Now, Offset, OpenError, ProducerId};
 use trial_storage::{LogOpen, ProducerDescription, UnifiedLog};
 
-use crate::PropertyInfo;
 use crate::violation::Findings;
+use crate::{Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "rebuilt-state",
+    property: Property::RebuiltState,
     about: "At the end of the run, crash recovery on a copy of each log yields the same producers, leader \
             epochs, last stable offset, and open and aborted transactions as the running broker has.",
     source: "Kafka documentation, Log; KIP-98; KIP-101",
@@ -244,8 +244,8 @@ mod tests {
     fn differences_if(early_expiry: bool, log: &UnifiedLog, disk: &SimDisk) -> Vec<String> {
         let mut copy = disk.clone();
         copy.crash_process();
-        let mut findings = Findings::default();
-        findings.of(INFO.name);
+        let mut findings = Findings::new(&[INFO.property]);
+        findings.of(INFO.property);
         check(NOW, early_expiry, NodeId(1), log, &mut copy, &mut findings);
         findings.violations().iter().flat_map(|violation| violation.evidence.clone()).collect()
     }

@@ -4,11 +4,11 @@ use trial_node::{NodeId, Time};
 use trial_wire::Batches;
 use trial_wire::messages::FetchResponse;
 
-use crate::PropertyInfo;
 use crate::violation::Findings;
+use crate::{Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "served-checksum",
+    property: Property::ServedChecksum,
     about: "Every batch that a broker sends to clients or followers has a valid checksum, even after disk \
             corruption.",
     source: "Kafka documentation, Record Batch: crc; KIP-98",

@@ -45,7 +45,7 @@ impl Checkers {
         }
         if let Some(coordinators) = &mut self.coordinators {
             for &tp in broker.changed_coordinators() {
-                self.findings.of(coordinator_replay::INFO.name);
+                self.findings.of(coordinator_replay::INFO.property);
                 coordinators.changed(at, broker, disk, tp, &mut self.findings)?;
             }
         }
@@ -53,14 +53,14 @@ impl Checkers {
             let found = self.quorum_model.update(broker, disk)?;
             let change = found.borrow(&self.quorum_model);
             for (name, property) in &mut self.quorum {
-                self.findings.of(name);
+                self.findings.of(*name);
                 property.changed(at, &self.quorum_model, &change, &mut self.findings);
             }
-            self.findings.of(quorum::resignation::INFO.name);
+            self.findings.of(quorum::resignation::INFO.property);
             self.resignation.changed(at, broker, &self.quorum_model, &change, &mut self.findings);
             self.quorum_model.commit(&found);
             if let Some(metadata) = &mut self.metadata {
-                self.findings.of(quorum::metadata_agreement::INFO.name);
+                self.findings.of(quorum::metadata_agreement::INFO.property);
                 metadata.seen(at, broker.node_id(), broker.metadata(), &mut self.findings);
             }
         }
@@ -72,7 +72,7 @@ impl Checkers {
         if self.damaged {
             return;
         }
-        self.findings.of(isr_admission::INFO.name);
+        self.findings.of(isr_admission::INFO.property);
         for topic in &request.topics {
             for p in &topic.partitions {
                 let id = TopicIdPartition { topic_id: topic.topic_id, partition: p.partition_index };
@@ -90,11 +90,11 @@ impl Checkers {
 
     fn learn_metadata(&mut self, at: Time, broker: &dyn BrokerView) {
         let Some(admissions) = self.model.learn(broker) else { return };
-        self.findings.of(isr_admission::INFO.name);
+        self.findings.of(isr_admission::INFO.property);
         for admission in admissions {
             isr_admission::check(at, &self.model, admission, &mut self.findings);
         }
-        self.findings.of(fenced_replica::INFO.name);
+        self.findings.of(fenced_replica::INFO.property);
         fenced_replica::check(at, broker, &mut self.findings);
         self.findings.forgotten.expire_after(settings::producer_expiration(broker));
         self.history.readers.offsets_retention = settings::offsets_retention(broker);
@@ -151,7 +151,7 @@ impl Checkers {
         self.findings.forgotten.appended(at, wall_start_ms, &change);
         for place in &self.cluster_of[kinds.number()] {
             let (name, _, property) = &mut self.cluster[usize::from(*place)];
-            self.findings.of(name);
+            self.findings.of(*name);
             property.changed(at, &self.model, &change, &mut self.findings);
         }
         if self.transactions.concerns(&change) {
@@ -162,7 +162,7 @@ impl Checkers {
             && !is_internal(change.name.topic.as_str())
             && let Some((load, removable)) = self.history.removable_for(change.name, tp.topic_id)
         {
-            self.findings.of(deletion::INFO.name);
+            self.findings.of(deletion::INFO.property);
             deletion::log_start_moved(at, (load, broker), removable, &change, &mut self.findings);
         }
         let lost = change.lost;

@@ -11,7 +11,8 @@ use trial_node::view::{
     LogRecordView, MetadataView, OpenTransactionView, PartitionView, QuorumView, ReplicaView,
 };
 use trial_node::{
-    Disk, DiskError, FileId, LeaderEpoch, NodeId, Offset, ProducerEpoch, ProducerId, Time, TopicIdPartition,
+    Disk, DiskError, FileId, LeaderEpoch, NodeId, Offset, ProducerEpoch, ProducerId, Property, Time,
+    TopicIdPartition,
 };
 use trial_wire::{ControlType, TopicName, Uuid};
 
@@ -167,9 +168,9 @@ impl FakeBroker {
     }
 }
 
-/// Creates checkers with only the named property enabled.
-pub(crate) fn only(name: &str) -> Checkers {
-    Checkers::new(Some(&[name.to_owned()])).expect("the property exists")
+/// Creates checkers with only this property enabled.
+pub(crate) fn only(property: Property) -> Checkers {
+    Checkers::new(&[property])
 }
 
 /// The first line of evidence of every violation.

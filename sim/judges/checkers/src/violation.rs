@@ -2,16 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use trial_node::{Offset, Time, TopicPartition};
+use trial_node::{CauseKind, Offset, Pending, Property, Time, TopicPartition};
 
-use crate::cause::{CauseKind, Causes, Scope};
+use crate::cause::{Causes, Scope};
 use crate::forgotten::ForgottenBatches;
 
 /// A violation of a property.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// The property's name.
-    pub property: &'static str,
+    /// The property.
+    pub property: Property,
     /// The time it was detected.
     pub at: Time,
     /// The supporting facts, one per line.
@@ -22,6 +22,8 @@ pub struct Violation {
     pub partition: Option<TopicPartition>,
     /// The offset, if the violation concerns one record.
     pub offset: Option<Offset>,
+    /// For `liveness`, the thing that did not recover.
+    pub pending: Option<Pending>,
 }
 
 impl Violation {
@@ -32,21 +34,35 @@ impl Violation {
 /// Collects violations.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Findings {
-    property: &'static str,
-    violations: Vec<Violation>,
+    /// The properties whose violations are kept. Some others run too, because these depend on them.
+    wanted: Vec<Property>,
+    /// The property that is being checked.
+    property: Option<Property>,
     /// The place that the next report is about.
     subject: Option<(TopicPartition, Option<Offset>)>,
+    violations: Vec<Violation>,
     counts: BTreeMap<&'static str, u64>,
     pub(crate) causes: Causes,
     pub(crate) forgotten: ForgottenBatches,
-    /// Properties that always run, because others depend on them, but whose violations are not wanted.
-    pub(crate) muted: Vec<&'static str>,
 }
 
 impl Findings {
+    pub(crate) fn new(wanted: &[Property]) -> Findings {
+        Findings { wanted: wanted.to_vec(), ..Findings::default() }
+    }
+
+    pub(crate) fn wants(&self, property: Property) -> bool {
+        self.wanted.contains(&property)
+    }
+
+    /// Ignores further violations of these properties.
+    pub(crate) fn mute(&mut self, properties: &[Property]) {
+        self.wanted.retain(|property| !properties.contains(property));
+    }
+
     /// Attributes subsequent reports to `property`.
-    pub(crate) fn of(&mut self, property: &'static str) {
-        self.property = property;
+    pub(crate) fn of(&mut self, property: Property) {
+        self.property = Some(property);
     }
 
     /// Names the place that the next report is about, from which an explanation can start.
@@ -61,22 +77,39 @@ impl Findings {
 
     /// Reports a violation that only causes within `scope` can explain.
     pub(crate) fn report_in(&mut self, scope: Scope<'_>, at: Time, evidence: Vec<String>) {
-        let (property, subject) = (self.property, self.subject.take());
-        if self.muted.contains(&property) {
+        self.add(scope, at, evidence, None);
+    }
+
+    /// Counts a violation and traces its cause, and keeps it if it is among the first of its kind.
+    pub(crate) fn add(
+        &mut self,
+        scope: Scope<'_>,
+        at: Time,
+        evidence: Vec<String>,
+        pending: Option<&Pending>,
+    ) {
+        let property = self.property.expect("a property is named before it is checked");
+        let subject = self.subject.take();
+        if !self.wants(property) {
             return;
         }
-        *self.counts.entry(property).or_default() += 1;
-        let cause = self.causes.blame(crate::query::caused_like(property), scope);
+
+        *self.counts.entry(property.name()).or_default() += 1;
+        let cause = self.causes.blame(property, scope);
+
         // Limit each cause separately, so that explained violations never crowd out an unexplained one.
-        let alike = self.violations.iter().filter(|v| (v.property, v.cause) == (property, cause));
-        if (alike.count() as u64) < Violation::MAX_PER_PROPERTY {
-            let (partition, offset) = match (subject, scope) {
-                (Some((tp, offset)), _) => (Some(tp), offset),
-                (None, Scope::Replicas(tp) | Scope::Clients(tp)) => (Some(tp.clone()), None),
-                (None, Scope::Cluster | Scope::Processes) => (None, None),
-            };
-            self.violations.push(Violation { property, at, evidence, cause, partition, offset });
+        let alike = self.violations.iter().filter(|other| other.property == property && other.cause == cause);
+        if alike.count() as u64 >= Violation::MAX_PER_PROPERTY {
+            return;
         }
+
+        let (partition, offset) = match (subject, scope) {
+            (Some((tp, offset)), _) => (Some(tp), offset),
+            (None, Scope::Replicas(tp) | Scope::Clients(tp)) => (Some(tp.clone()), None),
+            (None, Scope::Cluster | Scope::Processes) => (None, None),
+        };
+        let pending = pending.cloned();
+        self.violations.push(Violation { property, at, evidence, cause, partition, offset, pending });
     }
 
     pub(crate) fn violations(&self) -> &[Violation] {

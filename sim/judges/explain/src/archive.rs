@@ -8,7 +8,7 @@ use std::io::{self, Read, Seek, SeekFrom, Write};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use trial_node::Time;
-use trial_reports::RunRecord;
+use trial_reports::{RunRecord, TypedFacts};
 
 use crate::state::until;
 use crate::{Event, Recording, Roster, State};
@@ -31,7 +31,9 @@ struct Contents {
 impl<F: Read + Write + Seek> Archive<F> {
     /// Writes a run to an empty file.
     pub fn create(mut file: F, recording: &Recording, record: &RunRecord) -> io::Result<Archive<F>> {
-        write_block(&mut file, &serde_json::to_string(record)?)?;
+        // Postcard cannot read a record back, because its form skips empty fields.
+        write_block(&mut file, &(serde_json::to_string(record)?, record.typed_facts()))?;
+
         let mut chapters = Vec::new();
         for (state, events) in recording.chapters() {
             chapters.push((events[0].at, write_block(&mut file, &(state, events))?));
@@ -71,7 +73,9 @@ impl<F: Read + Write + Seek> Archive<F> {
 
     /// Reads the whole run.
     pub fn load(&mut self) -> io::Result<(Recording, RunRecord)> {
-        let record = serde_json::from_str(&read_block::<String>(&mut self.file, 0)?)?;
+        let (json, typed): (String, TypedFacts) = read_block(&mut self.file, 0)?;
+        let record = serde_json::from_str::<RunRecord>(&json)?.with_typed_facts(&typed);
+
         let mut events = Vec::new();
         for (_, position) in &self.contents.chapters {
             events.extend(read_block::<(State, Vec<Event>)>(&mut self.file, *position)?.1);

@@ -1,18 +1,20 @@
 //! Tells one way of failing from another.
 
+mod label;
+#[cfg(test)]
+mod tests;
+
 use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use trial_node::kafka_fault::CAUSES_OF_LOSS;
+use trial_node::{CauseKind, Property, Symptom};
 use trial_reports::{Chain, RunRecord, ViolationRecord};
+use trial_runner::RunError;
+use trial_world::WorldError;
 
 use crate::job::{Answer, Breakdown};
 
-/// The property with so many ways to fail that its evidence must tell them apart.
-const LIVENESS: &str = "liveness";
-/// The number of words that identify a message.
-const GIST_WORDS: usize = 6;
 /// The longest part of a group's name, in characters.
 const NAME_MAX: usize = 60;
 
@@ -26,15 +28,55 @@ pub enum Failure {
         property: String,
         /// The known cause, as `expect.allow` names it.
         cause: Option<String>,
-        /// For `liveness` without a known cause, the gist of what did not recover.
-        symptom: Option<String>,
+        /// For `liveness` without a known cause, the kind of thing that did not recover.
+        #[serde(default, serialize_with = "label::write_symptom", deserialize_with = "label::read_symptom")]
+        symptom: Option<Symptom>,
     },
-    /// This expectation is not met.
+    /// This expectation is not met. Its sentence is only ever compared as a whole.
     Expectation(String),
     /// The run came to no verdict, at this place or for this reason.
-    Crash(String),
+    Crash(#[serde(deserialize_with = "label::read_crash")] String),
     /// The run made no progress.
     Hang,
+}
+
+/// The simulator gave up on a run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+#[error("{message}")]
+pub struct Abort {
+    pub(crate) kind: AbortKind,
+    pub(crate) message: String,
+}
+
+/// The reason for an [`Abort`], without what differs from run to run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum AbortKind {
+    InvalidMessage { api: String },
+    WrongEnd { sent: String },
+    Sockets,
+    Livelock,
+    UnfitFault,
+    UnreadableLog,
+    UnreadableRecord,
+}
+
+impl Abort {
+    /// Returns the abort that an error stands for, with `message` for people. Other errors concern the input or the
+    /// memory budget.
+    pub fn of(error: &RunError, message: String) -> Option<Abort> {
+        let kind = match error {
+            RunError::World { error, .. } => match error {
+                WorldError::BadMessage { api, .. } => AbortKind::InvalidMessage { api: format!("{api:?}") },
+                WorldError::WrongEnd { what, .. } => AbortKind::WrongEnd { sent: (*what).to_owned() },
+                WorldError::Sockets { .. } => AbortKind::Sockets,
+                WorldError::Livelock { .. } => AbortKind::Livelock,
+            },
+            RunError::Fault { .. } => AbortKind::UnfitFault,
+            RunError::Disk { .. } => AbortKind::UnreadableLog,
+            _ => return None,
+        };
+        Some(Abort { kind, message })
+    }
 }
 
 impl Failure {
@@ -45,13 +87,14 @@ impl Failure {
             Ok(run) => return Failure::of_record(&run.record),
             Err(breakdown) => breakdown,
         };
+
         let failure = match breakdown {
             Breakdown::Hung(_) => Failure::Hang,
             Breakdown::Panicked { location, .. } => Failure::Crash(location.clone()),
             Breakdown::OutOfMemory(_) => Failure::Crash("out of memory".to_owned()),
-            Breakdown::Refused(why) | Breakdown::Aborted(why) | Breakdown::Died(why) => {
-                Failure::Crash(gist(why))
-            }
+            Breakdown::Refused(_) => Failure::Crash("refused".to_owned()),
+            Breakdown::Aborted(abort) => Failure::Crash(label::of_abort(&abort.kind)),
+            Breakdown::Died(status) => Failure::Crash(label::of_exit_status(status)),
         };
         vec![(failure, breakdown.to_string())]
     }
@@ -65,11 +108,15 @@ impl Failure {
     }
 
     fn of_violation(violation: &ViolationRecord) -> (Failure, String) {
-        let ViolationRecord { property, cause, evidence, .. } = violation;
-        let symptom =
-            evidence.first().filter(|_| property == LIVENESS && cause.is_none()).map(|line| gist(line));
+        let ViolationRecord { property, cause, evidence, facts, .. } = violation;
+        let symptom = facts.pending.as_ref().filter(|_| cause.is_none()).map(|pending| pending.symptom);
         let failure = Failure::Violation { property: property.clone(), cause: cause.clone(), symptom };
         (failure, evidence.first().cloned().unwrap_or_default())
+    }
+
+    /// Returns true if this is a violation of the property.
+    pub(crate) fn violates(&self, wanted: Property) -> bool {
+        matches!(self, Failure::Violation { property, .. } if property == wanted.name())
     }
 
     /// The name of the violated property, or else of the kind of failure.
@@ -89,7 +136,7 @@ impl Failure {
 
     /// Returns true if the cluster did not recover.
     pub(crate) fn is_liveness(&self) -> bool {
-        self.property() == LIVENESS
+        self.violates(Property::Liveness)
     }
 
     /// Returns true if the run came to a verdict, and so has a report.
@@ -128,7 +175,9 @@ impl Failure {
     /// Returns false for a bug in Kafka or in Trial, which is the same with any settings.
     pub(crate) fn depends_on_settings(&self) -> bool {
         match self {
-            Failure::Violation { cause: Some(cause), .. } => CAUSES_OF_LOSS.contains(&cause.as_str()),
+            Failure::Violation { cause: Some(cause), .. } => {
+                CauseKind::named(cause).is_some_and(CauseKind::depends_on_settings)
+            }
             other => matches!(other, Failure::Expectation(_)),
         }
     }
@@ -149,7 +198,7 @@ impl fmt::Display for Failure {
                 write!(f, "{property}, caused by {cause}")
             }
             Failure::Violation { property, symptom: Some(symptom), .. } => {
-                write!(f, "{property} ({symptom})")
+                write!(f, "{property} ({})", label::of_symptom(*symptom))
             }
             Failure::Violation { property, .. } => f.write_str(property),
             Failure::Expectation(what) => write!(f, "not met: {what}"),
@@ -163,28 +212,4 @@ fn slug(text: &str) -> String {
     let words: Vec<&str> =
         text.split(|c: char| !c.is_ascii_alphanumeric()).filter(|w| !w.is_empty()).collect();
     words.join("-").chars().take(NAME_MAX).collect()
-}
-
-/// Returns the first words of a message, without those that have digits, such as hosts and partitions.
-fn gist(message: &str) -> String {
-    let words = message.split_whitespace().filter(|word| !word.contains(|c: char| c.is_ascii_digit()));
-    words.take(GIST_WORDS).collect::<Vec<_>>().join(" ")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn group(breakdown: Breakdown) -> String {
-        Failure::of(&Err(breakdown))[0].0.group()
-    }
-
-    #[test]
-    fn groups_ignore_what_differs_between_runs() {
-        let spinning = |text: &str| group(Breakdown::Aborted(text.to_owned()));
-        assert_eq!(spinning("seed 3: broker-1 spins at 5s"), spinning("seed 14: broker-2 spins at 7.5s"));
-        assert_ne!(spinning("seed 3: broker-1 spins"), spinning("seed 3: broker-1 sent nonsense"));
-        let panic = Breakdown::Panicked { location: "../src/log.rs:7:1".into(), message: "offset 5".into() };
-        assert_eq!(group(panic), "crash-src-log-rs-7-1");
-    }
 }

@@ -5,10 +5,10 @@ use trial_node::{Offset, RecordId, Time, TopicPartition};
 use crate::client::transactions::State;
 use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
-use crate::{ClientProperty, PropertyInfo};
+use crate::{ClientProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "aborted-read",
+    property: Property::AbortedRead,
     about: "A read_committed consumer never reads a record from an aborted transaction.",
     source: "KIP-98; Jepsen's Kafka workload: aborted read",
 };

@@ -2,12 +2,12 @@
 
 use trial_node::{ClientEvent, Time};
 
-use crate::PropertyInfo;
 use crate::model::ClusterModel;
 use crate::violation::Findings;
+use crate::{Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "above-high-watermark",
+    property: Property::AboveHighWatermark,
     about: "No consumer reads past the highest high watermark that any replica of the partition has reached.",
     source: "Kafka documentation, Replication",
 };

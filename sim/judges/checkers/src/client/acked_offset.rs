@@ -5,10 +5,10 @@ use trial_node::{Offset, RecordId, Time, TopicPartition};
 use crate::cause::Scope;
 use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
-use crate::{ClientProperty, PropertyInfo};
+use crate::{ClientProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "acked-offset",
+    property: Property::AckedOffset,
     about: "A record is read at the partition and offset given in its acknowledgement.",
     source: "Kafka protocol, Produce response; Jepsen's Kafka workload",
 };

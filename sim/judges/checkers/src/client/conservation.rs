@@ -6,10 +6,10 @@ use trial_node::{Content, RecordId, Time};
 
 use crate::client::{EventKinds, History};
 use crate::violation::Findings;
-use crate::{ClientProperty, PropertyInfo};
+use crate::{ClientProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "conservation",
+    property: Property::Conservation,
     about: "At the end of the run, the debits and credits of all bank transfers visible with read_committed \
             sum to zero.",
     source: "Jepsen's bank workload",

@@ -3,10 +3,10 @@
 use crate::cause::Scope;
 use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
-use crate::{ClientProperty, PropertyInfo};
+use crate::{ClientProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "consumer-backwards",
+    property: Property::ConsumerBackwards,
     about: "A consumer's offsets in a partition only increase, unless its position is reset.",
     source: "Jepsen's Kafka workload: nonmonotonic poll",
 };

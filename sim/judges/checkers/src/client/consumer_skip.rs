@@ -5,10 +5,10 @@ use trial_node::{ClientEvent, Offset, RecordId, Time};
 use crate::cause::Scope;
 use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
-use crate::{ClientProperty, PropertyInfo};
+use crate::{ClientProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "consumer-skip",
+    property: Property::ConsumerSkip,
     about: "A consumer never skips a record, either while polling or when its position is reset, unless \
             its position has expired and auto.offset.reset is latest or by_duration.",
     source: "Jepsen's Kafka workload: poll skip",

@@ -3,10 +3,10 @@
 use crate::cause::Scope;
 use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
-use crate::{ClientProperty, PropertyInfo};
+use crate::{ClientProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "duplicate",
+    property: Property::Duplicate,
     about: "An idempotent producer's record appears at only one offset.",
     source: "KIP-98, idempotent producer",
 };

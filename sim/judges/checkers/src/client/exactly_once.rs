@@ -10,10 +10,10 @@ use crate::client::{EventKinds, History};
 use crate::forgotten::ForgottenBatches;
 use crate::load::{Pipeline, PipelineCounts, Promise};
 use crate::violation::Findings;
-use crate::{ClientProperty, PropertyInfo};
+use crate::{ClientProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "exactly-once",
+    property: Property::ExactlyOnce,
     about: "At the end of the run, an exactly-once pipeline has one committed output for each input below \
             its group's committed offset, and none for later inputs. An at-least-once pipeline loses no \
             input, and an at-most-once pipeline duplicates none.",

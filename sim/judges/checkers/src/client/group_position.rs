@@ -9,10 +9,10 @@ use trial_wire::StrBytes;
 use crate::cause::Scope;
 use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
-use crate::{ClientProperty, PropertyInfo};
+use crate::{ClientProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "group-position",
+    property: Property::GroupPosition,
     about: "Once a group has an acknowledged commit that has not expired, a partition's new owner resumes neither below that \
             offset nor past a record that was neither read nor passed by a reset. A commit with an unknown outcome may take effect \
             late, so resuming from its offset onwards is also allowed.",

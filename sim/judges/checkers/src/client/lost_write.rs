@@ -5,10 +5,10 @@ use trial_node::Time;
 use crate::cause::Scope;
 use crate::client::{EventKinds, History};
 use crate::violation::Findings;
-use crate::{ClientProperty, PropertyInfo};
+use crate::{ClientProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "lost-write",
+    property: Property::LostWrite,
     about: "A record acknowledged with acks=all is still in the log at the end of the run, unless the \
             topic's configuration allows its removal.",
     source: "Kafka documentation, Replication; Jepsen, Redpanda 21.10.1",

@@ -7,10 +7,10 @@ use trial_wire::StrBytes;
 
 use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
-use crate::{ClientProperty, PropertyInfo};
+use crate::{ClientProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "one-owner",
+    property: Property::OneOwner,
     about: "A partition is assigned to at most one group member per generation (classic protocol) or member \
             epoch (KIP-848). A member that has not yet noticed its removal belongs to an earlier epoch.",
     source: "Kafka documentation, Consumer groups; KIP-848",

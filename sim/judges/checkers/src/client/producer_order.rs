@@ -5,10 +5,10 @@ use trial_node::{ClientEvent, Offset, RecordId};
 use crate::cause::Scope;
 use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
-use crate::{ClientProperty, PropertyInfo};
+use crate::{ClientProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "producer-order",
+    property: Property::ProducerOrder,
     about: "Within a partition, consumers read an idempotent producer's records in the order one process sent them.",
     source: "KIP-98; Kafka documentation, Guarantees",
 };

@@ -3,10 +3,10 @@
 use crate::client::transactions::State;
 use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
-use crate::{ClientProperty, PropertyInfo};
+use crate::{ClientProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "read-before-commit",
+    property: Property::ReadBeforeCommit,
     about: "A read_committed consumer never reads a record before its producer requests the commit, and a \
             transaction never reads its own writes.",
     source: "KIP-98; Jepsen's Kafka workload: precommitted read",

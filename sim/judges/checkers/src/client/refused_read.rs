@@ -3,10 +3,10 @@
 use crate::cause::Scope;
 use crate::client::{Event, EventKinds, History, ObservedEvent, SentRecord};
 use crate::violation::Findings;
-use crate::{ClientProperty, PropertyInfo};
+use crate::{ClientProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "refused-read",
+    property: Property::RefusedRead,
     about: "Consumers never read a record that was not sent or whose send definitely failed.",
     source: "Jepsen's Kafka workload: aborted read",
 };

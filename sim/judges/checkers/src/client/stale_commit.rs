@@ -7,10 +7,10 @@ use trial_wire::StrBytes;
 
 use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
-use crate::{ClientProperty, PropertyInfo};
+use crate::{ClientProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "stale-commit",
+    property: Property::StaleCommit,
     about: "The group coordinator rejects an offset commit sent after the partition was assigned to another \
             member. Only the current generation can commit, including in transactions.",
     source: "KIP-447; KIP-848; Kafka documentation, Consumer groups",

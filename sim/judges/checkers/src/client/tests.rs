@@ -1,6 +1,8 @@
 //! Tests that each client property accepts a valid history and rejects a broken one.
 
-use trial_node::{ClientEvent, Content, Offset, PolledRecord, RecordId, Time, TopicPartition};
+use trial_node::{
+    ClientEvent, Content, Offset, Pending, PolledRecord, Property, RecordId, Symptom, Time, TopicPartition,
+};
 use trial_wire::{TopicName, Uuid};
 
 use crate::testing::{evidence, only};
@@ -58,7 +60,7 @@ fn reset(from: i64, to: i64) -> ClientEvent {
 }
 
 /// Checks a history against one property. Starts with a reset to offset 0 so that the topic has a consumer.
-fn check(property: &str, events: &[ClientEvent]) -> Checkers {
+fn check(property: Property, events: &[ClientEvent]) -> Checkers {
     let mut checkers = only(property);
     checkers.client_event(Time(0), &reset(-1, 0));
     for event in events {
@@ -68,20 +70,20 @@ fn check(property: &str, events: &[ClientEvent]) -> Checkers {
     checkers
 }
 
-fn holds(property: &str, events: &[ClientEvent]) {
+fn holds(property: Property, events: &[ClientEvent]) {
     assert_eq!(evidence(&check(property, events)), Vec::<&str>::new());
 }
 
-fn fires(property: &str, events: &[ClientEvent], what: &str) {
+fn fires(property: Property, events: &[ClientEvent], what: &str) {
     assert_eq!(evidence(&check(property, events)), [what]);
 }
 
 #[test]
 fn detects_a_lost_write() {
-    holds("lost-write", &[invoked(0), acked(0, 0), polled(0, 0)]);
-    holds("lost-write", &[invoked(0), failed(0, true), invoked(1), acked(1, 0), polled(0, 1)]);
+    holds(Property::LostWrite, &[invoked(0), acked(0, 0), polled(0, 0)]);
+    holds(Property::LostWrite, &[invoked(0), failed(0, true), invoked(1), acked(1, 0), polled(0, 1)]);
     fires(
-        "lost-write",
+        Property::LostWrite,
         &[invoked(0), invoked(1), acked(0, 0), acked(1, 0), polled(0, 1)],
         "record 0 of producer 0 was acknowledged at orders-0 offset 0 but is missing from the log",
     );
@@ -90,7 +92,7 @@ fn detects_a_lost_write() {
 #[test]
 fn audit_detects_a_record_lost_after_it_was_read() {
     let run = |audited: &[ClientEvent], to_the_end: bool| {
-        let mut checkers = only("lost-write");
+        let mut checkers = only(Property::LostWrite);
         for event in [reset(-1, 0), invoked(0), acked(0, 0), polled(0, 0)] {
             checkers.client_event(Time(0), &event);
         }
@@ -117,9 +119,9 @@ fn audit_detects_a_record_lost_after_it_was_read() {
 
 #[test]
 fn detects_an_unseen_record() {
-    holds("unseen-after-heal", &[invoked(0), polled(0, 0), acked(0, 0)]);
+    holds(Property::UnseenAfterHeal, &[invoked(0), polled(0, 0), acked(0, 0)]);
     fires(
-        "unseen-after-heal",
+        Property::UnseenAfterHeal,
         &[invoked(0), acked(0, 3)],
         "record 0 of producer 0 was acknowledged at orders-0 offset 3; consumers only got to offset 0",
     );
@@ -130,23 +132,23 @@ fn records_before_a_consumers_start_are_not_awaited() {
     // The consumer starts at the log end, and does so again after a restart.
     let restarted = ClientEvent::ClientStarted { consumers: true, first: 0, count: 1 };
     let events = [invoked(0), acked(0, 0), reset(-1, 1), polled(1, 7), restarted, invoked(1), acked(1, 2)];
-    let checkers = check("unseen-after-heal", &events);
+    let checkers = check(Property::UnseenAfterHeal, &events);
     assert_eq!(evidence(&checkers).len(), 1, "a consumer without a position may still read it");
     assert!(!checkers.all_acked_are_read());
-    let checkers = check("unseen-after-heal", &[&events[..], &[reset(-1, 3)]].concat());
+    let checkers = check(Property::UnseenAfterHeal, &[&events[..], &[reset(-1, 3)]].concat());
     assert_eq!(evidence(&checkers), Vec::<&str>::new());
     assert!(checkers.all_acked_are_read());
     // Another consumer can still read the record.
     let other = ClientEvent::PositionReset { consumer: 1, tp: tp(), from: Offset::UNKNOWN, to: Offset::ZERO };
-    let checkers = check("unseen-after-heal", &[&events[..], &[reset(-1, 3), other]].concat());
+    let checkers = check(Property::UnseenAfterHeal, &[&events[..], &[reset(-1, 3), other]].concat());
     assert!(!checkers.all_acked_are_read());
 }
 
 #[test]
 fn detects_a_duplicate() {
-    holds("duplicate", &[invoked(0), polled(0, 0), reset(1, 0), polled(0, 0)]);
+    holds(Property::Duplicate, &[invoked(0), polled(0, 0), reset(1, 0), polled(0, 0)]);
     fires(
-        "duplicate",
+        Property::Duplicate,
         &[invoked(0), polled(0, 0), polled(1, 0)],
         "record 0 of producer 0 was read at orders-0 offset 0, and again at orders-0 offset 1 by consumer 0",
     );
@@ -154,7 +156,7 @@ fn detects_a_duplicate() {
 
 #[test]
 fn the_audit_finds_a_duplicate_that_no_consumer_has_read() {
-    let mut checkers = only("duplicate");
+    let mut checkers = only(Property::Duplicate);
     checkers.audit(9);
     checkers.client_event(Time(0), &invoked(0));
     for offset in [0, 1] {
@@ -171,9 +173,9 @@ fn the_audit_finds_a_duplicate_that_no_consumer_has_read() {
 
 #[test]
 fn detects_two_values_at_one_offset() {
-    holds("two-values-at-one-offset", &[invoked(0), invoked(1), polled(0, 0), polled(1, 1)]);
+    holds(Property::TwoValuesAtOneOffset, &[invoked(0), invoked(1), polled(0, 0), polled(1, 1)]);
     fires(
-        "two-values-at-one-offset",
+        Property::TwoValuesAtOneOffset,
         &[invoked(0), invoked(1), polled(0, 0), reset(1, 0), polled(0, 1)],
         "orders-0 offset 0 was read as record 0 of producer 0",
     );
@@ -181,9 +183,12 @@ fn detects_two_values_at_one_offset() {
 
 #[test]
 fn detects_reordered_records() {
-    holds("producer-order", &[invoked(0), invoked(1), polled(0, 0), polled(1, 1), reset(2, 0), polled(0, 0)]);
+    holds(
+        Property::ProducerOrder,
+        &[invoked(0), invoked(1), polled(0, 0), polled(1, 1), reset(2, 0), polled(0, 0)],
+    );
     fires(
-        "producer-order",
+        Property::ProducerOrder,
         &[invoked(0), invoked(1), polled(0, 1), polled(1, 0)],
         "consumer 0 read record 0 of producer 0 at orders-0 offset 1, after its record 1",
     );
@@ -198,12 +203,12 @@ fn records_in_one_event_are_checked_in_order() {
         let records = records.iter().map(|&(offset, sequence)| record(offset, sequence)).collect();
         ClientEvent::Polled { consumer: 0, tp: tp(), records }
     };
-    for property in PROPERTIES {
-        holds(property.name, &[&sent[..], &[acked.clone(), polled(&[(4, 0), (5, 1)])]].concat());
+    for info in PROPERTIES {
+        holds(info.property, &[&sent[..], &[acked.clone(), polled(&[(4, 0), (5, 1)])]].concat());
     }
     let turned = [&sent[..], &[acked, polled(&[(4, 1), (5, 0)])]].concat();
     fires(
-        "producer-order",
+        Property::ProducerOrder,
         &turned,
         "consumer 0 read record 0 of producer 0 at orders-0 offset 5, after its record 1",
     );
@@ -212,14 +217,14 @@ fn records_in_one_event_are_checked_in_order() {
             "record {sequence} of producer 0 was acknowledged at orders-0 offset {said} and read at orders-0 offset {read}"
         )
     };
-    assert_eq!(evidence(&check("acked-offset", &turned)), [wrong(1, 5, 4), wrong(0, 4, 5)]);
+    assert_eq!(evidence(&check(Property::AckedOffset, &turned)), [wrong(1, 5, 4), wrong(0, 4, 5)]);
     fires(
-        "consumer-backwards",
+        Property::ConsumerBackwards,
         &[&sent[..], &[polled(&[(5, 1), (4, 0)])]].concat(),
         "consumer 0 read orders-0 offset 4, but had already read up to 6",
     );
     fires(
-        "duplicate",
+        Property::Duplicate,
         &[&sent[..], &[polled(&[(4, 0), (5, 0)])]].concat(),
         "record 0 of producer 0 was read at orders-0 offset 4, and again at orders-0 offset 5 by consumer 0",
     );
@@ -227,9 +232,9 @@ fn records_in_one_event_are_checked_in_order() {
 
 #[test]
 fn detects_a_skip() {
-    holds("consumer-skip", &[invoked(0), invoked(1), polled(0, 0), polled(3, 1)]);
+    holds(Property::ConsumerSkip, &[invoked(0), invoked(1), polled(0, 0), polled(3, 1)]);
     fires(
-        "consumer-skip",
+        Property::ConsumerSkip,
         &[
             invoked(0),
             invoked(1),
@@ -244,12 +249,12 @@ fn detects_a_skip() {
     );
     // The consumer skips the record before the producer gets its ack.
     fires(
-        "consumer-skip",
+        Property::ConsumerSkip,
         &[invoked(0), invoked(1), invoked(2), polled(0, 0), polled(2, 2), acked(1, 1)],
         "consumer 0 skipped from orders-0 offset 1 to 2",
     );
     fires(
-        "consumer-skip",
+        Property::ConsumerSkip,
         &[invoked(0), acked(0, 0), reset(0, 1)],
         "consumer 0 skipped from orders-0 offset 0 to 1",
     );
@@ -257,9 +262,9 @@ fn detects_a_skip() {
 
 #[test]
 fn detects_a_consumer_moving_backwards() {
-    holds("consumer-backwards", &[invoked(0), polled(0, 0), reset(1, 0), polled(0, 0)]);
+    holds(Property::ConsumerBackwards, &[invoked(0), polled(0, 0), reset(1, 0), polled(0, 0)]);
     fires(
-        "consumer-backwards",
+        Property::ConsumerBackwards,
         &[invoked(0), invoked(1), polled(0, 0), polled(1, 1), polled(0, 0)],
         "consumer 0 read orders-0 offset 0, but had already read up to 2",
     );
@@ -267,28 +272,28 @@ fn detects_a_consumer_moving_backwards() {
 
 #[test]
 fn detects_a_wrong_acknowledged_offset() {
-    holds("acked-offset", &[invoked(0), acked(0, 4), polled(4, 0)]);
+    holds(Property::AckedOffset, &[invoked(0), acked(0, 4), polled(4, 0)]);
     let what = "record 0 of producer 0 was acknowledged at orders-0 offset 4 and read at orders-0 offset 5";
-    fires("acked-offset", &[invoked(0), acked(0, 4), polled(5, 0)], what);
-    fires("acked-offset", &[invoked(0), polled(5, 0), acked(0, 4)], what);
+    fires(Property::AckedOffset, &[invoked(0), acked(0, 4), polled(5, 0)], what);
+    fires(Property::AckedOffset, &[invoked(0), polled(5, 0), acked(0, 4)], what);
 }
 
 #[test]
 fn detects_reads_of_rejected_or_unsent_records() {
-    holds("refused-read", &[invoked(0), failed(0, true), polled(0, 0)]);
+    holds(Property::RefusedRead, &[invoked(0), failed(0, true), polled(0, 0)]);
     fires(
-        "refused-read",
+        Property::RefusedRead,
         &[invoked(0), failed(0, false), polled(0, 0)],
         "record 0 of producer 0 definitely failed; consumer 0 read it at orders-0 offset 0",
     );
     fires(
-        "refused-read",
+        Property::RefusedRead,
         &[invoked(0), polled(0, 0), failed(0, false)],
         "record 0 of producer 0 definitely failed (REQUEST_TIMED_OUT), but had already been read at \
          orders-0 offset 0",
     );
     fires(
-        "refused-read",
+        Property::RefusedRead,
         &[polled(0, 0)],
         "record 0 of producer 0 was never sent; consumer 0 read it at orders-0 offset 0",
     );
@@ -300,10 +305,11 @@ fn liveness_reports_what_is_pending() {
     use crate::testing::FakeBroker;
     use trial_node::{LeaderEpoch, NodeId};
 
-    let pending =
-        |state: &ClusterState<'_>| crate::pending(state).into_iter().map(|p| p.what).collect::<Vec<_>>();
+    let pending = |state: &ClusterState<'_>| {
+        crate::pending(state).into_iter().map(|p| p.to_string()).collect::<Vec<_>>()
+    };
     let mut one = FakeBroker::new(1);
-    let mut checkers = only("liveness");
+    let mut checkers = only(Property::Liveness);
     one.step(&mut checkers, |r| (r.leader, r.isr) = (true, vec![NodeId(1)]));
     let state = |one: &FakeBroker, outstanding| {
         pending(&ClusterState { brokers: vec![one], outstanding, ..ClusterState::default() })
@@ -345,13 +351,13 @@ fn liveness_reports_what_is_pending() {
         due(28),
         ["broker 2 has metadata up to 27 but should have reached 28, which was committed a while ago"]
     );
-    checkers.finish(Time(9), &["orders-0 has no leader".to_owned().into()]);
+    checkers.finish(Time(9), &[Pending::new(Symptom::NoLeader, "orders-0 has no leader")]);
     assert_eq!(evidence(&checkers), ["orders-0 has no leader"]);
 }
 
 #[test]
 fn lost_records_are_listed_regardless_of_acks() {
-    let mut checkers = only("lost-write");
+    let mut checkers = only(Property::LostWrite);
     let invoked = |sequence| match invoked(sequence) {
         ClientEvent::SendInvoked { id, topic, intended, bytes, content, .. } => {
             ClientEvent::SendInvoked { id, topic, intended, bytes, content, idempotent: false, acks: 1 }
@@ -382,15 +388,14 @@ fn lost_records_are_listed_regardless_of_acks() {
 #[test]
 fn an_interrupted_run_skips_recovery_checks() {
     for (interrupted, violated) in [(false, 2), (true, 0)] {
-        let names = ["unseen-after-heal", "liveness"].map(str::to_owned);
-        let mut checkers = Checkers::new(Some(&names)).expect("the properties exist");
+        let mut checkers = Checkers::new(&[Property::UnseenAfterHeal, Property::Liveness]);
         for event in [reset(-1, 0), invoked(0), acked(0, 0)] {
             checkers.client_event(Time(0), &event);
         }
         if interrupted {
             checkers.interrupted();
         }
-        checkers.finish(Time(2), &["a transaction is open".to_owned().into()]);
+        checkers.finish(Time(2), &[Pending::new(Symptom::Other, "a transaction is open")]);
         assert_eq!(checkers.violations().len(), violated);
     }
 }
@@ -398,8 +403,8 @@ fn an_interrupted_run_skips_recovery_checks() {
 #[test]
 fn identifies_client_side_properties() {
     let judged = |name| crate::is_client_side(name);
-    assert!(judged("lost-write") && judged("exactly-once") && judged("liveness"));
-    assert!(!judged("log-matching") && !judged("above-high-watermark") && !judged("nonsense"));
+    assert!(judged(Property::LostWrite) && judged(Property::ExactlyOnce) && judged(Property::Liveness));
+    assert!(!judged(Property::LogMatching) && !judged(Property::AboveHighWatermark));
 }
 
 #[test]
@@ -409,9 +414,9 @@ fn order_is_checked_within_each_process() {
     let read = |order: [u64; 4]| -> Vec<_> {
         sent.iter().cloned().chain((0..).zip(order).map(|(offset, n)| polled(offset, n))).collect()
     };
-    holds("producer-order", &read([0, 2, 1, 3]));
+    holds(Property::ProducerOrder, &read([0, 2, 1, 3]));
     fires(
-        "producer-order",
+        Property::ProducerOrder,
         &read([3, 0, 1, 2]),
         "consumer 0 read record 2 of producer 0 at orders-0 offset 3, after its record 3",
     );
@@ -419,7 +424,7 @@ fn order_is_checked_within_each_process() {
 
 #[test]
 fn request_to_delete_a_topic_excuses_only_the_topic_that_existed() {
-    let mut checkers = Checkers::new(None).unwrap();
+    let mut checkers = Checkers::new(&Vec::from_iter(Property::of_kafka()));
     let with_id = |id| [(tp().topic, (Uuid::from_u128(id), 1))].into();
     checkers.history.learn_topics(&with_id(1));
     for event in [reset(-1, 0), invoked(0), acked(0, 0), polled(0, 0), invoked(1)] {

@@ -5,10 +5,10 @@ use trial_node::Time;
 use crate::client::transactions::State;
 use crate::client::{EventKinds, History};
 use crate::violation::Findings;
-use crate::{ClientProperty, PropertyInfo};
+use crate::{ClientProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "torn-transaction",
+    property: Property::TornTransaction,
     about: "At the end of the run, either all or none of a transaction's records are visible with \
             read_committed, whether or not the client learned the outcome.",
     source: "KIP-98, atomic writes to several partitions",

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use trial_node::view::CoordinatorEntry;
 use trial_node::{
-    ClientEvent, Content, GroupEvent, Offset, PolledRecord, RecordId, Time, TopicPartition, TransactionEvent,
-    TransactionId, TransactionOutcome,
+    ClientEvent, Content, GroupEvent, Offset, PolledRecord, Property, RecordId, Time, TopicPartition,
+    TransactionEvent, TransactionId, TransactionOutcome,
 };
 use trial_wire::TopicName;
 
@@ -76,7 +76,7 @@ const UNKNOWN: TransactionOutcome = TransactionOutcome::Unknown { error: "REQUES
 
 /// Checks a history, followed by an audit, against one property.
 fn check(
-    property: &str,
+    property: Property,
     load: Load,
     history: &[ClientEvent],
     audit: &[ClientEvent],
@@ -101,11 +101,11 @@ fn check(
     checkers
 }
 
-fn holds(property: &str, history: &[ClientEvent], audit: &[ClientEvent]) {
+fn holds(property: Property, history: &[ClientEvent], audit: &[ClientEvent]) {
     assert_eq!(evidence(&check(property, Load::default(), history, audit, 0)), Vec::<&str>::new());
 }
 
-fn fires(property: &str, history: &[ClientEvent], audit: &[ClientEvent], what: &str) {
+fn fires(property: Property, history: &[ClientEvent], audit: &[ClientEvent], what: &str) {
     assert_eq!(evidence(&check(property, Load::default(), history, audit, 0)), [what]);
 }
 
@@ -118,35 +118,35 @@ fn detects_an_aborted_read() {
     let seen = polled(3, 0, 0, 0, 0);
     let committed = ended(0, 0, TransactionOutcome::Committed);
     let aborted = ended(0, 0, TransactionOutcome::Aborted);
-    holds("aborted-read", &with(transaction(true), &[seen.clone(), committed]), &[]);
-    holds("aborted-read", &with(transaction(true), &[seen.clone(), ended(0, 0, UNKNOWN)]), &[]);
+    holds(Property::AbortedRead, &with(transaction(true), &[seen.clone(), committed]), &[]);
+    holds(Property::AbortedRead, &with(transaction(true), &[seen.clone(), ended(0, 0, UNKNOWN)]), &[]);
     let broken = with(transaction(false), &[aborted, seen]);
     let what = "consumer 3 read lists-0 offset 0: record 0 of producer 0, whose transaction 0 was aborted";
-    fires("aborted-read", &broken, &[], what);
+    fires(Property::AbortedRead, &broken, &[], what);
     let load = Load { read_uncommitted: BTreeSet::from([3]), ..Load::default() };
-    assert_eq!(evidence(&check("aborted-read", load, &broken, &[], 0)), Vec::<&str>::new());
+    assert_eq!(evidence(&check(Property::AbortedRead, load, &broken, &[], 0)), Vec::<&str>::new());
     // Crashing before the commit request also aborts the transaction.
     let died = ClientEvent::ClientStarted { consumers: false, first: 0, count: 1 };
     let broken = with(transaction(false), &[died, polled(3, 0, 0, 0, 0)]);
-    fires("aborted-read", &broken, &[], what);
+    fires(Property::AbortedRead, &broken, &[], what);
 }
 
 #[test]
 fn detects_a_read_before_the_commit() {
     let seen = polled(3, 1, 0, 0, 1);
-    holds("read-before-commit", &with(transaction(true), std::slice::from_ref(&seen)), &[]);
+    holds(Property::ReadBeforeCommit, &with(transaction(true), std::slice::from_ref(&seen)), &[]);
     let what = "consumer 3 read lists-1 offset 0: record 1 of producer 0, whose transaction 0 is open";
-    fires("read-before-commit", &with(transaction(false), &[seen]), &[], what);
+    fires(Property::ReadBeforeCommit, &with(transaction(false), &[seen]), &[], what);
 }
 
 #[test]
 fn detects_a_torn_transaction() {
     let both = [polled(AUDITOR, 0, 0, 0, 0), polled(AUDITOR, 1, 0, 0, 1)];
     let unknown = with(transaction(true), &[ended(0, 0, UNKNOWN)]);
-    holds("torn-transaction", &unknown, &both);
-    holds("torn-transaction", &unknown, &[]);
+    holds(Property::TornTransaction, &unknown, &both);
+    holds(Property::TornTransaction, &unknown, &[]);
     let what = "transaction 0 of producer 0: 1 of its records can be read, 1 cannot";
-    fires("torn-transaction", &unknown, &both[..1], what);
+    fires(Property::TornTransaction, &unknown, &both[..1], what);
 }
 
 #[test]
@@ -158,14 +158,17 @@ fn uncommitted_records_may_be_missing_or_skipped() {
     let start =
         ClientEvent::PositionReset { consumer: 3, tp: tp(0), from: Offset::UNKNOWN, to: Offset::ZERO };
     let history = with(vec![start], &with(aborted, &[polled(3, 0, 2, 1, 0)]));
-    for property in ["lost-write", "unseen-after-heal", "consumer-skip"] {
+    for property in [Property::LostWrite, Property::UnseenAfterHeal, Property::ConsumerSkip] {
         holds(property, &history, &[polled(AUDITOR, 0, 2, 1, 0)]);
     }
     let committed = with(transaction(true), &[ended(0, 0, TransactionOutcome::Committed)]);
     let what = |n, p| {
         format!("record {n} of producer 0 was acknowledged at lists-{p} offset 0 but is missing from the log")
     };
-    assert_eq!(evidence(&check("lost-write", Load::default(), &committed, &[], 0)), [what(0, 0), what(1, 1)]);
+    assert_eq!(
+        evidence(&check(Property::LostWrite, Load::default(), &committed, &[], 0)),
+        [what(0, 0), what(1, 1)]
+    );
 }
 
 #[test]
@@ -187,23 +190,23 @@ fn detects_a_cycle_of_reads() {
         }
         history
     };
-    holds("write-read-cycle", &both(false), &[]);
-    fires("write-read-cycle", &both(true), &[], "a cycle of 2 transactions");
+    holds(Property::WriteReadCycle, &both(false), &[]);
+    fires(Property::WriteReadCycle, &both(true), &[], "a cycle of 2 transactions");
 }
 
 #[test]
 fn detects_unbalanced_transfers() {
     let committed = with(transaction(true), &[ended(0, 0, TransactionOutcome::Committed)]);
     let both = [polled(AUDITOR, 0, 0, 0, 0), polled(AUDITOR, 1, 0, 0, 1)];
-    holds("conservation", &committed, &both);
+    holds(Property::Conservation, &committed, &both);
     let what = "the 1 debits and credits in lists sum to 5, expected 0";
-    fires("conservation", &committed, &both[..1], what);
+    fires(Property::Conservation, &committed, &both[..1], what);
     // A duplicated record also changes the balance.
     let twice = [both[0].clone(), both[1].clone(), polled(AUDITOR, 1, 1, 0, 1)];
     let what = "the 3 debits and credits in lists sum to -5, expected 0";
-    fires("conservation", &committed, &twice, what);
+    fires(Property::Conservation, &committed, &twice, what);
     // A topic that was not audited fails the check.
-    let mut checkers = only("conservation");
+    let mut checkers = only(Property::Conservation);
     committed.iter().for_each(|event| checkers.client_event(Time(1), event));
     checkers.finish(Time(3), &[]);
     let what = "lists could not be read to the end, so its balance cannot be checked";
@@ -239,7 +242,7 @@ fn pipeline(promise: Promise, written: [u64; 2], committed: i64) -> Vec<String> 
         promise,
     };
     let load = Load { pipelines: vec![pipeline], ..Load::default() };
-    let checkers = check("exactly-once", load, &history, &audit, committed);
+    let checkers = check(Property::ExactlyOnce, load, &history, &audit, committed);
     let counts = &checkers.pipelines()[0];
     assert_eq!((counts.inputs, counts.outputs), (2, written.iter().sum()));
     evidence(&checkers).into_iter().map(str::to_owned).collect()
@@ -283,7 +286,7 @@ fn duplicated_records_count_twice() {
     let check = |audit: &[ClientEvent]| {
         let load = Load { pipelines: vec![pipeline.clone()], ..Load::default() };
         let history = [sent(7, 0, Content::Plain), copy(0, 0), copy(1, 1)];
-        let checkers = check("exactly-once", load, &history, audit, 2);
+        let checkers = check(Property::ExactlyOnce, load, &history, audit, 2);
         evidence(&checkers).into_iter().map(str::to_owned).collect::<Vec<_>>()
     };
     // A non-idempotent producer wrote its record twice. Each copy is a separate input.
@@ -306,7 +309,7 @@ fn an_unaudited_pipeline_fails() {
         to: TopicName("lists".into()),
         promise: Promise::ExactlyOnce,
     };
-    let mut checkers = only("exactly-once");
+    let mut checkers = only(Property::ExactlyOnce);
     checkers.describe(Load { pipelines: vec![pipeline], ..Load::default() });
     checkers.client_event(Time(1), &acked(8, 0, 0, 0));
     checkers.finish(Time(3), &[]);
@@ -325,11 +328,11 @@ fn revoked(consumer: u32) -> ClientEvent {
 
 #[test]
 fn detects_two_owners_in_one_epoch() {
-    holds("one-owner", &[assigned(0, 1), revoked(0), assigned(1, 1)], &[]);
-    holds("one-owner", &[assigned(0, 1), assigned(1, 2)], &[]);
+    holds(Property::OneOwner, &[assigned(0, 1), revoked(0), assigned(1, 1)], &[]);
+    holds(Property::OneOwner, &[assigned(0, 1), assigned(1, 2)], &[]);
     let what =
         "lists-0 was assigned to consumer 1 in epoch 1 of group billing; consumer 0 has it in the same epoch";
-    fires("one-owner", &[assigned(0, 1), assigned(1, 1)], &[], what);
+    fires(Property::OneOwner, &[assigned(0, 1), assigned(1, 1)], &[], what);
     // A member keeps its partitions in an epoch that assigns it no new ones.
     let kept = ClientEvent::Group(GroupEvent::Assigned {
         consumer: 0,
@@ -339,10 +342,10 @@ fn detects_two_owners_in_one_epoch() {
     });
     let in_epoch_2 =
         "lists-0 was assigned to consumer 1 in epoch 2 of group billing; consumer 0 has it in the same epoch";
-    fires("one-owner", &[assigned(0, 1), kept, assigned(1, 2)], &[], in_epoch_2);
+    fires(Property::OneOwner, &[assigned(0, 1), kept, assigned(1, 2)], &[], in_epoch_2);
     // So does a member that commits in that epoch.
-    fires("one-owner", &[assigned(0, 1), commit(2), assigned(1, 2)], &[], in_epoch_2);
-    holds("one-owner", &[assigned(0, 1), commit(2), revoked(0), commit(2), assigned(1, 2)], &[]);
+    fires(Property::OneOwner, &[assigned(0, 1), commit(2), assigned(1, 2)], &[], in_epoch_2);
+    holds(Property::OneOwner, &[assigned(0, 1), commit(2), revoked(0), commit(2), assigned(1, 2)], &[]);
 }
 
 fn commit(epoch: i32) -> ClientEvent {
@@ -367,13 +370,13 @@ fn detects_a_commit_from_an_earlier_generation() {
         ambiguous: false,
     });
     // The commit was sent before the partition was reassigned.
-    holds("stale-commit", &[assigned(0, 1), invoked.clone(), assigned(1, 2), acked.clone()], &[]);
-    holds("stale-commit", &[assigned(0, 1), assigned(1, 2), invoked.clone(), failed], &[]);
+    holds(Property::StaleCommit, &[assigned(0, 1), invoked.clone(), assigned(1, 2), acked.clone()], &[]);
+    holds(Property::StaleCommit, &[assigned(0, 1), assigned(1, 2), invoked.clone(), failed], &[]);
     let what = "a stale offset commit for lists-0 by consumer 0 with epoch 1 was accepted";
-    fires("stale-commit", &[assigned(0, 1), assigned(1, 2), invoked, acked.clone()], &[], what);
+    fires(Property::StaleCommit, &[assigned(0, 1), assigned(1, 2), invoked, acked.clone()], &[], what);
     // Omitting the generation does not excuse a stale commit.
     let what = "a stale offset commit for lists-0 by consumer 0 with epoch -1 was accepted";
-    fires("stale-commit", &[assigned(0, 1), assigned(1, 2), commit(-1), acked], &[], what);
+    fires(Property::StaleCommit, &[assigned(0, 1), assigned(1, 2), commit(-1), acked], &[], what);
 }
 
 #[test]
@@ -399,50 +402,55 @@ fn detects_a_group_resuming_at_the_wrong_offset() {
         history.extend([commit(1), end.clone(), revoked(0), assigned(1, 2), begins(to)]);
         history
     };
-    holds("group-position", &passes(&acked, 4), &[]);
-    holds("group-position", &passes(&in_doubt, 0), &[]);
+    holds(Property::GroupPosition, &passes(&acked, 4), &[]);
+    holds(Property::GroupPosition, &passes(&in_doubt, 0), &[]);
     // Another commit with an unknown outcome may have taken effect.
-    holds("group-position", &passes(&acked, 5), &[]);
+    holds(Property::GroupPosition, &passes(&acked, 5), &[]);
     let goes_on = |offset| format!("consumer 1 resumed at lists-0 offset {offset} for group billing");
-    fires("group-position", &passes(&acked, 3), &[], &goes_on(3));
-    fires("group-position", &passes(&acked, 7), &[], &goes_on(7));
+    fires(Property::GroupPosition, &passes(&acked, 3), &[], &goes_on(3));
+    fires(Property::GroupPosition, &passes(&acked, 7), &[], &goes_on(7));
     // A commit may pass a marker at offset 3, but not a record.
     let mut past_three = passes(&acked, 4);
     past_three.drain(4..7);
-    holds("group-position", &past_three, &[]);
+    holds(Property::GroupPosition, &past_three, &[]);
     let (producer, sequences) = (7, vec![3]);
     past_three.push(ClientEvent::SendAcked { producer, sequences, tp: tp(0), base_offset: Offset(3) });
     fires(
-        "group-position",
+        Property::GroupPosition,
         &past_three,
         &[],
         "group billing resumed at lists-0 offset 4, past the unread record at 3",
     );
     // Retention moved a consumer to offset 7, which it may then commit.
     let reset = ClientEvent::PositionReset { consumer: 0, tp: tp(0), from: Offset(0), to: Offset(7) };
-    holds("group-position", &with(vec![assigned(0, 1), reset.clone()], &passes(&acked, 7)), &[]);
-    fires("group-position", &with(vec![assigned(0, 1), reset.clone()], &passes(&acked, 8)), &[], &goes_on(8));
+    holds(Property::GroupPosition, &with(vec![assigned(0, 1), reset.clone()], &passes(&acked, 7)), &[]);
+    fires(
+        Property::GroupPosition,
+        &with(vec![assigned(0, 1), reset.clone()], &passes(&acked, 8)),
+        &[],
+        &goes_on(8),
+    );
     let other =
         GroupEvent::Assigned { consumer: 0, group: "other".into(), epoch: 1, partitions: vec![tp(0)] };
     fires(
-        "group-position",
+        Property::GroupPosition,
         &with(vec![ClientEvent::Group(other), reset], &passes(&acked, 7)),
         &[],
         &goes_on(7),
     );
     // The consumer crashed before it learned the outcome.
     let died = ClientEvent::ClientStarted { consumers: true, first: 0, count: 1 };
-    holds("group-position", &passes(&died, 0), &[]);
+    holds(Property::GroupPosition, &passes(&died, 0), &[]);
 }
 
 #[test]
 fn a_group_that_starts_again_may_reuse_an_epoch() {
-    holds("one-owner", &[assigned(0, 1), assigned(1, 2), revoked(1), assigned(1, 1)], &[]);
-    holds("one-owner", &[assigned(1, 2), assigned(0, 3), assigned(1, 1), assigned(1, 3)], &[]);
+    holds(Property::OneOwner, &[assigned(0, 1), assigned(1, 2), revoked(1), assigned(1, 1)], &[]);
+    holds(Property::OneOwner, &[assigned(1, 2), assigned(0, 3), assigned(1, 1), assigned(1, 3)], &[]);
     // A zombie's late claim from an older epoch excuses nothing.
     let what =
         "lists-0 was assigned to consumer 1 in epoch 2 of group billing; consumer 0 has it in the same epoch";
-    fires("one-owner", &[assigned(0, 2), assigned(2, 1), assigned(1, 2)], &[], what);
+    fires(Property::OneOwner, &[assigned(0, 2), assigned(2, 1), assigned(1, 2)], &[], what);
 }
 
 #[test]
@@ -458,7 +466,7 @@ fn a_transactional_producer_keeps_its_order_across_restarts() {
         polled(0, 0, 1, 0, 0),
     ];
     fires(
-        "producer-order",
+        Property::ProducerOrder,
         &history,
         &[],
         "consumer 0 read record 0 of producer 0 at lists-0 offset 1, after its record 1",
@@ -479,7 +487,7 @@ fn a_processed_input_may_be_compacted_away_unless_it_was_aborted() {
             to: lists,
             promise: Promise::AtMostOnce,
         };
-        let mut checkers = only("exactly-once");
+        let mut checkers = only(Property::ExactlyOnce);
         checkers.describe(Load { pipelines: vec![pipeline], ..Load::default() });
         let output = sent(8, 0, Content::Copy { source: tp(0), offset: Offset(0) });
         for event in [
@@ -504,14 +512,14 @@ fn a_processed_input_may_be_compacted_away_unless_it_was_aborted() {
 #[test]
 fn an_assignment_that_arrives_late_does_not_make_the_true_owner_stale() {
     let acked = ClientEvent::Group(GroupEvent::CommitAcked { consumer: 0, commit: 5 });
-    holds("stale-commit", &[assigned(0, 5), assigned(1, 3), commit(5), acked], &[]);
+    holds(Property::StaleCommit, &[assigned(0, 5), assigned(1, 3), commit(5), acked], &[]);
 }
 
 #[test]
 fn a_late_assignment_from_a_replaced_group_does_not_make_the_true_owner_stale() {
     let acked = ClientEvent::Group(GroupEvent::CommitAcked { consumer: 0, commit: 5 });
     for (is_replaced, violations) in [(true, 0), (false, 1)] {
-        let mut checkers = only("stale-commit");
+        let mut checkers = only(Property::StaleCommit);
         for (classic, epoch) in [(false, 3), (is_replaced, 1)] {
             let group =
                 CoordinatorEntry::Group { group: "billing", classic, epoch, members: 1, rebalancing: false };

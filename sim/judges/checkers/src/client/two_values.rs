@@ -3,10 +3,10 @@
 use crate::cause::Scope;
 use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
-use crate::{ClientProperty, PropertyInfo};
+use crate::{ClientProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "two-values-at-one-offset",
+    property: Property::TwoValuesAtOneOffset,
     about: "Every read of a partition offset returns the same record.",
     source: "Jepsen's Kafka workload: inconsistent offsets",
 };

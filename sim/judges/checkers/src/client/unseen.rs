@@ -5,10 +5,10 @@ use trial_node::Time;
 use crate::cause::Scope;
 use crate::client::{EventKinds, History};
 use crate::violation::Findings;
-use crate::{ClientProperty, PropertyInfo};
+use crate::{ClientProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "unseen-after-heal",
+    property: Property::UnseenAfterHeal,
     about: "Once all faults have healed, a topic's consumers read every record acknowledged with acks=all, \
             unless they started past it.",
     source: "Jepsen's Kafka workload: unseen",

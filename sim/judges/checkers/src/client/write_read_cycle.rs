@@ -7,10 +7,10 @@ use trial_node::Time;
 use crate::client::transactions::State;
 use crate::client::{Event, EventKinds, History, ObservedEvent, SentRecord};
 use crate::violation::Findings;
-use crate::{ClientProperty, PropertyInfo};
+use crate::{ClientProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "write-read-cycle",
+    property: Property::WriteReadCycle,
     about: "Transactions never read each other's writes in a cycle, directly or indirectly. Write order is \
             not checked, because Kafka does not isolate writes.",
     source: "Adya, G1c; Jepsen's Kafka workload",

@@ -8,10 +8,10 @@ use trial_node::{LeaderEpoch, Offset, Time};
 use crate::chunked::Chunked;
 use crate::model::{Change, ClusterModel, PerSlot, ReplicaChanges, first_from, same_batch, show};
 use crate::violation::Findings;
-use crate::{ClusterProperty, PropertyInfo};
+use crate::{ClusterProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "batch-identity",
+    property: Property::BatchIdentity,
     about: "A partition, offset and leader epoch identify the same batch on every replica.",
     source: "KIP-101; Raft (Ongaro 2014) §3.5, log matching",
 };

@@ -5,10 +5,10 @@ use trial_node::Time;
 use crate::cause::Scope;
 use crate::model::{Change, ClusterModel, ReplicaChanges};
 use crate::violation::Findings;
-use crate::{ClusterProperty, PropertyInfo};
+use crate::{ClusterProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "committed-kept",
+    property: Property::CommittedKept,
     about: "An in-sync replica never truncates committed records. A restart loses only those that were not \
             flushed before a power failure, and the replica is then no longer eligible to lead.",
     source: "KIP-101; KIP-966",

@@ -5,10 +5,10 @@ use trial_node::{LeaderEpoch, Time};
 use crate::cause::Scope;
 use crate::model::{Change, ClusterModel, PerSlot, ReplicaChanges};
 use crate::violation::Findings;
-use crate::{ClusterProperty, PropertyInfo};
+use crate::{ClusterProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "committed-regression",
+    property: Property::CommittedRegression,
     about: "The newest leader's log never ends below the true high watermark (the highest any replica has \
             reported), and a leader's high watermark never decreases within its epoch.",
     source: "KIP-101; KAFKA-3428",

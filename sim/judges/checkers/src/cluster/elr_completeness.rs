@@ -5,10 +5,10 @@ use trial_node::Time;
 use crate::cause::Scope;
 use crate::model::{Change, ClusterModel, ReplicaChanges};
 use crate::violation::Findings;
-use crate::{ClusterProperty, PropertyInfo};
+use crate::{ClusterProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "elr-completeness",
+    property: Property::ElrCompleteness,
     about: "When a leader advances its high watermark, every eligible leader replica (ELR) has all records \
             below it.",
     source: "KIP-966",

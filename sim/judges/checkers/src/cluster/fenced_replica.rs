@@ -3,12 +3,12 @@
 use trial_node::view::BrokerView;
 use trial_node::{NodeId, Time, TopicPartition};
 
-use crate::PropertyInfo;
 use crate::cause::Scope;
 use crate::violation::Findings;
+use crate::{Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "fenced-replica",
+    property: Property::FencedReplica,
     about: "A fenced broker is not in the ISR of a partition that has a leader.",
     source: "KIP-631; KIP-841",
 };

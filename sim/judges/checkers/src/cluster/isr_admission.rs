@@ -2,13 +2,13 @@
 
 use trial_node::{LeaderEpoch, NodeId, Time, TopicIdPartition};
 
-use crate::PropertyInfo;
 use crate::cause::Scope;
 use crate::model::{Admission, ClusterModel};
 use crate::violation::Findings;
+use crate::{Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "isr-admission",
+    property: Property::IsrAdmission,
     about: "A replica joins the ISR only if it has every committed record, including those that the current \
             leader does not yet know to be committed.",
     source: "KIP-497, KIP-903; KAFKA-7128",

@@ -5,10 +5,10 @@ use trial_node::{NodeId, Time};
 use crate::cause::Scope;
 use crate::model::{Change, ClusterModel, ReplicaChanges};
 use crate::violation::Findings;
-use crate::{ClusterProperty, PropertyInfo};
+use crate::{ClusterProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "isr-completeness",
+    property: Property::IsrCompleteness,
     about: "When a leader advances its high watermark, every ISR member has all records below it, including \
             members the controller has only just added.",
     source: "KIP-497, KIP-841; Kafka documentation, Replication",

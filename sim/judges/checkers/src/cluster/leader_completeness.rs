@@ -5,10 +5,10 @@ use trial_node::Time;
 use crate::cause::Scope;
 use crate::model::{Change, ClusterModel, ReplicaChanges, first_difference, show};
 use crate::violation::Findings;
-use crate::{ClusterProperty, PropertyInfo};
+use crate::{ClusterProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "leader-completeness",
+    property: Property::LeaderCompleteness,
     about: "A new leader has every record that was committed in its own or an earlier epoch.",
     source: "KIP-101, KIP-279; Raft (Ongaro 2014) §3.6",
 };

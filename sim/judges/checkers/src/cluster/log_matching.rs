@@ -5,10 +5,10 @@ use trial_node::{Offset, Time};
 use crate::cause::Scope;
 use crate::model::{Change, ClusterModel, PerReplica, ReplicaState, first_difference, show};
 use crate::violation::Findings;
-use crate::{ClusterProperty, PropertyInfo};
+use crate::{ClusterProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "log-matching",
+    property: Property::LogMatching,
     about: "A replica has every record below its high watermark, and these match what every other replica \
             has or had.",
     source: "KIP-101; KAFKA-1211",

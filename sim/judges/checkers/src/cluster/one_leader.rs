@@ -6,10 +6,10 @@ use trial_node::{LeaderEpoch, NodeId, Time};
 
 use crate::model::{Change, ClusterModel, ReplicaChanges, Slot};
 use crate::violation::Findings;
-use crate::{ClusterProperty, PropertyInfo};
+use crate::{ClusterProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "one-leader",
+    property: Property::OneLeader,
     about: "A partition has at most one leader per leader epoch.",
     source: "KIP-101; KIP-631",
 };

@@ -8,10 +8,10 @@ use trial_node::{Offset, ProducerEpoch, ProducerId, Time};
 use crate::cause::Scope;
 use crate::model::{Change, ClusterModel, PerReplica, ReplicaChanges, show};
 use crate::violation::Findings;
-use crate::{ClusterProperty, PropertyInfo};
+use crate::{ClusterProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "producer-sequence",
+    property: Property::ProducerSequence,
     about: "In every replica's log, the sequence numbers of one producer id and epoch are contiguous, and an older \
             epoch never follows a newer one.",
     source: "KIP-98, idempotent producer",

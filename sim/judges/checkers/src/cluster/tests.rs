@@ -2,7 +2,8 @@
 
 use trial_node::view::{BatchView, MetadataView};
 use trial_node::{
-    KafkaFault, LeaderEpoch, NodeId, Offset, ProducerEpoch, ProducerId, Time, TopicPartition, TraceEvent,
+    KafkaFault, LeaderEpoch, NodeId, Offset, ProducerEpoch, ProducerId, Property, Time, TopicPartition,
+    TraceEvent,
 };
 
 use crate::CauseKind;
@@ -23,7 +24,7 @@ fn replicated(checkers: &mut crate::Checkers) -> (FakeBroker, FakeBroker) {
 
 #[test]
 fn detects_a_leader_without_a_committed_record() {
-    let mut checkers = only("leader-completeness");
+    let mut checkers = only(Property::LeaderCompleteness);
     let (mut one, mut two) = replicated(&mut checkers);
     one.step(&mut checkers, |r| r.leader = false);
     two.step(&mut checkers, |r| (r.leader, r.epoch) = (true, 1));
@@ -40,7 +41,7 @@ fn detects_a_leader_without_a_committed_record() {
 
 #[test]
 fn a_commit_just_before_a_directory_failure_counts() {
-    let mut checkers = only("leader-completeness");
+    let mut checkers = only(Property::LeaderCompleteness);
     let (mut one, mut two) = replicated(&mut checkers);
     let more = [batch(3, 0, 13), batch(4, 0, 14)];
     two.step(&mut checkers, |r| r.batches.push(more[0]));
@@ -64,7 +65,7 @@ fn a_commit_just_before_a_directory_failure_counts() {
 
 #[test]
 fn detects_a_difference_below_the_high_watermark() {
-    let mut checkers = only("log-matching");
+    let mut checkers = only(Property::LogMatching);
     let (_, mut two) = replicated(&mut checkers);
     assert!(checkers.violations().is_empty());
     two.step(&mut checkers, |r| {
@@ -76,7 +77,7 @@ fn detects_a_difference_below_the_high_watermark() {
 
 #[test]
 fn detects_a_high_watermark_past_the_log_end() {
-    let mut checkers = only("log-matching");
+    let mut checkers = only(Property::LogMatching);
     let (mut one, mut two) = replicated(&mut checkers);
     two.step(&mut checkers, |r| r.high_watermark = 5);
     two.step(&mut checkers, |r| r.epoch = 0);
@@ -98,7 +99,7 @@ fn detects_a_high_watermark_past_the_log_end() {
 
 #[test]
 fn detects_an_isr_member_missing_committed_records() {
-    let mut checkers = only("isr-completeness");
+    let mut checkers = only(Property::IsrCompleteness);
     let (mut one, _) = replicated(&mut checkers);
     one.step(&mut checkers, |r| r.batches.push(batch(3, 0, 13)));
     assert!(checkers.violations().is_empty());
@@ -108,7 +109,7 @@ fn detects_an_isr_member_missing_committed_records() {
         ["broker 1 leads orders-0 in epoch 0 and moved its high watermark from 3 to 4"]
     );
 
-    let mut checkers = only("isr-completeness");
+    let mut checkers = only(Property::IsrCompleteness);
     let (mut one, mut two) = replicated(&mut checkers);
     one.step(&mut checkers, |r| r.batches.push(batch(3, 0, 13)));
     two.step(&mut checkers, |r| r.batches.push(batch(3, 0, 13)));
@@ -127,14 +128,14 @@ fn detects_an_isr_member_missing_committed_records() {
         "the replica never had offset 4"
     );
 
-    let mut checkers = only("isr-completeness");
+    let mut checkers = only(Property::IsrCompleteness);
     let (mut one, mut two) = replicated(&mut checkers);
     one.step(&mut checkers, |r| r.batches.push(batch(3, 0, 13)));
     two.step(&mut checkers, |r| r.overstated_by = 1);
     one.step(&mut checkers, |r| r.high_watermark = 4);
     assert_eq!(checkers.violations().len(), 1, "only the log files count");
 
-    let mut checkers = only("isr-completeness");
+    let mut checkers = only(Property::IsrCompleteness);
     let (mut one, mut two) = replicated(&mut checkers);
     one.step(&mut checkers, |r| r.batches.push(batch(3, 0, 13)));
     two.step(&mut checkers, |r| r.batches.push(batch(3, 0, 13)));
@@ -146,7 +147,7 @@ fn detects_an_isr_member_missing_committed_records() {
 #[test]
 fn logs_are_compared_until_one_of_them_may_have_been_compacted() {
     for may_be in [false, true] {
-        let mut checkers = only("log-matching");
+        let mut checkers = only(Property::LogMatching);
         let (mut one, mut two) = replicated(&mut checkers);
         one.step(&mut checkers, |r| r.compacted = may_be);
         // Other replicas may have fetched the compacted log before it was truncated.
@@ -161,7 +162,7 @@ fn logs_are_compared_until_one_of_them_may_have_been_compacted() {
 
 #[test]
 fn unconfirmed_isr_members_count() {
-    let mut checkers = only("isr-completeness");
+    let mut checkers = only(Property::IsrCompleteness);
     let (mut one, _) = replicated(&mut checkers);
     one.step(&mut checkers, |r| r.isr = vec![NodeId(1)]);
     // The controller has added broker 2 to the ISR. The controller's own broker learns of it first.
@@ -178,7 +179,7 @@ fn unconfirmed_isr_members_count() {
 
 #[test]
 fn detects_an_elr_member_missing_committed_records() {
-    let mut checkers = only("elr-completeness");
+    let mut checkers = only(Property::ElrCompleteness);
     let (mut one, _) = replicated(&mut checkers);
     let mut three = FakeBroker::new(3);
     let elr = vec![NodeId(2)];
@@ -192,7 +193,7 @@ fn detects_an_elr_member_missing_committed_records() {
 
 #[test]
 fn detects_a_leader_losing_committed_offsets() {
-    let mut checkers = only("committed-regression");
+    let mut checkers = only(Property::CommittedRegression);
     let (mut one, _) = replicated(&mut checkers);
     one.step(&mut checkers, |r| r.high_watermark = 2);
     one.step(&mut checkers, |r| {
@@ -210,7 +211,7 @@ fn detects_a_leader_losing_committed_offsets() {
 
 #[test]
 fn detects_two_batches_of_one_epoch_at_one_offset() {
-    let mut checkers = only("batch-identity");
+    let mut checkers = only(Property::BatchIdentity);
     let (mut one, mut two) = replicated(&mut checkers);
     one.step(&mut checkers, |r| r.batches.push(batch(3, 0, 13)));
     two.step(&mut checkers, |r| r.batches.push(batch(3, 1, 14)));
@@ -232,13 +233,13 @@ fn detects_gaps_and_repetitions_in_a_producers_sequence() {
         ..batch(offset, 0, sequence as u32)
     };
     for (next, ok) in [(of(1, 0, 8), true), (of(1, 0, 9), false), (of(1, 0, 7), false), (of(1, 1, 0), true)] {
-        let mut checkers = only("producer-sequence");
+        let mut checkers = only(Property::ProducerSequence);
         let mut one = FakeBroker::new(1);
         one.step(&mut checkers, |r| r.batches = vec![of(0, 0, 7)]);
         one.step(&mut checkers, |r| r.batches.push(next));
         assert_eq!(checkers.violations().is_empty(), ok, "{next:?}");
     }
-    let mut checkers = only("producer-sequence");
+    let mut checkers = only(Property::ProducerSequence);
     let mut one = FakeBroker::new(1);
     one.step(&mut checkers, |r| r.batches = vec![of(0, 0, 7), of(1, 0, 8)]);
     one.step(&mut checkers, |r| {
@@ -247,7 +248,7 @@ fn detects_gaps_and_repetitions_in_a_producers_sequence() {
     });
     assert!(checkers.violations().is_empty(), "truncated sequences may be rewritten");
 
-    let mut checkers = only("producer-sequence");
+    let mut checkers = only(Property::ProducerSequence);
     let mut one = FakeBroker::new(1);
     let marker = BatchView { control: true, ..of(1, 0, -1) };
     one.step(&mut checkers, |r| r.batches = vec![of(0, 0, 7), marker, of(2, 0, 8)]);
@@ -267,7 +268,7 @@ fn detects_gaps_and_repetitions_in_a_producers_sequence() {
 
 #[test]
 fn detects_two_leaders_in_one_epoch() {
-    let mut checkers = only("one-leader");
+    let mut checkers = only(Property::OneLeader);
     let (_, mut two) = replicated(&mut checkers);
     assert!(checkers.violations().is_empty());
     two.step(&mut checkers, |r| r.leader = true);
@@ -277,7 +278,7 @@ fn detects_two_leaders_in_one_epoch() {
 #[test]
 fn a_superseded_leader_needs_only_what_was_committed_before_it() {
     for (kept, violations) in [(3, 0), (2, 1)] {
-        let mut checkers = only("leader-completeness");
+        let mut checkers = only(Property::LeaderCompleteness);
         let (mut one, mut two) = replicated(&mut checkers);
         one.step(&mut checkers, |r| {
             r.batches.push(batch(3, 2, 13));
@@ -295,7 +296,7 @@ fn a_superseded_leader_needs_only_what_was_committed_before_it() {
 #[test]
 fn detects_a_replica_that_joins_the_isr_too_early() {
     let judged = |records| {
-        let mut checkers = only("isr-admission");
+        let mut checkers = only(Property::IsrAdmission);
         let (_, mut two) = replicated(&mut checkers);
         FakeBroker::new(3).step(&mut checkers, |r| r.batches = two.replicas[&TP].batches[..records].to_vec());
         for (version, isr) in [(1, vec![NodeId(2)]), (2, vec![NodeId(2), NodeId(3)])] {
@@ -318,7 +319,7 @@ fn cause_of_loss(
     isr: &[NodeId],
     before: impl FnOnce(&mut crate::Checkers, &mut FakeBroker),
 ) -> Option<CauseKind> {
-    let mut checkers = only("leader-completeness");
+    let mut checkers = only(Property::LeaderCompleteness);
     let (_, mut two) = replicated(&mut checkers);
     before(&mut checkers, &mut two);
     two.step(&mut checkers, |r| {
@@ -359,15 +360,19 @@ fn a_cause_explains_only_violations_of_its_kind_in_its_partition() {
 }
 
 #[test]
-fn kafka_faults_break_properties_that_exist() {
-    for name in KafkaFault::ALL.iter().flat_map(|fault| fault.breaks()) {
-        assert!(crate::PROPERTIES.iter().any(|property| property.name == *name), "{name}");
+fn every_property_of_kafka_has_one_checker() {
+    for property in Property::of_kafka() {
+        assert_eq!(
+            crate::PROPERTIES.iter().filter(|info| info.property == property).count(),
+            1,
+            "{property}"
+        );
     }
 }
 
 #[test]
 fn a_replica_that_comes_back_empty_has_no_earlier_sequences() {
-    let mut checkers = only("producer-sequence");
+    let mut checkers = only(Property::ProducerSequence);
     let sequenced = |n: i32| BatchView {
         producer_id: ProducerId(1),
         producer_epoch: ProducerEpoch(0),
@@ -386,13 +391,13 @@ fn a_replica_that_comes_back_empty_has_no_earlier_sequences() {
 #[test]
 fn a_stranded_broker_explains_neither_a_dead_quorum_nor_anything_after_its_restart() {
     let is_explained = |restarts: bool, pending: Vec<crate::Pending>| {
-        let mut checkers = only("liveness");
+        let mut checkers = only(Property::Liveness);
         checkers.traced(Time(0), NodeId(3), &KafkaFault::UnregisteredAlive.met(None, ""));
         checkers.broker_down(NodeId(if restarts { 3 } else { 2 }), false);
         checkers.finish(Time(9), &pending);
         checkers.violations()[0].cause.is_some()
     };
-    let behind = || vec!["consumer 0 is behind".to_owned().into()];
+    let behind = || vec![crate::Pending::new(trial_node::Symptom::Other, "consumer 0 is behind")];
     assert!(is_explained(false, behind()));
     assert!(!is_explained(true, behind()));
     assert!(!is_explained(false, crate::pending(&crate::ClusterState::default())));
@@ -400,7 +405,7 @@ fn a_stranded_broker_explains_neither_a_dead_quorum_nor_anything_after_its_resta
 
 #[test]
 fn detects_an_in_sync_follower_that_truncates_committed_records() {
-    let mut checkers = only("committed-kept");
+    let mut checkers = only(Property::CommittedKept);
     let (mut one, mut two) = replicated(&mut checkers);
     one.quorum_step(&mut checkers, |n| n.metadata = MetadataView { offset: Offset(1), digest: 1 });
     two.step(&mut checkers, |r| r.batches.push(batch(3, 0, 13)));
@@ -413,7 +418,7 @@ fn detects_an_in_sync_follower_that_truncates_committed_records() {
 #[test]
 fn a_restart_may_only_lose_what_a_power_failure_took() {
     for (lost_power, left, violations) in [(true, 2, 0), (true, 1, 1), (false, 2, 1)] {
-        let mut checkers = only("committed-kept");
+        let mut checkers = only(Property::CommittedKept);
         let (_, mut two) = replicated(&mut checkers);
         two.step(&mut checkers, |r| r.recovery_point = 2);
         checkers.broker_down(NodeId(2), lost_power);
@@ -424,7 +429,7 @@ fn a_restart_may_only_lose_what_a_power_failure_took() {
 
 #[test]
 fn detects_a_fenced_broker_in_the_isr() {
-    let mut checkers = only("fenced-replica");
+    let mut checkers = only(Property::FencedReplica);
     let (mut one, _) = replicated(&mut checkers);
     for (version, fenced) in [(1_u8, 3), (2, 2)] {
         one.fenced = vec![NodeId(fenced)];
@@ -440,7 +445,7 @@ fn detects_a_proposal_to_add_a_follower_that_is_behind() {
         AlterPartitionRequest, BrokerState, PartitionData, TopicData,
     };
 
-    let mut checkers = only("isr-admission");
+    let mut checkers = only(Property::IsrAdmission);
     let (mut one, _) = replicated(&mut checkers);
     one.step(&mut checkers, |r| (r.epoch, r.isr) = (1, vec![NodeId(1)]));
     one.quorum_step(&mut checkers, |n| n.metadata = MetadataView { offset: Offset(1), digest: 1 });

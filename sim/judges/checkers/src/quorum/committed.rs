@@ -6,10 +6,10 @@ use trial_node::{NodeId, Offset, Time};
 
 use crate::model::{QuorumChange, QuorumModel, first_difference, show};
 use crate::violation::Findings;
-use crate::{PropertyInfo, QuorumProperty};
+use crate::{Property, PropertyInfo, QuorumProperty};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "quorum-committed",
+    property: Property::QuorumCommitted,
     about: "Committed metadata never changes: each node's log matches it below the high watermark, a new \
             leader has all of it, and no node truncates records it knew were committed.",
     source: "KIP-595; Raft (Ongaro 2014) §3.6",

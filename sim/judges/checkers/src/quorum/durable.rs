@@ -6,10 +6,10 @@ use trial_node::{NodeId, Offset, Time};
 
 use crate::model::{QuorumChange, QuorumModel};
 use crate::violation::Findings;
-use crate::{PropertyInfo, QuorumProperty};
+use crate::{Property, PropertyInfo, QuorumProperty};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "quorum-durable",
+    property: Property::QuorumDurable,
     about: "Metadata is committed only once a majority of the voters has flushed it, and a voter remembers its \
             vote for the whole epoch, even across restarts.",
     source: "KIP-595; Raft (Ongaro 2014) §3.8",

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use trial_node::view::MetadataView;
 use trial_node::{NodeId, Offset, Time};
 
-use crate::PropertyInfo;
 use crate::violation::Findings;
+use crate::{Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "metadata-agreement",
+    property: Property::MetadataAgreement,
     about: "Brokers that have applied the metadata log up to the same offset have the same metadata image.",
     source: "KIP-631",
 };

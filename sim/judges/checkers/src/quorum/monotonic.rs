@@ -6,10 +6,10 @@ use trial_node::{LeaderEpoch, NodeId, Time};
 
 use crate::model::{QuorumChange, QuorumModel};
 use crate::violation::Findings;
-use crate::{PropertyInfo, QuorumProperty};
+use crate::{Property, PropertyInfo, QuorumProperty};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "quorum-monotonic",
+    property: Property::QuorumMonotonic,
     about: "A node's quorum epoch never decreases, even across restarts. Its high watermark never decreases \
             while it runs.",
     source: "KIP-595",

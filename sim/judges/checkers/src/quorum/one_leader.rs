@@ -6,10 +6,10 @@ use trial_node::{LeaderEpoch, NodeId, Time};
 
 use crate::model::{QuorumChange, QuorumModel};
 use crate::violation::Findings;
-use crate::{PropertyInfo, QuorumProperty};
+use crate::{Property, PropertyInfo, QuorumProperty};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "quorum-one-leader",
+    property: Property::QuorumOneLeader,
     about: "Each quorum epoch has at most one leader, no node reports a different one, and no node votes \
             for two candidates in an epoch, even across restarts.",
     source: "KIP-595; Raft (Ongaro 2014) §3.4",

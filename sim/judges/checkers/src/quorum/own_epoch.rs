@@ -4,10 +4,10 @@ use trial_node::Time;
 
 use crate::model::{QuorumChange, QuorumModel};
 use crate::violation::Findings;
-use crate::{PropertyInfo, QuorumProperty};
+use crate::{Property, PropertyInfo, QuorumProperty};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "quorum-own-epoch",
+    property: Property::QuorumOwnEpoch,
     about: "A quorum leader commits records of older epochs only together with one of its own epoch.",
     source: "KIP-595; Raft (Ongaro 2014) §3.6.2",
 };

@@ -8,10 +8,10 @@ use trial_wire::{RequestKind, Uuid};
 
 use crate::model::{QuorumChange, QuorumModel};
 use crate::violation::Findings;
-use crate::{PropertyInfo, settings};
+use crate::{Property, PropertyInfo, settings};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "quorum-resignation",
+    property: Property::QuorumResignation,
     about: "A quorum leader that has been replaced stops writing within twice the \
             controller.quorum.fetch.timeout.ms if no voter fetches from it, and within four times if only a \
             minority does.",

@@ -1,7 +1,7 @@
 //! Tests that each quorum property accepts a healthy quorum and rejects a broken one.
 
 use trial_node::view::MetadataView;
-use trial_node::{LeaderEpoch, NodeId, Offset, Span, Time};
+use trial_node::{LeaderEpoch, NodeId, Offset, Property, Span, Time};
 use trial_wire::RequestKind;
 use trial_wire::messages::{BrokerId, FetchSnapshotRequest};
 
@@ -9,7 +9,7 @@ use crate::testing::{FakeBroker, batch, evidence, only};
 
 #[test]
 fn detects_two_leaders_and_two_votes_in_one_epoch() {
-    let mut checkers = only("quorum-one-leader");
+    let mut checkers = only(Property::QuorumOneLeader);
     let (mut one, mut two) = (FakeBroker::new(1), FakeBroker::new(2));
     one.quorum_step(&mut checkers, |n| (n.quorum.epoch, n.quorum.is_leader) = (LeaderEpoch(4), true));
     two.quorum_step(&mut checkers, |n| (n.quorum.epoch, n.quorum.leader) = (LeaderEpoch(4), Some(NodeId(1))));
@@ -24,7 +24,7 @@ fn detects_two_leaders_and_two_votes_in_one_epoch() {
 
 #[test]
 fn detects_an_epoch_or_high_watermark_that_goes_back() {
-    let mut checkers = only("quorum-monotonic");
+    let mut checkers = only(Property::QuorumMonotonic);
     let mut one = FakeBroker::new(1);
     one.quorum_step(&mut checkers, |n| {
         n.quorum_batches = vec![batch(0, 1, 1), batch(1, 1, 2)];
@@ -47,7 +47,7 @@ fn detects_an_epoch_or_high_watermark_that_goes_back() {
 
 #[test]
 fn detects_committed_metadata_that_changes() {
-    let mut checkers = only("quorum-committed");
+    let mut checkers = only(Property::QuorumCommitted);
     let (mut one, mut two) = (FakeBroker::new(1), FakeBroker::new(2));
     let log = vec![batch(0, 1, 1), batch(1, 1, 2)];
     one.quorum_step(&mut checkers, |n| {
@@ -71,7 +71,7 @@ fn detects_committed_metadata_that_changes() {
 
 #[test]
 fn detects_different_metadata_at_one_offset() {
-    let mut checkers = only("metadata-agreement");
+    let mut checkers = only(Property::MetadataAgreement);
     let (mut one, mut two) = (FakeBroker::new(1), FakeBroker::new(2));
     let at = |offset, digest| MetadataView { offset: Offset(offset), digest };
     one.quorum_step(&mut checkers, |n| n.metadata = at(5, 77));
@@ -86,7 +86,7 @@ fn detects_different_metadata_at_one_offset() {
 #[test]
 fn a_superseded_leader_needs_only_what_was_committed_before_it() {
     for (epoch, violations) in [(1, 0), (3, 1)] {
-        let mut checkers = only("quorum-committed");
+        let mut checkers = only(Property::QuorumCommitted);
         FakeBroker::new(1).quorum_step(&mut checkers, |n| {
             n.quorum_batches = vec![batch(0, 2, 1)];
             (n.quorum.epoch, n.quorum.is_leader, n.quorum.high_watermark) =
@@ -102,7 +102,7 @@ fn a_superseded_leader_needs_only_what_was_committed_before_it() {
 #[test]
 fn detects_a_leader_that_commits_only_older_epochs() {
     let judged = |high_watermark| {
-        let mut checkers = only("quorum-own-epoch");
+        let mut checkers = only(Property::QuorumOwnEpoch);
         FakeBroker::new(1).quorum_step(&mut checkers, |n| {
             n.quorum_batches = vec![batch(0, 1, 1), batch(1, 2, 2), batch(2, 4, 3)];
             (n.quorum.epoch, n.quorum.is_leader) = (LeaderEpoch(4), true);
@@ -119,7 +119,7 @@ fn detects_a_leader_that_commits_only_older_epochs() {
 
 #[test]
 fn detects_a_commit_that_no_majority_has_flushed_and_a_forgotten_vote() {
-    let mut checkers = only("quorum-durable");
+    let mut checkers = only(Property::QuorumDurable);
     let mut nodes = [1, 2, 3].map(FakeBroker::new);
     for (node, flushed) in nodes.iter_mut().zip([2, 1, 0]) {
         node.quorum_step(&mut checkers, |n| n.quorum.voted_for = Some(NodeId(1)));
@@ -145,7 +145,7 @@ fn detects_a_commit_that_no_majority_has_flushed_and_a_forgotten_vote() {
 fn detects_a_replaced_leader_that_writes_on_without_a_majority() {
     // Nodes 1 to 5 vote, and node 6 only observes.
     for (fetchers, fails_at) in [(&[][..], Some(3)), (&[6], Some(3)), (&[2, 6], Some(5)), (&[2, 3], None)] {
-        let mut checkers = only("quorum-resignation");
+        let mut checkers = only(Property::QuorumResignation);
         checkers.quorum_model.observers.insert(NodeId(6));
         for id in 2..=6 {
             FakeBroker::new(id).quorum_step(&mut checkers, |n| n.quorum.epoch = LeaderEpoch(1));

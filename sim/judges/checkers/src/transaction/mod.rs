@@ -13,7 +13,8 @@ use std::collections::BTreeMap;
 use trial_coordinator::TRANSACTION_STATE;
 use trial_node::view::BrokerView;
 use trial_node::{
-    Disk, DiskError, NodeId, Offset, ProducerEpoch, ProducerId, Time, TopicIdPartition, TopicPartition,
+    Disk, DiskError, NodeId, Offset, ProducerEpoch, ProducerId, Property, Time, TopicIdPartition,
+    TopicPartition,
 };
 
 use crate::model::{Change, Slot};
@@ -36,11 +37,11 @@ pub(crate) struct TransactionChecks {
 }
 
 impl TransactionChecks {
-    pub(crate) fn new(wanted: &dyn Fn(&str) -> bool) -> TransactionChecks {
+    pub(crate) fn new(wanted: &dyn Fn(Property) -> bool) -> TransactionChecks {
         TransactionChecks {
-            stable_offset: wanted(stable_offset::INFO.name),
-            registered: wanted(registered::INFO.name),
-            one_marker: wanted(one_marker::INFO.name),
+            stable_offset: wanted(stable_offset::INFO.property),
+            registered: wanted(registered::INFO.property),
+            one_marker: wanted(one_marker::INFO.property),
             replicas: BTreeMap::new(),
             committed: BTreeMap::new(),
             decisions: Decisions::default(),
@@ -109,7 +110,7 @@ impl TransactionChecks {
         if again && change.compacted {
             stable_offset::resume_compacted(broker, tp, change, fold);
         }
-        out.of(stable_offset::INFO.name);
+        out.of(stable_offset::INFO.property);
         stable_offset::check(at, broker, disk, tp, change, fold, out)
     }
 
@@ -128,7 +129,7 @@ impl TransactionChecks {
         }
         let from = change.committed.end;
         if change.name.topic.as_str() == TRANSACTION_STATE {
-            out.of(one_marker::INFO.name);
+            out.of(one_marker::INFO.property);
             let (committed, one_marker) = (&self.committed, self.one_marker);
             let mut completed = Vec::new();
             // Records that predate the run are already applied. Replaying them would roll the state back.
@@ -146,7 +147,7 @@ impl TransactionChecks {
                 let opens = fold.open(batch.producer_id).is_none();
                 fold.data(batch);
                 if opens && self.registered && !change.inherited.has(batch) {
-                    out.of(registered::INFO.name);
+                    out.of(registered::INFO.property);
                     registered::check(at, change.name, batch, &self.decisions, out);
                 }
                 continue;
@@ -156,7 +157,7 @@ impl TransactionChecks {
             fold.name(change.name, tp);
             fold.marker(&marker);
             if let Some(open) = closes.filter(|_| self.one_marker && !change.inherited.has(batch)) {
-                out.of(one_marker::INFO.name);
+                out.of(one_marker::INFO.property);
                 one_marker::check_marker(at, change.name, &marker, &open, &self.decisions, out);
             }
         }

@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use trial_node::view::BrokerView;
 use trial_node::{Time, TopicPartition};
 
-use crate::PropertyInfo;
 use crate::model::Slot;
 use crate::transaction::decisions::{Completed, Decisions};
 use crate::transaction::log_transactions::{LogTransactions, Marker, OpenTransaction};
 use crate::violation::Findings;
+use crate::{Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "transaction-marker",
+    property: Property::TransactionMarker,
     about: "In each partition, a transaction ends with one marker that matches the coordinator's decision \
             and partition list. Once the coordinator marks it complete, it is not open in any partition.",
     source: "KIP-98; KIP-890",

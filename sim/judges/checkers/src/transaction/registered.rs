@@ -3,12 +3,12 @@
 use trial_node::view::{BatchView, TransactionState};
 use trial_node::{Time, TopicPartition};
 
-use crate::PropertyInfo;
 use crate::transaction::decisions::{Decisions, LoggedTransaction};
 use crate::violation::Findings;
+use crate::{Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "transaction-registered",
+    property: Property::TransactionRegistered,
     about: "When a transaction's first record in a partition is committed, the coordinator has an open \
             transaction with the same producer epoch that includes that partition. Otherwise the \
             transaction would hang without a marker, or take another transaction's outcome.",

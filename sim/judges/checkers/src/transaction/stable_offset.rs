@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use trial_node::view::{AbortedTransactionView, BrokerView};
 use trial_node::{Disk, DiskError, Offset, ProducerId, Time, TopicIdPartition};
 
-use crate::PropertyInfo;
 use crate::model::Change;
 use crate::transaction::log_transactions::{LogTransactions, Marker, OpenTransaction};
 use crate::violation::Findings;
+use crate::{Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "last-stable-offset",
+    property: Property::LastStableOffset,
     about: "A replica's last stable offset, open transactions and aborted transaction index match its log.",
     source: "KIP-98",
 };

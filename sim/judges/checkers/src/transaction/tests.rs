@@ -7,7 +7,8 @@ use trial_coordinator::transaction::{TransactionConfig, TransactionCoordinator};
 use trial_coordinator::{Coordinator, LogRecord};
 use trial_node::view::{AbortedTransactionView, BatchView, OpenTransactionView, TransactionState};
 use trial_node::{
-    LeaderEpoch, Offset, PolledRecord, ProducerEpoch, ProducerId, Time, TopicIdPartition, TopicPartition,
+    LeaderEpoch, Offset, PolledRecord, ProducerEpoch, ProducerId, Property, Time, TopicIdPartition,
+    TopicPartition,
 };
 use trial_wire::{TopicName, Uuid};
 
@@ -50,7 +51,7 @@ fn aborted(r: &mut FakeReplica) {
 #[test]
 fn detects_a_wrong_stable_offset_or_index() {
     let check = |change: &dyn Fn(&mut FakeReplica)| {
-        let mut checkers = only("last-stable-offset");
+        let mut checkers = only(Property::LastStableOffset);
         FakeBroker::new(1).step(&mut checkers, change);
         evidence(&checkers).join(" and ")
     };
@@ -98,7 +99,7 @@ fn detects_a_wrong_stable_offset_or_index() {
 #[test]
 fn an_aborted_transaction_stays_indexed_until_its_last_record_is_deleted() {
     let unindexed_from = |start| {
-        let mut checkers = only("last-stable-offset");
+        let mut checkers = only(Property::LastStableOffset);
         let mut broker = FakeBroker::new(1);
         broker.step(&mut checkers, |r| {
             r.batches = vec![in_transaction(0, false), in_transaction(1, false)];
@@ -109,7 +110,7 @@ fn an_aborted_transaction_stays_indexed_until_its_last_record_is_deleted() {
             r.batches.push(in_transaction(2, true));
             (r.high_watermark, r.last_stable_offset, r.open) = (3, None, Vec::new());
         });
-        let found = checkers.violations().iter().filter(|v| v.property == "last-stable-offset");
+        let found = checkers.violations().iter().filter(|v| v.property == Property::LastStableOffset);
         found.map(|v| v.evidence[1..].join("; ")).collect::<Vec<_>>()
     };
     assert_eq!(
@@ -121,7 +122,7 @@ fn an_aborted_transaction_stays_indexed_until_its_last_record_is_deleted() {
 
 #[test]
 fn a_compacted_index_is_verified_only_once() {
-    let mut checkers = only("last-stable-offset");
+    let mut checkers = only(Property::LastStableOffset);
     let mut broker = FakeBroker::new(1);
     broker.step(&mut checkers, aborted);
     let transaction = |r: &mut FakeReplica, first: i64, commit: bool| {
@@ -148,7 +149,7 @@ fn a_compacted_index_is_verified_only_once() {
 
 #[test]
 fn a_truncated_transaction_is_forgotten() {
-    let mut checkers = only("last-stable-offset");
+    let mut checkers = only(Property::LastStableOffset);
     let mut broker = FakeBroker::new(1);
     broker.step(&mut checkers, aborted);
     broker.step(&mut checkers, |r| {
@@ -221,13 +222,13 @@ fn append(checkers: &mut Checkers, broker: &mut FakeBroker, new: BatchView, comm
 #[test]
 fn detects_an_unregistered_transaction() {
     let (mut one, mut two) = cluster();
-    let mut checkers = only("transaction-registered");
+    let mut checkers = only(Property::TransactionRegistered);
     coordinator(&mut checkers, &mut one, TransactionState::Ongoing, &["orders"]);
     append(&mut checkers, &mut two, in_transaction(0, false), false);
     assert_eq!(evidence(&checkers), nothing());
 
     let (mut one, mut two) = cluster();
-    let mut checkers = only("transaction-registered");
+    let mut checkers = only(Property::TransactionRegistered);
     coordinator(&mut checkers, &mut one, TransactionState::Ongoing, &["invoices"]);
     append(&mut checkers, &mut two, in_transaction(0, false), false);
     let what = "producer 7 epoch 0 began a transaction in orders-0 at offset 0, but it is not registered with the coordinator";
@@ -235,7 +236,7 @@ fn detects_an_unregistered_transaction() {
 
     // The registered transaction has a different epoch.
     let (mut one, mut two) = cluster();
-    let mut checkers = only("transaction-registered");
+    let mut checkers = only(Property::TransactionRegistered);
     coordinator(&mut checkers, &mut one, TransactionState::Ongoing, &["orders"]);
     let stranger = BatchView { producer_epoch: ProducerEpoch(1), ..in_transaction(0, false) };
     append(&mut checkers, &mut two, stranger, false);
@@ -246,7 +247,7 @@ fn detects_an_unregistered_transaction() {
 #[test]
 fn a_deleted_partition_needs_no_marker() {
     let (mut one, mut two) = cluster();
-    let mut checkers = only("transaction-marker");
+    let mut checkers = only(Property::TransactionMarker);
     append(&mut checkers, &mut two, in_transaction(0, false), false);
     coordinator(&mut checkers, &mut one, TransactionState::PrepareCommit, &["orders"]);
     one.replicas.remove(&two.tp);
@@ -258,7 +259,7 @@ fn a_deleted_partition_needs_no_marker() {
 fn detects_a_marker_without_a_decision() {
     let check = |decision: TransactionState, commits: bool, complete: bool| {
         let (mut one, mut two) = cluster();
-        let mut checkers = only("transaction-marker");
+        let mut checkers = only(Property::TransactionMarker);
         coordinator(&mut checkers, &mut one, TransactionState::Ongoing, &["orders"]);
         append(&mut checkers, &mut two, in_transaction(0, false), false);
         coordinator(&mut checkers, &mut one, decision, &["orders"]);
@@ -284,7 +285,7 @@ fn detects_a_marker_without_a_decision() {
 
 #[test]
 fn only_transactions_from_this_run_are_checked() {
-    for name in ["transaction-registered", "transaction-marker"] {
+    for name in [Property::TransactionRegistered, Property::TransactionMarker] {
         let mut checkers = only(name);
         checkers.begins_with_data();
         let mut two = FakeBroker::new(2);
@@ -308,7 +309,7 @@ fn only_transactions_from_this_run_are_checked() {
 
 #[test]
 fn inherited_offsets_are_checked_once_overwritten() {
-    let mut checkers = only("transaction-registered");
+    let mut checkers = only(Property::TransactionRegistered);
     checkers.begins_with_data();
     let mut two = FakeBroker::new(2);
     two.step(&mut checkers, |r| {
@@ -329,12 +330,12 @@ fn inherited_decisions_apply_before_they_are_recommitted() {
     let check = |commits: bool| {
         let (mut one, mut two) = cluster();
         // Data from the previous session, which this run's checkers never saw.
-        let mut unseen = only("transaction-marker");
+        let mut unseen = only(Property::TransactionMarker);
         coordinator(&mut unseen, &mut one, TransactionState::Ongoing, &["orders"]);
         coordinator(&mut unseen, &mut one, TransactionState::PrepareCommit, &["orders"]);
         append(&mut unseen, &mut two, in_transaction(0, false), false);
 
-        let mut checkers = only("transaction-marker");
+        let mut checkers = only(Property::TransactionMarker);
         checkers.begins_with_data();
         one.step(&mut checkers, |r| r.high_watermark = 0);
         one.step(&mut checkers, |r| r.high_watermark = 1);
@@ -349,7 +350,7 @@ fn inherited_decisions_apply_before_they_are_recommitted() {
 #[test]
 fn a_marker_that_an_administrator_asked_for_needs_no_decision() {
     let (mut one, mut two) = cluster();
-    let mut checkers = only("transaction-marker");
+    let mut checkers = only(Property::TransactionMarker);
     coordinator(&mut checkers, &mut one, TransactionState::Ongoing, &["orders"]);
     append(&mut checkers, &mut two, in_transaction(0, false), false);
     let orders = TopicPartition::new("orders", 0);
@@ -362,7 +363,7 @@ fn a_marker_that_an_administrator_asked_for_needs_no_decision() {
 fn detects_a_coordinator_that_lost_state() {
     let mut one = cluster().0;
     one.transactions = Some(TransactionCoordinator::new(TransactionConfig::default()));
-    let mut checkers = only("coordinator-replay");
+    let mut checkers = only(Property::CoordinatorReplay);
     coordinator(&mut checkers, &mut one, TransactionState::Ongoing, &["orders"]);
     let what = "the Transaction coordinator of partition 0 on broker 1 does not match its log up to offset 1";
     assert_eq!(evidence(&checkers), [what]);
@@ -374,7 +375,7 @@ fn detects_a_coordinator_that_lost_state() {
     let (key, value) = (&record.key[..], record.value.as_deref());
     knows.replay(LogRecord { offset: Offset(0), transaction: None, key, value }).unwrap();
     one.transactions = Some(knows);
-    let mut checkers = only("coordinator-replay");
+    let mut checkers = only(Property::CoordinatorReplay);
     coordinator(&mut checkers, &mut one, TransactionState::Ongoing, &["orders"]);
     assert_eq!(evidence(&checkers), nothing());
 }
@@ -386,7 +387,7 @@ fn detects_a_read_above_the_high_watermark() {
         tp: TopicPartition::new("orders", 0),
         records: vec![PolledRecord { offset: Offset(offset), id: None }],
     };
-    let mut checkers = only("above-high-watermark");
+    let mut checkers = only(Property::AboveHighWatermark);
     FakeBroker::new(1).step(&mut checkers, aborted);
     checkers.client_event(Time(2), &read(2));
     assert_eq!(evidence(&checkers), nothing());
@@ -396,7 +397,7 @@ fn detects_a_read_above_the_high_watermark() {
         ["consumer 3 read orders-0 offset 3; the highest high watermark so far is 3"]
     );
 
-    let mut checkers = only("above-high-watermark");
+    let mut checkers = only(Property::AboveHighWatermark);
     let mut one = FakeBroker::new(1);
     one.step(&mut checkers, |r| {
         aborted(r);

@@ -5,7 +5,6 @@
 
 mod facts;
 mod group;
-mod harms;
 mod inquiry;
 mod kafka;
 mod loss;
@@ -21,13 +20,13 @@ mod violation;
 use std::collections::{BTreeMap, BTreeSet};
 
 use trial_node::{Span, Time};
-use trial_reports::{Chain, Expectation, Explanation, FaultWeight, RunRecord};
+use trial_reports::{Chain, Expectation, Explanation, FaultWeight, RunRecord, Subject};
 
 use crate::describe::when;
 use crate::{Fact, QueryError, Recording, Roster};
 use facts::{Facts, pick};
 use inquiry::Inquiry;
-use violation::Subject;
+use violation::Place;
 
 /// The time within which a message arrives if nothing holds it up.
 const MOMENT: Span = Span::from_millis(100);
@@ -146,44 +145,41 @@ impl<'a> Facts<'a> {
             pick!(self.rare(Time::MAX), Fact::Violated(partition, offset, _) => (*partition, *offset));
         let wanted = record.violations.iter().zip(found).enumerate().filter(|(index, _)| is_wanted(*index));
         let chains = wanted.filter_map(|(_, (violation, (event, (partition, offset))))| {
-            let subject = Subject { found: event.at, partition, offset };
-            let chain = self.chain(|it| Some(it.violation(violation, subject, record)))?;
+            let place = Place { found: event.at, partition, offset };
+            let chain = self.chain(|it| Some(it.violation(violation, place, record)))?;
             Some(Chain { explains: vec![violation.property.clone()], ..chain })
         });
         chains.collect()
     }
 
     fn unmet(&'a self, record: &'a RunRecord, expectation: &'a Expectation) -> Chain {
-        let Expectation { what, found, .. } = expectation;
+        let Expectation { what, found, subject, .. } = expectation;
         let outage_of =
             |name: &str| self.longest_outage(record, Some(self.roster.find_partition(name).ok()?), None);
-        let bound = what.split_once(" at most ").map(|(figure, _)| figure);
-        let chain = match bound.map(|figure| (figure, figure.rsplit_once(' '))) {
-            Some(("loses", _)) => self.any_loss(record),
-            Some(("duplicates", _)) => self.any_duplicate(record),
-            Some(("reorders", _)) => self.any_reordering().or_else(|| self.any_duplicate(record)),
-            Some(("reads again", _)) => {
-                self.groups().into_iter().find_map(|group| self.any_read_again(group))
-            }
-            Some(("produce p99 is", _)) => {
+
+        let chain = match subject {
+            Subject::Acked => self.any_failure(),
+            Subject::Lost => self.any_loss(record),
+            Subject::Duplicated => self.any_duplicate(record),
+            Subject::OutOfOrder => self.any_reordering().or_else(|| self.any_duplicate(record)),
+            Subject::ReadAgain => self.groups().into_iter().find_map(|group| self.any_read_again(group)),
+            Subject::ProduceLatency => {
                 self.slowest_write(None, None, Some(Span(record.latency_ns.produce.p99)))
             }
-            Some(("the longest outage is", _)) => self.longest_outage(record, None, None),
-            Some(("the longest wait of producers is", _)) => {
+            Subject::LongestOutage => self.longest_outage(record, None, None),
+            Subject::WriteOutage => {
                 let longest =
                     record.unavailability.iter().max_by_key(|it| it.to_ns.unwrap_or(u64::MAX) - it.from_ns);
                 longest.and_then(|it| outage_of(&it.partition))
             }
-            Some(("a partition's time without a leader is", _)) => {
-                record.leaderless.as_ref().and_then(|it| outage_of(&it.partition))
-            }
-            Some((_, Some((group, "loses")))) => self.any_dropped(group).or_else(|| self.any_loss(record)),
-            Some((_, Some((group, "duplicates")))) => {
+            Subject::Leaderless => record.leaderless.as_ref().and_then(|it| outage_of(&it.partition)),
+            Subject::PipelineLost { group } => self.any_dropped(group).or_else(|| self.any_loss(record)),
+            Subject::PipelineDuplicated { group } => {
                 self.any_read_again(group).or_else(|| self.any_duplicate(record))
             }
-            None if what.starts_with("acknowledges at least") => self.any_failure(),
-            _ => None,
+            Subject::Other => None,
         };
+
         let chain = chain.unwrap_or_else(|| {
             let mut inquiry = Inquiry::new(self);
             inquiry.dead_end(self.roster.end, "Trial cannot trace this kind of expectation to single events");

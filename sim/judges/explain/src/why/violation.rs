@@ -1,12 +1,11 @@
 //! Leads from a checker's violation to the harm behind it.
 
-use trial_node::kafka_fault::{CAUSES_OF_LOSS, LOSS};
-use trial_node::{KafkaFault, Offset, Time};
-use trial_reports::{RunRecord, ViolationRecord};
+use trial_node::kafka_fault::LOSS;
+use trial_node::{Offset, Property, Symptom, Time};
+use trial_reports::{RunRecord, ViolationFacts, ViolationRecord};
 
 use super::facts::pick;
 use super::group::Input;
-use super::harms::{gravest, harm};
 use super::inquiry::Inquiry;
 use super::loss::Loss;
 use crate::describe::when;
@@ -19,7 +18,7 @@ const MILESTONES: usize = 4;
 
 /// The place of a violation, as far as its checker knows it.
 #[derive(Clone, Copy)]
-pub(super) struct Subject {
+pub(super) struct Place {
     pub(super) found: Time,
     pub(super) partition: Option<PartitionIndex>,
     pub(super) offset: Option<Offset>,
@@ -30,96 +29,101 @@ impl<'a> Inquiry<'a> {
     pub(super) fn violation(
         &mut self,
         violation: &ViolationRecord,
-        subject: Subject,
+        place: Place,
         record: &RunRecord,
     ) -> String {
-        let (facts, at, property) = (self.facts, Time(violation.at_ns), violation.property.as_str());
-        let cause = violation.cause.as_deref();
-        let struck =
-            pick!(facts.rare(subject.found), Fact::KafkaFault(_, it) if Some(&*it.kind) == cause => it);
-        if let Some((event, note)) =
-            struck.min_by_key(|(event, _)| event.fact.partition() != subject.partition)
-        {
-            self.kafka_fault(event, note);
-        } else if let Some(flaw) = record.causes.iter().find(|it| Some(&*it.name) == cause)
-            && !CAUSES_OF_LOSS.contains(&&*flaw.name)
-        {
-            self.kafka_flaw(flaw);
-        }
-        if let Some(harm) = self.harm_behind(violation, subject) {
+        let at = Time(violation.at_ns);
+        self.known_cause(violation, place, record);
+        if let Some(harm) = self.harm_behind(violation, place) {
             return harm;
         }
-        if let Some(harm) = self.failed_query(violation) {
+        if let Some(harm) = self.failed_service(violation) {
             return harm;
         }
+
         self.finding(violation);
-        if is_recovery(property) {
-            self.no_recovery(subject.partition, record);
-            return match violation.evidence.first().and_then(|line| line.split([';', ':']).next()) {
-                Some(pending) if property == "liveness" => format!("the cluster did not recover ({pending})"),
-                _ => "consumers never read some acknowledged records".to_owned(),
-            };
+        if violation.is_about_recovery() {
+            self.no_recovery(place.partition, record);
+            let ViolationFacts { harm, pending, .. } = &violation.facts;
+            return pending.as_ref().map_or(harm.clone(), |pending| format!("{harm} ({})", pending.summary));
         }
-        if property == "served-checksum"
+
+        if violation.kafka_property() == Some(Property::ServedChecksum)
             && let Some(damage) = self.cite(&|it| it.harm == Harm::Damages && it.from <= at)
         {
             self.say(at, format!("before that, {damage}"));
         } else if !self.has_root() {
-            self.last_milestones(subject.partition, at);
+            self.last_milestones(place.partition, at);
         }
+
         // One headline for all violations with one cause, so that their chains merge.
         let gravest = gravest(violation, &record.violations);
         self.finding(gravest);
-        harm(gravest).to_owned()
+        gravest.facts.harm.clone()
     }
 
-    /// Explains a query that gave up, which is no fault of the cluster.
-    fn failed_query(&mut self, violation: &ViolationRecord) -> Option<String> {
-        let (harm, error) = violation.evidence.first()?.split_once(": ")?;
-        (harm.starts_with("query ") && harm.contains(" failed on ")).then(|| {
-            self.reason(format!("of this error: {error}"));
-            self.say(Time(violation.at_ns), "it stayed down until the run ended");
-            harm.to_owned()
-        })
+    /// Names the fault or flaw of Kafka that the checkers blame, if they blame one.
+    fn known_cause(&mut self, violation: &ViolationRecord, place: Place, record: &RunRecord) {
+        let Some(cause) = violation.cause_kind() else { return };
+        let facts = self.facts;
+        let struck = pick!(facts.rare(place.found), Fact::KafkaFault(_, it) if it.kind == cause.name() => it);
+
+        if let Some((event, note)) = struck.min_by_key(|(event, _)| event.fact.partition() != place.partition)
+        {
+            self.kafka_fault(event, note);
+        } else if !cause.depends_on_settings()
+            && let Some(flaw) = record.causes.iter().find(|it| it.name == cause.name())
+        {
+            self.kafka_flaw(flaw);
+        }
     }
 
-    fn finding(&mut self, ViolationRecord { at_ns, property, evidence, .. }: &ViolationRecord) {
-        let lines = if is_recovery(property) { 1 } else { EVIDENCE_MAX };
-        let (at, evidence) = (Time(*at_ns), evidence[..evidence.len().min(lines)].join("; "));
-        self.say(at, format!("at {}, {property} found: {evidence}", when(at)));
+    /// Explains a service that gave up, which is no fault of the cluster.
+    fn failed_service(&mut self, violation: &ViolationRecord) -> Option<String> {
+        let failure = violation.facts.pending.as_ref().filter(|it| it.symptom == Symptom::ServiceFailed)?;
+        self.reason(format!("of this error: {}", failure.reason.as_ref()?));
+        self.say(Time(violation.at_ns), "it stayed down until the run ended");
+        Some(failure.summary.clone())
+    }
+
+    fn finding(&mut self, violation: &ViolationRecord) {
+        let at = Time(violation.at_ns);
+        let lines = if violation.is_about_recovery() { 1 } else { EVIDENCE_MAX };
+        let evidence = violation.evidence[..violation.evidence.len().min(lines)].join("; ");
+        self.say(at, format!("at {}, {} found: {evidence}", when(at), violation.property));
     }
 
     /// Explains the loss, duplicate or second read that a violation is a sign of.
-    fn harm_behind(&mut self, violation: &ViolationRecord, subject: Subject) -> Option<String> {
-        let property = violation.property.as_str();
-        let loses = |cause: &str| {
-            CAUSES_OF_LOSS.contains(&cause)
-                || cause.parse().is_ok_and(|fault: KafkaFault| fault.breaks() == LOSS)
+    fn harm_behind(&mut self, violation: &ViolationRecord, place: Place) -> Option<String> {
+        let property = violation.kafka_property();
+        let cause = violation.cause_kind();
+        let may_be_loss = match cause {
+            Some(cause) => cause.loses_records(),
+            None => property.is_some_and(|it| LOSS.contains(&it) && !it.is_about_recovery()),
         };
-        let by_loss = violation.cause.as_deref().map(loses);
-        if by_loss.unwrap_or(LOSS.contains(&property) && !is_recovery(property))
-            && let Some(loss) = self.loss_behind(subject, by_loss.is_some())
-        {
+        if may_be_loss && let Some(loss) = self.loss_behind(place, cause.is_some()) {
             return Some(self.loss(&loss));
         }
-        let partition = subject.partition?;
-        match property {
-            "duplicate" | "acked-offset" => self.duplicate(partition, subject.offset),
-            "producer-order" | "producer-sequence" => {
-                self.duplicate(partition, subject.offset).or_else(|| self.reordering(partition))
+
+        let partition = place.partition?;
+        match property? {
+            Property::Duplicate | Property::AckedOffset => self.duplicate(partition, place.offset),
+            Property::ProducerOrder | Property::ProducerSequence => {
+                self.duplicate(partition, place.offset).or_else(|| self.reordering(partition))
             }
-            "exactly-once" | "group-position" => {
-                let offset = subject.offset?;
+            property @ (Property::ExactlyOnce | Property::GroupPosition) => {
+                let offset = place.offset?;
                 let mut inputs = self.facts.groups().into_iter().map(|group| Input { group, partition });
-                if property == "exactly-once"
+                if property == Property::ExactlyOnce
                     && let Some(harm) = inputs.find_map(|input| self.dirty_read(input, offset))
                 {
                     return Some(harm);
                 }
+
                 let harm = self.mishap(partition, offset)?;
-                if violation.cause.is_none() {
+                if cause.is_none() {
                     self.dead_end(
-                        subject.found,
+                        place.found,
                         &format!("nothing recorded says why that could break {property}"),
                     );
                 }
@@ -131,11 +135,7 @@ impl<'a> Inquiry<'a> {
 
     /// Finds the loss of the violation's record, or else the latest loss in its partition. If the checkers
     /// have blamed a loss, one in any partition will do, the coordinators' first.
-    fn loss_behind(
-        &self,
-        Subject { found, partition, offset }: Subject,
-        is_blamed: bool,
-    ) -> Option<Loss<'a>> {
+    fn loss_behind(&self, Place { found, partition, offset }: Place, is_blamed: bool) -> Option<Loss<'a>> {
         let facts = self.facts;
         let latest = |partition| facts.losses(partition).rfind(|loss| loss.leads.0.at <= found);
         let of_record = partition.zip(offset).and_then(|(partition, offset)| {
@@ -162,6 +162,12 @@ impl<'a> Inquiry<'a> {
     }
 }
 
-fn is_recovery(property: &str) -> bool {
-    matches!(property, "liveness" | "unseen-after-heal")
+/// Returns the gravest violation with the same known cause as `violation`. A failure to recover is none of them,
+/// because it has a chain of its own.
+fn gravest<'a>(violation: &'a ViolationRecord, all: &'a [ViolationRecord]) -> &'a ViolationRecord {
+    let related = all.iter().filter(|other| other.cause.is_some() && other.cause == violation.cause);
+    related
+        .filter(|other| !other.is_about_recovery())
+        .min_by_key(|other| other.facts.rank)
+        .unwrap_or(violation)
 }

@@ -1,0 +1,107 @@
+//! The facts behind a record's sentences, for code to act on. The JSON form of a record leaves them out.
+
+use serde::{Deserialize, Serialize};
+use trial_node::{CauseKind, Pending, Property};
+
+use crate::{RunRecord, ViolationRecord};
+
+/// The figure that an expectation puts a bound on.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Subject {
+    /// At least so many records are acknowledged.
+    Acked,
+    /// At most so many acknowledged records are lost.
+    Lost,
+    /// At most so many records are written twice.
+    Duplicated,
+    /// At most so many records are out of order.
+    OutOfOrder,
+    /// At most so many records are read again.
+    ReadAgain,
+    /// The p99 of the produce latency.
+    ProduceLatency,
+    /// The length of the longest outage.
+    LongestOutage,
+    /// The longest time for which producers wait for one partition.
+    WriteOutage,
+    /// The time that a partition spends without a leader.
+    Leaderless,
+    /// At most so many inputs of a pipeline have no output.
+    PipelineLost {
+        /// The pipeline's consumer group.
+        group: String,
+    },
+    /// At most so many inputs of a pipeline have several outputs.
+    PipelineDuplicated {
+        /// The pipeline's consumer group.
+        group: String,
+    },
+    /// Something that cannot be traced to single events.
+    #[default]
+    Other,
+}
+
+/// The meaning of a violation. It has a copy of what its property declares, because the reader of a record need not
+/// know the service that the property belongs to.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ViolationFacts {
+    /// [`Property::harm`].
+    pub harm: String,
+    /// [`Property::rank`].
+    pub rank: usize,
+    /// For `liveness`, the thing that did not recover.
+    pub pending: Option<Pending>,
+}
+
+impl ViolationFacts {
+    /// Gathers the facts of a violation of `property`.
+    pub fn new(property: Property, pending: Option<Pending>) -> ViolationFacts {
+        ViolationFacts { harm: property.harm().to_owned(), rank: property.rank(), pending }
+    }
+}
+
+impl ViolationRecord {
+    /// Returns the property, unless it is a service's.
+    pub fn kafka_property(&self) -> Option<Property> {
+        Property::named(&self.property)
+    }
+
+    /// Returns the cause, if it is known.
+    pub fn cause_kind(&self) -> Option<CauseKind> {
+        CauseKind::named(self.cause.as_deref()?)
+    }
+
+    /// Returns true if something did not recover in time.
+    pub fn is_about_recovery(&self) -> bool {
+        self.kafka_property().is_some_and(Property::is_about_recovery)
+    }
+}
+
+/// A record's typed facts. They travel beside its JSON to another process of the same build.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TypedFacts {
+    violations: Vec<ViolationFacts>,
+    subjects: Vec<Subject>,
+}
+
+impl RunRecord {
+    /// Copies the facts that the JSON form leaves out.
+    pub fn typed_facts(&self) -> TypedFacts {
+        TypedFacts {
+            violations: self.violations.iter().map(|violation| violation.facts.clone()).collect(),
+            subjects: self.expectations.iter().map(|expectation| expectation.subject.clone()).collect(),
+        }
+    }
+
+    /// Gives a record that was read from JSON its facts back.
+    #[must_use]
+    pub fn with_typed_facts(mut self, typed: &TypedFacts) -> RunRecord {
+        for (violation, facts) in self.violations.iter_mut().zip(&typed.violations) {
+            violation.facts.clone_from(facts);
+        }
+        for (expectation, subject) in self.expectations.iter_mut().zip(&typed.subjects) {
+            expectation.subject.clone_from(subject);
+        }
+        self
+    }
+}
