@@ -30,6 +30,7 @@ mod shell;
 pub mod size;
 mod tables;
 mod timeline;
+mod typed;
 mod why;
 mod write;
 
@@ -50,5 +51,6 @@ pub use query::{
 };
 pub use record::*;
 pub use tables::{latency_csv, series_csv, timeline_csv};
+pub use typed::{Subject, TypedFacts, ViolationFacts};
 pub use why::{Chain, ChainStep, Explanation, FaultWeight, Frame, aligned};
 pub use write::{ReportError, to_json, write};

@@ -301,6 +301,9 @@ pub struct ViolationRecord {
     /// The name of the violation's entry in [`RunRecord::causes`], if the cause is known.
     #[serde(default)]
     pub cause: Option<String>,
+    /// The facts for code to act on. The JSON form leaves them out.
+    #[serde(skip)]
+    pub facts: crate::ViolationFacts,
 }
 
 /// A known fault of Kafka, unclean election or power failure.
@@ -368,6 +371,9 @@ pub struct Expectation {
     pub met: bool,
     /// The observed result.
     pub found: String,
+    /// The figure that it is about. The JSON form leaves it out.
+    #[serde(skip)]
+    pub subject: crate::Subject,
 }
 
 /// Produce and end-to-end latency.

@@ -131,6 +131,7 @@ pub fn unclean() -> RunRecord {
     record.violations = [true, false]
         .map(|expected| ViolationRecord {
             cause: None,
+            facts: Default::default(),
             property: if expected { "acked-record-lost" } else { "leader-completeness" }.into(),
             at_ns: 31 * S + 400 * MS,
             evidence: vec![
@@ -355,7 +356,7 @@ impl Noise {
 }
 
 fn expectation(what: &str, met: bool, found: &str) -> Expectation {
-    Expectation { what: what.into(), met, found: found.into() }
+    Expectation { what: what.into(), met, found: found.into(), subject: Default::default() }
 }
 
 fn state(from_s: u64, to_s: u64, state: HostState) -> StateSpan {

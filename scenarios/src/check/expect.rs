@@ -1,6 +1,5 @@
 //! Checks `[expect]`.
 
-use trial_checkers::PROPERTIES;
 use trial_client::errors;
 use trial_node::TraceEvent;
 use trial_text::nearest;
@@ -12,7 +11,7 @@ use crate::text::meant;
 impl Scenario {
     pub(super) fn check_expect(&self, problems: &mut Problems) {
         let expect = &self.expect;
-        let properties = || PROPERTIES.iter().map(|p| p.name);
+        let properties = || crate::all_properties().map(|p| p.name());
         let named = match &expect.checkers {
             CheckerSelection::All => &[][..],
             CheckerSelection::Named(names) => names,

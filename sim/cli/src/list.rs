@@ -9,8 +9,8 @@ use crate::out::say;
 /// Lists scenarios, properties or configs, or prints one scenario's file.
 pub fn list(list: &List) -> Result<bool> {
     if list.checkers {
-        for property in trial_scenarios::PROPERTIES {
-            say!("{:<26} {}\n{:<26}   [{}]", property.name, property.about, "", property.source);
+        for property in trial_scenarios::all_properties() {
+            say!("{:<26} {}\n{:<26}   [{}]", property.name(), property.about, "", property.source);
         }
         return Ok(true);
     }

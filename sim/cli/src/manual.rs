@@ -8,7 +8,7 @@ use clap_complete::Shell;
 use trial_faults::FaultKind;
 use trial_metadata::config::{ConfigDef, ConfigLink, TOPIC_CONFIGS, broker_configs};
 use trial_runner::prometheus::Metric;
-use trial_scenarios::{PROPERTIES, catalog};
+use trial_scenarios::{all_properties, catalog};
 
 use crate::args::Arguments;
 use crate::input;
@@ -63,8 +63,8 @@ pub fn manual(part: &Manual) -> Result<bool> {
         }
         Manual::Checkers => {
             header(&["checker", "property", "source"]);
-            for property in PROPERTIES {
-                row(&[&format!("`{}`", property.name), property.about, property.source]);
+            for property in all_properties() {
+                row(&[&format!("`{}`", property.name()), property.about, property.source]);
             }
         }
         Manual::Catalog => {

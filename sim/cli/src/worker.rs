@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 use clap::Parser;
 use serde::Deserialize;
-use trial_campaign::{Breakdown, Excerpt, Job, JobEngine, Output, Pool, TopicShape};
+use trial_campaign::{Abort, Breakdown, Excerpt, Job, JobEngine, Output, Pool, TopicShape};
 use trial_net::engine::Tcp;
 use trial_reports::Verdict;
 use trial_runner::{Detail, EngineChoice, Finished, Run, RunError, RunOptions, Wire};
@@ -40,13 +40,12 @@ pub fn pool(jobs: Option<NonZeroUsize>, hang_after: Duration) -> Result<Pool> {
 pub fn work() -> Result<bool> {
     trial_campaign::work(|job, progress| {
         execute(job, progress).map_err(|error| match error.downcast_ref() {
-            Some(RunError::World { .. } | RunError::Fault { .. } | RunError::Disk { .. }) => {
-                Breakdown::Aborted(format!("{error:#}"))
-            }
             Some(RunError::TooLarge(_) | RunError::OutOfMemory(_)) => {
                 Breakdown::OutOfMemory(format!("{error:#}"))
             }
-            _ => Breakdown::Refused(format!("{error:#}")),
+            other => other
+                .and_then(|it| Abort::of(it, format!("{error:#}")))
+                .map_or_else(|| Breakdown::Refused(format!("{error:#}")), Breakdown::Aborted),
         })
     })?;
     Ok(true)
@@ -68,7 +67,8 @@ fn execute(job: &Job, progress: &mut dyn FnMut()) -> Result<Output> {
         (record.series, record.unavailability, record.timeline.events, record.timeline.lanes) =
             Default::default();
     }
-    let mut output = Output { json: serde_json::to_string(&record)?, reached, topics };
+    let mut output =
+        Output { json: serde_json::to_string(&record)?, typed: record.typed_facts(), reached, topics };
     if job.explain && record.verdict != Verdict::Pass {
         trial_campaign::send_unexplained(output.clone());
         let again = run(Detail::Full)?.0.record;

@@ -282,7 +282,7 @@ impl Run {
     fn violations_so_far(&self) -> Value {
         let violations = self.watch.checkers.violations();
         let latest = violations.iter().rev().take(VIOLATIONS_SHOWN).map(|violation| {
-            json!({ "property": violation.property, "at_ns": violation.at.0, "evidence": violation.evidence })
+            json!({ "property": violation.property.name(), "at_ns": violation.at.0, "evidence": violation.evidence })
         });
         json!({ "counts": self.watch.checkers.counts(), "latest": latest.collect::<Vec<_>>() })
     }

@@ -5,9 +5,10 @@ use trial_memory::OutOfMemory;
 use trial_node::view::BrokerView;
 use trial_node::{DiskError, NodeId, Offset, Time, TopicIdPartition};
 use trial_reports::{
-    Compression, Expectation, LostRecords, PipelineRecord, RunRecord, SCHEMA, Verdict, ViolationRecord,
+    Compression, Expectation, LostRecords, PipelineRecord, RunRecord, SCHEMA, Subject, Verdict,
+    ViolationFacts, ViolationRecord,
 };
-use trial_scenarios::{CheckerSelection, ExpectedPipeline};
+use trial_scenarios::ExpectedPipeline;
 use trial_world::{Engine, HostId};
 
 use crate::member::Member;
@@ -27,13 +28,14 @@ impl<E: Engine<Member>> Run<E> {
             .watch
             .violations()
             .map(|(violation, trace)| ViolationRecord {
-                property: violation.property.to_owned(),
+                property: violation.property.name().to_owned(),
                 at_ns: violation.at.0,
                 evidence: violation.evidence.clone(),
                 trace: trace.clone(),
-                expected: expected.iter().any(|e| e == violation.property)
+                expected: expected.iter().any(|e| e == violation.property.name())
                     || violation.cause.is_some_and(|kind| causes::is_allowed(&self.scenario, kind)),
                 cause: violation.cause.map(|kind| kind.name().to_owned()),
+                facts: ViolationFacts::new(violation.property, violation.pending.clone()),
             })
             .collect();
 
@@ -46,10 +48,7 @@ impl<E: Engine<Member>> Run<E> {
             span.to_ns = span.to_ns.min(now.0);
         }
         let plan: FaultPlan = self.injected.clone().into();
-        let checkers = match &self.scenario.expect.checkers {
-            CheckerSelection::All => trial_checkers::PROPERTIES.iter().map(|p| p.name.to_owned()).collect(),
-            CheckerSelection::Named(names) => names.clone(),
-        };
+        let checkers = self.scenario.expect.checkers.properties().iter().map(ToString::to_string).collect();
         let queries = self.query_records();
         let counters = self.world.counters();
         let trace_hash =
@@ -159,6 +158,7 @@ impl<E: Engine<Member>> Run<E> {
                 what: format!("{property} is violated"),
                 met,
                 found: format!("{count} times"),
+                subject: Subject::Other,
             });
         }
         if self.scenario.nemesis.is_some() && self.plan.entries.len() == self.planned {
@@ -167,12 +167,18 @@ impl<E: Engine<Member>> Run<E> {
                 met: false,
                 found: "none of the kinds that this seed picked fits the cluster, engine and duration"
                     .to_owned(),
+                subject: Subject::Other,
             });
         }
         for kind in &expect.reached {
             let met = self.watch.reached.contains(kind.as_str());
             let found = if met { "reached" } else { "never happened after load began" };
-            list.push(Expectation { what: format!("reaches {kind}"), met, found: found.to_owned() });
+            list.push(Expectation {
+                what: format!("reaches {kind}"),
+                met,
+                found: found.to_owned(),
+                subject: Subject::Other,
+            });
         }
 
         for found in &self.pipelines() {
@@ -191,6 +197,7 @@ impl<E: Engine<Member>> Run<E> {
                     what: format!("{group} {what} {min}"),
                     met: count >= min,
                     found: format!("{count} records"),
+                    subject: Subject::Other,
                 });
             }
         }
@@ -200,6 +207,7 @@ impl<E: Engine<Member>> Run<E> {
                 what: "commits at least 1 transaction".to_owned(),
                 met: committed > 0,
                 found: format!("{committed} transactions"),
+                subject: Subject::Other,
             });
         }
         list.extend(self.query_expectations(violations.is_empty()));
@@ -217,6 +225,7 @@ impl<E: Engine<Member>> Run<E> {
                 ),
                 met: acked >= acked_min,
                 found: format!("{acked} records"),
+                subject: Subject::Acked,
             });
         }
         for (error, min) in &expect.failed_min {
@@ -225,6 +234,7 @@ impl<E: Engine<Member>> Run<E> {
                 what: format!("at least {min} records fail with {error}"),
                 met: failed >= *min,
                 found: format!("{failed} records"),
+                subject: Subject::Other,
             });
         }
 
@@ -234,6 +244,7 @@ impl<E: Engine<Member>> Run<E> {
                 what: format!("loses at most {max} acknowledged records"),
                 met: self.watch.checkers.lost_records() <= max,
                 found: named(&lost),
+                subject: Subject::Lost,
             });
         }
 
@@ -245,6 +256,7 @@ impl<E: Engine<Member>> Run<E> {
                 what: format!("produce p99 is at most {} ms", limit.0 as f64 / 1e6),
                 met: p99 <= limit.0,
                 found: format!("{}.{:03} ms", p99 / 1_000_000, p99 / 1_000 % 1_000),
+                subject: Subject::ProduceLatency,
             });
         }
         list
@@ -297,7 +309,12 @@ impl<E: Engine<Member>> Run<E> {
 /// Marks the record of a run that reached the memory budget, and removes what only a whole run can tell.
 fn cut_short(record: &mut RunRecord, reason: OutOfMemory) {
     let found = format!("at {}, {reason}", Time(record.simulated_ns));
-    record.expectations = vec![Expectation { what: "the run fits in memory".to_owned(), met: false, found }];
+    record.expectations = vec![Expectation {
+        what: "the run fits in memory".to_owned(),
+        met: false,
+        found,
+        subject: Subject::Other,
+    }];
     record.remarks = vec![
         "Trial stopped this run, which is no fault of the cluster; the checks at the end were not made"
             .to_owned(),

@@ -15,9 +15,7 @@ impl<E: Engine<Member>> Run<E> {
     pub(crate) fn remarks(&self, violations: &[ViolationRecord]) -> Vec<String> {
         let mut remarks = self.unfinished_admin_steps();
         remarks.extend(self.query_remarks());
-        let is_behind = |v: &ViolationRecord| {
-            v.cause.is_none() && matches!(v.property.as_str(), "unseen-after-heal" | "liveness")
-        };
+        let is_behind = |v: &ViolationRecord| v.cause.is_none() && v.is_about_recovery();
         if violations.iter().any(is_behind) {
             remarks.extend(self.slow_consumers());
         }

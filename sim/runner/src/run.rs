@@ -8,7 +8,6 @@ mod setup;
 use std::collections::{BTreeSet, VecDeque};
 
 use bytes::Bytes;
-use trial_checkers::Pending;
 use trial_faults::{FaultPlan, Hosts, Moment, ResolvedFault};
 use trial_memory::{OutOfMemory, TooLarge};
 use trial_node::view::BrokerView;
@@ -263,7 +262,7 @@ impl<E: Engine<Member>> Run<E> {
         self.check_queries(not_yet.is_empty());
         // Leader balancing may be moving a coordinator when the audit ends.
         let mut committed = self.committed_offsets();
-        not_yet.extend(self.audit(progress)?.into_iter().map(Pending::from));
+        not_yet.extend(self.audit(progress)?);
         committed.extend(self.committed_offsets());
         self.watch.checkers.committed_offsets(committed);
         self.open_logs_again();

@@ -38,7 +38,12 @@ pub(super) fn judge(expect: &Expect, alerts: &Alerts) -> Vec<Expectation> {
         let rules: Vec<_> = alerts.rules.iter().filter(|rule| rule.name == name).collect();
         let found: Vec<_> =
             rules.iter().flat_map(|rule| [vec![rule.outcome()], rule.blind.clone()].concat()).collect();
-        Expectation { what: format!("alert {name} {verb}"), met: is_met(&rules), found: found.join("; ") }
+        Expectation {
+            what: format!("alert {name} {verb}"),
+            met: is_met(&rules),
+            found: found.join("; "),
+            subject: Default::default(),
+        }
     };
     let fired = |rule: &&AlertRecord| !rule.firings.is_empty();
     let fires = expect.alerts.iter().map(|name| match expect.alerts_within {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use trial_faults::{Fault, FaultAction, FaultEntry, Hosts, Moment, Roles};
 use trial_net::engine::Driver;
 use trial_net::remote::{ClusterAdmin, ClusterError, Pushback, Remote};
-use trial_node::{Offset, Span, Time, TopicPartition};
+use trial_node::{Offset, Pending, Span, Symptom, Time, TopicPartition};
 use trial_reports::{Expectation, FaultSpan, RunRecord, Verdict};
 use trial_world::{Engine, HostControl, HostId, HostSpec, Ignore, MachineProfile, Observer, Platform};
 
@@ -148,7 +148,8 @@ impl GuestRun<'_> {
     /// it leaves the run without a verdict unless harm was found.
     fn judge(&mut self, pending: Vec<String>, quota: Option<&str>) -> Result<(), Stop> {
         let unfinished = pending.first().cloned().unwrap_or_default();
-        let blamed: Vec<_> = pending.into_iter().filter(|_| quota.is_none()).map(Into::into).collect();
+        let blamed = pending.into_iter().filter(|_| quota.is_none());
+        let blamed: Vec<_> = blamed.map(|line| Pending::new(Symptom::Other, line)).collect();
         self.run.watch.checkers.finish(self.run.world.now(), &blamed);
         self.run.watch.keep_traces();
 
@@ -353,7 +354,7 @@ impl GuestRun<'_> {
             if outstanding > 0 {
                 pending.push(format!("{outstanding} records of {name} are neither acknowledged nor failed"));
             }
-            pending.extend(unfinished_at(&view));
+            pending.extend(unfinished_at(&view).iter().map(Pending::to_string));
         }
         pending.extend(readers::behind(&self.run));
         pending
@@ -469,7 +470,7 @@ impl GuestRun<'_> {
 }
 
 fn expect(record: &mut RunRecord, what: &str, met: bool, found: String) {
-    record.expectations.push(Expectation { what: what.to_owned(), met, found });
+    record.expectations.push(Expectation { what: what.to_owned(), met, found, subject: Default::default() });
     if !met {
         record.verdict = Verdict::Fail;
     }

@@ -36,8 +36,8 @@ use trial_net::engine::Driver;
 use trial_net::remote::{ClusterAdmin, ClusterError, Pushback, Refusal, Remote, Security};
 use trial_node::{Endpoint, RunMark, Time};
 use trial_reports::GuestRecord;
+use trial_scenarios::Scenario;
 use trial_scenarios::corpus::CorpusError;
-use trial_scenarios::{CheckerSelection, Scenario};
 use trial_world::{Engine, HostSpec, MachineProfile, WorldConfig};
 
 use crate::hosts;
@@ -256,10 +256,7 @@ fn clients_run(
         world.add_host(HostSpec { name, ports: vec![], profile: MachineProfile::default(), config });
     }
     let scenario = plan.scenario.clone();
-    let CheckerSelection::Named(judged) = &scenario.expect.checkers else {
-        unreachable!("the plan names them")
-    };
-    let mut checkers = Checkers::new(Some(judged)).expect("checker names were validated");
+    let mut checkers = Checkers::new(&scenario.expect.checkers.properties());
     checkers.describe(Load { wall_start_ms: options.wall_ms, ..hosts::load(&scenario) });
     let mut watch = RunObserver::new(checkers, names, 0, Time::ZERO + scenario.warmup);
     watch.pushback = Some(Pushback::default());

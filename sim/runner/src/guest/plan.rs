@@ -8,7 +8,9 @@ use trial_metadata::config::{ConfigLink, MIN_SEGMENT_BYTES, TOPIC_CONFIGS};
 use trial_net::remote::{ClusterInfo, NewTopic, TopicInfo};
 use trial_node::Span;
 use trial_node::config::{Value, properties};
-use trial_scenarios::{CheckerSelection, Expect, Network, PROPERTIES, Scenario, Topic, plan};
+use trial_scenarios::{
+    CheckerSelection, Expect, Network, Scenario, Topic, all_properties, plan, property_named,
+};
 use trial_text::nearest;
 use trial_text::quantity::format_span;
 
@@ -254,10 +256,10 @@ fn skip_reason(entry: &FaultEntry, clients: &[String]) -> Option<&'static str> {
 /// Drops checkers and expectations that need broker internals. Returns the dropped checkers.
 fn judge_by_clients(scenario: &mut Scenario, skipped: &mut Vec<String>) -> Result<Vec<String>, String> {
     let wanted = match &scenario.expect.checkers {
-        CheckerSelection::All => PROPERTIES.iter().map(|property| property.name.to_owned()).collect(),
+        CheckerSelection::All => all_properties().map(|property| property.name().to_owned()).collect(),
         CheckerSelection::Named(names) => names.clone(),
     };
-    let is_judged = |name: &String| trial_checkers::is_client_side(name);
+    let is_judged = |name: &String| property_named(name).is_some_and(trial_checkers::is_client_side);
     let (judged, not_judged): (Vec<String>, Vec<String>) = wanted.into_iter().partition(is_judged);
     if judged.is_empty() && !not_judged.is_empty() {
         return Err(format!(

@@ -7,10 +7,9 @@ mod suspects;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use trial_checkers::query;
 use trial_client::AssignedPartition;
-use trial_node::{Offset, TopicPartition};
-use trial_query::audit::{Audit, Ending, Property};
+use trial_node::{Offset, Pending, Symptom, TopicPartition};
+use trial_query::audit::{Audit, Ending};
 use trial_query::{Instance, InstanceView, Role, State};
 use trial_scenarios::{Application, Scenario};
 use trial_world::{Engine, HostId};
@@ -42,7 +41,7 @@ impl<E: Engine<Member>> Run<E> {
     }
 
     /// Names what each application still has to do.
-    pub(crate) fn unfinished_queries(&self, ends: &Ends) -> Vec<String> {
+    pub(crate) fn unfinished_queries(&self, ends: &Ends) -> Vec<Pending> {
         let unfinished = self.scenario.applications().filter_map(|application| {
             let id = application.plan.application_id();
             let views = self.healthy_instances().map(Instance::view);
@@ -50,7 +49,8 @@ impl<E: Engine<Member>> Run<E> {
                 Vec::from_iter(views.filter(|view| view.application == id && view.state != State::Stopped));
             let failure = views.iter().find(|view| matches!(view.state, State::Failed(_)));
             let busy = failure.into_iter().chain(&views).find_map(|view| unfinished_at(view, ends));
-            Some(format!("query {id} {}", busy.or_else(|| unread_partition(application, &views, ends))?))
+            let pending = busy.or_else(|| unread_partition(application, &views, ends))?;
+            Some(Pending { summary: format!("query {id} {}", pending.summary), ..pending })
         });
         unfinished.collect()
     }
@@ -71,32 +71,32 @@ impl<E: Engine<Member>> Run<E> {
         });
         for outcome in audit.outcomes() {
             for (property, what) in &outcome.violations {
-                let property = match property {
-                    Property::Result => query::RESULT,
-                    Property::Changelog => query::CHANGELOG,
-                    Property::Standby => query::STANDBY,
-                    Property::FinalWindow => query::FINAL_WINDOW,
-                };
                 let evidence = vec![format!("query {}: {what}", outcome.application)];
-                self.watch.checkers.query_violated(self.world.now(), property, evidence);
+                self.watch.checkers.service_violated(self.world.now(), (*property).into(), evidence);
             }
         }
         self.watch.queries = Some(audit);
     }
 }
 
-fn unfinished_at(view: &InstanceView, ends: &Ends) -> Option<String> {
+fn unfinished_at(view: &InstanceView, ends: &Ends) -> Option<Pending> {
     let host = &view.name;
     let is_behind = |input: &&AssignedPartition| input.position < ends.get(&input.tp).map(|(end, _)| *end);
     Some(match &view.state {
-        State::Failed(why) => format!("failed on {host}: {why}"),
-        State::Starting => format!("is still looking up its topics on {host}"),
-        State::Rebalancing => format!("is still rebalancing or restoring on {host}"),
-        _ if view.uncommitted => format!("has uncommitted work on {host}"),
-        _ => format!(
-            "is behind in {} on {host}",
-            view.tasks.iter().flat_map(|task| &task.inputs).find(is_behind)?.tp
-        ),
+        State::Failed(why) => Pending::new(Symptom::ServiceFailed, format!("failed on {host}")).because(why),
+        State::Starting => {
+            Pending::new(Symptom::ServiceStarting, format!("is still looking up its topics on {host}"))
+        }
+        State::Rebalancing => {
+            Pending::new(Symptom::ServiceRebalancing, format!("is still rebalancing or restoring on {host}"))
+        }
+        _ if view.uncommitted => {
+            Pending::new(Symptom::ServiceUncommitted, format!("has uncommitted work on {host}"))
+        }
+        _ => {
+            let tp = &view.tasks.iter().flat_map(|task| &task.inputs).find(is_behind)?.tp;
+            Pending::new(Symptom::ServiceBehind, format!("is behind in {tp} on {host}"))
+        }
     })
 }
 
@@ -104,11 +104,12 @@ fn unread_partition(
     Application { plan, .. }: &Application,
     views: &[InstanceView],
     ends: &Ends,
-) -> Option<String> {
+) -> Option<Pending> {
     let active = views.iter().flat_map(|view| &view.tasks).filter(|task| task.role == Role::Active);
     let read = BTreeSet::from_iter(active.flat_map(|task| &task.inputs).map(|input| &input.tp));
     let sources = plan.sub_topologies().iter().flat_map(|part| &part.sources);
     let sources = BTreeSet::from_iter(sources.map(|topic| plan.topic(*topic).name.as_str()));
     let unread = ends.keys().find(|tp| sources.contains(tp.topic.as_str()) && !read.contains(tp))?;
-    (!views.is_empty()).then(|| format!("has no active task for {unread}"))
+    (!views.is_empty())
+        .then(|| Pending::new(Symptom::ServiceUnassigned, format!("has no active task for {unread}")))
 }

@@ -67,7 +67,10 @@ impl<E: Engine<Member>> Run<E> {
                 let read = self.outcomes(query).map(|it| it.counts.processed - it.counts.undecodable).sum();
                 let what = format!("{} processes at least 1 record", query.name);
                 let found = counted(read, "readable record");
-                list.push(suspects.annotate(Symptom::NoInput, Expectation { what, met: read > 0, found }));
+                list.push(suspects.annotate(
+                    Symptom::NoInput,
+                    Expectation { what, met: read > 0, found, subject: Default::default() },
+                ));
             }
             for expected in self.scenario.expect.queries.iter().filter(|expected| expected.name == query.name)
             {
@@ -102,6 +105,7 @@ impl<E: Engine<Member>> Run<E> {
                 ),
                 met: gap.is_some_and(|gap| gap <= limit),
                 found: gap.map_or("never answered".to_owned(), |gap| gap.to_string()),
+                subject: Default::default(),
             }
         });
         bounds.collect()
@@ -118,6 +122,7 @@ impl<E: Engine<Member>> Run<E> {
             what: format!("{} ends with the same rows as {}", query.name, other.name),
             met: surplus.values().all(|count| *count == 0),
             found: format!("{} and {} rows, {common} in common", ours.len(), theirs.len()),
+            subject: Default::default(),
         }
     }
 
@@ -137,7 +142,12 @@ fn count_bounds(suspects: &Suspects<'_>, expected: &ExpectedQuery) -> Vec<Expect
     let total = |count: fn(&Outcome) -> u64| outcomes.iter().copied().map(count).sum::<u64>();
     let bound = |verb: &str, limit: Option<u64>, noun, found: u64, holds: fn(&u64, &u64) -> bool| {
         let what = format!("{} {verb} {}", query.name, counted(limit?, noun));
-        Some(Expectation { what, met: holds(&found, &limit?), found: counted(found, noun) })
+        Some(Expectation {
+            what,
+            met: holds(&found, &limit?),
+            found: counted(found, noun),
+            subject: Default::default(),
+        })
     };
     let suspect = |symptom| move |expectation| suspects.annotate(symptom, expectation);
     let bounds = [

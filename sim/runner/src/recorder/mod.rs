@@ -122,7 +122,7 @@ impl Recorder {
     /// Records a violation at the time at which it was found.
     pub(crate) fn violated(&mut self, violation: &Violation) {
         let partition = violation.partition.as_ref().map(|tp| self.partition(tp));
-        let note = note(violation.property, violation.evidence.first().cloned().unwrap_or_default());
+        let note = note(violation.property.name(), violation.evidence.first().cloned().unwrap_or_default());
         self.push(violation.at, HostIndex::NONE, Fact::Violated(partition, violation.offset, note));
     }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use trial_node::view::{BrokerView, CoordinatorEntry};
-use trial_node::{Offset, Time, TopicPartition};
+use trial_node::{Offset, Pending, Symptom, Time, TopicPartition};
 use trial_scenarios::plan;
 use trial_wire::TopicName;
 use trial_world::{Engine, HostId, HostSpec, MachineProfile};
@@ -15,7 +15,7 @@ use crate::member::Member;
 impl<E: Engine<Member>> Run<E> {
     /// Rereads every topic from the start with a fresh consumer, to catch records that were lost after being
     /// read. Returns a message for each read that did not finish.
-    pub(super) fn audit(&mut self, progress: &mut dyn FnMut(Time)) -> Result<Vec<String>, RunError> {
+    pub(super) fn audit(&mut self, progress: &mut dyn FnMut(Time)) -> Result<Vec<Pending>, RunError> {
         let topics = self.topics_at_the_end();
         if topics.is_empty() {
             return Ok(Vec::new());
@@ -34,7 +34,10 @@ impl<E: Engine<Member>> Run<E> {
             let ends = self.ends();
             for consumer in auditor.view().consumers {
                 if consumer.partitions.is_empty() {
-                    behind.push("the audit found no partitions for a topic".to_owned());
+                    behind.push(Pending::new(
+                        Symptom::AuditWithoutPartitions,
+                        "the audit found no partitions for a topic",
+                    ));
                 }
                 for p in consumer.partitions {
                     // Records above a stuck high watermark are unreadable but not lost.
@@ -42,7 +45,10 @@ impl<E: Engine<Member>> Run<E> {
                         (Some(position), Some((_, log_end_offset))) if position >= *log_end_offset => {
                             done.push(p.tp)
                         }
-                        _ => behind.push(format!("the audit cannot read {} to its end", p.tp)),
+                        _ => behind.push(Pending::new(
+                            Symptom::AuditBehind,
+                            format!("the audit cannot read {} to its end", p.tp),
+                        )),
                     }
                 }
             }
@@ -51,7 +57,7 @@ impl<E: Engine<Member>> Run<E> {
                 return Ok(behind);
             }
         }
-        Ok(vec!["the audit client is not running".to_owned()])
+        Ok(vec![Pending::new(Symptom::AuditDown, "the audit client is not running")])
     }
 
     /// Returns the topics to audit. These are the scenario's, or those in the newest metadata if external

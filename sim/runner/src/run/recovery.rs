@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use trial_checkers::{ClusterState, Pending, pending};
 use trial_client::ClientView;
 use trial_node::view::BrokerView;
-use trial_node::{NodeId, Offset, Span, Time, TopicPartition};
+use trial_node::{NodeId, Offset, Span, Symptom, Time, TopicPartition};
 use trial_world::{Engine, HostId};
 
 use super::{DRAIN_STEP, METADATA_PROPAGATION, Run};
@@ -64,10 +64,11 @@ impl<E: Engine<Member>> Run<E> {
                             && matches!(consumer.holdup.request, Some((trial_wire::ApiKey::JoinGroup, _)))
                             && !self.watch.checkers.all_acked_are_read()
                         {
-                            unfinished.push(format!(
-                                "consumer {} is still rejoining its group{}",
-                                consumer.number, consumer.holdup
-                            ));
+                            let summary =
+                                format!("consumer {} is still rejoining its group", consumer.number);
+                            unfinished.push(
+                                Pending::new(Symptom::ConsumerRejoining, summary).remarking(consumer.holdup),
+                            );
                         }
                         for p in consumer
                             .partitions
@@ -102,7 +103,7 @@ impl<E: Engine<Member>> Run<E> {
             }
         }
         let mut pending = pending(&state);
-        pending.extend(unfinished.into_iter().map(Pending::from));
+        pending.extend(unfinished);
         pending
     }
 
@@ -129,28 +130,31 @@ impl<E: Engine<Member>> Run<E> {
 }
 
 /// Lists a client's unfinished sends, transactions, rebalances and offset commits, and what holds each up.
-pub(crate) fn unfinished_at(view: &ClientView) -> Vec<String> {
+pub(crate) fn unfinished_at(view: &ClientView) -> Vec<Pending> {
     let transactions = view.producers.iter().filter_map(|producer| {
         let (number, holdup) = (producer.number, producer.holdup);
         let Some(transaction) = producer.transaction else {
-            return (producer.outstanding > 0)
-                .then(|| format!("producer {number} has unacknowledged records{holdup}"));
+            return (producer.outstanding > 0).then(|| {
+                let summary = format!("producer {number} has unacknowledged records");
+                Pending::new(Symptom::ProducerWaiting, summary).remarking(holdup)
+            });
         };
         let (id, since) = (transaction.id.number, transaction.since);
-        Some(format!("transaction {id} of producer {number} has been open since {since}{holdup}"))
+        let summary = format!("transaction {id} of producer {number} has been open since {since}");
+        Some(Pending::new(Symptom::TransactionOpenAtProducer, summary).remarking(holdup))
     });
     let consumers = view.consumers.iter().filter_map(|consumer| {
         let group = consumer.group.as_ref()?.as_str();
-        let what = if consumer.epoch.is_none() {
-            format!("is not a member of group {group}")
+        let (symptom, what) = if consumer.epoch.is_none() {
+            (Symptom::ConsumerOutsideGroup, format!("is not a member of group {group}"))
         } else if consumer.revoking {
-            format!("is still revoking partitions in group {group}")
+            (Symptom::ConsumerRevoking, format!("is still revoking partitions in group {group}"))
         } else if consumer.uncommitted {
-            format!("has uncommitted offsets in group {group}")
+            (Symptom::OffsetsUncommitted, format!("has uncommitted offsets in group {group}"))
         } else {
             return None;
         };
-        Some(format!("consumer {} {what}{}", consumer.number, consumer.holdup))
+        Some(Pending::new(symptom, format!("consumer {} {what}", consumer.number)).remarking(consumer.holdup))
     });
     transactions.chain(consumers).collect()
 }

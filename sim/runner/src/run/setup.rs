@@ -6,7 +6,7 @@ use trial_client::{Corpus, ValueSize};
 use trial_faults::{Fault, FaultPlan, Target};
 use trial_node::{Span, Time};
 use trial_scenarios::corpus::{self, CorpusError};
-use trial_scenarios::{CheckerSelection, OUTSIDE, Scenario};
+use trial_scenarios::{OUTSIDE, Scenario};
 use trial_world::{Engine, HostSpec, Latency, LinkProfile, WorldConfig};
 
 use super::{Run, RunError, RunOptions};
@@ -67,11 +67,7 @@ impl<E: Engine<Member>> Run<E> {
             let ports = config.ports();
             world.add_host(HostSpec { name, ports, profile, config });
         }
-        let named = match &scenario.expect.checkers {
-            CheckerSelection::All => None,
-            CheckerSelection::Named(names) => Some(names.as_slice()),
-        };
-        let mut checkers = Checkers::new(named).expect("checker names were validated");
+        let mut checkers = Checkers::new(&scenario.expect.checkers.properties());
         let load = Load { wall_start_ms, ..hosts::load(&scenario) };
         checkers.describe(load);
         let mut watch =

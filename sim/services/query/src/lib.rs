@@ -15,6 +15,7 @@ mod inserts;
 mod instance;
 mod journal;
 mod node;
+pub mod properties;
 mod pull;
 mod settings;
 mod state_directory;

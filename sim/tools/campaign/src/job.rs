@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use trial_reports::RunRecord;
+use trial_reports::{RunRecord, TypedFacts};
 use trial_runner::coverage::Reached;
 use trial_scenarios::Variant;
 use trial_server::session::InputRef;
@@ -80,6 +80,8 @@ pub struct TopicShape {
 pub struct Output {
     /// The run's record as one line of JSON.
     pub json: String,
+    /// The facts that the JSON leaves out.
+    pub typed: TypedFacts,
     /// The protocol states reached, if the job asked for them.
     pub reached: Reached,
     /// The topics of a session.
@@ -103,7 +105,7 @@ pub enum Breakdown {
     Refused(String),
     /// The simulator gave up on the run.
     #[error("{0}")]
-    Aborted(String),
+    Aborted(crate::Abort),
     /// The run does not fit into the memory budget, even with no other run beside it.
     #[error("{0}")]
     OutOfMemory(String),

@@ -217,9 +217,12 @@ fn parse(line: &str) -> Option<Event> {
 }
 
 fn completed(output: Output) -> Answer {
-    match serde_json::from_str(&output.json) {
-        Ok(record) => Ok(Box::new(Completed { record, output })),
-        Err(error) => Err(Breakdown::Aborted(format!("the worker's record is unreadable: {error}"))),
+    match serde_json::from_str::<trial_reports::RunRecord>(&output.json) {
+        Ok(record) => Ok(Box::new(Completed { record: record.with_typed_facts(&output.typed), output })),
+        Err(error) => Err(Breakdown::Aborted(crate::Abort {
+            kind: crate::failure::AbortKind::UnreadableRecord,
+            message: format!("the worker's record is unreadable: {error}"),
+        })),
     }
 }
 
@@ -261,8 +264,8 @@ mod tests {
         *hang*) read -r never ;;
         *die*) exit 7 ;;
         *slow*) for i in 1 2 3 4 5 6 7 8 9 10; do sleep 0.3; echo '"Progress"'; done
-                echo '{"Broke":{"Aborted":"slow"}}' ;;
-        *) echo '{"Broke":{"Aborted":"quick"}}' ;;
+                echo '{"Broke":{"Refused":"slow"}}' ;;
+        *) echo '{"Broke":{"Refused":"quick"}}' ;;
     esac"#;
 
     #[test]
@@ -272,10 +275,10 @@ mod tests {
         let limit = Duration::from_secs(2);
         let mut pool = Pool::new(command, NonZeroUsize::new(3).unwrap(), limit);
         let jobs = [
-            ("slow", Breakdown::Aborted("slow".into())),
+            ("slow", Breakdown::Refused("slow".into())),
             ("hang", Breakdown::Hung(limit)),
             ("die", Breakdown::Died("exit status: 7".into())),
-            ("quick", Breakdown::Aborted("quick".into())),
+            ("quick", Breakdown::Refused("quick".into())),
         ];
         jobs.iter().for_each(|(text, _)| pool.submit(Job { scenario: (*text).into(), ..Job::default() }));
         for (_, expected) in jobs {
@@ -299,8 +302,13 @@ mod tests {
     #[test]
     fn a_verdict_outlives_a_worker_that_fails_to_explain_it() {
         let json = serde_json::to_string(&RunRecord { seed: 7, ..RunRecord::default() }).unwrap();
-        let reply = Reply::Unexplained(Output { json, reached: Default::default(), topics: Vec::new() });
-        for end in ["exit 7", r#"echo '{"Broke":{"Aborted":"no"}}'"#] {
+        let reply = Reply::Unexplained(Output {
+            json,
+            typed: Default::default(),
+            reached: Default::default(),
+            topics: Vec::new(),
+        });
+        for end in ["exit 7", r#"echo '{"Broke":{"Refused":"no"}}'"#] {
             let mut command = Command::new("sh");
             let script = format!(r#"read -r job; printf '%s\n' "$0"; {end}"#);
             command.args(["-c", &script, &serde_json::to_string(&reply).unwrap()]);

@@ -39,6 +39,17 @@ pub enum Property {
     FinalWindow,
 }
 
+impl From<Property> for trial_node::Property {
+    fn from(property: Property) -> trial_node::Property {
+        match property {
+            Property::Result => crate::properties::RESULT,
+            Property::Changelog => crate::properties::CHANGELOG,
+            Property::Standby => crate::properties::STANDBY,
+            Property::FinalWindow => crate::properties::FINAL_WINDOW,
+        }
+    }
+}
+
 /// The results of one application.
 #[derive(Clone, Debug, Default)]
 pub struct Outcome {

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use trial_node::Property;
+
 use super::Case;
 use crate::{Answer, Error, Failure};
 
@@ -27,7 +29,7 @@ impl Goal {
         let head = first.group();
         let (chosen, loss) = match violation {
             Some(name) => (named(&failures, trial_text::dashed(name))?, None),
-            None => (first, failures.iter().find(|f| f.property() == "lost-write" && f.group() == head)),
+            None => (first, failures.iter().find(|f| f.violates(Property::LostWrite) && f.group() == head)),
         };
         let settings = chosen.settings(answer);
         Ok(Goal {
