@@ -13,11 +13,13 @@ pub mod live;
 mod run;
 pub mod size;
 mod spreadsheet;
+mod typed;
 pub mod words;
 
 pub use bench::*;
 pub use file::ReportError;
 pub use run::*;
+pub use typed::{Subject, TypedFacts, ViolationFacts};
 pub use words::spreadsheet_text;
 
 // SHIM

@@ -3,6 +3,7 @@
 mod names;
 
 use toml::Spanned;
+use trial_service::Problem;
 
 use crate::Scenario;
 use crate::tables::cluster::{NODES_MAX, wrong_configs};
@@ -96,7 +97,7 @@ impl Scenario {
     }
 
     /// Returns true if the numbers of hosts are valid, so that references to hosts can be checked.
-    fn hosts_are_known(&self) -> bool {
+    pub(crate) fn hosts_are_known(&self) -> bool {
         (1..=NODES_MAX).contains(&self.cluster.nodes)
             && self.cluster.wrong_quorum().is_none()
             && self.workloads.iter().all(|workload| (1..=CLIENTS_MAX).contains(&workload.get_ref().clients()))

@@ -17,7 +17,7 @@ use super::tree::{Content, Node};
 
 /// The reason why a pass over the tree ended early.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum ReadError {
+pub(crate) enum ReadError {
     #[error("{0}")]
     Invalid(String),
     #[error("missing field `{0}`")]
@@ -37,9 +37,9 @@ impl de::Error for ReadError {
     }
 }
 
-pub(super) struct Reader<'a> {
-    pub node: &'a mut Node,
-    pub findings: &'a mut Findings,
+pub(crate) struct Reader<'a> {
+    pub(super) node: &'a mut Node,
+    pub(super) findings: &'a mut Findings,
 }
 
 impl Reader<'_> {
@@ -135,8 +135,12 @@ impl<'de> Deserializer<'de> for Reader<'_> {
         let Content::Table(entries) = &mut self.node.content else {
             return Err(ReadError::custom("expected a table"));
         };
-        fields::standardize(name, known, entries, self.findings);
-        visitor.visit_map(Children::new(entries, self.findings))
+
+        // Services read their own keys afterwards.
+        let (skipped, after) = self.findings.keys_of_services(name);
+        let (before, rest) = known.split_at(known.iter().position(|field| *field == after).map_or(0, |at| at + 1));
+        fields::standardize(name, &[before, &skipped, rest].concat(), entries, self.findings);
+        visitor.visit_map(Children { skipped, ..Children::new(entries, self.findings) })
     }
 
     fn deserialize_enum<V: Visitor<'de>>(
@@ -213,12 +217,14 @@ impl IntoDeserializer<'_, ReadError> for Reader<'_> {
 struct Children<'a> {
     rest: std::slice::IterMut<'a, Node>,
     current: Option<&'a mut Node>,
+    /// The keys that the type being read must not see.
+    skipped: Vec<&'static str>,
     findings: &'a mut Findings,
 }
 
 impl<'a> Children<'a> {
     fn new(nodes: &'a mut [Node], findings: &'a mut Findings) -> Children<'a> {
-        Children { rest: nodes.iter_mut(), current: None, findings }
+        Children { rest: nodes.iter_mut(), current: None, skipped: Vec::new(), findings }
     }
 
     fn read<'de, S: DeserializeSeed<'de>>(
@@ -243,7 +249,7 @@ impl<'de> de::MapAccess<'de> for Children<'_> {
     type Error = ReadError;
 
     fn next_key_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<Option<S::Value>, ReadError> {
-        self.current = self.rest.find(|node| !node.rejected);
+        self.current = self.rest.find(|node| !node.rejected && !self.skipped.contains(&node.key.as_str()));
         self.current.as_ref().map(|node| seed.deserialize(StrDeserializer::new(&node.key))).transpose()
     }
 

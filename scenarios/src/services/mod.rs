@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 use toml::Spanned;
-use trial_service::{Deployment, Inventory, Manifest, Problem, ScenarioView, Service};
+use trial_service::{Deployment, Inventory, Manifest, Problem, ScenarioView, Service, ServiceHost};
 
 use crate::read::{ReadError, ServiceTables};
 use crate::{Scenario, Topic};
@@ -105,6 +105,11 @@ impl Scenario {
         }
         self.services.push(service);
         Ok(())
+    }
+
+    /// Lists the hosts of its services.
+    pub(crate) fn service_hosts(&self) -> impl Iterator<Item = &ServiceHost> {
+        self.inventories().flat_map(|inventory| &inventory.hosts)
     }
 
     /// Lists what each of its services adds to it.

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use trial_metadata::config::{ConfigDef, broker_configs};
 use trial_node::config::Value;
-use trial_node::{KafkaFault, KnownBug};
+use trial_node::{NodeId, KafkaFault, KnownBug};
 
 use crate::Scenario;
 
@@ -19,6 +19,9 @@ pub(crate) use check::{NODES_MAX, wrong_configs};
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Cluster {
+    /// See [`ReadOptions::cluster_name`](crate::ReadOptions::cluster_name).
+    #[serde(skip)]
+    pub(crate) name: Option<String>,
     /// The number of brokers, 1 to 99. Their hosts are named `broker-1` and up.
     pub nodes: u32,
     /// The number of controllers on machines of their own, up to 9. Their hosts are named `controller-1` and
@@ -68,10 +71,20 @@ impl Cluster {
 
     /// A server's host name.
     pub fn host_name(&self, server: u32) -> String {
-        match server.checked_sub(self.nodes) {
+        self.own_name(&match server.checked_sub(self.nodes) {
             None => format!("broker-{}", server + 1),
             Some(controller) => format!("controller-{}", controller + 1),
-        }
+        })
+    }
+
+    /// A server's `node.id`.
+    pub fn node_id(&self, server: u32) -> NodeId {
+        NodeId(server as i32 + 1)
+    }
+
+    /// Makes `name` unique among the clusters of a world.
+    pub fn own_name(&self, name: &str) -> String {
+        self.name.as_ref().map_or_else(|| name.to_owned(), |cluster| format!("{cluster}-{name}"))
     }
 
     /// The servers that vote in the metadata quorum.

@@ -96,7 +96,7 @@ impl Scenario {
     pub fn nemesis_config(&self) -> Option<NemesisConfig> {
         let entry = self.nemesis.as_ref()?;
         let mut brokers = host_names(self);
-        let clients = self.without_query_feeds(brokers.split_off(self.cluster.servers() as usize));
+        let clients = self.without_feeds(brokers.split_off(self.cluster.servers() as usize));
         let partitions = |replicas_min| {
             let topics =
                 self.topics.iter().map(|t| t.get_ref()).filter(move |t| t.replication_factor >= replicas_min);
@@ -128,14 +128,15 @@ impl Scenario {
         })
     }
 
-    /// Drops the producers of structured records from the clients' hosts, so that every seed gives the queries
-    /// the same input.
-    fn without_query_feeds(&self, mut clients: Vec<String>) -> Vec<String> {
+    /// Drops the producers of structured records from the clients' hosts, so that every seed gives the same input
+    /// to the services whose results a campaign compares.
+    fn without_feeds(&self, mut clients: Vec<String>) -> Vec<String> {
         let mut feeds = self.workloads.iter().map(|it| it.get_ref()).flat_map(|workload| {
             let is_feed = matches!(workload, Workload::Produce(entry) if entry.records.is_some());
             std::iter::repeat_n(is_feed, workload.clients() as usize)
         });
-        clients.retain(|_| self.queries.is_empty() || feeds.next() != Some(true));
+        let is_compared = self.services.iter().any(|service| service.manifest.results.is_some());
+        clients.retain(|_| !is_compared || feeds.next() != Some(true));
         clients
     }
 }

@@ -36,7 +36,7 @@ pub fn campaign(args: &args::Campaign) -> Result<bool> {
     // Outside a merge, only the memory budget leaves a gap.
     let is_stopped =
         args.merge.is_none() && !campaign.summary().gaps.is_empty() && campaign.summary().failed == 0;
-    campaign.compare_queries(&mut pool)?;
+    campaign.compare_results(&mut pool)?;
     if !results.no_shrink {
         let progress = &mut |size| status.show(format!("shrinking: {size}"));
         campaign.shrink(&mut Shrinker { pool: &mut pool, runs_max: results.effort.shrink_runs, progress })?;
@@ -156,7 +156,7 @@ fn print(campaign: &Campaign, is_stopped: bool) {
     );
     say!("  results       {}", campaign.folder().display());
     summary.groups.iter().for_each(|group| print_group(group, &campaign.folder_of(group)));
-    summary.queries.iter().for_each(|query| say!("\n{query}"));
+    summary.results.values().flatten().for_each(|totals| say!("\n{totals}"));
     if let Some(alerts) = &summary.alerts {
         say!(
             "\nalerts: clients suffered in {}, and in {} of them no alert fired",

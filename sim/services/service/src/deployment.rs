@@ -1,5 +1,6 @@
 //! A service as one scenario sets it up.
 
+use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
@@ -11,7 +12,7 @@ use trial_workloads::WorkloadConfig;
 use crate::{Problem, Process, ScenarioView, WatchOptions, Watcher};
 
 /// A scenario's entries of one service. It never changes, and all runs of the scenario share it.
-pub trait Deployment: fmt::Debug + Send + Sync {
+pub trait Deployment: Any + fmt::Debug + Send + Sync {
     /// Declares the hosts, topics and names that it adds to the scenario.
     fn inventory(&self) -> Inventory;
 

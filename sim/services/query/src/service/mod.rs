@@ -5,6 +5,7 @@ mod compile;
 mod random_faults;
 mod table;
 
+use std::any::Any;
 use std::sync::Arc;
 
 use toml::Table;
@@ -13,6 +14,7 @@ use trial_service::{
     ConfigNames, Deployment, Inventory, Manifest, NewTopic, Problem, Process, ScenarioView, Service, ServiceHost,
     Spanned, WatchOptions, Watcher,
 };
+use trial_sql::Catalog;
 use trial_streams::{Plan, TopicKind};
 use trial_workloads::WorkloadConfig;
 
@@ -60,6 +62,12 @@ impl Service for Queries {
 
         Ok(Box::new(QueryDeployment { entries, expected, topics, created }))
     }
+}
+
+/// Lists the streams, tables and queries of each `[[query]]`, if `deployment` is theirs.
+pub fn catalogs(deployment: &dyn Deployment) -> Vec<&Catalog> {
+    let queries = (deployment as &dyn Any).downcast_ref::<QueryDeployment>();
+    queries.into_iter().flat_map(QueryDeployment::entries).map(|query| &query.program.catalog).collect()
 }
 
 fn results(record: &ServiceRecord) -> Vec<(String, ResultSet)> {

@@ -8,7 +8,7 @@ mod alerts;
 mod journal;
 mod merge;
 mod plans;
-mod queries;
+mod results;
 mod setup;
 mod summary;
 
@@ -20,7 +20,7 @@ use std::time::{Duration, Instant};
 pub use alerts::{AlertTotals, RuleTotals};
 use journal::{Entry, JOURNAL, Journal, Reader};
 use plans::{Plan, Planner};
-pub use queries::QueryTotals;
+pub use results::ResultTotals;
 pub use setup::{Setup, Shard, with_random_faults};
 pub use summary::{Allowed, Area, Group, Summary};
 use trial_scenarios::Scenario;

@@ -1,5 +1,6 @@
 //! The choices that define a campaign.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
@@ -8,7 +9,6 @@ use toml::Table;
 use trial_faults::FaultPlan;
 use trial_scenarios::{Scenario, Variant};
 
-use super::queries::keep_expectations;
 use crate::scenario_file::{pin_variant, render, section, tables};
 
 /// The expectations that are meant to hold under any faults.
@@ -56,15 +56,22 @@ pub fn with_random_faults(scenario: Scenario, variant: Variant) -> (String, Vec<
 
 fn replace_faults(scenario: &Scenario) -> (Table, Vec<String>) {
     let (mut written, mut file) = (scenario.file(), scenario.clone().under_nemesis().file());
-    let of_queries = keep_expectations(scenario, &mut file);
+    let mut of_services = BTreeMap::new();
+    for service in &scenario.services {
+        let left_out = service.deployment.keep_under_random_faults(&written, &mut file);
+        of_services.extend(left_out.map(|left_out| (service.manifest.plural, left_out)));
+    }
+
     let mut dropped: Vec<_> =
         written.keys().filter(|key| !file.contains_key(*key)).map(|key| format!("`{key}`")).collect();
     let (expected, kept) = (section(&mut written, "expect"), section(&mut file, "expect"));
     kept.extend(RECORD_LIMITS.iter().filter_map(|key| expected.remove_entry(*key)));
     let pipelines: Vec<Table> = tables(expected, "pipelines").filter_map(pipeline_limits).collect();
     kept.extend((!pipelines.is_empty()).then(|| ("pipelines".to_owned(), pipelines.into())));
-    let lacking = expected.keys().filter(|key| *key != "queries" && !kept.contains_key(*key));
-    dropped.extend(lacking.map(|key| format!("`expect.{key}`")).chain(of_queries));
+
+    let lacking = expected.keys().filter(|key| !of_services.contains_key(key.as_str()) && !kept.contains_key(*key));
+    dropped.extend(lacking.map(|key| format!("`expect.{key}`")));
+    dropped.extend(of_services.into_values().flatten());
     (file, dropped)
 }
 

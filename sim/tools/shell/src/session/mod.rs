@@ -81,7 +81,9 @@ impl Session {
     /// If the scenario cannot run.
     pub fn simulated(scenario: Scenario, at: Option<Span>, options: Options) -> Result<Session, Error> {
         let mut catalog = Catalog::default();
-        scenario.queries.iter().rev().for_each(|entry| catalog.adopt(&entry.get_ref().program.catalog));
+        for known in scenario.services.iter().flat_map(|service| trial_query::catalogs(&*service.deployment)).rev() {
+            catalog.adopt(known);
+        }
         catalog.set_service_id("prompt_");
         let cluster = Simulated::start(scenario, options.seed)?;
         let mut session = Session::new(Box::new(cluster), catalog, options);

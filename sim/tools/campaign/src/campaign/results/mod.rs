@@ -1,8 +1,7 @@
-//! Counts the different results of each query, and shows where two of them part.
+//! Counts the different results of each program that a service runs, and shows where two of them part.
 //!
 //! Only runs with the same input are compared. The journal keeps hashes; rows come from running two seeds again.
 
-mod expected;
 mod parting;
 
 use std::cmp::Reverse;
@@ -10,7 +9,10 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use trial_reports::{QueryResult, RunRecord};
+use trial_reports::{ResultSet, RunRecord};
+use trial_node::Property;
+use trial_scenarios::Services;
+use trial_service::Manifest;
 use trial_text::format::counted;
 
 use super::Campaign;
@@ -18,17 +20,16 @@ use super::journal::Entry;
 use super::plans::Plan;
 use crate::command::run_command;
 use crate::{Error, Job, Pool};
-pub(super) use expected::keep_expectations;
 use parting::Parting;
 
-/// The inputs that are followed per query. Beyond that, a new one takes the place of the rarest.
+/// The inputs that are followed per program. Beyond that, a new one takes the place of the rarest.
 const INPUTS_MAX: usize = 32;
 /// The results that are told apart per input.
 const RESULTS_MAX: usize = 1_000;
 
-/// One query in one run, as the journal keeps it.
+/// One program's result in one run, as the journal keeps it.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct RunQuery {
+pub(super) struct RunResult {
     name: String,
     input: String,
     placement: String,
@@ -36,30 +37,42 @@ pub(super) struct RunQuery {
     is_partial: bool,
 }
 
-impl RunQuery {
-    /// Lists a run's queries, unless it ended before they had caught up.
-    pub(super) fn all_of(record: &RunRecord) -> Vec<RunQuery> {
-        let is_complete = record.violations.iter().all(|violation| violation.property != "liveness");
-        let queries = record.queries.iter().filter(|_| is_complete).map(|query| RunQuery {
-            name: query.title(),
-            input: query.result.input_digest.clone(),
-            placement: query.result.placement_digest.clone(),
-            result: query.result.digest.clone(),
-            is_partial: query.result.is_partial,
-        });
-        queries.collect()
+/// A run's results, under the key that their service has in its record.
+pub(super) type RunResults = BTreeMap<String, Vec<RunResult>>;
+
+/// Lists a run's results, unless it ended before its services had caught up.
+pub(super) fn of_run(record: &RunRecord) -> RunResults {
+    let mut all = RunResults::new();
+    if record.violations.iter().any(|violation| violation.property == Property::Liveness.name()) {
+        return all;
     }
+
+    for service in Services::built_in().manifests() {
+        for (name, result) in results_of(&service, record) {
+            let ResultSet { input_digest: input, placement_digest: placement, digest: result, is_partial, .. } = result;
+            let kept = RunResult { name, input, placement, result, is_partial };
+            all.entry(service.plural.to_owned()).or_default().push(kept);
+        }
+    }
+    all
 }
 
-/// The results of one query in all runs.
+fn results_of(service: &Manifest, record: &RunRecord) -> Vec<(String, ResultSet)> {
+    service.results.zip(record.services.get(service.plural)).map_or(Vec::new(), |(read, figures)| read(figures))
+}
+
+/// The results of one program in all runs.
 #[derive(Debug, Default, Serialize)]
-pub struct QueryTotals {
+pub struct ResultTotals {
+    /// The service's word for one of its programs.
+    #[serde(skip)]
+    noun: &'static str,
     name: String,
     /// The runs that had the most common input.
     runs: u64,
     /// The runs that had another, and are left out.
     other_input: u64,
-    /// The runs in which the query stopped before it had read its input, which are left out too.
+    /// The runs in which the program stopped before it had read its input, which are left out too.
     partial: u64,
     /// True if the compared runs spread their records over the partitions in different ways.
     other_partitions: bool,
@@ -88,32 +101,37 @@ struct SameResult {
     plan: Plan,
 }
 
-impl QueryTotals {
-    pub(super) fn add_run(totals: &mut Vec<QueryTotals>, entry: &Entry) {
-        totals.resize_with(totals.len().max(entry.facts.queries.len()), QueryTotals::default);
-        totals
-            .iter_mut()
-            .zip(&entry.facts.queries)
-            .for_each(|(it, query)| it.add(query, entry.seed, &entry.plan));
+impl ResultTotals {
+    pub(super) fn add_run(all: &mut BTreeMap<&'static str, Vec<ResultTotals>>, entry: &Entry) {
+        for service in Services::built_in().manifests() {
+            let Some(results) = entry.facts.results.get(service.plural) else { continue };
+            let totals = all.entry(service.plural).or_default();
+            let new = || ResultTotals { noun: service.table, ..ResultTotals::default() };
+            totals.resize_with(totals.len().max(results.len()), new);
+
+            for (totals, result) in totals.iter_mut().zip(results) {
+                totals.add(result, entry.seed, &entry.plan);
+            }
+        }
     }
 
-    fn add(&mut self, query: &RunQuery, seed: u64, plan: &Plan) {
-        self.name.clone_from(&query.name);
-        if query.is_partial {
+    fn add(&mut self, run: &RunResult, seed: u64, plan: &Plan) {
+        self.name.clone_from(&run.name);
+        if run.is_partial {
             self.partial += 1;
             return;
         }
-        if self.inputs.len() == INPUTS_MAX && !self.inputs.contains_key(&query.input) {
+        if self.inputs.len() == INPUTS_MAX && !self.inputs.contains_key(&run.input) {
             let rarest = self.inputs.iter().min_by_key(|(_, input)| input.runs).map(|(hash, _)| hash.clone());
             self.inputs.remove(&rarest.unwrap_or_default());
         }
         let SameInput { runs, placement, other_partitions, results } =
-            self.inputs.entry(query.input.clone()).or_default();
-        *other_partitions |= *placement.get_or_insert_with(|| query.placement.clone()) != query.placement;
+            self.inputs.entry(run.input.clone()).or_default();
+        *other_partitions |= *placement.get_or_insert_with(|| run.placement.clone()) != run.placement;
         *runs += 1;
-        if results.len() < RESULTS_MAX || results.contains_key(&query.result) {
+        if results.len() < RESULTS_MAX || results.contains_key(&run.result) {
             results
-                .entry(query.result.clone())
+                .entry(run.result.clone())
                 .or_insert(SameResult { runs: 0, seed, plan: plan.clone() })
                 .runs += 1;
         }
@@ -134,10 +152,10 @@ impl QueryTotals {
     }
 }
 
-impl fmt::Display for QueryTotals {
+impl fmt::Display for ResultTotals {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (results, seeds) = (counted(self.results as u64, "different result"), counted(self.runs, "seed"));
-        write!(f, "query {} ", self.name)?;
+        write!(f, "{} {} ", self.noun, self.name)?;
         let input =
             if self.other_partitions { "the same records in different partitions" } else { "the same input" };
         match self.results {
@@ -161,16 +179,20 @@ impl fmt::Display for QueryTotals {
 }
 
 impl Campaign {
-    /// Runs two seeds again for each query with several results, to find the rows in which they differ.
+    /// Runs two seeds again for each program with several results, to find the rows in which they differ.
     ///
     /// # Errors
     /// [`Error`] if the folder cannot be written or a worker cannot be started.
-    pub fn compare_queries(&mut self, pool: &mut Pool) -> Result<(), Error> {
-        for index in 0..self.summary.queries.len() {
-            let Some([left, right]) = self.summary.queries[index].two_most_common() else { continue };
-            let sides = self.run_again(&left, index, pool)?.zip(self.run_again(&right, index, pool)?);
-            self.summary.queries[index].parting =
-                sides.map(|(left, right)| Parting::new([left.0, right.0], [&left.1, &right.1]));
+    pub fn compare_results(&mut self, pool: &mut Pool) -> Result<(), Error> {
+        for service in Services::built_in().manifests() {
+            let Some(mut all) = self.summary.results.remove(service.plural) else { continue };
+            for (index, totals) in all.iter_mut().enumerate() {
+                let Some([left, right]) = totals.two_most_common() else { continue };
+                let left = self.run_again(&left, &service, index, pool)?;
+                let right = self.run_again(&right, &service, index, pool)?;
+                totals.parting = left.zip(right).map(|((left, its_rows), (right, other_rows))| Parting::new([left, right], [&its_rows, &other_rows]));
+            }
+            self.summary.results.insert(service.plural, all);
         }
         self.write_summary()
     }
@@ -179,9 +201,10 @@ impl Campaign {
     fn run_again(
         &self,
         example: &SameResult,
-        query: usize,
+        service: &Manifest,
+        index: usize,
         pool: &mut Pool,
-    ) -> Result<Option<(parting::Side, QueryResult)>, Error> {
+    ) -> Result<Option<(parting::Side, ResultSet)>, Error> {
         let SameResult { runs, seed, ref plan } = *example;
         pool.submit(Job {
             scenario: self.planner.text(plan),
@@ -189,11 +212,11 @@ impl Campaign {
             all_rows: true,
             ..Job::default()
         });
-        let result = pool.answer()?.ok().and_then(|run| run.record.queries.into_iter().nth(query));
+        let result = pool.answer()?.ok().and_then(|run| results_of(service, &run.record).into_iter().nth(index));
         self.save_plan(seed, plan)?;
         let repeat = run_command(&self.plan_file(seed, plan), plan.seed, &[]);
         Ok(result
-            .map(|query| (parting::Side { seed, runs, rows: query.result.row_count, repeat }, query.result)))
+            .map(|(_, result)| (parting::Side { seed, runs, rows: result.row_count, repeat }, result)))
     }
 }
 
@@ -201,28 +224,28 @@ impl Campaign {
 mod tests {
     use super::*;
 
-    fn add(totals: &mut QueryTotals, seed: u64, [input, placement, result]: [&str; 3], is_partial: bool) {
+    fn add(totals: &mut ResultTotals, seed: u64, [input, placement, result]: [&str; 3], is_partial: bool) {
         let [name, input, placement, result] = ["q", input, placement, result].map(str::to_owned);
         let plan = Plan { seed, variant: Default::default(), branches: Vec::new() };
-        totals.add(&RunQuery { name, input, placement, result, is_partial }, seed, &plan);
+        totals.add(&RunResult { name, input, placement, result, is_partial }, seed, &plan);
     }
 
     #[test]
     fn the_summary_names_other_partitions_and_early_stops() {
-        let mut totals = QueryTotals::default();
+        let mut totals = ResultTotals { noun: "job", ..ResultTotals::default() };
         add(&mut totals, 1, ["usual", "here", "a"], false);
         add(&mut totals, 2, ["usual", "here", "b"], true);
         add(&mut totals, 3, ["usual", "there", "c"], false);
         assert_eq!(
             totals.to_string(),
-            "query q had 2 different results in 2 seeds, from the same records in different partitions \
+            "job q had 2 different results in 2 seeds, from the same records in different partitions \
              (not counting 1 seed in which it stopped before it had caught up)"
         );
     }
 
     #[test]
     fn only_runs_with_the_usual_input_are_compared_in_bounded_memory() {
-        let mut totals = QueryTotals::default();
+        let mut totals = ResultTotals::default();
         for seed in 0..200 {
             let input = if seed % 2 == 0 { "usual".to_owned() } else { seed.to_string() };
             add(&mut totals, seed, [&input, "", &(seed % 3).to_string()], false);

@@ -1,10 +1,10 @@
-//! Puts two results of a query side by side.
+//! Puts two results side by side.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::Serialize;
-use trial_reports::{QueryResult, ResultRow};
+use trial_reports::{ResultSet, ResultRow};
 use trial_text::format::counted;
 
 /// The characters per line in each of the two columns.
@@ -34,7 +34,7 @@ pub(super) struct Side {
 }
 
 impl Parting {
-    pub(super) fn new(sides: [Side; 2], [left, right]: [&QueryResult; 2]) -> Parting {
+    pub(super) fn new(sides: [Side; 2], [left, right]: [&ResultSet; 2]) -> Parting {
         let unmatched = [lacking(&left.rows, &right.rows), lacking(&right.rows, &left.rows)];
         let earliest = unmatched.iter().filter_map(|rows| rows.first()).min();
         let in_its_place = |row: &&ResultRow| {
@@ -122,7 +122,7 @@ mod tests {
             value: Some(value.into()),
             ..Default::default()
         };
-        let results = results.map(|rows| QueryResult {
+        let results = results.map(|rows| ResultSet {
             is_table,
             rows: rows.iter().map(row).collect(),
             ..Default::default()
