@@ -2,24 +2,34 @@
 
 use trial_node::{Property, PropertyInfo};
 
-use crate::CheckerSelection;
+use crate::{CheckerSelection, Scenario, Services};
 
-/// Lists every property, in the order of `trial list --checkers`.
+/// Lists every property of the `trial` binary, in the order of `trial list --checkers`.
 pub fn all_properties() -> impl Iterator<Item = &'static PropertyInfo> {
-    trial_checkers::PROPERTIES.iter().chain(trial_query::properties::ALL)
+    Services::built_in().properties().into_iter()
 }
 
-/// Finds a property by its exact name.
+/// Finds one of [`all_properties`] by its exact name.
 pub fn property_named(name: &str) -> Option<Property> {
     all_properties().map(|info| info.property).find(|property| property.name() == name)
 }
 
-impl CheckerSelection {
-    /// Lists the selected properties. A checked scenario names no unknown one.
-    pub fn properties(&self) -> Vec<Property> {
-        match self {
-            CheckerSelection::All => all_properties().map(|info| info.property).collect(),
-            CheckerSelection::Named(names) => names.iter().filter_map(|name| property_named(name)).collect(),
+impl Services {
+    /// Lists the properties of Kafka, and then those of these services.
+    pub(crate) fn properties(&self) -> Vec<&'static PropertyInfo> {
+        trial_checkers::PROPERTIES.iter().chain(self.manifests().flat_map(|service| service.properties)).collect()
+    }
+}
+
+impl Scenario {
+    /// Lists the properties that `expect.checkers` selects. A checked scenario names no unknown one.
+    pub fn checked_properties(&self) -> Vec<Property> {
+        let all = Vec::from_iter(self.read_with.services.properties().iter().map(|info| info.property));
+        match &self.expect.checkers {
+            CheckerSelection::All => all,
+            CheckerSelection::Named(names) => {
+                names.iter().filter_map(|name| all.iter().copied().find(|property| property.name() == name)).collect()
+            }
         }
     }
 }

@@ -48,13 +48,21 @@ pub fn broker_properties(scenario: &Scenario) -> BTreeMap<String, String> {
 pub fn host_names(scenario: &Scenario) -> Vec<String> {
     let cluster = &scenario.cluster;
     let mut names: Vec<String> = (0..cluster.servers()).map(|server| cluster.host_name(server)).collect();
+    names.extend(workload_host_names(scenario));
+    names.extend(scenario.service_hosts().map(|host| host.name.clone()));
+    names
+}
+
+/// Returns the host of each client of the workloads. Workloads of one kind share one row of numbers.
+pub fn workload_host_names(scenario: &Scenario) -> Vec<String> {
+    let mut names = Vec::new();
     let mut counts = BTreeMap::new();
     for workload in scenario.workloads.iter().map(|w| w.get_ref()) {
         let count = counts.entry(workload.name()).or_insert(0);
-        names.extend((0..workload.clients()).map(|i| cluster.own_name(&format!("{}-{}", workload.name(), *count + i))));
-        *count += workload.clients();
+        let numbers = *count..*count + workload.clients();
+        *count = numbers.end;
+        names.extend(numbers.map(|number| scenario.cluster.own_name(&format!("{}-{number}", workload.name()))));
     }
-    names.extend(scenario.service_hosts().map(|host| host.name.clone()));
     names
 }
 

@@ -149,7 +149,7 @@ impl<'a> Rig<'a> {
     fn running(&self) -> impl Iterator<Item = &dyn BrokerView> {
         (0..self.brokers).filter_map(|host| match self.session.engine.node(HostId(host))? {
             Member::Broker(broker) => Some(&**broker as &dyn BrokerView),
-            Member::Client(_) | Member::Query(_) => None,
+            Member::Client(_) | Member::Service(_) => None,
         })
     }
 

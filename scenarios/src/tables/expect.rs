@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
-use trial_checkers::{CauseKind, PROPERTIES};
+use trial_checkers::CauseKind;
 use trial_client::errors;
 use trial_node::{KafkaFault, Span, TraceEvent};
 use trial_text::{nearest, quantity};
@@ -134,7 +134,8 @@ fn milliseconds<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Opt
 impl Scenario {
     pub(crate) fn check_expect(&self, problems: &mut Problems) {
         let expect = &self.expect;
-        let properties = || PROPERTIES.iter().map(|p| p.name);
+        let known = self.read_with.services.properties();
+        let properties = || known.iter().map(|info| info.name());
         let named = match &expect.checkers {
             CheckerSelection::All => &[][..],
             CheckerSelection::Named(names) => names,

@@ -2,13 +2,13 @@
 
 use serde_json::{Map, Value, json};
 use trial_faults::{Fault, FaultAction, FaultEntry, FaultPlan, Leadership};
+use trial_node::view::BrokerView;
 use trial_node::{Span, Time};
 use trial_scenarios::{
     KnownNames, NO_SLOW_DISK, OUTSIDE, culprit, explain, log_dirs, of_key, plan, too_often,
 };
 use trial_world::{Engine, HostId, HostState};
 
-use crate::roles::RoleResolver;
 use crate::run::Run;
 
 /// The number of recent violations shown with their evidence.
@@ -30,6 +30,7 @@ impl Run {
         }
         entry.at = Span(self.now().0);
         self.check_by_hand(&entry.fault)?;
+
         let id = self.plan.entries.len();
         self.plan.entries.push(entry.clone());
         let schedule = FaultPlan { entries: vec![entry] }.schedule();
@@ -40,6 +41,7 @@ impl Run {
             let place = self.moments.partition_point(|other| other.at <= moment.at);
             self.moments.insert(place, moment);
         }
+
         self.inject(first).map_err(|error| error.to_string())?;
         let span = self.spans.last().expect("every injection has a span");
         let heals = (span.to_ns != Time::MAX.0).then_some(span.to_ns);
@@ -151,7 +153,7 @@ impl Run {
         if let Some(why) = self.world.refuses(fault) {
             return Err(format!("fault: {fault}: {why}"));
         }
-        let roles = RoleResolver { world: &self.world, cluster: &self.scenario.cluster };
+        let roles = self.first_cluster();
         fault.resolve(&roles).map(drop).map_err(|error| format!("fault: {error}"))
     }
 
@@ -170,7 +172,7 @@ impl Run {
             transactional_ids: None,
             log_dirs: log_dirs(&self.scenario.cluster.config),
         };
-        if let Some(broker) = self.newest() {
+        if let Some(broker) = self.first_cluster().newest() {
             broker.partitions(&mut |p| {
                 let count = names.topics.entry(p.topic.as_str().to_owned()).or_insert(0);
                 *count = (*count).max(p.id.partition as u32 + 1);
@@ -183,11 +185,10 @@ impl Run {
     /// violations and external traffic.
     pub fn state(&self) -> Value {
         let hosts: Vec<Value> =
-            (0..self.world.host_count() as u32).map(HostId).map(|h| self.host(h)).collect();
-        let leaders = self.brokers().filter(|(_, broker)| broker.quorum().is_leader);
-        let controller = leaders
-            .max_by_key(|(_, broker)| broker.quorum().epoch)
+            self.watch.hosts.all().map(|(host, _)| self.host(host)).collect();
+        let controller = self.first_cluster().quorum_leader()
             .map(|(host, broker)| json!({ "host": self.world.name(host), "epoch": broker.quorum().epoch.0 }));
+
         let faults: Vec<Value> = self
             .active
             .iter()
@@ -214,6 +215,7 @@ impl Run {
                 json!({ "id": moment.entry, "what": what, "at_ns": moment.at.0 })
             })
             .collect();
+
         let counters = self.world.counters();
         json!({
             "scenario": self.scenario.name,
@@ -242,8 +244,8 @@ impl Run {
             ("name".to_owned(), json!(self.world.name(host))),
             ("state".to_owned(), json!(state)),
         ]);
-        if host.0 < self.scenario.cluster.nodes {
-            about.insert("broker_id".to_owned(), json!(host.0 + 1));
+        if let Some(server) = self.watch.hosts[host].server().filter(|server| server.is_broker) {
+            about.insert("broker_id".to_owned(), json!(server.node.0));
         }
         if let Some((at, why)) = self.watch.halted.get(&host) {
             about.insert("why".to_owned(), json!(why));
@@ -254,9 +256,9 @@ impl Run {
 
     /// Describes every non-internal partition, using the newest metadata and the leader's log.
     fn partitions(&self) -> Vec<Value> {
-        let ends = self.ends();
+        let ends = self.first_cluster().log_ends();
         let mut partitions = Vec::new();
-        if let Some(broker) = self.newest() {
+        if let Some(broker) = self.first_cluster().newest() {
             broker.partitions(&mut |p| {
                 if trial_coordinator::is_internal(p.topic.as_str()) {
                     return;
@@ -271,8 +273,8 @@ impl Run {
                     "leader_epoch": p.leader_epoch.0,
                     "replicas": ids(p.replicas),
                     "isr": ids(p.isr),
-                    "high_watermark": end.map(|(high_watermark, _)| high_watermark.0),
-                    "log_end_offset": end.map(|(_, log_end_offset)| log_end_offset.0),
+                    "high_watermark": end.map(|end| end.high_watermark.0),
+                    "log_end_offset": end.map(|end| end.log_end_offset.0),
                 }));
             });
         }
@@ -280,11 +282,11 @@ impl Run {
     }
 
     fn violations_so_far(&self) -> Value {
-        let violations = self.watch.checkers.violations();
+        let violations = self.watch.first().checkers.violations();
         let latest = violations.iter().rev().take(VIOLATIONS_SHOWN).map(|violation| {
             json!({ "property": violation.property.name(), "at_ns": violation.at.0, "evidence": violation.evidence })
         });
-        json!({ "counts": self.watch.checkers.counts(), "latest": latest.collect::<Vec<_>>() })
+        json!({ "counts": self.watch.first().checkers.counts(), "latest": latest.collect::<Vec<_>>() })
     }
 }
 

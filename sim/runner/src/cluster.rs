@@ -3,10 +3,10 @@
 use trial_node::{Span, Time};
 use trial_scenarios::{Scenario, plan};
 use trial_world::{
-    Engine, HostControl, HostId, HostSpec, Ignore, MachineProfile, World, WorldConfig, WorldError,
+    Engine, HostControl, Ignore, World, WorldConfig, WorldError,
 };
 
-use crate::hosts::{self, HostPlan};
+use crate::hosts;
 use crate::member::Member;
 use crate::profiles;
 
@@ -23,24 +23,21 @@ pub fn formed(scenario: &Scenario, config: WorldConfig) -> Result<Option<World<M
     let mut world = World::new(config);
     let mut idle = scenario.clone();
     idle.workloads.clear();
-    idle.queries.clear();
+    idle.services.clear();
     idle.admin.clear();
-    let mut add = |plan: HostPlan, profile| {
-        let HostPlan { name, config } = plan;
-        let ports = config.ports();
-        let host = world.add_host(HostSpec { name, ports, profile, config });
+
+    let mut plans = hosts::servers(&idle);
+    plans.push(hosts::operator(&idle));
+    let mut operator = None;
+    for (profile, plan) in profiles::of(&idle, &plans).into_iter().zip(plans) {
+        let host = world.add_host(plan.on(profile));
         world.start(host, &mut Ignore);
-        host
-    };
-    let brokers = hosts::brokers(&idle);
-    for (profile, broker) in profiles::of(&idle, &brokers).into_iter().zip(brokers) {
-        add(broker, profile);
+        operator = Some(host);
     }
-    let operator = hosts::clients(&idle, &mut |_| unreachable!("there is no load")).swap_remove(0);
-    let operator = add(operator, MachineProfile::default());
+
     while world.now() < Time::ZERO + scenario.settle() && !trial_memory::is_spent() {
         world.run_until(world.now() + STEP, &mut Ignore)?;
-        if is_done(&world, operator) {
+        if operator.and_then(|host| world.node(host)?.client()).is_some_and(|operator| operator.is_done()) {
             return Ok(Some(world));
         }
     }
@@ -50,8 +47,4 @@ pub fn formed(scenario: &Scenario, config: WorldConfig) -> Result<Option<World<M
 /// Returns the bootstrap endpoints of the cluster from [`formed`].
 pub fn bootstrap(scenario: &Scenario) -> Vec<trial_node::Endpoint> {
     plan::bootstrap(scenario)
-}
-
-fn is_done(world: &World<Member>, client: HostId) -> bool {
-    matches!(world.node(client), Some(Member::Client(client)) if client.is_done())
 }

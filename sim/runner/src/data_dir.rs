@@ -2,7 +2,7 @@
 
 mod replicas;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::fs::{self, File, TryLockError};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -14,9 +14,9 @@ use trial_memory::TooLarge;
 use trial_node::{Disk, DiskError, Span};
 use trial_scenarios::{Scenario, plan};
 use trial_storage::log_dir::META_PROPERTIES;
-use trial_world::{Engine, HostId};
+use trial_world::Engine;
 
-use crate::footprint::Footprint;
+use trial_scenarios::footprint::Footprint;
 use crate::run::{Run, RunError};
 use replicas::Replicas;
 
@@ -146,7 +146,7 @@ impl DataDir {
         let voters = cluster.voters().map(|server| cluster.host_name(server)).collect();
         let about = Manifest {
             format: FORMAT,
-            cluster_id: plan::CLUSTER_ID.to_owned(),
+            cluster_id: plan::cluster_id(scenario),
             brokers: cluster.nodes,
             voters: cluster.voters().ne(0..cluster.nodes).then_some(voters),
         };
@@ -238,7 +238,8 @@ impl Run {
     pub fn keep_in(&mut self, data: &DataDir) -> Result<(), DataDirError> {
         let log_dirs = self.broker_config().log_dirs;
         let mut folders = Vec::new();
-        for host in (0..self.scenario.cluster.servers()).map(HostId) {
+        let hosts = Vec::from_iter(self.first_cluster().servers().map(|(host, _)| host));
+        for &host in &hosts {
             let path = data.root.join(self.world.name(host));
             check_log_dirs(&path, &log_dirs)?;
             folders.push(FileDisk::new(&path).map_err(|error| DataDirError::Io { path, error })?);
@@ -253,12 +254,12 @@ impl Run {
         )?;
 
         let mut replicas = Replicas::default();
-        for (host, folder) in (0..).map(HostId).zip(folders) {
+        for (host, folder) in hosts.into_iter().zip(folders) {
             let disk =
                 SimDisk::mirrored_with(folder, &mut |folder, path, file| replicas.read(folder, path, file));
             self.world.set_disk(host, disk?);
         }
-        self.watch.checkers.begins_with_data();
+        self.watch.first_mut().checkers.begins_with_data();
         Ok(())
     }
 
@@ -269,8 +270,8 @@ impl Run {
     /// [`RunError`] if the run cannot continue.
     pub fn settle(&mut self) -> Result<(), RunError> {
         let deadline = self.now() + SETTLE_MAX;
-        let mut applied = VecDeque::from([self.metadata_applied()]);
-        while self.now() < deadline && !self.pending(&mut applied).is_empty() {
+        let mut samples = self.first_cluster().first_sample();
+        while self.now() < deadline && !self.first_cluster().pending(&mut samples).is_empty() {
             self.run_until(self.now() + STEP)?;
         }
         Ok(())

@@ -1,4 +1,4 @@
-//! Builds the config of each broker and client in a scenario, and describes the load to the checkers.
+//! Plans the hosts of a scenario, and describes the load to the checkers.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -6,13 +6,15 @@ use std::sync::Arc;
 use trial_broker::{BrokerConfig, ProcessRoles};
 use trial_checkers::{Load, Promise, Reader};
 use trial_client::consumer::ResetPolicy;
-use trial_node::{Endpoint, NodeId, RunMark, Time};
+use trial_node::{Endpoint, RunMark, Time};
 use trial_scenarios::Scenario;
-use trial_scenarios::operate::{calls, new_topic};
+use trial_scenarios::admin::{calls, new_topic};
 use trial_scenarios::plan::{
-    CLUSTER_ID, ClientNumbers, bootstrap, broker_properties, client_workload, endpoints, host_names,
+    ClientNumbers, cluster_id, bootstrap, broker_properties, client_workload, endpoints, workload_host_names,
     topic_name,
 };
+use trial_service::Process;
+use trial_world::{ClusterId, HostRow, HostSpec, MachineProfile, Role, Server};
 use trial_wire::{StrBytes, TopicName};
 use trial_workloads::{
     ClientConfig, ConsumeWorkload, ConsumerRole, Corpus, OperateWorkload, Semantics, SetupWorkload, Share,
@@ -21,48 +23,81 @@ use trial_workloads::{
 
 use crate::member::MemberConfig;
 
-/// A host's name and node config.
+/// A host that is yet to be put on an engine.
 #[derive(Clone, Debug)]
 pub struct HostPlan {
     /// The host's name.
     pub name: String,
+    /// Its job.
+    pub role: Role,
+    /// The ports on which its node listens.
+    pub ports: Vec<u16>,
     /// Its node's config.
     pub config: MemberConfig,
+}
+
+impl HostPlan {
+    /// Plans a host for a client, which listens on no port.
+    pub fn client(name: String, role: Role, config: ClientConfig) -> HostPlan {
+        HostPlan { name, role, ports: Vec::new(), config: MemberConfig::Client(config) }
+    }
+
+    pub(crate) fn row(&self, cluster: ClusterId) -> HostRow {
+        HostRow { name: self.name.clone(), cluster, role: self.role }
+    }
+
+    pub(crate) fn on(self, profile: MachineProfile) -> HostSpec<MemberConfig> {
+        HostSpec { name: self.name, ports: self.ports, profile, config: self.config }
+    }
+}
+
+/// Plans all hosts that a run starts with. `corpus` returns values of a given size.
+///
+/// Their order decides their ids, and so is part of every trace hash.
+pub(crate) fn of(scenario: &Scenario, corpus: &mut dyn FnMut(ValueSize) -> Corpus) -> Vec<HostPlan> {
+    [servers(scenario), vec![operator(scenario)], of_services(scenario), of_workloads(scenario, corpus)].concat()
+}
+
+/// Plans the brokers, followed by the dedicated controllers.
+pub(crate) fn servers(scenario: &Scenario) -> Vec<HostPlan> {
+    let cluster = &scenario.cluster;
+    let host = |server| StrBytes::from_string(cluster.host_name(server));
+    let voters: BTreeMap<_, _> = cluster.voters().map(|server| (cluster.node_id(server), host(server))).collect();
+    let properties = broker_properties(scenario);
+
+    let plan = |index| {
+        let node = cluster.node_id(index);
+        let server = Server { node, is_broker: index < cluster.nodes, is_voter: voters.contains_key(&node) };
+        let config = BrokerConfig {
+            behavior: scenario.behavior(),
+            node_id: node,
+            roles: match server {
+                Server { is_broker: false, .. } => ProcessRoles::Controller,
+                Server { is_voter: false, .. } => ProcessRoles::Broker { host: host(index) },
+                Server { .. } => ProcessRoles::Combined,
+            },
+            cluster_id: StrBytes::from_string(cluster_id(scenario)),
+            voters: voters.clone(),
+            rack: cluster.rack(index).map(|rack| StrBytes::from_string(rack.clone())),
+            properties: properties.clone(),
+            users: cluster.users.clone(),
+            acls: scenario.all_acls(),
+            features: features(scenario),
+        };
+
+        HostPlan {
+            name: cluster.host_name(index),
+            role: Role::Server(server),
+            ports: BrokerConfig::ports(&properties),
+            config: MemberConfig::Broker(config),
+        }
+    };
+    (0..cluster.servers()).map(plan).collect()
 }
 
 /// Endpoints of the trusted listener, used by the operator and the auditor.
 fn trusted_bootstrap(scenario: &Scenario) -> Vec<Endpoint> {
     endpoints(scenario, trial_broker::BROKER_PORT)
-}
-
-fn node_id(server: u32) -> NodeId {
-    NodeId(server as i32 + 1)
-}
-
-/// Builds the brokers, followed by the dedicated controllers.
-pub(crate) fn brokers(scenario: &Scenario) -> Vec<HostPlan> {
-    let cluster = &scenario.cluster;
-    let host = |server| StrBytes::from_string(cluster.host_name(server));
-    let voters: BTreeMap<_, _> = cluster.voters().map(|server| (node_id(server), host(server))).collect();
-    let config = |server| BrokerConfig {
-        behavior: scenario.behavior(),
-        node_id: node_id(server),
-        roles: match (server < cluster.nodes, voters.contains_key(&node_id(server))) {
-            (true, true) => ProcessRoles::Combined,
-            (true, false) => ProcessRoles::Broker { host: host(server) },
-            (false, _) => ProcessRoles::Controller,
-        },
-        cluster_id: StrBytes::from_static_str(CLUSTER_ID),
-        voters: voters.clone(),
-        rack: cluster.rack(server).map(|rack| StrBytes::from_string(rack.clone())),
-        properties: broker_properties(scenario),
-        users: scenario.cluster.users.clone(),
-        acls: scenario.all_acls(),
-        features: features(scenario),
-    };
-    let plan =
-        |server| HostPlan { name: cluster.host_name(server), config: MemberConfig::Broker(config(server)) };
-    (0..cluster.servers()).map(plan).collect()
 }
 
 /// The initial feature levels set by the scenario and its variant.
@@ -73,47 +108,59 @@ fn features(scenario: &Scenario) -> BTreeMap<String, i16> {
     features
 }
 
-/// Builds the clients: first the operator, which creates topics and sends admin requests, then the hosts of
-/// queries, then the workload clients. `corpus` returns values of a given size.
-pub(crate) fn clients(scenario: &Scenario, corpus: &mut dyn FnMut(ValueSize) -> Corpus) -> Vec<HostPlan> {
-    let process = |name: String, bootstrap, workloads: Vec<Arc<dyn WorkloadConfig>>| {
-        let config = ClientConfig {
-            behavior: scenario.behavior(),
-            client_id: StrBytes::from_string(name.clone()),
-            bootstrap,
-            workloads,
-            stop_at: Some(Time::ZERO + scenario.duration),
-            mark: RunMark::default(),
-        };
-        HostPlan { name, config: MemberConfig::Client(config) }
-    };
-    let mut operator: Vec<Arc<dyn WorkloadConfig>> = vec![Arc::new(setup(scenario))];
+/// Plans the client that creates the topics and sends admin requests.
+pub(crate) fn operator(scenario: &Scenario) -> HostPlan {
+    let mut workloads: Vec<Arc<dyn WorkloadConfig>> = vec![Arc::new(setup(scenario))];
     let calls = calls(scenario);
     if !calls.is_empty() {
-        operator.push(Arc::new(OperateWorkload { calls, config: BTreeMap::new() }));
+        workloads.push(Arc::new(OperateWorkload { calls, config: BTreeMap::new() }));
     }
-    let rows = Vec::from_iter(scenario.query_entries().flat_map(|query| query.program.rows.clone()));
-    if !rows.is_empty() {
-        operator.push(Arc::new(trial_query::InsertWorkload(rows)));
+    workloads.extend(scenario.services.iter().flat_map(|service| service.deployment.operator_workloads()));
+
+    let name = scenario.cluster.own_name("operator");
+    let config = client_config(scenario, &name, trusted_bootstrap(scenario), workloads);
+    HostPlan::client(name, Role::Operator, config)
+}
+
+fn of_services(scenario: &Scenario) -> Vec<HostPlan> {
+    let mut hosts = Vec::new();
+    for (index, service) in scenario.services.iter().enumerate() {
+        for Process { host, ports, config } in service.deployment.processes(scenario) {
+            hosts.push(HostPlan { name: host, role: Role::Service(index), ports, config: MemberConfig::Service(config) });
+        }
     }
-    let mut hosts = vec![process("operator".to_owned(), trusted_bootstrap(scenario), operator)];
-    let of_queries = scenario.query_entries().flat_map(|query| query.hosts(scenario));
-    hosts.extend(of_queries.map(|(name, config)| HostPlan { name, config: MemberConfig::Query(config) }));
-    let mut names = host_names(scenario).split_off(scenario.cluster.servers() as usize).into_iter();
+    hosts
+}
+
+fn of_workloads(scenario: &Scenario, corpus: &mut dyn FnMut(ValueSize) -> Corpus) -> Vec<HostPlan> {
+    let mut names = workload_host_names(scenario).into_iter();
     let (numbers, _) = ClientNumbers::of(scenario);
+
+    let mut hosts = Vec::new();
     for (index, workload) in scenario.workloads.iter().map(|w| w.get_ref()).enumerate() {
         let values = match workload.value_bytes() {
             Some(bytes) => corpus(bytes),
             None => Corpus::new(vec![bytes::Bytes::new()]),
         };
         for client in 0..workload.clients() {
-            let told = client_workload(scenario, index, client, numbers[index], &values)
-                .expect("workloads were validated");
-            let name = names.next().expect("host_names names every client");
-            hosts.push(process(name, bootstrap(scenario), vec![told]));
+            let told = client_workload(scenario, index, client, numbers[index], &values).expect("workloads were validated");
+            let name = names.next().expect("every client has a name");
+            let config = client_config(scenario, &name, bootstrap(scenario), vec![told]);
+            hosts.push(HostPlan::client(name, Role::Workload(index), config));
         }
     }
     hosts
+}
+
+fn client_config(scenario: &Scenario, name: &str, bootstrap: Vec<Endpoint>, workloads: Vec<Arc<dyn WorkloadConfig>>) -> ClientConfig {
+    ClientConfig {
+        behavior: scenario.behavior(),
+        client_id: StrBytes::from_string(name.to_owned()),
+        bootstrap,
+        workloads,
+        stop_at: Some(Time::ZERO + scenario.duration),
+        mark: RunMark::default(),
+    }
 }
 
 /// Builds the client that rereads `topics` at the end. Also returns its first consumer number.
@@ -134,16 +181,10 @@ pub(crate) fn auditor(scenario: &Scenario, topics: &[TopicName]) -> (HostPlan, u
             ]),
         })
     });
-    let name = "auditor".to_owned();
-    let config = ClientConfig {
-        behavior: scenario.behavior(),
-        client_id: StrBytes::from_static_str("auditor"),
-        bootstrap: trusted_bootstrap(scenario),
-        workloads: workloads.collect(),
-        stop_at: None,
-        mark: RunMark::default(),
-    };
-    (HostPlan { name, config: MemberConfig::Client(config) }, first)
+
+    let name = scenario.cluster.own_name("auditor");
+    let config = client_config(scenario, &name, trusted_bootstrap(scenario), workloads.collect());
+    (HostPlan::client(name, Role::Auditor, ClientConfig { stop_at: None, ..config }), first)
 }
 
 fn setup(scenario: &Scenario) -> SetupWorkload {
@@ -179,7 +220,8 @@ pub fn load(scenario: &Scenario) -> Load {
     let (numbers, _) = ClientNumbers::of(scenario);
     let observers =
         (0..scenario.cluster.nodes).filter(|broker| scenario.cluster.voters().all(|voter| voter != *broker));
-    let mut load = Load { quorum_observers: observers.map(node_id).collect(), ..Load::default() };
+    let mut load = Load { quorum_observers: observers.map(|server| scenario.cluster.node_id(server)).collect(), ..Load::default() };
+
     for (workload, numbers) in scenario.workloads.iter().map(|w| w.get_ref()).zip(numbers) {
         if let Some(pipeline) = workload.pipeline()
             && load.pipelines.iter().all(|known| known.group != pipeline.group)

@@ -1,41 +1,41 @@
 //! Runs scenarios on any engine, checks them and records the results.
 //!
 //! - [`Run`] runs a scenario with one seed and produces a [`trial_reports::RunRecord`]. External clients can
-//!   take part.
+//!   take part, and further clusters can share its world.
 //! - [`DataDir`] keeps a served cluster's data between sessions.
+//!
+//! The runner knows no particular service, and judges nothing itself: it feeds each step to the judges of the
+//! cluster whose host took it.
 
-pub mod alerts;
 mod bounds;
 mod by_hand;
 mod causes;
 pub mod cluster;
-pub mod coverage;
 mod data_dir;
 mod engines;
-mod figures;
-pub mod footprint;
+mod expectations;
 pub mod hosts;
 mod live;
 mod member;
-mod metrics;
+mod monitoring;
 mod nemesis;
 mod observe;
 mod outside;
 mod profiles;
-pub mod prometheus;
-mod queries;
 mod record;
-mod recorder;
 mod remarks;
 mod roles;
 mod run;
-mod timeline;
-mod traffic;
+mod services;
+mod view;
 
 pub use data_dir::{DataDir, DataDirError};
 pub use engines::{EngineChoice, run_scenario};
 pub use member::{Member, MemberConfig};
-pub use observe::RunObserver;
-pub use recorder::Detail;
+pub use observe::{ClusterWatch, RunObserver};
 pub use run::{Finished, Run, RunError, RunOptions, unfinished_at, with_values};
+pub use trial_explain::Detail;
 pub use trial_world::Wire;
+
+// SHIM
+pub use {trial_impact::coverage, trial_monitoring::alerts, trial_monitoring::prometheus, trial_scenarios::footprint};

@@ -1,19 +1,19 @@
-//! The node type of a scenario run: either a broker or a client.
+//! The node type of a scenario run: a broker, a client or a process of a service.
 
 use trial_broker::{Broker, BrokerConfig};
 use trial_node::{Input, Io, Node, Now, OpenError, Time};
-use trial_query::{QueryNode, QueryNodeConfig};
+use trial_service::{ServiceConfig, ServiceNode};
 use trial_workloads::{ClientConfig, ClientNode};
 
-/// A broker or a client.
+/// The node on one host.
 #[derive(Clone, Debug)]
 pub enum Member {
     /// A broker, with its controller.
     Broker(Box<Broker>),
     /// A client process.
     Client(Box<ClientNode>),
-    /// A process that runs or asks queries.
-    Query(Box<QueryNode>),
+    /// A process of any service.
+    Service(ServiceNode),
 }
 
 /// The config for opening a [`Member`].
@@ -23,18 +23,24 @@ pub enum MemberConfig {
     Broker(BrokerConfig),
     /// A client config.
     Client(ClientConfig),
-    /// The config of a process that runs or asks queries.
-    Query(QueryNodeConfig),
+    /// The config of such a process.
+    Service(ServiceConfig),
 }
 
-impl MemberConfig {
-    /// Returns the ports on which the node listens.
-    pub(crate) fn ports(&self) -> Vec<u16> {
-        match self {
-            MemberConfig::Broker(config) => BrokerConfig::ports(&config.properties),
-            MemberConfig::Client(_) => Vec::new(),
-            MemberConfig::Query(_) => vec![trial_query::QUERY_PORT],
-        }
+impl Member {
+    /// Returns the node if it is a broker or controller.
+    pub fn broker(&self) -> Option<&Broker> {
+        if let Member::Broker(broker) = self { Some(broker) } else { None }
+    }
+
+    /// Returns the node if it is a client.
+    pub fn client(&self) -> Option<&ClientNode> {
+        if let Member::Client(client) = self { Some(client) } else { None }
+    }
+
+    /// Returns the node if it is a service's.
+    pub fn service(&self) -> Option<&ServiceNode> {
+        if let Member::Service(node) = self { Some(node) } else { None }
     }
 }
 
@@ -45,7 +51,7 @@ impl Node for Member {
         Ok(match config {
             MemberConfig::Broker(config) => Member::Broker(Box::new(Broker::open(config, io, now)?)),
             MemberConfig::Client(config) => Member::Client(Box::new(ClientNode::open(config, io, now)?)),
-            MemberConfig::Query(config) => Member::Query(Box::new(QueryNode::open(config, io, now)?)),
+            MemberConfig::Service(config) => Member::Service(ServiceNode::open(config, io, now)?),
         })
     }
 
@@ -53,7 +59,7 @@ impl Node for Member {
         match self {
             Member::Broker(node) => node.handle(now, input, io),
             Member::Client(node) => node.handle(now, input, io),
-            Member::Query(node) => node.handle(now, input, io),
+            Member::Service(node) => node.handle(now, input, io),
         }
     }
 
@@ -61,7 +67,7 @@ impl Node for Member {
         match self {
             Member::Broker(node) => node.poll_timeout(),
             Member::Client(node) => node.poll_timeout(),
-            Member::Query(node) => node.poll_timeout(),
+            Member::Service(node) => node.poll_timeout(),
         }
     }
 }

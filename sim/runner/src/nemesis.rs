@@ -7,7 +7,6 @@ use trial_node::{Span, Time};
 use trial_world::Engine;
 
 use crate::member::Member;
-use crate::roles::RoleResolver;
 use crate::run::{Run, RunError};
 
 /// Half of `initial.broker.registration.timeout.ms`, after which a broker that cannot register exits.
@@ -21,11 +20,13 @@ impl<E: Engine<Member>> Run<E> {
         let branches = self.scenario.nemesis.iter().flat_map(|entry| &entry.branches);
         let mut branches: VecDeque<_> =
             branches.map(|branch| (Time::ZERO + branch.at, branch.seed)).collect();
+
         while let Some(due) = nemesis.poll_timeout() {
             let due = branches.front().map_or(due, |(at, _)| due.min(*at));
             self.watch.cues = nemesis.cues().to_vec();
             self.advance(self.moments.front().map_or(due, |moment| moment.at.min(due)), progress)?;
             self.watch.cues.clear();
+
             if let Some(host) = self.watch.cued.take() {
                 self.add_attack(nemesis.handle_cue(self.world.now(), self.world.name(host)));
             } else if let Some(moment) = self.moments.pop_front_if(|moment| moment.at <= due) {
@@ -47,7 +48,7 @@ impl<E: Engine<Member>> Run<E> {
             self.pass(moment, progress)?;
         }
         self.advance(at, progress)?;
-        let stragglers = self.watch.starting.iter().filter(|(_, since)| at.since(**since) > STARTUP_MAX);
+        let stragglers = self.watch.first().starting.iter().filter(|(_, since)| at.since(**since) > STARTUP_MAX);
         let kills = stragglers.map(|(host, _)| Fault::Kill(Target::Host(self.world.name(*host).to_owned())));
         self.add_attack(kills.map(|kill| FaultEntry::once(Span(at.0), kill, Some(lasts))).collect());
         Ok(())
@@ -56,7 +57,7 @@ impl<E: Engine<Member>> Run<E> {
     /// Schedules an attack, unless the engine lacks one of its faults or no host has its victim's role. The
     /// role is resolved now, so that a restart hits the host that needs it.
     fn add_attack(&mut self, entries: Vec<FaultEntry>) {
-        let roles = RoleResolver { world: &self.world, cluster: &self.scenario.cluster };
+        let roles = self.first_cluster();
         let resolve = |entry: FaultEntry| {
             let fault =
                 entry.fault.resolve(&roles).ok().filter(|fault| self.world.refuses(fault).is_none())?;

@@ -1,18 +1,17 @@
 //! Connects external clients to a run. They share one simulated host, and the caller drives their requests.
 
 use trial_broker::BrokerConfig;
+use trial_impact::RequestStats;
 use trial_metadata::MetadataImage;
 use trial_metadata::config::StaticConfig;
 use trial_node::{ConnId, Endpoint, Input, NodeId, Request, Time};
 use trial_scenarios::plan;
 use trial_scenarios::properties;
-use trial_wire::message::MessageError;
-use trial_world::{Engine, HostId, World};
+use trial_world::{Engine, HostId, Unsendable, World};
 
 use crate::member::Member;
 use crate::observe::tell_checkers;
 use crate::run::{Run, RunError};
-use crate::traffic::RequestStats;
 
 /// The interface for external clients. Requires [`RunOptions::outside`](crate::RunOptions::outside).
 impl Run {
@@ -46,10 +45,7 @@ impl Run {
 
     /// Returns a broker's current config, or `None` if its process is down.
     pub fn effective_config(&self, broker: &Endpoint) -> Option<&trial_metadata::BrokerConfig> {
-        match self.world.node(self.world.find(&broker.host)?)? {
-            Member::Broker(broker) => Some(broker.effective_config()),
-            Member::Client(_) | Member::Query(_) => None,
-        }
+        Some(self.world.node(self.world.find(&broker.host)?)?.broker()?.effective_config())
     }
 
     /// The end of the warm-up, by which the cluster has formed and its topics exist.
@@ -59,10 +55,9 @@ impl Run {
 
     /// Returns true once the faults have healed and the scenario's clients have finished, or `settle` has passed.
     pub fn is_load_over(&self) -> bool {
-        let is_busy =
-            |host| matches!(self.world.node(HostId(host)), Some(Member::Client(client)) if !client.is_done());
-        let (now, mut hosts) = (self.now(), 0..self.world.host_count() as u32);
-        self.planned() <= now && (!hosts.any(is_busy) || self.planned() + self.scenario.settle() <= now)
+        let mut clients = self.watch.hosts.all().filter_map(|(host, _)| self.world.node(host)?.client());
+        let end = self.planned();
+        end <= self.now() && (clients.all(|client| client.is_done()) || end + self.scenario.settle() <= self.now())
     }
 
     /// Starts to collect the failures for [`Run::take_failures`].
@@ -106,7 +101,7 @@ impl Run {
         let (world, host) = self.outside();
         let conn = world.outside_connect(host, to)?;
         self.traffic.connected();
-        if let Some(recorder) = self.watch.full_recorder() {
+        if let Some(recorder) = self.watch.first_mut().full_recorder() {
             recorder.connect(host, conn, to);
         }
         Some(conn)
@@ -115,12 +110,13 @@ impl Run {
     /// Sends an external client's request, or drops it if the connection is closed.
     ///
     /// # Errors
-    /// [`MessageError`] if the request cannot be encoded in its API version.
-    pub fn request(&mut self, conn: ConnId, request: Request) -> Result<(), MessageError> {
+    /// [`Unsendable`] if the request cannot be encoded in its API version.
+    pub fn request(&mut self, conn: ConnId, request: Request) -> Result<(), Unsendable> {
         let requested = RequestStats::new(self.world.now(), &request);
-        tell_checkers(&request.body, &mut self.watch.checkers);
-        let (now, (_, host)) = (self.now(), self.outside());
-        if let Some(recorder) = self.watch.full_recorder() {
+        tell_checkers(&request.body, &mut self.watch.first_mut().checkers);
+        let now = self.now();
+let (_, host) = self.outside();
+        if let Some(recorder) = self.watch.first_mut().full_recorder() {
             recorder.request(now, host, conn, &request);
         }
         self.world.outside_request(host, conn, request)?;
@@ -134,7 +130,7 @@ impl Run {
         let (world, host) = self.outside();
         world.outside_close(host, conn);
         self.traffic.closed(conn);
-        if let Some(recorder) = self.watch.full_recorder() {
+        if let Some(recorder) = self.watch.first_mut().full_recorder() {
             recorder.close(self.world.now(), host, conn);
         }
     }

@@ -2,48 +2,43 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use trial_scenarios::{Scenario, properties};
-use trial_world::MachineProfile;
+use trial_scenarios::{Scenario, Workload, properties};
+use trial_world::{MachineProfile, Role};
 
 use crate::hosts::HostPlan;
 use crate::member::MemberConfig;
 
-/// Returns the profile of each of `hosts`, which end with the workloads' clients.
+/// Returns the profile of each of `hosts`.
 ///
 /// Racks are zones, numbered in the order of their names. A client runs in the zone of its `client.rack`; the
-/// others take turns. The operator costs nothing.
+/// others take turns. The operator and the services cost nothing.
 pub(crate) fn of(scenario: &Scenario, hosts: &[HostPlan]) -> Vec<MachineProfile> {
-    let brokers = hosts.iter().map(|host| match &host.config {
-        MemberConfig::Broker(broker) => Some(broker),
-        MemberConfig::Client(_) | MemberConfig::Query(_) => None,
+    let racks = hosts.iter().filter_map(|host| match &host.config {
+        MemberConfig::Broker(broker) => broker.rack.as_deref(),
+        MemberConfig::Client(_) | MemberConfig::Service(_) => None,
     });
-    let Some(fleet) = &scenario.machine.fleet else {
-        return brokers
-            .map(|broker| broker.map(|_| scenario.machine.profile()).unwrap_or_default())
-            .collect();
-    };
-    let racks: BTreeSet<&str> = brokers.clone().filter_map(|broker| broker?.rack.as_deref()).collect();
+    let racks: BTreeSet<&str> = racks.collect();
     let zone = |rack: Option<&str>, otherwise: usize| {
         racks.iter().position(|known| Some(*known) == rack).unwrap_or(otherwise % racks.len().max(1)) as u32
     };
-    let clients = client_configs(scenario);
-    let others = brokers.take(hosts.len() - clients.len()).map(|broker| {
-        broker
-            .map(|broker| fleet.broker(&broker.properties, zone(broker.rack.as_deref(), 0)))
-            .unwrap_or_default()
-    });
-    let clients = clients.iter().enumerate().map(|(number, config)| {
-        fleet.client(config, zone(config.get("client.rack").map(String::as_str), number))
-    });
-    others.chain(clients).collect()
+
+    let mut clients = 0;
+    let profile = |host: &HostPlan| match (&scenario.machine.fleet, &host.config, host.role) {
+        (None, MemberConfig::Broker(_), _) => scenario.machine.profile(),
+        (Some(fleet), MemberConfig::Broker(broker), _) => fleet.broker(&broker.properties, zone(broker.rack.as_deref(), 0)),
+        (Some(fleet), _, Role::Workload(index)) => {
+            let config = client_config(scenario.workloads[index].get_ref());
+            let zone = zone(config.get("client.rack").map(String::as_str), clients);
+            clients += 1;
+            fleet.client(&config, zone)
+        }
+        _ => MachineProfile::default(),
+    };
+    hosts.iter().map(profile).collect()
 }
 
-fn client_configs(scenario: &Scenario) -> Vec<BTreeMap<String, String>> {
-    let mut configs = Vec::new();
-    for workload in scenario.workloads.iter().map(|workload| workload.get_ref()) {
-        let mut config = workload.producer().map(|role| properties(role.config)).unwrap_or_default();
-        config.extend(workload.consumer().into_iter().flat_map(|role| properties(role.config)));
-        configs.extend(std::iter::repeat_n(config, workload.clients() as usize));
-    }
-    configs
+fn client_config(workload: &Workload) -> BTreeMap<String, String> {
+    let mut config = workload.producer().map(|role| properties(role.config)).unwrap_or_default();
+    config.extend(workload.consumer().into_iter().flat_map(|role| properties(role.config)));
+    config
 }

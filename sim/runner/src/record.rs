@@ -1,110 +1,53 @@
-//! Builds the record of a finished run and evaluates the scenario's expectations.
+//! Builds the record of a finished run.
 
 use trial_faults::FaultPlan;
 use trial_memory::OutOfMemory;
 use trial_node::view::BrokerView;
-use trial_node::{DiskError, NodeId, Offset, Time, TopicIdPartition};
+use trial_node::{DiskError, Offset, Time};
 use trial_reports::{
-    Compression, Expectation, LostRecords, PipelineRecord, RunRecord, SCHEMA, Subject, Verdict,
+    Compression, Expectation, FaultSpan, LostRecords, PipelineRecord, RunRecord, SCHEMA, Subject, Verdict,
     ViolationFacts, ViolationRecord,
 };
-use trial_scenarios::ExpectedPipeline;
-use trial_world::{Engine, HostId};
+use trial_world::{ClusterId, Engine};
 
 use crate::member::Member;
+use crate::observe::ClusterWatch;
 use crate::run::{Run, RunError};
 use crate::{bounds, causes};
 
-/// The number of lost ranges listed in an expectation. The run record has them all.
-const LOST_NAMED: usize = 20;
-
 impl<E: Engine<Member>> Run<E> {
     /// Judges the run and returns its record.
+    ///
+    /// # Errors
+    /// [`RunError::Disk`] if a log cannot be read.
     pub fn record(mut self) -> Result<RunRecord, RunError> {
-        let now = self.world.now();
-        let compression = self.compression().map_err(|error| RunError::Disk { seed: self.seed, error })?;
+        self.record_of(ClusterId::FIRST)
+    }
 
-        let expected = &self.scenario.expect.violations;
-        let violations: Vec<ViolationRecord> = self
-            .watch
-            .violations()
-            .map(|(violation, trace)| ViolationRecord {
-                property: violation.property.name().to_owned(),
-                at_ns: violation.at.0,
-                evidence: violation.evidence.clone(),
-                trace: trace.clone(),
-                expected: expected.iter().any(|e| e == violation.property.name())
-                    || violation.cause.is_some_and(|kind| causes::is_allowed(&self.scenario, kind)),
-                cause: violation.cause.map(|kind| kind.name().to_owned()),
-                facts: ViolationFacts::new(violation.property, violation.pending.clone()),
-            })
-            .collect();
+    /// Judges one cluster. That uses up its judges, so it can be done only once.
+    pub(crate) fn record_of(&mut self, cluster: ClusterId) -> Result<RunRecord, RunError> {
+        let mut record = self.figures_of(cluster);
+        record.compression = self.compression(cluster).map_err(|error| RunError::Disk { seed: self.seed, error })?;
 
-        let remarks = self.remarks(&violations);
-        let causes = causes::records(&self.scenario, &self.watch.checkers);
-        let mut expectations = self.expectations(&violations);
-        expectations.extend(causes::expectations(&self.scenario, &causes));
-
-        for span in &mut self.spans {
-            span.to_ns = span.to_ns.min(now.0);
+        let mut expectations = Vec::new();
+        let mut remarks = Vec::new();
+        for findings in self.ask_services(cluster, |watcher, run| watcher.findings(run)) {
+            expectations.extend(findings.expectations);
+            remarks.extend(findings.remarks);
+            record.services.0.extend(findings.record);
+            record.compression.partial |= findings.has_written && self.stopped.is_none();
         }
-        let plan: FaultPlan = self.injected.clone().into();
-        let checkers = self.scenario.expect.checkers.properties().iter().map(ToString::to_string).collect();
-        let queries = self.query_records();
-        let counters = self.world.counters();
-        let trace_hash =
-            if self.guest.is_some() { String::new() } else { format!("{:032x}", self.world.hash()) };
-        let checkpoints = self.world.checkpoints().iter();
 
-        let mut record = RunRecord {
-            schema: SCHEMA.to_owned(),
-            engine: E::NAME.to_owned(),
-            profile: self.scenario.machine.label().to_owned(),
-            seed: self.seed,
-            variant: self.scenario.variant().to_string(),
-            commit: "unknown".to_owned(),
-            verdict: Verdict::Fail,
-            trace_hash,
-            simulated_ns: now.0,
-            wall_ns: 0,
-            events: counters.events,
-            rpcs: counters.rpcs,
-            sent_records: self.watch.metrics.sent,
-            acked_records: self.watch.metrics.acked,
-            failed_records: self.watch.metrics.failed.values().sum(),
-            failures: self.watch.metrics.failed.iter().map(|(error, n)| ((*error).to_owned(), *n)).collect(),
-            scheduled_records: trial_scenarios::plan::scheduled_records(&self.scenario),
-            lost_records: self.watch.checkers.lost_records(),
-            lost: self.lost(),
-            transactions: self.watch.metrics.transactions,
-            pipelines: self.pipelines(),
-            queries,
-            outside: self.outside.map(|_| self.traffic.record()),
-            guest: self.guest.take(),
-            read_records: self.watch.metrics.read,
-            violations,
-            causes,
-            notes: causes::notes(&self.watch.checkers),
-            remarks,
-            mended: causes::mended(&self.scenario),
-            expectations,
-            checkers,
-            latency_ns: self.watch.metrics.latencies(),
-            compression,
-            series: self.watch.metrics.series(now),
-            checkpoints: checkpoints.map(|c| (c.event, c.at.0, format!("{:032x}", c.hash))).collect(),
-            timeline: self.watch.timeline.finish(now, self.spans),
-            fault_plan: plan.to_toml(),
-            drawn_scenario: self.scenario.nemesis.is_some().then(|| self.scenario.with_plan(&plan)),
-            why: None,
-            frames: Vec::new(),
-            scenario: self.scenario.name,
-            about: self.scenario.about,
-            ..RunRecord::default()
-        };
+        let view = self.cluster(cluster);
+        record.remarks = view.remarks(&record.violations, remarks);
+        record.expectations = view.expectations(&record, expectations);
+        record.expectations.extend(causes::expectations(&view.watch.scenario, &record.causes));
 
-        self.watch.figures.finish(&mut record, &self.injected, &self.watch.metrics, &self.watch.checkers);
-        record.expectations.extend(bounds::judge(&self.scenario.expect, &record));
+        // The bounds are about the outages, so those come first.
+        let watch = self.watch.of_mut(cluster);
+        std::mem::take(&mut watch.impact).finish(&mut record, &self.injected, &watch.load, &watch.checkers);
+        record.expectations.extend(bounds::judge(&watch.scenario.expect, &record));
+
         if let Some(reason) = self.stopped {
             cut_short(&mut record, reason);
         }
@@ -114,197 +57,146 @@ impl<E: Engine<Member>> Run<E> {
         Ok(record)
     }
 
-    /// Returns the acknowledged records that are missing from the log.
-    fn lost(&self) -> Vec<LostRecords> {
-        let lost = self.watch.checkers.lost().into_iter().map(|lost| LostRecords {
-            producer: lost.first.producer,
-            first: lost.first.sequence,
-            count: lost.count,
-            partition: lost.tp.to_string(),
-            offset: lost.offset.0,
-        });
-        lost.collect()
-    }
+    /// Starts a cluster's record with the facts that need no judgement.
+    fn figures_of(&mut self, cluster: ClusterId) -> RunRecord {
+        let now = self.world.now();
+        let counters = self.world.counters();
+        let plan: FaultPlan = self.injected.clone().into();
+        let spans = self.spans.iter().map(|span| FaultSpan { to_ns: span.to_ns.min(now.0), ..span.clone() });
+        let checkpoints = self.world.checkpoints().iter();
 
-    /// Returns each pipeline's record counts.
-    fn pipelines(&self) -> Vec<PipelineRecord> {
-        let pipelines = self.scenario.pipelines();
-        pipelines
-            .zip(self.watch.checkers.pipelines())
-            .map(|(pipeline, counts)| PipelineRecord {
-                group: pipeline.group.to_owned(),
-                semantics: pipeline.semantics.name().to_owned(),
-                from: pipeline.from.to_owned(),
-                to: pipeline.to.to_owned(),
-                inputs: counts.inputs,
-                committed: counts.committed,
-                outputs: counts.outputs,
-                lost: counts.lost,
-                duplicated: counts.duplicated,
-                early: counts.early,
-            })
-            .collect()
-    }
+        let outside = self.cluster(cluster).has_outside_clients().then(|| self.traffic.record());
+        let series = self.watch.of_mut(cluster).load.series(now);
+        let watch = self.watch.of(cluster);
+        let ClusterWatch { scenario, checkers, load, .. } = watch;
 
-    fn expectations(&self, violations: &[ViolationRecord]) -> Vec<Expectation> {
-        let expect = &self.scenario.expect;
-        // A run must do some work to prove anything, unless it has already shown a known cause.
-        let needs_work = violations.iter().all(|violation| violation.cause.is_none());
-        let mut list = Vec::new();
+        RunRecord {
+            schema: SCHEMA.to_owned(),
+            scenario: scenario.name.clone(),
+            about: scenario.about.clone(),
+            engine: E::NAME.to_owned(),
+            profile: scenario.machine.label().to_owned(),
+            seed: self.seed,
+            variant: scenario.variant().to_string(),
+            commit: "unknown".to_owned(),
+            verdict: Verdict::Fail,
+            trace_hash: if self.guest.is_some() { String::new() } else { format!("{:032x}", self.world.hash()) },
+            simulated_ns: now.0,
+            events: counters.events,
+            rpcs: counters.rpcs,
 
-        for property in expect.violations.iter().filter(|_| self.demands_violations) {
-            let count = self.watch.checkers.counts().get(property.as_str()).copied().unwrap_or(0);
-            let met = violations.iter().any(|v| &v.property == property);
-            list.push(Expectation {
-                what: format!("{property} is violated"),
-                met,
-                found: format!("{count} times"),
-                subject: Subject::Other,
-            });
-        }
-        if self.scenario.nemesis.is_some() && self.plan.entries.len() == self.planned {
-            list.push(Expectation {
-                what: "the nemesis injects a fault".to_owned(),
-                met: false,
-                found: "none of the kinds that this seed picked fits the cluster, engine and duration"
-                    .to_owned(),
-                subject: Subject::Other,
-            });
-        }
-        for kind in &expect.reached {
-            let met = self.watch.reached.contains(kind.as_str());
-            let found = if met { "reached" } else { "never happened after load began" };
-            list.push(Expectation {
-                what: format!("reaches {kind}"),
-                met,
-                found: found.to_owned(),
-                subject: Subject::Other,
-            });
-        }
+            scheduled_records: trial_scenarios::plan::scheduled_records(scenario),
+            sent_records: load.sent,
+            acked_records: load.acked,
+            failed_records: load.failed.values().sum(),
+            failures: load.failed.iter().map(|(error, n)| ((*error).to_owned(), *n)).collect(),
+            read_records: load.read,
+            lost_records: checkers.lost_records(),
+            lost: lost(watch),
+            transactions: load.transactions,
+            pipelines: pipelines(watch),
+            latency_ns: load.latencies(),
+            series,
+            outside,
+            guest: self.guest.clone(),
 
-        for found in &self.pipelines() {
-            let expected = expect.pipelines.iter().find(|expected| expected.group == found.group);
-            let min = |field: fn(&ExpectedPipeline) -> Option<u64>| expected.and_then(field);
-            let group = &found.group;
-            // A pipeline that writes nothing would pass trivially. Expired input is reported instead.
-            let must_write = needs_work && !self.watch.checkers.missed_expired(group);
-            for (min, what, count) in [
-                (min(|p| p.outputs_min).or(must_write.then_some(1)), "writes at least", found.outputs),
-                (min(|p| p.lost_min), "loses at least", found.lost),
-                (min(|p| p.duplicated_min), "duplicates at least", found.duplicated),
-            ] {
-                let Some(min) = min else { continue };
-                list.push(Expectation {
-                    what: format!("{group} {what} {min}"),
-                    met: count >= min,
-                    found: format!("{count} records"),
-                    subject: Subject::Other,
-                });
-            }
-        }
-        if needs_work && self.scenario.workloads.iter().any(|workload| workload.get_ref().transacts()) {
-            let committed = self.watch.metrics.transactions.committed;
-            list.push(Expectation {
-                what: "commits at least 1 transaction".to_owned(),
-                met: committed > 0,
-                found: format!("{committed} transactions"),
-                subject: Subject::Other,
-            });
-        }
-        list.extend(self.query_expectations(violations.is_empty()));
+            checkers: scenario.checked_properties().iter().map(ToString::to_string).collect(),
+            violations: violations(watch),
+            causes: causes::records(scenario, checkers),
+            notes: causes::notes(checkers),
+            mended: causes::mended(scenario),
 
-        // A run in which nothing was acknowledged proves nothing.
-        let acked = self.watch.metrics.acked;
-        let produces = self.scenario.workloads.iter().any(|w| w.get_ref().producer().is_some());
-        let acked_min =
-            expect.acked_min.unwrap_or(u64::from(produces && needs_work && expect.failed_min.is_empty()));
-        if acked_min > 0 {
-            list.push(Expectation {
-                what: format!(
-                    "acknowledges at least {acked_min} {}",
-                    if acked_min == 1 { "record" } else { "records" }
-                ),
-                met: acked >= acked_min,
-                found: format!("{acked} records"),
-                subject: Subject::Acked,
-            });
+            checkpoints: checkpoints.map(|c| (c.event, c.at.0, format!("{:032x}", c.hash))).collect(),
+            timeline: watch.timeline.clone().finish(now, spans.collect()),
+            fault_plan: plan.to_toml(),
+            drawn_scenario: scenario.nemesis.is_some().then(|| scenario.with_plan(&plan)),
+            ..RunRecord::default()
         }
-        for (error, min) in &expect.failed_min {
-            let failed = self.watch.metrics.failed.get(error.as_str()).copied().unwrap_or(0);
-            list.push(Expectation {
-                what: format!("at least {min} records fail with {error}"),
-                met: failed >= *min,
-                found: format!("{failed} records"),
-                subject: Subject::Other,
-            });
-        }
-
-        if let Some(max) = expect.lost_max {
-            let lost = self.lost();
-            list.push(Expectation {
-                what: format!("loses at most {max} acknowledged records"),
-                met: self.watch.checkers.lost_records() <= max,
-                found: named(&lost),
-                subject: Subject::Lost,
-            });
-        }
-
-        // Skip this on engines where latency reflects the tick length or machine load rather than the
-        // scenario.
-        if let Some(limit) = expect.p99_ms_max.filter(|_| E::MODELS_COSTS || self.guest.is_some()) {
-            let p99 = self.watch.metrics.latencies().produce.p99;
-            list.push(Expectation {
-                what: format!("produce p99 is at most {} ms", limit.0 as f64 / 1e6),
-                met: p99 <= limit.0,
-                found: format!("{}.{:03} ms", p99 / 1_000_000, p99 / 1_000 % 1_000),
-                subject: Subject::ProduceLatency,
-            });
-        }
-        list
     }
 
     /// Compares the acknowledged records with the committed batches in one replica of the workloads' topics.
-    fn compression(&mut self) -> Result<Compression, DiskError> {
+    fn compression(&mut self, cluster: ClusterId) -> Result<Compression, DiskError> {
         if self.guest.is_some() || self.stopped.is_some() {
             // A real cluster's logs are not accessible, and a stopped run's batches are still on their way.
             return Ok(Compression::default());
         }
-        let mut partitions: Vec<(TopicIdPartition, NodeId)> = Vec::new();
-        let brokers = (0..self.scenario.cluster.nodes).map(HostId);
-        let newest = brokers
-            .filter_map(|host| match self.world.node(host) {
-                Some(Member::Broker(broker)) => Some(broker),
-                _ => None,
-            })
-            .max_by_key(|b| b.metadata().offset);
-        if let Some(broker) = newest {
-            // Internal topics hold no workload records.
-            broker.partitions(&mut |p| {
+
+        // Internal topics hold no workload records.
+        let mut partitions = Vec::new();
+        let brokers = self.cluster(cluster).running().map(|(_, node)| node).filter(|node| node.is_broker());
+        if let Some(newest) = brokers.max_by_key(|broker| broker.metadata().offset) {
+            newest.partitions(&mut |p| {
                 if !trial_coordinator::is_internal(p.topic.as_str()) {
                     partitions.push((p.id, p.leader));
                 }
             });
         }
-        let (mut batch_bytes, mut whole_logs) = (0, 0);
+
+        let mut batch_bytes = 0;
+        let mut whole_logs = 0;
         for &(tp, leader) in &partitions {
-            let Some(index) = u32::try_from(leader.0).ok().and_then(|id| id.checked_sub(1)) else { continue };
-            let (Some(Member::Broker(broker)), disk) = self.world.node_and_disk(HostId(index)) else {
-                continue;
-            };
+            let Some(host) = self.watch.hosts.host_of(cluster, leader) else { continue };
+            let (Some(Member::Broker(broker)), disk) = self.world.node_and_disk(host) else { continue };
             let Some(replica) = broker.replica(tp) else { continue };
             whole_logs += usize::from(replica.log_start_offset == Offset::ZERO && !replica.compacted);
-            let end = replica.high_watermark;
             broker.batches(disk, tp, Offset::ZERO, &mut |batch| {
-                if batch.base_offset < end && !batch.control {
+                if batch.base_offset < replica.high_watermark && !batch.control {
                     batch_bytes += u64::from(batch.size);
                 }
             })?;
         }
-        let partial = whole_logs < partitions.len()
-            || self.watch.reached.contains("topic-deleted")
-            || self.watch.queries.is_some();
-        Ok(Compression { record_bytes: self.watch.metrics.acked_bytes, batch_bytes, partial })
+
+        let watch = self.watch.of(cluster);
+        let partial = whole_logs < partitions.len() || watch.reached.contains("topic-deleted");
+        Ok(Compression { record_bytes: watch.load.acked_bytes, batch_bytes, partial })
     }
+}
+
+fn violations(watch: &ClusterWatch) -> Vec<ViolationRecord> {
+    let expected = &watch.scenario.expect.violations;
+    let records = watch.violations().map(|(violation, trace)| ViolationRecord {
+        property: violation.property.name().to_owned(),
+        at_ns: violation.at.0,
+        evidence: violation.evidence.clone(),
+        trace: trace.clone(),
+        expected: expected.iter().any(|name| name == violation.property.name())
+            || violation.cause.is_some_and(|kind| causes::is_allowed(&watch.scenario, kind)),
+        cause: violation.cause.map(|kind| kind.name().to_owned()),
+        facts: ViolationFacts::new(violation.property, violation.pending.clone()),
+    });
+    records.collect()
+}
+
+/// Returns the acknowledged records that are missing from the log.
+fn lost(watch: &ClusterWatch) -> Vec<LostRecords> {
+    let lost = watch.checkers.lost().into_iter().map(|lost| LostRecords {
+        producer: lost.first.producer,
+        first: lost.first.sequence,
+        count: lost.count,
+        partition: lost.tp.to_string(),
+        offset: lost.offset.0,
+    });
+    lost.collect()
+}
+
+/// Returns each pipeline's record counts.
+fn pipelines(watch: &ClusterWatch) -> Vec<PipelineRecord> {
+    let pipelines = watch.scenario.pipelines();
+    pipelines
+        .zip(watch.checkers.pipelines())
+        .map(|(pipeline, counts)| PipelineRecord {
+            group: pipeline.group.to_owned(),
+            semantics: pipeline.semantics.name().to_owned(),
+            from: pipeline.from.to_owned(),
+            to: pipeline.to.to_owned(),
+            inputs: counts.inputs,
+            committed: counts.committed,
+            outputs: counts.outputs,
+            lost: counts.lost,
+            duplicated: counts.duplicated,
+            early: counts.early,
+        })
+        .collect()
 }
 
 /// Marks the record of a run that reached the memory budget, and removes what only a whole run can tell.
@@ -322,29 +214,7 @@ fn cut_short(record: &mut RunRecord, reason: OutOfMemory) {
     ];
     record.stopped = Some(reason.to_string());
     record.pipelines.clear();
-    record.queries.clear();
-}
-
-/// Describes the lost records.
-fn named(lost: &[LostRecords]) -> String {
-    let count: u64 = lost.iter().map(|lost| lost.count).sum();
-    if count == 0 {
-        return "none lost".to_owned();
-    }
-    let name = |lost: &LostRecords| {
-        let LostRecords { producer, first, count, partition, offset } = lost;
-        let records = match count {
-            1 => format!("record {first}"),
-            _ => format!("records {first} to {}", first + count - 1),
-        };
-        format!("{records} of producer {producer} ({partition} from offset {offset} on)")
-    };
-    let names: Vec<String> = lost.iter().take(LOST_NAMED).map(name).collect();
-    let more = match lost.len().saturating_sub(LOST_NAMED) {
-        0 => String::new(),
-        more => format!(", and {more} more ranges (see `lost` in record.json)"),
-    };
-    format!("{count} lost: {}{more}", names.join(", "))
+    record.services.0.clear();
 }
 
 #[cfg(test)]

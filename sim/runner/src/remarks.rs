@@ -5,16 +5,16 @@ use std::collections::BTreeSet;
 use trial_node::{Span, Time};
 use trial_reports::ViolationRecord;
 use trial_text::quantity::format_span;
-use trial_world::{Engine, HostId};
+use trial_world::Engine;
 
 use crate::member::Member;
-use crate::run::Run;
+use crate::view::ClusterView;
 
-impl<E: Engine<Member>> Run<E> {
+impl<E: Engine<Member>> ClusterView<'_, E> {
     /// Returns the remarks on a finished run, one sentence each.
-    pub(crate) fn remarks(&self, violations: &[ViolationRecord]) -> Vec<String> {
+    pub(crate) fn remarks(&self, violations: &[ViolationRecord], of_services: Vec<String>) -> Vec<String> {
         let mut remarks = self.unfinished_admin_steps();
-        remarks.extend(self.query_remarks());
+        remarks.extend(of_services);
         let is_behind = |v: &ViolationRecord| v.cause.is_none() && v.is_about_recovery();
         if violations.iter().any(is_behind) {
             remarks.extend(self.slow_consumers());
@@ -24,35 +24,36 @@ impl<E: Engine<Member>> Run<E> {
 
     fn unfinished_admin_steps(&self) -> Vec<String> {
         let mut unfinished = BTreeSet::new();
-        for host in (0..self.world.host_count() as u32).map(HostId) {
-            if let Some(Member::Client(client)) = self.world.node(host) {
-                unfinished.extend(client.view().unfinished_calls);
-            }
+        for client in self.hosts().filter_map(|(host, _)| self.run.world.node(host)?.client()) {
+            unfinished.extend(client.view().unfinished_calls);
         }
-        let steps = self.scenario.admin.iter().map(|step| Time::ZERO + step.get_ref().at);
+
+        let steps = self.watch.scenario.admin.iter().map(|step| Time::ZERO + step.get_ref().at);
         let remark = |at| {
             format!(
                 "the [[admin]] step at {at} had not finished when the run ended; raise `duration` or lower \
                  its `timeout` to see the outcome"
             )
         };
-        steps.filter(|at| *at <= self.world.now() && unfinished.remove(at)).map(remark).collect()
+        steps.filter(|at| *at <= self.run.world.now() && unfinished.remove(at)).map(remark).collect()
     }
 
     /// Names the workloads that could need longer than `settle` for the run's records.
     fn slow_consumers(&self) -> Vec<String> {
-        let settle = self.scenario.settle();
-        let slow = self.scenario.workloads.iter().filter_map(|workload| {
-let workload = workload.get_ref();
-let (each, topic) = (workload.processing_time(), *workload.topics().first()?);
-let is_slow = each.0.saturating_mul(self.watch.metrics.sent) > settle.0;
-(is_slow && workload.lifetime().stop.is_none()).then(|| {
+        let settle = self.watch.scenario.settle();
+        let slow = self.watch.scenario.workloads.iter().filter_map(|workload| {
+            let workload = workload.get_ref();
+            let each = workload.processing_time();
+            let topic = *workload.topics().first()?;
+            let is_slow = each.0.saturating_mul(self.watch.load.sent) > settle.0;
+
+            (is_slow && workload.lifetime().stop.is_none()).then(|| {
                 format!(
-                    "with processing_time = {}, each {} client reads {topic} at no more than {}, so it may just be \
-                     too slow to catch up within settle = {}; raise `settle` or lower `processing_time`",
-format_span(each), workload.name(), rate(each), format_span(settle))
-})
-});
+                    "with processing_time = {}, each {} client reads {topic} at no more than {}, so it may just \
+                     be too slow to catch up within settle = {}; raise `settle` or lower `processing_time`",
+                    format_span(each), workload.name(), rate(each), format_span(settle))
+            })
+        });
         slow.collect()
     }
 }

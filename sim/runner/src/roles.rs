@@ -1,38 +1,30 @@
 //! Resolves fault targets such as `controller` and `leader_of` to hosts, using the brokers' own state.
 
-use trial_broker::Broker;
+use std::collections::BTreeMap;
+
 use trial_faults::Roles;
 use trial_node::view::BrokerView;
 use trial_node::{NodeId, TopicPartition};
-use trial_query::{Role, TaskView};
-use trial_scenarios::Cluster;
-use trial_world::{Engine, HostId};
+use trial_world::{Engine, Role, Server};
 
 use crate::member::Member;
+use crate::view::ClusterView;
 
-/// Resolves roles at the current time. The first hosts are the cluster's servers.
-pub(crate) struct RoleResolver<'a, E> {
-    pub(crate) world: &'a E,
-    pub(crate) cluster: &'a Cluster,
-}
-
-impl<E: Engine<Member>> RoleResolver<'_, E> {
-    fn running(&self) -> impl Iterator<Item = &Broker> {
-        (0..self.cluster.servers()).filter_map(|i| match self.world.node(HostId(i)) {
-            Some(Member::Broker(broker)) => Some(&**broker),
-            _ => None,
-        })
+impl<E: Engine<Member>> ClusterView<'_, E> {
+    fn name_of(&self, node: NodeId) -> Option<String> {
+        let hosts = &self.run.watch.hosts;
+        Some(hosts[hosts.host_of(self.watch.id, node)?].name.clone())
     }
 
-    fn name_of(&self, node: NodeId) -> Option<String> {
-        let index = u32::try_from(node.0).ok()?.checked_sub(1).filter(|i| *i < self.cluster.servers())?;
-        Some(self.world.name(HostId(index)).to_owned())
+    fn names_of(&self, is_wanted: impl Fn(Server) -> bool) -> Vec<String> {
+        let wanted = self.servers().filter(|(_, server)| is_wanted(*server));
+        wanted.map(|(host, _)| self.run.watch.hosts[host].name.clone()).collect()
     }
 
     /// Finds the leader of the internal topic partition that owns a group or transactional id.
     fn coordinator(&self, topic: &'static str, key: &str) -> Option<String> {
-        let newest = self.running().max_by_key(|b| b.metadata().offset)?;
-        let mut leaders = std::collections::BTreeMap::new();
+        let newest = self.newest()?;
+        let mut leaders = BTreeMap::new();
         newest.partitions(&mut |p| {
             if p.topic.as_str() == topic {
                 leaders.insert(p.id.partition, p.leader);
@@ -45,7 +37,7 @@ impl<E: Engine<Member>> RoleResolver<'_, E> {
 
     /// Returns a partition's leader and replicas according to the newest metadata.
     fn partition(&self, tp: &TopicPartition) -> Option<(NodeId, Vec<NodeId>)> {
-        let newest = self.running().max_by_key(|b| b.metadata().offset)?;
+        let newest = self.newest()?;
         let mut found = None;
         newest.partitions(&mut |p| {
             if p.topic == &tp.topic && p.id.partition == tp.partition {
@@ -56,41 +48,37 @@ impl<E: Engine<Member>> RoleResolver<'_, E> {
     }
 }
 
-impl<E: Engine<Member>> Roles for RoleResolver<'_, E> {
+impl<E: Engine<Member>> Roles for ClusterView<'_, E> {
     fn is_host(&self, name: &str) -> bool {
-        self.world.find(name).is_some()
+        self.run.world.find(name).is_some()
     }
 
     fn brokers(&self) -> Vec<String> {
-        (0..self.cluster.nodes).map(|server| self.cluster.host_name(server)).collect()
+        self.names_of(|server| server.is_broker)
     }
 
     fn controllers(&self) -> Vec<String> {
-        self.cluster.voters().map(|server| self.cluster.host_name(server)).collect()
+        self.names_of(|server| server.is_voter)
     }
 
     fn rack(&self, name: &str) -> Vec<String> {
-        let in_rack = |server: &u32| self.cluster.rack(*server).is_some_and(|rack| rack == name);
-        (0..self.cluster.servers()).filter(in_rack).map(|server| self.cluster.host_name(server)).collect()
+        let cluster = &self.watch.scenario.cluster;
+        let in_rack = |server: &u32| cluster.rack(*server).is_some_and(|rack| rack == name);
+        (0..cluster.servers()).filter(in_rack).map(|server| cluster.host_name(server)).collect()
     }
 
     fn clients(&self) -> Vec<String> {
-        // Skip the operator, which follows the servers and is not part of the load.
-        (self.cluster.servers() + 1..self.world.host_count() as u32)
-            .map(|i| self.world.name(HostId(i)).to_owned())
-            .collect()
+        // The operator is not part of the load.
+        let clients = self.hosts().filter(|(_, row)| !matches!(row.role, Role::Server(_) | Role::Operator));
+        clients.map(|(_, row)| row.name.clone()).collect()
     }
 
     fn instances_of(&self, tp: &TopicPartition) -> Vec<String> {
-        let reads =
-            |task: &TaskView| task.role != Role::Standby && task.inputs.iter().any(|input| input.tp == *tp);
-        let views = crate::queries::instances(self.world).map(|(_, instance)| instance.view());
-        views.filter(|view| view.tasks.iter().any(reads)).map(|view| view.name).collect()
+        self.services().flat_map(|(watcher, view)| watcher.hosts_reading(&view, tp)).collect()
     }
 
     fn controller(&self) -> Option<String> {
-        let leaders = self.running().filter(|b| b.quorum().is_leader);
-        leaders.max_by_key(|b| b.quorum().epoch).and_then(|b| self.name_of(b.node_id()))
+        self.name_of(self.quorum_leader()?.1.node_id())
     }
 
     fn group_coordinator_of(&self, group: &str) -> Option<String> {

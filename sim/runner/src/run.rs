@@ -8,22 +8,22 @@ mod setup;
 use std::collections::{BTreeSet, VecDeque};
 
 use bytes::Bytes;
+use trial_explain::{Detail, Recorder};
+use trial_impact::Traffic;
+use trial_impact::coverage::Reached;
+use trial_monitoring::alerts::{self, AlertError};
+use trial_monitoring::prometheus::{Monitor, Monitoring, Samples};
 use trial_faults::{FaultPlan, Hosts, Moment, ResolvedFault};
 use trial_memory::{OutOfMemory, TooLarge};
-use trial_node::view::BrokerView;
 use trial_node::{ClientEvent, Span, Time};
 use trial_reports::{FaultSpan, GuestRecord, RunRecord};
 use trial_scenarios::corpus::CorpusError;
 use trial_scenarios::{OUTSIDE, Scenario};
-use trial_world::{Engine, HostId, RunEnd, Wire, World, WorldError};
+use trial_world::{ClusterId, Engine, HostId, HostRow, Role, RunEnd, Wire, World, WorldError};
 
-use crate::alerts::{self, AlertError};
 use crate::hosts;
 use crate::member::Member;
 use crate::observe::RunObserver;
-use crate::prometheus::{Monitor, Monitoring, Samples};
-use crate::recorder::Detail;
-use crate::traffic::Traffic;
 
 pub use recovery::unfinished_at;
 pub use setup::with_values;
@@ -45,7 +45,7 @@ pub struct RunOptions {
     pub monitoring: Option<Monitoring>,
     /// Keeps the client history if true.
     pub history: bool,
-    /// Keeps every row of the queries' results in the record, and not just the first few.
+    /// Keeps every row of the services' results in the record, and not just the first few.
     pub all_rows: bool,
     /// The amount that the run records about itself.
     pub detail: Detail,
@@ -59,8 +59,10 @@ pub struct RunOptions {
 pub struct Finished {
     /// The results.
     pub record: RunRecord,
+    /// The results of the clusters from [`Run::with_clusters`] after the first.
+    pub other_clusters: Vec<RunRecord>,
     /// The protocol states that the run reached. Empty unless requested.
-    pub reached: crate::coverage::Reached,
+    pub reached: Reached,
     /// The metrics, with [`RunOptions::monitoring`].
     pub samples: Option<Samples>,
     /// The requested events, one per line.
@@ -135,17 +137,12 @@ pub enum RunError {
     },
 }
 
-/// Poll interval while the cluster drains.
-const DRAIN_STEP: Span = Span::from_millis(250);
-/// Time allowed for every broker to apply a committed metadata record: two quorum fetches of up to 500 ms
-/// each.
-const METADATA_PROPAGATION: Span = Span::from_secs(1);
 /// Simulated time between progress updates.
 const PROGRESS_STEP: Span = Span::from_secs(1);
 
 /// A scenario run in progress.
 pub struct Run<E = World<Member>> {
-    /// The scenario.
+    /// The scenario, which describes the first cluster and the network.
     pub scenario: Scenario,
     pub(crate) seed: u64,
     /// The engine.
@@ -154,6 +151,8 @@ pub struct Run<E = World<Member>> {
     pub watch: RunObserver,
     /// The faults to inject.
     pub plan: FaultPlan,
+    /// The cluster in which each of the scenarios' entries looks for its roles. Later ones use the first.
+    pub(crate) entry_clusters: Vec<ClusterId>,
     /// The number of plan entries from the scenario. Later entries were injected by hand.
     pub(crate) planned: usize,
     /// The faults injected so far.
@@ -194,12 +193,21 @@ impl Run {
     /// # Errors
     /// [`RunError::Corpus`], [`RunError::NeedsOutside`].
     pub fn new(scenario: Scenario, options: RunOptions) -> Result<Run, RunError> {
-        let outside = options.outside;
-        let mut run = Run::on(scenario, options, World::new)?;
-        run.outside = outside.map(|_| {
-            run.watch.add_host(OUTSIDE.to_owned());
-            run.world.add_outside(OUTSIDE)
-        });
+        Run::with_clusters(scenario, Vec::new(), options)
+    }
+
+    /// Like [`Run::new`], with more clusters in the same world. Each has its own load, faults, checkers and record.
+    /// Read their scenarios with a [`cluster_name`](trial_scenarios::ReadOptions::cluster_name) each.
+    ///
+    /// # Errors
+    /// As for [`Run::new`], and [`RunError::Refused`] if two hosts have one name or a later cluster has a nemesis.
+    pub fn with_clusters(first: Scenario, others: Vec<Scenario>, options: RunOptions) -> Result<Run, RunError> {
+        let has_outside = options.outside.is_some();
+        let mut run = Run::with_others_on(first, others, options, World::new)?;
+        if has_outside {
+            run.watch.add_host(HostRow { name: OUTSIDE.to_owned(), cluster: ClusterId::FIRST, role: Role::Outside });
+            run.outside = Some(run.world.add_outside(OUTSIDE));
+        }
         Ok(run)
     }
 
@@ -226,7 +234,8 @@ impl Run {
 impl<E: Engine<Member>> Run<E> {
     /// The earliest simulated time at which the run can end.
     pub fn planned(&self) -> Time {
-        (Time::ZERO + self.scenario.duration).max(self.plan.last_heal())
+        let load_ends = self.watch.clusters.iter().map(|cluster| Time::ZERO + cluster.scenario.duration);
+        load_ends.fold(self.plan.last_heal(), Time::max)
     }
 
     /// Runs to completion, periodically calling `progress` with the simulated time. The caller fills in the
@@ -251,30 +260,18 @@ impl<E: Engine<Member>> Run<E> {
         while let Some(moment) = self.moments.pop_front() {
             self.pass(moment, progress)?;
         }
-        let end = self.planned();
-        self.advance(Time(end.0.saturating_sub(METADATA_PROPAGATION.0)), progress)?;
-        let mut applied = VecDeque::from([self.metadata_applied()]);
-        self.advance(end, progress)?;
-        self.watch.checkers.healed(self.plan.last_heal());
 
-        let deadline = end + self.scenario.settle();
-        let mut not_yet = self.pending(&mut applied);
-        while !(not_yet.is_empty() && self.watch.checkers.all_acked_are_read()) && self.world.now() < deadline
-        {
-            self.advance((self.world.now() + self.drain_step()).min(deadline), progress)?;
-            not_yet = self.pending(&mut applied);
-        }
+        let pending = self.drain(progress)?;
         // The audit's reads are no part of the incident.
         let monitor = self.last_scrape();
-        self.check_queries(not_yet.is_empty());
-        // Leader balancing may be moving a coordinator when the audit ends.
-        let mut committed = self.committed_offsets();
-        not_yet.extend(self.audit(progress)?);
-        committed.extend(self.committed_offsets());
-        self.watch.checkers.committed_offsets(committed);
-        self.open_logs_again();
-        self.watch.checkers.finish(self.world.now(), &not_yet);
-        if self.watch.full_recorder().is_some() {
+        for (cluster, pending) in self.watch.cluster_ids().zip(&pending) {
+            self.check_services(cluster, pending.is_empty());
+        }
+        for (cluster, pending) in self.watch.cluster_ids().zip(pending) {
+            self.audit_and_finish(cluster, pending, progress)?;
+        }
+
+        if self.watch.first_mut().full_recorder().is_some() {
             // The recorder drops events for which there is no room.
             self.watch.keep_traces();
             self.check_memory()?;
@@ -284,34 +281,27 @@ impl<E: Engine<Member>> Run<E> {
 
     fn finished(mut self, monitor: Option<Box<Monitor>>) -> Result<Finished, RunError> {
         self.watch.keep_traces();
-        let recorded = self.world.recorded().iter();
-        let recorded =
-            recorded.map(|e| format!("{} {} {} {:032x} {}", e.event, e.at, e.host, e.hash, e.what)).collect();
+        let events = self.world.recorded().iter();
+        let recorded = events.map(|e| format!("{} {} {} {:032x} {}", e.event, e.at, e.host, e.hash, e.what)).collect();
+
         // Part of a history would look like lost writes to whoever checks it.
-        let history = self.watch.history.take().filter(|_| self.stopped.is_none()).unwrap_or_default();
+        let is_whole = self.stopped.is_none();
+        let watch = self.watch.first_mut();
+        let history = watch.history.take().filter(|_| is_whole).unwrap_or_default();
+        let recorder = watch.recorder.take().filter(|_| is_whole);
+        let reached = watch.coverage.take().map(|coverage| coverage.finish()).unwrap_or_default();
         let read_uncommitted = hosts::load(&self.scenario).read_uncommitted;
-        let reached = self.watch.coverage.take().map(|coverage| coverage.finish()).unwrap_or_default();
-        let recorder = self.watch.recorder.take().filter(|_| self.stopped.is_none());
-        let expect = self.scenario.expect.clone();
-        let mut record = self.record()?;
+
+        let others = self.watch.cluster_ids().skip(1).map(|cluster| self.record_of(cluster));
+        let other_clusters = others.collect::<Result<_, _>>()?;
+        let mut record = self.record_of(ClusterId::FIRST)?;
         if let Some(monitor) = &monitor {
-            alerts::judge(monitor, &expect, &mut record)?;
+            alerts::judge(monitor, &self.scenario.expect, &mut record)?;
         }
+
         let samples = monitor.map(|monitor| monitor.samples);
         let recording = recorder.and_then(|recorder| recorder.finish(&mut record));
-        Ok(Finished { record, samples, reached, recorded, recording, history, read_uncommitted })
-    }
-
-    /// The running broker with the newest metadata.
-    pub(crate) fn newest(&self) -> Option<&dyn BrokerView> {
-        self.brokers().map(|(_, broker)| broker).max_by_key(|broker| broker.metadata().offset)
-    }
-
-    pub(crate) fn brokers(&self) -> impl Iterator<Item = (HostId, &dyn BrokerView)> {
-        (0..self.scenario.cluster.servers()).map(HostId).filter_map(|host| match self.world.node(host) {
-            Some(Member::Broker(broker)) => Some((host, &**broker as &dyn BrokerView)),
-            _ => None,
-        })
+        Ok(Finished { record, other_clusters, samples, reached, recorded, recording, history, read_uncommitted })
     }
 
     /// Starts every host. Later calls do nothing.
@@ -331,7 +321,6 @@ impl<E: Engine<Member>> Run<E> {
             match end.map_err(|error| RunError::World { seed: self.seed, error })? {
                 RunEnd::Reached => {
                     self.sample();
-                    self.sample_queries();
                     progress(next);
                 }
                 RunEnd::Stopped if self.watch.cued.is_some() => break,
@@ -353,12 +342,18 @@ impl<E: Engine<Member>> Run<E> {
         self.stopped.map_or(Ok(()), |reason| Err(reason.into()))
     }
 
-    /// Takes a sample for the report's slider, if one is due.
+    /// Takes the samples that are due, for the report's slider and the services' charts.
     fn sample(&mut self) {
-        let (now, duration) = (self.world.now(), self.scenario.duration);
-        if let Some(mut recorder) = self.watch.recorder.take_if(|it| it.wants_sample(now, duration)) {
-            recorder.sample(now, &Vec::from_iter(self.brokers()));
-            self.watch.recorder = Some(recorder);
+        let now = self.world.now();
+        let is_due = |recorder: &mut Box<Recorder>| recorder.wants_sample(now, self.scenario.duration);
+        if let Some(mut recorder) = self.watch.first_mut().recorder.take_if(is_due) {
+            let brokers = self.first_cluster().running().map(|(host, broker)| (host, broker as _));
+            recorder.sample(now, &Vec::from_iter(brokers));
+            self.watch.first_mut().recorder = Some(recorder);
+        }
+
+        for cluster in self.watch.cluster_ids() {
+            self.ask_services(cluster, |watcher, run| watcher.sample(run));
         }
     }
 }

@@ -1,73 +1,100 @@
 //! Reads topics, offsets and logs once more at the end of a run, for the checkers.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use trial_node::view::{BrokerView, CoordinatorEntry};
-use trial_node::{Offset, Pending, Symptom, Time, TopicPartition};
+use trial_node::view::BrokerView;
+use trial_node::{Pending, Symptom, Time, TopicPartition};
 use trial_scenarios::plan;
 use trial_wire::TopicName;
-use trial_world::{Engine, HostId, HostSpec, MachineProfile};
+use trial_workloads::ClientNode;
+use trial_world::{ClusterId, Engine, HostId, MachineProfile};
 
 use super::{Run, RunError};
 use crate::hosts::{self, HostPlan};
 use crate::member::Member;
+use crate::view::ClusterView;
+
+/// The state of an auditor's reads.
+#[derive(Default)]
+struct Progress {
+    done: Vec<TopicPartition>,
+    behind: Vec<Pending>,
+}
 
 impl<E: Engine<Member>> Run<E> {
+    /// Audits a cluster, and has its checkers make their last checks. `pending` is what the drain left.
+    pub(super) fn audit_and_finish(&mut self, cluster: ClusterId, mut pending: Vec<Pending>, progress: &mut dyn FnMut(Time)) -> Result<(), RunError> {
+        // Leader balancing may be moving a coordinator when the audit ends.
+        let mut committed = self.cluster(cluster).committed_offsets();
+        pending.extend(self.audit(cluster, progress)?);
+        committed.extend(self.cluster(cluster).committed_offsets());
+        self.watch.of_mut(cluster).checkers.committed_offsets(committed);
+
+        self.open_logs_again(cluster);
+        self.watch.of_mut(cluster).checkers.finish(self.world.now(), &pending);
+        Ok(())
+    }
+
+    /// Starts the client that reads a cluster's topics again. Its consumers are numbered from `first_consumer`.
+    pub fn start_auditor(&mut self, cluster: ClusterId, auditor: HostPlan, first_consumer: u32) -> HostId {
+        self.watch.of_mut(cluster).checkers.audit(first_consumer);
+        self.watch.add_host(auditor.row(cluster));
+        let host = self.world.add_host(auditor.on(MachineProfile::default()));
+        self.world.start(host, &mut self.watch);
+        host
+    }
+
     /// Rereads every topic from the start with a fresh consumer, to catch records that were lost after being
-    /// read. Returns a message for each read that did not finish.
-    pub(super) fn audit(&mut self, progress: &mut dyn FnMut(Time)) -> Result<Vec<Pending>, RunError> {
-        let topics = self.topics_at_the_end();
+    /// read. Returns the reads that did not finish.
+    fn audit(&mut self, cluster: ClusterId, progress: &mut dyn FnMut(Time)) -> Result<Vec<Pending>, RunError> {
+        let view = self.cluster(cluster);
+        let topics = view.topics_at_the_end();
         if topics.is_empty() {
             return Ok(Vec::new());
         }
-        let (HostPlan { name, config }, first) = hosts::auditor(&self.scenario, &topics);
-        self.watch.checkers.audit(first);
-        self.watch.add_host(name.clone());
-        let host =
-            self.world.add_host(HostSpec { name, ports: vec![], profile: MachineProfile::default(), config });
-        self.world.start(host, &mut self.watch);
-        let deadline = self.world.now() + self.scenario.settle();
+        let deadline = self.world.now() + view.watch.scenario.settle();
+        let (auditor, first_consumer) = hosts::auditor(&view.watch.scenario, &topics);
+        let host = self.start_auditor(cluster, auditor, first_consumer);
+
         loop {
             self.advance(self.world.now() + self.drain_step(), progress)?;
-            let Some(Member::Client(auditor)) = self.world.node(host) else { break };
-            let (mut behind, mut done) = (Vec::new(), Vec::new());
-            let ends = self.ends();
-            for consumer in auditor.view().consumers {
-                if consumer.partitions.is_empty() {
-                    behind.push(Pending::new(
-                        Symptom::AuditWithoutPartitions,
-                        "the audit found no partitions for a topic",
-                    ));
-                }
-                for p in consumer.partitions {
-                    // Records above a stuck high watermark are unreadable but not lost.
-                    match (p.position, ends.get(&p.tp)) {
-                        (Some(position), Some((_, log_end_offset))) if position >= *log_end_offset => {
-                            done.push(p.tp)
-                        }
-                        _ => behind.push(Pending::new(
-                            Symptom::AuditBehind,
-                            format!("the audit cannot read {} to its end", p.tp),
-                        )),
-                    }
-                }
-            }
+            let Some(auditor) = self.world.node(host).and_then(Member::client) else {
+                return Ok(vec![Pending::new(Symptom::AuditDown, "the audit client is not running")]);
+            };
+
+            let Progress { done, behind } = self.cluster(cluster).progress_of(auditor);
             if behind.is_empty() || self.world.now() >= deadline {
-                done.into_iter().for_each(|tp| self.watch.checkers.audited(tp));
+                for tp in done {
+                    self.watch.of_mut(cluster).checkers.audited(tp);
+                }
                 return Ok(behind);
             }
         }
-        Ok(vec![Pending::new(Symptom::AuditDown, "the audit client is not running")])
     }
 
+    /// Passes every log to the checkers, along with a copy of its disk.
+    fn open_logs_again(&mut self, cluster: ClusterId) {
+        for (host, _) in Vec::from_iter(self.watch.hosts.servers(cluster)) {
+            let now = self.world.clocks(host);
+            let (Some(Member::Broker(broker)), disk) = self.world.node_and_disk(host) else { continue };
+            let mut copy = disk.clone();
+            copy.crash_process();
+            for log in broker.logs() {
+                self.watch.of_mut(cluster).checkers.at_rest(now, broker.node_id(), log, &mut copy);
+            }
+        }
+    }
+}
+
+impl<E: Engine<Member>> ClusterView<'_, E> {
     /// Returns the topics to audit. These are the scenario's, or those in the newest metadata if external
     /// clients could create and delete topics.
-    pub(crate) fn topics_at_the_end(&self) -> Vec<TopicName> {
-        let newest = self.newest().filter(|_| self.outside.is_some());
-        let Some(newest) = newest else {
-            let declared = self.scenario.topics.iter().map(|t| plan::topic_name(&t.get_ref().name));
+    fn topics_at_the_end(&self) -> Vec<TopicName> {
+        let Some(newest) = self.newest().filter(|_| self.has_outside_clients()) else {
+            let declared = self.watch.scenario.topics.iter().map(|t| plan::topic_name(&t.get_ref().name));
             return declared.filter(|topic| !self.watch.checkers.is_deleted(topic)).collect();
         };
+
         let mut topics = BTreeSet::new();
         newest.partitions(&mut |p| {
             if !trial_coordinator::is_internal(p.topic.as_str()) {
@@ -77,36 +104,25 @@ impl<E: Engine<Member>> Run<E> {
         topics.into_iter().collect()
     }
 
-    /// Committed group offsets, according to the running coordinators.
-    pub(super) fn committed_offsets(&self) -> BTreeMap<(String, TopicPartition), Offset> {
-        let mut committed = BTreeMap::new();
-        for host in (0..self.scenario.cluster.servers()).map(HostId) {
-            let Some(Member::Broker(broker)) = self.world.node(host) else { continue };
-            broker.hosted(&mut |p, replica| {
-                if !replica.leader || replica.leader_epoch != p.leader_epoch {
-                    return;
-                }
-                broker.coordinator_entries(p.id, &mut |entry| {
-                    if let CoordinatorEntry::Offset { group, topic, partition, offset, .. } = entry {
-                        let tp = TopicPartition::new(topic.to_owned(), partition);
-                        committed.insert((group.to_owned(), tp), offset);
-                    }
-                });
-            });
-        }
-        committed
-    }
+    fn progress_of(&self, auditor: &ClientNode) -> Progress {
+        let ends = self.log_ends();
+        let mut progress = Progress::default();
+        for consumer in auditor.view().consumers {
+            if consumer.partitions.is_empty() {
+                let summary = "the audit found no partitions for a topic";
+                progress.behind.push(Pending::new(Symptom::AuditWithoutPartitions, summary));
+            }
 
-    /// Passes every log to the checkers, along with a copy of its disk.
-    pub(super) fn open_logs_again(&mut self) {
-        for host in (0..self.scenario.cluster.servers()).map(HostId) {
-            let now = self.world.clocks(host);
-            let (Some(Member::Broker(broker)), disk) = self.world.node_and_disk(host) else { continue };
-            let mut copy = disk.clone();
-            copy.crash_process();
-            for log in broker.logs() {
-                self.watch.checkers.at_rest(now, broker.node_id(), log, &mut copy);
+            for p in consumer.partitions {
+                // Records above a stuck high watermark are unreadable but not lost.
+                if p.position.zip(ends.get(&p.tp)).is_some_and(|(position, ends)| position >= ends.log_end_offset) {
+                    progress.done.push(p.tp);
+                } else {
+                    let summary = format!("the audit cannot read {} to its end", p.tp);
+                    progress.behind.push(Pending::new(Symptom::AuditBehind, summary));
+                }
             }
         }
+        progress
     }
 }

@@ -1,125 +1,71 @@
-//! Finds what has not recovered yet after the last fault.
+//! Waits for the clusters to recover after the last fault, and finds what has not.
 
 use std::collections::{BTreeMap, VecDeque};
 
-use trial_checkers::{ClusterState, Pending, pending};
+use trial_checkers::ClusterState;
 use trial_node::view::BrokerView;
-use trial_node::{NodeId, Offset, Span, Time, TopicPartition, Symptom};
-use trial_workloads::{ClientView};
-use trial_world::{Engine, HostId};
+use trial_node::{Offset, Pending, Span, Symptom, Time, TopicPartition};
+use trial_service::LogEnds;
+use trial_wire::ApiKey;
+use trial_workloads::{ClientView, ProducerView};
+use trial_world::{Engine, HostId, Role};
 
-use super::{DRAIN_STEP, METADATA_PROPAGATION, Run};
+use super::{Run, RunError};
 use crate::member::Member;
+use crate::view::ClusterView;
+
+/// Poll interval while the cluster drains.
+const DRAIN_STEP: Span = Span::from_millis(250);
+/// Time allowed for every broker to apply a committed metadata record: two quorum fetches of up to 500 ms
+/// each.
+const METADATA_PROPAGATION: Span = Span::from_secs(1);
+
+/// Samples of the highest metadata offset that any broker of a cluster has applied, oldest first.
+pub(crate) struct MetadataSamples(VecDeque<(Time, Offset)>);
+
+impl MetadataSamples {
+    /// Adds a sample, and returns the offset that every broker has had time to apply.
+    fn due(&mut self, (now, offset): (Time, Offset)) -> Offset {
+        self.0.push_back((now, offset));
+        while self.0.get(1).is_some_and(|(at, _)| *at + METADATA_PROPAGATION <= now) {
+            self.0.pop_front();
+        }
+        self.0[0].1
+    }
+}
 
 impl<E: Engine<Member>> Run<E> {
+    /// Runs to the planned end, and on until all clusters have recovered or `settle` is over. Returns what is
+    /// still pending in each.
+    pub(super) fn drain(&mut self, progress: &mut dyn FnMut(Time)) -> Result<Vec<Vec<Pending>>, RunError> {
+        let end = self.planned();
+        self.advance(Time(end.0.saturating_sub(METADATA_PROPAGATION.0)), progress)?;
+        let mut samples = Vec::from_iter(self.watch.cluster_ids().map(|id| self.cluster(id).first_sample()));
+        self.advance(end, progress)?;
+
+        let mut deadline = end;
+        for cluster in &mut self.watch.clusters {
+            cluster.checkers.healed(self.plan.last_heal());
+            deadline = deadline.max(end + cluster.scenario.settle());
+        }
+
+        loop {
+            let clusters = self.watch.cluster_ids().zip(&mut samples);
+            let pending = Vec::from_iter(clusters.map(|(id, samples)| self.cluster(id).pending(samples)));
+            let is_drained = pending.iter().all(Vec::is_empty) && self.watch.clusters.iter().all(|cluster| cluster.checkers.all_acked_are_read());
+            if is_drained || self.world.now() >= deadline {
+                return Ok(pending);
+            }
+            self.advance((self.world.now() + self.drain_step()).min(deadline), progress)?;
+        }
+    }
+
     /// Returns the time between two checks for recovery. Each visits every partition, so a very large cluster
     /// is checked less often.
     pub(super) fn drain_step(&self) -> Span {
-        let partitions: u64 =
-            self.scenario.topics.iter().map(|topic| u64::from(topic.get_ref().partitions)).sum();
+        let topics = self.watch.clusters.iter().flat_map(|cluster| &cluster.scenario.topics);
+        let partitions: u64 = topics.map(|topic| u64::from(topic.get_ref().partitions)).sum();
         Span(DRAIN_STEP.0 * (partitions / 10_000).max(1))
-    }
-
-    /// Returns the current time and the highest metadata offset any broker has applied.
-    pub(crate) fn metadata_applied(&self) -> (Time, Offset) {
-        let hosts = (0..self.scenario.cluster.servers()).filter_map(|host| self.world.node(HostId(host)));
-        let offsets = hosts.filter_map(|member| match member {
-            Member::Broker(broker) => Some(broker.metadata().offset),
-            Member::Client(_) | Member::Query(_) => None,
-        });
-        (self.world.now(), offsets.max().unwrap_or(Offset::ZERO))
-    }
-
-    /// Lists everything that has not recovered yet. `applied` holds samples from `metadata_applied`, oldest
-    /// first.
-    pub(crate) fn pending(&self, applied: &mut VecDeque<(Time, Offset)>) -> Vec<Pending> {
-        let brokers = self.scenario.cluster.servers();
-        applied.push_back(self.metadata_applied());
-        while applied.get(1).is_some_and(|(at, _)| *at + METADATA_PROPAGATION <= self.world.now()) {
-            applied.pop_front();
-        }
-        // External clients may reassign partitions too.
-        let assignments = match self.outside {
-            None => trial_scenarios::operate::assignments(&self.scenario),
-            Some(_) => BTreeMap::new(),
-        };
-        let mut state = ClusterState { metadata_due: applied[0].1, assignments, ..ClusterState::default() };
-        let controllers = self.scenario.cluster.nodes..brokers;
-        state
-            .controllers
-            .extend(controllers.map(|host| (NodeId(host as i32 + 1), self.world.name(HostId(host)))));
-        let ends = self.ends();
-        let mut unfinished = self.unfinished_queries(&ends);
-        for host in (0..self.world.host_count() as u32).map(HostId) {
-            match self.world.node(host) {
-                Some(Member::Broker(broker)) => state.brokers.push(&**broker as &dyn BrokerView),
-                Some(Member::Query(_)) => {}
-                Some(Member::Client(client)) => {
-                    let view = client.view();
-                    state.outstanding += view.producers.iter().map(|p| p.outstanding).sum::<u64>();
-                    unfinished.extend(unfinished_at(&view));
-                    for consumer in &view.consumers {
-                        // A member that gave up its partitions to rejoin is behind in none of them.
-                        if consumer.epoch.is_some()
-                            && matches!(consumer.holdup.request, Some((trial_wire::ApiKey::JoinGroup, _)))
-                            && !self.watch.checkers.all_acked_are_read()
-                        {
-                            let summary =
-                                format!("consumer {} is still rejoining its group", consumer.number);
-                            unfinished.push(
-                                Pending::new(Symptom::ConsumerRejoining, summary).remarking(consumer.holdup),
-                            );
-                        }
-                        for p in consumer
-                            .partitions
-                            .iter()
-                            .filter(|p| !self.watch.checkers.is_deleted(&p.tp.topic))
-                        {
-                            // The consumer's own end offset is stale if it has stopped fetching.
-                            let end =
-                                ends.get(&p.tp).map(|(high_watermark, _)| *high_watermark).max(p.end_offset);
-                            if p.position.is_none() || p.position < end {
-                                let text =
-                                    |o: Option<Offset>| o.map_or("nothing".to_owned(), |o| o.to_string());
-                                let what = format!(
-                                    "read up to {}, the end is {}{}",
-                                    text(p.position),
-                                    text(end),
-                                    consumer.holdup
-                                );
-                                state.behind.push((consumer.number, p.tp.clone(), what));
-                            }
-                        }
-                    }
-                }
-                None if host.0 < brokers && self.is_struck(host) => {
-                    state.struck.push(NodeId(host.0 as i32 + 1));
-                }
-                None if host.0 < brokers => {
-                    state.down.push((NodeId(host.0 as i32 + 1), self.why_down(host)));
-                }
-                None if self.is_struck(host) || self.world.is_outside(host) => {}
-                None => state.clients_down.push((self.world.name(host).to_owned(), self.why_down(host))),
-            }
-        }
-        let mut pending = pending(&state);
-        pending.extend(unfinished);
-        pending
-    }
-
-    /// The high watermark and log end offset of every partition with a running leader.
-    pub(crate) fn ends(&self) -> BTreeMap<TopicPartition, (Offset, Offset)> {
-        let mut ends = BTreeMap::new();
-        for host in (0..self.scenario.cluster.servers()).map(HostId) {
-            let Some(Member::Broker(broker)) = self.world.node(host) else { continue };
-            broker.hosted(&mut |p, replica| {
-                if replica.leader && replica.leader_epoch == p.leader_epoch {
-                    let tp = TopicPartition { topic: p.topic.clone(), partition: p.id.partition };
-                    ends.insert(tp, (replica.high_watermark, replica.log_end_offset));
-                }
-            });
-        }
-        ends
     }
 
     /// Explains why a host's process is down.
@@ -129,20 +75,91 @@ impl<E: Engine<Member>> Run<E> {
     }
 }
 
+impl<E: Engine<Member>> ClusterView<'_, E> {
+    pub(crate) fn first_sample(&self) -> MetadataSamples {
+        MetadataSamples(VecDeque::from([self.metadata_applied()]))
+    }
+
+    fn metadata_applied(&self) -> (Time, Offset) {
+        (self.run.world.now(), self.newest().map_or(Offset::ZERO, |broker| broker.metadata().offset))
+    }
+
+    /// Lists everything that has not recovered yet.
+    pub(crate) fn pending(&self, samples: &mut MetadataSamples) -> Vec<Pending> {
+        let mut state = ClusterState { metadata_due: samples.due(self.metadata_applied()), ..ClusterState::default() };
+        // External clients may reassign partitions too.
+        if !self.has_outside_clients() {
+            state.assignments = trial_scenarios::admin::assignments(&self.watch.scenario);
+        }
+
+        let run = self.run;
+        let ends = self.log_ends();
+        let mut unfinished = Vec::from_iter(self.services().flat_map(|(watcher, view)| watcher.pending(&view)));
+        for (host, row) in self.hosts() {
+            if let Some(server) = row.server().filter(|server| !server.is_broker) {
+                state.controllers.extend([(server.node, row.name.as_str())]);
+            }
+
+            match (run.world.node(host), row.role) {
+                (Some(Member::Broker(broker)), _) => state.brokers.push(&**broker as &dyn BrokerView),
+                (Some(Member::Client(client)), _) => unfinished.extend(self.note_client(&client.view(), &ends, &mut state)),
+                (Some(Member::Service(_)), _) | (None, Role::Outside) => {}
+                (None, Role::Server(server)) if run.is_struck(host) => state.struck.push(server.node),
+                (None, Role::Server(server)) => state.down.push((server.node, run.why_down(host))),
+                (None, _) if run.is_struck(host) => {}
+                (None, _) => state.clients_down.push((row.name.clone(), run.why_down(host))),
+            }
+        }
+
+        let mut pending = trial_checkers::pending(&state);
+        pending.extend(unfinished);
+        pending
+    }
+
+    /// Adds a client's unanswered records and unread partitions to `state`. Returns the rest that it waits for.
+    fn note_client(&self, client: &ClientView, ends: &BTreeMap<TopicPartition, LogEnds>, state: &mut ClusterState<'_>) -> Vec<Pending> {
+        let checkers = &self.watch.checkers;
+        state.outstanding += client.producers.iter().map(|producer| producer.outstanding).sum::<u64>();
+
+        let mut unfinished = unfinished_at(client);
+        for consumer in &client.consumers {
+            // A member that gave up its partitions to rejoin is behind in none of them.
+            let is_rejoining = consumer.epoch.is_some() && matches!(consumer.holdup.request, Some((ApiKey::JoinGroup, _)));
+            if is_rejoining && !checkers.all_acked_are_read() {
+                let summary = format!("consumer {} is still rejoining its group", consumer.number);
+                unfinished.push(Pending::new(Symptom::ConsumerRejoining, summary).remarking(consumer.holdup));
+            }
+
+            for p in consumer.partitions.iter().filter(|p| !checkers.is_deleted(&p.tp.topic)) {
+                // The consumer's own end offset is stale if it has stopped fetching.
+                let end = ends.get(&p.tp).map(|ends| ends.high_watermark).max(p.end_offset);
+                if p.position.is_none() || p.position < end {
+                    let text = |offset: Option<Offset>| offset.map_or("nothing".to_owned(), |it| it.to_string());
+                    let what = format!("read up to {}, the end is {}{}", text(p.position), text(end), consumer.holdup);
+                    state.behind.push((consumer.number, p.tp.clone(), what));
+                }
+            }
+        }
+        unfinished
+    }
+}
+
 /// Lists a client's unfinished sends, transactions, rebalances and offset commits, and what holds each up.
 pub fn unfinished_at(view: &ClientView) -> Vec<Pending> {
     let transactions = view.producers.iter().filter_map(|producer| {
-        let (number, holdup) = (producer.number, producer.holdup);
+        let ProducerView { number, holdup, .. } = *producer;
         let Some(transaction) = producer.transaction else {
             return (producer.outstanding > 0).then(|| {
                 let summary = format!("producer {number} has unacknowledged records");
                 Pending::new(Symptom::ProducerWaiting, summary).remarking(holdup)
             });
         };
-        let (id, since) = (transaction.id.number, transaction.since);
+        let id = transaction.id.number;
+let since = transaction.since;
         let summary = format!("transaction {id} of producer {number} has been open since {since}");
         Some(Pending::new(Symptom::TransactionOpenAtProducer, summary).remarking(holdup))
     });
+
     let consumers = view.consumers.iter().filter_map(|consumer| {
         let group = consumer.group.as_ref()?.as_str();
         let (symptom, what) = if consumer.epoch.is_none() {

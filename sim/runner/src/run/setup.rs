@@ -1,105 +1,94 @@
 //! Puts a scenario's hosts and observers on an engine.
 
 use bytes::Bytes;
-use trial_checkers::{Checkers, Load};
+use trial_explain::Recorder;
 use trial_faults::{Fault, FaultPlan, Target};
-use trial_node::{Span, Time};
+use trial_impact::{Story, Traffic};
+use trial_monitoring::prometheus::Monitor;
+use trial_node::Span;
 use trial_scenarios::corpus::{self, CorpusError};
+use trial_scenarios::footprint::Footprint;
 use trial_scenarios::{OUTSIDE, Scenario};
+use trial_service::WatchOptions;
 use trial_workloads::{Corpus, ValueSize};
-use trial_world::{Engine, HostSpec, Latency, LinkProfile, WorldConfig};
+use trial_world::{ClusterId, Engine, HostTable, Latency, LinkProfile, MachineProfile, WorldConfig};
 
 use super::{Run, RunError, RunOptions};
-use crate::figures::Figures;
-use crate::footprint::Footprint;
 use crate::hosts::{self, HostPlan};
-use crate::live::Story;
 use crate::member::Member;
-use crate::observe::RunObserver;
-use crate::prometheus::Monitor;
-use crate::recorder::Recorder;
-use crate::traffic::Traffic;
+use crate::observe::{ClusterWatch, RunObserver};
 
 impl<E: Engine<Member>> Run<E> {
     /// Sets up `scenario` on the engine returned by `make`, without starting it.
     ///
     /// # Errors
     /// [`RunError::Corpus`], [`RunError::Refused`], [`RunError::TooLarge`], [`RunError::NeedsOutside`].
-    pub(crate) fn on(
-        scenario: Scenario,
-        options: RunOptions,
-        make: impl FnOnce(WorldConfig) -> E,
-    ) -> Result<Run<E>, RunError> {
-        if scenario.nemesis.is_some() && options.outside.is_some() {
+    pub(crate) fn on(scenario: Scenario, options: RunOptions, make: impl FnOnce(WorldConfig) -> E) -> Result<Run<E>, RunError> {
+        Run::with_others_on(scenario, Vec::new(), options, make)
+    }
+
+    pub(super) fn with_others_on(first: Scenario, others: Vec<Scenario>, options: RunOptions, make: impl FnOnce(WorldConfig) -> E) -> Result<Run<E>, RunError> {
+        if first.nemesis.is_some() && options.outside.is_some() {
             return Err(RunError::ServedNemesis);
         }
-        let scenario = scenario.varied(options.seed, E::MODELS_COSTS);
-        // External clients may leave long before the scenario's load is over.
-        match options.outside {
-            None => Footprint::of(&scenario, options.corpus.as_ref()).admit()?,
-            Some(_) => Footprint::idle(&scenario).admit()?,
+        if others.iter().any(|other| other.nemesis.is_some()) {
+            return Err(RunError::Refused { engine: E::NAME, what: "only the first cluster can have a [nemesis]".to_owned() });
         }
+        let scenarios = [first].into_iter().chain(others);
+        let scenarios = Vec::from_iter(scenarios.map(|scenario| scenario.varied(options.seed, E::MODELS_COSTS)));
 
         let mut config = WorldConfig::new(options.seed);
         config.wire = options.wire;
-        config.link = link(&scenario);
+        config.link = link(&scenarios[0]);
         config.wall_start_ms = options.outside.unwrap_or(config.wall_start_ms);
         let wall_start_ms = config.wall_start_ms;
         let mut world = make(config);
         if let Some((first, last)) = options.events {
             world.record_events(first, last);
         }
-        let plan = scenario.plan();
-        if let Some(what) = refusal(&world, &scenario, &plan) {
-            return Err(RunError::Refused { engine: E::NAME, what });
-        }
-        if options.outside.is_none() && plan.entries.iter().any(|entry| names(&entry.fault, OUTSIDE)) {
-            return Err(RunError::NeedsOutside { scenario: scenario.name });
+
+        let ids = (0..).map(ClusterId);
+        let mut table = HostTable::default();
+        let mut plan = FaultPlan::default();
+        let mut entry_clusters = Vec::new();
+        for (cluster, scenario) in ids.clone().zip(&scenarios) {
+            let faults = scenario.plan();
+            admit(&world, scenario, &faults, &options)?;
+            add_hosts(&mut world, &mut table, cluster, scenario, &options)?;
+            plan.entries.extend(faults.entries);
+            entry_clusters.resize(plan.entries.len(), cluster);
         }
 
-        let mut hosts = hosts::brokers(&scenario);
-        hosts.extend(with_values(options.corpus.as_ref(), |values| hosts::clients(&scenario, values))?);
-        let names = hosts.iter().map(|h| h.name.clone()).collect();
-        let recorder = Recorder::new(options.detail, &scenario, &hosts);
-        let profiles = crate::profiles::of(&scenario, &hosts);
-        for (HostPlan { name, config }, profile) in hosts.into_iter().zip(profiles) {
-            trial_memory::spent().map_or(Ok(()), Err)?;
-            let ports = config.ports();
-            world.add_host(HostSpec { name, ports, profile, config });
-        }
-        let mut checkers = Checkers::new(&scenario.expect.checkers.properties());
-        let load = Load { wall_start_ms, ..hosts::load(&scenario) };
-        checkers.describe(load);
-        let mut watch =
-            RunObserver::new(checkers, names, scenario.cluster.servers(), Time::ZERO + scenario.warmup);
-        watch.queries = crate::queries::audit(&scenario);
-        watch.recorder = recorder;
-        watch.coverage = options.coverage.then(Box::default);
-        watch.query_figures.all_rows = options.all_rows;
-        watch.history = options.history.then(Vec::new);
-        if let Some(settings) = options.monitoring {
-            watch.monitor = Some(Monitor::new(
-                settings,
-                &scenario,
-                &watch.hosts[..watch.brokers as usize],
-                wall_start_ms,
-            ));
-            watch.story = options.outside.map(|_| Story::default());
-        }
-        Ok(Run::of(scenario, options.seed, plan, world, watch))
+        let wanted = WatchOptions { all_rows: options.all_rows };
+        let clusters = ids.zip(scenarios).map(|(id, scenario)| ClusterWatch::new(id, scenario, &table, wall_start_ms, wanted));
+        let mut clusters = Vec::from_iter(clusters);
+        let seed = options.seed;
+        add_optional_judges(&mut clusters[0], &table, options, wall_start_ms);
+        Ok(Run { entry_clusters, ..Run::of(seed, plan, world, RunObserver::new(table, clusters)) })
     }
 
-    /// Creates a run from an engine that already has its hosts.
-    pub fn of(scenario: Scenario, seed: u64, plan: FaultPlan, world: E, mut watch: RunObserver) -> Run<E> {
-        watch.figures = Figures::new(&scenario, &watch.hosts);
+    /// Sets up a run in which only `clients` are Trial's, and the cluster is beyond the engine.
+    pub fn of_clients(scenario: Scenario, config: &WorldConfig, plan: FaultPlan, mut world: E, clients: Vec<HostPlan>) -> Run<E> {
+        let mut table = HostTable::default();
+        for client in clients {
+            table.add(client.row(ClusterId::FIRST));
+            world.add_host(client.on(MachineProfile::default()));
+        }
+
+        let cluster = ClusterWatch::new(ClusterId::FIRST, scenario, &table, config.wall_start_ms, WatchOptions::default());
+        Run::of(config.seed, plan, world, RunObserver::new(table, vec![cluster]))
+    }
+
+    fn of(seed: u64, plan: FaultPlan, world: E, watch: RunObserver) -> Run<E> {
         Run {
-            scenario,
+            scenario: watch.first().scenario.clone(),
             seed,
             world,
             watch,
             moments: plan.schedule().into(),
             begun: false,
             outside: None,
+            entry_clusters: Vec::new(),
             planned: plan.entries.len(),
             plan,
             injected: FaultPlan::default(),
@@ -110,6 +99,51 @@ impl<E: Engine<Member>> Run<E> {
             demands_violations: true,
             stopped: None,
         }
+    }
+}
+
+/// Refuses a scenario that does not fit the memory budget, the engine or the options.
+fn admit<E: Engine<Member>>(engine: &E, scenario: &Scenario, plan: &FaultPlan, options: &RunOptions) -> Result<(), RunError> {
+    // External clients may leave long before the scenario's load is over.
+    match options.outside {
+        None => Footprint::of(scenario, options.corpus.as_ref()).admit()?,
+        Some(_) => Footprint::idle(scenario).admit()?,
+    }
+
+    if let Some(what) = refusal(engine, scenario, plan) {
+        return Err(RunError::Refused { engine: E::NAME, what });
+    }
+    if options.outside.is_none() && plan.entries.iter().any(|entry| names(&entry.fault, OUTSIDE)) {
+        return Err(RunError::NeedsOutside { scenario: scenario.name.clone() });
+    }
+    Ok(())
+}
+
+fn add_hosts<E: Engine<Member>>(engine: &mut E, table: &mut HostTable, cluster: ClusterId, scenario: &Scenario, options: &RunOptions) -> Result<(), RunError> {
+    let plans = with_values(options.corpus.as_ref(), |values| hosts::of(scenario, values))?;
+    let profiles = crate::profiles::of(scenario, &plans);
+    for (plan, profile) in plans.into_iter().zip(profiles) {
+        trial_memory::spent().map_or(Ok(()), Err)?;
+        if engine.find(&plan.name).is_some() {
+            let what = format!("two hosts are called {}; give each cluster and service a name of its own", plan.name);
+            return Err(RunError::Refused { engine: E::NAME, what });
+        }
+
+        table.add(plan.row(cluster));
+        engine.add_host(plan.on(profile));
+    }
+    Ok(())
+}
+
+fn add_optional_judges(watch: &mut ClusterWatch, table: &HostTable, options: RunOptions, wall_start_ms: i64) {
+    watch.recorder = Recorder::new(options.detail, &watch.scenario, table, watch.id);
+    watch.coverage = options.coverage.then(Box::default);
+    watch.history = options.history.then(Vec::new);
+
+    if let Some(settings) = options.monitoring {
+        let servers = Vec::from_iter(table.servers(watch.id).map(|(host, server)| (server.node, table[host].name.as_str())));
+        watch.monitor = Some(Box::new(Monitor::new(settings, &watch.scenario, &servers, wall_start_ms)));
+        watch.story = options.outside.map(|_| Story::default());
     }
 }
 

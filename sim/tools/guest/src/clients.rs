@@ -12,7 +12,7 @@ use trial_workloads::{
     topic_name,
 };
 
-use trial_runner::MemberConfig;
+use trial_world::Role;
 use trial_runner::hosts::HostPlan;
 
 /// Settings shared by all clients in the run.
@@ -27,7 +27,7 @@ pub(crate) struct ClientSettings {
 }
 
 impl ClientSettings {
-    fn process(&self, name: String, workload: Arc<dyn WorkloadConfig>, stop_at: Option<Time>) -> HostPlan {
+    fn process(&self, name: String, index: usize, workload: Arc<dyn WorkloadConfig>, stop_at: Option<Time>) -> HostPlan {
         let config = ClientConfig {
             // The cluster is under test, so a fault of Kafka's producer must not cost records.
             behavior: Behavior::default().mending([KafkaFault::FirstBatchOvertaken]),
@@ -37,7 +37,7 @@ impl ClientSettings {
             stop_at,
             mark: self.mark,
         };
-        HostPlan { name, config: MemberConfig::Client(config) }
+        HostPlan::client(name, Role::Workload(index), config)
     }
 
     /// Builds the workload clients. `corpus` returns values of a given size.
@@ -51,7 +51,7 @@ impl ClientSettings {
     ) -> Result<Vec<HostPlan>, InvalidField> {
         let mut names = host_names(scenario).into_iter();
         let mut hosts = Vec::new();
-        for (workload, numbers) in scenario.workloads.iter().zip(ClientNumbers::of(scenario).0) {
+        for (index, (workload, numbers)) in scenario.workloads.iter().zip(ClientNumbers::of(scenario).0).enumerate() {
             let workload = workload.get_ref();
             let values = match workload.value_bytes() {
                 Some(bytes) => corpus(bytes),
@@ -69,7 +69,7 @@ impl ClientSettings {
                     group_protocol: scenario.variant().group_protocol.map(|p| p.of_client(client)),
                 })?;
                 let name = names.next().expect("host_names names every client");
-                hosts.push(self.process(name, told, Some(Time::ZERO + scenario.duration)));
+                hosts.push(self.process(name, index, told, Some(Time::ZERO + scenario.duration)));
             }
         }
         Ok(hosts)
@@ -108,6 +108,6 @@ impl ClientSettings {
             stop_at: None,
             mark: self.mark,
         };
-        (HostPlan { name: "auditor".to_owned(), config: MemberConfig::Client(config) }, first)
+        (HostPlan::client("auditor".to_owned(), Role::Auditor, config), first)
     }
 }

@@ -8,7 +8,7 @@ use trial_net::engine::Driver;
 use trial_node::{Offset, Span, Time, TopicPartition, Pending, Symptom};
 use trial_remote::{ClusterAdmin, ClusterError, Pushback, Remote};
 use trial_reports::{Expectation, FaultSpan, RunRecord, Verdict};
-use trial_world::{Engine, HostControl, HostId, HostSpec, Ignore, MachineProfile, Observer, Platform};
+use trial_world::{ClusterId, Engine, HostControl, HostId, HostSpec, Ignore, MachineProfile, Observer, Platform};
 
 use trial_runner::Member;
 use trial_runner::hosts::{self, HostPlan};
@@ -132,15 +132,15 @@ impl GuestRun<'_> {
             Ok(all)
         });
         match committed {
-            Ok(Ok(offsets)) => self.run.watch.checkers.committed_offsets(offsets),
+            Ok(Ok(offsets)) => self.run.watch.first_mut().checkers.committed_offsets(offsets),
             Ok(Err(error)) => pending.push(format!("cannot fetch committed offsets: {error}")),
             Err(Stop::BrokenOff) => {}
             Err(stop) => return Err(stop),
         }
         if self.broken_off {
-            self.run.watch.checkers.interrupted();
+            self.run.watch.first_mut().checkers.interrupted();
         }
-        self.run.watch.checkers.healed(self.run.plan.last_heal());
+        self.run.watch.first_mut().checkers.healed(self.run.plan.last_heal());
         self.judge(pending, quota)
     }
 
@@ -150,7 +150,7 @@ impl GuestRun<'_> {
         let unfinished = pending.first().cloned().unwrap_or_default();
         let blamed = pending.into_iter().filter(|_| quota.is_none());
         let blamed: Vec<_> = blamed.map(|line| Pending::new(Symptom::Other, line)).collect();
-        self.run.watch.checkers.finish(self.run.world.now(), &blamed);
+        self.run.watch.first_mut().checkers.finish(self.run.world.now(), &blamed);
         self.run.watch.keep_traces();
 
         let Some(quota) = quota else { return Ok(()) };
@@ -166,7 +166,7 @@ impl GuestRun<'_> {
     }
 
     fn has_found_harm(&self) -> bool {
-        let checkers = &self.run.watch.checkers;
+        let checkers = &self.run.watch.first().checkers;
         !checkers.violations().is_empty() || checkers.lost_records() > 0
     }
 
@@ -259,7 +259,7 @@ impl GuestRun<'_> {
     /// Adds a fault command's result to the timeline.
     fn note(&mut self, span: usize, what: String) {
         let what = format!("F{}: {what}", span + 1);
-        self.run.watch.timeline.note(self.run.world.now(), NO_HOST, "command", what);
+        self.run.watch.first_mut().timeline.note(self.run.world.now(), NO_HOST, "command", what);
     }
 
     /// Adds connection errors to the timeline.
@@ -270,7 +270,7 @@ impl GuestRun<'_> {
             let last = self.connection_errors.get(&what).copied();
             if last.is_none_or(|last| now.since(last) >= ERROR_LOG_INTERVAL) {
                 self.connection_errors.insert(what.clone(), now);
-                self.run.watch.timeline.note(now, NO_HOST, "connection", what);
+                self.run.watch.first_mut().timeline.note(now, NO_HOST, "connection", what);
             }
         }
     }
@@ -289,7 +289,7 @@ impl GuestRun<'_> {
             }
             if !self.is_throttled() {
                 let what = format!("a quota ({quota} or request_percentage) holds the clients back");
-                self.run.watch.timeline.note(now, NO_HOST, "quota", what);
+                self.run.watch.first_mut().timeline.note(now, NO_HOST, "quota", what);
             }
             let until = self.throttled.as_ref().map_or(now, |earlier| earlier.until).max(now + delay);
             self.throttled = Some(Throttled { until, quota });
@@ -298,7 +298,7 @@ impl GuestRun<'_> {
         // A fault command may take rights away on purpose, and a scenario may count on the refusal.
         let has_struck = self.run.injected.entries.iter().any(|entry| matches!(entry.fault, Fault::Exec(_)));
         // Violations that were already found must reach the report.
-        let has_findings = !self.run.watch.checkers.violations().is_empty();
+        let has_findings = !self.run.watch.first().checkers.violations().is_empty();
         match refusal {
             Some(refusal)
                 if !has_struck && !has_findings && !needs::expects(&self.run.scenario, refusal.code) =>
@@ -328,7 +328,7 @@ impl GuestRun<'_> {
         let mut quiet_since = None;
         loop {
             let (now, pending) = (self.run.world.now(), self.pending());
-            let is_quiet = pending.is_empty() && self.run.watch.checkers.all_acked_are_read();
+            let is_quiet = pending.is_empty() && self.run.watch.first().checkers.all_acked_are_read();
             quiet_since = quiet_since.filter(|_| is_quiet).or(is_quiet.then_some(now));
             if quiet_since.is_some_and(|since| now.since(since) >= QUIET) || now >= deadline {
                 return Ok(pending);
@@ -384,12 +384,8 @@ impl GuestRun<'_> {
             Ok(ends) => ends,
             Err(error) => return Ok(vec![format!("the audit cannot fetch end offsets: {error}")]),
         };
-        let (HostPlan { name, config }, first) = self.auditor.clone();
-        self.run.watch.checkers.audit(first);
-        self.run.watch.add_host(name.clone());
-        let spec = HostSpec { name, ports: vec![], profile: MachineProfile::default(), config };
-        let host = self.run.world.add_host(spec);
-        self.run.world.start(host, &mut self.run.watch);
+        let (auditor, first_consumer) = self.auditor.clone();
+        let host = self.run.start_auditor(ClusterId::FIRST, auditor, first_consumer);
         let deadline = self.run.world.now() + timeout;
         loop {
             let read = self.audited(host, &ends);
@@ -398,7 +394,7 @@ impl GuestRun<'_> {
             if behind.is_empty() || self.run.world.now() >= deadline {
                 let behind =
                     behind.iter().map(|tp| format!("the audit cannot read {tp} to its end")).collect();
-                read.into_iter().for_each(|tp| self.run.watch.checkers.audited(tp));
+                read.into_iter().for_each(|tp| self.run.watch.first_mut().checkers.audited(tp));
                 return Ok(behind);
             }
             self.run_until(self.run.world.now() + STEP)?;
@@ -432,7 +428,7 @@ impl GuestRun<'_> {
 
     fn finished(self) -> Result<Finished, GuestError> {
         let (mut run, broken_off, failed) = (self.run, self.broken_off, self.failed_commands);
-        let history = run.watch.history.take().filter(|_| run.stopped.is_none()).unwrap_or_default();
+        let history = run.watch.first_mut().history.take().filter(|_| run.stopped.is_none()).unwrap_or_default();
         let read_uncommitted = hosts::load(&run.scenario).read_uncommitted;
         run.watch.keep_traces();
         let has_commands = run.plan.entries.iter().any(|entry| matches!(entry.fault, Fault::Exec(_)));
@@ -458,6 +454,7 @@ impl GuestRun<'_> {
             expect(&mut record, "the run completes", false, found);
         }
         Ok(Finished {
+other_clusters: Vec::new(),
             record,
             samples: None,
             reached: Vec::new(),

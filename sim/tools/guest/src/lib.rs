@@ -250,18 +250,11 @@ fn clients_run(
 ) -> Result<guest_run::ClientRun, GuestError> {
     let mut config = WorldConfig::new(options.seed);
     config.wall_start_ms = options.wall_ms;
-    let mut world: Driver<Member, Remote> = Driver::new(&config, Remote::new(&options.security)?);
-    let names: Vec<String> = load.iter().map(|host| host.name.clone()).collect();
-    for hosts::HostPlan { name, config } in load {
-        world.add_host(HostSpec { name, ports: vec![], profile: MachineProfile::default(), config });
-    }
-    let scenario = plan.scenario.clone();
-    let mut checkers = Checkers::new(&scenario.expect.checkers.properties());
-    checkers.describe(Load { wall_start_ms: options.wall_ms, ..hosts::load(&scenario) });
-    let mut watch = RunObserver::new(checkers, names, 0, Time::ZERO + scenario.warmup);
-    watch.pushback = Some(Pushback::default());
-    watch.history = options.history.then(Vec::new);
-    let mut run = Run::of(scenario, options.seed, plan.faults.clone(), world, watch);
+    let world: Driver<Member, Remote> = Driver::new(&config, Remote::new(&options.security)?);
+
+    let mut run = Run::of_clients(plan.scenario.clone(), &config, plan.faults.clone(), world, load);
+    run.watch.pushback = Some(Pushback::default());
+    run.watch.first_mut().history = options.history.then(Vec::new);
     run.guest = Some(guest);
     run.demands_violations = plan.demands_harm;
     Ok(run)

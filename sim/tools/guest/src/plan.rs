@@ -44,9 +44,8 @@ impl Plan {
     /// # Errors
     /// A message explaining why the scenario cannot run there and how to fix it.
     pub fn new(mut scenario: Scenario, namespace: &Namespace, look: &ClusterInfo) -> Result<Plan, String> {
-        if !scenario.queries.is_empty() {
-            return Err("[[query]] is checked against simulated brokers' logs; use `trial sql --bootstrap`"
-                .to_owned());
+        if let Some(service) = scenario.services.first() {
+            return Err(format!("[[{}]] {}", service.manifest.table, service.manifest.on_a_real_cluster));
         }
         let existing = existing_topics(&scenario, namespace, look)?;
         let mut skipped = skipped_settings(&scenario);

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use trial_scenarios::plan::ClientNumbers;
 use trial_workloads::ConsumerView;
-use trial_world::{Engine, HostId};
+use trial_world::{Engine, Role};
 
 use trial_runner::Member;
 
@@ -13,21 +13,19 @@ use crate::guest_run::ClientRun;
 /// Lists the partitions that each group, or each workload without a group, has not read to the end.
 pub(crate) fn behind(run: &ClientRun) -> Vec<String> {
     let mut consumers: BTreeMap<u32, ConsumerView> = BTreeMap::new();
-    for host in (0..run.world.host_count() as u32).map(HostId) {
+    for (host, _) in run.watch.hosts.all() {
         if let Some(Member::Client(client)) = run.world.node(host) {
             consumers.extend(client.view().consumers.into_iter().map(|consumer| (consumer.number, consumer)));
         }
     }
     let mut missing: BTreeMap<(String, &str), BTreeSet<i32>> = BTreeMap::new();
     let mut read: BTreeMap<(String, &str), BTreeSet<i32>> = BTreeMap::new();
-    // Hosts are numbered in workload order.
-    let mut next_host = 0;
+
     let workloads = run.scenario.workloads.iter().map(|workload| workload.get_ref());
-    for (workload, numbers) in workloads.zip(ClientNumbers::of(&run.scenario).0) {
-        let hosts = next_host..next_host + workload.clients();
-        next_host = hosts.end;
+    for (index, (workload, numbers)) in workloads.zip(ClientNumbers::of(&run.scenario).0).enumerate() {
+        let hosts = Vec::from_iter(run.watch.hosts.all().filter(|(_, row)| row.role == Role::Workload(index)));
         let Some(consumer) = workload.consumer() else { continue };
-        let struck = hosts.clone().filter(|host| run.is_struck(HostId(*host))).count();
+        let struck = hosts.iter().filter(|(host, _)| run.is_struck(*host)).count();
         // Group members take over a failed member's partitions; manually assigned consumers do not.
         let excused = if consumer.group.is_some() { struck == hosts.len() } else { struck > 0 };
         if excused {
@@ -36,7 +34,7 @@ pub(crate) fn behind(run: &ClientRun) -> Vec<String> {
         let topic = workload.pipeline().map_or_else(|| workload.topics()[0], |pipeline| pipeline.from);
         let who = match consumer.group {
             Some(group) => format!("group {group}"),
-            None => format!("{}-{}", workload.name(), hosts.start),
+            None => hosts[0].1.name.clone(),
         };
         let partitions = run.scenario.topics.iter().map(|topic| topic.get_ref()).find(|t| t.name == topic);
         let all = 0..partitions.map_or(0, |topic| topic.partitions as i32);

@@ -1,0 +1,145 @@
+//! Judges the parts of `[expect]` that need the judges' state, and demands that a run has done some work.
+
+use trial_reports::{Expectation, LostRecords, RunRecord, Subject};
+use trial_scenarios::ExpectedPipeline;
+use trial_world::Engine;
+
+use crate::member::Member;
+use crate::view::ClusterView;
+
+/// The number of lost ranges listed in an expectation. The run record has them all.
+const LOST_NAMED: usize = 20;
+
+impl<E: Engine<Member>> ClusterView<'_, E> {
+    /// Judges a `record` that has its violations and counts. The services' expectations keep their place in the list.
+    pub(crate) fn expectations(&self, record: &RunRecord, of_services: Vec<Expectation>) -> Vec<Expectation> {
+        // A run must do some work to prove anything, unless it has already shown a known cause.
+        let needs_work = record.violations.iter().all(|violation| violation.cause.is_none());
+
+        let mut list = self.of_events(record);
+        list.extend(self.of_pipelines(record, needs_work));
+        if needs_work && self.watch.scenario.workloads.iter().any(|workload| workload.get_ref().transacts()) {
+            let committed = record.transactions.committed;
+            list.push(other("commits at least 1 transaction".to_owned(), committed > 0, format!("{committed} transactions")));
+        }
+        list.extend(of_services);
+        list.extend(self.of_sends(record, needs_work));
+        list.extend(self.of_harm(record));
+        list
+    }
+
+    /// Judges whether the violations, faults and trace events occurred that the scenario is about.
+    fn of_events(&self, record: &RunRecord) -> Vec<Expectation> {
+        let ClusterView { run, watch } = self;
+        let mut list = Vec::new();
+        for property in watch.scenario.expect.violations.iter().filter(|_| run.demands_violations) {
+            let count = watch.checkers.counts().get(property.as_str()).copied().unwrap_or(0);
+            let met = record.violations.iter().any(|violation| &violation.property == property);
+            list.push(other(format!("{property} is violated"), met, format!("{count} times")));
+        }
+
+        if watch.scenario.nemesis.is_some() && run.plan.entries.len() == run.planned {
+            let found = "none of the kinds that this seed picked fits the cluster, engine and duration";
+            list.push(other("the nemesis injects a fault".to_owned(), false, found.to_owned()));
+        }
+
+        for kind in &watch.scenario.expect.reached {
+            let met = watch.reached.contains(kind.as_str());
+            let found = if met { "reached" } else { "never happened after load began" };
+            list.push(other(format!("reaches {kind}"), met, found.to_owned()));
+        }
+        list
+    }
+
+    fn of_pipelines(&self, record: &RunRecord, needs_work: bool) -> Vec<Expectation> {
+        let mut list = Vec::new();
+        for found in &record.pipelines {
+            let group = &found.group;
+            let expected = self.watch.scenario.expect.pipelines.iter().find(|expected| expected.group == *group);
+            let min = |field: fn(&ExpectedPipeline) -> Option<u64>| expected.and_then(field);
+
+            // A pipeline that writes nothing would pass trivially. Expired input is reported instead.
+            let must_write = needs_work && !self.watch.checkers.missed_expired(group);
+            for (min, what, count) in [
+                (min(|p| p.outputs_min).or(must_write.then_some(1)), "writes at least", found.outputs),
+                (min(|p| p.lost_min), "loses at least", found.lost),
+                (min(|p| p.duplicated_min), "duplicates at least", found.duplicated),
+            ] {
+                list.extend(min.map(|min| other(format!("{group} {what} {min}"), count >= min, format!("{count} records"))));
+            }
+        }
+        list
+    }
+
+    fn of_sends(&self, record: &RunRecord, needs_work: bool) -> Vec<Expectation> {
+        let scenario = &self.watch.scenario;
+        let expect = &scenario.expect;
+        let mut list = Vec::new();
+
+        // A run in which nothing was acknowledged proves nothing.
+        let produces = scenario.workloads.iter().any(|workload| workload.get_ref().producer().is_some());
+        let acked_min = expect.acked_min.unwrap_or(u64::from(produces && needs_work && expect.failed_min.is_empty()));
+        if acked_min > 0 {
+            list.push(Expectation {
+                what: format!("acknowledges at least {acked_min} {}", if acked_min == 1 { "record" } else { "records" }),
+                met: record.acked_records >= acked_min,
+                found: format!("{} records", record.acked_records),
+                subject: Subject::Acked,
+            });
+        }
+
+        for (error, min) in &expect.failed_min {
+            let failed = self.watch.load.failed.get(error.as_str()).copied().unwrap_or(0);
+            list.push(other(format!("at least {min} records fail with {error}"), failed >= *min, format!("{failed} records")));
+        }
+        list
+    }
+
+    fn of_harm(&self, record: &RunRecord) -> Vec<Expectation> {
+        let expect = &self.watch.scenario.expect;
+        let lost = expect.lost_max.map(|max| Expectation {
+            what: format!("loses at most {max} acknowledged records"),
+            met: record.lost_records <= max,
+            found: named(&record.lost),
+            subject: Subject::Lost,
+        });
+
+        // On other engines, latency reflects the tick length or machine load rather than the scenario.
+        let p99 = record.latency_ns.produce.p99;
+        let limit = expect.p99_ms_max.filter(|_| E::MODELS_COSTS || record.guest.is_some());
+        let latency = limit.map(|limit| Expectation {
+            what: format!("produce p99 is at most {} ms", limit.0 as f64 / 1e6),
+            met: p99 <= limit.0,
+            found: format!("{}.{:03} ms", p99 / 1_000_000, p99 / 1_000 % 1_000),
+            subject: Subject::ProduceLatency,
+        });
+        lost.into_iter().chain(latency).collect()
+    }
+}
+
+/// Makes an expectation that `why` has no inquiry for.
+fn other(what: String, met: bool, found: String) -> Expectation {
+    Expectation { what, met, found, subject: Subject::Other }
+}
+
+/// Describes the lost records.
+fn named(lost: &[LostRecords]) -> String {
+    let count: u64 = lost.iter().map(|lost| lost.count).sum();
+    if count == 0 {
+        return "none lost".to_owned();
+    }
+    let name = |lost: &LostRecords| {
+        let LostRecords { producer, first, count, partition, offset } = lost;
+        let records = match count {
+            1 => format!("record {first}"),
+            _ => format!("records {first} to {}", first + count - 1),
+        };
+        format!("{records} of producer {producer} ({partition} from offset {offset} on)")
+    };
+    let names: Vec<String> = lost.iter().take(LOST_NAMED).map(name).collect();
+    let more = match lost.len().saturating_sub(LOST_NAMED) {
+        0 => String::new(),
+        more => format!(", and {more} more ranges (see `lost` in record.json)"),
+    };
+    format!("{count} lost: {}{more}", names.join(", "))
+}

@@ -1,0 +1,265 @@
+//! Feeds the steps of one cluster's hosts to its judges.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use trial_broker::Broker;
+use trial_checkers::{Checkers, Load, Violation};
+use trial_explain::Recorder;
+use trial_impact::coverage::Coverage;
+use trial_impact::{Impact, LoadFigures, Story, TimelineBuilder};
+use trial_monitoring::prometheus::Monitor;
+use trial_node::{ClientEvent, Disk, DiskError, Effect, Input, KafkaFault, Message, NodeId, Time, TraceEvent};
+use trial_scenarios::Scenario;
+use trial_service::{WatchOptions, Watcher};
+use trial_wire::RequestKind;
+use trial_world::{ClusterId, Delivery, HostId, HostRow, HostTable, Lifecycle, Role, StepFacts};
+
+use super::tell_checkers;
+use crate::hosts;
+use crate::member::Member;
+
+/// The number of trace lines kept with each violation.
+const TRACE_LINES: usize = 12;
+
+/// The judges of one cluster. Each cluster has its own, because node ids and topic names repeat between clusters.
+pub struct ClusterWatch {
+    pub(crate) id: ClusterId,
+    /// The scenario that describes the cluster, its load and its expectations.
+    pub(crate) scenario: Scenario,
+    /// The checkers.
+    pub checkers: Checkers,
+    pub(crate) load: LoadFigures,
+    pub(crate) impact: Impact,
+    /// The timeline.
+    pub timeline: TimelineBuilder,
+    /// One watcher for each of the scenario's services.
+    pub(crate) services: Vec<Box<dyn Watcher>>,
+
+    /// Set if anybody wants metrics.
+    pub(crate) monitor: Option<Box<Monitor>>,
+    /// Set if a live page may be watching.
+    pub(crate) story: Option<Story>,
+    /// The protocol states reached, if requested.
+    pub(crate) coverage: Option<Box<Coverage>>,
+    /// The client history, if requested.
+    pub history: Option<Vec<(Time, ClientEvent)>>,
+    /// The recorder, unless the run records nothing.
+    pub(crate) recorder: Option<Box<Recorder>>,
+
+    /// The trace event kinds seen since the load started.
+    pub(crate) reached: BTreeSet<&'static str>,
+    /// The hosts whose clocks have been set ahead or behind.
+    pub(crate) wrong_clocks: BTreeSet<(HostId, KafkaFault)>,
+    /// The start times of the brokers that have not been unfenced since.
+    pub(crate) starting: BTreeMap<HostId, Time>,
+    /// The trace lines leading up to each recorded violation.
+    traces: Vec<Vec<String>>,
+    recent: VecDeque<(Time, HostId, TraceEvent)>,
+}
+
+impl ClusterWatch {
+    /// Creates the judges that every run has. `wall_start_ms` is the run's wall clock at its start.
+    pub(crate) fn new(id: ClusterId, scenario: Scenario, table: &HostTable, wall_start_ms: i64, options: WatchOptions) -> ClusterWatch {
+        let mut checkers = Checkers::new(&scenario.checked_properties());
+        checkers.describe(Load { wall_start_ms, ..hosts::load(&scenario) });
+        let services = scenario.services.iter().map(|service| service.deployment.clone().watcher(options));
+
+        ClusterWatch {
+            id,
+            checkers,
+            load: LoadFigures::default(),
+            impact: Impact::new(&scenario, table, id),
+            timeline: TimelineBuilder::new(table, id),
+            services: services.collect(),
+            scenario,
+            monitor: None,
+            story: None,
+            coverage: None,
+            history: None,
+            recorder: None,
+            reached: BTreeSet::new(),
+            wrong_clocks: BTreeSet::new(),
+            starting: BTreeMap::new(),
+            traces: Vec::new(),
+            recent: VecDeque::with_capacity(TRACE_LINES),
+        }
+    }
+
+    /// The recorder, if it follows every step.
+    pub(crate) fn full_recorder(&mut self) -> Option<&mut Recorder> {
+        self.recorder.as_deref_mut().filter(|recorder| recorder.is_full())
+    }
+
+    /// The violations with their traces.
+    pub(crate) fn violations(&self) -> impl Iterator<Item = (&Violation, &Vec<String>)> {
+        self.checkers.violations().iter().zip(&self.traces)
+    }
+
+    /// Saves the recent trace lines for each new violation.
+    pub(super) fn keep_traces(&mut self, table: &HostTable) {
+        while let Some(violation) = self.checkers.violations().get(self.traces.len()) {
+            // Some violations are only found long after they happened.
+            let before = self.recent.iter().filter(|(at, ..)| *at <= violation.at);
+            self.traces.push(before.map(|(at, host, event)| format!("{at} {} {event}", table[*host].name)).collect());
+            if let Some(recorder) = &mut self.recorder {
+                recorder.violated(violation);
+            }
+        }
+    }
+
+    /// Sees an input before the node gets it.
+    #[inline]
+    pub(super) fn deliver(&mut self, row: &HostRow, delivery: &Delivery<'_, Member>) {
+        let Delivery { arrived, at, host, input, node } = *delivery;
+        if let (Role::Server(server), Input::Request { conn, request }) = (row.role, input) {
+            self.checkers.received(at, server.node, *conn, request);
+        }
+        if let (Some(monitor), Some(Member::Broker(broker))) = (&mut self.monitor, node) {
+            monitor.input(arrived, at, input, broker);
+        }
+        if let Some(recorder) = self.full_recorder() {
+            recorder.deliver(at, host, input);
+        }
+    }
+
+    /// Sees a step of one of the cluster's hosts.
+    ///
+    /// # Errors
+    /// If a judge cannot read a broker's log.
+    #[inline]
+    pub(super) fn step(&mut self, table: &HostTable, step: &StepFacts<'_>, node: &Member, disk: &mut dyn Disk) -> Result<(), DiskError> {
+        match node {
+            Member::Broker(broker) => self.impact.broker_stepped(step, &**broker, &mut self.timeline),
+            Member::Client(client) => self.impact.client_stepped(step, client, &mut self.load),
+            Member::Service(_) => {}
+        }
+
+        let row = &table[step.host];
+        for effect in step.effects {
+            self.effect(row, step, effect);
+        }
+
+        match (node, row.role) {
+            (Member::Broker(broker), _) => self.broker_stepped(step, broker, disk)?,
+            (Member::Service(node), Role::Service(index)) => self.services[index].node_stepped(step.at, node),
+            _ => {}
+        }
+        if let Some(coverage) = &mut self.coverage {
+            coverage.step(step, node.broker().map(|broker| broker as _));
+        }
+        if let Some(recorder) = self.full_recorder() {
+            recorder.step(step);
+            node.broker().map_or(Ok(()), |broker| recorder.server_stepped(step, broker, disk))?;
+        }
+
+        if self.traces.len() < self.checkers.violations().len() {
+            self.keep_traces(table);
+        }
+        Ok(())
+    }
+
+    /// Sees a change in the state of any host of the world.
+    pub(super) fn lifecycle(&mut self, row: &HostRow, at: Time, host: HostId, event: &Lifecycle) {
+        self.timeline.lifecycle(at, host, event);
+        if row.cluster != self.id {
+            return;
+        }
+
+        self.impact.lifecycle(at, host, event);
+        match (event, row.role) {
+            (Lifecycle::Killed | Lifecycle::Halted(_) | Lifecycle::PoweredOff, Role::Server(server)) => {
+                self.checkers.broker_down(server.node, *event == Lifecycle::PoweredOff);
+                if let Some(coverage) = &mut self.coverage {
+                    coverage.broker_down(at, host);
+                }
+            }
+            (Lifecycle::Resumed, _) => self.load.resumed(at, host),
+            _ => {}
+        }
+        if let Some(recorder) = &mut self.recorder {
+            recorder.lifecycle(at, host, event);
+        }
+    }
+
+    #[inline]
+    fn effect(&mut self, row: &HostRow, step: &StepFacts<'_>, effect: &Effect) {
+        match (effect, row.role) {
+            (Effect::History(event), _) => {
+                self.checkers.client_event(step.at, event);
+                if let Some(history) = &mut self.history {
+                    trial_memory::push(history, (step.at, event.clone()));
+                }
+            }
+            (Effect::Trace(event), _) => {
+                let corrected = self.impact.corrected(step.at, step.host, event);
+                self.trace(row, step.at, step.host, corrected.as_ref().unwrap_or(event));
+            }
+
+            (Effect::Send { message: Message::Response(response), .. }, Role::Server(server)) => {
+                self.checkers.responded(step.at, server.node, &response.body);
+            }
+            (Effect::Send { message: Message::Request(request), .. }, Role::Server(_)) => {
+                if let RequestKind::AlterPartition(proposal) = &*request.body {
+                    self.checkers.isr_proposed(step.at, proposal);
+                }
+            }
+            (Effect::Send { message: Message::Request(request), .. }, _) => tell_checkers(&request.body, &mut self.checkers),
+            _ => {}
+        }
+    }
+
+    #[inline]
+    fn broker_stepped(&mut self, step: &StepFacts<'_>, broker: &Broker, disk: &mut dyn Disk) -> Result<(), DiskError> {
+        if let Some(monitor) = &mut self.monitor {
+            monitor.step(step, broker);
+        }
+        self.checkers.broker_stepped(step.at, broker, disk)?;
+        self.services.iter_mut().try_for_each(|service| service.broker_stepped(broker, disk))
+    }
+
+    fn trace(&mut self, row: &HostRow, at: Time, host: HostId, event: &TraceEvent) {
+        if self.is_false_alarm(host, event) {
+            return;
+        }
+        self.checkers.traced(at, row.server().map_or(NodeId::NONE, |server| server.node), event);
+        if let Some(recorder) = &mut self.recorder {
+            recorder.trace(at, host, event);
+        }
+
+        match event {
+            TraceEvent::BrokerStarted => self.starting.insert(host, at),
+            TraceEvent::BrokerUnfenced => self.starting.remove(&host),
+            _ => None,
+        };
+        let is_under_load = at >= Time::ZERO + self.scenario.warmup;
+        if is_under_load {
+            self.reached.insert(event.kind());
+        }
+
+        // Skip internal topics: with fifty partitions each, one crash would log a hundred lines. Coordinators
+        // trace their own moves.
+        if event.of_partition().is_some_and(|tp| trial_coordinator::is_internal(tp.topic.as_str())) {
+            return;
+        }
+        self.timeline.trace(at, host, &row.name, event);
+        if let Some(story) = self.story.as_mut().filter(|_| is_under_load) {
+            story.trace(at, &row.name, event);
+        }
+        if self.recent.len() == TRACE_LINES {
+            self.recent.pop_front();
+        }
+        self.recent.push_back((at, host, event.clone()));
+    }
+
+    /// Returns true if a broker reports a fault of Kafka that the run, which knows more, can rule out.
+    fn is_false_alarm(&self, host: HostId, event: &TraceEvent) -> bool {
+        let TraceEvent::KafkaFault { fault, .. } = event else { return false };
+        match fault {
+            // A broker only sees that two clocks disagree, not which of them is wrong.
+            KafkaFault::ClockAhead | KafkaFault::ClockBehind => !self.wrong_clocks.contains(&(host, *fault)),
+            // Nor can it tell a dead producer's request from that of a live rival.
+            KafkaFault::LateInit => self.impact.has_rival_producers,
+            _ => false,
+        }
+    }
+}

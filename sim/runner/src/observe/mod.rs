@@ -1,0 +1,143 @@
+//! Hands each step of a run to the judges of its host's cluster, and stops the run when something needs it.
+
+mod announce;
+mod cluster;
+
+use std::collections::BTreeMap;
+use std::ops::ControlFlow;
+
+use trial_net::pushback::Pushback;
+use trial_node::{DiskError, HaltReason, Time};
+use trial_wire::ApiKey;
+use trial_world::{ClusterId, Delivery, HostId, HostRow, HostTable, Lifecycle, Observer, Step, StepInput};
+
+pub(crate) use announce::tell_checkers;
+pub use cluster::ClusterWatch;
+
+use crate::member::Member;
+
+/// The observer of a run.
+pub struct RunObserver {
+    /// All hosts.
+    pub hosts: HostTable,
+    /// The judges of each cluster, by its id. There is at least one.
+    pub(crate) clusters: Vec<ClusterWatch>,
+    /// Hosts that halted or failed to start, with the time and reason.
+    pub(crate) halted: BTreeMap<HostId, (Time, String)>,
+    /// The failures of processes that nobody has been told of, if anybody wants to know.
+    pub(crate) untold: Option<Vec<(HostId, String)>>,
+    /// Set if a judge failed to read a log.
+    pub(crate) disk_error: Option<DiskError>,
+    /// The APIs whose next message stops the run, for the nemesis.
+    pub(crate) cues: Vec<ApiKey>,
+    /// The host that received that message.
+    pub(crate) cued: Option<HostId>,
+    /// Set if the cluster is real.
+    pub pushback: Option<Pushback>,
+    /// False while somebody else ends the run when memory is spent.
+    pub(crate) stops_at_budget: bool,
+}
+
+impl RunObserver {
+    pub(crate) fn new(hosts: HostTable, clusters: Vec<ClusterWatch>) -> RunObserver {
+        RunObserver {
+            hosts,
+            clusters,
+            halted: BTreeMap::new(),
+            untold: None,
+            disk_error: None,
+            cues: Vec::new(),
+            cued: None,
+            pushback: None,
+            stops_at_budget: true,
+        }
+    }
+
+    /// The judges of the first cluster. It is the one that external clients, monitoring and the nemesis reach.
+    pub fn first(&self) -> &ClusterWatch {
+        self.of(ClusterId::FIRST)
+    }
+
+    /// Like [`RunObserver::first`], for telling them something.
+    pub fn first_mut(&mut self) -> &mut ClusterWatch {
+        self.of_mut(ClusterId::FIRST)
+    }
+
+    pub(crate) fn of(&self, cluster: ClusterId) -> &ClusterWatch {
+        &self.clusters[cluster.0 as usize]
+    }
+
+    pub(crate) fn of_mut(&mut self, cluster: ClusterId) -> &mut ClusterWatch {
+        &mut self.clusters[cluster.0 as usize]
+    }
+
+    pub(crate) fn cluster_ids(&self) -> impl Iterator<Item = ClusterId> + use<> {
+        (0..self.clusters.len() as u32).map(ClusterId)
+    }
+
+    /// Registers a host that joins mid-run.
+    pub(crate) fn add_host(&mut self, row: HostRow) -> HostId {
+        for recorder in self.clusters.iter_mut().filter_map(|cluster| cluster.recorder.as_mut()) {
+            recorder.add_host(&row.name);
+        }
+        self.hosts.add(row)
+    }
+
+    /// Saves the recent trace lines for each violation that was found outside a step.
+    pub fn keep_traces(&mut self) {
+        for cluster in &mut self.clusters {
+            cluster.keep_traces(&self.hosts);
+        }
+    }
+}
+
+impl Observer<Member> for RunObserver {
+    fn step(&mut self, step: Step<'_, Member>) -> ControlFlow<()> {
+        let facts = step.facts();
+        let cluster = &mut self.clusters[self.hosts[step.host].cluster.0 as usize];
+        if let Err(error) = cluster.step(&self.hosts, &facts, step.node, step.disk) {
+            self.disk_error.get_or_insert(error);
+            return ControlFlow::Break(());
+        }
+
+        if let StepInput::Request(_, api) | StepInput::Response(_, api) = facts.input
+            && self.cues.contains(&api)
+        {
+            self.cued = Some(facts.host);
+            return ControlFlow::Break(());
+        }
+        if trial_memory::is_spent() && self.stops_at_budget {
+            return ControlFlow::Break(());
+        }
+        ControlFlow::Continue(())
+    }
+
+    #[inline]
+    fn deliver(&mut self, delivery: Delivery<'_, Member>) {
+        let row = &self.hosts[delivery.host];
+        self.clusters[row.cluster.0 as usize].deliver(row, &delivery);
+        if let Some(pushback) = &mut self.pushback {
+            pushback.note(delivery.input);
+        }
+    }
+
+    fn lifecycle(&mut self, at: Time, host: HostId, event: &Lifecycle) {
+        // Each cluster's report has a lane for every host.
+        for cluster in &mut self.clusters {
+            cluster.lifecycle(&self.hosts[host], at, host, event);
+        }
+
+        let why = match event {
+            Lifecycle::Halted(reason) => reason.to_string(),
+            Lifecycle::OpenFailed(error) => format!("cannot start: {error}"),
+            Lifecycle::Started => return drop(self.halted.remove(&host)),
+            _ => return,
+        };
+        if let Some(untold) = &mut self.untold
+            && *event != Lifecycle::Halted(HaltReason::Shutdown)
+        {
+            untold.push((host, why.clone()));
+        }
+        self.halted.insert(host, (at, why));
+    }
+}

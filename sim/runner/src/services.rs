@@ -1,0 +1,101 @@
+//! Shows a run to the watchers of its services.
+
+use std::collections::BTreeMap;
+
+use trial_node::{Offset, Time, TopicPartition};
+use trial_service::{LogEnds, RunView, RunningProcess, ServiceNode, Watcher};
+use trial_world::{ClusterId, Engine, Role};
+
+use crate::member::Member;
+use crate::run::Run;
+use crate::view::ClusterView;
+
+/// A run as one service sees it.
+pub(crate) struct ServiceView<'a, E> {
+    cluster: ClusterView<'a, E>,
+    /// The service's index in its scenario.
+    index: usize,
+}
+
+impl<'a, E: Engine<Member>> ClusterView<'a, E> {
+    /// Lists the watcher of each service, with its view.
+    pub(crate) fn services(&self) -> impl Iterator<Item = (&'a dyn Watcher, ServiceView<'a, E>)> + use<'a, E> {
+        let ClusterView { run, watch } = *self;
+        let watchers = watch.services.iter().enumerate();
+        watchers.map(move |(index, watcher)| (&**watcher, ServiceView { cluster: ClusterView { run, watch }, index }))
+    }
+}
+
+impl<E: Engine<Member>> Run<E> {
+    /// Lists the nodes of all services whose processes exist.
+    pub fn service_nodes(&self) -> impl Iterator<Item = &ServiceNode> {
+        self.watch.hosts.all().filter_map(|(host, _)| self.world.node(host)?.service())
+    }
+
+    /// Calls the watcher of each of a cluster's services, and returns the results.
+    pub(crate) fn ask_services<T>(&mut self, cluster: ClusterId, ask: impl Fn(&mut dyn Watcher, &dyn RunView) -> T) -> Vec<T> {
+        // A watcher cannot change while it is part of the run that it looks at.
+        let mut watchers = std::mem::take(&mut self.watch.of_mut(cluster).services);
+        let answers = watchers.iter_mut().enumerate().map(|(index, watcher)| {
+            ask(&mut **watcher, &ServiceView { cluster: self.cluster(cluster), index })
+        });
+        let answers = answers.collect();
+
+        self.watch.of_mut(cluster).services = watchers;
+        answers
+    }
+
+    /// Has the services check their properties, and hands the violations to the checkers, which find their causes.
+    pub(crate) fn check_services(&mut self, cluster: ClusterId, is_drained: bool) {
+        let found = self.ask_services(cluster, |watcher, run| watcher.violations(run, is_drained));
+        let checkers = &mut self.watch.of_mut(cluster).checkers;
+        for violation in found.into_iter().flatten() {
+            checkers.service_violated(self.world.now(), violation.property, violation.evidence);
+        }
+    }
+}
+
+impl<E: Engine<Member>> RunView for ServiceView<'_, E> {
+    fn now(&self) -> Time {
+        self.cluster.run.world.now()
+    }
+
+    fn processes(&self) -> Vec<RunningProcess<'_>> {
+        let run = self.cluster.run;
+        let hosts = self.cluster.hosts().filter(|(_, row)| row.role == Role::Service(self.index));
+        let processes = hosts.filter_map(|(host, row)| {
+            let node = run.world.node(host)?.service()?;
+            Some(RunningProcess { host: &row.name, node, is_struck: run.is_struck(host) })
+        });
+        processes.collect()
+    }
+
+    fn log_ends(&self) -> BTreeMap<TopicPartition, LogEnds> {
+        self.cluster.log_ends()
+    }
+
+    fn may_be_removed(&self, partition: &TopicPartition, offset: Offset) -> bool {
+        self.cluster.watch.checkers.may_be_removed(partition, offset)
+    }
+
+    fn has_compacted(&self) -> bool {
+        self.cluster.watch.reached.contains("log-compacted")
+    }
+
+    fn may_add_partitions(&self) -> bool {
+        let mut steps = self.cluster.watch.scenario.admin.iter();
+        self.has_outside_clients() || steps.any(|step| !step.get_ref().add_partitions.is_empty())
+    }
+
+    fn has_outside_clients(&self) -> bool {
+        self.cluster.has_outside_clients()
+    }
+
+    fn has_faults(&self) -> bool {
+        !self.cluster.run.plan.entries.is_empty()
+    }
+
+    fn has_violations(&self) -> bool {
+        !self.cluster.watch.checkers.violations().is_empty()
+    }
+}

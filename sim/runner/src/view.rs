@@ -1,0 +1,97 @@
+//! Reads the state of one cluster from its running brokers.
+
+use std::collections::BTreeMap;
+
+use trial_broker::Broker;
+use trial_node::view::{BrokerView, CoordinatorEntry};
+use trial_node::{Offset, TopicPartition};
+use trial_service::LogEnds;
+use trial_world::{ClusterId, Engine, HostId, HostRow, Server};
+
+use crate::member::Member;
+use crate::observe::ClusterWatch;
+use crate::run::Run;
+
+/// One cluster of a run, at the current time.
+pub(crate) struct ClusterView<'a, E> {
+    pub run: &'a Run<E>,
+    pub watch: &'a ClusterWatch,
+}
+
+impl<E> Run<E> {
+    pub(crate) fn cluster(&self, id: ClusterId) -> ClusterView<'_, E> {
+        ClusterView { run: self, watch: self.watch.of(id) }
+    }
+
+    /// See [`RunObserver::first`](crate::RunObserver::first).
+    pub(crate) fn first_cluster(&self) -> ClusterView<'_, E> {
+        self.cluster(ClusterId::FIRST)
+    }
+}
+
+impl<'a, E: Engine<Member>> ClusterView<'a, E> {
+    /// Lists its hosts, with those of its clients and services.
+    pub fn hosts(&self) -> impl Iterator<Item = (HostId, &'a HostRow)> + use<'a, E> {
+        self.run.watch.hosts.of(self.watch.id)
+    }
+
+    /// Returns true if external clients use it, and so can change its topics.
+    pub fn has_outside_clients(&self) -> bool {
+        self.run.outside.is_some_and(|host| self.run.watch.hosts[host].cluster == self.watch.id)
+    }
+
+    /// Lists its brokers and controllers, whether they run or not.
+    pub fn servers(&self) -> impl Iterator<Item = (HostId, Server)> + use<'a, E> {
+        self.run.watch.hosts.servers(self.watch.id)
+    }
+
+    /// Lists the brokers and controllers whose processes exist.
+    pub fn running(&self) -> impl Iterator<Item = (HostId, &'a Broker)> + use<'a, E> {
+        let world = &self.run.world;
+        self.servers().filter_map(move |(host, _)| Some((host, world.node(host)?.broker()?)))
+    }
+
+    /// The one among them with the newest metadata.
+    pub fn newest(&self) -> Option<&'a Broker> {
+        self.running().map(|(_, broker)| broker).max_by_key(|broker| broker.metadata().offset)
+    }
+
+    /// The one that leads the quorum in the newest epoch.
+    pub fn quorum_leader(&self) -> Option<(HostId, &'a Broker)> {
+        let leaders = self.running().filter(|(_, broker)| broker.quorum().is_leader);
+        leaders.max_by_key(|(_, broker)| broker.quorum().epoch)
+    }
+
+    /// The ends of every partition with a running leader.
+    pub fn log_ends(&self) -> BTreeMap<TopicPartition, LogEnds> {
+        let mut ends = BTreeMap::new();
+        for (_, broker) in self.running() {
+            broker.hosted(&mut |p, replica| {
+                if replica.leader && replica.leader_epoch == p.leader_epoch {
+                    let tp = TopicPartition { topic: p.topic.clone(), partition: p.id.partition };
+                    ends.insert(tp, LogEnds { high_watermark: replica.high_watermark, log_end_offset: replica.log_end_offset });
+                }
+            });
+        }
+        ends
+    }
+
+    /// Committed group offsets, according to the running coordinators.
+    pub fn committed_offsets(&self) -> BTreeMap<(String, TopicPartition), Offset> {
+        let mut committed = BTreeMap::new();
+        for (_, broker) in self.running() {
+            broker.hosted(&mut |p, replica| {
+                if !replica.leader || replica.leader_epoch != p.leader_epoch {
+                    return;
+                }
+                broker.coordinator_entries(p.id, &mut |entry| {
+                    if let CoordinatorEntry::Offset { group, topic, partition, offset, .. } = entry {
+                        let tp = TopicPartition::new(topic.to_owned(), partition);
+                        committed.insert((group.to_owned(), tp), offset);
+                    }
+                });
+            });
+        }
+        committed
+    }
+}
