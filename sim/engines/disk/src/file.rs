@@ -48,7 +48,8 @@ impl FileDisk {
     /// # Errors
     /// Fails if a folder cannot be listed.
     pub fn files(&mut self) -> Result<Vec<String>, DiskError> {
-        let (mut files, mut folders) = (Vec::new(), vec![String::new()]);
+        let mut files = Vec::new();
+        let mut folders = vec![String::new()];
         while let Some(folder) = folders.pop() {
             for name in self.list(&folder)? {
                 let path = if folder.is_empty() { name } else { format!("{folder}/{name}") };

@@ -339,7 +339,8 @@ impl SimDisk {
 
     /// Lists every path with its content; folders have `None`.
     fn contents(&self) -> Vec<(String, Option<Rope>)> {
-        let (mut all, mut folders) = (Vec::new(), vec![(String::new(), 0)]);
+        let mut all = Vec::new();
+        let mut folders = vec![(String::new(), 0)];
         while let Some((prefix, folder)) = folders.pop() {
             for (name, id) in &self.folder(folder).names {
                 let path = format!("{prefix}{name}");

@@ -154,7 +154,8 @@ impl Links<Hosts> {
                 pairs.map(|(i, j)| (groups[i].clone(), groups[j].clone())).collect::<Vec<_>>()
             }
             Links::Around(hosts) => {
-                let (inside, outside) = (ids(hosts), others(&ids(hosts)));
+                let inside = ids(hosts);
+                let outside = others(&ids(hosts));
                 vec![(inside.clone(), outside.clone()), (outside, inside)]
             }
             Links::OutOf(hosts) => vec![(ids(hosts), others(&ids(hosts)))],

@@ -150,7 +150,8 @@ impl Quotas {
         (client, quota): (QuotaClient, QuotaValue),
         amount: u64,
     ) -> u64 {
-        let (now_ms, windows) = (millis(now.mono), self.windows);
+        let now_ms = millis(now.mono);
+        let windows = self.windows;
         let rate = self.rate(now_ms, key, client);
         rate.record(windows, now_ms, i64::try_from(amount).unwrap_or(i64::MAX));
         rate.excess_ms(windows, now_ms, quota)
@@ -158,7 +159,8 @@ impl Quotas {
 
     /// Undoes the usage just recorded.
     fn unrecord(&mut self, now: Now, key: QuotaKey, client: QuotaClient, amount: u64) {
-        let (now_ms, windows) = (millis(now.mono), self.windows);
+        let now_ms = millis(now.mono);
+        let windows = self.windows;
         let amount = i64::try_from(amount).unwrap_or(i64::MAX);
         self.rate(now_ms, key, client).record(windows, now_ms, -amount);
     }

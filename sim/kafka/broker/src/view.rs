@@ -31,8 +31,9 @@ impl BrokerView for Broker {
     }
 
     fn config(&self, topic: Option<&TopicName>, name: &str) -> Option<String> {
-        let (properties, image, node) =
-            (&self.published.static_config, &self.published.image, self.node_id());
+        let properties = &self.published.static_config;
+        let image = &self.published.image;
+        let node = self.node_id();
         let value = match topic {
             Some(topic) => topic_value(properties, image, node, topic, name),
             None => broker_value(properties, image, node, name),

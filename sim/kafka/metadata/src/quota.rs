@@ -82,7 +82,8 @@ pub fn quota_of(
         return None;
     }
     let name = |name: &StrBytes| Some(QuotaName::Named(name.clone()));
-    let (named_user, named_client) = (name(user), name(client_id));
+    let named_user = name(user);
+    let named_client = name(client_id);
     let default = Some(QuotaName::Default);
     let lookup = |user: &Option<QuotaName>, client_id: &Option<QuotaName>| {
         let entity = QuotaEntity { user: user.clone(), client_id: client_id.clone(), ip: None };

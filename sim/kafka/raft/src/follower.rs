@@ -32,7 +32,8 @@ impl<L: ReplicatedLog> Raft<L> {
             return Ok(());
         };
         if let Some(partial) = snapshot {
-            let (id, position) = (partial.id, partial.position(ctx.disk));
+            let id = partial.id;
+            let position = partial.position(ctx.disk);
             if self.peers.is_ready(leader, now) {
                 let body = messages::fetch_snapshot_request(&self.config, self.election.epoch, id, position);
                 self.send(ctx, leader, RequestType::FetchSnapshot, ApiKey::FetchSnapshot, body.into());
@@ -52,7 +53,8 @@ impl<L: ReplicatedLog> Raft<L> {
 
     pub(crate) fn send_fetch(&mut self, ctx: &RaftContext<'_>, to: NodeId) {
         let version = api::latest(ApiKey::Fetch);
-        let (epoch, end) = (self.election.epoch, self.log_end());
+        let epoch = self.election.epoch;
+        let end = self.log_end();
         let body = messages::fetch_request(&self.config, version, epoch, end, self.high_watermark);
         self.send(ctx, to, RequestType::Fetch, ApiKey::Fetch, body.into());
     }
@@ -116,7 +118,8 @@ impl<L: ReplicatedLog> Raft<L> {
     /// were any. Voters flush, because the leader treats the next fetch offset as durable.
     fn append_as_follower(&mut self, ctx: &mut RaftContext<'_>, records: Bytes) -> Result<bool, RaftError> {
         let end = self.log_end();
-        let (mut next, mut epoch) = (end.offset.0, end.epoch.0);
+        let mut next = end.offset.0;
+        let mut epoch = end.epoch.0;
         let mut valid_bytes = 0;
         for batch in Batches::new(records.clone()) {
             let Ok(batch) = batch else {

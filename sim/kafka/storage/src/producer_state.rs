@@ -121,7 +121,8 @@ impl ProducerStateEntry {
     }
 
     fn find_duplicate(&self, header: &Header) -> Option<BatchMetadata> {
-        let (first, last) = (header.base_sequence, header.last_sequence());
+        let first = header.base_sequence;
+        let last = header.last_sequence();
         if self.epoch.0 != header.producer_epoch {
             return None;
         }
@@ -258,7 +259,8 @@ impl ProducerStateManager {
         if origin == AppendOrigin::Client {
             self.check_verified_sequence(header)?;
             if !entry.is_next(header) {
-                let (sequence, last_sequence) = (header.base_sequence, entry.last_sequence(epoch));
+                let sequence = header.base_sequence;
+                let last_sequence = entry.last_sequence(epoch);
                 return Err(AppendError::OutOfOrderSequence { producer_id, sequence, last_sequence });
             }
         }

@@ -279,7 +279,8 @@ impl LogSegment {
         from: Offset,
         epoch_for: impl Fn(Offset) -> Option<LeaderEpoch>,
     ) -> Result<(), ReadError> {
-        let (mut at, mut lowest) = (0, from.0);
+        let mut at = 0;
+        let mut lowest = from.0;
         while at < records.len() {
             let header = Batch::check(&records[at..], at)?;
             let place = position + at as u32;
@@ -613,7 +614,9 @@ impl LogSegment {
     /// Returns the end offset of a complete log file that is not installed as a segment yet.
     pub(crate) fn end_of_file(disk: &mut dyn Disk, path: &str, base: Offset) -> Result<Offset, DiskError> {
         let file = disk.open(path, false)?;
-        let (len, mut position, mut end) = (disk.len(file), 0, base);
+        let len = disk.len(file);
+        let mut position = 0;
+        let mut end = base;
         while position + HEADER_LEN as u64 <= len {
             let bytes = disk.read(file, position, HEADER_LEN as u64)?;
             let Ok(header) = Batch::peek(&bytes) else { break };

@@ -61,7 +61,9 @@ pub fn is_complete(text: &str) -> bool {
 }
 
 fn scan(script: &str) -> (Vec<StatementText<'_>>, Option<StatementText<'_>>) {
-    let (mut statements, mut current, mut at) = (Vec::new(), None::<StatementText>, 0);
+    let mut statements = Vec::new();
+    let mut current = None::<StatementText>;
+    let mut at = 0;
     while let Some(first) = script[at..].chars().next() {
         let rest = &script[at..];
         let (length, blank) = match first {

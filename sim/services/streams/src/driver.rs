@@ -109,7 +109,8 @@ impl Driver {
         let position = Position { partition: 0, offset: state.next_offset };
         let record = SourceRecord { topic, position, key, value, timestamp };
         state.next_offset += 1;
-        let (first_new, mut result) = (self.output.len(), Ok(()));
+        let first_new = self.output.len();
+        let mut result = Ok(());
         for &reader in &state.readers {
             let task = &mut self.tasks[reader];
             result = result.and(task.process(&record, &mut self.output)).and(task.flush(&mut self.output));

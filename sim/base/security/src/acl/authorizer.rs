@@ -87,7 +87,8 @@ impl Authorizer {
         if self.super_users.contains(who.text()) {
             return true;
         }
-        let (mut any, mut allowed) = (false, false);
+        let mut any = false;
+        let mut allowed = false;
         let matching =
             self.patterns.get(&resource_type).into_iter().flat_map(|patterns| patterns.matching(name));
         for id in matching {

@@ -74,8 +74,10 @@ impl Template {
     /// Creates an empty template.
     pub fn new(compression: impl Into<CodecLevel>) -> Template {
         let compression = compression.into();
-        let (records, ends, compressed_prefixes, spares) =
-            (Vec::new(), Vec::new(), Vec::new(), RecycledBatches::default());
+        let records = Vec::new();
+        let ends = Vec::new();
+        let compressed_prefixes = Vec::new();
+        let spares = RecycledBatches::default();
         Template { compression, records, ends, compressed_prefixes, spares }
     }
 
@@ -200,7 +202,8 @@ fn multiply(a: u32, mut b: u32) -> u32 {
 
 /// x^n modulo the polynomial.
 fn power(mut n: u64) -> u32 {
-    let (mut power, mut square) = (ONE, ONE >> 1);
+    let mut power = ONE;
+    let mut square = ONE >> 1;
     while n > 0 {
         if n & 1 == 1 {
             power = multiply(power, square);

@@ -114,7 +114,8 @@ fn decompress_any(input: &[u8], limit: usize) -> Result<Bytes, CodecError> {
 fn first_frame(input: &[u8]) -> Option<&[u8]> {
     let (&flags, mut rest) = input.strip_prefix(&HEADER[..4])?.split_first()?;
     let has = |flag: u8, size: usize| if flags & flag != 0 { size } else { 0 };
-    let (block_checksum, content_checksum) = (has(0x10, 4), has(0x04, 4));
+    let block_checksum = has(0x10, 4);
+    let content_checksum = has(0x04, 4);
     // Skip the block size byte, the optional content size and dictionary id, and the header checksum.
     rest = rest.get(1 + has(0x08, 8) + has(0x01, 4) + 1..)?;
     loop {

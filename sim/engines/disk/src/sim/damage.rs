@@ -64,7 +64,8 @@ impl SimDisk {
 
     /// Lists all files under any folder with this name, or on the whole disk for `None`.
     pub(super) fn files_in(&self, folder: Option<&str>) -> Vec<(String, u32)> {
-        let (mut files, mut folders) = (Vec::new(), vec![(String::new(), 0)]);
+        let mut files = Vec::new();
+        let mut folders = vec![(String::new(), 0)];
         while let Some((prefix, inside)) = folders.pop() {
             for (name, id) in &self.folder(inside).names {
                 let path = format!("{prefix}{name}");

@@ -83,7 +83,8 @@ pub struct Nemesis {
 impl NemesisConfig {
     /// Leaves out the attacks that the engine does not support, or that would destroy a sole replica.
     fn retain(&mut self, supports: impl Fn(&Fault) -> bool) {
-        let (config, mut rng) = (self.clone(), Rng::named(0, "sample"));
+        let config = self.clone();
+        let mut rng = Rng::named(0, "sample");
         self.attacks.retain(|attack| {
             let mut sample =
                 || attack.entries(Target::Controller, (Span::ZERO, LASTS_MIN), &config, &mut rng);

@@ -43,7 +43,9 @@ fn describe(
     broker: &Broker,
     wanted: &DescribeConfigsResource,
 ) -> Result<Vec<ConfigEntry>, (ErrorCode, String)> {
-    let (image, me, name) = (&broker.published.image, broker.config.node_id, &wanted.resource_name);
+    let image = &broker.published.image;
+    let me = broker.config.node_id;
+    let name = &wanted.resource_name;
     let why = match (ConfigResource::from_wire(wanted.resource_type, name), wanted.resource_type) {
         (Some(ConfigResource::Topic(topic)), _) if image.topic_named(&topic).is_none() => {
             trial_metadata::check_topic_name(name).map_err(|why| (ErrorCode::InvalidTopicException, why))?;

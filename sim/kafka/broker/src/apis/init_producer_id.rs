@@ -40,7 +40,8 @@ pub(super) fn serve(
 
 /// Returns true if this is a producer's first request, and a younger producer has already claimed its id.
 fn is_overtaken(broker: &mut Broker, now: Now, conn: ConnId, request: &InitProducerIdRequest) -> bool {
-    let (kind, id) = (CoordinatorKind::Transaction, request.key());
+    let kind = CoordinatorKind::Transaction;
+    let id = request.key();
     let Some(serial) = broker.connections.serial(conn) else { return false };
     *request.producer_id == -1
         && broker.coordinators.check(kind, broker.coordinator_partition(kind, id)).is_ok()

@@ -143,7 +143,8 @@ fn of_partition(
         let nodes = nodes.iter().filter(|node| version > 0 || alive(node));
         nodes.map(|node| BrokerId(node.0)).collect()
     };
-    let (replicas, isr) = (shown(&state.replicas), shown(&state.isr));
+    let replicas = shown(&state.replicas);
+    let isr = shown(&state.isr);
     let leader = published.endpoint(state.leader).map(|_| state.leader);
     let error = match leader {
         None if version < 6 || published.image.broker(state.leader).is_none() => {

@@ -468,7 +468,8 @@ impl<C: Coordinator> Runtime<C> {
         }
         let is_due = shard.flush_at().is_some_and(|at| at <= context.now.mono);
         if shard.diverged || (is_due && shard.flush(context).is_err()) {
-            let (tp, leader_epoch) = (shard.tp, shard.leader_epoch);
+            let tp = shard.tp;
+            let leader_epoch = shard.leader_epoch;
             return self.leadership(context, tp, Some(leader_epoch));
         }
         let due = shard.coordinator.poll_timeout().into_iter().chain(shard.flush_at()).min();

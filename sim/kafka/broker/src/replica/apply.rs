@@ -302,7 +302,8 @@ impl ReplicaManager {
         // Files in an offline directory are cleaned up at the next startup.
         self.offline.remove(&tp);
         let Some(partition) = self.partitions.get(&tp) else { return };
-        let (directory, topic) = (partition.directory, partition.topic.clone());
+        let directory = partition.directory;
+        let topic = partition.topic.clone();
         let folder = partition.log.folder().to_owned();
         self.drop_partition(ctx, tp);
         self.directories[directory].checkpoints.partition_deleted(topic.as_str(), tp.partition);

@@ -265,7 +265,8 @@ impl ReplicaManager {
                     };
                     let elsewhere = (!rack.is_empty())
                         .then(|| {
-                            let (me, offset) = (self.node_id, fetched.fetch_offset);
+                            let me = self.node_id;
+                            let offset = fetched.fetch_offset;
                             preferred_read_replica(ctx.metadata, partition, me, rack, offset)
                         })
                         .flatten();

@@ -491,8 +491,8 @@ impl ReplicaManager {
                 return Err(error);
             }
         };
-        let (old_high_watermark, old_start) =
-            (partition.log.high_watermark(), partition.log.log_start_offset());
+        let old_high_watermark = partition.log.high_watermark();
+        let old_start = partition.log.log_start_offset();
         let high_watermark = partition.log.update_high_watermark(Offset(data.high_watermark));
         if data.log_start_offset > old_start.0 {
             // The next retention check deletes the segments.
@@ -508,7 +508,8 @@ impl ReplicaManager {
                 ChangeFlags { log_end: grew, high_watermark: moved || start_moved, ..ChangeFlags::default() };
             self.after.note(partition, &mut self.sessions, flags);
         }
-        let (position, directory) = (Position::of(&partition.log), partition.directory);
+        let position = Position::of(&partition.log);
+        let directory = partition.directory;
         if start_moved && partition.log.starts_at_a_segment() {
             self.directories[directory].checkpoints.log_start_moved();
         } else if start_moved {
@@ -547,7 +548,8 @@ impl ReplicaManager {
         let from = partition.log.log_end_offset();
         let high_watermark = partition.log.high_watermark();
         // Truncate even if no records are removed, to drop any epoch this broker led without appending.
-        let (directory, recovery_point) = (partition.directory, partition.log.recovery_point());
+        let directory = partition.directory;
+        let recovery_point = partition.log.recovery_point();
         match partition.log.truncate_to(ctx.disk, to) {
             Ok(true) => {
                 let now = partition.log.recovery_point();
@@ -602,7 +604,8 @@ impl ReplicaManager {
         let Some(answer) = answer.filter(|answer| answer.error_code == 0 && answer.offset >= 0) else {
             return self.delay(ctx.now.mono, leader, tp);
         };
-        let (offset, end) = (Offset(answer.offset), partition.log.log_end_offset());
+        let offset = Offset(answer.offset);
+        let end = partition.log.log_end_offset();
         if timestamp == LATEST && offset >= end {
             // We are not ahead of the leader, so we must be behind its log's start.
             return fetcher.set_phase(tp, Phase::OutOfRange(EARLIEST));
@@ -612,7 +615,8 @@ impl ReplicaManager {
             self.truncate(ctx, tp, offset);
         } else if offset > end {
             let high_watermark = partition.log.high_watermark();
-            let (directory, recovery_point) = (partition.directory, partition.log.recovery_point());
+            let directory = partition.directory;
+            let recovery_point = partition.log.recovery_point();
             if let Err(error) = partition.log.truncate_fully_and_start_at(ctx.disk, offset) {
                 return self.after.directory_failed(directory, error);
             }

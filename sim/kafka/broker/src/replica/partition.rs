@@ -417,7 +417,8 @@ impl Partition {
     /// Proposes a smaller ISR if some member has been behind for too long.
     pub fn maybe_shrink_isr(&mut self, ctx: PartitionContext<'_>) -> Option<Proposal> {
         let end = self.log.log_end_offset();
-        let (leader_epoch, partition_epoch) = (self.leader_epoch, self.partition_epoch);
+        let leader_epoch = self.leader_epoch;
+        let partition_epoch = self.partition_epoch;
         self.leadership()?.maybe_shrink(
             ctx.me,
             end,
@@ -435,7 +436,8 @@ impl Partition {
         answer: Result<AlteredPartition<'_>, ErrorCode>,
         ctx: PartitionContext<'_>,
     ) -> AlterOutcome {
-        let (leader_epoch, partition_epoch) = (self.leader_epoch, self.partition_epoch);
+        let leader_epoch = self.leader_epoch;
+        let partition_epoch = self.partition_epoch;
         if answer.is_ok() && self.applies_min_isr_first() {
             // The metadata log will bring the new ISR, in order with config changes.
             return AlterOutcome::Ignored;

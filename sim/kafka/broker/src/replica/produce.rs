@@ -339,7 +339,8 @@ impl ReplicaManager {
         let partition =
             LazyCell::new(|| self.partitions.get(&tp).ok_or_else(|| not_served(&self.offline, tp)));
         let try_complete = |delayed: &mut DelayedProduce| {
-            let (mut at, mut waits) = (0, false);
+            let mut at = 0;
+            let mut waits = false;
             // A request may name a partition more than once.
             while let Some(wait) = delayed.waits.get(at).copied() {
                 match acknowledgement(*partition, wait.required) {

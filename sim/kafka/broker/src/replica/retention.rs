@@ -99,7 +99,8 @@ impl ReplicaManager {
             }
             self.directories[directory].checkpoints.log_start_moved();
             if partition.is_leader() {
-                let (tp, to) = (name(partition), partition.log.log_start_offset());
+                let tp = name(partition);
+                let to = partition.log.log_start_offset();
                 self.after.trace(TraceEvent::LogStartAdvanced { tp, from, to });
             }
             let flags = ChangeFlags { high_watermark: true, ..ChangeFlags::default() };

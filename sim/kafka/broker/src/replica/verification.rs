@@ -308,7 +308,8 @@ impl ReplicaManager {
         else {
             return;
         };
-        let (token, version) = (unverified.token, unverified.version);
+        let token = unverified.token;
+        let version = unverified.version;
         let verified = self.verify_unverified(ctx, *unverified);
         self.continue_produce(ctx, token, version, verified);
     }

@@ -94,7 +94,8 @@ impl SaslExchange {
     pub fn handle_handshake(&self, response: &SaslHandshakeResponse) -> SaslStep {
         if response.error_code != 0 {
             let offered: Vec<&str> = response.mechanisms.iter().map(|name| name.as_str()).collect();
-            let (name, offered) = (self.mechanism.name(), offered.join(", "));
+            let name = self.mechanism.name();
+            let offered = offered.join(", ");
             return SaslStep::Failed(format!("no login with {name}; the broker offers {offered}"));
         }
         SaslStep::Send(Box::new(authenticate(self.client.first())))

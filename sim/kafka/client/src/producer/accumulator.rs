@@ -430,7 +430,8 @@ impl Accumulator {
     pub fn reenqueue(&mut self, id: BatchId) {
         let batch = self.batches.get_mut(id).expect("the batch exists");
         batch.queued = true;
-        let (slot, sequence) = (batch.slot, batch.sequence);
+        let slot = batch.slot;
+        let sequence = batch.sequence;
         let TopicQueues { queues, .. } = &mut self.topics[slot.topic.0];
         let waiting = &mut queues[slot.partition].waiting;
         let earlier =

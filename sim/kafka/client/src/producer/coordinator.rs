@@ -320,7 +320,8 @@ fn offsets_error(response: TxnOffsetCommitResponse) -> (Vec<TopicPartition>, Opt
         ErrorCode::CoordinatorNotAvailable | ErrorCode::NotCoordinator | ErrorCode::RequestTimedOut => 1,
         _ => 0,
     };
-    let (mut left, mut worst) = (Vec::new(), None);
+    let mut left = Vec::new();
+    let mut worst = None;
     for topic in response.topics {
         for partition in topic.partitions {
             let Some(error) = ErrorCode::try_from_code(partition.error_code) else { continue };

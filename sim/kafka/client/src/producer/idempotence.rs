@@ -199,7 +199,8 @@ impl Idempotence {
         if batch.sequence.is_some() {
             return;
         }
-        let (slot, count) = (batch.slot, batch.record_count());
+        let slot = batch.slot;
+        let count = batch.record_count();
         let producer = self.producer.expect("batches are held back while there is no producer id");
         let sequences = &mut accumulator.queue_mut(slot).sequences;
         if sequences.producer != producer {
@@ -317,7 +318,8 @@ impl Idempotence {
         if self.unresolved.is_empty() && self.to_rewrite.is_empty() {
             return;
         }
-        let (to_rewrite, unresolved) = (&mut self.to_rewrite, &mut self.unresolved);
+        let to_rewrite = &mut self.to_rewrite;
+        let unresolved = &mut self.unresolved;
         unresolved.retain(|slot| {
             let sequences = &mut accumulator.queue_mut(*slot).sequences;
             if !sequences.tracked.is_empty() {

@@ -232,7 +232,8 @@ impl<'a> Layers<'a> {
         };
         let dynamic_key = dynamic.then_some(broker_key);
         let layer = |overrides: Option<&'a Overrides>, key: Option<&'static str>, source| {
-            let (overrides, key) = (overrides?, key?);
+            let overrides = overrides?;
+            let key = key?;
             let value = overrides.get(key.as_bytes())?.as_str();
             def.validate(value).ok().map(|()| (key, value, source))
         };

@@ -192,7 +192,8 @@ fn new_value(
     config: &AlterableConfig,
     current: Option<&StrBytes>,
 ) -> Result<Option<StrBytes>, ApiError> {
-    let (name, scope) = (&config.name, ConfigScope::of(resource));
+    let name = &config.name;
+    let scope = ConfigScope::of(resource);
     let operation = match config.config_operation {
         DELETE => return Ok(None),
         SET => return Ok(config.value.clone()),
@@ -219,7 +220,8 @@ fn new_value(
 /// Rejects repeated names and missing values. Each entry is a name and whether its value is missing.
 fn check_entries<'a>(entries: impl Iterator<Item = (&'a StrBytes, bool)>) -> Result<(), ApiError> {
     let refuse = |what| Err(ApiError::new(ErrorCode::InvalidRequest, what));
-    let (mut seen, mut null) = (BTreeSet::new(), Vec::new());
+    let mut seen = BTreeSet::new();
+    let mut null = Vec::new();
     for (name, lacks_value) in entries {
         if !seen.insert(name) {
             return refuse("Error due to duplicate config keys".to_owned());

@@ -112,7 +112,8 @@ pub(super) fn awaiting_candidates<'a>(
 pub(super) fn activation_records(config: &ControllerConfig, image: &MetadataImage) -> Vec<MetadataRecord> {
     let mut records = Vec::new();
     // An empty image has no overrides, so this yields the static value or the default.
-    let (bare, every) = (MetadataImage::default(), TopicName::default());
+    let bare = MetadataImage::default();
+    let every = TopicName::default();
     let minimum = topic_value(&config.static_config, &bare, config.node_id, &every, MIN_ISR);
     let set = |image: &MetadataImage, resource: &ConfigResource| {
         image.config(resource).is_some_and(|overrides| overrides.contains_key(MIN_ISR.as_bytes()))

@@ -78,7 +78,8 @@ impl QuorumController {
         update: &FeatureUpdateKey,
         upgrade_type: i8,
     ) -> Result<MetadataRecord, ApiError> {
-        let (name, level) = (&update.feature, update.max_version_level);
+        let name = &update.feature;
+        let level = update.max_version_level;
         let refuse = |why: String| {
             let what = format!("Invalid update version {level} for feature {name}. {why}");
             Err(ApiError::new(ErrorCode::InvalidUpdateVersion, what))

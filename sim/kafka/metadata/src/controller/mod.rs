@@ -316,7 +316,8 @@ impl QuorumController {
         &self,
         request: &AllocateProducerIdsRequest,
     ) -> ControllerResult<AllocateProducerIdsResponse> {
-        let (broker_id, broker_epoch) = (NodeId(*request.broker_id), request.broker_epoch);
+        let broker_id = NodeId(*request.broker_id);
+        let broker_epoch = request.broker_epoch;
         let start = self.image.next_producer_id();
         let next = start.0.checked_add(PRODUCER_ID_BLOCK_SIZE.into()).ok_or(ErrorCode::UnknownServerError);
         match self.check_broker_epoch(broker_id, broker_epoch).and(next) {

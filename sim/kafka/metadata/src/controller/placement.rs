@@ -95,7 +95,8 @@ struct Racks {
 impl Racks {
     fn new<'a>(brokers: impl Iterator<Item = &'a BrokerRegistration>, rng: &mut Rng) -> Racks {
         let mut by_name: BTreeMap<Option<&StrBytes>, Rack> = BTreeMap::new();
-        let (mut unfenced, mut total) = (0, 0);
+        let mut unfenced = 0;
+        let mut total = 0;
         for broker in brokers.filter(|broker| !broker.in_controlled_shutdown) {
             let rack = by_name.entry(broker.rack.as_ref()).or_default();
             let ring = if broker.fenced { &mut rack.fenced } else { &mut rack.unfenced };

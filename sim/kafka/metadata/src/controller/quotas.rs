@@ -60,7 +60,8 @@ impl QuorumController {
             }
             let value = if op.remove { None } else { Some(checked(op)?) };
             if value.as_ref() != current.get(&op.key) {
-                let (entity, key) = (entity.clone(), op.key.clone());
+                let entity = entity.clone();
+                let key = op.key.clone();
                 records.push(MetadataRecord::ClientQuota { entity, key, value });
             }
         }

@@ -15,7 +15,8 @@ pub(super) fn describe(image: &MetadataImage, record: &MetadataRecord, events: &
             );
         }
         MetadataRecord::Partition { id, registration } => {
-            let (leader, leader_epoch) = (registration.leader, registration.leader_epoch);
+            let leader = registration.leader;
+            let leader_epoch = registration.leader_epoch;
             events.extend(leader_elected(image, *id, leader, leader_epoch, false));
         }
         MetadataRecord::PartitionChange(change) => {

@@ -76,7 +76,9 @@ impl MetadataRecord {
     pub fn decode(bytes: &[u8]) -> Result<MetadataRecord, RecordError> {
         let mut reader = Reader::new(bytes);
         let mut header = || reader.uvarint().map_err(|source| RecordError::Header { source });
-        let (frame, key, version) = (header()?, header()?, header()?);
+        let frame = header()?;
+        let key = header()?;
+        let version = header()?;
         if frame != FRAME_VERSION {
             return Err(RecordError::Frame { version: frame });
         }
@@ -316,7 +318,8 @@ fn read_client_quota(reader: &mut Reader<'_>) -> Result<MetadataRecord, FieldsEr
 fn read_registration_change(reader: &mut Reader<'_>) -> Result<MetadataRecord, FieldsError> {
     let broker_id = NodeId(reader.i32()?);
     let broker_epoch = reader.i64()?;
-    let (mut fenced, mut shutdown) = (0, 0);
+    let mut fenced = 0;
+    let mut shutdown = 0;
     let mut log_dirs = None;
     reader.tagged_fields(|tag, value| {
         match tag {

@@ -41,7 +41,9 @@ pub(super) fn read_scram_credential(reader: &mut Reader<'_>) -> Result<MetadataR
     let name = read_string(reader)?;
     let mechanism = read_mechanism(reader)?;
     let mut bytes = || reader.compact_bytes().map(Bytes::copy_from_slice);
-    let (salt, stored_key, server_key) = (bytes()?, bytes()?, bytes()?);
+    let salt = bytes()?;
+    let stored_key = bytes()?;
+    let server_key = bytes()?;
     let credential = ScramCredential { salt, stored_key, server_key, iterations: reader.i32()? };
     Ok(MetadataRecord::UserScramCredential { name, mechanism, credential })
 }

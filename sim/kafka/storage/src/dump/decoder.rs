@@ -85,7 +85,8 @@ fn coordinator(
     let id = reader.i16()?.into();
     let key = format!(r#"{{"type":"{id}","data":{}}}"#, find(keys, id)?.read(reader, 0)?);
     let Some(value) = value else { return Ok([key, "<DELETE>".to_owned()]) };
-    let (reader, schema) = (&mut Reader::new(value), find(values, id)?);
+    let reader = &mut Reader::new(value);
+    let schema = find(values, id)?;
     let version = known_version(schema, reader.i16()?.into())?;
     let mut data = schema.read(reader, version)?;
     open_consumer_protocol(&mut data);

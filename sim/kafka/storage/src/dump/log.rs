@@ -44,7 +44,8 @@ impl Dump {
                 writeln!(out, "Snapshot end offset: {offset}, epoch: {epoch}")?;
             }
         }
-        let (mut position, mut well) = (0, true);
+        let mut position = 0;
+        let mut well = true;
         let mut last_offset = None;
         while let Some(batch) = batch_at(&file.content, position) {
             let batch = match batch {

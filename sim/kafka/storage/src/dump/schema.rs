@@ -94,7 +94,8 @@ impl Encoding {
         }
         let tags = if self.flexible { reader.uvarint()? } else { 0 };
         for _ in 0..tags {
-            let (tag, size) = (reader.uvarint()?, reader.uvarint()?);
+            let tag = reader.uvarint()?;
+            let size = reader.uvarint()?;
             let mut content = Reader::new(reader.bytes(size as usize)?);
             for (field, value) in &mut values {
                 if let Some((_, default)) = field.tagged.filter(|(known, _)| *known == tag) {

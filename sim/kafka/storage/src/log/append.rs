@@ -88,7 +88,8 @@ impl UnifiedLog {
     ) -> Result<Option<AppendInfo>, AppendError> {
         let Some((first, last, whole)) = self.check_fetched(&records)? else { return Ok(None) };
         // Batches that go to the same segment are written as one chunk, which shares memory with the leader's log.
-        let (mut written, mut position) = (0, 0);
+        let mut written = 0;
+        let mut position = 0;
         while position < whole {
             let header = Batch::peek(&records[position..])?;
             if self.active().must_roll(&self.config, &header, Offset(header.last_offset()), now_ms) {

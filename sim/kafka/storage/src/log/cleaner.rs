@@ -301,7 +301,8 @@ impl UnifiedLog {
         let first = *segments.start();
         let base = self.segments[first].base_offset();
         let path = segment::path(&self.folder, base, "log");
-        let (cleaned, swap) = (format!("{path}.cleaned"), format!("{path}.swap"));
+        let cleaned = format!("{path}.cleaned");
+        let swap = format!("{path}.swap");
         let file = disk.open(&cleaned, true)?;
         let written =
             disk.truncate(file, 0).and_then(|()| disk.append(file, &chunks)).and_then(|()| disk.sync(file));

@@ -133,7 +133,8 @@ impl UnifiedLog {
     /// Returns the total size of the tail batches from `first` that fit the read's limits, and the offset
     /// after them.
     fn tail_batches(&self, first: usize, params: ReadParams) -> (usize, Offset) {
-        let (mut len, mut next_offset) = (0, params.from);
+        let mut len = 0;
+        let mut next_offset = params.from;
         for batch in self.tail.range(first..) {
             let fits = len + batch.size as usize <= params.max_bytes || (params.min_one && len == 0);
             if !fits || batch.next_offset > params.bound {
@@ -160,7 +161,8 @@ impl UnifiedLog {
             let least = enough.max(header.size).min(most);
             let bytes = disk.read_some(segment.file(), position.into(), least as u64, most as u64)?;
             let mut batches = Batches::new(bytes.clone());
-            let (mut end, mut next_offset) = (0, from);
+            let mut end = 0;
+            let mut next_offset = from;
             while let Some(batch) = batches.next_trusted() {
                 let batch = batch?;
                 if batch.header().next_offset() > bound.0 {

@@ -248,11 +248,13 @@ impl UnifiedLog {
         &mut self,
         disk: &mut dyn Disk,
     ) -> Result<Vec<(String, String)>, ReadError> {
-        let (start, end) = (self.log_start_offset, self.log_end_offset);
+        let start = self.log_start_offset;
+        let end = self.log_end_offset;
         let replay_from = self.first_lost_txn_index().unwrap_or(end);
         let mut unusable = self.producers.truncate_and_reload(disk, &self.folder, start, end, replay_from)?;
         // A snapshot omits ended transactions, even if their markers are not committed yet.
-        let (high_watermark, loaded) = (self.high_watermark, self.producers.map_end_offset());
+        let high_watermark = self.high_watermark;
+        let loaded = self.producers.map_end_offset();
         if high_watermark < loaded
             && match self.producers.producers().is_empty() {
                 true => self.has_markers_of_expired(disk, high_watermark, loaded),
@@ -486,7 +488,9 @@ impl Loader<'_> {
         if self.options.config.compact || (bad.is_none() && !overlaps) {
             return Ok(None);
         }
-        let (mut position, mut expected, mut gap) = (0, segment.base_offset().0, None);
+        let mut position = 0;
+        let mut expected = segment.base_offset().0;
+        let mut gap = None;
         while position < segment.size() {
             let header = match segment.header_at(self.disk, position) {
                 Ok(header) => header,

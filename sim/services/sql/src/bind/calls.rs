@@ -57,7 +57,8 @@ impl Binder<'_> {
     }
 
     fn iteration(&mut self, iteration: Iteration, usage: &str, call: &Node) -> Result<Expr> {
-        let (at, plain) = (call.at, if iteration == Iteration::Reduce { 2 } else { 1 });
+        let at = call.at;
+        let plain = if iteration == Iteration::Reduce { 2 } else { 1 };
         ensure!(call.args.len() > plain, at, "too few arguments; write {usage}");
         let mut args = self.bind_all(&call.args[..plain])?;
         let mut parameters: Vec<Type> = args[1..].iter().map(|state| state.ty.clone()).collect();

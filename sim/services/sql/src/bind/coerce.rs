@@ -19,7 +19,8 @@ pub fn common_type(a: &Type, b: &Type) -> Option<Type> {
             merge_fields(a, b, &|known, index| common_type(known, &fields[index].ty))?
         }
         _ => {
-            let ((a_whole, a_scale), (b_whole, b_scale)) = (digits(a)?, digits(b)?);
+            let (a_whole, a_scale) = digits(a)?;
+            let (b_whole, b_scale) = digits(b)?;
             decimal(a_whole.max(b_whole), a_scale.max(b_scale))
         }
     })
@@ -58,7 +59,8 @@ pub fn arithmetic_type(operator: Arithmetic, a: &Type, b: &Type) -> Option<Type>
     match common_type(a, b)? {
         Type::String if operator == Arithmetic::Add => Some(Type::String),
         Type::Decimal { .. } => {
-            let ((a_whole, a_scale), (b_whole, b_scale)) = (digits(a)?, digits(b)?);
+            let (a_whole, a_scale) = digits(a)?;
+            let (b_whole, b_scale) = digits(b)?;
             // Past the most digits, a product or quotient gives up the places that neither operand has.
             let bounded = |whole: u32, scale: u32| {
                 let room = u32::from(Decimal::DIGITS_MAX).saturating_sub(whole);

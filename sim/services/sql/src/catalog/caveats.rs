@@ -34,7 +34,9 @@ impl Catalog {
 
     /// Lists the nearest tables whose records reach a source, through its topic or through queries of streams.
     fn tables_behind<'a>(&'a self, source: &'a Source) -> Vec<&'a Source> {
-        let (mut tables, mut topics, mut seen) = (Vec::new(), vec![&source.topic], BTreeSet::new());
+        let mut tables = Vec::new();
+        let mut topics = vec![&source.topic];
+        let mut seen = BTreeSet::new();
         while let Some(topic) = topics.pop() {
             if !seen.insert(topic) {
                 continue;

@@ -22,7 +22,8 @@ impl Catalog {
         mut columns: Vec<Name>,
         values: &[Node],
     ) -> Result<Statement> {
-        let (sink, at) = (self.live_source(name)?, name.at);
+        let sink = self.live_source(name)?;
+        let at = name.at;
         check_writable(&sink, at)?;
         ensure!(
             sink.window.is_none(),
@@ -38,7 +39,8 @@ impl Catalog {
         ensure!(timestamp.is_none_or(|ms| ms >= 0), at, "ROWTIME cannot be negative");
         let mut row =
             |columns: &[Column]| Value::row(columns.iter().map(|column| given.remove(&column.name).into()));
-        let (key, value) = (row(&sink.schema.key), row(&sink.schema.value));
+        let key = row(&sink.schema.key);
+        let value = row(&sink.schema.value);
         if sink.kind == SourceKind::Table
             && let Some(index) = key.items().iter().position(Value::is_null)
         {

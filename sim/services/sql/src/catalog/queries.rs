@@ -14,7 +14,8 @@ use crate::{PullQuery, PushQuery, Query, Source, SourceKind, Statement};
 
 impl Catalog {
     pub(super) fn create_as(&mut self, create: &Create, select: &Select, sql: &str) -> Result<Statement> {
-        let (name, at) = (&create.name.text, create.name.at);
+        let name = &create.name.text;
+        let at = create.name.at;
         let with = With::new(&create.properties, COMMON, self, at)?;
         let analysis = self.analyze_persistent(select)?;
         match (create.kind, analysis.kind()) {
@@ -53,7 +54,8 @@ impl Catalog {
         analysis: &Analysis,
         sql: &str,
     ) -> Result<(Source, Vec<Expr>)> {
-        let ((schema, values), first) = (analysis.sink_columns()?, &analysis.inputs[0].source);
+        let (schema, values) = analysis.sink_columns()?;
+        let first = &analysis.inputs[0].source;
         let prefix = self.setting("ksql.output.topic.name.prefix").unwrap_or_default().to_owned();
         let topic = with.get("KAFKA_TOPIC").map_or(prefix + name, |topic| topic.text.clone());
         let sink = Source {
@@ -79,7 +81,8 @@ impl Catalog {
         select: &Select,
         sql: &str,
     ) -> Result<Statement> {
-        let (sink, at) = (self.live_source(name)?, name.at);
+        let sink = self.live_source(name)?;
+        let at = name.at;
         check_writable(&sink, at)?;
         ensure!(
             sink.kind == SourceKind::Stream,
@@ -208,7 +211,8 @@ impl Catalog {
     }
 
     pub(super) fn select(&self, select: &Select) -> Result<Statement> {
-        let (mut analysis, until_end) = (Analysis::new(select, self)?, select.emit.is_none());
+        let mut analysis = Analysis::new(select, self)?;
+        let until_end = select.emit.is_none();
         if until_end {
             ensure!(
                 select.joins.is_empty() && select.partition_by.is_empty(),

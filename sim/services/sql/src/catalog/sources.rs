@@ -26,8 +26,8 @@ impl Catalog {
             bail!(at, "the topic is missing; add WITH (KAFKA_TOPIC='...', VALUE_FORMAT='JSON')")
         };
         let schema = extend(Schema::default(), columns)?;
-        let (key_codec, value_codec) =
-            (with.key_codec(&schema.key, None)?, with.value_codec(&schema.value, None)?);
+        let key_codec = with.key_codec(&schema.key, None)?;
+        let value_codec = with.value_codec(&schema.value, None)?;
         ensure!(
             schema.columns().next().is_some(),
             at,
@@ -115,7 +115,8 @@ impl Catalog {
 
     /// Checks that the name is free, or that the new source can replace the one that has it.
     pub(super) fn check_name(&self, create: &Create, new: &Source) -> Result<()> {
-        let (name, at) = (&new.name, create.name.at);
+        let name = &new.name;
+        let at = create.name.at;
         ensure!(
             is_legal_name(name, 128),
             at,

@@ -66,7 +66,8 @@ impl Expr {
     }
 
     fn evaluate(&self, record: &Record, exploded: &[Value], item: usize) -> Option<Value> {
-        let (budget, calls) = (&Cell::new(BYTES_MAX), &Cell::new(0));
+        let budget = &Cell::new(BYTES_MAX);
+        let calls = &Cell::new(0);
         self.value(&Scope { record, parameters: &[], outer: None, exploded, item, budget, calls })
     }
 
@@ -155,7 +156,8 @@ impl Expr {
     }
 
     fn call(&self, call: &Call, scope: &Scope) -> Option<Value> {
-        let (mut inline, mut spilled) = ([const { Value::Null }; INLINE_ARGUMENTS], Vec::new());
+        let mut inline = [const { Value::Null }; INLINE_ARGUMENTS];
+        let mut spilled = Vec::new();
         let values = inline.get_mut(..self.args.len()).unwrap_or_else(|| {
             spilled.resize(self.args.len(), Value::Null);
             &mut spilled
@@ -171,7 +173,8 @@ impl Expr {
 
     fn iterate(&self, iteration: Iteration, scope: &Scope) -> Option<Value> {
         let collection = self.args[0].value(scope)?;
-        let (mut items, mut entries) = (collection.items().iter(), collection.entries().iter());
+        let mut items = collection.items().iter();
+        let mut entries = collection.entries().iter();
         let apply = |body: usize, parameters: &[&Value]| {
             scope.calls.set(scope.calls.get() + 1);
             let result = self.args[body].value(&Scope { parameters, outer: Some(scope), ..*scope })?;
@@ -247,6 +250,7 @@ fn element<'a>(collection: &'a Value, key: &Value) -> Option<&'a Value> {
     if let Value::Map(entries) = collection {
         return entries.binary_search_by(|entry| entry.0.cmp(key)).ok().map(|index| &entries[index].1);
     }
-    let (items, index) = (collection.items(), key.as_i64()?);
+    let items = collection.items();
+    let index = key.as_i64()?;
     items.get(usize::try_from(if index < 0 { items.len() as i64 + index } else { index - 1 }).ok()?)
 }

@@ -305,7 +305,8 @@ fn add_sums(state: &mut Value, terms: [f64; 6]) {
 /// Combines counts, sums, and sums of squared deviations, by the formula of Chan, Golub and LeVeque.
 fn add_moments(state: &mut Value, [m, more, more_spread]: [f64; 3]) {
     let [n, sum, spread] = doubles(state);
-    let (gap, weight) = (n * more - m * sum, n * m * (n + m));
+    let gap = n * more - m * sum;
+    let weight = n * m * (n + m);
     let between = if weight == 0.0 { 0.0 } else { gap * gap / weight };
     set_doubles(state, [n + m, sum + more, spread + more_spread + between]);
 }

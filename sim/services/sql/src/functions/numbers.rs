@@ -106,7 +106,10 @@ fn series(args: &Args) -> Option<impl Iterator<Item = i64>> {
 /// Computes the great-circle distance with the haversine formula.
 fn geo_distance(args: &Args) -> Option<Value> {
     let angle = |index, limit| args.double(index).filter(|degrees| degrees.abs() <= limit);
-    let (lat1, lon1, lat2, lon2) = (angle(0, 90.0)?, angle(1, 180.0)?, angle(2, 90.0)?, angle(3, 180.0)?);
+    let lat1 = angle(0, 90.0)?;
+    let lon1 = angle(1, 180.0)?;
+    let lat2 = angle(2, 90.0)?;
+    let lon2 = angle(3, 180.0)?;
     let radius = match args.str(4).unwrap_or_default().trim().to_lowercase().trim_end_matches('s') {
         "" | "km" | "kilometer" | "kilometre" => 6371.0,
         "mi" | "mile" => 3959.0,

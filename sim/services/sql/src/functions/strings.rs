@@ -83,7 +83,9 @@ fn capitalize(args: &Args) -> Option<Value> {
 
 /// Finds an occurrence. A negative position counts from the end and searches backwards.
 fn find(args: &Args) -> Option<usize> {
-    let (text, part, position) = (units(args.get(0)?), units(args.get(1)?), args.int_or(2, 1)?);
+    let text = units(args.get(0)?);
+    let part = units(args.get(1)?);
+    let position = args.int_or(2, 1)?;
     let skipped = usize::try_from(position.abs() - 1).ok()?;
     let earlier = usize::try_from(args.int_or(3, 1)? - 1).ok()?;
     let starts = 0..=text.len().checked_sub(part.len())?;
@@ -98,7 +100,9 @@ fn find(args: &Args) -> Option<usize> {
 /// Matches `%` and `_`. After a mismatch, only the last `%` needs to take one more character.
 fn like(args: &Args) -> Option<Value> {
     let escape = args.str(2).and_then(|escape| escape.chars().next());
-    let (mut text, mut pattern, mut retry) = (args.str(0)?.chars(), args.str(1)?.chars(), None);
+    let mut text = args.str(0)?.chars();
+    let mut pattern = args.str(1)?.chars();
+    let mut retry = None;
     loop {
         let matched = match pattern.next() {
             None if text.as_str().is_empty() => return of(true),
@@ -121,7 +125,8 @@ fn like(args: &Args) -> Option<Value> {
 }
 
 fn pad(args: &Args, order: fn(Vec<u16>, Vec<u16>) -> [Vec<u16>; 2]) -> Option<Value> {
-    let (text, padding) = (units(args.get(0)?), units(args.get(2)?));
+    let text = units(args.get(0)?);
+    let padding = units(args.get(2)?);
     let Some(length) = usize::try_from(args.int(1)?).ok().filter(|_| !padding.is_empty()) else {
         return of(Value::Null);
     };
@@ -138,7 +143,8 @@ fn mask_part(args: &Args, hides: fn(usize, usize, usize) -> bool) -> Option<Valu
 
 /// Masks characters. `hides` gets the number of characters before and after each.
 fn mask(args: &Args, first_mask: usize, hides: &dyn Fn(usize, usize) -> bool) -> Option<Value> {
-    let (text, mut out) = (args.str(0)?, String::new());
+    let text = args.str(0)?;
+    let mut out = String::new();
     for ((before, c), after) in text.chars().enumerate().zip((0..text.chars().count()).rev()) {
         let class = [c.is_uppercase(), c.is_lowercase(), c.is_numeric(), true].iter().position(|is| *is)?;
         let mask =
@@ -149,7 +155,9 @@ fn mask(args: &Args, first_mask: usize, hides: &dyn Fn(usize, usize) -> bool) ->
 }
 
 fn replace(args: &Args) -> Option<Value> {
-    let (text, old, new) = (args.str(0)?, args.str(1)?, args.str(2)?);
+    let text = args.str(0)?;
+    let old = args.str(1)?;
+    let new = args.str(2)?;
     args.require(can_repeat(new.as_bytes(), text.matches(old).count()), TOO_LARGE)?;
     of(text.replace(old, new))
 }
@@ -163,7 +171,9 @@ fn split(args: &Args) -> Option<Value> {
 }
 
 fn split_bytes(args: &Args) -> Option<Value> {
-    let (mut rest, delimiter, mut parts) = (args.bytes(0)?, args.bytes(1)?, Vec::new());
+    let mut rest = args.bytes(0)?;
+    let delimiter = args.bytes(1)?;
+    let mut parts = Vec::new();
     if delimiter.is_empty() && !rest.is_empty() {
         return array_of(rest.chunks(1));
     }
@@ -175,7 +185,9 @@ fn split_bytes(args: &Args) -> Option<Value> {
 }
 
 fn split_to_map(args: &Args) -> Option<Value> {
-    let (text, between, within) = (args.str(0)?, args.str(1)?, args.str(2)?);
+    let text = args.str(0)?;
+    let between = args.str(1)?;
+    let within = args.str(2)?;
     let entries = text
         .split(between)
         .map(|entry| entry.split(within).map(Value::from))
@@ -192,7 +204,8 @@ fn substring(args: &Args) -> Option<Value> {
 }
 
 fn substring_range(args: &Args, length: usize) -> Option<Range<usize>> {
-    let (position, length) = (args.int(1)?, length as i64);
+    let position = args.int(1)?;
+    let length = length as i64;
     let start = if position < 0 { length + position } else { position - 1 }.clamp(0, length);
     let end = (start + args.int_or(2, length)?).clamp(start, length);
     Some(start as usize..end as usize)

@@ -23,7 +23,8 @@ fn parse<'a>(args: &'a Args) -> Option<Uri<'a>> {
 }
 
 fn parameter(args: &Args) -> Option<Value> {
-    let (query, name) = (parse(args)?.query.and_then(decode), args.str(1)?);
+    let query = parse(args)?.query.and_then(decode);
+    let name = args.str(1)?;
     let mut pairs = query.iter().flat_map(|query| query.split('&')).map(|pair| cut(pair, '='));
     of(pairs.find(|(known, _)| *known == name).map(|(_, value)| value.unwrap_or_default()))
 }

@@ -18,7 +18,8 @@ type Call = (Aggregate, Expr);
 
 impl<'a> Planner<'a> {
     pub(super) fn aggregate(&mut self, flow: Flow<'a>, grouping: &Grouping, row: &Expr) -> Flow<'a> {
-        let (mut keys, mut calls) = (self.query.key_exprs(), Vec::new());
+        let mut keys = self.query.key_exprs();
+        let mut calls = Vec::new();
         let row = self::row(row.args.iter().map(|value| over_state(value, &keys, &mut calls)).collect());
         let having = grouping
             .having
@@ -98,7 +99,8 @@ impl<'a> Planner<'a> {
             .map(|(index, key)| Column::new(format!("K{index}"), key.ty.clone()))
             .collect();
         self.key_codec = internal_key_codec(self.key_codec.format(), &columns);
-        let (is_compound, key) = (keys.len() > 1, self.layout.place(&key(keys)));
+        let is_compound = keys.len() > 1;
+        let key = self.layout.place(&key(keys));
         let inputs = row(calls.iter().map(|call| call.1.clone()).collect());
         for (index, (_, input)) in calls.iter_mut().enumerate() {
             *input = input.read_from(Slot::Value(index));

@@ -176,7 +176,8 @@ impl Analysis {
 fn inputs(select: &Select, catalog: &Catalog) -> Result<Vec<Input>> {
     let mut inputs = Vec::<Input>::new();
     for relation in [&select.from].into_iter().chain(select.joins.iter().map(|join| &join.relation)) {
-        let (source, alias) = (catalog.live_source(&relation.name)?, &relation.alias);
+        let source = catalog.live_source(&relation.name)?;
+        let alias = &relation.alias;
         let is_new = inputs.iter().all(|input| input.source.name != source.name);
         ensure!(
             is_new,

@@ -72,7 +72,8 @@ pub fn analyze(select: &Select, binder: &mut Binder) -> Result<(Vec<JoinStep>, V
 
 /// Returns the two sides of the condition with the input of each, the new input last.
 fn sides(join: &Join, index: usize, binder: &mut Binder) -> Result<[(usize, Expr); 2]> {
-    let (on, alias) = (&join.on, &join.relation.alias.text);
+    let on = &join.on;
+    let alias = &join.relation.alias.text;
     ensure!(
         matches!(on.form, Form::Compare(Comparison::Eq)),
         on.at,
@@ -87,7 +88,8 @@ fn sides(join: &Join, index: usize, binder: &mut Binder) -> Result<[(usize, Expr
         };
         Ok((owner, expr))
     };
-    let (a, b) = (side(0)?, side(1)?);
+    let a = side(0)?;
+    let b = side(1)?;
     let [left, right] = if a.0 < b.0 { [a, b] } else { [b, a] };
     ensure!(
         left.0 < index && right.0 == index,
@@ -105,7 +107,8 @@ fn sides(join: &Join, index: usize, binder: &mut Binder) -> Result<[(usize, Expr
 }
 
 fn method(join: &Join, inputs: &[Input], left: &JoinSide, right: &JoinSide) -> Result<Method> {
-    let (at, other) = (join.at, &inputs[inputs.len() - 1].source);
+    let at = join.at;
+    let other = &inputs[inputs.len() - 1].source;
     let method = match (inputs[0].source.kind, other.kind, join.within) {
         (Stream, Stream, Some(windows)) => return Ok(Method::Streams(windows)),
         (Stream, Stream, None) => {
@@ -156,9 +159,12 @@ fn check_windows(step: &JoinStep, left: &Input, right: &Input, at: usize) -> Res
 }
 
 fn check_partitions(left: &Input, right: &Input, at: usize) -> Result<()> {
-    let (left, right) = (&left.source, &right.source);
+    let left = &left.source;
+    let right = &right.source;
     let (fewer, more) = if left.partitions < right.partitions { (left, right) } else { (right, left) };
-    let (name, count, kind) = (&fewer.name, more.partitions, fewer.kind);
+    let name = &fewer.name;
+    let count = more.partitions;
+    let kind = fewer.kind;
     ensure!(
         fewer.partitions == count,
         at,

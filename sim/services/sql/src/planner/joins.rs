@@ -26,11 +26,11 @@ impl<'a> Planner<'a> {
     }
 
     fn join(&mut self, mut left: Flow<'a>, step: &JoinStep, input: usize, prefix: &str) -> Flow<'a> {
-        let (mut right, right_layout) =
-            (self.read(input, &format!("{prefix}Right")), self.layout.of_input(input));
+        let mut right = self.read(input, &format!("{prefix}Right"));
+        let right_layout = self.layout.of_input(input);
         if step.method != Method::ForeignKey {
-            let (left_codec, right_codec) =
-                (self.key_codec.clone(), &self.query.inputs[input].source.key_codec);
+            let left_codec = self.key_codec.clone();
+            let right_codec = &self.query.inputs[input].source.key_codec;
             self.key_codec = shared_codec(step, &left_codec, right_codec);
             left =
                 self.copartition(left, &step.left, &self.layout, &left_codec, format!("{prefix}Join-left"));
@@ -89,7 +89,8 @@ impl<'a> Planner<'a> {
         if side.is_key && *codec == self.key_codec {
             return flow;
         }
-        let (is_table, mut stream) = (matches!(flow, Flow::Table(_)), flow.into_stream());
+        let is_table = matches!(flow, Flow::Table(_));
+        let mut stream = flow.into_stream();
         if !side.is_key {
             let key = layout.place(&side.on);
             stream = stream.select_key(serde(&self.key_codec), move |record| key.eval(record));

@@ -92,7 +92,8 @@ impl Layout {
             return Flow::Stream(builder.stream(&source.topic, consumed)).project(row(columns.collect()));
         }
         if source.timestamp.is_some() || *self != Layout::Direct {
-            let (timestamp, layout) = (source.timestamp.clone(), self.clone());
+            let timestamp = source.timestamp.clone();
+            let layout = self.clone();
             consumed = consumed.prepare(move |record, position| {
                 record.timestamp =
                     timestamp.as_ref().map_or(Ok(record.timestamp), |column| column.read(record))?;

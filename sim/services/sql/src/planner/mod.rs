@@ -124,7 +124,8 @@ struct Planner<'a> {
 impl Analysis {
     /// Builds the plan that writes `values` to `sink`.
     pub fn plan(&self, application_id: String, values: Vec<Expr>, sink: Sink) -> Result<Planned> {
-        let (builder, layout) = (StreamsBuilder::new(application_id), Layout::new(self, &values));
+        let builder = StreamsBuilder::new(application_id);
+        let layout = Layout::new(self, &values);
         let key_codec = self.inputs[0].source.key_codec.clone();
         let mut planner = Planner {
             query: self,

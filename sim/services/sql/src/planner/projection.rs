@@ -28,8 +28,8 @@ impl<'a> Planner<'a> {
             true => super::Layout::Direct.place(part),
             false => Expr::literal(Value::Null, part.at),
         };
-        let (without_value, with_value) =
-            (key(parts.iter().map(from_key).collect()), self.layout.place(&key(parts)));
+        let without_value = key(parts.iter().map(from_key).collect());
+        let with_value = self.layout.place(&key(parts));
         Flow::Stream(stream.flat_map_in_window(serde(sink_key), move |record| {
             let key = if record.value.is_null() { &without_value } else { &with_value }.eval(record);
             rows.of(record).into_iter().map(|row| (key.clone(), row)).collect()
@@ -64,7 +64,8 @@ impl Rows {
         let arrays: Vec<_> = self.arrays.iter().map(|array| array.eval(record)).collect();
         let count = arrays.iter().map(|array| array.items().len()).max().unwrap_or(1);
 
-        let (mut rows, budget) = (Vec::new(), Cell::new(ROWS_BYTES_MAX));
+        let mut rows = Vec::new();
+        let budget = Cell::new(ROWS_BYTES_MAX);
         for (index, _) in (0..count).zip(0..self.count_max) {
             let row = self.row.eval_exploded(record, &arrays, index);
             if !charge(&budget, &row) {

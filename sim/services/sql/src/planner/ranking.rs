@@ -115,7 +115,8 @@ impl Ranking {
 
 impl SortKey {
     fn compare(self, a: &Value, b: &Value) -> Ordering {
-        let (a, b) = (a.field(self.column), b.field(self.column));
+        let a = a.field(self.column);
+        let b = b.field(self.column);
         let by_value = if self.is_descending { b.cmp(a) } else { a.cmp(b) };
         let is_last = |value: &Value| value.is_null() != self.nulls_first;
         is_last(a).cmp(&is_last(b)).then(by_value)

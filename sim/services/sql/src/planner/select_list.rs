@@ -59,7 +59,8 @@ fn split_number(name: &str) -> (String, u32) {
 }
 
 pub fn bind(select: &Select, partition_by: &[Expr], binder: &mut Binder) -> Result<Vec<Item>> {
-    let (mut items, mut aliases) = (Vec::new(), Aliases::new(binder.inputs));
+    let mut items = Vec::new();
+    let mut aliases = Aliases::new(binder.inputs);
     for item in &select.items {
         match item {
             SelectItem::All { source, at } => {
@@ -142,7 +143,8 @@ fn all_columns(source: Option<&str>, at: usize, binder: &Binder) -> Result<Vec<I
 
 /// Orders `*` after `PARTITION BY`: the new key, then each source's values and old key.
 fn new_keys_first(mut rest: Vec<Item>, select: &Select, keys: &[Expr], binder: &Binder) -> Vec<Item> {
-    let (mut items, mut aliases) = (Vec::new(), Aliases::new(binder.inputs));
+    let mut items = Vec::new();
+    let mut aliases = Aliases::new(binder.inputs);
     for (key, node) in keys.iter().zip(&select.partition_by) {
         let column = rest.extract_if(.., |item| item.expr == *key).next();
         items.push(column.unwrap_or_else(|| Item {

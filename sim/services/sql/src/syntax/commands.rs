@@ -41,14 +41,18 @@ impl Cursor<'_, '_> {
     }
 
     fn create_type(&mut self) -> Result<Command> {
-        let (if_not_exists, name) = (self.eat("IF NOT EXISTS"), self.name()?);
+        let if_not_exists = self.eat("IF NOT EXISTS");
+        let name = self.name()?;
         self.expect("AS")?;
         Ok(Command::CreateType { name, ty: self.data_type()?, if_not_exists })
     }
 
     fn create(&mut self) -> Result<Command> {
-        let (or_replace, read_only, kind) = (self.eat("OR REPLACE"), self.eat("SOURCE"), self.source_kind()?);
-        let (if_not_exists, name) = (self.eat("IF NOT EXISTS"), self.name()?);
+        let or_replace = self.eat("OR REPLACE");
+        let read_only = self.eat("SOURCE");
+        let kind = self.source_kind()?;
+        let if_not_exists = self.eat("IF NOT EXISTS");
+        let name = self.name()?;
         let has_columns = *self.peek(0) == Token::LParen;
         let columns = if has_columns { self.parenthesized(|this| this.column(kind))? } else { Vec::new() };
         let create =
@@ -69,7 +73,8 @@ impl Cursor<'_, '_> {
     }
 
     fn column(&mut self, kind: SourceKind) -> Result<ColumnDefinition> {
-        let (name, ty) = (self.name()?, self.data_type()?);
+        let name = self.name()?;
+        let ty = self.data_type()?;
         let (marker, wrong) =
             if kind == SourceKind::Stream { ("KEY", "PRIMARY KEY") } else { ("PRIMARY KEY", "KEY") };
         ensure!(!self.sees(wrong), self.at(), "a {kind} has no {wrong} columns; write {marker}");
@@ -113,7 +118,8 @@ impl Cursor<'_, '_> {
     }
 
     fn alter(&mut self) -> Result<Command> {
-        let (kind, name) = (self.source_kind()?, self.name()?);
+        let kind = self.source_kind()?;
+        let name = self.name()?;
         let columns = self.list(|this| {
             this.expect("ADD")?;
             this.eat("COLUMN");
@@ -123,7 +129,9 @@ impl Cursor<'_, '_> {
     }
 
     fn drop_source(&mut self) -> Result<Command> {
-        let (kind, if_exists, name) = (self.source_kind()?, self.eat("IF EXISTS"), self.name()?);
+        let kind = self.source_kind()?;
+        let if_exists = self.eat("IF EXISTS");
+        let name = self.name()?;
         Ok(Command::Drop { kind, name, if_exists, delete_topic: self.eat("DELETE TOPIC") })
     }
 
@@ -148,7 +156,8 @@ impl Cursor<'_, '_> {
             return self.show();
         }
         // Older versions of ksqlDB put the word first.
-        let (extended, name) = (self.eat("EXTENDED"), self.name()?);
+        let extended = self.eat("EXTENDED");
+        let name = self.name()?;
         Ok(Command::Describe { name, extended: extended || self.eat("EXTENDED") })
     }
 

@@ -214,7 +214,8 @@ impl Cursor<'_, '_> {
     }
 
     fn in_list(&mut self, left: &Expr) -> Result<Node> {
-        let (at, negated) = (self.at(), self.eat("NOT"));
+        let at = self.at();
+        let negated = self.eat("NOT");
         let mut args = vec![self.dialect.lower(left, at, 0)?];
         self.expect("IN")?;
         self.refuse_subquery()?;

@@ -44,7 +44,8 @@ pub fn parse(text: &str, types: &BTreeMap<String, Type>) -> Result<Command> {
 
 /// Lists the tokens without white space. The column of each is its byte offset.
 fn tokenize(dialect: &Ksql, text: &str) -> Result<Vec<TokenWithSpan>> {
-    let (mut chars, mut reached) = (text.chars(), (1, 1));
+    let mut chars = text.chars();
+    let mut reached = (1, 1);
     let mut offset_of = |place: Location| {
         while reached < (place.line, place.column)
             && let Some(next) = chars.next()

@@ -109,7 +109,8 @@ impl Cursor<'_, '_> {
         let mut joins = Vec::new();
         while let (at, Some(ty)) = (self.at(), self.join_type()?) {
             ensure!(joins.len() < JOINS_MAX, at, "the query has more than {JOINS_MAX} joins; split it");
-            let (relation, within) = (self.relation()?, self.after("WITHIN", Self::within)?);
+            let relation = self.relation()?;
+            let within = self.after("WITHIN", Self::within)?;
             self.expect("ON")?;
             joins.push(Join { at, ty, relation, within, on: self.expression()? });
         }
@@ -141,7 +142,8 @@ impl Cursor<'_, '_> {
         type Shape = fn(i64) -> Windows;
         // The grammar allows a name, which nothing uses.
         self.skip(usize::from(self.word(1).is_some() && *self.peek(2) == Token::LParen));
-        let (at, is_session) = (self.at(), self.sees("SESSION"));
+        let at = self.at();
+        let is_session = self.sees("SESSION");
         let shape = self.choose::<Option<Shape>>(&[
             ("TUMBLING", Some(Windows::tumbling)),
             ("HOPPING", None),
@@ -156,7 +158,8 @@ impl Cursor<'_, '_> {
         let mut options = [None; 3];
         while self.eat_token(Token::Comma) {
             const OPTIONS: [(&str, usize); 3] = [("ADVANCE BY", 0), ("RETENTION", 1), ("GRACE PERIOD", 2)];
-            let (at, option) = (self.at(), self.choose(&OPTIONS)?);
+            let at = self.at();
+            let option = self.choose(&OPTIONS)?;
             ensure!(options[option].is_none(), at, "{} is given twice; remove one", OPTIONS[option].0);
             options[option] = Some(self.duration_ms()?);
         }
@@ -174,7 +177,8 @@ impl Cursor<'_, '_> {
     }
 
     fn duration_ms(&mut self) -> Result<i64> {
-        let (at, count) = (self.at(), self.count()?);
+        let at = self.at();
+        let count = self.count()?;
         let unit = self.name().map_err(|_| self.expected("a unit such as SECONDS"))?;
         let ms = i128::from(count) * i128::from(unit_ms(&unit.text, unit.at)?);
         ensure!(ms < 1 << 56, at, "the duration is too long; use less than two million years");

@@ -25,7 +25,8 @@ const FIELDS_MAX: usize = 5000;
 
 impl Cursor<'_, '_> {
     pub fn data_type(&mut self) -> Result<Type> {
-        let (at, ty) = (self.at(), self.nested_type(0)?);
+        let at = self.at();
+        let ty = self.nested_type(0)?;
         check_size(&ty, at).map(|()| ty)
     }
 

@@ -38,7 +38,8 @@ impl<'a> KGroupedStream<'a> {
     fn fold(&self, stem: &str, aggregation: Aggregation) -> KTable<'a> {
         let stream = &self.stream;
         let graph = &mut *stream.graph.borrow_mut();
-        let (store, name) = (graph.names.store(stem), graph.names.generate(stem));
+        let store = graph.names.store(stem);
+        let name = graph.names.generate(stem);
         let parent = if stream.rekeyed { graph.repartition(stream.node, &store) } else { stream.node };
         let node = match self.windows {
             None => graph.add_named(name, &[parent], Operator::Aggregate(aggregation)),

@@ -23,7 +23,8 @@ impl<'a> KStream<'a> {
         joiner: impl Fn(&Record, &Value) -> Value + Send + Sync + 'static,
     ) -> Self {
         assert_same_builder(self.graph, other.graph);
-        let (left, right) = (self.partitioned_by_key(), other.partitioned_by_key());
+        let left = self.partitioned_by_key();
+        let right = other.partitioned_by_key();
         let join = Join { left: left.node, right: right.node, kind, joiner: Arc::new(joiner) };
         Self { node: self.graph.borrow_mut().join_streams(join, windows), ..left }
     }

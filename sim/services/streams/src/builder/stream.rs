@@ -110,7 +110,8 @@ impl<'a> KStream<'a> {
     /// Writes the stream to a topic.
     pub fn to(&self, topic: &str, produced: Produced) {
         let graph = &mut *self.graph.borrow_mut();
-        let (topic, key) = (graph.external_topic(topic), produced.key.clone());
+        let topic = graph.external_topic(topic);
+        let key = produced.key.clone();
         let sink =
             graph.add("KSTREAM-SINK", &[self.node], Operator::Sink { topic, produced, mode: SinkMode::All });
         graph.nodes[sink].key.serde = key;

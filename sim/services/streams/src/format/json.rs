@@ -194,7 +194,9 @@ impl<'a> Reader<'a> {
 
     fn string(&mut self) -> Result<Cow<'a, str>> {
         self.expect(b'"')?;
-        let (start, mut end, mut escaped) = (self.at, self.at, false);
+        let start = self.at;
+        let mut end = self.at;
+        let mut escaped = false;
         loop {
             match self.text.as_bytes().get(end) {
                 Some(b'"') => break,

@@ -73,7 +73,8 @@ impl CachedStore {
         keys.sort_unstable_by_key(|key| self.layout.split(key));
         keys.dedup();
         let row = |bytes| {
-            let ((key, window), (value, timestamp)) = (format.decode(bytes).ok()?, self.get(bytes)?);
+            let (key, window) = format.decode(bytes).ok()?;
+            let (value, timestamp) = self.get(bytes)?;
             Some(Record { key, window, value, timestamp, context: Context::default() })
         };
         keys.into_iter().filter_map(row).collect()

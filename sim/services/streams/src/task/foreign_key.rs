@@ -64,7 +64,8 @@ impl Step<'_> {
         old: &Value,
     ) {
         let key_of = |row: &Record| if row.value.is_null() { Value::Null } else { foreign_key(row) };
-        let (new_key, old_key) = (key_of(row), key_of(&row.with_value(old.clone())));
+        let new_key = key_of(row);
+        let old_key = key_of(&row.with_value(old.clone()));
         let is_inner = kind == JoinKind::Inner;
         if (row.value.is_null() && old.is_null())
             || self.skips(is_inner && new_key.is_null() && old_key.is_null())

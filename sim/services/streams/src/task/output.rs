@@ -70,7 +70,8 @@ impl Step<'_> {
         let value = (!value.is_null()).then_some(scratch.as_slice());
         stores[store.0].store.apply(key, value, timestamp);
         if let Some(topic) = self.plan.store(store).changelog {
-            let (key, value) = (Some(share(arena, key)), value.map(|value| share(arena, value)));
+            let key = Some(share(arena, key));
+            let value = value.map(|value| share(arena, value));
             self.out.push(Emitted { topic, key, value, timestamp, partitioner: Partitioner::Task });
         }
     }

@@ -130,8 +130,10 @@ impl Step<'_> {
     /// Kafka stops one record after it has seen an open window on each side, and searches again only when that
     /// record's window closes. Results can therefore come later than their own windows would allow.
     fn closed_unmatched(&self, join: &StreamJoin, now: i64) -> (Vec<(Blob, Entry)>, Option<i64>) {
-        let (mut closed, mut last_seen) = (Vec::new(), None);
-        let (mut left_open, mut right_open) = (false, false);
+        let mut closed = Vec::new();
+        let mut last_seen = None;
+        let mut left_open = false;
+        let mut right_open = false;
         for (key, entry) in self.store(join.merge).scan(&[], &[]) {
             last_seen = Some(entry.timestamp);
             if left_open && right_open {

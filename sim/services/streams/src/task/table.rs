@@ -41,7 +41,8 @@ impl Step<'_> {
                 self.key_bytes(table, probe).and_then(|key| self.read(table, &key)).unwrap_or_default()
             }
             Operator::JoinedTable(join) => {
-                let (left, right) = (self.look_up(join.left, probe), self.look_up(join.right, probe));
+                let left = self.look_up(join.left, probe);
+                let right = self.look_up(join.right, probe);
                 let timestamp = left.1.max(right.1);
                 (join.apply(Side::Left, &probe.with_value(left.0).at(timestamp), &right.0), timestamp)
             }

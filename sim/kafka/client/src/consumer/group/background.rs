@@ -100,7 +100,8 @@ impl Consumer {
         };
         let tp =
             TopicPartition { topic: self.topic_name(index), partition: self.partitions[index].partition };
-        let (consumer, group) = (self.network.client_id(), group.config.group_id.as_str());
+        let consumer = self.network.client_id();
+        let group = group.config.group_id.as_str();
         let what = format!(
             "{consumer} {how} {tp} while it was processing records, then committed their offset in epoch \
              {epoch} of group {group}"

@@ -66,7 +66,8 @@ impl SizeTracker<'_, '_> {
     /// Accounts for a record that grew the batch to `uncompressed` bytes. Returns true if the next record
     /// stays on this partition.
     fn added(&mut self, uncompressed: usize) -> bool {
-        let (before, batch_size) = (self.size, self.limits.batch_size);
+        let before = self.size;
+        let batch_size = self.limits.batch_size;
         self.size = self.limits.ratio.estimate(uncompressed);
         self.limits.sticky.appended(self.size - before, batch_size, self.size >= batch_size);
         self.limits.sticky.current().is_some()
@@ -137,7 +138,9 @@ impl ProducerBatch {
     ) -> (u64, Option<AppendError>, u64) {
         let mut gauge = self.gauge(limits);
         let before = self.tokens.len();
-        let (mut records, mut payload, mut stop) = (before, 0, None);
+        let mut records = before;
+        let mut payload = 0;
+        let mut stop = None;
         let all = before + (next.end - next.start) as usize;
         while records < all {
             if records == templates.get(template).len() {
@@ -177,7 +180,8 @@ impl ProducerBatch {
         let mut gauge = self.gauge(limits);
         let mut payload = 0;
         // The timestamp of the records before `same_until`.
-        let (mut timestamp, mut same_until) = (0, next.start);
+        let mut timestamp = 0;
+        let mut same_until = next.start;
         for n in next.clone() {
             let value = series.value(series.place(n), 0);
             match gauge.look(value.len()) {

@@ -290,7 +290,8 @@ impl ConsumerGroup {
                 if old == id {
                     let behavior = ctx.config.behavior;
                     if behavior.has(KafkaFault::StaticSelfFence) {
-                        let (instance, group) = (instance_id.as_str(), self.group_id.as_str());
+                        let instance = instance_id.as_str();
+                        let group = self.group_id.as_str();
                         let what = format!(
                             "{instance} repeated its request to join group {group} and got the fatal \
                              UNRELEASED_INSTANCE_ID, although it holds that id itself"
@@ -385,7 +386,8 @@ fn validate_epoch(
 
 /// Checks that the sender owns its instance id.
 fn validate_instance(owner: &StrBytes, body: &ConsumerGroupHeartbeatRequest) -> Result<(), HeartbeatError> {
-    let (member, instance) = (&body.member_id, body.instance_id.as_deref().unwrap_or_default());
+    let member = &body.member_id;
+    let instance = body.instance_id.as_deref().unwrap_or_default();
     if owner == member {
         return Ok(());
     }

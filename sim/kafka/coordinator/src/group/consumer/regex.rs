@@ -101,7 +101,8 @@ impl ConsumerGroup {
                 Err(_) => BTreeSet::new(),
             };
             if known.is_none_or(|known| known.topics != topics) {
-                let (version, timestamp_ms) = (env.metadata.version(), env.now.wall_ms);
+                let version = env.metadata.version();
+                let timestamp_ms = env.now.wall_ms;
                 let resolved = ResolvedRegex { topics, version, timestamp_ms };
                 records.push(self.regex_record(regex, &resolved));
                 regexes.insert(regex.clone(), resolved);

@@ -84,7 +84,8 @@ fn offset(offset_ms: i64, letter: char, width: usize) -> String {
         return "Z".into();
     }
 
-    let (minutes, seconds) = (shown_ms.abs() % HOUR_MS / MINUTE_MS, shown_ms.abs() % MINUTE_MS / 1000);
+    let minutes = shown_ms.abs() % HOUR_MS / MINUTE_MS;
+    let seconds = shown_ms.abs() % MINUTE_MS / 1000;
     let colon = if matches!(width, 3 | 5) { ":" } else { "" };
     let hours = format!("{}{:02}", if shown_ms < 0 { '-' } else { '+' }, shown_ms.abs() / HOUR_MS);
     match (width, minutes, seconds) {

@@ -38,7 +38,8 @@ enum Piece {
 }
 
 fn pieces(pattern: &str) -> impl Iterator<Item = Piece> + Clone {
-    let (mut chars, mut quoted) = (pattern.chars().peekable(), false);
+    let mut chars = pattern.chars().peekable();
+    let mut quoted = false;
     std::iter::from_fn(move || {
         let mut c = chars.next()?;
         if c == '\'' && chars.next_if_eq(&c).is_none() {

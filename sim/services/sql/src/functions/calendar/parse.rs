@@ -70,7 +70,8 @@ fn start_ms(date: NaiveDate) -> i64 {
 
 fn read<'a>(text: &'a str, pattern: &str, lenient: bool) -> Option<Reading<'a>> {
     let mut reading = Some(Reading { rest: text, lenient, ..Reading::default() });
-    let (mut pieces, mut before_optional) = (pieces(pattern), Vec::new());
+    let mut pieces = pieces(pattern);
+    let mut before_optional = Vec::new();
     while let Some(piece) = pieces.next() {
         let step = |so_far: &mut Reading| match piece {
             Piece::Literal(c) => so_far.eat(c.encode_utf8(&mut [0; 4])).then_some(()),

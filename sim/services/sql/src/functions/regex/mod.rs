@@ -109,7 +109,8 @@ impl Regex {
 /// Reads one digit, and more as long as they name one of the `groups`.
 fn group_number(text: &str, groups: usize) -> Option<(usize, &str)> {
     let digit = |at: usize| char::from(*text.as_bytes().get(at)?).to_digit(10).map(|digit| digit as usize);
-    let (mut number, mut length) = (digit(0)?, 1);
+    let mut number = digit(0)?;
+    let mut length = 1;
     while let Some(longer) = digit(length).map(|next| number * 10 + next).filter(|longer| *longer <= groups) {
         (number, length) = (longer, length + 1);
     }
@@ -117,7 +118,8 @@ fn group_number(text: &str, groups: usize) -> Option<(usize, &str)> {
 }
 
 fn extract(args: &Args, limit: usize) -> Option<Value> {
-    let (regex, text) = (args.regex(0)?, args.str(1)?);
+    let regex = args.regex(0)?;
+    let text = args.str(1)?;
     let group = usize::try_from(args.int_or(2, 0)?).ok().filter(|group| *group <= regex.groups());
     let group = args.check(group.ok_or("the pattern has no such group"))?;
 
@@ -127,8 +129,11 @@ fn extract(args: &Args, limit: usize) -> Option<Value> {
 }
 
 fn replace(args: &Args) -> Option<Value> {
-    let (text, regex, replacement) = (args.str(0)?, args.regex(1)?, args.str(2)?);
-    let (mut out, mut copied) = (String::new(), 0);
+    let text = args.str(0)?;
+    let regex = args.regex(1)?;
+    let replacement = args.str(2)?;
+    let mut out = String::new();
+    let mut copied = 0;
     for found in regex.matches(text) {
         let found = args.check(found)?;
         let whole = found.get(0)?;
@@ -141,10 +146,12 @@ fn replace(args: &Args) -> Option<Value> {
 
 /// ksqlDB calls `Pattern.split` if the pattern matches the empty text, and Guava's `Splitter` otherwise.
 fn split(args: &Args) -> Option<Value> {
-    let (text, regex) = (args.str(0)?, args.regex(1)?);
+    let text = args.str(0)?;
+    let regex = args.regex(1)?;
     let drops_empty_end = regex.matches("").next().is_some();
 
-    let (mut parts, mut start) = (Vec::new(), 0);
+    let mut parts = Vec::new();
+    let mut start = 0;
     for found in regex.matches(text) {
         let separator = args.check(found)?.get(0)?.range();
         // Neither begins with an empty part for an empty separator. Guava skips that after any separator.

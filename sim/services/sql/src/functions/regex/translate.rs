@@ -63,7 +63,8 @@ pub fn translate(java: &str) -> Result<Translation> {
 
 /// Replaces each `\Q...\E` with its characters, escaped.
 fn unquote(java: &str) -> String {
-    let (mut out, mut rest) = (String::new(), java);
+    let mut out = String::new();
+    let mut rest = java;
     while let Some((before, after)) = rest.split_once('\\') {
         out += before;
         if let Some(after) = after.strip_prefix('Q') {
@@ -299,7 +300,8 @@ impl<'a> Reader<'a> {
     fn range(&self, first: u32, last: u32) -> String {
         let mut ranges = vec![(first, last)];
         for (a, z) in [(b'a', b'z'), (b'A', b'Z')] {
-            let (from, to) = (first.max(a.into()), last.min(z.into()));
+            let from = first.max(a.into());
+            let to = last.min(z.into());
             if self.flags.ignores_case && from <= to {
                 ranges.push((from ^ 0x20, to ^ 0x20));
             }
@@ -316,7 +318,8 @@ impl<'a> Reader<'a> {
 
     fn class(&mut self) -> Result<String> {
         let negation = if self.eat("^") { "^" } else { "" };
-        let (mut operands, mut members) = (Vec::new(), String::new());
+        let mut operands = Vec::new();
+        let mut members = String::new();
         loop {
             let next = self.peek().ok_or("a `[` has no `]`; write \\[ for the character itself")?;
             let is_first = operands.is_empty() && members.is_empty();
@@ -399,7 +402,8 @@ impl<'a> Reader<'a> {
 
     /// Reads the digits of `\u`, and a second `\u` that completes a surrogate pair.
     fn utf16(&mut self) -> Option<u32> {
-        let (first, after_first) = (self.digits(16, 4)?, self.rest);
+        let first = self.digits(16, 4)?;
+        let after_first = self.rest;
         if (0xD800..0xDC00).contains(&first)
             && self.eat(r"\u")
             && let Some(second @ 0xDC00..0xE000) = self.digits(16, 4)

@@ -29,7 +29,8 @@ pub(super) fn assign<'a>(
         if count == 0 {
             continue;
         }
-        let (each, mut extra) = (partitions / count, partitions % count);
+        let each = partitions / count;
+        let mut extra = partitions % count;
         let mut next = 0;
         for id in subscribers {
             let end = next + each + i32::from(extra > 0);
