@@ -73,7 +73,7 @@ pub enum SaslError {
 
 /// The server's result for one step of an exchange.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Step {
+pub enum SaslServerStep {
     /// Send this challenge and wait for the client's next token.
     Continue(Bytes),
     /// Authentication succeeded.
@@ -110,7 +110,7 @@ impl SaslServer {
     ///
     /// # Errors
     /// [`SaslError`] if authentication fails, which ends the exchange.
-    pub fn step(&mut self, token: &[u8], credentials: &dyn Credentials) -> Result<Step, SaslError> {
+    pub fn step(&mut self, token: &[u8], credentials: &dyn Credentials) -> Result<SaslServerStep, SaslError> {
         match self {
             SaslServer::Plain => plain(token, credentials),
             SaslServer::Scram(server) => {
@@ -123,7 +123,7 @@ impl SaslServer {
 }
 
 /// Verifies a PLAIN token: authorization id, username and password, separated by NUL bytes.
-fn plain(token: &[u8], credentials: &dyn Credentials) -> Result<Step, SaslError> {
+fn plain(token: &[u8], credentials: &dyn Credentials) -> Result<SaslServerStep, SaslError> {
     let text = std::str::from_utf8(token).map_err(|_| SaslError::Credentials)?;
     let parts: Vec<&str> = text.splitn(4, '\0').collect();
     let [authorization_id, username, password] = parts[..] else {
@@ -141,14 +141,14 @@ fn plain(token: &[u8], credentials: &dyn Credentials) -> Result<Step, SaslError>
     if !authorization_id.is_empty() && authorization_id != username {
         return Err(SaslError::Impersonation);
     }
-    Ok(Step::Done { token: Bytes::new(), principal: KafkaPrincipal::user(username) })
+    Ok(SaslServerStep::Done { token: Bytes::new(), principal: KafkaPrincipal::user(username) })
 }
 
-fn external(token: &[u8]) -> Result<Step, SaslError> {
+fn external(token: &[u8]) -> Result<SaslServerStep, SaslError> {
     let name = std::str::from_utf8(token).map_err(|_| SaslError::Credentials)?;
     let text = StrBytes::from_string(format!("{}:{name}", KafkaPrincipal::USER));
     let principal = KafkaPrincipal::parse(&text).ok_or(SaslError::Credentials)?;
-    Ok(Step::Done { token: Bytes::new(), principal })
+    Ok(SaslServerStep::Done { token: Bytes::new(), principal })
 }
 
 /// The client side of a SASL exchange.
@@ -214,7 +214,7 @@ mod tests {
         }
     }
 
-    fn plain(token: &str) -> Result<Step, SaslError> {
+    fn plain(token: &str) -> Result<SaslServerStep, SaslError> {
         SaslServer::new(SaslMechanism::Plain, String::new).step(token.as_bytes(), &Alice)
     }
 
@@ -223,7 +223,7 @@ mod tests {
         let client = SaslClient::new(SaslMechanism::Plain, "alice", "secret", String::new);
         let mut client = client.expect("a supported mechanism");
         let token = String::from_utf8(client.first().to_vec()).expect("valid UTF-8");
-        let alice = Step::Done { token: Bytes::new(), principal: KafkaPrincipal::user("alice") };
+        let alice = SaslServerStep::Done { token: Bytes::new(), principal: KafkaPrincipal::user("alice") };
         assert_eq!(plain(&token), Ok(alice.clone()));
         assert_eq!(client.step(b""), Ok(None));
         assert_eq!(plain("alice\0alice\0secret"), Ok(alice));

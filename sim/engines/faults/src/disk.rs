@@ -6,7 +6,7 @@ use trial_disk::{DiskFault, DiskPart, FailingOps};
 use trial_text::quantity::{self, format_bytes};
 
 use crate::fault::Fault;
-use crate::plan::{PlanError, value};
+use crate::plan::{FaultPlanError, value};
 use crate::syntax::FaultKind;
 use crate::target::parse_partition;
 
@@ -63,7 +63,7 @@ pub(crate) fn describe(what: &DiskFault, part: &DiskPart, on: &impl std::fmt::Di
 
 impl<T> DiskForm<T> {
     /// Validates the table and converts it to a fault of the given kind.
-    pub(crate) fn checked(self, kind: FaultKind) -> Result<Fault<T>, PlanError> {
+    pub(crate) fn checked(self, kind: FaultKind) -> Result<Fault<T>, FaultPlanError> {
         let name = kind.name();
         let stray = |key: &str| Err(value(name, format!("{key} does not apply to this fault; remove it")));
         if self.ops.is_some() && kind != FaultKind::DiskError {

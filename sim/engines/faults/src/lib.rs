@@ -17,7 +17,7 @@ mod target;
 
 pub use fault::{Commands, Fault, Leadership, Links, ResolvedFault};
 pub use nemesis::{Attack, LASTS_MIN, Nemesis, NemesisConfig};
-pub use plan::{FaultAction, FaultEntry, FaultPlan, Moment, PlanError, Repeats};
+pub use plan::{FaultAction, FaultEntry, FaultPlan, FaultPlanError, Moment, Repeats};
 pub use syntax::FaultKind;
 pub use target::{Hosts, ResolveError, Roles, Target, parse_partition};
 pub use trial_disk::{DiskFault, DiskPart, FailingOps};

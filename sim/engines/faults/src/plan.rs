@@ -75,7 +75,7 @@ pub enum FaultAction {
 
 /// An invalid `[[fault]]` table.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum PlanError {
+pub enum FaultPlanError {
     /// The table names no fault.
     #[error("this table names no fault; add one of {}", FaultKind::ALL.map(FaultKind::name).join(", "))]
     NoFault,
@@ -180,24 +180,27 @@ impl From<FaultPlan<Hosts>> for FaultPlan<Target> {
     }
 }
 
-pub(crate) fn value(key: &'static str, what: impl Into<String>) -> PlanError {
-    PlanError::Value { key, what: what.into() }
+pub(crate) fn value(key: &'static str, what: impl Into<String>) -> FaultPlanError {
+    FaultPlanError::Value { key, what: what.into() }
 }
 
 impl<T> TryFrom<EntryForm<T>> for FaultEntry<T> {
-    type Error = PlanError;
+    type Error = FaultPlanError;
 
-    fn try_from(mut form: EntryForm<T>) -> Result<Self, PlanError> {
+    fn try_from(mut form: EntryForm<T>) -> Result<Self, FaultPlanError> {
         let mut faults = form.take_faults()?.into_iter();
-        let mut fault = faults.next().ok_or(PlanError::NoFault)?;
+        let mut fault = faults.next().ok_or(FaultPlanError::NoFault)?;
         if let Some(other) = faults.next() {
-            return Err(PlanError::TwoFaults { first: fault.kind().name(), second: other.kind().name() });
+            return Err(FaultPlanError::TwoFaults {
+                first: fault.kind().name(),
+                second: other.kind().name(),
+            });
         }
 
         let repeats = match (form.every, form.times) {
             (None, None) => None,
             (Some(every), Some(times)) => Some(Repeats { every, times }),
-            _ => return Err(PlanError::HalfRepeats),
+            _ => return Err(FaultPlanError::HalfRepeats),
         };
         if let Some(Repeats { every, times }) = repeats {
             if times == 0 {

@@ -7,7 +7,7 @@ use trial_text::quantity;
 
 use crate::disk::DiskForm;
 use crate::fault::{Commands, Fault, Leadership, Links};
-use crate::plan::{PlanError, value};
+use crate::plan::{FaultPlanError, value};
 use crate::target::parse_partition;
 
 /// Derives [`FaultKind`] and [`EntryForm`] from the table below. The `write` patterns form one `match`, so a
@@ -84,7 +84,7 @@ macro_rules! faults {
             }
 
             /// Validates and removes every fault that the table names.
-            pub(crate) fn take_faults(&mut self) -> Result<Vec<Fault<T>>, PlanError> {
+            pub(crate) fn take_faults(&mut self) -> Result<Vec<Fault<T>>, FaultPlanError> {
                 let mut faults = Vec::new();
                 $( if let Some($parsed) = self.$key.take() { faults.push($read); } )*
                 Ok(faults)
@@ -320,7 +320,7 @@ impl<T> From<Leadership<T>> for LeadershipForm<T> {
     }
 }
 
-fn checked_links<T>(key: &'static str, on: Links<T>) -> Result<Links<T>, PlanError> {
+fn checked_links<T>(key: &'static str, on: Links<T>) -> Result<Links<T>, FaultPlanError> {
     match &on {
         Links::Between(groups) if groups.len() < 2 => {
             Err(value(key, "between needs at least two groups, as in between = [\"broker-1\", \"broker-2\"]"))

@@ -12,11 +12,11 @@ use trial_wire::messages::CreateTopicsRequest;
 use trial_wire::{ApiKey, RequestKind, ResponseKind, StrBytes, TopicName};
 
 use crate::apis::delete_topics::MeantTopics;
-use crate::channel::{ChannelId, Channels, Completion, Purpose, SendError};
+use crate::channel::{ChannelCompletion, ChannelError, ChannelId, ChannelPurpose, Channels};
 use crate::connections::{CONTROLLER_PORT, Connections};
 use crate::controller::ActiveController;
 use crate::coordinator::{Coordinators, Verification, topics};
-use crate::lifecycle::{BrokerState, Identity, Lifecycle, LifecycleConfig, LifecycleEvent};
+use crate::lifecycle::{BrokerIdentity, BrokerLifecycle, BrokerState, LifecycleConfig, LifecycleEvent};
 use crate::loader::SnapshotDue;
 use crate::published::PublishedMetadata;
 use crate::quorum::{Quorum, env};
@@ -58,7 +58,7 @@ pub struct Broker {
     pub(crate) controller: Option<ActiveController>,
     pub(crate) published: PublishedMetadata,
     pub(crate) snapshot_due: SnapshotDue,
-    pub(crate) lifecycle: Lifecycle,
+    pub(crate) lifecycle: BrokerLifecycle,
     /// True if the metadata shows this incarnation of the broker as unfenced.
     pub(crate) unfenced: bool,
     pub(crate) replicas: ReplicaManager,
@@ -95,7 +95,7 @@ impl Node for Broker {
         let coordinators = Coordinators::new(&effective);
         let quotas = Quotas::new(&effective);
         let security = Security::new(&effective);
-        let identity = Identity {
+        let identity = BrokerIdentity {
             node_id: config.node_id,
             cluster_id: config.cluster_id.clone(),
             log_dirs: replicas.online_directories(),
@@ -111,7 +111,7 @@ impl Node for Broker {
             registration_timeout: Span::from_secs(60),
             log_dir_failure_timeout: effective.log_dir_failure_timeout,
         };
-        let lifecycle = Lifecycle::new(identity, lifecycle_config, now, io);
+        let lifecycle = BrokerLifecycle::new(identity, lifecycle_config, now, io);
         let client_id = StrBytes::from(config.node_id.to_string());
         // KAFKA-14392: give up on a controller early enough to try another before the session ends.
         let lifecycle_timeout = match config.behavior.is_legacy() {
@@ -140,9 +140,9 @@ impl Node for Broker {
             coordinators,
             last_id: 0,
             caught_up: false,
-            lifecycle_requests: ToController::new(Purpose::Lifecycle, lifecycle_timeout),
-            replication_requests: ToController::new(Purpose::Replication, Span(u64::MAX)),
-            forwarding: ToController::new(Purpose::Forwarding, FORWARDING_TIMEOUT),
+            lifecycle_requests: ToController::new(ChannelPurpose::Lifecycle, lifecycle_timeout),
+            replication_requests: ToController::new(ChannelPurpose::Replication, Span(u64::MAX)),
+            forwarding: ToController::new(ChannelPurpose::Forwarding, FORWARDING_TIMEOUT),
             auto_creating: BTreeSet::new(),
             phase: Phase::Running,
             fatal: None,
@@ -357,34 +357,36 @@ impl Broker {
         self.maybe_finish_resigning(io);
     }
 
-    fn replica_output(&mut self, now: Now, io: &mut Io<'_>, output: replica::Output) {
+    fn replica_output(&mut self, now: Now, io: &mut Io<'_>, output: replica::ReplicaOutput) {
         match output {
-            replica::Output::Respond { token, mut body } => {
+            replica::ReplicaOutput::Respond { token, mut body } => {
                 self.throttle(now, io, token, Some(&mut body));
                 self.connections.respond_boxed(io, token, body);
             }
-            replica::Output::NoResponse { token, close: false } => {
+            replica::ReplicaOutput::NoResponse { token, close: false } => {
                 self.throttle(now, io, token, None);
                 self.connections.no_response(io, token);
             }
-            replica::Output::NoResponse { token, close: true } => {
+            replica::ReplicaOutput::NoResponse { token, close: true } => {
                 self.quotas.closed(token.conn);
                 self.connections.close(io, token.conn);
             }
-            replica::Output::ToBroker { node, id, version, body } => match self.published.endpoint(node) {
-                Some(endpoint) => {
-                    let channel = ChannelId { node, purpose: Purpose::Fetcher };
-                    let timeout = self.effective.replica_socket_timeout;
-                    self.channels.send(now, io, channel, endpoint, (id.0, version, body), timeout);
+            replica::ReplicaOutput::ToBroker { node, id, version, body } => {
+                match self.published.endpoint(node) {
+                    Some(endpoint) => {
+                        let channel = ChannelId { node, purpose: ChannelPurpose::Fetcher };
+                        let timeout = self.effective.replica_socket_timeout;
+                        self.channels.send(now, io, channel, endpoint, (id.0, version, body), timeout);
+                    }
+                    None => self.replicate(now, io, |replicas, ctx| {
+                        replicas.handle_response(ctx, id, Err(RequestFailure::Disconnected));
+                    }),
                 }
-                None => self.replicate(now, io, |replicas, ctx| {
-                    replicas.handle_response(ctx, id, Err(RequestFailure::Disconnected));
-                }),
-            },
-            replica::Output::ToController { id, version, body } => {
+            }
+            replica::ReplicaOutput::ToController { id, version, body } => {
                 self.replication_requests.enqueue(now, id, version, *body);
             }
-            replica::Output::VerifyTransaction {
+            replica::ReplicaOutput::VerifyTransaction {
                 id,
                 transactional_id,
                 producer_id,
@@ -402,50 +404,50 @@ impl Broker {
                 };
                 self.verify_transaction(now, io, verification);
             }
-            replica::Output::Leadership { tp, leader_epoch } => {
+            replica::ReplicaOutput::Leadership { tp, leader_epoch } => {
                 self.coordinate(now, io, |coordinators, context| {
                     coordinators.groups.leadership(context, tp, leader_epoch);
                     coordinators.transactions.leadership(context, tp, leader_epoch);
                 });
             }
-            replica::Output::Committed { waiter, result } => self.committed(now, io, waiter, result),
-            replica::Output::Verified { waiter, result } => self.verified(now, io, waiter, result),
-            replica::Output::Trace(event) => io.trace(*event),
-            replica::Output::DirectoryFailed { path, error, .. } if path == self.metadata_log_dir => {
+            replica::ReplicaOutput::Committed { waiter, result } => self.committed(now, io, waiter, result),
+            replica::ReplicaOutput::Verified { waiter, result } => self.verified(now, io, waiter, result),
+            replica::ReplicaOutput::Trace(event) => io.trace(*event),
+            replica::ReplicaOutput::DirectoryFailed { path, error, .. } if path == self.metadata_log_dir => {
                 self.fail(&error);
             }
-            replica::Output::DirectoryFailed { id, .. } => self.lifecycle.directory_failed(now, id),
+            replica::ReplicaOutput::DirectoryFailed { id, .. } => self.lifecycle.directory_failed(now, id),
         }
     }
 
-    fn completed(&mut self, now: Now, io: &mut Io<'_>, completion: Completion) {
+    fn completed(&mut self, now: Now, io: &mut Io<'_>, completion: ChannelCompletion) {
         let channels = &mut self.channels;
         match completion.channel.purpose {
-            Purpose::Raft => self.raft_completion(now, io, completion),
-            Purpose::Fetcher => {
+            ChannelPurpose::Raft => self.raft_completion(now, io, completion),
+            ChannelPurpose::Fetcher => {
                 let id = replica::RequestId(completion.tag);
                 let result = completion.result.map_err(|error| match error {
-                    SendError::Disconnected => RequestFailure::Disconnected,
-                    SendError::TimedOut => RequestFailure::TimedOut,
+                    ChannelError::Disconnected => RequestFailure::Disconnected,
+                    ChannelError::TimedOut => RequestFailure::TimedOut,
                 });
                 self.replicate(now, io, |replicas, ctx| replicas.handle_response(ctx, id, result));
             }
-            Purpose::Coordinator => {
+            ChannelPurpose::Coordinator => {
                 let response = completion.result.ok().map(|body| *body);
                 self.coordinator_response(now, io, completion.tag, response);
             }
-            Purpose::Verification => self.verification_answer(now, io, completion),
-            Purpose::Lifecycle => {
+            ChannelPurpose::Verification => self.verification_answer(now, io, completion),
+            ChannelPurpose::Lifecycle => {
                 if let Some(answer) = self.lifecycle_requests.complete(now, io, channels, completion) {
                     self.lifecycle_answer(now, io, answer);
                 }
             }
-            Purpose::Replication => {
+            ChannelPurpose::Replication => {
                 if let Some(answer) = self.replication_requests.complete(now, io, channels, completion) {
                     self.replication_answer(now, io, answer);
                 }
             }
-            Purpose::Forwarding => {
+            ChannelPurpose::Forwarding => {
                 if let Some(answer) = self.forwarding.complete(now, io, channels, completion) {
                     self.forwarding_answer(now, io, answer);
                 }

@@ -12,7 +12,7 @@ use trial_wire::{RequestKind, ResponseKind, StrBytes};
 /// The kind of traffic a channel carries. Each kind has its own connection, so a slow one cannot block the
 /// others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Purpose {
+pub enum ChannelPurpose {
     /// Raft requests, sent to the controller listener (KIP-595).
     Raft,
     /// Registration and heartbeats, sent to the active controller.
@@ -36,12 +36,12 @@ pub struct ChannelId {
     /// The node at the other end.
     pub node: NodeId,
     /// The kind of traffic.
-    pub purpose: Purpose,
+    pub purpose: ChannelPurpose,
 }
 
 /// The reason a request got no response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SendError {
+pub enum ChannelError {
     /// The connection failed or was lost. The peer may still have processed the request.
     Disconnected,
     /// The request timed out and the connection was closed. The peer may still have processed the request.
@@ -50,8 +50,8 @@ pub enum SendError {
 
 /// A request to send.
 #[derive(Clone, Debug)]
-pub struct Outgoing {
-    /// A caller-chosen id, returned in the [`Completion`].
+pub struct ChannelRequest {
+    /// A caller-chosen id, returned in the [`ChannelCompletion`].
     pub tag: u64,
     /// The API version.
     pub version: i16,
@@ -61,21 +61,21 @@ pub struct Outgoing {
     pub client_id: Option<StrBytes>,
 }
 
-impl<B: Into<Box<RequestKind>>> From<(u64, i16, B)> for Outgoing {
-    fn from((tag, version, body): (u64, i16, B)) -> Outgoing {
-        Outgoing { tag, version, body: body.into(), client_id: None }
+impl<B: Into<Box<RequestKind>>> From<(u64, i16, B)> for ChannelRequest {
+    fn from((tag, version, body): (u64, i16, B)) -> ChannelRequest {
+        ChannelRequest { tag, version, body: body.into(), client_id: None }
     }
 }
 
 /// The outcome of a request.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Completion {
+pub struct ChannelCompletion {
     /// The channel the request was sent on.
     pub channel: ChannelId,
     /// The id the caller gave the request.
     pub tag: u64,
     /// The response or the failure.
-    pub result: Result<Box<ResponseKind>, SendError>,
+    pub result: Result<Box<ResponseKind>, ChannelError>,
 }
 
 /// Reconnect backoff and connection timeout for a channel.
@@ -91,15 +91,15 @@ pub struct ReconnectPolicy {
 
 impl ReconnectPolicy {
     /// Returns Kafka's settings for `purpose`. Fetchers apply their own backoff.
-    pub fn of(purpose: Purpose) -> ReconnectPolicy {
+    pub fn of(purpose: ChannelPurpose) -> ReconnectPolicy {
         let (backoff, backoff_max) = match purpose {
-            Purpose::Raft => (50, 500),
-            Purpose::Lifecycle
-            | Purpose::Replication
-            | Purpose::Forwarding
-            | Purpose::Coordinator
-            | Purpose::Verification => (50, 50),
-            Purpose::Fetcher => (0, 0),
+            ChannelPurpose::Raft => (50, 500),
+            ChannelPurpose::Lifecycle
+            | ChannelPurpose::Replication
+            | ChannelPurpose::Forwarding
+            | ChannelPurpose::Coordinator
+            | ChannelPurpose::Verification => (50, 50),
+            ChannelPurpose::Fetcher => (0, 0),
         };
         ReconnectPolicy {
             backoff: Span::from_millis(backoff),
@@ -158,7 +158,7 @@ pub struct Channels {
     client_id: StrBytes,
     channels: BTreeMap<ChannelId, Channel>,
     by_conn: BTreeMap<ConnId, ChannelId>,
-    completions: VecDeque<Completion>,
+    completions: VecDeque<ChannelCompletion>,
     last_correlation_id: i32,
     /// A lower bound on the next deadline. Responses do not update it, so it may fire early;
     /// [`Channels::timeout`] then recomputes it.
@@ -189,10 +189,10 @@ impl Channels {
         io: &mut Io<'_>,
         id: ChannelId,
         endpoint: &Endpoint,
-        request: impl Into<Outgoing>,
+        request: impl Into<ChannelRequest>,
         timeout: Span,
     ) {
-        let Outgoing { tag, version, body, client_id } = request.into();
+        let ChannelRequest { tag, version, body, client_id } = request.into();
         let client_id = client_id.unwrap_or_else(|| self.client_id.clone());
         let deadline = now.mono + timeout;
         self.deadline = self.deadline.min(deadline);
@@ -247,7 +247,7 @@ impl Channels {
     /// Handles a lost or failed connection. Returns false if no channel owns `conn`.
     pub fn closed(&mut self, now: Now, io: &mut Io<'_>, conn: ConnId) -> bool {
         let Some(id) = self.by_conn.remove(&conn) else { return false };
-        self.fail(now, io, id, SendError::Disconnected);
+        self.fail(now, io, id, ChannelError::Disconnected);
         true
     }
 
@@ -259,13 +259,13 @@ impl Channels {
             Some(oldest) if oldest.correlation_id == response.correlation_id => {
                 let tag = oldest.tag;
                 channel.in_flight.pop_front();
-                self.completions.push_back(Completion { channel: id, tag, result: Ok(response.body) });
+                self.completions.push_back(ChannelCompletion { channel: id, tag, result: Ok(response.body) });
             }
             // Unexpected correlation id: the connection can no longer be trusted.
             _ => {
                 io.close(conn);
                 self.by_conn.remove(&conn);
-                self.fail(now, io, id, SendError::Disconnected);
+                self.fail(now, io, id, ChannelError::Disconnected);
             }
         }
         true
@@ -284,12 +284,12 @@ impl Channels {
                 Link::Connecting { conn, deadline } if overdue(deadline) => {
                     io.close(conn);
                     self.by_conn.remove(&conn);
-                    self.fail(now, io, id, SendError::Disconnected);
+                    self.fail(now, io, id, ChannelError::Disconnected);
                 }
                 Link::Up { conn } if channel.in_flight.iter().any(|sent| overdue(sent.deadline)) => {
                     io.close(conn);
                     self.by_conn.remove(&conn);
-                    self.fail(now, io, id, SendError::TimedOut);
+                    self.fail(now, io, id, ChannelError::TimedOut);
                 }
                 _ => {}
             }
@@ -297,8 +297,8 @@ impl Channels {
             let mut kept = VecDeque::new();
             for waiting in channel.waiting.drain(..) {
                 if overdue(waiting.deadline) {
-                    let result = Err(SendError::TimedOut);
-                    self.completions.push_back(Completion { channel: id, tag: waiting.tag, result });
+                    let result = Err(ChannelError::TimedOut);
+                    self.completions.push_back(ChannelCompletion { channel: id, tag: waiting.tag, result });
                 } else {
                     kept.push_back(waiting);
                 }
@@ -324,8 +324,8 @@ impl Channels {
         }
         channel.link = Link::Down { retry_at: Time::ZERO };
         for sent in channel.in_flight.drain(..).map(|sent| sent.tag) {
-            let result = Err(SendError::Disconnected);
-            self.completions.push_back(Completion { channel: id, tag: sent, result });
+            let result = Err(ChannelError::Disconnected);
+            self.completions.push_back(ChannelCompletion { channel: id, tag: sent, result });
         }
         // Reconnect immediately if requests are still queued.
         if !channel.waiting.is_empty() {
@@ -334,7 +334,7 @@ impl Channels {
     }
 
     /// Returns the next completed request.
-    pub fn take_completion(&mut self) -> Option<Completion> {
+    pub fn take_completion(&mut self) -> Option<ChannelCompletion> {
         self.completions.pop_front()
     }
 
@@ -358,7 +358,7 @@ impl Channels {
     }
 
     /// Marks the channel as down and fails its in-flight and queued requests.
-    fn fail(&mut self, now: Now, io: &mut Io<'_>, id: ChannelId, error: SendError) {
+    fn fail(&mut self, now: Now, io: &mut Io<'_>, id: ChannelId, error: ChannelError) {
         let policy = ReconnectPolicy::of(id.purpose);
         let channel = self.channels.get_mut(&id).expect("a connection belongs to a channel");
         let wait = backoff(policy.backoff, policy.backoff_max, channel.failures, io);
@@ -367,7 +367,7 @@ impl Channels {
         let sent = channel.in_flight.drain(..).map(|sent| sent.tag);
         let waited = channel.waiting.drain(..).map(|waiting| waiting.tag);
         for tag in sent.chain(waited) {
-            self.completions.push_back(Completion { channel: id, tag, result: Err(error) });
+            self.completions.push_back(ChannelCompletion { channel: id, tag, result: Err(error) });
         }
     }
 }
@@ -402,7 +402,7 @@ mod tests {
     use trial_node::{Effect, Message};
     use trial_wire::messages::{ApiVersionsRequest, ApiVersionsResponse};
 
-    const CHANNEL: ChannelId = ChannelId { node: NodeId(1), purpose: Purpose::Raft };
+    const CHANNEL: ChannelId = ChannelId { node: NodeId(1), purpose: ChannelPurpose::Raft };
 
     fn endpoint() -> Endpoint {
         Endpoint::new("broker-1".to_owned(), 9093)
@@ -424,8 +424,8 @@ mod tests {
         Effect::Send { conn: ConnId(conn), message: Message::Request(request) }
     }
 
-    fn failed(tag: u64, error: SendError) -> Option<Completion> {
-        Some(Completion { channel: CHANNEL, tag, result: Err(error) })
+    fn failed(tag: u64, error: ChannelError) -> Option<ChannelCompletion> {
+        Some(ChannelCompletion { channel: CHANNEL, tag, result: Err(error) })
     }
 
     fn channels() -> (Channels, TestIo) {
@@ -460,7 +460,7 @@ mod tests {
         test_io.call(|io| channels.connected(io, ConnId(1)));
         let (_, effects) = test_io.call(|io| channels.response(at(2), io, ConnId(1), response(5)));
         assert_eq!(effects, [Effect::Close { conn: ConnId(1) }]);
-        assert_eq!(channels.take_completion(), failed(7, SendError::Disconnected));
+        assert_eq!(channels.take_completion(), failed(7, ChannelError::Disconnected));
         let (ours, _) = test_io.call(|io| channels.closed(at(3), io, ConnId(1)));
         assert!(!ours);
     }
@@ -482,7 +482,7 @@ mod tests {
                 assert_eq!(effects, [Effect::Connect { conn: ConnId(attempt), to: endpoint() }]);
             }
             test_io.call(|io| channels.closed(now, io, ConnId(attempt)));
-            assert_eq!(channels.take_completion(), failed(attempt, SendError::Disconnected));
+            assert_eq!(channels.take_completion(), failed(attempt, ChannelError::Disconnected));
             let Link::Down { retry_at } = channels.channels[&CHANNEL].link else { panic!("it is down") };
             assert!(wait.contains(&retry_at.since(now.mono).as_millis()), "attempt {attempt}");
         }
@@ -499,8 +499,8 @@ mod tests {
         assert_eq!(channels.deadline(), at(100).mono);
         let ((), effects) = test_io.call(|io| channels.timeout(at(100), io));
         assert_eq!(effects, [Effect::Close { conn: ConnId(1) }]);
-        assert_eq!(channels.take_completion(), failed(7, SendError::TimedOut));
-        assert_eq!(channels.take_completion(), failed(8, SendError::TimedOut));
+        assert_eq!(channels.take_completion(), failed(7, ChannelError::TimedOut));
+        assert_eq!(channels.take_completion(), failed(8, ChannelError::TimedOut));
         assert_eq!(channels.deadline(), Time::MAX);
     }
 
@@ -512,6 +512,6 @@ mod tests {
         assert_eq!(channels.deadline(), at(10_000).mono);
         let ((), effects) = test_io.call(|io| channels.timeout(at(10_000), io));
         assert_eq!(effects, [Effect::Close { conn: ConnId(1) }]);
-        assert_eq!(channels.take_completion(), failed(7, SendError::Disconnected));
+        assert_eq!(channels.take_completion(), failed(7, ChannelError::Disconnected));
     }
 }

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use trial_node::{Behavior, ConnId, Io, Request, Response, Time};
 use trial_wire::{RequestKind, ResponseKind, StrBytes};
 
-use crate::security::{Amendment, Session};
+use crate::security::{Amendment, SaslSession};
 use crate::{Token, conventions};
 
 /// The port of the listener for clients and other brokers.
@@ -18,7 +18,7 @@ pub const CONTROLLER_PORT: u16 = 9093;
 
 /// A request that is ready to be served.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Call {
+pub struct InboundRequest {
     /// Identifies the request.
     pub token: Token,
     /// The local port the request arrived on.
@@ -39,7 +39,7 @@ struct Connection {
     /// No requests are served before this time (KIP-219).
     muted_until: Option<Time>,
     /// Authentication state; `None` on trusted listeners.
-    session: Option<Box<Session>>,
+    session: Option<Box<SaslSession>>,
     /// Changes to apply to the current request's response.
     amendment: Option<Box<Amendment>>,
 }
@@ -51,7 +51,7 @@ type LastResponse = (Token, Box<ResponseKind>);
 #[derive(Clone, Debug, Default)]
 pub struct Connections {
     connections: BTreeMap<ConnId, Connection>,
-    ready: VecDeque<Call>,
+    ready: VecDeque<InboundRequest>,
     last_serial: u64,
     /// Scheduled closes, each with an optional final response.
     closing: BTreeMap<(Time, ConnId), Option<LastResponse>>,
@@ -66,7 +66,7 @@ impl Connections {
     }
 
     /// Registers a connection accepted on `port`.
-    pub(crate) fn accepted(&mut self, conn: ConnId, port: u16, session: Option<Session>) {
+    pub(crate) fn accepted(&mut self, conn: ConnId, port: u16, session: Option<SaslSession>) {
         let session = session.map(Box::new);
         self.last_serial += 1;
         self.connections.insert(
@@ -89,7 +89,7 @@ impl Connections {
     }
 
     /// Returns the connection's authentication state, or `None` if it is trusted or closed.
-    pub(crate) fn session(&self, conn: ConnId) -> Option<&Session> {
+    pub(crate) fn session(&self, conn: ConnId) -> Option<&SaslSession> {
         self.connections.get(&conn)?.session.as_deref()
     }
 
@@ -100,7 +100,7 @@ impl Connections {
         connection.amendment = Some(Box::new(amendment));
     }
 
-    pub(crate) fn session_mut(&mut self, conn: ConnId) -> Option<&mut Session> {
+    pub(crate) fn session_mut(&mut self, conn: ConnId) -> Option<&mut SaslSession> {
         self.connections.get_mut(&conn)?.session.as_deref_mut()
     }
 
@@ -175,7 +175,7 @@ impl Connections {
 
     /// Returns the next request that is ready to be served.
     #[inline]
-    pub fn next_call(&mut self) -> Option<Call> {
+    pub fn next_call(&mut self) -> Option<InboundRequest> {
         self.ready.pop_front()
     }
 
@@ -284,7 +284,7 @@ impl Connection {
     }
 
     /// Starts the next held request, if the connection is idle.
-    fn next(&mut self, conn: ConnId) -> Option<Call> {
+    fn next(&mut self, conn: ConnId) -> Option<InboundRequest> {
         if !self.is_idle() {
             return None;
         }
@@ -292,10 +292,15 @@ impl Connection {
         Some(self.begin(conn, next))
     }
 
-    fn begin(&mut self, conn: ConnId, request: Request) -> Call {
+    fn begin(&mut self, conn: ConnId, request: Request) -> InboundRequest {
         let Request { correlation_id, api_version, client_id, body } = request;
         self.in_progress = Some(correlation_id);
-        Call { token: Token { conn, correlation_id, api_version }, port: self.port, client_id, body }
+        InboundRequest {
+            token: Token { conn, correlation_id, api_version },
+            port: self.port,
+            client_id,
+            body,
+        }
     }
 }
 

@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 use bytes::Bytes;
 use trial_metadata::{ControllerConfig, ControllerResult, MetadataRecord, QuorumController};
 use trial_node::{Io, LeaderEpoch, Now, Offset, Time, TraceEvent};
-use trial_raft::{AppendError, Raft, RaftContext};
+use trial_raft::{Raft, RaftAppendError, RaftContext};
 use trial_wire::{ErrorCode, ResponseKind};
 
 use crate::apis::{ControllerContext, ControllerRequest};
@@ -190,12 +190,12 @@ impl Broker {
                 }
                 true
             }
-            Err(AppendError::NotLeader { .. }) => {
+            Err(RaftAppendError::NotLeader { .. }) => {
                 self.drop_controller(io);
                 false
             }
-            Err(AppendError::TooLarge { .. }) => false,
-            Err(AppendError::Fatal(error)) => {
+            Err(RaftAppendError::TooLarge { .. }) => false,
+            Err(RaftAppendError::Fatal(error)) => {
                 self.fail(&error);
                 false
             }
@@ -209,9 +209,9 @@ fn append_in_parts(
     env: &mut RaftContext<'_>,
     epoch: LeaderEpoch,
     values: &[Bytes],
-) -> Result<Offset, AppendError> {
+) -> Result<Offset, RaftAppendError> {
     match raft.append(env, epoch, values) {
-        Err(AppendError::TooLarge { .. }) if values.len() > 1 => {
+        Err(RaftAppendError::TooLarge { .. }) if values.len() > 1 => {
             let (first, rest) = values.split_at(values.len() / 2);
             append_in_parts(raft, env, epoch, first)?;
             append_in_parts(raft, env, epoch, rest)

@@ -43,7 +43,7 @@ pub enum LifecycleEvent {
     CaughtUp,
     /// The controller unfenced the broker. Emitted only the first time.
     Unfenced,
-    /// The controller no longer knows this broker epoch. Call [`Lifecycle::registration_lost`].
+    /// The controller no longer knows this broker epoch. Call [`BrokerLifecycle::registration_lost`].
     StaleEpoch,
     /// The broker can stop: controlled shutdown has finished or was not needed.
     ShutDown,
@@ -51,7 +51,7 @@ pub enum LifecycleEvent {
 
 /// The details a broker sends when it registers.
 #[derive(Clone, Debug)]
-pub struct Identity {
+pub struct BrokerIdentity {
     /// `node.id`.
     pub node_id: NodeId,
     pub cluster_id: StrBytes,
@@ -83,8 +83,8 @@ pub struct LifecycleConfig {
 
 /// The lifecycle state machine. It keeps at most one request in flight.
 #[derive(Clone, Debug)]
-pub struct Lifecycle {
-    identity: Identity,
+pub struct BrokerLifecycle {
+    identity: BrokerIdentity,
     config: LifecycleConfig,
     state: BrokerState,
     incarnation_id: Uuid,
@@ -110,10 +110,15 @@ pub struct Lifecycle {
     directory_failure_deadline: Time,
 }
 
-impl Lifecycle {
+impl BrokerLifecycle {
     /// Creates the state machine for a starting broker, which registers immediately.
-    pub fn new(identity: Identity, config: LifecycleConfig, now: Now, io: &mut Io<'_>) -> Lifecycle {
-        Lifecycle {
+    pub fn new(
+        identity: BrokerIdentity,
+        config: LifecycleConfig,
+        now: Now,
+        io: &mut Io<'_>,
+    ) -> BrokerLifecycle {
+        BrokerLifecycle {
             identity,
             config,
             state: BrokerState::Starting,
@@ -346,7 +351,7 @@ impl Lifecycle {
     }
 
     fn registration(&self) -> RequestKind {
-        let Identity { node_id, cluster_id, log_dirs, previous_broker_epoch, endpoint, rack, features } =
+        let BrokerIdentity { node_id, cluster_id, log_dirs, previous_broker_epoch, endpoint, rack, features } =
             &self.identity;
         let listener = Listener::default()
             .with_name(StrBytes::from_static_str("PLAINTEXT"))
@@ -401,13 +406,13 @@ mod tests {
     use trial_wire::messages::{BrokerHeartbeatResponse, BrokerRegistrationResponse};
 
     struct Test {
-        lifecycle: Lifecycle,
+        lifecycle: BrokerLifecycle,
         test_io: TestIo,
     }
 
     fn test() -> Test {
         let mut test_io = TestIo::new();
-        let identity = Identity {
+        let identity = BrokerIdentity {
             node_id: NodeId(3),
             cluster_id: StrBytes::from_static_str("cluster"),
             log_dirs: [9, 10].map(Uuid::from_u128).into(),
@@ -423,7 +428,7 @@ mod tests {
             registration_timeout: Span::from_secs(60),
             log_dir_failure_timeout: Span::from_secs(30),
         };
-        let (lifecycle, _) = test_io.call(|io| Lifecycle::new(identity, config, at(0), io));
+        let (lifecycle, _) = test_io.call(|io| BrokerLifecycle::new(identity, config, at(0), io));
         Test { lifecycle, test_io }
     }
 

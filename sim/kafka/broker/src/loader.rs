@@ -4,7 +4,7 @@
 use bytes::{Bytes, BytesMut};
 use trial_metadata::{ConfigResource, FaultSignatures, MetadataDelta, MetadataImage, MetadataRecord};
 use trial_node::{Io, LeaderEpoch, Now, Offset, Time, TraceEvent};
-use trial_raft::{Committed, OffsetAndEpoch, RaftError, SnapshotError};
+use trial_raft::{CommittedRead, OffsetAndEpoch, RaftError, SnapshotError};
 use trial_wire::control::ControlRecord;
 use trial_wire::messages::{SnapshotFooterRecord, SnapshotHeaderRecord};
 use trial_wire::{Batch, BatchBuilder, Batches, Compression};
@@ -43,7 +43,7 @@ enum LoadError {
     #[error("metadata log: {0}")]
     Batch(#[from] trial_wire::BatchError),
     #[error("metadata log at offset {offset}: {source}")]
-    Record { offset: i64, source: trial_metadata::RecordError },
+    Record { offset: i64, source: trial_metadata::MetadataDecodeError },
     #[error("metadata log at offset {offset}: {source}")]
     Replay { offset: i64, source: trial_metadata::ReplayError },
     #[error("metadata log at offset {offset}: a record has no value")]
@@ -66,9 +66,9 @@ impl Broker {
         loop {
             let from = self.published.next_offset;
             match self.quorum.raft.read_committed(io.disk, from, READ_BYTES)? {
-                Committed::Nothing => return Ok(()),
-                Committed::Batches(bytes) => self.load_batches(bytes, delta)?,
-                Committed::Snapshot(id) => self.load_snapshot(now, io, id, delta)?,
+                CommittedRead::Nothing => return Ok(()),
+                CommittedRead::Batches(bytes) => self.load_batches(bytes, delta)?,
+                CommittedRead::Snapshot(id) => self.load_snapshot(now, io, id, delta)?,
             }
         }
     }

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use trial_node::{Disk, LeaderEpoch, Offset, OpenError};
 use trial_raft::{OffsetAndEpoch, RaftError, ReplicatedLog};
-use trial_storage::{AppendError, LogConfig, LogOpen, ReadError, RecoveryReport, UnifiedLog};
+use trial_storage::{AppendError, LogConfig, LogOpen, LogReadError, RecoveryReport, UnifiedLog};
 
 /// The name of the metadata partition's folder.
 pub(crate) const FOLDER: &str = "__cluster_metadata-0";
@@ -79,7 +79,7 @@ impl ReplicatedLog for MetadataLog {
         let end = self.log.log_end_offset();
         match self.log.read(disk, from, max_bytes as usize, end, true) {
             Ok(data) => Ok(data.records),
-            Err(ReadError::Disk(error)) => Err(error.into()),
+            Err(LogReadError::Disk(error)) => Err(error.into()),
             Err(error) => Err(RaftError::Log { what: error.to_string() }),
         }
     }

@@ -11,7 +11,7 @@ use trial_metadata::{
 use trial_node::{Endpoint, LeaderEpoch, NodeId, Offset, Span, TopicIdPartition, TopicPartition};
 use trial_wire::{StrBytes, TopicName, Uuid};
 
-use crate::replica::{BrokerState, ClusterMetadata, MetadataChanges, PartitionState};
+use crate::replica::{ClusterMetadata, MetadataChanges, PartitionState, RegisteredBroker};
 
 /// The name of the listener that clients and brokers use.
 pub(crate) const LISTENER: &str = "PLAINTEXT";
@@ -160,9 +160,9 @@ impl ClusterMetadata for PublishedMetadata {
         })
     }
 
-    fn broker(&self, id: NodeId) -> Option<BrokerState<'_>> {
+    fn broker(&self, id: NodeId) -> Option<RegisteredBroker<'_>> {
         let broker = self.image.broker(id)?;
-        Some(BrokerState {
+        Some(RegisteredBroker {
             epoch: broker.broker_epoch,
             fenced: broker.fenced,
             in_controlled_shutdown: broker.in_controlled_shutdown,

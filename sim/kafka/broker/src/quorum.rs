@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use trial_node::path_in;
 use trial_node::{ConnId, Endpoint, Io, LeaderEpoch, NodeId, Now, OpenError, TraceEvent};
-use trial_raft::{Output, Raft, RaftConfig, RaftContext, RequestId, RequestToken};
+use trial_raft::{Raft, RaftConfig, RaftContext, RaftOutput, RaftRequestId, RequestToken};
 use trial_wire::RequestKind;
 
-use crate::channel::{ChannelId, Completion, Purpose};
+use crate::channel::{ChannelCompletion, ChannelId, ChannelPurpose};
 use crate::metadata_log::{FOLDER, MetadataLog};
 use crate::{Broker, BrokerConfig, Token};
 
@@ -96,8 +96,8 @@ impl Broker {
     }
 
     /// Passes Raft the outcome of a request it sent.
-    pub(crate) fn raft_completion(&mut self, now: Now, io: &mut Io<'_>, completion: Completion) {
-        let id = RequestId(completion.tag);
+    pub(crate) fn raft_completion(&mut self, now: Now, io: &mut Io<'_>, completion: ChannelCompletion) {
+        let id = RaftRequestId(completion.tag);
         let raft = &mut self.quorum.raft;
         let done = match completion.result {
             Ok(body) => raft.handle_response(&mut env(now, io), id, *body),
@@ -107,29 +107,29 @@ impl Broker {
     }
 
     /// Executes one Raft output.
-    pub(crate) fn raft_output(&mut self, now: Now, io: &mut Io<'_>, output: Output) {
+    pub(crate) fn raft_output(&mut self, now: Now, io: &mut Io<'_>, output: RaftOutput) {
         match output {
-            Output::Request { to, id, api_version, body } => {
+            RaftOutput::Request { to, id, api_version, body } => {
                 let endpoint = self.quorum.endpoints.get(&to).expect("raft sends to voters only");
-                let channel = ChannelId { node: to, purpose: Purpose::Raft };
+                let channel = ChannelId { node: to, purpose: ChannelPurpose::Raft };
                 let timeout = self.effective.controller_quorum_request_timeout;
                 self.channels.send(now, io, channel, endpoint, (id.0, api_version, body), timeout);
             }
-            Output::Response { token, body } => {
+            RaftOutput::Response { token, body } => {
                 if let Some(token) = self.quorum.waiting.remove(&ConnId(token.0)) {
                     self.connections.respond(io, token, body);
                 }
             }
-            Output::RequestTimedOut { to, .. } => {
-                self.channels.disconnect(io, ChannelId { node: to, purpose: Purpose::Raft });
+            RaftOutput::RequestTimedOut { to, .. } => {
+                self.channels.disconnect(io, ChannelId { node: to, purpose: ChannelPurpose::Raft });
             }
-            Output::LeaderChanged { leader, epoch } => self.leader_changed(now, io, leader, epoch),
-            Output::HighWatermarkAdvanced(_) => {
+            RaftOutput::LeaderChanged { leader, epoch } => self.leader_changed(now, io, leader, epoch),
+            RaftOutput::HighWatermarkAdvanced(_) => {
                 self.publish(now, io);
                 self.commit_decisions(io);
                 self.maybe_activate(now, io);
             }
-            Output::Trace(event) => io.trace(event),
+            RaftOutput::Trace(event) => io.trace(event),
         }
     }
 

@@ -14,7 +14,7 @@ use trial_wire::messages::{FetchRequest, FetchResponse};
 use trial_wire::{ApiKey, RequestKind, ResponseKind, StrBytes};
 
 use crate::connections::CONTROLLER_PORT;
-use crate::security::Session;
+use crate::security::SaslSession;
 use crate::{Broker, Token};
 
 /// The user name of unauthenticated clients.
@@ -295,7 +295,7 @@ impl Broker {
 
     /// The name of a connection's user.
     pub(crate) fn user_of(&self, conn: ConnId) -> StrBytes {
-        let principal = self.connections.session(conn).and_then(Session::principal);
+        let principal = self.connections.session(conn).and_then(SaslSession::principal);
         let name = principal.and_then(|principal| principal.text().split_once(':'));
         name.map_or(StrBytes::from_static_str(ANONYMOUS), |(_, name)| StrBytes::from(name.to_owned()))
     }

@@ -8,7 +8,9 @@ use trial_node::{Endpoint, Io, NodeId, Now, Span, Time};
 use trial_wire::{RequestKind, ResponseKind, StrBytes};
 
 use crate::apis::is_not_controller;
-use crate::channel::{ChannelId, Channels, Completion, Outgoing, Purpose, SendError, backoff};
+use crate::channel::{
+    ChannelCompletion, ChannelError, ChannelId, ChannelPurpose, ChannelRequest, Channels, backoff,
+};
 
 const RETRY_BACKOFF: Span = Span::from_millis(50);
 /// `controller.socket.timeout.ms`: how long one attempt may take.
@@ -36,7 +38,7 @@ struct Item<T> {
 /// A queue of controller requests, sent one at a time.
 #[derive(Clone, Debug)]
 pub struct ToController<T> {
-    purpose: Purpose,
+    purpose: ChannelPurpose,
     retry_timeout: Span,
     queue: VecDeque<Item<T>>,
     /// The destination and attempt number of the request at the head of the queue.
@@ -49,7 +51,7 @@ pub struct ToController<T> {
 impl<T: Clone> ToController<T> {
     /// Creates an empty queue. A request that is unsent or needs a retry fails once it is older than
     /// `retry_timeout`.
-    pub fn new(purpose: Purpose, retry_timeout: Span) -> ToController<T> {
+    pub fn new(purpose: ChannelPurpose, retry_timeout: Span) -> ToController<T> {
         ToController {
             purpose,
             retry_timeout,
@@ -102,7 +104,7 @@ impl<T: Clone> ToController<T> {
         self.in_flight = Some((node, self.attempts));
         let id = ChannelId { node, purpose: self.purpose };
         let client_id = item.client_id.clone();
-        let request = Outgoing {
+        let request = ChannelRequest {
             tag: self.attempts,
             version: item.version,
             body: Box::new(item.body.clone()),
@@ -118,7 +120,7 @@ impl<T: Clone> ToController<T> {
         now: Now,
         io: &mut Io<'_>,
         channels: &mut Channels,
-        completion: Completion,
+        completion: ChannelCompletion,
     ) -> Option<ControllerResponse<T>> {
         if self.in_flight != Some((completion.channel.node, completion.tag)) {
             return None;
@@ -134,7 +136,7 @@ impl<T: Clone> ToController<T> {
                 let item = self.queue.pop_front().expect("the in-flight request heads the queue");
                 Some(ControllerResponse { tag: item.tag, response: Some(*body) })
             }
-            Err(SendError::Disconnected | SendError::TimedOut) => {
+            Err(ChannelError::Disconnected | ChannelError::TimedOut) => {
                 self.retry_at = now.mono + backoff(RETRY_BACKOFF, RETRY_BACKOFF, 0, io);
                 None
             }
@@ -178,7 +180,7 @@ mod tests {
 
     fn test(retry_timeout: Span) -> Test {
         Test {
-            requests: ToController::new(Purpose::Forwarding, retry_timeout),
+            requests: ToController::new(ChannelPurpose::Forwarding, retry_timeout),
             channels: Channels::new(StrBytes::from_static_str("0")),
             test_io: TestIo::new(),
         }

@@ -9,8 +9,8 @@
 //! 1. When the broker becomes leader, create the coordinator, pass every record to [`Coordinator::replay`] in
 //!    order, and call [`Coordinator::activate`]. Until then, answer requests with
 //!    COORDINATOR_LOAD_IN_PROGRESS.
-//! 2. Pass requests to [`Coordinator::handle`], results of [`Output::Send`] to
-//!    [`Coordinator::handle_response`], and results of [`Output::ProducerId`] to
+//! 2. Pass requests to [`Coordinator::handle`], results of [`CoordinatorOutput::Send`] to
+//!    [`Coordinator::handle_response`], and results of [`CoordinatorOutput::ProducerId`] to
 //!    [`Coordinator::producer_id`]. Call [`Coordinator::handle_timeout`] once [`Coordinator::poll_timeout`]
 //!    is reached, and [`Coordinator::metadata_changed`] when topics change.
 //! 3. After each call, drain [`Coordinator::poll_output`] and execute the outputs immediately, in order.
@@ -26,6 +26,6 @@ mod runtime;
 
 pub use partition::{CONSUMER_OFFSETS, TRANSACTION_STATE, is_internal, partition_for};
 pub use runtime::{
-    CallId, ClusterMetadata, Coordinator, CoordinatorContext, CorruptRecord, LogRecord, Marker, Output,
-    Record, Request, SendId, Ticket,
+    ClusterMetadata, Coordinator, CoordinatorCall, CoordinatorCallId, CoordinatorContext, CoordinatorOutput,
+    CoordinatorRecord, CorruptRecord, LogRecord, Marker, SendId, Ticket,
 };

@@ -11,19 +11,19 @@ use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName, Uuid
 
 /// Identifies a request, which must be answered exactly once. Chosen by the caller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct CallId(pub u64);
+pub struct CoordinatorCallId(pub u64);
 
-/// Identifies an [`Output::Append`]. Chosen by the coordinator and unique for its lifetime.
+/// Identifies a [`CoordinatorOutput::Append`]. Chosen by the coordinator and unique for its lifetime.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Ticket(pub u64);
 
-/// Identifies an [`Output::Send`]. Chosen by the coordinator and unique for its lifetime.
+/// Identifies a [`CoordinatorOutput::Send`]. Chosen by the coordinator and unique for its lifetime.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SendId(pub u64);
 
 /// A record for a coordinator's log. Without a value it is a tombstone.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Record {
+pub struct CoordinatorRecord {
     /// The compaction key.
     pub key: Bytes,
     /// The new value, or `None` for a tombstone.
@@ -108,7 +108,7 @@ pub struct CoordinatorContext<'a> {
 /// An action for the broker to execute. Outputs must be executed immediately and in order.
 #[derive(Clone, Debug, PartialEq)]
 #[allow(clippy::large_enum_variant, reason = "boxing would cost an allocation per message")]
-pub enum Output {
+pub enum CoordinatorOutput {
     /// Append records to the coordinator's partition atomically, with `acks=all`. The broker may hold
     /// non-transactional records back briefly, to put several appends into one batch.
     ///
@@ -122,14 +122,14 @@ pub enum Output {
         /// Identifies the append.
         ticket: Ticket,
         /// The records. Never empty.
-        records: Vec<Record>,
+        records: Vec<CoordinatorRecord>,
         /// The producer, if the batch is transactional (KIP-98).
         transaction: Option<(ProducerId, ProducerEpoch)>,
     },
     /// Answer a request now.
     Respond {
         /// The request.
-        call: CallId,
+        call: CoordinatorCallId,
         /// The response, in the request's version.
         body: ResponseKind,
     },
@@ -137,7 +137,7 @@ pub enum Output {
     /// timeout or loss of leadership, send `instead`.
     RespondOnceCommitted {
         /// The request.
-        call: CallId,
+        call: CoordinatorCallId,
         /// The response.
         body: ResponseKind,
         /// The fallback response, with COORDINATOR_NOT_AVAILABLE or NOT_COORDINATOR.
@@ -158,7 +158,7 @@ pub enum Output {
     /// Allocate an unused producer id (KIP-730) and pass it to [`Coordinator::producer_id`], now or later. A
     /// broker waiting for a new block from the controller may pass COORDINATOR_LOAD_IN_PROGRESS instead.
     ProducerId {
-        /// Identifies the allocation. Shares its id space with [`Output::Send`].
+        /// Identifies the allocation. Shares its id space with [`CoordinatorOutput::Send`].
         id: SendId,
     },
     /// Emit a trace event.
@@ -190,9 +190,9 @@ pub trait Coordinator: Clone + fmt::Debug {
     fn activate(&mut self, env: &mut CoordinatorContext<'_>, leader_epoch: LeaderEpoch);
 
     /// Handles a request. All of its groups or transactional ids must belong to this coordinator.
-    fn handle(&mut self, env: &mut CoordinatorContext<'_>, request: Request<'_>);
+    fn handle(&mut self, env: &mut CoordinatorContext<'_>, request: CoordinatorCall<'_>);
 
-    /// Reports the result of an [`Output::Append`]: the offset after its last record, or an error.
+    /// Reports the result of a [`CoordinatorOutput::Append`]: the offset after its last record, or an error.
     fn completed(
         &mut self,
         env: &mut CoordinatorContext<'_>,
@@ -200,7 +200,7 @@ pub trait Coordinator: Clone + fmt::Debug {
         result: Result<Offset, ErrorCode>,
     );
 
-    /// Reports the response to an [`Output::Send`], or `None` if there was none.
+    /// Reports the response to a [`CoordinatorOutput::Send`], or `None` if there was none.
     fn handle_response(
         &mut self,
         env: &mut CoordinatorContext<'_>,
@@ -208,7 +208,7 @@ pub trait Coordinator: Clone + fmt::Debug {
         response: Option<ResponseKind>,
     );
 
-    /// Reports the result of an [`Output::ProducerId`]: a new id, or the error to return to the client. Only
+    /// Reports the result of a [`CoordinatorOutput::ProducerId`]: a new id, or the error to return to the client. Only
     /// coordinators that allocate ids need to implement this.
     fn producer_id(
         &mut self,
@@ -228,9 +228,9 @@ pub trait Coordinator: Clone + fmt::Debug {
     fn poll_timeout(&self) -> Option<Time>;
 
     /// Returns the next output to execute.
-    fn poll_output(&mut self) -> Option<Output>;
+    fn poll_output(&mut self) -> Option<CoordinatorOutput>;
 
-    /// Fails all pending requests with NOT_COORDINATOR on loss of leadership. Emits only [`Output::Respond`].
+    /// Fails all pending requests with NOT_COORDINATOR on loss of leadership. Emits only [`CoordinatorOutput::Respond`].
     fn resign(&mut self);
 
     /// Visits all durable state, for observers.
@@ -239,9 +239,9 @@ pub trait Coordinator: Clone + fmt::Debug {
 
 /// A request to a coordinator.
 #[derive(Clone)]
-pub struct Request<'a> {
+pub struct CoordinatorCall<'a> {
     /// Identifies the request.
-    pub call: CallId,
+    pub call: CoordinatorCallId,
     /// The API version.
     pub version: i16,
     /// The caller's `client.id`.

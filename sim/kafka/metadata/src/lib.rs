@@ -26,7 +26,7 @@ pub use feature::{
 pub use image::{MetadataDelta, MetadataImage, ReplayError, TopicImage};
 pub use record::{
     BrokerEndpoint, BrokerFeature, BrokerRegistration, BrokerRegistrationChange, ConfigResource,
-    LOST_DIRECTORY, LeaderRecoveryState, MetadataRecord, PartitionChange, PartitionRegistration, QuotaEntity,
-    QuotaName, QuotaValue, RESERVED_DIRECTORIES, RecordError, UNASSIGNED_DIRECTORY,
+    LOST_DIRECTORY, LeaderRecoveryState, MetadataDecodeError, MetadataRecord, PartitionChange,
+    PartitionRegistration, QuotaEntity, QuotaName, QuotaValue, RESERVED_DIRECTORIES, UNASSIGNED_DIRECTORY,
 };
 pub use topic_name::check_topic_name;

@@ -12,7 +12,7 @@ use crate::messages::{self, Status};
 use crate::output::RaftContext;
 use crate::quorum_state::ElectionState;
 use crate::raft::{Raft, ResponseOutcome};
-use crate::role::Role;
+use crate::role::QuorumRole;
 
 /// The largest epoch. Messages that carry it are rejected, because no election could ever follow.
 const LAST_EPOCH: LeaderEpoch = LeaderEpoch(i32::MAX);
@@ -84,7 +84,7 @@ impl<L: ReplicatedLog> Raft<L> {
             // Reset the election timer to give the candidate time to win. Its chances are as good as ours.
             let election_deadline = Some(self.random_election_deadline(ctx));
             let election = ElectionState { voted: Some(candidate), ..self.election };
-            self.set_role(ctx, election, Role::Unattached { election_deadline })?;
+            self.set_role(ctx, election, QuorumRole::Unattached { election_deadline })?;
         }
         Ok(messages::vote_response(&self.config, version, self.status(None), granted))
     }
@@ -92,15 +92,18 @@ impl<L: ReplicatedLog> Raft<L> {
     fn can_grant_vote(&self, candidate: NodeId, end: OffsetAndEpoch, pre_vote: bool) -> bool {
         let up_to_date = end >= self.log_end();
         match &self.role {
-            Role::Unattached { .. } | Role::Prospective(_) if !pre_vote => match self.election.voted {
-                Some(voted) => voted == candidate,
-                None => self.election.leader.is_none() && up_to_date,
-            },
-            Role::Unattached { .. } | Role::Prospective(_) | Role::Candidate(_) | Role::Resigned { .. } => {
-                pre_vote && up_to_date
+            QuorumRole::Unattached { .. } | QuorumRole::Prospective(_) if !pre_vote => {
+                match self.election.voted {
+                    Some(voted) => voted == candidate,
+                    None => self.election.leader.is_none() && up_to_date,
+                }
             }
-            Role::Follower(follower) => pre_vote && up_to_date && !follower.has_fetched,
-            Role::Leader(leader) => pre_vote && up_to_date && leader.high_watermark.is_none(),
+            QuorumRole::Unattached { .. }
+            | QuorumRole::Prospective(_)
+            | QuorumRole::Candidate(_)
+            | QuorumRole::Resigned { .. } => pre_vote && up_to_date,
+            QuorumRole::Follower(follower) => pre_vote && up_to_date && !follower.has_fetched,
+            QuorumRole::Leader(leader) => pre_vote && up_to_date && leader.high_watermark.is_none(),
         }
     }
 
@@ -118,7 +121,7 @@ impl<L: ReplicatedLog> Raft<L> {
             return Ok(handled);
         }
         // A role change drops all requests in flight, so this response belongs to the current election.
-        if let Role::Prospective(election) | Role::Candidate(election) = &mut self.role {
+        if let QuorumRole::Prospective(election) | QuorumRole::Candidate(election) = &mut self.role {
             election.record(from, granted);
         }
         Ok(ResponseOutcome::Accepted)
@@ -175,7 +178,7 @@ impl<L: ReplicatedLog> Raft<L> {
         if let Some(handled) = self.handle_common_response(ctx, status)? {
             return Ok(handled);
         }
-        if let Role::Leader(leader) = &mut self.role
+        if let QuorumRole::Leader(leader) = &mut self.role
             && let Some(voter) = leader.voter_mut(from)
         {
             voter.last_contact = Some(ctx.now.mono);
@@ -207,7 +210,7 @@ impl<L: ReplicatedLog> Raft<L> {
             let (position, successors) =
                 messages::successor_position(version, partition, self.config.node_id);
             let backoff = successor_backoff(self.config.election_backoff_max, position, successors);
-            if let Role::Follower(follower) = &mut self.role {
+            if let QuorumRole::Follower(follower) = &mut self.role {
                 follower.fetch_deadline = ctx.now.mono + backoff;
                 // The leader has resigned, so there is no reason to deny pre-votes any more.
                 follower.has_fetched = false;
@@ -228,7 +231,7 @@ impl<L: ReplicatedLog> Raft<L> {
         if let Some(handled) = self.handle_common_response(ctx, status)? {
             return Ok(handled);
         }
-        if let Role::Resigned { unacknowledged, .. } = &mut self.role {
+        if let QuorumRole::Resigned { unacknowledged, .. } = &mut self.role {
             unacknowledged.retain(|voter| *voter != from);
         }
         Ok(ResponseOutcome::Accepted)

@@ -10,14 +10,14 @@ use crate::messages::{self, METADATA_TOPIC};
 use crate::output::RaftContext;
 use crate::peers::RequestType;
 use crate::raft::{Raft, ResponseOutcome};
-use crate::role::{Follower, Role};
+use crate::role::{Follower, QuorumRole};
 
 impl<L: ReplicatedLog> Raft<L> {
     /// Sends the next fetch unless one is in flight. If the leader is unresponsive, tries a random voter,
     /// which may know of a new leader.
     pub(crate) fn poll_follower(&mut self, ctx: &mut RaftContext<'_>) -> Result<(), RaftError> {
         let now = ctx.now.mono;
-        let Role::Follower(follower) = &mut self.role else {
+        let QuorumRole::Follower(follower) = &mut self.role else {
             return Ok(());
         };
         if self.peers.any_in_flight() {
@@ -28,7 +28,7 @@ impl<L: ReplicatedLog> Raft<L> {
         if given_up && let Some(partial) = follower.snapshot.take() {
             self.snapshots.abandon(ctx.disk, partial)?;
         }
-        let Role::Follower(Follower { snapshot, .. }) = &self.role else {
+        let QuorumRole::Follower(Follower { snapshot, .. }) = &self.role else {
             return Ok(());
         };
         if let Some(partial) = snapshot {
@@ -72,7 +72,7 @@ impl<L: ReplicatedLog> Raft<L> {
         if let Some(handled) = self.handle_common_response(ctx, status)? {
             return Ok(handled);
         }
-        let Role::Follower(_) = &self.role else {
+        let QuorumRole::Follower(_) = &self.role else {
             return Ok(ResponseOutcome::Backoff);
         };
         if self.election.leader != Some(from) {
@@ -90,7 +90,7 @@ impl<L: ReplicatedLog> Raft<L> {
                 return Ok(ResponseOutcome::Backoff);
             }
             let partial = self.snapshots.begin(ctx.disk, id)?;
-            if let Role::Follower(follower) = &mut self.role {
+            if let QuorumRole::Follower(follower) = &mut self.role {
                 follower.snapshot = Some(partial);
             }
         } else {
@@ -108,7 +108,7 @@ impl<L: ReplicatedLog> Raft<L> {
 
     fn fetched_from_leader(&mut self, ctx: &RaftContext<'_>) {
         let deadline = ctx.now.mono + self.config.fetch_timeout;
-        if let Role::Follower(follower) = &mut self.role {
+        if let QuorumRole::Follower(follower) = &mut self.role {
             follower.fetch_deadline = deadline;
             follower.has_fetched = true;
         }
@@ -194,7 +194,7 @@ impl<L: ReplicatedLog> Raft<L> {
         if let Some(handled) = self.handle_common_response(ctx, status)? {
             if gone
                 && status.epoch == epoch
-                && let Role::Follower(follower) = &mut self.role
+                && let QuorumRole::Follower(follower) = &mut self.role
                 && let Some(partial) = follower.snapshot.take()
             {
                 // The leader has a newer snapshot by now. The next fetch returns its id.
@@ -203,7 +203,7 @@ impl<L: ReplicatedLog> Raft<L> {
             }
             return Ok(handled);
         }
-        let Role::Follower(Follower { snapshot: Some(partial), .. }) = &mut self.role else {
+        let QuorumRole::Follower(Follower { snapshot: Some(partial), .. }) = &mut self.role else {
             return Ok(ResponseOutcome::Backoff);
         };
         let id = OffsetAndEpoch::new(
@@ -223,7 +223,7 @@ impl<L: ReplicatedLog> Raft<L> {
     }
 
     fn complete_snapshot(&mut self, ctx: &mut RaftContext<'_>) -> Result<(), RaftError> {
-        let Role::Follower(Follower { snapshot, .. }) = &mut self.role else {
+        let QuorumRole::Follower(Follower { snapshot, .. }) = &mut self.role else {
             return Ok(());
         };
         let Some(partial) = snapshot.take() else {

@@ -11,9 +11,9 @@ use trial_wire::{BatchBuilder, Compression, ErrorCode};
 
 use crate::log::{OffsetAndEpoch, RaftError, ReplicatedLog};
 use crate::messages;
-use crate::output::{AppendError, Output, RaftContext, RequestToken};
+use crate::output::{RaftAppendError, RaftContext, RaftOutput, RequestToken};
 use crate::raft::{Raft, ValidOffset};
-use crate::role::{HeldFetch, PendingBatch, Replica, Role};
+use crate::role::{HeldFetch, PendingBatch, QuorumRole, ReplicaProgress};
 
 /// The maximum size of the records in one batch, as in Kafka.
 const BATCH_BYTES_MAX: usize = 8 << 20;
@@ -30,18 +30,18 @@ impl<L: ReplicatedLog> Raft<L> {
         ctx: &mut RaftContext<'_>,
         epoch: LeaderEpoch,
         values: &[Bytes],
-    ) -> Result<Offset, AppendError> {
+    ) -> Result<Offset, RaftAppendError> {
         assert!(!values.is_empty(), "an append has at least one record");
         let (known, current) = self.leader_and_epoch();
-        let Role::Leader(leader) = &self.role else {
-            return Err(AppendError::NotLeader { epoch, current, leader: known });
+        let QuorumRole::Leader(leader) = &self.role else {
+            return Err(RaftAppendError::NotLeader { epoch, current, leader: known });
         };
         if epoch != current {
-            return Err(AppendError::NotLeader { epoch, current, leader: known });
+            return Err(RaftAppendError::NotLeader { epoch, current, leader: known });
         }
         let size = values.iter().map(|value| BatchBuilder::record_size_bound(None, Some(value), &[])).sum();
         if size > BATCH_BYTES_MAX {
-            return Err(AppendError::TooLarge { size, max: BATCH_BYTES_MAX });
+            return Err(RaftAppendError::TooLarge { size, max: BATCH_BYTES_MAX });
         }
         let full = |pending: &PendingBatch| pending.builder.uncompressed_size() + size > BATCH_BYTES_MAX;
         if leader.pending.as_ref().is_some_and(full) {
@@ -49,7 +49,7 @@ impl<L: ReplicatedLog> Raft<L> {
         }
         let end = self.log.end_offset();
         let write_at = ctx.now.mono + self.config.append_linger;
-        let Role::Leader(leader) = &mut self.role else {
+        let QuorumRole::Leader(leader) = &mut self.role else {
             panic!("writing a batch does not end a leadership");
         };
         let pending = leader.pending.get_or_insert_with(|| {
@@ -65,7 +65,7 @@ impl<L: ReplicatedLog> Raft<L> {
     }
 
     pub(crate) fn write_pending(&mut self, ctx: &mut RaftContext<'_>) -> Result<(), RaftError> {
-        let Role::Leader(leader) = &mut self.role else {
+        let QuorumRole::Leader(leader) = &mut self.role else {
             return Ok(());
         };
         match leader.pending.take() {
@@ -86,7 +86,7 @@ impl<L: ReplicatedLog> Raft<L> {
         }
         self.changed = true;
         let end = self.log.end_offset();
-        if let Role::Leader(leader) = &mut self.role {
+        if let QuorumRole::Leader(leader) = &mut self.role {
             leader.flushed = end;
         }
         self.answer_held(ctx, |held| held.offset < end)?;
@@ -95,7 +95,7 @@ impl<L: ReplicatedLog> Raft<L> {
 
     fn maybe_commit(&mut self, ctx: &mut RaftContext<'_>) -> Result<(), RaftError> {
         let majority = self.config.majority();
-        let Role::Leader(leader) = &mut self.role else {
+        let QuorumRole::Leader(leader) = &mut self.role else {
             return Ok(());
         };
         let Some(high_watermark) = leader.maybe_advance_high_watermark(majority) else {
@@ -111,7 +111,7 @@ impl<L: ReplicatedLog> Raft<L> {
         ctx: &mut RaftContext<'_>,
         due: impl Fn(&HeldFetch) -> bool,
     ) -> Result<(), RaftError> {
-        let Role::Leader(leader) = &mut self.role else {
+        let QuorumRole::Leader(leader) = &mut self.role else {
             return Ok(());
         };
         if !leader.held.iter().any(&due) {
@@ -122,7 +122,7 @@ impl<L: ReplicatedLog> Raft<L> {
         for held in due {
             let partition = self.read_for_fetch(ctx, &held)?;
             let body = messages::fetch_response(&self.config, held.api_version, self.status(None), partition);
-            self.outputs.push_back(Output::Response { token: held.token, body: body.into() });
+            self.outputs.push_back(RaftOutput::Response { token: held.token, body: body.into() });
         }
         Ok(())
     }
@@ -187,7 +187,7 @@ impl<L: ReplicatedLog> Raft<L> {
         if wait == Span::ZERO || has_updates(&partition) {
             return Ok(Some(messages::fetch_response(&self.config, version, self.status(None), partition)));
         }
-        if let Role::Leader(leader) = &mut self.role {
+        if let QuorumRole::Leader(leader) = &mut self.role {
             leader.held.push(fetch);
         }
         Ok(None)
@@ -202,7 +202,7 @@ impl<L: ReplicatedLog> Raft<L> {
     ) -> Result<(), RaftError> {
         let valid = self.validate(fetch.offset, LeaderEpoch(fetch.last_fetched_epoch)) == ValidOffset::Valid;
         let end = self.log.end_offset();
-        let Role::Leader(leader) = &mut self.role else {
+        let QuorumRole::Leader(leader) = &mut self.role else {
             return Ok(());
         };
         leader.check_quorum(&self.config, id, ctx.now.mono);
@@ -218,7 +218,7 @@ impl<L: ReplicatedLog> Raft<L> {
                 self.maybe_commit(ctx)
             }
             None => {
-                let observer = leader.observers.entry(id).or_insert_with(|| Replica::new(id));
+                let observer = leader.observers.entry(id).or_insert_with(|| ReplicaProgress::new(id));
                 observer.fetched(ctx.now, fetch.offset, end);
                 Ok(())
             }
@@ -231,7 +231,7 @@ impl<L: ReplicatedLog> Raft<L> {
         fetch: &HeldFetch,
     ) -> Result<fetch_response::PartitionData, RaftError> {
         let known = match &self.role {
-            Role::Leader(leader) => leader.high_watermark,
+            QuorumRole::Leader(leader) => leader.high_watermark,
             _ => None,
         };
         let mut partition = fetch_response::PartitionData::default()
@@ -300,7 +300,7 @@ impl<L: ReplicatedLog> Raft<L> {
             }
         }
         if error.is_none()
-            && let Role::Leader(leader) = &mut self.role
+            && let QuorumRole::Leader(leader) = &mut self.role
         {
             let replica = NodeId(request.replica_id.0);
             leader.check_quorum(&self.config, replica, ctx.now.mono);
@@ -326,7 +326,7 @@ impl<L: ReplicatedLog> Raft<L> {
         }
         let own = self.config.node_id;
         let epoch = self.election.epoch;
-        let Role::Leader(leader) = &mut self.role else {
+        let QuorumRole::Leader(leader) = &mut self.role else {
             partition.error_code = ErrorCode::NotLeaderOrFollower.code();
             return messages::describe_response(&self.config, version, partition);
         };
@@ -350,7 +350,7 @@ impl<L: ReplicatedLog> Raft<L> {
     }
 }
 
-fn describe(replica: &Replica) -> describe_quorum_response::ReplicaState {
+fn describe(replica: &ReplicaProgress) -> describe_quorum_response::ReplicaState {
     describe_quorum_response::ReplicaState::default()
         .with_replica_id(BrokerId(replica.id.0))
         .with_log_end_offset(replica.end_offset.unwrap_or(Offset::UNKNOWN).0)

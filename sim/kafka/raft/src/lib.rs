@@ -6,8 +6,8 @@
 //! 2. Pass events to [`Raft::handle_request`], [`Raft::handle_response`] and [`Raft::handle_failure`], and
 //!    call [`Raft::handle_timeout`] at the [`Raft::poll_timeout`] deadline. A leader can also
 //!    [`Raft::append`] and [`Raft::resign`]. Call [`Raft::shut_down`] before the node stops.
-//! 3. After each call above, drain [`Raft::poll_output`] and apply every [`Output`].
-//! 4. On [`Output::HighWatermarkAdvanced`], read the new records with [`Raft::read_committed`].
+//! 3. After each call above, drain [`Raft::poll_output`] and apply every [`RaftOutput`].
+//! 4. On [`RaftOutput::HighWatermarkAdvanced`], read the new records with [`Raft::read_committed`].
 //!
 //! Any [`RaftError`] means that the node must halt, because its disk no longer backs its promises.
 //!
@@ -33,5 +33,7 @@ mod transition;
 pub use config::RaftConfig;
 pub use log::{OffsetAndEpoch, RaftError, ReplicatedLog};
 pub use messages::{METADATA_TOPIC, METADATA_TOPIC_ID};
-pub use output::{AppendError, Committed, Output, RaftContext, RequestId, RequestToken, SnapshotError};
+pub use output::{
+    CommittedRead, RaftAppendError, RaftContext, RaftOutput, RaftRequestId, RequestToken, SnapshotError,
+};
 pub use raft::Raft;

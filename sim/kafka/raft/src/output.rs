@@ -16,24 +16,24 @@ pub struct RaftContext<'a> {
     pub rng: &'a mut Rng,
 }
 
-/// The caller's id for an incoming request, echoed in [`Output::Response`].
+/// The caller's id for an incoming request, echoed in [`RaftOutput::Response`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RequestToken(pub u64);
 
 /// The id of an outgoing request, unique until the node restarts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct RequestId(pub u64);
+pub struct RaftRequestId(pub u64);
 
 /// An action for the caller to perform. Outputs must be applied in order.
 #[derive(Clone, Debug, PartialEq)]
 #[allow(clippy::large_enum_variant, reason = "boxing would cost an allocation per message")]
-pub enum Output {
+pub enum RaftOutput {
     /// Send a request; hand the outcome to `Raft::handle_response` or `Raft::handle_failure`.
     Request {
         /// The destination, which is always a voter.
         to: NodeId,
         /// The request id.
-        id: RequestId,
+        id: RaftRequestId,
         /// The API version.
         api_version: i16,
         /// The message.
@@ -52,7 +52,7 @@ pub enum Output {
         /// The destination.
         to: NodeId,
         /// The request.
-        id: RequestId,
+        id: RaftRequestId,
     },
     /// The leader or epoch changed. If this node is the new leader, it may append immediately, but it has
     /// only seen all committed records once the high watermark passes `Raft::epoch_start_offset`.
@@ -71,7 +71,7 @@ pub enum Output {
 
 /// Records could not be appended.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum AppendError {
+pub enum RaftAppendError {
     /// This node is not the leader of the given epoch.
     #[error("this node does not lead epoch {epoch}; the current epoch is {current}, led by {leader:?}")]
     NotLeader {
@@ -119,7 +119,7 @@ pub enum SnapshotError {
 
 /// The result of `Raft::read_committed`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Committed {
+pub enum CommittedRead {
     /// Whole committed batches, starting with the one that contains the requested offset.
     Batches(Bytes),
     /// Load this snapshot with `Raft::read_snapshot` in place of the log before it, then continue from its

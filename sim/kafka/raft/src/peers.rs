@@ -4,7 +4,7 @@
 use trial_node::{NodeId, Rng, Time};
 
 use crate::config::RaftConfig;
-use crate::output::RequestId;
+use crate::output::RaftRequestId;
 
 /// The type of a request in flight, used to match its response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,7 +18,7 @@ pub(crate) enum RequestType {
 
 #[derive(Clone, Copy, Debug)]
 struct InFlight {
-    id: RequestId,
+    id: RaftRequestId,
     request_type: RequestType,
     deadline: Time,
 }
@@ -91,15 +91,15 @@ impl Peers {
     }
 
     /// Registers an outgoing request and returns its id.
-    pub fn sent(&mut self, to: NodeId, request_type: RequestType, deadline: Time) -> RequestId {
+    pub fn sent(&mut self, to: NodeId, request_type: RequestType, deadline: Time) -> RaftRequestId {
         self.last_id += 1;
-        let id = RequestId(self.last_id);
+        let id = RaftRequestId(self.last_id);
         self.get_mut(to).in_flight = Some(InFlight { id, request_type, deadline });
         id
     }
 
     /// Completes a request. Returns `None` if it is no longer in flight.
-    pub fn answered(&mut self, id: RequestId) -> Option<(NodeId, RequestType)> {
+    pub fn answered(&mut self, id: RaftRequestId) -> Option<(NodeId, RequestType)> {
         let peer = self.peers.iter_mut().find(|peer| peer.in_flight.is_some_and(|sent| sent.id == id))?;
         let request_type = peer.in_flight.take()?.request_type;
         Some((peer.id, request_type))
@@ -111,7 +111,7 @@ impl Peers {
     }
 
     /// Removes and returns one timed-out request.
-    pub fn expire(&mut self, now: Time) -> Option<(NodeId, RequestId)> {
+    pub fn expire(&mut self, now: Time) -> Option<(NodeId, RaftRequestId)> {
         let late = |sent: InFlight| sent.deadline <= now;
         let peer = self.peers.iter_mut().find(|peer| peer.in_flight.is_some_and(late))?;
         let sent = peer.in_flight.take()?;

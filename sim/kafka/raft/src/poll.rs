@@ -5,10 +5,10 @@ use trial_wire::{ApiKey, api};
 
 use crate::log::{RaftError, ReplicatedLog};
 use crate::messages;
-use crate::output::{Output, RaftContext};
+use crate::output::{RaftContext, RaftOutput};
 use crate::peers::RequestType;
 use crate::raft::Raft;
-use crate::role::{Leader, Role};
+use crate::role::{Leader, QuorumRole};
 
 /// The result of polling a role. After a role change, the new role is polled immediately.
 #[derive(PartialEq, Eq)]
@@ -22,7 +22,7 @@ impl<L: ReplicatedLog> Raft<L> {
     pub(crate) fn poll(&mut self, ctx: &mut RaftContext<'_>) -> Result<(), RaftError> {
         while let Some((to, id)) = self.peers.expire(ctx.now.mono) {
             self.peers.pause(to, ctx.now.mono + self.config.retry_backoff);
-            self.outputs.push_back(Output::RequestTimedOut { to, id });
+            self.outputs.push_back(RaftOutput::RequestTimedOut { to, id });
         }
         while self.poll_role(ctx)? == Next::Again {}
         self.deadline = self.next_deadline();
@@ -32,7 +32,7 @@ impl<L: ReplicatedLog> Raft<L> {
     fn poll_role(&mut self, ctx: &mut RaftContext<'_>) -> Result<Next, RaftError> {
         let now = ctx.now.mono;
         match &self.role {
-            Role::Unattached { election_deadline } => {
+            QuorumRole::Unattached { election_deadline } => {
                 if !self.shutting_down && election_deadline.is_some_and(|deadline| deadline <= now) {
                     self.become_prospective(ctx)?;
                     return Ok(Next::Again);
@@ -43,7 +43,7 @@ impl<L: ReplicatedLog> Raft<L> {
                     self.send_fetch(ctx, to);
                 }
             }
-            Role::Prospective(election) => {
+            QuorumRole::Prospective(election) => {
                 if election.is_won(&self.config) {
                     self.become_candidate(ctx)?;
                     return Ok(Next::Again);
@@ -54,7 +54,7 @@ impl<L: ReplicatedLog> Raft<L> {
                 }
                 self.send_votes(ctx, true);
             }
-            Role::Candidate(election) => {
+            QuorumRole::Candidate(election) => {
                 if election.is_won(&self.config) {
                     self.become_leader(ctx)?;
                     return Ok(Next::Again);
@@ -68,21 +68,21 @@ impl<L: ReplicatedLog> Raft<L> {
                     self.send_votes(ctx, false);
                 }
             }
-            Role::Leader(leader) => {
+            QuorumRole::Leader(leader) => {
                 if leader.check_quorum_deadline.is_some_and(|deadline| deadline <= now) {
                     self.become_resigned(ctx)?;
                     return Ok(Next::Again);
                 }
                 self.poll_leader(ctx)?;
             }
-            Role::Follower(follower) => {
+            QuorumRole::Follower(follower) => {
                 if self.is_voter() && !self.shutting_down && follower.fetch_deadline <= now {
                     self.become_prospective(ctx)?;
                     return Ok(Next::Again);
                 }
                 self.poll_follower(ctx)?;
             }
-            Role::Resigned { election_deadline, .. } => {
+            QuorumRole::Resigned { election_deadline, .. } => {
                 if !self.shutting_down && *election_deadline <= now {
                     // A former leader cannot follow anyone in its own epoch, so move to the next one.
                     let next = self.next_epoch()?;
@@ -97,7 +97,7 @@ impl<L: ReplicatedLog> Raft<L> {
 
     fn poll_leader(&mut self, ctx: &mut RaftContext<'_>) -> Result<(), RaftError> {
         let now = ctx.now.mono;
-        let Role::Leader(leader) = &self.role else {
+        let QuorumRole::Leader(leader) = &self.role else {
             return Ok(());
         };
         let lingered = leader.pending.as_ref().is_some_and(|pending| pending.write_at <= now);
@@ -113,7 +113,7 @@ impl<L: ReplicatedLog> Raft<L> {
     }
 
     fn send_votes(&mut self, ctx: &mut RaftContext<'_>, pre_vote: bool) {
-        let (Role::Prospective(election) | Role::Candidate(election)) = &self.role else {
+        let (QuorumRole::Prospective(election) | QuorumRole::Candidate(election)) = &self.role else {
             return;
         };
         let unasked = |id: &NodeId| !election.has_answered(*id) && self.peers.is_ready(*id, ctx.now.mono);
@@ -127,7 +127,7 @@ impl<L: ReplicatedLog> Raft<L> {
 
     /// Sends BeginQuorumEpoch to voters that have not fetched or acknowledged the leader recently.
     fn send_begin_epochs(&mut self, ctx: &mut RaftContext<'_>) {
-        let Role::Leader(leader) = &self.role else {
+        let QuorumRole::Leader(leader) = &self.role else {
             return;
         };
         let now = ctx.now.mono;
@@ -145,7 +145,7 @@ impl<L: ReplicatedLog> Raft<L> {
     }
 
     fn send_end_epochs(&mut self, ctx: &mut RaftContext<'_>) {
-        let Role::Resigned { unacknowledged, preferred, .. } = &self.role else {
+        let QuorumRole::Resigned { unacknowledged, preferred, .. } = &self.role else {
             return;
         };
         let ready = |id: &NodeId| self.peers.is_ready(*id, ctx.now.mono);
@@ -165,13 +165,13 @@ impl<L: ReplicatedLog> Raft<L> {
             }
         };
         match &self.role {
-            Role::Unattached { election_deadline } => {
+            QuorumRole::Unattached { election_deadline } => {
                 consider(election_deadline.filter(|_| !self.shutting_down));
                 if !self.peers.any_in_flight() {
                     consider(self.peers.next_ready());
                 }
             }
-            Role::Prospective(election) | Role::Candidate(election) => {
+            QuorumRole::Prospective(election) | QuorumRole::Candidate(election) => {
                 consider(Some(election.deadline));
                 if !election.is_lost(&self.config) {
                     for id in self.peers.ids().filter(|id| !election.has_answered(*id)) {
@@ -179,7 +179,7 @@ impl<L: ReplicatedLog> Raft<L> {
                     }
                 }
             }
-            Role::Leader(leader) => {
+            QuorumRole::Leader(leader) => {
                 consider(leader.check_quorum_deadline);
                 consider(leader.pending.as_ref().map(|pending| pending.write_at));
                 for held in &leader.held {
@@ -191,7 +191,7 @@ impl<L: ReplicatedLog> Raft<L> {
                     consider(self.peers.ready_at(voter.id).map(|ready| ready.max(silent)));
                 }
             }
-            Role::Follower(follower) => {
+            QuorumRole::Follower(follower) => {
                 if self.is_voter() && !self.shutting_down {
                     consider(Some(follower.fetch_deadline));
                 }
@@ -202,7 +202,7 @@ impl<L: ReplicatedLog> Raft<L> {
                     }
                 }
             }
-            Role::Resigned { election_deadline, unacknowledged, .. } => {
+            QuorumRole::Resigned { election_deadline, unacknowledged, .. } => {
                 if !self.shutting_down {
                     consider(Some(*election_deadline));
                 }

@@ -10,10 +10,12 @@ use trial_wire::{ApiKey, Batch, ErrorCode, RequestKind, ResponseKind, StrBytes, 
 use crate::config::RaftConfig;
 use crate::log::{OffsetAndEpoch, RaftError, ReplicatedLog};
 use crate::messages::Status;
-use crate::output::{AppendError, Committed, Output, RaftContext, RequestId, RequestToken, SnapshotError};
+use crate::output::{
+    CommittedRead, RaftAppendError, RaftContext, RaftOutput, RaftRequestId, RequestToken, SnapshotError,
+};
 use crate::peers::{Peers, RequestType};
 use crate::quorum_state::{self, ElectionState};
-use crate::role::{Election, Role};
+use crate::role::{QuorumRole, VoteTally};
 use crate::snapshots::Snapshots;
 
 /// One member of the quorum. See the crate's docs for how to drive it.
@@ -24,10 +26,10 @@ pub struct Raft<L> {
     pub(crate) snapshots: Snapshots,
     /// Mirrors the `quorum-state` file.
     pub(crate) election: ElectionState,
-    pub(crate) role: Role,
+    pub(crate) role: QuorumRole,
     pub(crate) peers: Peers,
     pub(crate) high_watermark: Option<Offset>,
-    pub(crate) outputs: VecDeque<Output>,
+    pub(crate) outputs: VecDeque<RaftOutput>,
     pub(crate) deadline: Option<Time>,
     pub(crate) truncations: u64,
     pub(crate) changed: bool,
@@ -71,7 +73,7 @@ impl<L: ReplicatedLog> Raft<L> {
             log,
             snapshots,
             election,
-            role: Role::Unattached { election_deadline: None },
+            role: QuorumRole::Unattached { election_deadline: None },
             high_watermark: None,
             outputs: VecDeque::new(),
             deadline: None,
@@ -97,20 +99,20 @@ impl<L: ReplicatedLog> Raft<L> {
         let own = self.config.node_id;
         let log_epoch = self.log_end().epoch;
         let role = if !self.is_voter() {
-            Role::Unattached { election_deadline: None }
+            QuorumRole::Unattached { election_deadline: None }
         } else if found.epoch >= log_epoch && found.leader == Some(own) {
             // A restarted leader must not lead the same epoch again, or it could replace unflushed records
             // with different ones at the same offset and epoch. It must not vote for another node in this
             // epoch either.
-            Role::Resigned {
+            QuorumRole::Resigned {
                 election_deadline: self.random_election_deadline(ctx),
                 unacknowledged: Vec::new(),
                 preferred: Vec::new(),
             }
         } else if found.epoch >= log_epoch && found.leader.is_none() && found.voted == Some(own) {
-            Role::Candidate(Election::new(own, self.random_election_deadline(ctx)))
+            QuorumRole::Candidate(VoteTally::new(own, self.random_election_deadline(ctx)))
         } else {
-            Role::Unattached { election_deadline: Some(self.random_election_deadline(ctx)) }
+            QuorumRole::Unattached { election_deadline: Some(self.random_election_deadline(ctx)) }
         };
         self.role = role;
         if found.epoch < log_epoch {
@@ -123,8 +125,8 @@ impl<L: ReplicatedLog> Raft<L> {
         }
         // Always report the initial leader and epoch, even if they did not change.
         let (leader, epoch) = self.leader_and_epoch();
-        self.outputs.retain(|output| !matches!(output, Output::LeaderChanged { .. }));
-        self.outputs.push_front(Output::LeaderChanged { leader, epoch });
+        self.outputs.retain(|output| !matches!(output, RaftOutput::LeaderChanged { .. }));
+        self.outputs.push_front(RaftOutput::LeaderChanged { leader, epoch });
         if self.is_only_voter() {
             self.become_prospective(ctx)?;
         }
@@ -184,13 +186,13 @@ impl<L: ReplicatedLog> Raft<L> {
             }
             _ => panic!("not a quorum request"),
         };
-        self.outputs.push_back(Output::Response { token, body: response });
+        self.outputs.push_back(RaftOutput::Response { token, body: response });
         self.poll(ctx)
     }
 
     /// Drops a held request whose connection has closed.
     pub fn cancel_request(&mut self, token: RequestToken) {
-        if let Role::Leader(leader) = &mut self.role {
+        if let QuorumRole::Leader(leader) = &mut self.role {
             leader.held.retain(|held| held.token != token);
         }
     }
@@ -202,7 +204,7 @@ impl<L: ReplicatedLog> Raft<L> {
     pub fn handle_response(
         &mut self,
         ctx: &mut RaftContext<'_>,
-        id: RequestId,
+        id: RaftRequestId,
         body: ResponseKind,
     ) -> Result<(), RaftError> {
         let Some((from, request_type)) = self.peers.answered(id) else {
@@ -237,7 +239,7 @@ impl<L: ReplicatedLog> Raft<L> {
     ///
     /// # Errors
     /// [`RaftError`]: the node must halt.
-    pub fn handle_failure(&mut self, ctx: &mut RaftContext<'_>, id: RequestId) -> Result<(), RaftError> {
+    pub fn handle_failure(&mut self, ctx: &mut RaftContext<'_>, id: RaftRequestId) -> Result<(), RaftError> {
         let Some((from, _)) = self.peers.answered(id) else {
             return Ok(());
         };
@@ -259,7 +261,7 @@ impl<L: ReplicatedLog> Raft<L> {
     }
 
     /// Returns the next action for the caller.
-    pub fn poll_output(&mut self) -> Option<Output> {
+    pub fn poll_output(&mut self) -> Option<RaftOutput> {
         self.outputs.pop_front()
     }
 
@@ -275,13 +277,13 @@ impl<L: ReplicatedLog> Raft<L> {
     /// `controller.quorum.append.linger.ms` and is committed once the high watermark passes that offset.
     ///
     /// # Errors
-    /// [`AppendError`]; nothing was appended.
+    /// [`RaftAppendError`]; nothing was appended.
     pub fn append(
         &mut self,
         ctx: &mut RaftContext<'_>,
         epoch: LeaderEpoch,
         values: &[Bytes],
-    ) -> Result<Offset, AppendError> {
+    ) -> Result<Offset, RaftAppendError> {
         let last = self.enqueue(ctx, epoch, values)?;
         self.poll(ctx)?;
         Ok(last)
@@ -318,13 +320,13 @@ impl<L: ReplicatedLog> Raft<L> {
 
     /// Returns true if this node is the leader.
     pub fn is_leader(&self) -> bool {
-        matches!(self.role, Role::Leader(_))
+        matches!(self.role, QuorumRole::Leader(_))
     }
 
     /// As a leader: the offset of the epoch's first record, the LeaderChange control record.
     pub fn epoch_start_offset(&self) -> Option<Offset> {
         match &self.role {
-            Role::Leader(leader) => Some(leader.epoch_start),
+            QuorumRole::Leader(leader) => Some(leader.epoch_start),
             _ => None,
         }
     }
@@ -344,14 +346,14 @@ impl<L: ReplicatedLog> Raft<L> {
         disk: &mut dyn Disk,
         from: Offset,
         max_bytes: u32,
-    ) -> Result<Committed, RaftError> {
+    ) -> Result<CommittedRead, RaftError> {
         let Some(high_watermark) = self.high_watermark.filter(|high_watermark| from < *high_watermark) else {
-            return Ok(Committed::Nothing);
+            return Ok(CommittedRead::Nothing);
         };
         if from == Offset::ZERO || from < self.log.start_offset() {
             let committed = |id: &OffsetAndEpoch| id.offset > from && id.offset <= high_watermark;
             if let Some(id) = self.snapshots.latest().filter(committed) {
-                return Ok(Committed::Snapshot(id));
+                return Ok(CommittedRead::Snapshot(id));
             }
         }
         let mut batches = self.log.read(disk, from, max_bytes)?;
@@ -365,7 +367,7 @@ impl<L: ReplicatedLog> Raft<L> {
             whole += header.size;
         }
         batches.truncate(whole);
-        Ok(if batches.is_empty() { Committed::Nothing } else { Committed::Batches(batches) })
+        Ok(if batches.is_empty() { CommittedRead::Nothing } else { CommittedRead::Batches(batches) })
     }
 
     /// Reads a whole snapshot.
@@ -468,7 +470,7 @@ impl<L: ReplicatedLog> Raft<L> {
     }
 
     pub(crate) fn trace(&mut self, event: TraceEvent) {
-        self.outputs.push_back(Output::Trace(event));
+        self.outputs.push_back(RaftOutput::Trace(event));
     }
 
     /// Combines an error code with the current leader and epoch.
@@ -495,7 +497,7 @@ impl<L: ReplicatedLog> Raft<L> {
         body: RequestKind,
     ) {
         let id = self.peers.sent(to, request_type, ctx.now.mono + self.config.request_timeout);
-        self.outputs.push_back(Output::Request { to, id, api_version: api::latest(api), body });
+        self.outputs.push_back(RaftOutput::Request { to, id, api_version: api::latest(api), body });
     }
 
     /// Returns the log's end offset and epoch. An empty log takes its epoch from the preceding snapshot.
@@ -567,6 +569,6 @@ impl<L: ReplicatedLog> Raft<L> {
         self.high_watermark = Some(offset);
         self.log.update_high_watermark(offset);
         self.changed = true;
-        self.outputs.push_back(Output::HighWatermarkAdvanced(offset));
+        self.outputs.push_back(RaftOutput::HighWatermarkAdvanced(offset));
     }
 }

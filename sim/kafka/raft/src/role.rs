@@ -12,13 +12,13 @@ use crate::snapshots::PartialSnapshot;
 /// A member's role. Observers are only ever `Unattached` or `Follower`.
 #[derive(Clone, Debug)]
 #[allow(clippy::large_enum_variant, reason = "there is one per node")]
-pub(crate) enum Role {
+pub(crate) enum QuorumRole {
     /// Has no leader. A voter starts an election at the deadline; an observer has no deadline.
     Unattached { election_deadline: Option<Time> },
     /// Requests pre-votes without bumping the epoch (KIP-996).
-    Prospective(Election),
+    Prospective(VoteTally),
     /// Requests votes in a new epoch.
-    Candidate(Election),
+    Candidate(VoteTally),
     /// Leads the current epoch.
     Leader(Leader),
     /// Fetches from a leader.
@@ -35,15 +35,15 @@ pub(crate) enum Role {
 
 /// The vote tally of an election.
 #[derive(Clone, Debug)]
-pub(crate) struct Election {
+pub(crate) struct VoteTally {
     pub deadline: Time,
     pub granted: Vec<NodeId>,
     pub rejected: Vec<NodeId>,
 }
 
-impl Election {
-    pub fn new(own: NodeId, deadline: Time) -> Election {
-        Election { deadline, granted: vec![own], rejected: Vec::new() }
+impl VoteTally {
+    pub fn new(own: NodeId, deadline: Time) -> VoteTally {
+        VoteTally { deadline, granted: vec![own], rejected: Vec::new() }
     }
 
     /// Records a vote. Only a voter's first response counts.
@@ -86,9 +86,9 @@ pub(crate) struct Leader {
     /// The flushed end of the leader's own log.
     pub flushed: Offset,
     /// The other voters, in the configuration's order.
-    pub voters: Vec<Replica>,
+    pub voters: Vec<ReplicaProgress>,
     /// Non-voters that fetch from this leader.
-    pub observers: BTreeMap<NodeId, Replica>,
+    pub observers: BTreeMap<NodeId, ReplicaProgress>,
     /// The voters that fetched since the deadline was last set.
     pub fetched: Vec<NodeId>,
     /// The leader resigns at this time unless a majority fetches first. `None` for a sole voter.
@@ -101,7 +101,7 @@ pub(crate) struct Leader {
 
 /// The leader's view of a replica.
 #[derive(Clone, Debug)]
-pub(crate) struct Replica {
+pub(crate) struct ReplicaProgress {
     pub id: NodeId,
     /// The replica's log end offset as of its last valid fetch.
     pub end_offset: Option<Offset>,
@@ -112,9 +112,9 @@ pub(crate) struct Replica {
     pub last_contact: Option<Time>,
 }
 
-impl Replica {
-    pub fn new(id: NodeId) -> Replica {
-        Replica {
+impl ReplicaProgress {
+    pub fn new(id: NodeId) -> ReplicaProgress {
+        ReplicaProgress {
             id,
             end_offset: None,
             last_fetch: None,
@@ -166,7 +166,7 @@ impl Leader {
             epoch_start,
             high_watermark: None,
             flushed: epoch_start,
-            voters: others.map(|(id, _)| Replica::new(*id)).collect(),
+            voters: others.map(|(id, _)| ReplicaProgress::new(*id)).collect(),
             observers: BTreeMap::new(),
             fetched: Vec::new(),
             check_quorum_deadline: Leader::check_quorum_deadline(config, now),
@@ -194,7 +194,7 @@ impl Leader {
         }
     }
 
-    pub fn voter_mut(&mut self, id: NodeId) -> Option<&mut Replica> {
+    pub fn voter_mut(&mut self, id: NodeId) -> Option<&mut ReplicaProgress> {
         self.voters.iter_mut().find(|voter| voter.id == id)
     }
 

@@ -7,10 +7,10 @@ use trial_wire::{ControlRecord, ErrorCode};
 
 use crate::log::{RaftError, ReplicatedLog};
 use crate::messages;
-use crate::output::{Output, RaftContext};
+use crate::output::{RaftContext, RaftOutput};
 use crate::quorum_state::{self, ElectionState};
 use crate::raft::Raft;
-use crate::role::{Election, Follower, Leader, Role};
+use crate::role::{Follower, Leader, QuorumRole, VoteTally};
 
 impl<L: ReplicatedLog> Raft<L> {
     /// Returns a random deadline between one and two election timeouts from now.
@@ -24,7 +24,7 @@ impl<L: ReplicatedLog> Raft<L> {
         &mut self,
         ctx: &mut RaftContext<'_>,
         election: ElectionState,
-        role: Role,
+        role: QuorumRole,
     ) -> Result<(), RaftError> {
         assert!(election.epoch >= self.election.epoch, "the epoch must not decrease");
         let before = self.leader_and_epoch();
@@ -36,21 +36,21 @@ impl<L: ReplicatedLog> Raft<L> {
         self.peers.reset();
         self.changed = true;
         match left {
-            Role::Follower(Follower { snapshot: Some(partial), .. }) => {
+            QuorumRole::Follower(Follower { snapshot: Some(partial), .. }) => {
                 self.snapshots.abandon(ctx.disk, partial)?;
             }
-            Role::Leader(leader) => {
+            QuorumRole::Leader(leader) => {
                 let status = self.status(Some(ErrorCode::NotLeaderOrFollower));
                 for held in leader.held {
                     let body = messages::fetch_error(&self.config, held.api_version, status).into();
-                    self.outputs.push_back(Output::Response { token: held.token, body });
+                    self.outputs.push_back(RaftOutput::Response { token: held.token, body });
                 }
             }
             _ => {}
         }
         let (leader, epoch) = self.leader_and_epoch();
         if before != (leader, epoch) {
-            self.outputs.push_back(Output::LeaderChanged { leader, epoch });
+            self.outputs.push_back(RaftOutput::LeaderChanged { leader, epoch });
         }
         Ok(())
     }
@@ -63,19 +63,19 @@ impl<L: ReplicatedLog> Raft<L> {
     ) -> Result<(), RaftError> {
         let election_deadline = match &self.role {
             _ if !self.is_voter() => None,
-            Role::Unattached { election_deadline } => *election_deadline,
-            Role::Prospective(election) | Role::Candidate(election) => Some(election.deadline),
-            Role::Follower(follower) => Some(follower.fetch_deadline),
-            Role::Resigned { election_deadline, .. } => Some(*election_deadline),
-            Role::Leader(_) => Some(self.random_election_deadline(ctx)),
+            QuorumRole::Unattached { election_deadline } => *election_deadline,
+            QuorumRole::Prospective(election) | QuorumRole::Candidate(election) => Some(election.deadline),
+            QuorumRole::Follower(follower) => Some(follower.fetch_deadline),
+            QuorumRole::Resigned { election_deadline, .. } => Some(*election_deadline),
+            QuorumRole::Leader(_) => Some(self.random_election_deadline(ctx)),
         };
-        self.set_role(ctx, ElectionState::unknown_leader(epoch), Role::Unattached { election_deadline })
+        self.set_role(ctx, ElectionState::unknown_leader(epoch), QuorumRole::Unattached { election_deadline })
     }
 
     /// Starts a pre-vote.
     pub(crate) fn become_prospective(&mut self, ctx: &mut RaftContext<'_>) -> Result<(), RaftError> {
         let deadline = self.random_election_deadline(ctx);
-        let role = Role::Prospective(Election::new(self.config.node_id, deadline));
+        let role = QuorumRole::Prospective(VoteTally::new(self.config.node_id, deadline));
         self.set_role(ctx, self.election, role)?;
         self.trace(TraceEvent::QuorumElectionStarted { epoch: self.election.epoch, pre_vote: true });
         Ok(())
@@ -87,7 +87,7 @@ impl<L: ReplicatedLog> Raft<L> {
             return self.become_follower(ctx, leader, self.election.epoch);
         }
         let election_deadline = Some(self.random_election_deadline(ctx));
-        self.set_role(ctx, self.election, Role::Unattached { election_deadline })
+        self.set_role(ctx, self.election, QuorumRole::Unattached { election_deadline })
     }
 
     /// Returns the epoch for the next election.
@@ -101,7 +101,7 @@ impl<L: ReplicatedLog> Raft<L> {
         let epoch = self.next_epoch()?;
         let deadline = self.random_election_deadline(ctx);
         let election = ElectionState { epoch, leader: None, voted: Some(self.config.node_id) };
-        self.set_role(ctx, election, Role::Candidate(Election::new(self.config.node_id, deadline)))?;
+        self.set_role(ctx, election, QuorumRole::Candidate(VoteTally::new(self.config.node_id, deadline)))?;
         self.trace(TraceEvent::QuorumElectionStarted { epoch, pre_vote: false });
         Ok(())
     }
@@ -109,7 +109,7 @@ impl<L: ReplicatedLog> Raft<L> {
     /// Becomes leader and writes the epoch's first record immediately, because nothing can be committed
     /// without it.
     pub(crate) fn become_leader(&mut self, ctx: &mut RaftContext<'_>) -> Result<(), RaftError> {
-        let Role::Candidate(count) = &self.role else {
+        let QuorumRole::Candidate(count) = &self.role else {
             panic!("only a candidate is elected");
         };
         let granted = count.granted.clone();
@@ -117,7 +117,7 @@ impl<L: ReplicatedLog> Raft<L> {
         let election = ElectionState { leader: Some(self.config.node_id), ..self.election };
         let epoch_start = self.log.end_offset();
         let leader = Leader::new(&self.config, epoch_start, ctx.now.mono);
-        self.set_role(ctx, election, Role::Leader(leader))?;
+        self.set_role(ctx, election, QuorumRole::Leader(leader))?;
         self.trace(TraceEvent::QuorumLeaderElected { epoch });
 
         let voter = |id: NodeId| Voter::default().with_voter_id(id.0);
@@ -138,7 +138,7 @@ impl<L: ReplicatedLog> Raft<L> {
         assert!(leader != self.config.node_id, "a member does not follow itself");
         let voted = self.election.voted.filter(|_| epoch == self.election.epoch);
         let election = ElectionState { epoch, leader: Some(leader), voted };
-        let role = Role::Follower(Follower {
+        let role = QuorumRole::Follower(Follower {
             fetch_deadline: ctx.now.mono + self.config.fetch_timeout,
             has_fetched: false,
             snapshot: None,
@@ -150,12 +150,12 @@ impl<L: ReplicatedLog> Raft<L> {
 
     /// Resigns and ranks the successors to notify, most caught-up first.
     pub(crate) fn become_resigned(&mut self, ctx: &mut RaftContext<'_>) -> Result<(), RaftError> {
-        let Role::Leader(leader) = &self.role else {
+        let QuorumRole::Leader(leader) = &self.role else {
             panic!("only a leader resigns");
         };
         let preferred = leader.preferred_successors();
         let election_deadline = self.random_election_deadline(ctx);
-        let role = Role::Resigned { election_deadline, unacknowledged: preferred.clone(), preferred };
+        let role = QuorumRole::Resigned { election_deadline, unacknowledged: preferred.clone(), preferred };
         self.set_role(ctx, self.election, role)?;
         self.trace(TraceEvent::QuorumLeaderResigned { epoch: self.election.epoch });
         Ok(())

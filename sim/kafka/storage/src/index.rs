@@ -8,7 +8,7 @@ use bytes::{BufMut, Bytes, BytesMut};
 use trial_node::{Disk, DiskError};
 
 /// A fixed-size, big-endian index entry.
-pub(crate) trait Entry: Copy {
+pub(crate) trait IndexEntry: Copy {
     const SIZE: usize;
     fn encode(&self, out: &mut BytesMut);
     /// Returns `None` for an unknown format version.
@@ -33,7 +33,7 @@ pub(crate) struct TimeEntry {
     pub(crate) relative_offset: u32,
 }
 
-impl Entry for OffsetEntry {
+impl IndexEntry for OffsetEntry {
     const SIZE: usize = 8;
 
     fn encode(&self, out: &mut BytesMut) {
@@ -51,7 +51,7 @@ impl Entry for OffsetEntry {
     }
 }
 
-impl Entry for TimeEntry {
+impl IndexEntry for TimeEntry {
     const SIZE: usize = 12;
 
     fn encode(&self, out: &mut BytesMut) {
@@ -85,7 +85,7 @@ impl<E> Default for Index<E> {
     }
 }
 
-impl<E: Entry> Index<E> {
+impl<E: IndexEntry> Index<E> {
     /// Loads the index file. The inner error explains why the file is unusable.
     pub(crate) fn load(disk: &mut dyn Disk, path: &str) -> Result<Result<Index<E>, String>, DiskError> {
         let Some(bytes) = crate::whole_file::read(disk, path)? else { return Ok(Err("missing".to_owned())) };
@@ -165,7 +165,7 @@ impl<E: Entry> Index<E> {
     }
 }
 
-fn encode<E: Entry>(entries: &[E]) -> Bytes {
+fn encode<E: IndexEntry>(entries: &[E]) -> Bytes {
     let mut out = BytesMut::with_capacity(entries.len() * E::SIZE);
     for entry in entries {
         entry.encode(&mut out);

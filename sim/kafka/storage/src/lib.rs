@@ -24,7 +24,7 @@ mod whole_file;
 
 pub use config::{LogConfig, TimestampType};
 pub use log::{
-    AppendError, AppendInfo, AppendOrigin, CleanError, Cleaned, FetchData, LogOpen, ProducerDescription,
-    ReadError, RecordError, RecordFault, RecoveryReport, Repair, TimestampAndOffset, UnifiedLog,
+    AppendError, AppendInfo, AppendOrigin, CleanError, Cleaned, FetchData, LogOpen, LogReadError,
+    ProducerDescription, RecordFault, RecoveryReport, RejectedRecord, Repair, TimestampAndOffset, UnifiedLog,
 };
 pub use verification::{FirstWrite, VerificationGuard};

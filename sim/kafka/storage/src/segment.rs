@@ -8,7 +8,7 @@ use trial_wire::{Batch, BatchError, Header};
 use crate::config::LogConfig;
 use crate::index::{Index, OffsetEntry, TimeEntry};
 use crate::leader_epoch::LeaderEpochCache;
-use crate::log::ReadError;
+use crate::log::LogReadError;
 use crate::txn_index::AbortedTxn;
 use crate::whole_file;
 
@@ -212,7 +212,7 @@ impl LogSegment {
     }
 
     /// Reads the batch header at `position`. The rest of the batch may be missing.
-    pub(crate) fn header_at(&self, disk: &mut dyn Disk, position: u32) -> Result<Header, ReadError> {
+    pub(crate) fn header_at(&self, disk: &mut dyn Disk, position: u32) -> Result<Header, LogReadError> {
         let mut bytes = [0; HEADER_LEN];
         disk.read_into(self.file, position.into(), &mut bytes)?;
         Ok(Batch::peek(&bytes)?)
@@ -225,7 +225,7 @@ impl LogSegment {
         position: u32,
         header: &Header,
         check: Check,
-    ) -> Result<Batch, ReadError> {
+    ) -> Result<Batch, LogReadError> {
         let bytes = disk.read(self.file, position.into(), header.size as u64)?;
         Ok(match check {
             Check::Headers if disk.is_cached(self.file, position.into()) => Batch::parse_trusted(bytes)?,
@@ -238,7 +238,7 @@ impl LogSegment {
         &self,
         disk: &mut dyn Disk,
         offset: Offset,
-    ) -> Result<Option<(u32, Header)>, ReadError> {
+    ) -> Result<Option<(u32, Header)>, LogReadError> {
         if offset >= self.next_offset {
             return Ok(None);
         }
@@ -278,7 +278,7 @@ impl LogSegment {
         records: &Bytes,
         from: Offset,
         epoch_for: impl Fn(Offset) -> Option<LeaderEpoch>,
-    ) -> Result<(), ReadError> {
+    ) -> Result<(), LogReadError> {
         let mut at = 0;
         let mut lowest = from.0;
         while at < records.len() {
@@ -455,9 +455,11 @@ impl LogSegment {
             Ok(header) if header.last_offset() == self.base_offset.0 + i64::from(last.relative_offset) => {
                 Ok(None)
             }
-            Ok(_) | Err(ReadError::Corrupt(_)) => Ok(Some("its last entry does not fit the log".to_owned())),
-            Err(ReadError::Disk(error)) => Err(error),
-            Err(ReadError::OffsetOutOfRange { .. }) => unreachable!("header reads do not look up offsets"),
+            Ok(_) | Err(LogReadError::Corrupt(_)) => {
+                Ok(Some("its last entry does not fit the log".to_owned()))
+            }
+            Err(LogReadError::Disk(error)) => Err(error),
+            Err(LogReadError::OffsetOutOfRange { .. }) => unreachable!("header reads do not look up offsets"),
         }
     }
 
@@ -550,7 +552,7 @@ impl LogSegment {
         disk: &mut dyn Disk,
         offset: Offset,
         index_interval_bytes: u32,
-    ) -> Result<Option<Offset>, ReadError> {
+    ) -> Result<Option<Offset>, LogReadError> {
         let Some((position, header)) = self.find(disk, offset)? else { return Ok(None) };
         self.cut(disk, position)?;
         let relative = self.relative(Offset(header.base_offset).max(self.base_offset));
@@ -685,14 +687,14 @@ pub(crate) struct BadIndex {
     pub(crate) what: String,
 }
 
-fn misplaced(position: u32, what: &'static str) -> ReadError {
-    ReadError::Corrupt(BatchError::Field { position: position as usize, what })
+fn misplaced(position: u32, what: &'static str) -> LogReadError {
+    LogReadError::Corrupt(BatchError::Field { position: position as usize, what })
 }
 
 /// Turns corruption into a [`BadBatch`] and passes disk errors through.
-pub(crate) fn bad_batch(position: u32, error: ReadError) -> Result<BadBatch, DiskError> {
+pub(crate) fn bad_batch(position: u32, error: LogReadError) -> Result<BadBatch, DiskError> {
     match error {
-        ReadError::Disk(error) => Err(error),
+        LogReadError::Disk(error) => Err(error),
         error => Ok(BadBatch { position, what: error.to_string() }),
     }
 }

@@ -4,7 +4,7 @@ use bytes::Bytes;
 
 use super::message::{ClientFinal, ClientFirst};
 use super::{MIN_ITERATIONS, ScramCredential, ScramMechanism, base64, xor};
-use crate::{KafkaPrincipal, SaslError, Step};
+use crate::{KafkaPrincipal, SaslError, SaslServerStep};
 
 /// The server's state during one SCRAM exchange, in which it answers two client messages.
 #[derive(Clone, Debug)]
@@ -49,7 +49,7 @@ impl ScramServer {
         &mut self,
         message: &[u8],
         credential_of: impl FnOnce(&str) -> Option<ScramCredential>,
-    ) -> Result<Step, SaslError> {
+    ) -> Result<SaslServerStep, SaslError> {
         let text = std::str::from_utf8(message).map_err(|_| SaslError::Credentials)?;
         match std::mem::replace(&mut self.state, State::Done) {
             State::First { nonce } => self.first(text, &nonce, credential_of),
@@ -65,7 +65,7 @@ impl ScramServer {
         text: &str,
         nonce: &str,
         credential_of: impl FnOnce(&str) -> Option<ScramCredential>,
-    ) -> Result<Step, SaslError> {
+    ) -> Result<SaslServerStep, SaslError> {
         let first = ClientFirst::parse(text).ok_or(SaslError::Credentials)?;
         if first.authorization_id.as_ref().is_some_and(|id| *id != first.username) {
             return Err(SaslError::Impersonation);
@@ -83,7 +83,7 @@ impl ScramServer {
             gs2_header: first.gs2_header.to_owned(),
             nonce,
         };
-        Ok(Step::Continue(Bytes::from(answer)))
+        Ok(SaslServerStep::Continue(Bytes::from(answer)))
     }
 
     fn last(
@@ -94,7 +94,7 @@ impl ScramServer {
         gs2_header: &str,
         nonce: &str,
         transcript: &str,
-    ) -> Result<Step, SaslError> {
+    ) -> Result<SaslServerStep, SaslError> {
         let last = ClientFinal::parse(text).ok_or(SaslError::Credentials)?;
         let mechanism = self.mechanism;
         let auth_message = format!("{transcript},{}", last.without_proof);
@@ -106,6 +106,6 @@ impl ScramServer {
         }
         let own = mechanism.hmac(&credential.server_key, auth_message.as_bytes());
         let token = Bytes::from(format!("v={}", base64(&own)));
-        Ok(Step::Done { token, principal: KafkaPrincipal::user(username) })
+        Ok(SaslServerStep::Done { token, principal: KafkaPrincipal::user(username) })
     }
 }

@@ -1,5 +1,5 @@
 use super::*;
-use crate::{KafkaPrincipal, SaslError, Step};
+use crate::{KafkaPrincipal, SaslError, SaslServerStep};
 
 fn text(bytes: &Bytes) -> &str {
     std::str::from_utf8(bytes).expect("messages are text")
@@ -36,10 +36,10 @@ fn server_matches_the_rfc_example() {
     let mut server = ScramServer::new(ScramMechanism::Sha256, SERVER_NONCE.to_owned());
     let known = |user: &str| (user == USER).then(credential);
     let first = server.step(CLIENT_FIRST.as_bytes(), known);
-    assert_eq!(first, Ok(Step::Continue(Bytes::from_static(SERVER_FIRST.as_bytes()))));
+    assert_eq!(first, Ok(SaslServerStep::Continue(Bytes::from_static(SERVER_FIRST.as_bytes()))));
     let done = server.step(CLIENT_FINAL.as_bytes(), known);
     let token = Bytes::from_static(SERVER_FINAL.as_bytes());
-    assert_eq!(done, Ok(Step::Done { token, principal: KafkaPrincipal::user(USER) }));
+    assert_eq!(done, Ok(SaslServerStep::Done { token, principal: KafkaPrincipal::user(USER) }));
     assert_eq!(server.step(CLIENT_FINAL.as_bytes(), known), Err(SaslError::Credentials), "only once");
 }
 
@@ -52,11 +52,11 @@ fn both_ends_agree_with_every_mechanism() {
         let mut server = ScramServer::new(mechanism, "srv".to_owned());
         let mut client = ScramClient::new(mechanism, "a,b=c", "päss,w=rd", "cli".to_owned());
         let known = |user: &str| (user == "a,b=c").then(|| credential.clone());
-        let Ok(Step::Continue(answer)) = server.step(&client.first(), known) else {
+        let Ok(SaslServerStep::Continue(answer)) = server.step(&client.first(), known) else {
             panic!("the exchange continues")
         };
         let proof = client.step(&answer).expect("a valid reply").expect("the proof is due");
-        let Ok(Step::Done { token, principal }) = server.step(&proof, known) else {
+        let Ok(SaslServerStep::Done { token, principal }) = server.step(&proof, known) else {
             panic!("the exchange is complete")
         };
         assert_eq!(client.step(&token), Ok(None));
@@ -68,7 +68,7 @@ fn both_ends_agree_with_every_mechanism() {
 fn a_wrong_password_is_rejected() {
     let mut server = ScramServer::new(ScramMechanism::Sha256, SERVER_NONCE.to_owned());
     let mut client = ScramClient::new(ScramMechanism::Sha256, USER, "pencils", CLIENT_NONCE.to_owned());
-    let Ok(Step::Continue(answer)) = server.step(&client.first(), |_| Some(credential())) else {
+    let Ok(SaslServerStep::Continue(answer)) = server.step(&client.first(), |_| Some(credential())) else {
         panic!("the exchange continues")
     };
     let proof = client.step(&answer).expect("a valid reply").expect("the proof is due");

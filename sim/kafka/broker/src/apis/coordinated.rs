@@ -3,7 +3,7 @@
 //! A request that names several groups or transactional ids is split by coordinator, and the responses are
 //! merged.
 
-use trial_coordinator::CallId;
+use trial_coordinator::CoordinatorCallId;
 use trial_node::view::CoordinatorKind;
 use trial_node::{Io, Now};
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
@@ -39,7 +39,7 @@ pub(super) fn serve<R: CoordinatorRequest>(
         let refusal = request.refuse(token.api_version, error);
         return broker.connections.respond(io, token, refusal.into());
     }
-    let call = CallId(broker.next_id());
+    let call = CoordinatorCallId(broker.next_id());
     broker.coordinators.calls.whole(call, token);
     let call = (call, token.api_version, client_id);
     let access = broker.access(token.conn);
@@ -75,7 +75,9 @@ pub(super) fn serve_parts(
             Part::Done(answer) => partial.done(answer),
             Part::Ask(partition, body, refuse) => match broker.coordinators.check(kind, partition) {
                 Err(error) => partial.done(refuse(&body, token.api_version, error)),
-                Ok(()) => calls.push((partition, CallId(broker.next_id()), partial.pending(), body)),
+                Ok(()) => {
+                    calls.push((partition, CoordinatorCallId(broker.next_id()), partial.pending(), body))
+                }
             },
         }
     }

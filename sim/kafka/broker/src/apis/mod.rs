@@ -65,7 +65,7 @@ use trial_wire::api::{Api, Listener, lookup};
 use trial_wire::message::request_api;
 use trial_wire::{ApiKey, RequestKind};
 
-use crate::connections::{CONTROLLER_PORT, Call};
+use crate::connections::{CONTROLLER_PORT, InboundRequest};
 use crate::security::trusts;
 use crate::{Broker, Token};
 
@@ -96,8 +96,8 @@ fn offered(broker: &Broker, api: &Api) -> Api {
 ///
 /// An unsupported API or version closes the connection, as in Kafka. The exception is ApiVersions, which
 /// responds with the supported versions (KIP-511).
-pub(crate) fn serve(broker: &mut Broker, now: Now, io: &mut Io<'_>, call: Call) {
-    let Call { token, port, client_id, mut body } = call;
+pub(crate) fn serve(broker: &mut Broker, now: Now, io: &mut Io<'_>, call: InboundRequest) {
+    let InboundRequest { token, port, client_id, mut body } = call;
     let caller = Caller { token, port };
     let from = (caller, &client_id);
     let key = request_api(&body);

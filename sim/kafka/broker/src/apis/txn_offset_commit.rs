@@ -1,6 +1,6 @@
 //! TxnOffsetCommit (KIP-98, KIP-447): a producer commits a group's offsets as part of its transaction.
 
-use trial_coordinator::CallId;
+use trial_coordinator::CoordinatorCallId;
 use trial_node::view::CoordinatorKind;
 use trial_node::{Io, Now, ProducerEpoch, ProducerId};
 use trial_wire::messages::txn_offset_commit_request::TxnOffsetCommitRequestTopic;
@@ -58,7 +58,7 @@ pub(super) fn serve(
             return broker.gather(io, id, partial);
         }
     };
-    let call = CallId(broker.next_id());
+    let call = CoordinatorCallId(broker.next_id());
     broker.coordinators.calls.part(call, id, partial.pending());
     broker.gather(io, id, partial);
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use trial_coordinator::CallId;
+use trial_coordinator::CoordinatorCallId;
 use trial_wire::ResponseKind;
 
 use crate::Token;
@@ -52,18 +52,18 @@ enum Destination {
 /// Coordinator calls awaiting a response.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Calls {
-    waiting: BTreeMap<CallId, Destination>,
+    waiting: BTreeMap<CoordinatorCallId, Destination>,
     partials: BTreeMap<u64, PartialResponse>,
 }
 
 impl Calls {
     /// Registers `call` as serving a whole request.
-    pub fn whole(&mut self, call: CallId, token: Token) {
+    pub fn whole(&mut self, call: CoordinatorCallId, token: Token) {
         self.waiting.insert(call, Destination::Client(token));
     }
 
     /// Registers `call` as serving part `at` of a split request.
-    pub fn part(&mut self, call: CallId, partial: u64, at: usize) {
+    pub fn part(&mut self, call: CoordinatorCallId, partial: u64, at: usize) {
         self.waiting.insert(call, Destination::Part { partial, at });
     }
 
@@ -77,7 +77,7 @@ impl Calls {
     }
 
     /// Records the response to a call. Returns the client's response if it is now complete.
-    pub fn answered(&mut self, call: CallId, body: ResponseKind) -> Option<(Token, ResponseKind)> {
+    pub fn answered(&mut self, call: CoordinatorCallId, body: ResponseKind) -> Option<(Token, ResponseKind)> {
         match self.waiting.remove(&call).expect("a call is answered once") {
             Destination::Client(token) => Some((token, body)),
             Destination::Part { partial: id, at } => {

@@ -5,19 +5,21 @@ use std::collections::BTreeMap;
 
 use trial_coordinator::group::{GroupConfig, GroupCoordinator, MigrationPolicy, ServerAssignor};
 use trial_coordinator::transaction::{TransactionConfig, TransactionCoordinator};
-use trial_coordinator::{CONSUMER_OFFSETS, CallId, Request, TRANSACTION_STATE, partition_for};
+use trial_coordinator::{
+    CONSUMER_OFFSETS, CoordinatorCall, CoordinatorCallId, TRANSACTION_STATE, partition_for,
+};
 use trial_metadata::{BrokerConfig, MetadataDelta};
 use trial_node::view::{CoordinatorEntry, CoordinatorKind, CoordinatorView};
 use trial_node::{Io, KafkaFault, NodeId, Now, Span, Time, TopicIdPartition};
 use trial_security::acl::AclOperation;
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName};
 
-use super::runtime::Output;
+use super::runtime::RuntimeOutput;
 use super::senders::Senders;
 use super::topics::{configured_partitions, topic_of};
 use super::verifier::{Verification, VerificationResult};
 use super::{Calls, Markers, PartialResponse, Runtime, RuntimeContext, Settings, Verifier};
-use crate::channel::{ChannelId, Completion, Purpose};
+use crate::channel::{ChannelCompletion, ChannelId, ChannelPurpose};
 use crate::replica::Waiter;
 use crate::security::Access;
 use crate::{Broker, Token};
@@ -50,7 +52,7 @@ pub(crate) struct Coordinators {
 pub(crate) struct UnverifiedCommit {
     /// The group's partition.
     pub partition: i32,
-    pub call: CallId,
+    pub call: CoordinatorCallId,
     pub version: i16,
     pub client_id: StrBytes,
     pub body: RequestKind,
@@ -219,14 +221,14 @@ impl Broker {
         io: &mut Io<'_>,
         kind: CoordinatorKind,
         partition: i32,
-        (call, version, client_id): (CallId, i16, &StrBytes),
+        (call, version, client_id): (CoordinatorCallId, i16, &StrBytes),
         access: Option<&Access>,
         body: RequestKind,
     ) {
         let describes =
             access.map(|access| move |name: &TopicName| access.topic(AclOperation::Describe, name));
         let describes = describes.as_ref().map(|describes| describes as &dyn Fn(&TopicName) -> bool);
-        let request = Request { call, version, client_id, client_host: CLIENT_HOST, describes, body };
+        let request = CoordinatorCall { call, version, client_id, client_host: CLIENT_HOST, describes, body };
         self.coordinate(now, io, |coordinators, context| match kind {
             CoordinatorKind::Group => coordinators.groups.handle(context, partition, request),
             CoordinatorKind::Transaction => coordinators.transactions.handle(context, partition, request),
@@ -268,19 +270,19 @@ impl Broker {
                 return;
             };
             match output {
-                Output::Respond { call, body } => {
+                RuntimeOutput::Respond { call, body } => {
                     let complete = self.coordinators.calls.answered(call, body);
                     self.respond_if(io, complete);
                 }
-                Output::Send { tag, to, version, body } => match self.published.endpoint(to) {
+                RuntimeOutput::Send { tag, to, version, body } => match self.published.endpoint(to) {
                     Some(endpoint) => {
-                        let channel = ChannelId { node: to, purpose: Purpose::Coordinator };
+                        let channel = ChannelId { node: to, purpose: ChannelPurpose::Coordinator };
                         let timeout = self.effective.request_timeout;
                         self.channels.send(now, io, channel, endpoint, (tag, version, body), timeout);
                     }
                     None => self.coordinator_response(now, io, tag, None),
                 },
-                Output::Fatal(what) => self.fail(&what),
+                RuntimeOutput::Fatal(what) => self.fail(&what),
             }
         }
     }
@@ -361,7 +363,7 @@ impl Broker {
     }
 
     /// Handles the outcome of a verification request.
-    pub(crate) fn verification_answer(&mut self, now: Now, io: &mut Io<'_>, completion: Completion) {
+    pub(crate) fn verification_answer(&mut self, now: Now, io: &mut Io<'_>, completion: ChannelCompletion) {
         let node = completion.channel.node;
         let verdicts: Vec<VerificationResult> =
             self.coordinators.verifier.answered(node, completion.result.ok().map(|body| *body));
@@ -377,7 +379,7 @@ impl Broker {
         let Some((version, body)) = self.coordinators.verifier.next_request(to) else { return };
         match self.published.endpoint(to) {
             Some(endpoint) => {
-                let channel = ChannelId { node: to, purpose: Purpose::Verification };
+                let channel = ChannelId { node: to, purpose: ChannelPurpose::Verification };
                 let timeout = self.effective.request_timeout;
                 self.channels.send(now, io, channel, endpoint, (0, version, body), timeout);
             }

@@ -3,7 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use trial_coordinator::{CallId, Coordinator, CoordinatorContext, Marker, Request, SendId, Ticket};
+use trial_coordinator::{
+    Coordinator, CoordinatorCall, CoordinatorCallId, CoordinatorContext, CoordinatorOutput, Marker, SendId,
+    Ticket,
+};
 use trial_node::view::{CoordinatorEntry, CoordinatorKind, CoordinatorView};
 use trial_node::{
     Io, KafkaFault, KnownBug, LeaderEpoch, NodeId, Now, Offset, Span, Time, TopicIdPartition, TopicPartition,
@@ -87,9 +90,9 @@ impl RuntimeContext<'_, '_> {
 /// An action for the broker to execute.
 #[derive(Clone, Debug, PartialEq)]
 #[allow(clippy::large_enum_variant, reason = "boxing would cost an allocation per message")]
-pub(crate) enum Output {
+pub(crate) enum RuntimeOutput {
     /// Answer a call.
-    Respond { call: CallId, body: ResponseKind },
+    Respond { call: CoordinatorCallId, body: ResponseKind },
     /// Send a request and pass the outcome to [`Runtime::handle_response`].
     Send { tag: u64, to: NodeId, version: i16, body: RequestKind },
     /// Halt: a coordinator's log is corrupt or unreadable.
@@ -101,7 +104,7 @@ pub(crate) enum Output {
 #[allow(clippy::large_enum_variant, reason = "boxing would cost an allocation per message")]
 enum Wait {
     Append { ticket: Ticket, end: Offset },
-    Respond { call: CallId, body: ResponseKind, instead: ResponseKind },
+    Respond { call: CoordinatorCallId, body: ResponseKind, instead: ResponseKind },
 }
 
 /// All coordinators of one kind on this broker.
@@ -118,7 +121,7 @@ pub(crate) struct Runtime<C: Coordinator> {
     deadlines: BTreeSet<(Time, i32)>,
     waits: BTreeMap<Waiter, (i32, Wait)>,
     sends: BTreeMap<u64, (i32, SendId)>,
-    outputs: VecDeque<Output>,
+    outputs: VecDeque<RuntimeOutput>,
     changed: BTreeSet<TopicIdPartition>,
 }
 
@@ -195,7 +198,12 @@ impl<C: Coordinator> Runtime<C> {
     }
 
     /// Passes a request to the coordinator of `partition`. [`Runtime::check`] must have succeeded.
-    pub fn handle(&mut self, context: &mut RuntimeContext<'_, '_>, partition: i32, request: Request<'_>) {
+    pub fn handle(
+        &mut self,
+        context: &mut RuntimeContext<'_, '_>,
+        partition: i32,
+        request: CoordinatorCall<'_>,
+    ) {
         let Some(shard) = self.shards.get_mut(&partition) else { return };
         context.env(|env| shard.coordinator.handle(env, request));
         self.settle(context, partition);
@@ -241,18 +249,18 @@ impl<C: Coordinator> Runtime<C> {
             }
             Wait::Respond { call, body, instead } => {
                 let body = if result.is_ok() { body } else { instead };
-                self.outputs.push_back(Output::Respond { call, body });
+                self.outputs.push_back(RuntimeOutput::Respond { call, body });
             }
         }
         true
     }
 
-    /// Returns true if the [`Output::Send`] with this tag is still awaiting a response.
+    /// Returns true if the [`RuntimeOutput::Send`] with this tag is still awaiting a response.
     pub fn is_awaited(&self, tag: u64) -> bool {
         self.sends.contains_key(&tag)
     }
 
-    /// Handles the outcome of an [`Output::Send`]. Stale responses are ignored.
+    /// Handles the outcome of a [`RuntimeOutput::Send`]. Stale responses are ignored.
     pub fn handle_response(
         &mut self,
         context: &mut RuntimeContext<'_, '_>,
@@ -295,7 +303,7 @@ impl<C: Coordinator> Runtime<C> {
         }
     }
 
-    pub fn poll_output(&mut self) -> Option<Output> {
+    pub fn poll_output(&mut self) -> Option<RuntimeOutput> {
         self.outputs.pop_front()
     }
 
@@ -385,7 +393,7 @@ impl<C: Coordinator> Runtime<C> {
             Err(error) => {
                 self.loading.pop_front();
                 let log = TopicPartition::new(self.settings.topic.to_owned(), partition);
-                self.outputs.push_back(Output::Fatal(format!("{log}: {error}")));
+                self.outputs.push_back(RuntimeOutput::Fatal(format!("{log}: {error}")));
             }
         }
         if !self.loading.is_empty() {
@@ -409,14 +417,14 @@ impl<C: Coordinator> Runtime<C> {
         let waiting: Vec<Waiter> = self.waits.iter().filter(of_shard).map(|(waiter, _)| *waiter).collect();
         for waiter in waiting {
             if let Some((_, Wait::Respond { call, instead, .. })) = self.waits.remove(&waiter) {
-                self.outputs.push_back(Output::Respond { call, body: instead });
+                self.outputs.push_back(RuntimeOutput::Respond { call, body: instead });
             }
         }
         shard.coordinator.resign();
         while let Some(output) = shard.coordinator.poll_output() {
             match output {
-                trial_coordinator::Output::Respond { call, body } => {
-                    self.outputs.push_back(Output::Respond { call, body });
+                CoordinatorOutput::Respond { call, body } => {
+                    self.outputs.push_back(RuntimeOutput::Respond { call, body });
                 }
                 _ => panic!("a resigning coordinator may only respond"),
             }
@@ -428,7 +436,7 @@ impl<C: Coordinator> Runtime<C> {
         let Some(shard) = self.shards.get_mut(&partition) else { return };
         while let Some(output) = shard.coordinator.poll_output() {
             match output {
-                trial_coordinator::Output::Append { ticket, records, transaction } => {
+                CoordinatorOutput::Append { ticket, records, transaction } => {
                     match shard.write(context, &records, transaction, self.settings.append_linger) {
                         Ok(end) => {
                             self.changed.insert(shard.tp);
@@ -440,30 +448,30 @@ impl<C: Coordinator> Runtime<C> {
                         }
                     }
                 }
-                trial_coordinator::Output::Respond { call, body } => {
-                    self.outputs.push_back(Output::Respond { call, body });
+                CoordinatorOutput::Respond { call, body } => {
+                    self.outputs.push_back(RuntimeOutput::Respond { call, body });
                 }
-                trial_coordinator::Output::RespondOnceCommitted { call, body, instead } => {
+                CoordinatorOutput::RespondOnceCommitted { call, body, instead } => {
                     let bounds = context.replicas.log_bounds(shard.tp);
                     if bounds.is_some_and(|bounds| bounds.high_watermark >= shard.applied) {
-                        self.outputs.push_back(Output::Respond { call, body });
+                        self.outputs.push_back(RuntimeOutput::Respond { call, body });
                     } else {
                         let timeout = self.settings.append_timeout;
                         let waiter = context.await_committed(shard.tp, shard.applied, timeout);
                         self.waits.insert(waiter, (partition, Wait::Respond { call, body, instead }));
                     }
                 }
-                trial_coordinator::Output::Send { id, to, version, body } => {
+                CoordinatorOutput::Send { id, to, version, body } => {
                     let tag = context.next_id();
                     self.sends.insert(tag, (partition, id));
-                    self.outputs.push_back(Output::Send { tag, to, version, body });
+                    self.outputs.push_back(RuntimeOutput::Send { tag, to, version, body });
                 }
-                trial_coordinator::Output::ProducerId { id } => {
+                CoordinatorOutput::ProducerId { id } => {
                     let result = context.replicas.take_producer_id();
                     let result = result.ok_or(ErrorCode::CoordinatorLoadInProgress);
                     context.env(|env| shard.coordinator.producer_id(env, id, result));
                 }
-                trial_coordinator::Output::Trace(event) => context.io.trace(event),
+                CoordinatorOutput::Trace(event) => context.io.trace(event),
             }
         }
         let is_due = shard.flush_at().is_some_and(|at| at <= context.now.mono);

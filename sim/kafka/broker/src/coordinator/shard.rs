@@ -2,7 +2,7 @@
 //!
 //! Records are replayed at once, but non-transactional ones may linger in a batch before they are appended.
 
-use trial_coordinator::{Coordinator, LogRecord, Record};
+use trial_coordinator::{Coordinator, CoordinatorRecord, LogRecord};
 use trial_node::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Span, Time, TopicIdPartition};
 use trial_wire::batch::HEADER_LEN;
 use trial_wire::{BatchBuilder, Compression, ErrorCode};
@@ -50,7 +50,7 @@ impl<C: Coordinator> Shard<C> {
     pub fn write(
         &mut self,
         context: &mut RuntimeContext<'_, '_>,
-        records: &[Record],
+        records: &[CoordinatorRecord],
         transaction: Option<(ProducerId, ProducerEpoch)>,
         linger: Span,
     ) -> Result<Offset, ErrorCode> {
@@ -71,7 +71,7 @@ impl<C: Coordinator> Shard<C> {
             })?;
             self.applied = info.first_offset;
         }
-        for Record { key, value } in records {
+        for CoordinatorRecord { key, value } in records {
             let record = LogRecord { offset: self.applied, transaction, key, value: value.as_deref() };
             self.coordinator.replay(record).expect("a coordinator can replay its own records");
             self.applied += 1;
@@ -98,10 +98,10 @@ impl<C: Coordinator> Shard<C> {
     fn make_room(
         &mut self,
         context: &mut RuntimeContext<'_, '_>,
-        records: &[Record],
+        records: &[CoordinatorRecord],
     ) -> Result<bool, ErrorCode> {
         let Some(size_max) = context.replicas.admits_own(self.tp) else { return Ok(false) };
-        let bound = |Record { key, value }: &Record| {
+        let bound = |CoordinatorRecord { key, value }: &CoordinatorRecord| {
             BatchBuilder::record_size_bound(Some(key), value.as_deref(), &[])
         };
         let size: usize = records.iter().map(bound).sum();
@@ -112,8 +112,8 @@ impl<C: Coordinator> Shard<C> {
     }
 }
 
-fn push(batch: &mut BatchBuilder, timestamp: i64, records: &[Record]) {
-    for Record { key, value } in records {
+fn push(batch: &mut BatchBuilder, timestamp: i64, records: &[CoordinatorRecord]) {
+    for CoordinatorRecord { key, value } in records {
         batch.push(timestamp, Some(key), value.as_deref(), &[]);
     }
 }

@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
 use trial_node::{LeaderEpoch, NodeId, Span, TopicIdPartition, TopicPartition, TraceEvent};
-use trial_wire::messages::alter_partition_request::{BrokerState, PartitionData, TopicData};
+use trial_wire::messages::alter_partition_request::{PartitionData, RegisteredBroker, TopicData};
 use trial_wire::messages::{AlterPartitionRequest, AlterPartitionResponse, ApiKey, BrokerId};
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, api};
 
 use super::isr::{IsrChange, Proposal};
 use super::partition::{AlterOutcome, AlteredPartition, Partition};
 use super::timers::Timer;
-use super::{ChangeFlags, Output, ReplicaContext, ReplicaManager, RequestFailure, RequestPurpose};
+use super::{ChangeFlags, ReplicaContext, ReplicaManager, ReplicaOutput, RequestFailure, RequestPurpose};
 
 /// The backoff after a top-level error or an unreachable controller.
 const RETRY_BACKOFF: Span = Span::from_millis(50);
@@ -61,7 +61,7 @@ impl ReplicaManager {
             queue.in_flight.push(*tp);
             let isr = proposal.isr.iter().map(|(id, epoch)| {
                 let epoch = if *id == me { self.broker_epoch } else { *epoch };
-                BrokerState::default().with_broker_id(BrokerId(id.0)).with_broker_epoch(epoch)
+                RegisteredBroker::default().with_broker_id(BrokerId(id.0)).with_broker_epoch(epoch)
             });
             let partition = PartitionData::default()
                 .with_partition_index(tp.partition)
@@ -80,7 +80,7 @@ impl ReplicaManager {
             .with_broker_epoch(self.broker_epoch)
             .with_topics(topics);
         let id = self.send(RequestPurpose::AlterPartition);
-        self.after.outputs.push_back(Output::ToController {
+        self.after.outputs.push_back(ReplicaOutput::ToController {
             id,
             version: api::latest(ApiKey::AlterPartition),
             body: Box::new(RequestKind::AlterPartition(request)),

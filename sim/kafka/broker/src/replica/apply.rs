@@ -15,7 +15,7 @@ use super::directories::{Directory, as_disk_error};
 use super::metadata::PartitionState;
 use super::partition::{Partition, RoleChange, Throttled};
 use super::throttle::is_listed;
-use super::{ChangeFlags, MetadataChanges, Output, ReplicaContext, ReplicaManager};
+use super::{ChangeFlags, MetadataChanges, ReplicaContext, ReplicaManager, ReplicaOutput};
 
 impl ReplicaManager {
     /// Applies `changes`; `ctx.metadata` must already include them. At startup, `changes` lists every
@@ -204,7 +204,7 @@ impl ReplicaManager {
     }
 
     pub(super) fn leadership_changed(&mut self, tp: TopicIdPartition, leader_epoch: Option<LeaderEpoch>) {
-        self.after.outputs.push_back(Output::Leadership { tp, leader_epoch });
+        self.after.outputs.push_back(ReplicaOutput::Leadership { tp, leader_epoch });
     }
 
     fn role_changed(&mut self, ctx: &ReplicaContext<'_>, tp: TopicIdPartition, change: RoleChange) {

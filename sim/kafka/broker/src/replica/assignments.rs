@@ -13,7 +13,7 @@ use trial_wire::{RequestKind, ResponseKind, Uuid, api};
 
 use super::metadata::PartitionState;
 use super::timers::Timer;
-use super::{Output, ReplicaContext, ReplicaManager, RequestFailure, RequestPurpose};
+use super::{ReplicaContext, ReplicaManager, ReplicaOutput, RequestFailure, RequestPurpose};
 
 /// The maximum number of replicas per request (`MAX_ASSIGNMENTS_PER_REQUEST` in Kafka).
 const MAX_ASSIGNMENTS: usize = 2_250;
@@ -96,7 +96,7 @@ impl ReplicaManager {
             .with_broker_epoch(self.broker_epoch)
             .with_directories(directories.collect());
         let id = self.send(RequestPurpose::AssignReplicasToDirs);
-        self.after.outputs.push_back(Output::ToController {
+        self.after.outputs.push_back(ReplicaOutput::ToController {
             id,
             version: api::latest(ApiKey::AssignReplicasToDirs),
             body: Box::new(RequestKind::AssignReplicasToDirs(request)),

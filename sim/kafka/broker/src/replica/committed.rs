@@ -5,9 +5,9 @@ use trial_wire::ErrorCode;
 
 use super::directories::not_served;
 use super::purgatory::WatchStatus;
-use super::{Output, ReplicaContext, ReplicaManager};
+use super::{ReplicaContext, ReplicaManager, ReplicaOutput};
 
-/// A caller-chosen id that matches an [`Output`] to the operation waiting for it.
+/// A caller-chosen id that matches a [`ReplicaOutput`] to the operation waiting for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Waiter(pub u64);
 
@@ -20,7 +20,7 @@ pub(super) struct CommitWait {
 
 impl ReplicaManager {
     /// Waits up to `timeout` for all records below `offset` to be committed, then emits
-    /// [`Output::Committed`], possibly immediately. Waiters on a partition complete in arrival order, as far
+    /// [`ReplicaOutput::Committed`], possibly immediately. Waiters on a partition complete in arrival order, as far
     /// as their offsets allow.
     pub fn await_committed(
         &mut self,
@@ -31,7 +31,7 @@ impl ReplicaManager {
         timeout: Span,
     ) {
         match self.committed(tp, offset) {
-            Some(result) => self.after.outputs.push_back(Output::Committed { waiter, result }),
+            Some(result) => self.after.outputs.push_back(ReplicaOutput::Committed { waiter, result }),
             None => {
                 let wait = CommitWait { waiter, required: offset };
                 self.commits.watch(wait, std::iter::once(tp), ctx.now.mono + timeout);
@@ -57,7 +57,7 @@ impl ReplicaManager {
             match result {
                 None => WatchStatus::Waits,
                 Some(result) => {
-                    outputs.push_back(Output::Committed { waiter: wait.waiter, result });
+                    outputs.push_back(ReplicaOutput::Committed { waiter: wait.waiter, result });
                     WatchStatus::Complete
                 }
             }
@@ -68,6 +68,6 @@ impl ReplicaManager {
     /// Fails a wait that timed out.
     pub(super) fn expire_commit(&mut self, wait: CommitWait) {
         let result = Err(ErrorCode::RequestTimedOut);
-        self.after.outputs.push_back(Output::Committed { waiter: wait.waiter, result });
+        self.after.outputs.push_back(ReplicaOutput::Committed { waiter: wait.waiter, result });
     }
 }

@@ -10,13 +10,13 @@ use trial_metadata::RESERVED_DIRECTORIES;
 use trial_node::path_in;
 use trial_node::{Disk, DiskError, NodeId, OpenError, TopicIdPartition, TraceEvent};
 use trial_storage::log_dir::{self};
-use trial_storage::{ReadError, UnifiedLog};
+use trial_storage::{LogReadError, UnifiedLog};
 use trial_wire::{ErrorCode, Uuid};
 
 use super::checkpoints::Checkpoints;
 use super::metadata::PartitionState;
 use super::partition::{Partition, Watcher};
-use super::{ChangeFlags, Output, PendingWork, ReplicaContext, ReplicaManager};
+use super::{ChangeFlags, PendingWork, ReplicaContext, ReplicaManager, ReplicaOutput};
 
 /// A log directory as found at startup.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -118,15 +118,15 @@ impl PendingWork {
         let Directory { path, id, .. } = directory;
         self.trace(TraceEvent::LogDirOffline { directory: format!("/{path}"), what: error.to_string() });
         let error = Box::new(error);
-        self.outputs.push_back(Output::DirectoryFailed { path: path.clone(), id: *id, error });
+        self.outputs.push_back(ReplicaOutput::DirectoryFailed { path: path.clone(), id: *id, error });
     }
 
     /// Maps a read error to an error code. A disk error also fails the directory.
-    pub(super) fn read_failed(&mut self, directory: usize, error: ReadError) -> ErrorCode {
+    pub(super) fn read_failed(&mut self, directory: usize, error: LogReadError) -> ErrorCode {
         match error {
-            ReadError::OffsetOutOfRange { .. } => ErrorCode::OffsetOutOfRange,
-            ReadError::Corrupt(_) => ErrorCode::CorruptMessage,
-            ReadError::Disk(error) => {
+            LogReadError::OffsetOutOfRange { .. } => ErrorCode::OffsetOutOfRange,
+            LogReadError::Corrupt(_) => ErrorCode::CorruptMessage,
+            LogReadError::Disk(error) => {
                 self.directory_failed(directory, error);
                 ErrorCode::KafkaStorageError
             }

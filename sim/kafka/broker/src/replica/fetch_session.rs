@@ -420,7 +420,7 @@ mod tests {
     use trial_wire::messages::fetch_request::FetchTopic;
 
     use super::*;
-    use crate::replica::metadata::{BrokerState, PartitionState};
+    use crate::replica::metadata::{PartitionState, RegisteredBroker};
 
     struct Nothing;
 
@@ -434,7 +434,7 @@ mod tests {
         fn partition(&self, _: TopicIdPartition) -> Option<PartitionState<'_>> {
             None
         }
-        fn broker(&self, _: NodeId) -> Option<BrokerState<'_>> {
+        fn broker(&self, _: NodeId) -> Option<RegisteredBroker<'_>> {
             None
         }
         fn topic_config(&self, _: Uuid) -> trial_metadata::config::TopicConfig {

@@ -19,7 +19,9 @@ use trial_wire::{Batch, ErrorCode, RequestKind, ResponseKind, api};
 use super::list_offsets::{EARLIEST, LATEST};
 use super::slots::{PartitionSlots, Slot};
 use super::timers::Timer;
-use super::{ChangeFlags, Output, ReplicaContext, ReplicaManager, RequestFailure, RequestId, RequestPurpose};
+use super::{
+    ChangeFlags, ReplicaContext, ReplicaManager, ReplicaOutput, RequestFailure, RequestId, RequestPurpose,
+};
 
 /// A partition's state in its fetcher.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -321,7 +323,7 @@ impl ReplicaManager {
         if let Some(fetcher) = self.fetchers.get_mut(&leader) {
             fetcher.in_flight = Some((id, in_flight));
         }
-        self.after.outputs.push_back(Output::ToBroker { node: leader, id, version, body });
+        self.after.outputs.push_back(ReplicaOutput::ToBroker { node: leader, id, version, body });
     }
 
     /// Delays throttled replicas that are not caught up by one backoff period (KIP-73).

@@ -365,7 +365,7 @@ mod tests {
     use trial_wire::{TopicName, Uuid};
 
     use super::*;
-    use crate::replica::metadata::{BrokerState, PartitionState};
+    use crate::replica::metadata::{PartitionState, RegisteredBroker};
 
     const TP: TopicIdPartition = TopicIdPartition { topic_id: Uuid::from_u128(7), partition: 0 };
     const ME: NodeId = NodeId(0);
@@ -387,8 +387,8 @@ mod tests {
         fn partition(&self, _: TopicIdPartition) -> Option<PartitionState<'_>> {
             None
         }
-        fn broker(&self, id: NodeId) -> Option<BrokerState<'_>> {
-            Some(BrokerState {
+        fn broker(&self, id: NodeId) -> Option<RegisteredBroker<'_>> {
+            Some(RegisteredBroker {
                 epoch: 10,
                 fenced: id == self.1,
                 in_controlled_shutdown: id == self.2,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use trial_node::{LeaderEpoch, Offset, TopicIdPartition};
-use trial_storage::ReadError;
+use trial_storage::LogReadError;
 use trial_wire::messages::list_offsets_request::ListOffsetsPartition;
 use trial_wire::messages::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
 use trial_wire::messages::offset_for_leader_epoch_response::{EpochEndOffset, OffsetForLeaderTopicResult};
@@ -50,7 +50,7 @@ struct FoundOffset {
 /// The reason a lookup failed.
 enum LookupError {
     Code(ErrorCode),
-    Read(ReadError),
+    Read(LogReadError),
 }
 
 impl From<ErrorCode> for LookupError {
@@ -59,8 +59,8 @@ impl From<ErrorCode> for LookupError {
     }
 }
 
-impl From<ReadError> for LookupError {
-    fn from(error: ReadError) -> LookupError {
+impl From<LogReadError> for LookupError {
+    fn from(error: LogReadError) -> LookupError {
         LookupError::Read(error)
     }
 }

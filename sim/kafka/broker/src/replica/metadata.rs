@@ -25,7 +25,7 @@ pub struct PartitionState<'a> {
 
 /// A registered broker's state in the metadata.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct BrokerState<'a> {
+pub struct RegisteredBroker<'a> {
     /// The broker epoch.
     pub epoch: i64,
     /// True if the controller has fenced the broker.
@@ -48,7 +48,7 @@ pub trait ClusterMetadata {
     fn partition(&self, tp: TopicIdPartition) -> Option<PartitionState<'_>>;
 
     /// The state of a registered broker.
-    fn broker(&self, id: NodeId) -> Option<BrokerState<'_>>;
+    fn broker(&self, id: NodeId) -> Option<RegisteredBroker<'_>>;
 
     /// Returns true unless the replica's log directory is known to be offline (KIP-858).
     fn has_log(&self, _: TopicIdPartition, _: NodeId) -> bool {

@@ -4,15 +4,15 @@
 //! To drive a [`ReplicaManager`], call:
 //! - [`ReplicaManager::open`] at startup, and [`ReplicaManager::set_broker_epoch`] after each registration.
 //! - [`ReplicaManager::apply`] after each metadata change.
-//! - `handle_*` for each client or follower request. The response is an [`Output`] with the same [`Token`],
+//! - `handle_*` for each client or follower request. The response is a [`ReplicaOutput`] with the same [`Token`],
 //!   and may be delayed.
-//! - [`ReplicaManager::handle_response`] with the outcome of each [`Output::ToBroker`] and
-//!   [`Output::ToController`].
+//! - [`ReplicaManager::handle_response`] with the outcome of each [`ReplicaOutput::ToBroker`] and
+//!   [`ReplicaOutput::ToController`].
 //! - [`ReplicaManager::append_own`], [`ReplicaManager::await_committed`], [`ReplicaManager::read_local`] and
 //!   [`ReplicaManager::verify_own`] on behalf of coordinators, which start and stop on
-//!   [`Output::Leadership`].
+//!   [`ReplicaOutput::Leadership`].
 //! - [`ReplicaManager::append_marker`] for each marker in a WriteTxnMarkers request.
-//! - [`ReplicaManager::handle_verification`] with the result of each [`Output::VerifyTransaction`].
+//! - [`ReplicaManager::handle_verification`] with the result of each [`ReplicaOutput::VerifyTransaction`].
 //! - [`ReplicaManager::handle_timeout`] at or after [`ReplicaManager::poll_timeout`].
 //! - [`ReplicaManager::poll_output`] after any of the above, until it returns `None`.
 //! - [`ReplicaManager::shutdown`] once the broker has given up leadership and is about to stop.
@@ -82,7 +82,7 @@ pub use committed::Waiter;
 pub(crate) use directories::as_disk_error;
 pub use directories::{DirectoryView, FoundDirectory, LogDirectory};
 pub use local::LogBounds;
-pub use metadata::{BrokerState, ClusterMetadata, PartitionState};
+pub use metadata::{ClusterMetadata, PartitionState, RegisteredBroker};
 pub use transactions::TransactionMarker;
 pub use verification::{TransactionSupport, VerificationId};
 
@@ -102,7 +102,7 @@ pub enum RequestFailure {
 /// An action for the broker to execute, in order. Outputs are moved on every request, so large, rare payloads
 /// are boxed.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Output {
+pub enum ReplicaOutput {
     /// Answer a request.
     Respond {
         /// The request.
@@ -271,7 +271,7 @@ enum RequestPurpose {
 /// partition.
 #[derive(Clone, Debug, Default)]
 struct PendingWork {
-    outputs: VecDeque<Output>,
+    outputs: VecDeque<ReplicaOutput>,
     /// Replicas that observers must recheck.
     changed: Vec<TopicIdPartition>,
     /// Incremented whenever `changed` is cleared. Replicas in the list are stamped with this value.
@@ -334,7 +334,7 @@ impl PendingWork {
 
     #[inline]
     fn respond(&mut self, token: Token, body: ResponseKind) {
-        self.outputs.push_back(Output::Respond { token, body: Box::new(body) });
+        self.outputs.push_back(ReplicaOutput::Respond { token, body: Box::new(body) });
     }
 
     /// Reports a fault of Kafka, once per partition.
@@ -346,14 +346,14 @@ impl PendingWork {
     }
 
     fn trace(&mut self, event: TraceEvent) {
-        self.outputs.push_back(Output::Trace(Box::new(event)));
+        self.outputs.push_back(ReplicaOutput::Trace(Box::new(event)));
     }
 }
 
 impl ReplicaManager {
     /// Reads each directory's checkpoints and lists its partition folders. Logs are recovered later, once the
     /// metadata assigns them to this broker. An unreadable directory starts offline and emits
-    /// [`Output::DirectoryFailed`].
+    /// [`ReplicaOutput::DirectoryFailed`].
     pub fn open(
         node_id: NodeId,
         config: BrokerConfig,
@@ -440,7 +440,7 @@ impl ReplicaManager {
     }
 
     /// Returns the next action to execute.
-    pub fn poll_output(&mut self) -> Option<Output> {
+    pub fn poll_output(&mut self) -> Option<ReplicaOutput> {
         self.after.outputs.pop_front()
     }
 

@@ -4,7 +4,7 @@ use trial_node::view::ReplicaView;
 use trial_node::{
     Disk, DiskError, KafkaFault, KnownBug, LeaderEpoch, NodeId, Offset, Span, Time, TopicIdPartition,
 };
-use trial_storage::{AppendError, AppendInfo, AppendOrigin, FetchData, ReadError, UnifiedLog};
+use trial_storage::{AppendError, AppendInfo, AppendOrigin, FetchData, LogReadError, UnifiedLog};
 use trial_wire::{Batch, ErrorCode, TopicName};
 
 use super::PendingWork;
@@ -341,7 +341,7 @@ impl Partition {
     /// diverges from its own (KIP-595).
     ///
     /// # Errors
-    /// [`ReadError`].
+    /// [`LogReadError`].
     pub fn read(
         &self,
         disk: &mut dyn Disk,
@@ -350,8 +350,8 @@ impl Partition {
         (enough, max_bytes): (usize, usize),
         bound: Offset,
         min_one: bool,
-    ) -> Result<LogRead, ReadError> {
-        let out_of_range = || ReadError::OffsetOutOfRange {
+    ) -> Result<LogRead, LogReadError> {
+        let out_of_range = || LogReadError::OffsetOutOfRange {
             offset,
             log_start_offset: self.log.log_start_offset(),
             log_end_offset: self.log.log_end_offset(),

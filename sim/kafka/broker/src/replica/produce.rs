@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use trial_node::{Offset, Span, TopicIdPartition, TopicPartition};
-use trial_storage::{AppendError, AppendInfo, AppendOrigin, RecordError, RecordFault};
+use trial_storage::{AppendError, AppendInfo, AppendOrigin, RecordFault, RejectedRecord};
 use trial_wire::messages::produce_response::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse, TopicProduceResponse,
 };
@@ -16,7 +16,7 @@ use trial_wire::{Batch, BatchError, Compression, ErrorCode, ResponseKind, StrByt
 use super::directories::not_served;
 use super::partition::{LeaderAppend, LeaderAppendError, Partition};
 use super::purgatory::WatchStatus;
-use super::{ChangeFlags, Output, PendingWork, ReplicaContext, ReplicaManager, record_errors};
+use super::{ChangeFlags, PendingWork, ReplicaContext, ReplicaManager, ReplicaOutput, record_errors};
 use crate::Token;
 
 /// The first version with zstd (KIP-110).
@@ -220,7 +220,7 @@ impl ReplicaManager {
         }
 
         if acks == 0 {
-            self.after.outputs.push_back(Output::NoResponse { token, close: failed });
+            self.after.outputs.push_back(ReplicaOutput::NoResponse { token, close: failed });
         } else {
             let timeout = Span::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
             self.answer_or_wait(ctx, delayed, timeout);
@@ -467,7 +467,7 @@ fn append_error_code(error: &AppendError) -> ErrorCode {
         AppendError::Batch(error) => batch_error_code(error),
         AppendError::InvalidRecord { .. } => ErrorCode::InvalidRecord,
         AppendError::Records { errors } => {
-            let of_timestamp = |error: &RecordError| matches!(error.fault, RecordFault::Timestamp { .. });
+            let of_timestamp = |error: &RejectedRecord| matches!(error.fault, RecordFault::Timestamp { .. });
             if errors.iter().any(of_timestamp) {
                 ErrorCode::InvalidTimestamp
             } else {

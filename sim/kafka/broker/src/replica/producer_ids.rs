@@ -7,7 +7,7 @@ use trial_wire::messages::{
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, api};
 
 use super::timers::Timer;
-use super::{Output, ReplicaContext, ReplicaManager, RequestFailure, RequestPurpose};
+use super::{ReplicaContext, ReplicaManager, ReplicaOutput, RequestFailure, RequestPurpose};
 use crate::Token;
 
 /// The backoff after a failed allocation.
@@ -69,7 +69,7 @@ impl ReplicaManager {
             .with_broker_id(BrokerId(self.node_id.0))
             .with_broker_epoch(self.broker_epoch);
         let id = self.send(RequestPurpose::AllocateProducerIds);
-        self.after.outputs.push_back(Output::ToController {
+        self.after.outputs.push_back(ReplicaOutput::ToController {
             id,
             version: api::latest(ApiKey::AllocateProducerIds),
             body: Box::new(RequestKind::AllocateProducerIds(request)),

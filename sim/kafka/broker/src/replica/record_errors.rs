@@ -1,14 +1,14 @@
 //! Words the errors of single records as Kafka does (KIP-467). Producers show them to the application.
 
 use trial_node::TopicPartition;
-use trial_storage::{RecordError, RecordFault};
+use trial_storage::{RecordFault, RejectedRecord};
 use trial_wire::ErrorCode;
 
 use super::produce::Rejection;
 
 /// Returns the rejection of a batch because of some of its records.
-pub(super) fn rejection(code: ErrorCode, tp: &TopicPartition, errors: &[RecordError]) -> Rejection {
-    let message = |error: &RecordError| match error.fault {
+pub(super) fn rejection(code: ErrorCode, tp: &TopicPartition, errors: &[RejectedRecord]) -> Rejection {
+    let message = |error: &RejectedRecord| match error.fault {
         RecordFault::NoKey => {
             format!("Compacted topic cannot accept message without key in topic partition {tp}")
         }

@@ -13,7 +13,7 @@ use trial_wire::{Batch, ErrorCode, StrBytes};
 use super::committed::Waiter;
 use super::produce::{Rejection, TOPIC_ID_VERSION};
 use super::timers::Timer;
-use super::{Output, ReplicaContext, ReplicaManager};
+use super::{ReplicaContext, ReplicaManager, ReplicaOutput};
 use crate::Token;
 
 /// Identifies a verification request to a transaction coordinator.
@@ -96,7 +96,7 @@ impl ReplicaManager {
     /// Verifies that a coordinator's partition is part of a producer's open transaction, before
     /// [`ReplicaManager::append_own`] writes to it for TxnOffsetCommit.
     ///
-    /// Emits [`Output::Verified`], which stays valid until the producer's next marker. Succeeds immediately
+    /// Emits [`ReplicaOutput::Verified`], which stays valid until the producer's next marker. Succeeds immediately
     /// if the transaction is already open in the partition, or if `transaction.partition.verification.enable`
     /// is off and the partition need not be added.
     pub fn verify_own(
@@ -109,21 +109,21 @@ impl ReplicaManager {
         waiter: Waiter,
     ) {
         if !self.asks_coordinator(support) {
-            return self.after.outputs.push_back(Output::Verified { waiter, result: Ok(()) });
+            return self.after.outputs.push_back(ReplicaOutput::Verified { waiter, result: Ok(()) });
         }
         if self.is_fenced(tp, (producer_id, producer_epoch)) {
             let result = Err(ErrorCode::InvalidProducerEpoch);
-            return self.after.outputs.push_back(Output::Verified { waiter, result });
+            return self.after.outputs.push_back(ReplicaOutput::Verified { waiter, result });
         }
         // Offset commits have no sequence numbers.
         let write = FirstWrite { sequence: -1, bumps_epoch: self.bumps_epoch(support) };
         let Some(partition) = self.partitions.get_mut(&tp).filter(|partition| partition.is_leader()) else {
             let result = Err(ErrorCode::NotCoordinator);
-            return self.after.outputs.push_back(Output::Verified { waiter, result });
+            return self.after.outputs.push_back(ReplicaOutput::Verified { waiter, result });
         };
         let guard = partition.log.begin_verification(producer_id, producer_epoch, write, ctx.now.wall_ms);
         let Some(guard) = guard else {
-            return self.after.outputs.push_back(Output::Verified { waiter, result: Ok(()) });
+            return self.after.outputs.push_back(ReplicaOutput::Verified { waiter, result: Ok(()) });
         };
         let asked = vec![GuardedPartition { tp, guard }];
         let verification = PendingVerification {
@@ -136,7 +136,7 @@ impl ReplicaManager {
         self.ask(transactional_id.clone(), verification);
     }
 
-    /// Handles the per-partition results of an [`Output::VerifyTransaction`]. Omitted partitions count as
+    /// Handles the per-partition results of a [`ReplicaOutput::VerifyTransaction`]. Omitted partitions count as
     /// `Ok`.
     ///
     /// Pass NETWORK_EXCEPTION if there was no response, and COORDINATOR_NOT_AVAILABLE if the coordinator is
@@ -177,7 +177,7 @@ impl ReplicaManager {
         match verification.requester {
             Requester::Own(waiter) => {
                 let result = refused.first().map_or(Ok(()), |(_, code)| Err(own_error(*code)));
-                self.after.outputs.push_back(Output::Verified { waiter, result });
+                self.after.outputs.push_back(ReplicaOutput::Verified { waiter, result });
             }
             Requester::Produce(unverified) => {
                 let UnverifiedProduce { token, version, request, .. } = *unverified;
@@ -290,7 +290,7 @@ impl ReplicaManager {
             let partition = self.partitions.get(&asked.tp)?;
             Some(TopicPartition { topic: partition.topic.clone(), partition: asked.tp.partition })
         });
-        self.after.outputs.push_back(Output::VerifyTransaction {
+        self.after.outputs.push_back(ReplicaOutput::VerifyTransaction {
             id,
             transactional_id,
             producer_id: verification.producer_id,

@@ -2,7 +2,7 @@
 //!
 //! Brokers and other trusted peers use the broker listener, which allows everything. With SASL or an
 //! authorizer enabled, clients use [`CLIENT_PORT`], or [`TLS_PORT`] if they authenticate with TLS. Each
-//! connection on those two ports has a [`Session`].
+//! connection on those two ports has a [`SaslSession`].
 
 mod access;
 mod amendment;
@@ -26,7 +26,7 @@ use crate::{Broker, BrokerConfig, Token};
 
 pub(crate) use access::Access;
 pub(crate) use amendment::Amendment;
-pub(crate) use session::{AuthAction, AuthContext, Session};
+pub(crate) use session::{AuthAction, AuthContext, SaslSession};
 
 /// The port of the listener for clients of a cluster with an authorizer or SASL.
 pub const CLIENT_PORT: u16 = 9094;
@@ -119,10 +119,10 @@ impl Security {
     }
 
     /// Creates the session for a new connection on `port`, or `None` if the listener is trusted.
-    pub fn session(&self, port: u16) -> Option<Session> {
+    pub fn session(&self, port: u16) -> Option<SaslSession> {
         match port {
-            CLIENT_PORT => Some(Session::new(self.mechanisms.clone())),
-            TLS_PORT => Some(Session::new(self.external.clone())),
+            CLIENT_PORT => Some(SaslSession::new(self.mechanisms.clone())),
+            TLS_PORT => Some(SaslSession::new(self.external.clone())),
             _ => None,
         }
     }

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use trial_node::{Span, Time};
-use trial_security::{Credentials, KafkaPrincipal, SaslError, SaslMechanism, SaslServer, Step};
+use trial_security::{Credentials, KafkaPrincipal, SaslError, SaslMechanism, SaslServer, SaslServerStep};
 use trial_wire::api::lookup;
 use trial_wire::messages::{
     SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse,
@@ -16,8 +16,8 @@ const REAUTHENTICATION_INTERVAL: Span = Span::from_secs(1);
 
 /// The authentication state of a connection on a client listener.
 #[derive(Clone, Debug)]
-pub(crate) struct Session {
-    state: State,
+pub(crate) struct SaslSession {
+    state: SaslState,
     /// The listener's mechanisms; empty if authentication is not required.
     mechanisms: Arc<[SaslMechanism]>,
     /// The client's identity, once authenticated.
@@ -37,7 +37,7 @@ struct ClientIdentity {
 }
 
 #[derive(Clone, Debug)]
-enum State {
+enum SaslState {
     /// Expecting ApiVersions or SaslHandshake.
     Fresh,
     /// Expecting SaslHandshake.
@@ -74,9 +74,9 @@ pub(crate) enum AuthAction {
     Close,
 }
 
-impl Session {
+impl SaslSession {
     /// Creates a session that requires one of `mechanisms`. If there are none, the client is anonymous.
-    pub fn new(mechanisms: Arc<[SaslMechanism]>) -> Session {
+    pub fn new(mechanisms: Arc<[SaslMechanism]>) -> SaslSession {
         let anonymous = || ClientIdentity {
             principal: KafkaPrincipal::anonymous(),
             mechanism: None,
@@ -84,8 +84,8 @@ impl Session {
             reauthenticated_at: None,
         };
         let open = mechanisms.is_empty();
-        Session {
-            state: if open { State::Open } else { State::Fresh },
+        SaslSession {
+            state: if open { SaslState::Open } else { SaslState::Fresh },
             mechanisms,
             known: open.then(anonymous),
             knows_lifetime: false,
@@ -99,22 +99,22 @@ impl Session {
 
     /// Advances the session with the client's next request.
     pub fn take(&mut self, request: &RequestKind, ctx: &mut AuthContext<'_>) -> AuthAction {
-        let state = std::mem::replace(&mut self.state, State::Failed);
+        let state = std::mem::replace(&mut self.state, SaslState::Failed);
         match (state, request) {
-            (State::Fresh, RequestKind::ApiVersions(_)) => {
+            (SaslState::Fresh, RequestKind::ApiVersions(_)) => {
                 // After an unsupported version, the client retries with an older one (KIP-511).
                 let spoken = lookup(ApiKey::ApiVersions).is_some_and(|api| api.supports(ctx.version));
-                self.state = if spoken { State::Versioned } else { State::Fresh };
+                self.state = if spoken { SaslState::Versioned } else { SaslState::Fresh };
                 AuthAction::Serve
             }
-            (State::Fresh | State::Versioned, RequestKind::SaslHandshake(request)) => {
+            (SaslState::Fresh | SaslState::Versioned, RequestKind::SaslHandshake(request)) => {
                 self.handshake(request, ctx)
             }
-            (State::Authenticating { mechanism, server }, RequestKind::SaslAuthenticate(request)) => {
+            (SaslState::Authenticating { mechanism, server }, RequestKind::SaslAuthenticate(request)) => {
                 self.authenticate(mechanism, server, request, ctx)
             }
-            (State::Open, request) => {
-                self.state = State::Open;
+            (SaslState::Open, request) => {
+                self.state = SaslState::Open;
                 self.take_when_open(request, ctx)
             }
             _ => AuthAction::Fail(None),
@@ -128,7 +128,7 @@ impl Session {
             && known.reauthenticated_at.is_none_or(|at| at + REAUTHENTICATION_INTERVAL <= ctx.now)
         {
             known.reauthenticated_at = Some(ctx.now);
-            self.state = State::Failed;
+            self.state = SaslState::Failed;
             return self.handshake(request, ctx);
         }
         if known.expires_at < ctx.now { AuthAction::Close } else { AuthAction::Serve }
@@ -152,7 +152,7 @@ impl Session {
         // As in Kafka, re-authenticating with a different mechanism fails only on the next request.
         if before.is_none_or(|before| before == mechanism) {
             let server = SaslServer::new(mechanism, &mut *ctx.nonce);
-            self.state = State::Authenticating { mechanism, server };
+            self.state = SaslState::Authenticating { mechanism, server };
         }
         AuthAction::Respond(response.into())
     }
@@ -172,11 +172,11 @@ impl Session {
             AuthAction::Fail(Some(response.into()))
         };
         match server.step(&request.auth_bytes, ctx.credentials) {
-            Ok(Step::Continue(token)) => {
-                self.state = State::Authenticating { mechanism, server };
+            Ok(SaslServerStep::Continue(token)) => {
+                self.state = SaslState::Authenticating { mechanism, server };
                 AuthAction::Respond(SaslAuthenticateResponse::default().with_auth_bytes(token).into())
             }
-            Ok(Step::Done { token, principal }) => {
+            Ok(SaslServerStep::Done { token, principal }) => {
                 if let Some(before) = self.principal().filter(|before| **before != principal) {
                     let what = "Cannot change principals during re-authentication from";
                     let dotted = |who: &KafkaPrincipal| who.text().replacen(':', ".", 1);
@@ -191,7 +191,7 @@ impl Session {
                 let reauthenticated_at = self.known.as_ref().and_then(|known| known.reauthenticated_at);
                 let mechanism = Some(mechanism);
                 self.known = Some(ClientIdentity { principal, mechanism, expires_at, reauthenticated_at });
-                self.state = State::Open;
+                self.state = SaslState::Open;
                 let lifetime_ms = i64::try_from(lifetime.as_millis()).unwrap_or(i64::MAX);
                 let response = SaslAuthenticateResponse::default()
                     .with_auth_bytes(token)

@@ -27,7 +27,7 @@ use session::FetchSessions;
 
 pub use config::{ConsumerConfig, ResetPolicy};
 pub use group::{Assignor, CommitId, GroupConfig, GroupMetadata, GroupProtocol};
-pub use partition::Position;
+pub use partition::FetchPosition;
 pub use records::FetchedBatch;
 
 /// A consumer whose partitions are assigned manually ([`Consumer::assign`]) or by a group
@@ -273,7 +273,7 @@ impl Consumer {
         if !assigned.owned {
             return;
         }
-        assigned.position = Some(Position { offset, offset_epoch: LeaderEpoch::NONE });
+        assigned.position = Some(FetchPosition { offset, offset_epoch: LeaderEpoch::NONE });
         assigned.read_replica = None;
         assigned.state = FetchState::Fetching;
         self.fetched.retain(|fetched| fetched.index != index);
@@ -508,7 +508,7 @@ impl Consumer {
     }
 
     /// Moves a position and reports the reset to the application.
-    fn jump(&mut self, index: usize, to: Position) {
+    fn jump(&mut self, index: usize, to: FetchPosition) {
         let assigned = &mut self.partitions[index];
         let from = assigned.position.map_or(Offset::UNKNOWN, |position| position.offset);
         assigned.position = Some(to);

@@ -16,7 +16,7 @@ use crate::errors::is_invalid_metadata;
 use crate::network::Outgoing;
 
 use super::config::ResetPolicy;
-use super::partition::{FetchState, Position};
+use super::partition::{FetchPosition, FetchState};
 use super::{Consumer, ConsumerEvent, PendingRequest};
 
 /// Special ListOffsets timestamps.
@@ -30,7 +30,7 @@ pub(super) struct OffsetLookup {
     /// The partition's state at send time. The response is ignored if this or the following fields have
     /// changed.
     state: FetchState,
-    position: Option<Position>,
+    position: Option<FetchPosition>,
     leader: Option<(NodeId, LeaderEpoch)>,
 }
 
@@ -198,7 +198,7 @@ impl Consumer {
             assigned.end_before_reset = Some(offset);
             self.reconsider(index);
         } else {
-            self.jump(index, Position { offset, offset_epoch: LeaderEpoch::NONE });
+            self.jump(index, FetchPosition { offset, offset_epoch: LeaderEpoch::NONE });
         }
     }
 
@@ -235,7 +235,7 @@ impl Consumer {
         } else if self.config.reset_policy == ResetPolicy::None {
             self.reset(index);
         } else {
-            self.jump(index, Position { offset: end_offset, offset_epoch: epoch });
+            self.jump(index, FetchPosition { offset: end_offset, offset_epoch: epoch });
         }
     }
 

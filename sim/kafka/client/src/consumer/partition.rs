@@ -9,7 +9,7 @@ use super::config::ResetPolicy;
 
 /// A consumer's read position in a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Position {
+pub struct FetchPosition {
     /// The next record's offset.
     pub offset: Offset,
     /// The leader epoch of the last record read. [`LeaderEpoch::NONE`] if there is none, which disables
@@ -50,7 +50,7 @@ pub(super) struct Assigned {
     pub committed: Option<Offset>,
     pub commit_metadata: StrBytes,
     pub state: FetchState,
-    pub position: Option<Position>,
+    pub position: Option<FetchPosition>,
     /// The position stems from a deleted topic of the same name, and has not been used since.
     pub inherited: bool,
     pub leader: Option<(NodeId, LeaderEpoch)>,
@@ -105,7 +105,7 @@ impl Assigned {
     }
 
     /// Returns the leader epoch and position to fetch with, or `None` if the partition cannot be fetched now.
-    pub fn fetchable(&self, now: Time) -> Option<(LeaderEpoch, Position)> {
+    pub fn fetchable(&self, now: Time) -> Option<(LeaderEpoch, FetchPosition)> {
         if self.state != FetchState::Fetching || self.paused || self.revoking || !self.may_try(now) {
             return None;
         }

@@ -8,7 +8,7 @@ use trial_wire::batch::Header;
 use trial_wire::messages::fetch_response::AbortedTransaction;
 use trial_wire::{Batch, BatchError, Batches, ControlType, RecordRef, Records};
 
-use super::partition::Position;
+use super::partition::FetchPosition;
 
 /// A summary of a consumed batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,9 +27,9 @@ pub(super) struct Fetched {
     /// The partition's index in the assignment.
     pub index: usize,
     /// The position of the next record to return.
-    pub next: Position,
+    pub next: FetchPosition,
     batches: Batches,
-    current: Option<(Records, Position)>,
+    current: Option<(Records, FetchPosition)>,
     check_crcs: bool,
     aborted: Option<AbortedTransactions>,
 }
@@ -44,7 +44,7 @@ struct AbortedTransactions {
 }
 
 impl Fetched {
-    pub fn new(index: usize, from: Position, records: bytes::Bytes, check_crcs: bool) -> Fetched {
+    pub fn new(index: usize, from: FetchPosition, records: bytes::Bytes, check_crcs: bool) -> Fetched {
         let batches = Batches::new(records);
         Fetched { index, next: from, batches, current: None, check_crcs, aborted: None }
     }
@@ -86,7 +86,8 @@ impl Fetched {
                 }
                 each(self.index, &record);
                 taken += 1;
-                self.next = Position { offset: Offset(record.offset + 1), offset_epoch: after.offset_epoch };
+                self.next =
+                    FetchPosition { offset: Offset(record.offset + 1), offset_epoch: after.offset_epoch };
             }
             if complete {
                 self.next = *after;
@@ -186,8 +187,8 @@ impl Fetched {
 }
 
 /// Returns the position just past a batch.
-fn after(header: &Header) -> Position {
-    Position {
+fn after(header: &Header) -> FetchPosition {
+    FetchPosition {
         offset: Offset(header.next_offset()),
         offset_epoch: LeaderEpoch(header.partition_leader_epoch),
     }

@@ -71,12 +71,12 @@ pub struct Completion<C> {
     /// The caller state from [`Outgoing`].
     pub context: C,
     /// The response, or why there is none.
-    pub outcome: Result<Box<ResponseKind>, Failure>,
+    pub outcome: Result<Box<ResponseKind>, NetworkFailure>,
 }
 
 /// The reason a request got no response. The request may still have taken effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Failure {
+pub enum NetworkFailure {
     /// The connection was lost.
     Disconnected,
     /// The request timed out and its connection was closed.
@@ -478,7 +478,8 @@ impl<C> NetworkClient<C> {
                 Purpose::Owner(context) => {
                     let timed_out =
                         matches!(why, DisconnectReason::TimedOut) && request.expires_at <= now.mono;
-                    let failure = if timed_out { Failure::TimedOut } else { Failure::Disconnected };
+                    let failure =
+                        if timed_out { NetworkFailure::TimedOut } else { NetworkFailure::Disconnected };
                     let api_version = request.api_version;
                     done.push(Completion { node, api_version, context, outcome: Err(failure) });
                 }

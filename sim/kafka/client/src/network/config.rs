@@ -5,7 +5,7 @@ use trial_node::{Behavior, OpenError, Span};
 use crate::properties::Properties;
 
 use super::backoff::ExponentialBackoff;
-use super::sasl::Login;
+use super::sasl::SaslLogin;
 
 /// Settings shared by all clients, with Kafka's defaults.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,7 +30,7 @@ pub struct NetworkConfig {
     /// `max.in.flight.requests.per.connection`, at least 1. Only producers can set it.
     pub max_in_flight: usize,
     /// SASL credentials, if `security.protocol` requires them.
-    pub login: Option<Login>,
+    pub login: Option<SaslLogin>,
     /// The faults of Kafka that the client has. Change it with [`NetworkConfig::set_behavior`].
     pub behavior: Behavior,
 }
@@ -85,7 +85,7 @@ impl NetworkConfig {
         properties.millis(trigger, &mut config.rebootstrap_trigger)?;
         properties.millis("connections.max.idle.ms", &mut config.connections_max_idle)?;
         config.client_id = properties.text("client.id").map(str::to_owned);
-        config.login = Login::read(properties)?;
+        config.login = SaslLogin::read(properties)?;
         Ok(config)
     }
 }

@@ -20,7 +20,7 @@ pub struct TopicSlot(pub usize);
 
 /// Cached metadata for a topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Topic {
+pub struct CachedTopic {
     /// The topic name.
     pub name: TopicName,
     /// The topic id; nil until known.
@@ -28,7 +28,7 @@ pub struct Topic {
     /// The topic's error in the last response, if any.
     pub error: Option<ErrorCode>,
     /// The partitions, by index; empty until known.
-    pub partitions: Vec<Partition>,
+    pub partitions: Vec<CachedPartition>,
     /// True if the last response listed the partitions. Otherwise, old entries are kept only for their leader
     /// epochs.
     pub known: bool,
@@ -36,7 +36,7 @@ pub struct Topic {
 
 /// A partition's leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Partition {
+pub struct CachedPartition {
     /// The leader; [`NodeId::NONE`] if there is none.
     pub leader: NodeId,
     /// The newest epoch seen (KIP-320); older answers are ignored.
@@ -63,7 +63,7 @@ pub struct Metadata {
     bootstrap: Vec<Endpoint>,
     nodes: BTreeMap<NodeId, Endpoint>,
     controller: NodeId,
-    topics: Vec<Topic>,
+    topics: Vec<CachedTopic>,
     slots_by_id: BTreeMap<Uuid, TopicSlot>,
     lacks_topic_ids: bool,
     version: u64,
@@ -141,7 +141,7 @@ impl Metadata {
         if let Some(slot) = self.topics.iter().position(|topic| topic.name == *name) {
             return TopicSlot(slot);
         }
-        self.topics.push(Topic {
+        self.topics.push(CachedTopic {
             name: name.clone(),
             id: Uuid::nil(),
             error: None,
@@ -156,7 +156,7 @@ impl Metadata {
     }
 
     /// Returns the cached metadata of a tracked topic.
-    pub fn topic(&self, slot: TopicSlot) -> &Topic {
+    pub fn topic(&self, slot: TopicSlot) -> &CachedTopic {
         &self.topics[slot.0]
     }
 
@@ -189,7 +189,7 @@ impl Metadata {
             .then_some((partition.leader, partition.leader_epoch))
     }
 
-    fn partition(&self, slot: TopicSlot, partition: i32) -> Option<&Partition> {
+    fn partition(&self, slot: TopicSlot, partition: i32) -> Option<&CachedPartition> {
         self.topic(slot).partitions.get(usize::try_from(partition).ok()?)
     }
 
@@ -325,21 +325,22 @@ impl Metadata {
             return false;
         }
         self.topics[slot.0].partitions[partition as usize] =
-            Partition { leader: hint.leader, leader_epoch: hint.leader_epoch };
+            CachedPartition { leader: hint.leader, leader_epoch: hint.leader_epoch };
         self.version += 1;
         true
     }
 }
 
 /// Returns whether the epoch is new.
-fn update_partition(partitions: &mut Vec<Partition>, response: &MetadataResponsePartition) -> bool {
+fn update_partition(partitions: &mut Vec<CachedPartition>, response: &MetadataResponsePartition) -> bool {
     const MAX_PARTITIONS: usize = 1 << 20;
     let Ok(index) = usize::try_from(response.partition_index) else { return false };
     if index >= MAX_PARTITIONS {
         return false;
     }
     if index >= partitions.len() {
-        partitions.resize(index + 1, Partition { leader: NodeId::NONE, leader_epoch: LeaderEpoch::NONE });
+        partitions
+            .resize(index + 1, CachedPartition { leader: NodeId::NONE, leader_epoch: LeaderEpoch::NONE });
     }
     let known = &mut partitions[index];
     let leader_epoch = LeaderEpoch(response.leader_epoch);
@@ -347,6 +348,6 @@ fn update_partition(partitions: &mut Vec<Partition>, response: &MetadataResponse
         return false;
     }
     let progress = leader_epoch > known.leader_epoch;
-    *known = Partition { leader: NodeId(response.leader_id.0), leader_epoch };
+    *known = CachedPartition { leader: NodeId(response.leader_id.0), leader_epoch };
     progress
 }

@@ -9,11 +9,11 @@ mod metadata;
 mod sasl;
 
 pub use backoff::ExponentialBackoff;
-pub use client::{Completion, Failure, NetworkClient, Outgoing};
+pub use client::{Completion, NetworkClient, NetworkFailure, Outgoing};
 pub use config::NetworkConfig;
 pub use holdup::Holdup;
-pub use metadata::{LeaderHint, Metadata, Partition, Topic, TopicSlot};
-pub use sasl::Login;
+pub use metadata::{CachedPartition, CachedTopic, LeaderHint, Metadata, TopicSlot};
+pub use sasl::SaslLogin;
 
 #[cfg(test)]
 mod tests;

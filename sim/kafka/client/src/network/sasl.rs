@@ -12,17 +12,17 @@ use crate::properties::{Properties, invalid};
 
 /// A client's SASL mechanism and credentials.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Login {
+pub struct SaslLogin {
     mechanism: SaslMechanism,
     jaas: JaasConfig,
 }
 
-impl Login {
+impl SaslLogin {
     /// Reads `security.protocol`, `sasl.mechanism` and `sasl.jaas.config`. Returns `None` if SASL is off.
     ///
     /// # Errors
     /// [`OpenError::Config`] for a missing or invalid setting.
-    pub fn read(properties: &mut Properties<'_>) -> Result<Option<Login>, OpenError> {
+    pub fn read(properties: &mut Properties<'_>) -> Result<Option<SaslLogin>, OpenError> {
         let mut authenticates = false;
         let protocols = [("PLAINTEXT", false), ("SASL_PLAINTEXT", true)];
         properties.choice("security.protocol", &protocols, &mut authenticates)?;
@@ -47,7 +47,7 @@ impl Login {
             return Err(invalid("sasl.mechanism", what));
         };
         match JaasConfig::parse(jaas.unwrap_or_default()) {
-            Ok(jaas) => Ok(Some(Login { mechanism, jaas })),
+            Ok(jaas) => Ok(Some(SaslLogin { mechanism, jaas })),
             Err(error) => Err(invalid("sasl.jaas.config", error.to_string())),
         }
     }
@@ -73,8 +73,8 @@ pub(super) enum SaslStep {
 
 impl SaslExchange {
     /// Starts an exchange and returns the SaslHandshake request.
-    pub fn begin(login: &Login, rng: &mut Rng) -> (SaslExchange, RequestKind) {
-        let Login { mechanism, jaas } = login;
+    pub fn begin(login: &SaslLogin, rng: &mut Rng) -> (SaslExchange, RequestKind) {
+        let SaslLogin { mechanism, jaas } = login;
         let nonce = || {
             let mut bytes = [0; 16];
             rng.fill(&mut bytes);
@@ -133,9 +133,9 @@ mod tests {
 
     use super::*;
 
-    fn read(given: &[(&str, &str)]) -> Result<Option<Login>, String> {
+    fn read(given: &[(&str, &str)]) -> Result<Option<SaslLogin>, String> {
         let given: BTreeMap<_, _> = given.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();
-        Login::read(&mut Properties::new(&given)).map_err(|error| error.to_string())
+        SaslLogin::read(&mut Properties::new(&given)).map_err(|error| error.to_string())
     }
 
     const SASL: (&str, &str) = ("security.protocol", "SASL_PLAINTEXT");

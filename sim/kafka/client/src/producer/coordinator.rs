@@ -15,7 +15,7 @@ use trial_wire::messages::{
 use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, TopicName};
 
 use crate::errors;
-use crate::network::{Failure, Outgoing};
+use crate::network::{NetworkFailure, Outgoing};
 
 use super::accumulator::Slot;
 use super::sender::PendingRequest;
@@ -196,7 +196,7 @@ impl Producer {
         now: Now,
         io: &mut Io<'_>,
         txn_request: TxnRequest,
-        outcome: Result<ResponseKind, Failure>,
+        outcome: Result<ResponseKind, NetworkFailure>,
     ) {
         let retry_at = now.mono + self.config.network.retry.initial;
         let Some(transactions) = &mut self.transactions else { return };

@@ -9,7 +9,7 @@ use trial_wire::messages::{InitProducerIdRequest, InitProducerIdResponse, Produc
 use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, TopicName, Uuid};
 
 use crate::errors::{is_invalid_metadata, is_rejection_before_append};
-use crate::network::{Completion, Failure, LeaderHint, Outgoing, TopicSlot};
+use crate::network::{Completion, LeaderHint, NetworkFailure, Outgoing, TopicSlot};
 
 use super::accumulator::Slot;
 use super::batch::{BatchId, ProducerBatch, Sequence};
@@ -309,8 +309,8 @@ impl Producer {
             (_, Ok(_)) => unreachable!("the network client rejects mismatched responses"),
             (PendingRequest::Produce(sent), Err(failure)) => {
                 let error = match failure {
-                    Failure::Disconnected => ErrorCode::NetworkException,
-                    Failure::TimedOut => ErrorCode::RequestTimedOut,
+                    NetworkFailure::Disconnected => ErrorCode::NetworkException,
+                    NetworkFailure::TimedOut => ErrorCode::RequestTimedOut,
                 };
                 for sent in sent {
                     self.answered(now, io, sent, BatchResult::error(error));

@@ -13,7 +13,7 @@ use super::ServerAssignor;
 use super::context::{AfterAppend, GroupContext};
 use super::coordinator::{Group, Groups};
 use super::offsets::Offsets;
-use crate::{CallId, ClusterMetadata};
+use crate::{ClusterMetadata, CoordinatorCallId};
 
 /// First DescribeGroups version that returns GROUP_ID_NOT_FOUND (KIP-1043). Older ones only report `Dead`.
 const NOT_FOUND: i16 = 6;
@@ -87,7 +87,7 @@ pub(super) fn delete(
     groups: &Groups,
     offsets: &Offsets,
     ctx: &mut GroupContext<'_, '_>,
-    call: CallId,
+    call: CoordinatorCallId,
     body: DeleteGroupsRequest,
 ) {
     let mut records = Vec::new();

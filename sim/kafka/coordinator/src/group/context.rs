@@ -9,7 +9,7 @@ use trial_wire::{ErrorCode, ResponseKind, StrBytes};
 use super::refusal::{append_error, refuse};
 use super::timers::{Timer, Timers};
 use super::{GroupConfig, classic};
-use crate::{CallId, CoordinatorContext, Output, Record, Ticket};
+use crate::{CoordinatorCallId, CoordinatorContext, CoordinatorOutput, CoordinatorRecord, Ticket};
 
 /// The inputs and outbox available to a group during one call.
 pub(super) struct GroupContext<'c, 'e> {
@@ -23,7 +23,7 @@ pub(super) struct GroupContext<'c, 'e> {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Outbox {
     pub(super) timers: Timers,
-    outputs: VecDeque<Output>,
+    outputs: VecDeque<CoordinatorOutput>,
     waiting: BTreeMap<Ticket, AfterAppend>,
     tickets: u64,
 }
@@ -34,7 +34,7 @@ pub(super) enum AfterAppend {
     /// No action. Replaying the records is enough.
     Nothing,
     /// Send this response, or the matching error response if the append fails.
-    Respond { call: CallId, body: ResponseKind },
+    Respond { call: CoordinatorCallId, body: ResponseKind },
     /// Continue in the classic group with this id, if it still exists.
     Classic(StrBytes, classic::AfterAppend),
 }
@@ -60,19 +60,19 @@ impl GroupContext<'_, '_> {
 
 impl Outbox {
     /// Responds immediately. The response must not depend on the log.
-    pub(super) fn respond(&mut self, call: CallId, body: impl Into<ResponseKind>) {
-        self.outputs.push_back(Output::Respond { call, body: body.into() });
+    pub(super) fn respond(&mut self, call: CoordinatorCallId, body: impl Into<ResponseKind>) {
+        self.outputs.push_back(CoordinatorOutput::Respond { call, body: body.into() });
     }
 
     /// Responds once all earlier appends are committed.
-    pub(super) fn respond_once_committed(&mut self, call: CallId, body: impl Into<ResponseKind>) {
+    pub(super) fn respond_once_committed(&mut self, call: CoordinatorCallId, body: impl Into<ResponseKind>) {
         let body = body.into();
         let instead = refuse(&body, append_error(&body, ErrorCode::RequestTimedOut));
-        self.outputs.push_back(Output::RespondOnceCommitted { call, body, instead });
+        self.outputs.push_back(CoordinatorOutput::RespondOnceCommitted { call, body, instead });
     }
 
     /// Appends records, which are replayed immediately. `then` runs when they commit or fail.
-    pub(super) fn append(&mut self, records: Vec<Record>, then: AfterAppend) {
+    pub(super) fn append(&mut self, records: Vec<CoordinatorRecord>, then: AfterAppend) {
         self.append_in(None, records, then);
     }
 
@@ -80,19 +80,19 @@ impl Outbox {
     pub(super) fn append_in(
         &mut self,
         transaction: Option<(ProducerId, ProducerEpoch)>,
-        records: Vec<Record>,
+        records: Vec<CoordinatorRecord>,
         then: AfterAppend,
     ) {
         assert!(!records.is_empty(), "an append needs at least one record");
         self.tickets += 1;
         let ticket = Ticket(self.tickets);
         self.waiting.insert(ticket, then);
-        self.outputs.push_back(Output::Append { ticket, records, transaction });
+        self.outputs.push_back(CoordinatorOutput::Append { ticket, records, transaction });
     }
 
     /// Emits a trace event.
     pub(super) fn trace(&mut self, event: TraceEvent) {
-        self.outputs.push_back(Output::Trace(event));
+        self.outputs.push_back(CoordinatorOutput::Trace(event));
     }
 
     /// Takes the follow-up action of a completed append.
@@ -100,13 +100,13 @@ impl Outbox {
         self.waiting.remove(&ticket)
     }
 
-    pub(super) fn poll(&mut self) -> Option<Output> {
+    pub(super) fn poll(&mut self) -> Option<CoordinatorOutput> {
         self.outputs.pop_front()
     }
 
     /// Returns true if an append is queued, meaning the state does not reflect its records yet.
     pub(super) fn will_append(&self) -> bool {
-        self.outputs.iter().any(|output| matches!(output, Output::Append { .. }))
+        self.outputs.iter().any(|output| matches!(output, CoordinatorOutput::Append { .. }))
     }
 
     /// Fails every request that is waiting on an append with NOT_COORDINATOR.

@@ -17,8 +17,8 @@ use super::refusal::{append_error, refuse};
 use super::timers::Timer;
 use super::{GroupConfig, admin, classic, offsets};
 use crate::{
-    Coordinator, CoordinatorContext, CorruptRecord, LogRecord, Marker, Output, Record, Request, SendId,
-    Ticket,
+    Coordinator, CoordinatorCall, CoordinatorContext, CoordinatorOutput, CoordinatorRecord, CorruptRecord,
+    LogRecord, Marker, SendId, Ticket,
 };
 
 /// Coordinates the groups in one partition of `__consumer_offsets`.
@@ -59,7 +59,7 @@ impl Group {
     }
 
     /// Appends tombstones for all of the group's records except its offsets.
-    pub(super) fn tombstones(&self, records: &mut Vec<Record>) {
+    pub(super) fn tombstones(&self, records: &mut Vec<CoordinatorRecord>) {
         match self {
             Group::Classic(group) => group.tombstones(records),
             Group::Consumer(group) => group.tombstones(records),
@@ -117,8 +117,8 @@ impl Coordinator for GroupCoordinator {
         ctx.schedule(Timer::OffsetExpiry, ctx.config.offsets_retention_check_interval);
     }
 
-    fn handle(&mut self, env: &mut CoordinatorContext<'_>, request: Request<'_>) {
-        let Request { call, version, client_id, client_host, describes, body } = request;
+    fn handle(&mut self, env: &mut CoordinatorContext<'_>, request: CoordinatorCall<'_>) {
+        let CoordinatorCall { call, version, client_id, client_host, describes, body } = request;
         let mut ctx = GroupContext { env, config: &self.config, out: &mut self.out };
         let caller = classic::Caller { call, version, client_id, client_host, describes };
         match body {
@@ -238,7 +238,7 @@ impl Coordinator for GroupCoordinator {
         self.out.timers.next()
     }
 
-    fn poll_output(&mut self) -> Option<Output> {
+    fn poll_output(&mut self) -> Option<CoordinatorOutput> {
         self.out.poll()
     }
 

@@ -20,7 +20,7 @@ use super::answer::{Caller, fencing_code};
 use super::coordinator::transaction_version;
 use super::metadata::ProducerIdAndEpoch;
 use super::state;
-use crate::{CallId, CoordinatorContext, Output, partition_for};
+use crate::{CoordinatorCallId, CoordinatorContext, CoordinatorOutput, partition_for};
 
 /// First version that is sent by brokers and can carry several transactions.
 const BATCHED: i16 = 4;
@@ -39,7 +39,7 @@ impl TransactionCoordinator {
     pub(super) fn add_partitions_to_txn(
         &mut self,
         env: &mut CoordinatorContext<'_>,
-        call: CallId,
+        call: CoordinatorCallId,
         version: i16,
         body: AddPartitionsToTxnRequest,
     ) {
@@ -53,7 +53,7 @@ impl TransactionCoordinator {
     /// Fails the whole request with `error`.
     pub(super) fn refuse_partitions(
         &mut self,
-        call: CallId,
+        call: CoordinatorCallId,
         version: i16,
         body: &AddPartitionsToTxnRequest,
         error: ErrorCode,
@@ -65,7 +65,12 @@ impl TransactionCoordinator {
         }
     }
 
-    fn open_batch(&mut self, call: CallId, version: i16, transactions: &[AddPartitionsToTxnTransaction]) {
+    fn open_batch(
+        &mut self,
+        call: CoordinatorCallId,
+        version: i16,
+        transactions: &[AddPartitionsToTxnTransaction],
+    ) {
         let results = transactions.iter().map(|t| (t.transactional_id.clone(), t.topics.clone(), None));
         self.batches.insert(call, Batch { version, results: results.collect(), missing: transactions.len() });
         self.respond_if_complete(call);
@@ -74,7 +79,7 @@ impl TransactionCoordinator {
     fn add_transaction(
         &mut self,
         env: &mut CoordinatorContext<'_>,
-        call: CallId,
+        call: CoordinatorCallId,
         version: i16,
         index: usize,
         transaction: AddPartitionsToTxnTransaction,
@@ -134,7 +139,7 @@ impl TransactionCoordinator {
     pub(super) fn add_offsets_to_txn(
         &mut self,
         env: &mut CoordinatorContext<'_>,
-        call: CallId,
+        call: CoordinatorCallId,
         version: i16,
         body: AddOffsetsToTxnRequest,
     ) {
@@ -209,11 +214,16 @@ impl TransactionCoordinator {
     }
 
     /// Sets the same result for all partitions of one transaction in the request.
-    pub(super) fn answer_partitions(&mut self, call: CallId, index: usize, code: i16) {
+    pub(super) fn answer_partitions(&mut self, call: CoordinatorCallId, index: usize, code: i16) {
         self.set_result(call, index, |_, _| code);
     }
 
-    fn set_result(&mut self, call: CallId, index: usize, mut code_of: impl FnMut(&TopicName, i32) -> i16) {
+    fn set_result(
+        &mut self,
+        call: CoordinatorCallId,
+        index: usize,
+        mut code_of: impl FnMut(&TopicName, i32) -> i16,
+    ) {
         let batch = self.batches.get_mut(&call).expect("batch exists until it is complete");
         let (_, topics, result) = &mut batch.results[index];
         let topics = std::mem::take(topics).into_iter().map(|topic| {
@@ -236,7 +246,7 @@ impl TransactionCoordinator {
         self.respond_if_complete(call);
     }
 
-    fn respond_if_complete(&mut self, call: CallId) {
+    fn respond_if_complete(&mut self, call: CoordinatorCallId) {
         if self.batches.get(&call).is_none_or(|batch| batch.missing > 0) {
             return;
         }
@@ -253,7 +263,8 @@ impl TransactionCoordinator {
             let only = results.next().expect("these versions have one transaction");
             response.with_results_by_topic_v3_and_below(only.topic_results)
         };
-        self.outputs.push_back(Output::Respond { call, body: ResponseKind::AddPartitionsToTxn(response) });
+        self.outputs
+            .push_back(CoordinatorOutput::Respond { call, body: ResponseKind::AddPartitionsToTxn(response) });
     }
 }
 

@@ -8,7 +8,7 @@ use trial_wire::{ErrorCode, ResponseKind, StrBytes};
 
 use super::TransactionCoordinator;
 use super::metadata::{ProducerIdAndEpoch, TransactionMetadata};
-use crate::{CallId, Output};
+use crate::{CoordinatorCallId, CoordinatorOutput};
 
 /// The request waiting for a state transition.
 #[derive(Clone, Copy, Debug)]
@@ -16,15 +16,15 @@ pub(super) enum Caller {
     /// No request. The coordinator started the transition itself.
     Nobody,
     /// An InitProducerId waiting for a producer id and epoch.
-    InitProducerId { call: CallId, version: i16 },
+    InitProducerId { call: CoordinatorCallId, version: i16 },
     /// An InitProducerId that aborts the previous producer's transaction and must then retry.
-    Fence { call: CallId, version: i16 },
+    Fence { call: CoordinatorCallId, version: i16 },
     /// One transaction of an AddPartitionsToTxn.
-    AddPartitions { call: CallId, index: usize },
+    AddPartitions { call: CoordinatorCallId, index: usize },
     /// An AddOffsetsToTxn.
-    AddOffsets { call: CallId, version: i16 },
+    AddOffsets { call: CoordinatorCallId, version: i16 },
     /// An EndTxn.
-    EndTxn { call: CallId, version: i16 },
+    EndTxn { call: CoordinatorCallId, version: i16 },
 }
 
 impl TransactionCoordinator {
@@ -47,7 +47,7 @@ impl TransactionCoordinator {
             }
             Caller::EndTxn { call, version } => (call, end_txn(version, code, known)),
         };
-        self.outputs.push_back(Output::Respond { call, body });
+        self.outputs.push_back(CoordinatorOutput::Respond { call, body });
     }
 
     /// Emits a trace event if the producer was fenced.
@@ -55,7 +55,7 @@ impl TransactionCoordinator {
         if error == ErrorCode::ProducerFenced {
             let ProducerIdAndEpoch { producer_id, producer_epoch } = producer;
             let transactional_id = id.clone();
-            self.outputs.push_back(Output::Trace(TraceEvent::ProducerFenced {
+            self.outputs.push_back(CoordinatorOutput::Trace(TraceEvent::ProducerFenced {
                 transactional_id,
                 producer_id,
                 producer_epoch,

@@ -14,8 +14,8 @@ use super::metadata::TransactionMetadata;
 use super::timers::Timers;
 use super::{TransactionConfig, record, state};
 use crate::{
-    CallId, Coordinator, CoordinatorContext, CorruptRecord, LogRecord, Marker, Output, Request, SendId,
-    Ticket,
+    Coordinator, CoordinatorCall, CoordinatorCallId, CoordinatorContext, CoordinatorOutput, CorruptRecord,
+    LogRecord, Marker, SendId, Ticket,
 };
 
 /// The coordinator of one partition of `__transaction_state` (KIP-98, KIP-890).
@@ -41,13 +41,13 @@ pub struct TransactionCoordinator {
     appends: BTreeMap<Ticket, Appended>,
     /// The transactional id waiting on each producer id allocation.
     pub(super) producer_id_requests: BTreeMap<SendId, StrBytes>,
-    pub(super) batches: BTreeMap<CallId, Batch>,
+    pub(super) batches: BTreeMap<CoordinatorCallId, Batch>,
     pub(super) markers: Markers,
     pub(super) timers: Timers,
     /// Transactional ids with an append to retry.
     unwritten: BTreeSet<StrBytes>,
     last_number: u64,
-    pub(super) outputs: VecDeque<Output>,
+    pub(super) outputs: VecDeque<CoordinatorOutput>,
 }
 
 /// The state of one transactional id.
@@ -135,7 +135,7 @@ impl TransactionCoordinator {
         let committed = entry.logged.clone();
         entry.pending = Some(PendingTransition { committed, step: Step::ProducerId(purpose) });
         self.producer_id_requests.insert(request_id, id.clone());
-        self.outputs.push_back(Output::ProducerId { id: request_id });
+        self.outputs.push_back(CoordinatorOutput::ProducerId { id: request_id });
     }
 
     /// Appends a transition to `next` and responds to `caller` when it commits.
@@ -157,7 +157,7 @@ impl TransactionCoordinator {
         id: &StrBytes,
         next: Option<TransactionMetadata>,
         caller: Caller,
-    ) -> crate::Record {
+    ) -> crate::CoordinatorRecord {
         let record = record::encode(id, next.as_ref().map(|next| &next.log), transaction_version(env));
         let entry = self.ids.entry(id.clone()).or_default();
         let committed = entry.logged.clone();
@@ -166,10 +166,10 @@ impl TransactionCoordinator {
         record
     }
 
-    fn push_append(&mut self, ids: Vec<StrBytes>, records: Vec<crate::Record>) {
+    fn push_append(&mut self, ids: Vec<StrBytes>, records: Vec<crate::CoordinatorRecord>) {
         let ticket = Ticket(self.next_number());
         self.appends.insert(ticket, Appended::Steps(ids));
-        self.outputs.push_back(Output::Append { ticket, records, transaction: None });
+        self.outputs.push_back(CoordinatorOutput::Append { ticket, records, transaction: None });
     }
 
     /// Deletes transactional ids in one batch.
@@ -259,7 +259,11 @@ impl TransactionCoordinator {
         if let Some(record) = open {
             let ticket = Ticket(self.next_number());
             self.appends.insert(ticket, Appended::Confirmation);
-            self.outputs.push_back(Output::Append { ticket, records: vec![record], transaction: None });
+            self.outputs.push_back(CoordinatorOutput::Append {
+                ticket,
+                records: vec![record],
+                transaction: None,
+            });
         }
     }
 
@@ -316,8 +320,10 @@ impl Coordinator for TransactionCoordinator {
     }
 
     fn replay(&mut self, record: LogRecord<'_>) -> Result<(), CorruptRecord> {
-        let corrupt =
-            |error: record::DecodeError| CorruptRecord { offset: record.offset, what: error.to_string() };
+        let corrupt = |error: record::TransactionRecordError| CorruptRecord {
+            offset: record.offset,
+            what: error.to_string(),
+        };
         let Some(id) = record::decode_key(record.key).map_err(corrupt)? else { return Ok(()) };
         let logged = match record.value.map(record::decode_value).transpose().map_err(corrupt)? {
             None => None,
@@ -361,8 +367,8 @@ impl Coordinator for TransactionCoordinator {
         self.confirm(env);
     }
 
-    fn handle(&mut self, env: &mut CoordinatorContext<'_>, request: Request<'_>) {
-        let Request { call, version, body, .. } = request;
+    fn handle(&mut self, env: &mut CoordinatorContext<'_>, request: CoordinatorCall<'_>) {
+        let CoordinatorCall { call, version, body, .. } = request;
         let is_confirmed = self.is_confirmed;
         match body {
             RequestKind::InitProducerId(body) if is_confirmed => {
@@ -474,7 +480,7 @@ impl Coordinator for TransactionCoordinator {
         self.timers.next()
     }
 
-    fn poll_output(&mut self) -> Option<Output> {
+    fn poll_output(&mut self) -> Option<CoordinatorOutput> {
         self.outputs.pop_front()
     }
 

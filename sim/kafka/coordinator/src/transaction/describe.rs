@@ -12,13 +12,20 @@ use trial_wire::messages::{
 use trial_wire::{ErrorCode, ResponseKind, StrBytes};
 
 use super::{TransactionCoordinator, state};
-use crate::{CallId, CoordinatorContext, Output, pattern};
+use crate::{CoordinatorCallId, CoordinatorContext, CoordinatorOutput, pattern};
 
 impl TransactionCoordinator {
-    pub(super) fn describe_transactions(&mut self, call: CallId, body: DescribeTransactionsRequest) {
+    pub(super) fn describe_transactions(
+        &mut self,
+        call: CoordinatorCallId,
+        body: DescribeTransactionsRequest,
+    ) {
         let states = body.transactional_ids.into_iter().map(|id| self.describe(id)).collect();
         let response = DescribeTransactionsResponse::default().with_transaction_states(states);
-        self.outputs.push_back(Output::Respond { call, body: ResponseKind::DescribeTransactions(response) });
+        self.outputs.push_back(CoordinatorOutput::Respond {
+            call,
+            body: ResponseKind::DescribeTransactions(response),
+        });
     }
 
     fn describe(&self, id: TransactionalId) -> Described {
@@ -55,7 +62,7 @@ impl TransactionCoordinator {
     pub(super) fn list_transactions(
         &mut self,
         env: &CoordinatorContext<'_>,
-        call: CallId,
+        call: CoordinatorCallId,
         body: ListTransactionsRequest,
     ) {
         let mut states: BTreeSet<TransactionState> = BTreeSet::new();
@@ -72,7 +79,10 @@ impl TransactionCoordinator {
         let Ok(pattern) = pattern.map(pattern::whole).transpose() else {
             let response = ListTransactionsResponse::default()
                 .with_error_code(ErrorCode::InvalidRegularExpression.code());
-            self.outputs.push_back(Output::Respond { call, body: ResponseKind::ListTransactions(response) });
+            self.outputs.push_back(CoordinatorOutput::Respond {
+                call,
+                body: ResponseKind::ListTransactions(response),
+            });
             return;
         };
         let producers: BTreeSet<i64> = body.producer_id_filters.iter().map(|id| id.0).collect();
@@ -96,7 +106,8 @@ impl TransactionCoordinator {
         let response = ListTransactionsResponse::default()
             .with_unknown_state_filters(unknown)
             .with_transaction_states(listed);
-        self.outputs.push_back(Output::Respond { call, body: ResponseKind::ListTransactions(response) });
+        self.outputs
+            .push_back(CoordinatorOutput::Respond { call, body: ResponseKind::ListTransactions(response) });
     }
 }
 

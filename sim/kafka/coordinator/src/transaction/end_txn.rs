@@ -9,7 +9,7 @@ use super::TransactionCoordinator;
 use super::answer::Caller;
 use super::coordinator::{Entry, ProducerIdPurpose, transaction_version};
 use super::metadata::{LAST_EPOCH, ProducerIdAndEpoch, TransactionMetadata};
-use crate::{CallId, CoordinatorContext};
+use crate::{CoordinatorCallId, CoordinatorContext};
 
 /// The action to take for a valid EndTxn.
 enum Decision {
@@ -23,7 +23,7 @@ impl TransactionCoordinator {
     pub(super) fn end_txn(
         &mut self,
         env: &mut CoordinatorContext<'_>,
-        call: CallId,
+        call: CoordinatorCallId,
         version: i16,
         body: EndTxnRequest,
     ) {

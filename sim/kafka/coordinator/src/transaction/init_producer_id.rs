@@ -9,7 +9,7 @@ use super::TransactionCoordinator;
 use super::answer::Caller;
 use super::coordinator::{ProducerIdPurpose, transaction_version};
 use super::metadata::{LAST_EPOCH, NO_EPOCH, NextEpoch, ProducerIdAndEpoch};
-use crate::{CallId, CoordinatorContext, Output};
+use crate::{CoordinatorCallId, CoordinatorContext, CoordinatorOutput};
 
 /// The longest transactional id, in bytes, that a record's key can hold.
 const ID_LENGTH_MAX: usize = i16::MAX as usize;
@@ -18,7 +18,7 @@ impl TransactionCoordinator {
     pub(super) fn init_producer_id(
         &mut self,
         env: &mut CoordinatorContext<'_>,
-        call: CallId,
+        call: CoordinatorCallId,
         version: i16,
         body: InitProducerIdRequest,
     ) {
@@ -37,7 +37,7 @@ impl TransactionCoordinator {
     fn try_init_producer_id(
         &mut self,
         env: &mut CoordinatorContext<'_>,
-        (call, version): (CallId, i16),
+        (call, version): (CoordinatorCallId, i16),
         id: &StrBytes,
         producer: ProducerIdAndEpoch,
         timeout_ms: i32,
@@ -117,7 +117,7 @@ impl TransactionCoordinator {
             return Ok(());
         }
         let what = format!("the transaction of {id} can never end, because no epoch follows {epoch}");
-        self.outputs.push_back(Output::Trace(KafkaFault::LastEpoch.met(None, what)));
+        self.outputs.push_back(CoordinatorOutput::Trace(KafkaFault::LastEpoch.met(None, what)));
         Err(ErrorCode::UnknownServerError)
     }
 }

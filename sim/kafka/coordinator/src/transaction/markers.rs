@@ -13,7 +13,7 @@ use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
 use super::TransactionCoordinator;
 use super::answer::Caller;
 use super::state;
-use crate::{CoordinatorContext, Output, SendId};
+use crate::{CoordinatorContext, CoordinatorOutput, SendId};
 
 /// The version of WriteTxnMarkers.
 const VERSION: i16 = 1;
@@ -71,7 +71,7 @@ impl Markers {
 }
 
 /// The result of WriteTxnMarkers for one partition.
-enum Outcome {
+enum MarkerResult {
     /// The marker was written or is not needed.
     Marked,
     Retry,
@@ -81,13 +81,15 @@ enum Outcome {
     Replaced,
 }
 
-fn outcome(code: Option<i16>) -> Outcome {
+fn outcome(code: Option<i16>) -> MarkerResult {
     // Retry partitions that are missing from the response or failed with a transient error.
-    let Some(code) = code else { return Outcome::Retry };
+    let Some(code) = code else { return MarkerResult::Retry };
     match ErrorCode::try_from_code(code) {
-        None if code == 0 => Outcome::Marked,
-        Some(ErrorCode::UnsupportedForMessageFormat | ErrorCode::UnsupportedVersion) => Outcome::Marked,
-        Some(ErrorCode::InvalidProducerEpoch | ErrorCode::TransactionCoordinatorFenced) => Outcome::Replaced,
+        None if code == 0 => MarkerResult::Marked,
+        Some(ErrorCode::UnsupportedForMessageFormat | ErrorCode::UnsupportedVersion) => MarkerResult::Marked,
+        Some(ErrorCode::InvalidProducerEpoch | ErrorCode::TransactionCoordinatorFenced) => {
+            MarkerResult::Replaced
+        }
         None
         | Some(
             ErrorCode::UnknownTopicOrPartition
@@ -96,8 +98,8 @@ fn outcome(code: Option<i16>) -> Outcome {
             | ErrorCode::NotEnoughReplicasAfterAppend
             | ErrorCode::RequestTimedOut
             | ErrorCode::KafkaStorageError,
-        ) => Outcome::Retry,
-        Some(error) => Outcome::Unexpected(error),
+        ) => MarkerResult::Retry,
+        Some(error) => MarkerResult::Unexpected(error),
     }
 }
 
@@ -161,7 +163,7 @@ impl TransactionCoordinator {
             let body = RequestKind::WriteTxnMarkers(WriteTxnMarkersRequest::default().with_markers(wire));
             self.markers.sent.insert(id, InFlightMarkers { to, markers });
             self.markers.busy.insert(to);
-            self.outputs.push_back(Output::Send { id, to, version: VERSION, body });
+            self.outputs.push_back(CoordinatorOutput::Send { id, to, version: VERSION, body });
         }
     }
 
@@ -215,20 +217,22 @@ impl TransactionCoordinator {
                     {
                         return;
                     }
-                    Outcome::Marked => {
+                    MarkerResult::Marked => {
                         self.entry(&id).unmarked.remove(&tp);
                     }
-                    Outcome::Unexpected(error) if self.config.behavior.has(KafkaFault::MarkerDropped) => {
+                    MarkerResult::Unexpected(error)
+                        if self.config.behavior.has(KafkaFault::MarkerDropped) =>
+                    {
                         let what = format!(
                             "the marker of {id} for {tp} failed with {error:?}, and the coordinator dropped \
                              it along with the rest of the response"
                         );
                         return self
                             .outputs
-                            .push_back(Output::Trace(KafkaFault::MarkerDropped.met(None, what)));
+                            .push_back(CoordinatorOutput::Trace(KafkaFault::MarkerDropped.met(None, what)));
                     }
-                    Outcome::Retry | Outcome::Unexpected(_) => retry.push((id.clone(), tp)),
-                    Outcome::Replaced => is_replaced = true,
+                    MarkerResult::Retry | MarkerResult::Unexpected(_) => retry.push((id.clone(), tp)),
+                    MarkerResult::Replaced => is_replaced = true,
                 }
             }
             if is_replaced {

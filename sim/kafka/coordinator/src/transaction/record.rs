@@ -14,7 +14,7 @@ use trial_wire::primitive::{
 use trial_wire::{StrBytes, TopicName};
 
 use super::state;
-use crate::Record;
+use crate::CoordinatorRecord;
 
 /// The persisted state of a transactional id.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,7 +45,7 @@ pub struct TransactionLogValue {
 
 /// An error decoding a `__transaction_state` record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum DecodeError {
+pub enum TransactionRecordError {
     /// The key or value is malformed.
     #[error(transparent)]
     Read(#[from] ReadError),
@@ -57,8 +57,8 @@ pub enum DecodeError {
 /// Decodes the transactional id from a key. Returns `None` for an unknown version; skip such records.
 ///
 /// # Errors
-/// [`DecodeError`].
-pub fn decode_key(key: &[u8]) -> Result<Option<&str>, DecodeError> {
+/// [`TransactionRecordError`].
+pub fn decode_key(key: &[u8]) -> Result<Option<&str>, TransactionRecordError> {
     let mut reader = Reader::new(key);
     if reader.i16()? != 0 {
         return Ok(None);
@@ -71,8 +71,8 @@ pub fn decode_key(key: &[u8]) -> Result<Option<&str>, DecodeError> {
 /// Decodes a value. Returns `None` for an unknown version; skip such records.
 ///
 /// # Errors
-/// [`DecodeError`].
-pub fn decode_value(value: &[u8]) -> Result<Option<TransactionLogValue>, DecodeError> {
+/// [`TransactionRecordError`].
+pub fn decode_value(value: &[u8]) -> Result<Option<TransactionLogValue>, TransactionRecordError> {
     let mut reader = Reader::new(value);
     let flexible = match reader.i16()? {
         0 => false,
@@ -83,7 +83,7 @@ pub fn decode_value(value: &[u8]) -> Result<Option<TransactionLogValue>, DecodeE
     let producer_epoch = ProducerEpoch(reader.i16()?);
     let timeout_ms = reader.i32()?;
     let id = reader.i8()?;
-    let state = state::from_id(id).ok_or(DecodeError::State(id))?;
+    let state = state::from_id(id).ok_or(TransactionRecordError::State(id))?;
     let partitions = if flexible { compact_partitions(&mut reader)? } else { partitions(&mut reader)? };
     let mut value = TransactionLogValue {
         producer_id,
@@ -114,11 +114,14 @@ pub fn decode_value(value: &[u8]) -> Result<Option<TransactionLogValue>, DecodeE
 
 /// Encodes a record, or a tombstone if `value` is `None`. Writes version 0 if `transaction.version` is 0, and
 /// version 1 otherwise.
-pub fn encode(id: &str, value: Option<&TransactionLogValue>, transaction_version: i16) -> Record {
+pub fn encode(id: &str, value: Option<&TransactionLogValue>, transaction_version: i16) -> CoordinatorRecord {
     let mut key = Vec::with_capacity(id.len() + 4);
     key.extend(0i16.to_be_bytes());
     put_string(&mut key, id);
-    Record { key: key.into(), value: value.map(|value| encode_value(value, transaction_version >= 1)) }
+    CoordinatorRecord {
+        key: key.into(),
+        value: value.map(|value| encode_value(value, transaction_version >= 1)),
+    }
 }
 
 fn encode_value(value: &TransactionLogValue, flexible: bool) -> Bytes {
@@ -320,6 +323,9 @@ mod tests {
         let record = encode("t", Some(&value), 1);
         assert_eq!(record.value.unwrap()[..], [&[0, 1][..], &head, &compact, &times, &tags].concat());
 
-        assert_eq!(encode("t", None, 2), Record { key: vec![0, 0, 0, 1, b't'].into(), value: None });
+        assert_eq!(
+            encode("t", None, 2),
+            CoordinatorRecord { key: vec![0, 0, 0, 1, b't'].into(), value: None }
+        );
     }
 }

@@ -6,7 +6,7 @@ use trial_wire::StrBytes;
 
 use super::TransactionCoordinator;
 use super::answer::Caller;
-use crate::{CoordinatorContext, Output, partition_for};
+use crate::{CoordinatorContext, CoordinatorOutput, partition_for};
 
 /// Delay before retrying a marker or an append. Matches Kafka's reconnect backoff.
 const RETRY_BACKOFF: Span = Span::from_millis(50);
@@ -77,7 +77,8 @@ impl TransactionCoordinator {
             if self.pinned.is_some_and(|(partition, count)| partition_for(&id, count) != partition) {
                 let what =
                     format!("the transaction of {id} never times out: the id now maps to another partition");
-                self.outputs.push_back(Output::Trace(KafkaFault::TransactionLogExpanded.met(None, what)));
+                self.outputs
+                    .push_back(CoordinatorOutput::Trace(KafkaFault::TransactionLogExpanded.met(None, what)));
                 continue;
             }
             if self.fence(env, &id, Caller::Nobody).is_err() {
@@ -85,7 +86,7 @@ impl TransactionCoordinator {
                 return;
             }
             let transactional_id = id;
-            self.outputs.push_back(Output::Trace(TraceEvent::TransactionTimedOut {
+            self.outputs.push_back(CoordinatorOutput::Trace(TraceEvent::TransactionTimedOut {
                 transactional_id,
                 producer_id,
                 producer_epoch,

@@ -20,7 +20,7 @@ use crate::record::{
 
 /// A broker's lifecycle state as seen by the controller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum BrokerState {
+enum BrokerControlState {
     Fenced,
     Unfenced,
     ControlledShutdown,
@@ -170,31 +170,35 @@ impl QuorumController {
         if self.take_directories_offline(registration, &request.offline_log_dirs, &mut records) {
             // Defer any state change to the next heartbeat, when these records have been applied.
             next = state;
-        } else if state == BrokerState::ControlledShutdown && self.may_exit(broker_id) {
-            next = BrokerState::ShutdownNow;
+        } else if state == BrokerControlState::ControlledShutdown && self.may_exit(broker_id) {
+            next = BrokerControlState::ShutdownNow;
         }
         if state != next {
             match next {
-                BrokerState::Fenced | BrokerState::ShutdownNow if state != BrokerState::Fenced => {
+                BrokerControlState::Fenced | BrokerControlState::ShutdownNow
+                    if state != BrokerControlState::Fenced =>
+                {
                     self.fence(broker_id, &mut records);
                 }
-                BrokerState::Fenced | BrokerState::ShutdownNow => {}
-                BrokerState::Unfenced => self.unfence(broker_id, &mut records),
-                BrokerState::ControlledShutdown => self.begin_controlled_shutdown(broker_id, &mut records),
+                BrokerControlState::Fenced | BrokerControlState::ShutdownNow => {}
+                BrokerControlState::Unfenced => self.unfence(broker_id, &mut records),
+                BrokerControlState::ControlledShutdown => {
+                    self.begin_controlled_shutdown(broker_id, &mut records)
+                }
             }
         }
         let session = self.sessions.get_mut(broker_id);
         session.last_contact = Some(now);
         session.metadata_offset = Offset(request.current_metadata_offset);
         self.sessions.refresh(&self.image);
-        if state != next && next == BrokerState::ControlledShutdown {
+        if state != next && next == BrokerControlState::ControlledShutdown {
             self.entering_shutdown = Some(broker_id);
         }
-        let fenced = matches!(next, BrokerState::Fenced | BrokerState::ShutdownNow);
+        let fenced = matches!(next, BrokerControlState::Fenced | BrokerControlState::ShutdownNow);
         let response = BrokerHeartbeatResponse::default()
             .with_is_caught_up(caught_up)
             .with_is_fenced(fenced)
-            .with_should_shut_down(next == BrokerState::ShutdownNow);
+            .with_should_shut_down(next == BrokerControlState::ShutdownNow);
         ControllerResult::non_atomic(records, response)
     }
 
@@ -203,29 +207,29 @@ impl QuorumController {
         registration: &BrokerRegistration,
         request: &BrokerHeartbeatRequest,
         caught_up: bool,
-    ) -> (BrokerState, BrokerState) {
+    ) -> (BrokerControlState, BrokerControlState) {
         let broker_id = registration.broker_id;
         if registration.fenced {
             let next = if request.want_shut_down {
-                BrokerState::ShutdownNow
+                BrokerControlState::ShutdownNow
             } else if !request.want_fence && caught_up {
-                BrokerState::Unfenced
+                BrokerControlState::Unfenced
             } else {
-                BrokerState::Fenced
+                BrokerControlState::Fenced
             };
-            return (BrokerState::Fenced, next);
+            return (BrokerControlState::Fenced, next);
         }
         if self.sessions.get(broker_id).controlled_shutdown.is_none() {
             let next = match (request.want_fence, request.want_shut_down) {
-                (true, true) => BrokerState::ShutdownNow,
-                (true, false) => BrokerState::Fenced,
-                (false, true) if self.leads_any(broker_id) => BrokerState::ControlledShutdown,
-                (false, true) => BrokerState::ShutdownNow,
-                (false, false) => BrokerState::Unfenced,
+                (true, true) => BrokerControlState::ShutdownNow,
+                (true, false) => BrokerControlState::Fenced,
+                (false, true) if self.leads_any(broker_id) => BrokerControlState::ControlledShutdown,
+                (false, true) => BrokerControlState::ShutdownNow,
+                (false, false) => BrokerControlState::Unfenced,
             };
-            return (BrokerState::Unfenced, next);
+            return (BrokerControlState::Unfenced, next);
         }
-        (BrokerState::ControlledShutdown, BrokerState::ControlledShutdown)
+        (BrokerControlState::ControlledShutdown, BrokerControlState::ControlledShutdown)
     }
 
     /// Returns true if a broker in controlled shutdown may exit. Its leaderships have already moved, but it

@@ -24,7 +24,7 @@ const APPEND: i8 = 2;
 const SUBTRACT: i8 = 3;
 
 /// The result of altering one resource, shared by both APIs.
-struct Outcome {
+struct AlterResult {
     /// The resource type and name.
     resource: (i8, StrBytes),
     error_code: i16,
@@ -41,7 +41,7 @@ impl QuorumController {
         let (records, outcomes) =
             self.alter_each(request.validate_only, &request.resources, named, |c| self.alter_resource(c));
         let responses =
-            outcomes.into_iter().map(|Outcome { resource: (kind, name), error_code, error_message }| {
+            outcomes.into_iter().map(|AlterResult { resource: (kind, name), error_code, error_message }| {
                 AlterConfigsResourceResponse::default()
                     .with_resource_type(kind)
                     .with_resource_name(name)
@@ -58,7 +58,7 @@ impl QuorumController {
         let (records, outcomes) =
             self.alter_each(request.validate_only, &request.resources, named, |c| self.replace_configs(c));
         let responses =
-            outcomes.into_iter().map(|Outcome { resource: (kind, name), error_code, error_message }| {
+            outcomes.into_iter().map(|AlterResult { resource: (kind, name), error_code, error_message }| {
                 ReplacedResourceResponse::default()
                     .with_resource_type(kind)
                     .with_resource_name(name)
@@ -76,7 +76,7 @@ impl QuorumController {
         changes: &[C],
         resource: impl Fn(&C) -> (i8, StrBytes),
         alter: impl Fn(&C) -> Result<Vec<MetadataRecord>, ApiError>,
-    ) -> (Vec<MetadataRecord>, Vec<Outcome>) {
+    ) -> (Vec<MetadataRecord>, Vec<AlterResult>) {
         let mut records = Vec::new();
         let mut outcomes = Vec::with_capacity(changes.len());
         let mut seen = BTreeSet::new();
@@ -97,7 +97,7 @@ impl QuorumController {
                 }
                 Err(error) => (error.code(), error.message()),
             };
-            outcomes.push(Outcome { resource, error_code, error_message });
+            outcomes.push(AlterResult { resource, error_code, error_message });
         }
         self.clear_eligible(&mut records);
         if validate_only {

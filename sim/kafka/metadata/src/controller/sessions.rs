@@ -10,7 +10,7 @@ use crate::image::MetadataImage;
 
 /// A registered broker's session.
 #[derive(Clone, Debug)]
-pub(super) struct Session {
+pub(super) struct BrokerSession {
     /// The time of the last heartbeat. Registering does not start the session, and fencing does not end it.
     pub(super) last_contact: Option<Time>,
     /// The last metadata offset the broker reported applying.
@@ -28,16 +28,16 @@ pub(super) struct ControlledShutdown {
     pub(super) blocked: bool,
 }
 
-impl Session {
-    fn new(last_contact: Option<Time>) -> Session {
-        Session { last_contact, metadata_offset: Offset::UNKNOWN, controlled_shutdown: None }
+impl BrokerSession {
+    fn new(last_contact: Option<Time>) -> BrokerSession {
+        BrokerSession { last_contact, metadata_offset: Offset::UNKNOWN, controlled_shutdown: None }
     }
 }
 
 /// The sessions of all registered brokers.
 #[derive(Clone, Debug)]
 pub(super) struct Sessions {
-    sessions: BTreeMap<NodeId, Session>,
+    sessions: BTreeMap<NodeId, BrokerSession>,
     timeout: Span,
     /// Sessions are checked at multiples of `check_interval` after this time.
     activated: Time,
@@ -50,7 +50,7 @@ impl Sessions {
     pub(super) fn new(now: Time, timeout: Span, behavior: Behavior, image: &MetadataImage) -> Sessions {
         let brokers = image.brokers().iter();
         let sessions =
-            brokers.map(|(id, broker)| (*id, Session::new((!broker.fenced).then_some(now)))).collect();
+            brokers.map(|(id, broker)| (*id, BrokerSession::new((!broker.fenced).then_some(now)))).collect();
         let check_interval = (!behavior.is_legacy()).then(|| Span(timeout.0 / 8).max(Span::from_millis(1)));
         let mut sessions = Sessions { sessions, timeout, activated: now, check_interval, next_end: None };
         sessions.refresh(image);
@@ -58,18 +58,18 @@ impl Sessions {
     }
 
     /// A registered broker's session.
-    pub(super) fn get(&self, broker: NodeId) -> &Session {
+    pub(super) fn get(&self, broker: NodeId) -> &BrokerSession {
         &self.sessions[&broker]
     }
 
     /// Returns a session for updating. Call [`Sessions::refresh`] afterwards.
-    pub(super) fn get_mut(&mut self, broker: NodeId) -> &mut Session {
+    pub(super) fn get_mut(&mut self, broker: NodeId) -> &mut BrokerSession {
         self.sessions.get_mut(&broker).expect("every registered broker has a session")
     }
 
     /// Tracks a new registration. Call [`Sessions::refresh`] afterwards.
     pub(super) fn start(&mut self, broker: NodeId, last_contact: Option<Time>) {
-        self.sessions.insert(broker, Session::new(last_contact));
+        self.sessions.insert(broker, BrokerSession::new(last_contact));
     }
 
     /// Removes a session. Call [`Sessions::refresh`] afterwards.
@@ -106,7 +106,7 @@ impl Sessions {
         &self,
         image: &MetadataImage,
         offset: Offset,
-    ) -> impl Iterator<Item = (NodeId, &Session)> {
+    ) -> impl Iterator<Item = (NodeId, &BrokerSession)> {
         let unfenced = image.brokers().values().filter(|broker| !broker.fenced);
         unfenced.map(|broker| (broker.broker_id, self.get(broker.broker_id))).filter(move |(_, session)| {
             session.controlled_shutdown.is_none() && session.metadata_offset < offset

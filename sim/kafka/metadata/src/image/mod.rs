@@ -26,7 +26,7 @@ use crate::record::{
 pub type Overrides = BTreeMap<StrBytes, StrBytes>;
 
 /// The quotas of one entity, by quota key.
-pub type Quotas = BTreeMap<StrBytes, QuotaValue>;
+pub type EntityQuotas = BTreeMap<StrBytes, QuotaValue>;
 
 /// One user's SCRAM credentials, by mechanism.
 pub type ScramCredentials = BTreeMap<ScramMechanism, ScramCredential>;
@@ -41,7 +41,7 @@ pub struct MetadataImage {
     topic_ids: Arc<BTreeMap<TopicName, Uuid>>,
     configs: Arc<BTreeMap<ConfigResource, Overrides>>,
     features: Arc<BTreeMap<StrBytes, i16>>,
-    quotas: Arc<BTreeMap<QuotaEntity, Quotas>>,
+    quotas: Arc<BTreeMap<QuotaEntity, EntityQuotas>>,
     scram_credentials: Arc<BTreeMap<StrBytes, ScramCredentials>>,
     acls: Arc<BTreeMap<Uuid, Acl>>,
     next_producer_id: ProducerId,
@@ -213,7 +213,7 @@ impl MetadataImage {
     }
 
     /// All quotas, by entity.
-    pub fn quotas(&self) -> &BTreeMap<QuotaEntity, Quotas> {
+    pub fn quotas(&self) -> &BTreeMap<QuotaEntity, EntityQuotas> {
         &self.quotas
     }
 

@@ -13,7 +13,7 @@ use super::{
 
 /// An error decoding a metadata record.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum RecordError {
+pub enum MetadataDecodeError {
     /// The frame header is truncated.
     #[error("metadata record header: {source}")]
     Header {
@@ -72,26 +72,26 @@ impl MetadataRecord {
     /// Decodes a record value. Trailing bytes are an error.
     ///
     /// # Errors
-    /// [`RecordError`].
-    pub fn decode(bytes: &[u8]) -> Result<MetadataRecord, RecordError> {
+    /// [`MetadataDecodeError`].
+    pub fn decode(bytes: &[u8]) -> Result<MetadataRecord, MetadataDecodeError> {
         let mut reader = Reader::new(bytes);
-        let mut header = || reader.uvarint().map_err(|source| RecordError::Header { source });
+        let mut header = || reader.uvarint().map_err(|source| MetadataDecodeError::Header { source });
         let frame = header()?;
         let key = header()?;
         let version = header()?;
         if frame != FRAME_VERSION {
-            return Err(RecordError::Frame { version: frame });
+            return Err(MetadataDecodeError::Frame { version: frame });
         }
         if newest_version(key).is_none_or(|newest| version > newest) {
-            return Err(RecordError::Unsupported { key, version });
+            return Err(MetadataDecodeError::Unsupported { key, version });
         }
         let fields = read_fields(&mut reader, key, version).and_then(|record| {
             reader.finish()?;
             Ok(record)
         });
         fields.map_err(|error| match error {
-            FieldsError::Read(source) => RecordError::Corrupt { key, version, source },
-            FieldsError::Value(field) => RecordError::Field { key, version, field },
+            FieldsError::Read(source) => MetadataDecodeError::Corrupt { key, version, source },
+            FieldsError::Value(field) => MetadataDecodeError::Field { key, version, field },
         })
     }
 }

@@ -15,7 +15,7 @@ use trial_security::acl::Acl;
 use trial_security::{ScramCredential, ScramMechanism};
 use trial_wire::{StrBytes, TopicName, Uuid};
 
-pub use decode::RecordError;
+pub use decode::MetadataDecodeError;
 pub use quota::{QuotaEntity, QuotaName, QuotaValue};
 
 pub(crate) use encode::{put_partition, put_register_broker};

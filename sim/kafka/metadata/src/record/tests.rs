@@ -72,19 +72,25 @@ fn quota_records_match_kafka_and_round_trip() {
         assert_eq!(MetadataRecord::decode(&expected), Ok(record));
     }
     let other = b"\x01\x0e\0\x02\x05host\x02a\0\x02k\0\0\0\0\0\0\0\0\0\0";
-    let unknown = RecordError::Field { key: 14, version: 0, field: "EntityType" };
+    let unknown = MetadataDecodeError::Field { key: 14, version: 0, field: "EntityType" };
     assert_eq!(MetadataRecord::decode(other), Err(unknown));
 }
 
 #[test]
 fn errors_name_key_and_version() {
-    assert_eq!(MetadataRecord::decode(&[1, 99, 4, 0]), Err(RecordError::Unsupported { key: 99, version: 4 }));
-    assert_eq!(MetadataRecord::decode(&[1, 20, 1, 0]), Err(RecordError::Unsupported { key: 20, version: 1 }));
-    assert_eq!(MetadataRecord::decode(&[2, 20, 0, 0]), Err(RecordError::Frame { version: 2 }));
-    assert!(matches!(MetadataRecord::decode(&[1, 20]), Err(RecordError::Header { .. })));
+    assert_eq!(
+        MetadataRecord::decode(&[1, 99, 4, 0]),
+        Err(MetadataDecodeError::Unsupported { key: 99, version: 4 })
+    );
+    assert_eq!(
+        MetadataRecord::decode(&[1, 20, 1, 0]),
+        Err(MetadataDecodeError::Unsupported { key: 20, version: 1 })
+    );
+    assert_eq!(MetadataRecord::decode(&[2, 20, 0, 0]), Err(MetadataDecodeError::Frame { version: 2 }));
+    assert!(matches!(MetadataRecord::decode(&[1, 20]), Err(MetadataDecodeError::Header { .. })));
     assert!(matches!(
         MetadataRecord::decode(&[1, 20, 0, 0, 0]),
-        Err(RecordError::Corrupt { key: 20, version: 0, source: ReadError::Trailing { .. } })
+        Err(MetadataDecodeError::Corrupt { key: 20, version: 0, source: ReadError::Trailing { .. } })
     ));
     let mut bytes = encoded(&MetadataRecord::Config {
         resource: ConfigResource::BrokerDefault,
@@ -94,7 +100,7 @@ fn errors_name_key_and_version() {
     bytes[3] = 32;
     assert_eq!(
         MetadataRecord::decode(&bytes),
-        Err(RecordError::Field { key: 4, version: 0, field: "ResourceType" })
+        Err(MetadataDecodeError::Field { key: 4, version: 0, field: "ResourceType" })
     );
 }
 

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use trial_node::{LeaderEpoch, NodeId, Now, Offset, Rng, Span, Time};
 use trial_raft::{
-    AppendError, Committed, OffsetAndEpoch, Output, Raft, RaftContext, RaftError, ReplicatedLog, RequestId,
-    RequestToken, SnapshotError,
+    CommittedRead, OffsetAndEpoch, Raft, RaftAppendError, RaftContext, RaftError, RaftOutput, RaftRequestId,
+    ReplicatedLog, RequestToken, SnapshotError,
 };
 use trial_wire::{Batches, RequestKind, ResponseKind};
 
@@ -37,9 +37,9 @@ pub struct Summary {
 }
 
 enum Event {
-    Request { from: usize, to: usize, incarnation: u32, id: RequestId, version: i16, body: RequestKind },
-    Response { to: usize, incarnation: u32, id: RequestId, body: ResponseKind },
-    Failure { to: usize, incarnation: u32, id: RequestId },
+    Request { from: usize, to: usize, incarnation: u32, id: RaftRequestId, version: i16, body: RequestKind },
+    Response { to: usize, incarnation: u32, id: RaftRequestId, body: ResponseKind },
+    Failure { to: usize, incarnation: u32, id: RaftRequestId },
     Timeout { node: usize, incarnation: u32 },
     Restart { node: usize },
     Heal,
@@ -64,7 +64,7 @@ struct Node {
     /// Incremented on each restart.
     incarnation: u32,
     timer: Option<Time>,
-    tokens: BTreeMap<RequestToken, (usize, u32, RequestId)>,
+    tokens: BTreeMap<RequestToken, (usize, u32, RaftRequestId)>,
     last_token: u64,
     /// The listener's read position. `digest` covers everything before it.
     applied: OffsetAndEpoch,
@@ -391,7 +391,7 @@ impl Cluster {
                 let (_, epoch) = raft.leader_and_epoch();
                 match raft.append(ctx, epoch, &values) {
                     Ok(offset) => appended = Some((epoch, offset)),
-                    Err(AppendError::Fatal(error)) => return Err(error),
+                    Err(RaftAppendError::Fatal(error)) => return Err(error),
                     Err(error) => panic!("{error}"),
                 }
                 Ok(())
@@ -468,13 +468,13 @@ impl Cluster {
         }
     }
 
-    fn carry_out(&mut self, index: usize, output: Output) {
+    fn carry_out(&mut self, index: usize, output: RaftOutput) {
         self.digest = mix(self.digest, self.now.0 ^ index as u64);
         let lost = self.rng.below(100) < self.loss_percent;
         let after = self.delay();
         let incarnation = self.nodes[index].incarnation;
         match output {
-            Output::Request { to, id, api_version, body } => {
+            RaftOutput::Request { to, id, api_version, body } => {
                 let to = to.0 as usize - 1;
                 if !lost {
                     self.at(
@@ -485,7 +485,7 @@ impl Cluster {
                     self.at(after, Event::Failure { to: index, incarnation, id });
                 }
             }
-            Output::Response { token, body } => {
+            RaftOutput::Response { token, body } => {
                 let (to, incarnation, id) =
                     self.nodes[index].tokens.remove(&token).expect("one response per request");
                 if !lost && !self.cut[index][to] {
@@ -494,11 +494,11 @@ impl Cluster {
                     self.at(after, Event::Failure { to, incarnation, id });
                 }
             }
-            Output::LeaderChanged { leader, epoch } if leader == Some(NodeId(index as i32 + 1)) => {
+            RaftOutput::LeaderChanged { leader, epoch } if leader == Some(NodeId(index as i32 + 1)) => {
                 self.check_new_leader(index, epoch);
             }
-            Output::HighWatermarkAdvanced(_) => self.apply(index),
-            Output::RequestTimedOut { .. } | Output::LeaderChanged { .. } | Output::Trace(_) => {}
+            RaftOutput::HighWatermarkAdvanced(_) => self.apply(index),
+            RaftOutput::RequestTimedOut { .. } | RaftOutput::LeaderChanged { .. } | RaftOutput::Trace(_) => {}
         }
     }
 
@@ -569,8 +569,8 @@ impl Cluster {
             let node = &mut self.nodes[index];
             let raft = node.raft.as_ref().unwrap();
             match raft.read_committed(&mut node.disk, node.applied.offset, 300).unwrap() {
-                Committed::Nothing => break,
-                Committed::Snapshot(id) => {
+                CommittedRead::Nothing => break,
+                CommittedRead::Snapshot(id) => {
                     let content = raft.read_snapshot(&mut node.disk, id).unwrap();
                     node.digest = u64::from_be_bytes(content[..8].try_into().unwrap());
                     node.applied = id;
@@ -582,7 +582,7 @@ impl Cluster {
                     );
                     self.snapshots_loaded += 1;
                 }
-                Committed::Batches(batches) => {
+                CommittedRead::Batches(batches) => {
                     for batch in Batches::new(batches) {
                         let header = *batch.unwrap().header();
                         let node = &mut self.nodes[index];

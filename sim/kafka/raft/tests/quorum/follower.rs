@@ -2,14 +2,14 @@
 
 use bytes::Bytes;
 use trial_node::{NodeId, Offset, TopicPartition, TraceEvent};
-use trial_raft::{Output, RaftContext, RaftError, RequestId};
+use trial_raft::{RaftContext, RaftError, RaftOutput, RaftRequestId};
 use trial_wire::messages::fetch_response::{EpochEndOffset, PartitionData};
 use trial_wire::{ErrorCode, RequestKind, StrBytes};
 
 use crate::member::*;
 
 /// Returns node 1 following node 3 in epoch 4, and the id of its first fetch.
-fn follower(log: &[(i32, usize)]) -> (Member, RequestId) {
+fn follower(log: &[(i32, usize)]) -> (Member, RaftRequestId) {
     let mut member = Member::start(config(1, 3), InitialState { log, state: Some((4, 3, -1)) });
     let (fetch, _) = member.request_to(3);
     (member, fetch)
@@ -24,13 +24,13 @@ fn diverging(epoch: i32, end_offset: i64) -> PartitionData {
     fetch_partition(3, 4, -1).with_diverging_epoch(end)
 }
 
-fn fetch_at(member: &mut Member) -> (RequestId, i64, i32) {
+fn fetch_at(member: &mut Member) -> (RaftRequestId, i64, i32) {
     let (id, body) = member.request_to(3);
     let fetch = fetch_of(&body);
     (id, fetch.fetch_offset, fetch.last_fetched_epoch)
 }
 
-fn fail(member: &mut Member, id: RequestId) {
+fn fail(member: &mut Member, id: RaftRequestId) {
     let ctx = &mut RaftContext { now: member.now, disk: &mut member.disk, rng: &mut member.rng };
     member.raft.handle_failure(ctx, id).unwrap();
 }
@@ -57,8 +57,8 @@ fn a_voter_flushes_before_its_next_fetch() {
     assert_eq!(member.disk.operations, ["append __cluster_metadata-0/log", "sync __cluster_metadata-0/log"]);
     assert_eq!((member.end(), member.high_watermark()), (3, Some(1)));
     let outputs = member.outputs();
-    assert_eq!(outputs[0], Output::HighWatermarkAdvanced(Offset(1)));
-    let Output::Request { to: NodeId(3), body, .. } = &outputs[1] else { panic!("{outputs:?}") };
+    assert_eq!(outputs[0], RaftOutput::HighWatermarkAdvanced(Offset(1)));
+    let RaftOutput::Request { to: NodeId(3), body, .. } = &outputs[1] else { panic!("{outputs:?}") };
     assert_eq!((fetch_of(body).fetch_offset, fetch_of(body).high_watermark), (3, 1));
     member.disk.lose_everything_unsynced();
     member.restart();
@@ -120,7 +120,7 @@ fn epochs_the_leader_lacks_are_truncated_step_by_step() {
     };
     let outputs = member.outputs();
     assert!(is_trace(&outputs[0], &truncated));
-    let Output::Request { body, .. } = &outputs[1] else { panic!() };
+    let RaftOutput::Request { body, .. } = &outputs[1] else { panic!() };
     assert_eq!((fetch_of(body).fetch_offset, fetch_of(body).last_fetched_epoch), (3, 1));
     assert_eq!(member.raft.quorum_view().truncations, 1);
 }
@@ -189,7 +189,7 @@ fn an_unanswered_request_times_out() {
     member.sleep(1_999);
     assert_eq!(member.outputs(), []);
     member.sleep(1);
-    assert_eq!(member.outputs()[0], Output::RequestTimedOut { to: NodeId(3), id: fetch });
+    assert_eq!(member.outputs()[0], RaftOutput::RequestTimedOut { to: NodeId(3), id: fetch });
     member.respond(fetch, fetch_response(records(1, batch(0, 4, 1))));
     assert_eq!(member.end(), 0, "too late");
 }

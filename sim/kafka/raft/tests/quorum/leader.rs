@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use trial_node::{LeaderEpoch, NodeId, Offset, Span};
-use trial_raft::{AppendError, Output, RaftContext, RequestToken};
+use trial_raft::{RaftAppendError, RaftContext, RaftOutput, RequestToken};
 use trial_wire::messages::{BrokerId, DescribeQuorumRequest, describe_quorum_request};
 use trial_wire::{Batch, Batches, ControlRecord, ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName};
 
@@ -16,7 +16,7 @@ fn leader(before: InitialState<'_>) -> Member {
     member
 }
 
-fn begun(member: &mut Member) -> Vec<(i32, trial_raft::RequestId)> {
+fn begun(member: &mut Member) -> Vec<(i32, trial_raft::RaftRequestId)> {
     let begin = |(to, id, body): (NodeId, _, _)| {
         matches!(body, RequestKind::BeginQuorumEpoch(_)).then_some((to.0, id))
     };
@@ -194,7 +194,7 @@ fn a_leader_that_hears_no_majority_resigns() {
     member.sleep(1);
     assert!(!member.raft.is_leader());
     assert_eq!(member.leader(), None);
-    let lost = member.outputs().contains(&Output::LeaderChanged { leader: None, epoch: LeaderEpoch(1) });
+    let lost = member.outputs().contains(&RaftOutput::LeaderChanged { leader: None, epoch: LeaderEpoch(1) });
     assert!(lost);
 }
 
@@ -241,14 +241,18 @@ fn appends_are_refused() {
         member.raft.append(ctx, LeaderEpoch(epoch), &[value])
     };
     let small = Bytes::from_static(b"a");
-    let stale =
-        AppendError::NotLeader { epoch: LeaderEpoch(0), current: LeaderEpoch(1), leader: Some(NodeId(1)) };
+    let stale = RaftAppendError::NotLeader {
+        epoch: LeaderEpoch(0),
+        current: LeaderEpoch(1),
+        leader: Some(NodeId(1)),
+    };
     assert_eq!(append(&mut member, 0, small.clone()), Err(stale));
     let large = append(&mut member, 1, Bytes::from(vec![0; 9 << 20]));
-    assert!(matches!(large, Err(AppendError::TooLarge { max: 8_388_608, .. })));
+    assert!(matches!(large, Err(RaftAppendError::TooLarge { max: 8_388_608, .. })));
     assert_eq!(append(&mut member, 1, small.clone()), Ok(Offset(1)));
     member.resign();
-    let resigned = AppendError::NotLeader { epoch: LeaderEpoch(1), current: LeaderEpoch(1), leader: None };
+    let resigned =
+        RaftAppendError::NotLeader { epoch: LeaderEpoch(1), current: LeaderEpoch(1), leader: None };
     assert_eq!(append(&mut member, 1, small), Err(resigned));
 }
 
@@ -304,7 +308,7 @@ fn each_request_gets_one_answer() {
         .outputs()
         .into_iter()
         .filter_map(|output| match output {
-            Output::Response { token, .. } => Some(token),
+            RaftOutput::Response { token, .. } => Some(token),
             _ => None,
         })
         .collect();

@@ -3,8 +3,8 @@
 use bytes::Bytes;
 use trial_node::{Endpoint, LeaderEpoch, NodeId, Now, Offset, Rng, Time, TraceEvent};
 use trial_raft::{
-    METADATA_TOPIC, METADATA_TOPIC_ID, Output, Raft, RaftConfig, RaftContext, RaftError, ReplicatedLog,
-    RequestId, RequestToken,
+    METADATA_TOPIC, METADATA_TOPIC_ID, Raft, RaftConfig, RaftContext, RaftError, RaftOutput, RaftRequestId,
+    ReplicatedLog, RequestToken,
 };
 use trial_wire::messages::*;
 use trial_wire::{ApiKey, BatchBuilder, Compression, RequestKind, ResponseKind, StrBytes, api};
@@ -99,11 +99,11 @@ impl Member {
         assert!(self.raft.is_leader());
     }
 
-    fn vote_requests(&self, wanted: bool) -> Vec<(NodeId, RequestId)> {
+    fn vote_requests(&self, wanted: bool) -> Vec<(NodeId, RaftRequestId)> {
         let mut raft = self.raft.clone();
         std::iter::from_fn(|| raft.poll_output())
             .filter_map(|output| match output {
-                Output::Request { to, id, body: RequestKind::Vote(vote), .. } => {
+                RaftOutput::Request { to, id, body: RequestKind::Vote(vote), .. } => {
                     (vote.topics[0].partitions[0].pre_vote == wanted).then_some((to, id))
                 }
                 _ => None,
@@ -135,21 +135,21 @@ impl Member {
     }
 
     /// Drains the outputs.
-    pub fn outputs(&mut self) -> Vec<Output> {
+    pub fn outputs(&mut self) -> Vec<RaftOutput> {
         std::iter::from_fn(|| self.raft.poll_output()).collect()
     }
 
     /// Drains the outputs and returns the requests.
-    pub fn requests(&mut self) -> Vec<(NodeId, RequestId, RequestKind)> {
+    pub fn requests(&mut self) -> Vec<(NodeId, RaftRequestId, RequestKind)> {
         let request = |output| match output {
-            Output::Request { to, id, body, .. } => Some((to, id, body)),
+            RaftOutput::Request { to, id, body, .. } => Some((to, id, body)),
             _ => None,
         };
         self.outputs().into_iter().filter_map(request).collect()
     }
 
     /// Drains the outputs and returns the only request for `to`.
-    pub fn request_to(&mut self, to: i32) -> (RequestId, RequestKind) {
+    pub fn request_to(&mut self, to: i32) -> (RaftRequestId, RequestKind) {
         let mut requests = self.requests();
         requests.retain(|(id, ..)| *id == NodeId(to));
         assert_eq!(requests.len(), 1, "requests to {to}: {requests:?}");
@@ -183,7 +183,7 @@ impl Member {
     /// Drains the outputs and returns the response for `token`.
     pub fn response_to(&mut self, token: RequestToken) -> Option<ResponseKind> {
         self.outputs().into_iter().find_map(|output| match output {
-            Output::Response { token: answered, body } if answered == token => Some(body),
+            RaftOutput::Response { token: answered, body } if answered == token => Some(body),
             _ => None,
         })
     }
@@ -195,12 +195,12 @@ impl Member {
         (partition.error_code, partition.vote_granted)
     }
 
-    pub fn try_respond(&mut self, id: RequestId, body: impl Into<ResponseKind>) -> Result<(), RaftError> {
+    pub fn try_respond(&mut self, id: RaftRequestId, body: impl Into<ResponseKind>) -> Result<(), RaftError> {
         let ctx = &mut RaftContext { now: self.now, disk: &mut self.disk, rng: &mut self.rng };
         self.raft.handle_response(ctx, id, body.into())
     }
 
-    pub fn respond(&mut self, id: RequestId, body: impl Into<ResponseKind>) {
+    pub fn respond(&mut self, id: RaftRequestId, body: impl Into<ResponseKind>) {
         self.try_respond(id, body).unwrap();
     }
 
@@ -231,8 +231,8 @@ impl Member {
     }
 }
 
-pub fn is_trace(output: &Output, wanted: &TraceEvent) -> bool {
-    matches!(output, Output::Trace(event) if event == wanted)
+pub fn is_trace(output: &RaftOutput, wanted: &TraceEvent) -> bool {
+    matches!(output, RaftOutput::Trace(event) if event == wanted)
 }
 
 // ---- Messages from peers

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use trial_node::{Disk, Offset};
-use trial_raft::{Committed, OffsetAndEpoch, SnapshotError};
+use trial_raft::{CommittedRead, OffsetAndEpoch, SnapshotError};
 use trial_wire::messages::{
     BrokerId, FetchSnapshotRequest, FetchSnapshotResponse, TopicName, fetch_response, fetch_snapshot_request,
     fetch_snapshot_response,
@@ -30,7 +30,7 @@ fn create(member: &mut Member, id: OffsetAndEpoch) -> Result<(), SnapshotError> 
 
 fn read(member: &mut Member, from: i64) -> Vec<i64> {
     match member.raft.read_committed(&mut member.disk, Offset(from), 1 << 20).unwrap() {
-        Committed::Batches(batches) => {
+        CommittedRead::Batches(batches) => {
             Batches::new(batches).map(|batch| batch.unwrap().header().base_offset).collect()
         }
         other => panic!("{other:?}"),
@@ -66,7 +66,7 @@ fn a_snapshot_is_durable_and_allows_log_cleanup() {
     let content = member.raft.read_snapshot(&mut member.disk, id(5, 2)).unwrap();
     assert_eq!(content, Bytes::from_static(b"0123456789"));
     let snapshot = member.raft.read_committed(&mut member.disk, Offset(0), 1).unwrap();
-    assert_eq!(snapshot, Committed::Snapshot(id(5, 2)));
+    assert_eq!(snapshot, CommittedRead::Snapshot(id(5, 2)));
     assert_eq!(read(&mut member, 5), [5, 6]);
 }
 
@@ -86,10 +86,10 @@ fn a_listener_reads_what_is_committed() {
     assert_eq!(read(&mut member, 0), [0, 2, 3, 5]);
     assert_eq!(read(&mut member, 4), [3, 5], "the batch that holds it");
     let nothing = member.raft.read_committed(&mut member.disk, Offset(6), 1).unwrap();
-    assert_eq!(nothing, Committed::Nothing);
+    assert_eq!(nothing, CommittedRead::Nothing);
     create(&mut member, id(3, 2)).unwrap();
     let first = member.raft.read_committed(&mut member.disk, Offset(0), 1).unwrap();
-    assert_eq!(first, Committed::Snapshot(id(3, 2)), "a new listener begins with the snapshot");
+    assert_eq!(first, CommittedRead::Snapshot(id(3, 2)), "a new listener begins with the snapshot");
     assert_eq!(read(&mut member, 2), [2, 3, 5], "an existing listener keeps reading the log");
 }
 
@@ -99,7 +99,7 @@ fn nothing_above_the_high_watermark_is_read() {
     member.append(&["a"]);
     member.append(&["b"]);
     let nothing = member.raft.read_committed(&mut member.disk, Offset(0), 1 << 20).unwrap();
-    assert_eq!(nothing, Committed::Nothing);
+    assert_eq!(nothing, CommittedRead::Nothing);
     member.ask(fetch_request(2, 1, 2, 1, -1));
     assert_eq!(read(&mut member, 0), [0, 1]);
 }
@@ -207,7 +207,7 @@ fn chunk(
     ])
 }
 
-fn asked(member: &mut Member) -> (trial_raft::RequestId, i64) {
+fn asked(member: &mut Member) -> (trial_raft::RaftRequestId, i64) {
     let (request, body) = member.request_to(3);
     let RequestKind::FetchSnapshot(fetch) = body else { panic!("{body:?}") };
     let partition = &fetch.topics[0].partitions[0];
@@ -253,7 +253,7 @@ fn a_snapshot_replaces_the_log() {
     assert_eq!(content, Bytes::from_static(b"abcdef"));
     assert_eq!(
         member.raft.read_committed(&mut member.disk, Offset(2), 1).unwrap(),
-        Committed::Snapshot(id(10, 3))
+        CommittedRead::Snapshot(id(10, 3))
     );
     member.disk.lose_everything_unsynced();
     member.restart();

@@ -1,7 +1,7 @@
 //! Tests elections: granting votes, persisting them and changing roles.
 
 use trial_node::{LeaderEpoch, NodeId, Span, TraceEvent};
-use trial_raft::Output;
+use trial_raft::RaftOutput;
 use trial_wire::messages::{BrokerId, VoteRequest};
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
 
@@ -18,7 +18,7 @@ fn voter(before: InitialState<'_>) -> Member {
     Member::start(config(1, 3), before)
 }
 
-fn asks(requests: Vec<(NodeId, trial_raft::RequestId, RequestKind)>) -> Vec<(i32, i32, bool)> {
+fn asks(requests: Vec<(NodeId, trial_raft::RaftRequestId, RequestKind)>) -> Vec<(i32, i32, bool)> {
     let ask = |(to, _, body): (NodeId, _, RequestKind)| match body {
         RequestKind::Vote(vote) => {
             let partition = &vote.topics[0].partitions[0];
@@ -126,9 +126,9 @@ fn an_election_runs_a_pre_vote_then_a_vote() {
     let started = TraceEvent::QuorumElectionStarted { epoch: LeaderEpoch(4), pre_vote: true };
     assert!(outputs.iter().any(|output| is_trace(output, &started)));
     assert!(member.disk.operations.is_empty(), "asking costs nothing");
-    let to = |outputs: &[Output], node| {
+    let to = |outputs: &[RaftOutput], node| {
         outputs.iter().find_map(|output| match output {
-            Output::Request { to, id, body: RequestKind::Vote(vote), .. } if *to == NodeId(node) => {
+            RaftOutput::Request { to, id, body: RequestKind::Vote(vote), .. } if *to == NodeId(node) => {
                 Some((*id, vote.topics[0].partitions[0].clone()))
             }
             _ => None,
@@ -153,12 +153,12 @@ fn an_election_runs_a_pre_vote_then_a_vote() {
     assert_eq!(member.disk.operations, [&STATE_WRITTEN[..], &log[..]].concat());
     assert_eq!(member.raft.epoch_start_offset(), Some(trial_node::Offset(2)));
     let outputs = member.outputs();
-    let leads = Output::LeaderChanged { leader: Some(NodeId(1)), epoch: LeaderEpoch(5) };
+    let leads = RaftOutput::LeaderChanged { leader: Some(NodeId(1)), epoch: LeaderEpoch(5) };
     assert!(outputs.contains(&leads));
     let told: Vec<_> = outputs
         .iter()
         .filter_map(|output| match output {
-            Output::Request { to, body: RequestKind::BeginQuorumEpoch(begin), .. } => {
+            RaftOutput::Request { to, body: RequestKind::BeginQuorumEpoch(begin), .. } => {
                 Some((to.0, begin.topics[0].partitions[0].leader_epoch))
             }
             _ => None,
@@ -298,14 +298,14 @@ fn end_quorum_epoch_is_resent_until_acknowledged() {
     assert_eq!(
         outputs[..3],
         [
-            Output::Response { token: trial_raft::RequestToken(1), body: refused_fetch(1) },
-            Output::LeaderChanged { leader: None, epoch: LeaderEpoch(1) },
-            Output::Trace(TraceEvent::QuorumLeaderResigned { epoch: LeaderEpoch(1) }),
+            RaftOutput::Response { token: trial_raft::RequestToken(1), body: refused_fetch(1) },
+            RaftOutput::LeaderChanged { leader: None, epoch: LeaderEpoch(1) },
+            RaftOutput::Trace(TraceEvent::QuorumLeaderResigned { epoch: LeaderEpoch(1) }),
         ]
     );
     let mut asked = Vec::new();
     for output in outputs {
-        if let Output::Request { to, id, body: RequestKind::EndQuorumEpoch(end), .. } = output {
+        if let RaftOutput::Request { to, id, body: RequestKind::EndQuorumEpoch(end), .. } = output {
             let preferred = end.topics[0].partitions[0].preferred_candidates.iter();
             assert_eq!(preferred.map(|candidate| candidate.candidate_id.0).collect::<Vec<_>>(), [3, 2]);
             asked.push((to, id));
@@ -332,12 +332,12 @@ fn a_newer_epoch_ends_a_leadership() {
     let answered: Vec<_> = outputs
         .iter()
         .filter_map(|output| match output {
-            Output::Response { token, .. } => Some(*token),
+            RaftOutput::Response { token, .. } => Some(*token),
             _ => None,
         })
         .collect();
     assert_eq!(answered, [held, vote], "the held fetch is refused");
-    assert!(outputs.contains(&Output::LeaderChanged { leader: None, epoch: LeaderEpoch(2) }));
+    assert!(outputs.contains(&RaftOutput::LeaderChanged { leader: None, epoch: LeaderEpoch(2) }));
     assert!(!member.raft.is_leader());
 }
 

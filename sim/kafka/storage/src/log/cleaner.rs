@@ -27,7 +27,7 @@ use trial_wire::{Batch, Header};
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::recovery::offset_of;
-use super::{ReadError, Repair, UnifiedLog};
+use super::{LogReadError, Repair, UnifiedLog};
 use crate::config::LogConfig;
 use crate::producer_state::{ProducerStateManager, RETAINED_BATCHES};
 use crate::segment::{self, Check, LogSegment};
@@ -186,9 +186,9 @@ impl UnifiedLog {
         Ok(Cleaned { before, after: size(&self.segments[..count]) })
     }
 
-    fn uncleanable(&mut self, error: ReadError) -> CleanError {
+    fn uncleanable(&mut self, error: LogReadError) -> CleanError {
         match error {
-            ReadError::Disk(error) => error.into(),
+            LogReadError::Disk(error) => error.into(),
             error => {
                 self.uncleanable = true;
                 CleanError::Uncleanable { what: error.to_string() }
@@ -203,7 +203,7 @@ impl UnifiedLog {
         segments: Range<usize>,
         plan: &mut CleaningPlan,
         replayed: &mut ProducerStateManager,
-    ) -> Result<Option<CleanedSegment>, ReadError> {
+    ) -> Result<Option<CleanedSegment>, LogReadError> {
         if self.config.behavior.has_bug(KnownBug::MarkerCleanedEarly) {
             plan.in_transaction.clear();
         }
@@ -239,7 +239,7 @@ impl UnifiedLog {
         count: usize,
         now_ms: i64,
         keys_max: usize,
-    ) -> Result<CleaningPlan, ReadError> {
+    ) -> Result<CleaningPlan, LogReadError> {
         let mut plan = CleaningPlan {
             batches_kept: if self.config.behavior.has(KafkaFault::CompactionDuplicates) {
                 1
@@ -378,7 +378,7 @@ impl CleaningPlan {
 
     /// Returns the retained part of a batch, or `None` to drop it. With `must_stay`, the batch is kept even
     /// if empty.
-    fn clean(&mut self, batch: &Batch, must_stay: bool) -> Result<Option<Batch>, ReadError> {
+    fn clean(&mut self, batch: &Batch, must_stay: bool) -> Result<Option<Batch>, LogReadError> {
         let header = batch.header();
         if header.base_offset >= self.end.0 {
             return Ok(Some(batch.clone()));

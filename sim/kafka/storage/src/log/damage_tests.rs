@@ -5,7 +5,7 @@ use trial_node::{Disk, DiskError, LeaderEpoch, Offset, Rng, TopicPartition};
 use trial_wire::batch::BatchBuilder;
 use trial_wire::{Compression, StrBytes};
 
-use super::{AppendOrigin, LogOpen, ReadError, RecoveryReport, UnifiedLog};
+use super::{AppendOrigin, LogOpen, LogReadError, RecoveryReport, UnifiedLog};
 use crate::LogConfig;
 use crate::log_dir::{self, CheckpointFile};
 use trial_disk::SimDisk;
@@ -45,7 +45,7 @@ fn log() -> (SimDisk, UnifiedLog) {
     (disk, log)
 }
 
-fn read(log: &UnifiedLog, disk: &mut SimDisk, from: i64, max_bytes: usize) -> Result<Bytes, ReadError> {
+fn read(log: &UnifiedLog, disk: &mut SimDisk, from: i64, max_bytes: usize) -> Result<Bytes, LogReadError> {
     let end = log.log_end_offset();
     log.read(&mut disk.for_node(), Offset(from), max_bytes, end, true).map(|data| data.records)
 }
@@ -55,8 +55,8 @@ fn lost_flushed(report: &RecoveryReport) -> bool {
     report.repairs.iter().any(|repair| repair.what.contains("flushed up to"))
 }
 
-fn is_corrupt<T: std::fmt::Debug>(read: &Result<T, ReadError>) -> bool {
-    matches!(read, Err(ReadError::Disk(DiskError::Corrupt { path, .. })) if path == FOLDER)
+fn is_corrupt<T: std::fmt::Debug>(read: &Result<T, LogReadError>) -> bool {
+    matches!(read, Err(LogReadError::Disk(DiskError::Corrupt { path, .. })) if path == FOLDER)
 }
 
 #[test]

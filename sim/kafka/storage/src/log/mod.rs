@@ -32,7 +32,7 @@ use crate::segment::LogSegment;
 
 pub use cleaner::{CleanError, Cleaned};
 pub use recovery::{LogOpen, RecoveryReport, Repair};
-pub use validate::{RecordError, RecordFault};
+pub use validate::{RecordFault, RejectedRecord};
 
 /// The source of a leader append, which determines how the batch is validated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -84,7 +84,7 @@ pub enum AppendError {
     #[error("{} of the batch's records are refused", errors.len())]
     Records {
         /// One error per invalid record, in record order.
-        errors: Vec<RecordError>,
+        errors: Vec<RejectedRecord>,
     },
     /// Larger than `max.message.bytes` (MESSAGE_TOO_LARGE).
     #[error("batch has {size} bytes, at most {max} are allowed")]
@@ -154,7 +154,7 @@ pub enum AppendError {
 
 /// An error while reading the log.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum ReadError {
+pub enum LogReadError {
     /// The log has no such offset (OFFSET_OUT_OF_RANGE).
     #[error("offset {offset} is not in {log_start_offset}..={log_end_offset}")]
     OffsetOutOfRange {

@@ -5,7 +5,7 @@ use trial_node::view::BatchView;
 use trial_node::{Disk, DiskError, LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 use trial_wire::{Batch, BatchError, Batches, Header};
 
-use super::{FetchData, ReadError, TimestampAndOffset, UnifiedLog};
+use super::{FetchData, LogReadError, TimestampAndOffset, UnifiedLog};
 use crate::segment::{Check, LogSegment};
 
 /// The maximum decompressed size of one batch during a timestamp lookup, in bytes.
@@ -30,7 +30,7 @@ impl UnifiedLog {
     /// it exceeds `max_bytes`.
     ///
     /// # Errors
-    /// See [`ReadError`].
+    /// See [`LogReadError`].
     pub fn read(
         &self,
         disk: &mut dyn Disk,
@@ -38,14 +38,14 @@ impl UnifiedLog {
         max_bytes: usize,
         bound: Offset,
         min_one: bool,
-    ) -> Result<FetchData, ReadError> {
+    ) -> Result<FetchData, LogReadError> {
         self.read_enough(disk, from, max_bytes, max_bytes, bound, min_one)
     }
 
     /// Like [`UnifiedLog::read`], but may stop once it has `enough` bytes if that avoids a copy.
     ///
     /// # Errors
-    /// See [`ReadError`].
+    /// See [`LogReadError`].
     pub fn read_enough(
         &self,
         disk: &mut dyn Disk,
@@ -54,9 +54,9 @@ impl UnifiedLog {
         max_bytes: usize,
         bound: Offset,
         min_one: bool,
-    ) -> Result<FetchData, ReadError> {
+    ) -> Result<FetchData, LogReadError> {
         if from < self.log_start_offset || from > self.log_end_offset {
-            return Err(ReadError::OffsetOutOfRange {
+            return Err(LogReadError::OffsetOutOfRange {
                 offset: from,
                 log_start_offset: self.log_start_offset,
                 log_end_offset: self.log_end_offset,
@@ -82,7 +82,7 @@ impl UnifiedLog {
         position: u32,
         records: &Bytes,
         from: i64,
-    ) -> Result<(), ReadError> {
+    ) -> Result<(), LogReadError> {
         if disk.is_cached(segment.file(), position.into()) {
             return Ok(());
         }
@@ -91,11 +91,11 @@ impl UnifiedLog {
     }
 
     /// Reports a corrupt batch as a disk error, since the batch was valid when it was appended.
-    fn map_corruption(&self, error: ReadError) -> ReadError {
+    fn map_corruption(&self, error: LogReadError) -> LogReadError {
         match error {
-            ReadError::Corrupt(BatchError::Record { .. } | BatchError::Codec(_))
-            | ReadError::OffsetOutOfRange { .. } => error,
-            error => ReadError::Disk(self.unreadable(error)),
+            LogReadError::Corrupt(BatchError::Record { .. } | BatchError::Codec(_))
+            | LogReadError::OffsetOutOfRange { .. } => error,
+            error => LogReadError::Disk(self.unreadable(error)),
         }
     }
 
@@ -113,7 +113,7 @@ impl UnifiedLog {
         disk: &mut dyn Disk,
         first: usize,
         params: ReadParams,
-    ) -> Result<FetchData, ReadError> {
+    ) -> Result<FetchData, LogReadError> {
         let (len, next_offset) = self.tail_batches(first, params);
         let Some(batch) = self.tail.get(first).filter(|_| len > 0) else {
             return Ok(FetchData { records: Bytes::new(), next_offset });
@@ -146,7 +146,7 @@ impl UnifiedLog {
         (len, next_offset)
     }
 
-    fn read_indexed(&self, disk: &mut dyn Disk, params: ReadParams) -> Result<FetchData, ReadError> {
+    fn read_indexed(&self, disk: &mut dyn Disk, params: ReadParams) -> Result<FetchData, LogReadError> {
         let ReadParams { from, enough, max_bytes, bound, min_one } = params;
         let nothing = FetchData { records: Bytes::new(), next_offset: from };
         for segment in &self.segments[self.segment_of(from)..] {
@@ -215,8 +215,8 @@ impl UnifiedLog {
         &self,
         disk: &mut dyn Disk,
         from: Offset,
-        mut each: impl FnMut(&Header, &mut dyn FnMut() -> Result<Batch, ReadError>) -> Result<(), ReadError>,
-    ) -> Result<(), ReadError> {
+        mut each: impl FnMut(&Header, &mut dyn FnMut() -> Result<Batch, LogReadError>) -> Result<(), LogReadError>,
+    ) -> Result<(), LogReadError> {
         for segment in &self.segments[self.segment_of(from)..] {
             let Some((mut position, _)) = segment.find(disk, from)? else { continue };
             while position < segment.size() {
@@ -232,16 +232,20 @@ impl UnifiedLog {
     /// since the Unix epoch).
     ///
     /// # Errors
-    /// See [`ReadError`].
+    /// See [`LogReadError`].
     pub fn offset_for_timestamp(
         &self,
         disk: &mut dyn Disk,
         timestamp: i64,
-    ) -> Result<Option<TimestampAndOffset>, ReadError> {
+    ) -> Result<Option<TimestampAndOffset>, LogReadError> {
         self.first_at(disk, timestamp).map_err(|error| self.map_corruption(error))
     }
 
-    fn first_at(&self, disk: &mut dyn Disk, timestamp: i64) -> Result<Option<TimestampAndOffset>, ReadError> {
+    fn first_at(
+        &self,
+        disk: &mut dyn Disk,
+        timestamp: i64,
+    ) -> Result<Option<TimestampAndOffset>, LogReadError> {
         for segment in &self.segments {
             if segment.max_timestamp().is_none_or(|(max, _)| max < timestamp) {
                 continue;
@@ -263,11 +267,11 @@ impl UnifiedLog {
     /// Finds the first record with the largest timestamp (KIP-734).
     ///
     /// # Errors
-    /// See [`ReadError`].
+    /// See [`LogReadError`].
     pub fn offset_of_max_timestamp(
         &self,
         disk: &mut dyn Disk,
-    ) -> Result<Option<TimestampAndOffset>, ReadError> {
+    ) -> Result<Option<TimestampAndOffset>, LogReadError> {
         let (first, others) = self.segments[self.segment_of(self.log_start_offset)..]
             .split_first()
             .expect("a log has a segment");
@@ -289,7 +293,7 @@ impl UnifiedLog {
         &self,
         disk: &mut dyn Disk,
         segment: &LogSegment,
-    ) -> Result<Option<i64>, ReadError> {
+    ) -> Result<Option<i64>, LogReadError> {
         let start = self.log_start_offset;
         let Some((mut position, _)) = segment.find(disk, start)? else { return Ok(None) };
         let mut max = None;
@@ -321,7 +325,7 @@ impl UnifiedLog {
         position: u32,
         header: &Header,
         timestamp: i64,
-    ) -> Result<Option<TimestampAndOffset>, ReadError> {
+    ) -> Result<Option<TimestampAndOffset>, LogReadError> {
         let found = |timestamp, offset| {
             let leader_epoch = LeaderEpoch(header.partition_leader_epoch);
             Some(TimestampAndOffset { timestamp, offset, leader_epoch })

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, VecDeque};
 
 use trial_node::{Disk, DiskError, LeaderEpoch, Offset, OpenError};
 
-use super::{ReadError, UnifiedLog, cleaner};
+use super::{LogReadError, UnifiedLog, cleaner};
 use crate::config::LogConfig;
 use crate::leader_epoch::{self, EpochEntry, LeaderEpochCache};
 use crate::log_dir;
@@ -247,7 +247,7 @@ impl UnifiedLog {
     pub(super) fn reload_producers(
         &mut self,
         disk: &mut dyn Disk,
-    ) -> Result<Vec<(String, String)>, ReadError> {
+    ) -> Result<Vec<(String, String)>, LogReadError> {
         let start = self.log_start_offset;
         let end = self.log_end_offset;
         let replay_from = self.first_lost_txn_index().unwrap_or(end);
@@ -300,7 +300,7 @@ impl UnifiedLog {
     }
 
     /// Returns true if `from..to` contains a transaction marker.
-    fn has_markers(&self, disk: &mut dyn Disk, from: Offset, to: Offset) -> Result<bool, ReadError> {
+    fn has_markers(&self, disk: &mut dyn Disk, from: Offset, to: Offset) -> Result<bool, LogReadError> {
         let mut found = false;
         self.for_each_header(disk, from, |header, _| {
             found |= header.is_control() && header.producer_id >= 0 && header.base_offset < to.0;
@@ -326,9 +326,9 @@ impl UnifiedLog {
         Ok(())
     }
 
-    fn damaged(&self, error: ReadError) -> OpenError {
+    fn damaged(&self, error: LogReadError) -> OpenError {
         match error {
-            ReadError::Disk(error) => OpenError::Disk(error),
+            LogReadError::Disk(error) => OpenError::Disk(error),
             error => OpenError::Corrupt { path: self.folder.clone(), what: error.to_string() },
         }
     }

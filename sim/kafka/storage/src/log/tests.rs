@@ -209,7 +209,7 @@ fn reads_respect_bytes_and_bound() {
         }
     }
     let error = f.log.read(&mut f.disk, Offset(13), 1, Offset(12), true).unwrap_err();
-    assert!(matches!(error, ReadError::OffsetOutOfRange { .. }));
+    assert!(matches!(error, LogReadError::OffsetOutOfRange { .. }));
 }
 
 #[test]
@@ -598,7 +598,7 @@ fn segments_below_the_log_start_offset_are_deleted() {
     assert_eq!(f.log.segment_count(), segments - deleted);
     assert!(f.log.segments[0].base_offset() <= Offset(50) && f.log.segments[1].base_offset() > Offset(50));
     let error = f.log.read(&mut f.disk, Offset(49), 1, Offset(120), true).unwrap_err();
-    assert!(matches!(error, ReadError::OffsetOutOfRange { .. }));
+    assert!(matches!(error, LogReadError::OffsetOutOfRange { .. }));
     assert_eq!(f.reopen(Some(0)), []);
     assert_eq!(f.log.log_start_offset(), Offset(50));
     assert_eq!(f.log.offset_for_timestamp(&mut f.disk, 0).unwrap().unwrap().offset, Offset(50));

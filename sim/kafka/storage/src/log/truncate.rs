@@ -6,7 +6,7 @@
 
 use trial_node::{Disk, DiskError, KnownBug, Offset};
 
-use super::{ReadError, UnifiedLog};
+use super::{LogReadError, UnifiedLog};
 use crate::segment::LogSegment;
 
 impl UnifiedLog {
@@ -49,7 +49,7 @@ impl UnifiedLog {
         Ok(true)
     }
 
-    fn truncate_records(&mut self, disk: &mut dyn Disk, offset: Offset) -> Result<(), ReadError> {
+    fn truncate_records(&mut self, disk: &mut dyn Disk, offset: Offset) -> Result<(), LogReadError> {
         // Removing a marker reopens its transaction.
         let replay = !self.producers.producers().is_empty()
             || self.has_markers_of_expired(disk, offset, self.log_end_offset);
@@ -159,9 +159,9 @@ impl UnifiedLog {
 
     /// Converts a read error to a disk error. The batch was valid when the log was opened, so the device
     /// corrupted it.
-    pub(super) fn unreadable(&self, error: ReadError) -> DiskError {
+    pub(super) fn unreadable(&self, error: LogReadError) -> DiskError {
         match error {
-            ReadError::Disk(error @ (DiskError::NotFound { .. } | DiskError::Failed { .. })) => error,
+            LogReadError::Disk(error @ (DiskError::NotFound { .. } | DiskError::Failed { .. })) => error,
             error => DiskError::Corrupt { path: self.folder.clone(), what: error.to_string() },
         }
     }

@@ -12,7 +12,7 @@ const DECOMPRESSED_BATCH_LIMIT: usize = trial_wire::batch::RECORDS_MAX;
 
 /// An invalid record, which causes its whole batch to be rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct RecordError {
+pub struct RejectedRecord {
     /// The record's index in its batch, from 0.
     pub index: i32,
     /// The reason the record is invalid.
@@ -70,14 +70,14 @@ fn check_records(batch: &Batch, keyed: bool, allowed: Option<(i64, i64)>) -> Res
     let mut index = 0;
     batch.for_each_record(DECOMPRESSED_BATCH_LIMIT, |record| {
         if keyed && record.key.is_none() {
-            errors.push(RecordError { index, fault: RecordFault::NoKey });
+            errors.push(RejectedRecord { index, fault: RecordFault::NoKey });
         } else if let Some((earliest, latest)) = allowed
             // −1 means no timestamp, which is allowed.
             && record.timestamp != -1
             && !(earliest..=latest).contains(&record.timestamp)
         {
             let fault = RecordFault::Timestamp { timestamp: record.timestamp, earliest, latest };
-            errors.push(RecordError { index, fault });
+            errors.push(RejectedRecord { index, fault });
         }
         index += 1;
     })?;

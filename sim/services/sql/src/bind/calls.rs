@@ -7,16 +7,16 @@ use super::{Binder, require_boolean};
 use crate::SourceKind;
 use crate::error::{Result, bail, ensure};
 use crate::expr::{Expr, Iteration, Op};
-use crate::functions::{self, Aggregate, Call, Definition};
-use crate::syntax::{Form, Node, unit_ms};
+use crate::functions::{self, Aggregate, Definition, ScalarCall};
+use crate::syntax::{ExprNode, Form, unit_ms};
 
 impl Binder<'_> {
-    pub(super) fn call(&mut self, name: &str, node: &Node) -> Result<Expr> {
+    pub(super) fn call(&mut self, name: &str, node: &ExprNode) -> Result<Expr> {
         match functions::lookup(name, node.at)? {
             Definition::Scalar(function) if function.takes_unit() => {
-                Call::bind(name, self.with_unit(node)?, node.at)
+                ScalarCall::bind(name, self.with_unit(node)?, node.at)
             }
-            Definition::Scalar(_) => Call::bind(name, self.bind_all(&node.args)?, node.at),
+            Definition::Scalar(_) => ScalarCall::bind(name, self.bind_all(&node.args)?, node.at),
             Definition::Iteration(iteration, usage) => self.iteration(iteration, usage, node),
             Definition::Aggregate(kind, usage) => {
                 let args = self.row_arguments(node)?;
@@ -31,7 +31,7 @@ impl Binder<'_> {
                 Aggregate::bind(kind, usage, args, over_table, node.at)
             }
             Definition::Table(_) => {
-                let items = Call::bind(name, self.row_arguments(node)?, node.at)?;
+                let items = ScalarCall::bind(name, self.row_arguments(node)?, node.at)?;
                 if let Some(inner) = items.find(Op::is_explode) {
                     bail!(
                         inner.at,
@@ -45,18 +45,19 @@ impl Binder<'_> {
     }
 
     /// Binds arguments that are evaluated before the rest of the expression, and so outside its lambdas.
-    fn row_arguments(&self, call: &Node) -> Result<Vec<Expr>> {
+    fn row_arguments(&self, call: &ExprNode) -> Result<Vec<Expr>> {
         Binder { synthetic_key: self.synthetic_key.clone(), ..Binder::new(self.inputs) }.bind_all(&call.args)
     }
 
-    fn with_unit(&mut self, call: &Node) -> Result<Vec<Expr>> {
-        let [Node { form: Form::Column { source: None, name }, at, .. }, rest @ ..] = &call.args[..] else {
+    fn with_unit(&mut self, call: &ExprNode) -> Result<Vec<Expr>> {
+        let [ExprNode { form: Form::Column { source: None, name }, at, .. }, rest @ ..] = &call.args[..]
+        else {
             bail!(call.at, "the first argument must be a unit without quotes, such as DAYS");
         };
         Ok([vec![Expr::literal(unit_ms(name, *at)?.into(), *at)], self.bind_all(rest)?].concat())
     }
 
-    fn iteration(&mut self, iteration: Iteration, usage: &str, call: &Node) -> Result<Expr> {
+    fn iteration(&mut self, iteration: Iteration, usage: &str, call: &ExprNode) -> Result<Expr> {
         let at = call.at;
         let plain = if iteration == Iteration::Reduce { 2 } else { 1 };
         ensure!(call.args.len() > plain, at, "too few arguments; write {usage}");
@@ -94,7 +95,7 @@ impl Binder<'_> {
         Ok(Expr { op: Op::Iterate(iteration), args, ty, at })
     }
 
-    fn lambda(&mut self, lambda: &Node, types: &[Type], usage: &str) -> Result<Expr> {
+    fn lambda(&mut self, lambda: &ExprNode, types: &[Type], usage: &str) -> Result<Expr> {
         let Form::Lambda(names) = &lambda.form else { bail!(lambda.at, "expected a lambda; write {usage}") };
         ensure!(names.len() == types.len(), lambda.at, "wrong number of parameters; write {usage}");
         self.lambdas.push(names.iter().zip(types).map(|(name, ty)| Column::new(name, ty.clone())).collect());

@@ -21,15 +21,15 @@ pub fn system_slot(name: &str) -> Option<Slot> {
 }
 
 /// A source in a `FROM` clause.
-pub struct Input {
+pub struct FromSource {
     pub alias: String,
     pub source: Source,
     /// The key, value and system columns.
     pub columns: Vec<(Column, ColumnId)>,
 }
 
-impl Input {
-    pub fn new(input: usize, alias: String, source: Source) -> Input {
+impl FromSource {
+    pub fn new(input: usize, alias: String, source: Source) -> FromSource {
         let schema = &source.schema;
         let slots = (0..schema.key.len())
             .map(|index| Slot::of_key(index, schema.key.len()))
@@ -44,7 +44,7 @@ impl Input {
             .chain(system)
             .map(|(column, slot)| (column, ColumnId { input, slot }))
             .collect();
-        Input { alias, source, columns }
+        FromSource { alias, source, columns }
     }
 
     pub fn find(&self, name: &str, at: usize) -> Option<Expr> {
@@ -59,7 +59,7 @@ impl Input {
 
 impl<'a> Binder<'a> {
     /// Returns the input with this alias or name, or all inputs.
-    pub fn inputs_named(&self, name: Option<&str>, at: usize) -> Result<&'a [Input]> {
+    pub fn inputs_named(&self, name: Option<&str>, at: usize) -> Result<&'a [FromSource]> {
         let (inputs, Some(name)) = (self.inputs, name) else { return Ok(self.inputs) };
         let by_alias = inputs.iter().find(|input| input.alias == name);
         if let Some(input) = by_alias.or_else(|| inputs.iter().find(|input| input.source.name == name)) {

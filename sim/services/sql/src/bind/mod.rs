@@ -8,14 +8,14 @@ use trial_streams::{Column, Type};
 
 use crate::error::{Mistake, Result, bail, ensure};
 use crate::expr::{Arithmetic, Comparison, Expr, Op, can_cast};
-use crate::syntax::{Form, Name, Node, check_size};
+use crate::syntax::{ExprNode, Form, Name, check_size};
 use coerce::{arithmetic_type, common_type, convert, is_assignable, make_comparable, unify};
-pub use inputs::{Input, system_slot};
+pub use inputs::{FromSource, system_slot};
 
 /// The names that an expression can use.
 #[derive(Default)]
 pub struct Binder<'a> {
-    pub inputs: &'a [Input],
+    pub inputs: &'a [FromSource],
     /// The key of a join that is no column of either side.
     pub synthetic_key: Option<Column>,
     /// The window bounds are those of the query's own `WINDOW`.
@@ -25,11 +25,11 @@ pub struct Binder<'a> {
 }
 
 impl<'a> Binder<'a> {
-    pub fn new(inputs: &'a [Input]) -> Self {
+    pub fn new(inputs: &'a [FromSource]) -> Self {
         Binder { inputs, ..Binder::default() }
     }
 
-    pub fn bind(&mut self, node: &Node) -> Result<Expr> {
+    pub fn bind(&mut self, node: &ExprNode) -> Result<Expr> {
         let expr = match &node.form {
             Form::Column { source, name } => return self.column(source.as_deref(), name, node.at),
             Form::Call(name) => self.call(name, node),
@@ -42,7 +42,7 @@ impl<'a> Binder<'a> {
     }
 
     /// Binds an expression that has one value for each record.
-    pub fn scalar(&mut self, node: &Node, clause: &str) -> Result<Expr> {
+    pub fn scalar(&mut self, node: &ExprNode, clause: &str) -> Result<Expr> {
         let expr = self.bind(node)?;
         if let Some(call) = expr.find(Op::is_aggregate) {
             bail!(call.at, "{clause} cannot hold an aggregate function; use it in SELECT or HAVING");
@@ -53,7 +53,7 @@ impl<'a> Binder<'a> {
         Ok(expr)
     }
 
-    fn bind_all(&mut self, nodes: &[Node]) -> Result<Vec<Expr>> {
+    fn bind_all(&mut self, nodes: &[ExprNode]) -> Result<Vec<Expr>> {
         let mut bound = Vec::with_capacity(nodes.len());
         for node in nodes {
             bound.push(self.bind(node)?);

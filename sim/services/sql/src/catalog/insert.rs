@@ -10,7 +10,7 @@ use crate::bind::Binder;
 use crate::bind::coerce::{convert, is_assignable};
 use crate::error::{Mistake, Result, bail, ensure};
 use crate::expr::{Comparison, Expr, Op};
-use crate::syntax::{Name, Node};
+use crate::syntax::{ExprNode, Name};
 use crate::{Insert, Source, SourceKind, Statement};
 
 const ROWTIME: &str = "ROWTIME";
@@ -20,7 +20,7 @@ impl Catalog {
         &self,
         name: &Name,
         mut columns: Vec<Name>,
-        values: &[Node],
+        values: &[ExprNode],
     ) -> Result<Statement> {
         let sink = self.live_source(name)?;
         let at = name.at;
@@ -59,7 +59,7 @@ impl Catalog {
         &self,
         sink: &Source,
         names: &[Name],
-        values: &[Node],
+        values: &[ExprNode],
     ) -> Result<BTreeMap<String, Value>> {
         let listed = || names.iter().map(|name| &*name.text).collect::<Vec<_>>().join(", ");
         ensure!(
@@ -93,7 +93,7 @@ impl Catalog {
         Ok(given)
     }
 
-    fn evaluate(&self, node: &Node, column: &Column) -> Result<Value> {
+    fn evaluate(&self, node: &ExprNode, column: &Column) -> Result<Value> {
         let expr = Binder::default().scalar(node, "VALUES")?;
         ensure!(
             is_assignable(&expr.ty, &column.ty),

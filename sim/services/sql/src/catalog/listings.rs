@@ -7,14 +7,14 @@ use trial_streams::{Column, WindowKind};
 use super::Catalog;
 use crate::error::{Result, bail};
 use crate::functions;
-use crate::syntax::{Command, Name, Subject};
+use crate::syntax::{Name, ParsedStatement, ShowSubject};
 use crate::{Listing, Query, Source, SourceKind, Statement};
 
 impl Catalog {
-    pub(super) fn show(&self, subject: Subject) -> Listing {
+    pub(super) fn show(&self, subject: ShowSubject) -> Listing {
         let pair = |(name, value): (&String, &String)| [name.clone(), value.clone()];
         match subject {
-            Subject::Sources(kind) => {
+            ShowSubject::Sources(kind) => {
                 let title = if kind == SourceKind::Stream { "Stream Name" } else { "Table Name" };
                 let rows = self.sources().filter(|source| source.kind == kind).map(|source| {
                     let [key, value] =
@@ -29,7 +29,7 @@ impl Catalog {
                 });
                 listing([title, "Kafka Topic", "Key Format", "Value Format", "Windowed"], rows)
             }
-            Subject::Topics { all } => {
+            ShowSubject::Topics { all } => {
                 let topics = self
                     .topics
                     .iter()
@@ -39,7 +39,7 @@ impl Catalog {
                     topics.map(|(name, count)| [name.clone(), count.to_string()]),
                 )
             }
-            Subject::Queries => {
+            ShowSubject::Queries => {
                 let rows = self.queries().map(|query| {
                     [
                         query.id.clone(),
@@ -50,14 +50,14 @@ impl Catalog {
                 });
                 listing(["Query ID", "Sink Name", "Sink Kafka Topic", "Query String"], rows)
             }
-            Subject::Functions => {
+            ShowSubject::Functions => {
                 let sorted: BTreeSet<_> =
                     functions::all().map(|function| [function.name(), function.category()]).collect();
                 listing(["Function Name", "Type"], sorted.into_iter().map(|row| row.map(String::from)))
             }
-            Subject::Properties => listing(["Property", "Value"], self.properties.iter().map(pair)),
-            Subject::Variables => listing(["Variable Name", "Value"], self.variables.iter().map(pair)),
-            Subject::Types => listing(
+            ShowSubject::Properties => listing(["Property", "Value"], self.properties.iter().map(pair)),
+            ShowSubject::Variables => listing(["Variable Name", "Value"], self.variables.iter().map(pair)),
+            ShowSubject::Types => listing(
                 ["Type Name", "Schema"],
                 self.types.iter().map(|(name, ty)| [name.clone(), ty.to_string()]),
             ),
@@ -91,7 +91,7 @@ impl Catalog {
         Ok(Statement::Describe { columns: source_columns(source), details })
     }
 
-    pub(super) fn explain(&self, command: Command, sql: &str) -> Result<Statement> {
+    pub(super) fn explain(&self, command: ParsedStatement, sql: &str) -> Result<Statement> {
         let (result, plan) = match self.clone().run(command, sql)? {
             Statement::Persistent { query, .. } => return Ok(explain_query(&query)),
             Statement::Push(push) => (push.columns, push.plan),

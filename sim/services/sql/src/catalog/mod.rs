@@ -16,7 +16,7 @@ use trial_streams::Type;
 use crate::error::{Mistake, Result, bail, ensure, suggestion};
 use crate::expr::{Expr, Op};
 use crate::functions::AggregateKind;
-use crate::syntax::{self, Command, Name};
+use crate::syntax::{self, Name, ParsedStatement};
 use crate::{Query, Source, SqlError, Statement, StatementText, split};
 pub use formats::internal_key_codec;
 pub use properties::TimestampColumn;
@@ -106,43 +106,49 @@ impl Catalog {
         &self.properties
     }
 
-    fn run(&mut self, command: Command, sql: &str) -> Result<Statement> {
+    fn run(&mut self, command: ParsedStatement, sql: &str) -> Result<Statement> {
         match command {
-            Command::Create(create, _) | Command::CreateAs(create, _)
+            ParsedStatement::Create(create, _) | ParsedStatement::CreateAs(create, _)
                 if create.if_not_exists && self.sources.contains_key(&create.name.text) =>
             {
                 Ok(Statement::Done(format!("{} already exists", create.name.text)))
             }
-            Command::Create(create, columns) => self.create_source(&create, columns, sql),
-            Command::CreateAs(create, select) => self.create_as(&create, &select, sql),
-            Command::InsertSelect { sink, properties, select } => {
+            ParsedStatement::Create(create, columns) => self.create_source(&create, columns, sql),
+            ParsedStatement::CreateAs(create, select) => self.create_as(&create, &select, sql),
+            ParsedStatement::InsertSelect { sink, properties, select } => {
                 self.insert_select(&sink, &properties, &select, sql)
             }
-            Command::InsertValues { sink, columns, values } => self.insert_values(&sink, columns, &values),
-            Command::Select(select) => self.select(&select),
-            Command::Alter { kind, name, columns } => self.alter(kind, &name, columns),
-            Command::Drop { name, if_exists: true, .. } if !self.sources.contains_key(&name.text) => {
+            ParsedStatement::InsertValues { sink, columns, values } => {
+                self.insert_values(&sink, columns, &values)
+            }
+            ParsedStatement::Select(select) => self.select(&select),
+            ParsedStatement::Alter { kind, name, columns } => self.alter(kind, &name, columns),
+            ParsedStatement::Drop { name, if_exists: true, .. } if !self.sources.contains_key(&name.text) => {
                 Ok(Statement::Done(format!("{} does not exist", name.text)))
             }
-            Command::Drop { kind, name, delete_topic, .. } => self.drop_source(kind, &name, delete_topic),
-            Command::Terminate(id) => self.terminate(id.as_ref()),
-            Command::CreateType { name, ty, if_not_exists } => self.create_type(name, ty, if_not_exists),
-            Command::DropType { name, if_exists } => match self.types.remove(&name.text) {
+            ParsedStatement::Drop { kind, name, delete_topic, .. } => {
+                self.drop_source(kind, &name, delete_topic)
+            }
+            ParsedStatement::Terminate(id) => self.terminate(id.as_ref()),
+            ParsedStatement::CreateType { name, ty, if_not_exists } => {
+                self.create_type(name, ty, if_not_exists)
+            }
+            ParsedStatement::DropType { name, if_exists } => match self.types.remove(&name.text) {
                 None if !if_exists => Err(Mistake::unknown(name.at, "type", &name.text, &names(&self.types))),
                 _ => Ok(Statement::Done(format!("Dropped the type {}", name.text))),
             },
-            Command::Set(name, value) => self.set(name, value),
-            Command::Define(name, value) => {
+            ParsedStatement::Set(name, value) => self.set(name, value),
+            ParsedStatement::Define(name, value) => {
                 let message = format!("{} {name}", if value.is_some() { "Defined" } else { "Removed" });
                 assign(&mut self.variables, &name.to_uppercase(), value);
                 Ok(Statement::Done(message))
             }
-            Command::Show(subject) => Ok(Statement::Show(self.show(subject))),
-            Command::Describe { name, extended } => self.describe(&name, extended),
-            Command::DescribeFunction(name) => listings::describe_function(&name),
-            Command::Explain(command) => self.explain(*command, sql),
-            Command::ExplainQuery(id) => self.find_query(&id).map(listings::explain_query),
-            Command::Print { print, at } => self
+            ParsedStatement::Show(subject) => Ok(Statement::Show(self.show(subject))),
+            ParsedStatement::Describe { name, extended } => self.describe(&name, extended),
+            ParsedStatement::DescribeFunction(name) => listings::describe_function(&name),
+            ParsedStatement::Explain(command) => self.explain(*command, sql),
+            ParsedStatement::ExplainQuery(id) => self.find_query(&id).map(listings::explain_query),
+            ParsedStatement::Print { print, at } => self
                 .partitions(&print.topic, at, "SHOW TOPICS lists those that do")
                 .map(|_| Statement::Print(print)),
         }

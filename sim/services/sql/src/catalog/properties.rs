@@ -8,7 +8,7 @@ use super::Catalog;
 use crate::error::{Mistake, Result, bail, ensure};
 use crate::expr::Slot;
 use crate::functions::{Zone, calendar};
-use crate::syntax::{Name, Property, unit_ms};
+use crate::syntax::{Name, WithProperty, unit_ms};
 
 /// The properties of every `CREATE`.
 pub const COMMON: &[&str] = &[
@@ -28,7 +28,7 @@ pub const COMMON: &[&str] = &[
 ];
 
 pub struct With<'a> {
-    entries: &'a [Property],
+    entries: &'a [WithProperty],
     /// The source of the settings that are defaults.
     session: &'a Catalog,
     /// The place to blame for a missing property.
@@ -36,8 +36,8 @@ pub struct With<'a> {
 }
 
 impl<'a> With<'a> {
-    pub fn new(entries: &'a [Property], known: &[&str], session: &'a Catalog, at: usize) -> Result<Self> {
-        for (index, Property { name: Name { text, at }, .. }) in entries.iter().enumerate() {
+    pub fn new(entries: &'a [WithProperty], known: &[&str], session: &'a Catalog, at: usize) -> Result<Self> {
+        for (index, WithProperty { name: Name { text, at }, .. }) in entries.iter().enumerate() {
             ensure!(
                 text != "KEY",
                 *at,

@@ -9,7 +9,7 @@ use crate::bind::coerce::{common_type, convert};
 use crate::error::{Mistake, Result, bail, ensure};
 use crate::expr::Expr;
 use crate::planner::{Analysis, Planned, Sink};
-use crate::syntax::{Create, Name, Property, Select};
+use crate::syntax::{Create, Name, Select, WithProperty};
 use crate::{PullQuery, PushQuery, Query, Source, SourceKind, Statement};
 
 impl Catalog {
@@ -77,7 +77,7 @@ impl Catalog {
     pub(super) fn insert_select(
         &mut self,
         name: &Name,
-        properties: &[Property],
+        properties: &[WithProperty],
         select: &Select,
         sql: &str,
     ) -> Result<Statement> {
@@ -131,7 +131,7 @@ impl Catalog {
         Ok(Statement::Persistent { query: self.start(query), create_topic: None, replaces: None })
     }
 
-    fn insert_id(&self, properties: &[Property], at: usize) -> Result<String> {
+    fn insert_id(&self, properties: &[WithProperty], at: usize) -> Result<String> {
         let Some(id) = With::new(properties, &["QUERY_ID"], self, at)?.get("QUERY_ID") else {
             return Ok(self.next_id("INSERTQUERY"));
         };

@@ -9,7 +9,7 @@ use std::cell::Cell;
 use trial_streams::{Record, Type, Value};
 
 use super::{Arithmetic, Comparison, Expr, Iteration, Op, Slot, cast, quoted};
-use crate::functions::{BYTES_MAX, Call, LENGTH_MAX};
+use crate::functions::{BYTES_MAX, LENGTH_MAX, ScalarCall};
 
 /// Calls with up to this many arguments do not allocate.
 const INLINE_ARGUMENTS: usize = 5;
@@ -155,7 +155,7 @@ impl Expr {
         self.args.last()?.value(scope)
     }
 
-    fn call(&self, call: &Call, scope: &Scope) -> Option<Value> {
+    fn call(&self, call: &ScalarCall, scope: &Scope) -> Option<Value> {
         let mut inline = [const { Value::Null }; INLINE_ARGUMENTS];
         let mut spilled = Vec::new();
         let values = inline.get_mut(..self.args.len()).unwrap_or_else(|| {

@@ -6,7 +6,7 @@ mod operators;
 
 use trial_streams::{Decimal, Type, Value};
 
-use crate::functions::{Aggregate, Call};
+use crate::functions::{Aggregate, ScalarCall};
 pub use cast::{can_cast, cast, parse_boolean};
 pub use eval::charge;
 pub use operators::{Arithmetic, Comparison};
@@ -43,7 +43,7 @@ pub enum Op {
     },
     /// The arguments are a collection, the first state of a `REDUCE`, and the lambdas' bodies.
     Iterate(Iteration),
-    Call(Call),
+    Call(ScalarCall),
     Field(usize),
     Index,
     Cast,

@@ -116,13 +116,13 @@ pub fn lookup(name: &str, at: usize) -> Result<Definition> {
 
 /// A call of a scalar function.
 #[derive(Clone, Debug)]
-pub struct Call {
+pub struct ScalarCall {
     function: &'static Function,
     /// The regular expression, if it is a literal.
     regex: Option<Arc<Regex>>,
 }
 
-impl Call {
+impl ScalarCall {
     pub fn apply(&self, values: &[Value], expr: &Expr, record: &Record, turn: [usize; 2]) -> Value {
         let args = Args { values, expr, record, turn, regex: self.regex.as_ref(), why: Cell::new(None) };
         let result = (self.function.eval)(&args);
@@ -138,8 +138,8 @@ impl Call {
     }
 }
 
-impl PartialEq for Call {
-    fn eq(&self, other: &Call) -> bool {
+impl PartialEq for ScalarCall {
+    fn eq(&self, other: &ScalarCall) -> bool {
         std::ptr::eq(self.function, other.function)
     }
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use trial_streams::{Type, Value};
 
-use super::{Args, Call, Definition, Regex, Zone, calendar};
+use super::{Args, Definition, Regex, ScalarCall, Zone, calendar};
 use crate::bind::coerce::{common_type, convert, spells_time};
 use crate::error::{Mistake, Result};
 use crate::expr::{Expr, Op};
@@ -147,7 +147,7 @@ impl Function {
     }
 }
 
-impl Call {
+impl ScalarCall {
     /// Calls the first overload that accepts the arguments.
     pub fn bind(name: &str, mut args: Vec<Expr>, at: usize) -> Result<Expr> {
         let overloads = || super::all().filter(|definition| definition.name() == name);
@@ -164,7 +164,7 @@ impl Call {
                 at,
             ));
         };
-        let mut call = Call { function, regex: None };
+        let mut call = ScalarCall { function, regex: None };
         for (kind, arg) in kinds.into_iter().zip(&mut args) {
             convert(arg, &kind.ty(&t))?;
             if let Some(text) = arg.constant().and_then(Value::as_str) {

@@ -14,7 +14,7 @@ use crate::syntax::JoinType;
 const STORE: &str = "Aggregate-Aggregate-Materialize";
 
 /// An aggregate function and its argument.
-type Call = (Aggregate, Expr);
+type AggregateCall = (Aggregate, Expr);
 
 impl<'a> Planner<'a> {
     pub(super) fn aggregate(&mut self, flow: Flow<'a>, grouping: &Grouping, row: &Expr) -> Flow<'a> {
@@ -56,7 +56,7 @@ impl<'a> Planner<'a> {
         flow: Flow<'a>,
         grouping: &Grouping,
         keys: Vec<Expr>,
-        mut calls: Vec<Call>,
+        mut calls: Vec<AggregateCall>,
     ) -> KTable<'a> {
         let stream = match flow {
             Flow::Stream(stream) if self.is_keyed_by(&keys) => match grouping.windows {
@@ -92,7 +92,11 @@ impl<'a> Planner<'a> {
 
     /// Returns a function that gives a record's group and the calls' arguments, which is all that needs to be
     /// repartitioned. It points the calls at those arguments. A record with `NULL` in its group gets no key.
-    fn regroup(&mut self, keys: Vec<Expr>, calls: &mut [Call]) -> impl Fn(&Record) -> (Value, Value) + use<> {
+    fn regroup(
+        &mut self,
+        keys: Vec<Expr>,
+        calls: &mut [AggregateCall],
+    ) -> impl Fn(&Record) -> (Value, Value) + use<> {
         let columns: Vec<_> = keys
             .iter()
             .enumerate()
@@ -114,7 +118,7 @@ impl<'a> Planner<'a> {
 }
 
 /// Rewrites an expression to read from an entry of the store, and collects its distinct calls.
-fn over_state(expr: &Expr, keys: &[Expr], calls: &mut Vec<Call>) -> Expr {
+fn over_state(expr: &Expr, keys: &[Expr], calls: &mut Vec<AggregateCall>) -> Expr {
     expr.rewrite(&mut |part| {
         let Op::Aggregate(function) = &part.op else {
             return keys
@@ -131,7 +135,7 @@ fn over_state(expr: &Expr, keys: &[Expr], calls: &mut Vec<Call>) -> Expr {
     })
 }
 
-fn aggregation(calls: Arc<[Call]>) -> Aggregation {
+fn aggregation(calls: Arc<[AggregateCall]>) -> Aggregation {
     let update = |apply: fn(&Aggregate, &mut Value, &Value)| {
         let calls = calls.clone();
         move |record: &Record, states: &mut Value| {

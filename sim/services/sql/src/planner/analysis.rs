@@ -6,17 +6,17 @@ use trial_streams::{Column, Type, WindowKind, Windows};
 use super::join_rules::{self, JoinStep};
 use super::ranking::{self, Ranking, SortKey};
 use super::select_list::{self, Item};
-use crate::bind::{Binder, Input, require_boolean};
+use crate::bind::{Binder, FromSource, require_boolean};
 use crate::error::{Result, bail, ensure};
 use crate::expr::{Comparison, Expr, Op, Slot};
 use crate::functions::Aggregate;
-use crate::syntax::{Condition, Emit, Node, Select, WindowClause};
+use crate::syntax::{Condition, Emit, ExprNode, Select, WindowClause};
 use crate::{Catalog, SourceKind};
 
 /// A query whose names and types are checked.
 pub struct Analysis {
     pub at: usize,
-    pub inputs: Vec<Input>,
+    pub inputs: Vec<FromSource>,
     pub joins: Vec<JoinStep>,
     pub filter: Option<Filter>,
     pub shape: Shape,
@@ -173,8 +173,8 @@ impl Analysis {
     }
 }
 
-fn inputs(select: &Select, catalog: &Catalog) -> Result<Vec<Input>> {
-    let mut inputs = Vec::<Input>::new();
+fn inputs(select: &Select, catalog: &Catalog) -> Result<Vec<FromSource>> {
+    let mut inputs = Vec::<FromSource>::new();
     for relation in [&select.from].into_iter().chain(select.joins.iter().map(|join| &join.relation)) {
         let source = catalog.live_source(&relation.name)?;
         let alias = &relation.alias;
@@ -191,21 +191,21 @@ fn inputs(select: &Select, catalog: &Catalog) -> Result<Vec<Input>> {
             "two sources are called `{}`; rename one with AS",
             alias.text
         );
-        inputs.push(Input::new(inputs.len(), alias.text.clone(), source));
+        inputs.push(FromSource::new(inputs.len(), alias.text.clone(), source));
     }
     Ok(inputs)
 }
 
 fn filter(
     condition: &Option<Condition>,
-    bind: &mut dyn FnMut(&Node) -> Result<Expr>,
+    bind: &mut dyn FnMut(&ExprNode) -> Result<Expr>,
 ) -> Result<Option<Filter>> {
     let Some(Condition { node, text }) = condition else { return Ok(None) };
     let expr = bind(node)?;
     require_boolean(&expr).map(|()| Some(Filter { expr, text: text.clone() }))
 }
 
-fn key_list(nodes: &[Node], binder: &mut Binder, clause: &str) -> Result<Vec<Expr>> {
+fn key_list(nodes: &[ExprNode], binder: &mut Binder, clause: &str) -> Result<Vec<Expr>> {
     let mut keys = Vec::new();
     for node in nodes {
         let key = binder.scalar(node, clause)?;

@@ -5,7 +5,7 @@ use trial_streams::{Column, JoinWindows};
 use super::check_key_type;
 use super::select_list::Aliases;
 use crate::SourceKind::{Stream, Table};
-use crate::bind::{Binder, Input};
+use crate::bind::{Binder, FromSource};
 use crate::error::{Result, bail, ensure};
 use crate::expr::{Comparison, Expr, Slot};
 use crate::syntax::{Form, Join, JoinType, Select};
@@ -106,7 +106,7 @@ fn sides(join: &Join, index: usize, binder: &mut Binder) -> Result<[(usize, Expr
     check_key_type(&left.1.ty, on.at).map(|()| [left, right])
 }
 
-fn method(join: &Join, inputs: &[Input], left: &JoinSide, right: &JoinSide) -> Result<Method> {
+fn method(join: &Join, inputs: &[FromSource], left: &JoinSide, right: &JoinSide) -> Result<Method> {
     let at = join.at;
     let other = &inputs[inputs.len() - 1].source;
     let method = match (inputs[0].source.kind, other.kind, join.within) {
@@ -142,7 +142,7 @@ fn method(join: &Join, inputs: &[Input], left: &JoinSide, right: &JoinSide) -> R
     Ok(method)
 }
 
-fn check_windows(step: &JoinStep, left: &Input, right: &Input, at: usize) -> Result<()> {
+fn check_windows(step: &JoinStep, left: &FromSource, right: &FromSource, at: usize) -> Result<()> {
     ensure!(
         left.source.window == right.source.window,
         at,
@@ -158,7 +158,7 @@ fn check_windows(step: &JoinStep, left: &Input, right: &Input, at: usize) -> Res
     Ok(())
 }
 
-fn check_partitions(left: &Input, right: &Input, at: usize) -> Result<()> {
+fn check_partitions(left: &FromSource, right: &FromSource, at: usize) -> Result<()> {
     let left = &left.source;
     let right = &right.source;
     let (fewer, more) = if left.partitions < right.partitions { (left, right) } else { (right, left) };

@@ -8,7 +8,7 @@ use super::Item;
 use crate::bind::Binder;
 use crate::error::{Result, bail, ensure};
 use crate::expr::Op;
-use crate::syntax::{Form, Node, OrderKey};
+use crate::syntax::{ExprNode, Form, OrderKey};
 
 /// One expression of `ORDER BY`.
 #[derive(Clone, Copy, Debug)]
@@ -46,7 +46,7 @@ pub(super) fn bind(keys: &[OrderKey], items: &mut Vec<Item>, binder: &mut Binder
 }
 
 /// Finds the column of the result that a name or a number stands for.
-fn find_selected(node: &Node, items: &[Item]) -> Result<Option<usize>> {
+fn find_selected(node: &ExprNode, items: &[Item]) -> Result<Option<usize>> {
     match &node.form {
         Form::Literal(Value::Int(number)) if (1..=items.len() as i32).contains(number) => {
             Ok(Some(*number as usize - 1))

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use trial_streams::{Column, Schema, Type};
 
 use super::Analysis;
-use crate::bind::{Binder, Input, system_slot};
+use crate::bind::{Binder, FromSource, system_slot};
 use crate::error::{Result, bail, ensure};
 use crate::expr::{Expr, Op, Slot};
-use crate::syntax::{Form, Node, Select, SelectItem};
+use crate::syntax::{ExprNode, Form, Select, SelectItem};
 
 const GENERATED: &str = "KSQL_COL";
 pub const COLUMNS_MAX: usize = 5000;
@@ -35,7 +35,7 @@ impl Item {
 pub struct Aliases(BTreeSet<(String, u32)>);
 
 impl Aliases {
-    pub fn new(inputs: &[Input]) -> Aliases {
+    pub fn new(inputs: &[FromSource]) -> Aliases {
         Aliases(
             inputs
                 .iter()
@@ -73,7 +73,7 @@ pub fn bind(select: &Select, partition_by: &[Expr], binder: &mut Binder) -> Resu
                     columns
                 });
             }
-            SelectItem::One { node: Node { form: Form::AllFields, args, at, .. }, alias: None } => {
+            SelectItem::One { node: ExprNode { form: Form::AllFields, args, at, .. }, alias: None } => {
                 let value = binder.bind(&args[0])?;
                 let Type::Struct(fields) = &value.ty else {
                     bail!(*at, "`->*` needs a STRUCT, not {}", value.ty)
@@ -110,7 +110,7 @@ pub fn bind(select: &Select, partition_by: &[Expr], binder: &mut Binder) -> Resu
 }
 
 /// Names an item without an alias. A column that several sources have gets its source's alias as a prefix.
-fn name_of(node: &Node, expr: &Expr, inputs: &[Input], aliases: &mut Aliases) -> String {
+fn name_of(node: &ExprNode, expr: &Expr, inputs: &[FromSource], aliases: &mut Aliases) -> String {
     let name = match &node.form {
         Form::Column { name, .. } => name,
         Form::Field(field) => return aliases.fresh(&field.text),

@@ -3,36 +3,36 @@
 use sqlparser::tokenizer::Token;
 use trial_streams::Column;
 
-use super::{ColumnDefinition, Command, Create, Cursor, Name, Property, Subject};
+use super::{ColumnDefinition, Create, Cursor, Name, ParsedStatement, ShowSubject, WithProperty};
 use crate::error::{Result, bail, ensure};
 use crate::{Print, SourceKind};
 
-type Reader<C> = fn(&mut C) -> Result<Command>;
+type Reader<C> = fn(&mut C) -> Result<ParsedStatement>;
 
 impl Cursor<'_, '_> {
-    pub fn command(&mut self) -> Result<Command> {
+    pub fn command(&mut self) -> Result<ParsedStatement> {
         let read = self.choose::<Reader<Self>>(&[
             ("SELECT", |this| {
                 this.parser.prev_token();
-                this.select().map(Command::Select)
+                this.select().map(ParsedStatement::Select)
             }),
             ("CREATE TYPE", Self::create_type),
             ("CREATE", Self::create),
             ("INSERT", Self::insert),
             ("ALTER", Self::alter),
             ("DROP TYPE", |this| {
-                Ok(Command::DropType { if_exists: this.eat("IF EXISTS"), name: this.name()? })
+                Ok(ParsedStatement::DropType { if_exists: this.eat("IF EXISTS"), name: this.name()? })
             }),
             ("DROP", Self::drop_source),
-            ("TERMINATE ALL", |_| Ok(Command::Terminate(None))),
-            ("TERMINATE", |this| Ok(Command::Terminate(Some(this.verbatim("a query id")?)))),
-            ("SET", |this| Ok(Command::Set(this.string()?.text, Some(this.setting()?)))),
-            ("UNSET", |this| Ok(Command::Set(this.string()?.text, None))),
-            ("DEFINE", |this| Ok(Command::Define(this.any_name()?.text, Some(this.setting()?.text)))),
-            ("UNDEFINE", |this| Ok(Command::Define(this.any_name()?.text, None))),
+            ("TERMINATE ALL", |_| Ok(ParsedStatement::Terminate(None))),
+            ("TERMINATE", |this| Ok(ParsedStatement::Terminate(Some(this.verbatim("a query id")?)))),
+            ("SET", |this| Ok(ParsedStatement::Set(this.string()?.text, Some(this.setting()?)))),
+            ("UNSET", |this| Ok(ParsedStatement::Set(this.string()?.text, None))),
+            ("DEFINE", |this| Ok(ParsedStatement::Define(this.any_name()?.text, Some(this.setting()?.text)))),
+            ("UNDEFINE", |this| Ok(ParsedStatement::Define(this.any_name()?.text, None))),
             ("SHOW", Self::show),
             ("LIST", Self::show),
-            ("DESCRIBE FUNCTION", |this| this.any_name().map(Command::DescribeFunction)),
+            ("DESCRIBE FUNCTION", |this| this.any_name().map(ParsedStatement::DescribeFunction)),
             ("DESCRIBE", Self::describe),
             ("EXPLAIN", Self::explain),
             ("PRINT", Self::print),
@@ -40,14 +40,14 @@ impl Cursor<'_, '_> {
         read.map_err(|_| self.expected("a statement such as CREATE, SELECT, INSERT or SHOW"))?(self)
     }
 
-    fn create_type(&mut self) -> Result<Command> {
+    fn create_type(&mut self) -> Result<ParsedStatement> {
         let if_not_exists = self.eat("IF NOT EXISTS");
         let name = self.name()?;
         self.expect("AS")?;
-        Ok(Command::CreateType { name, ty: self.data_type()?, if_not_exists })
+        Ok(ParsedStatement::CreateType { name, ty: self.data_type()?, if_not_exists })
     }
 
-    fn create(&mut self) -> Result<Command> {
+    fn create(&mut self) -> Result<ParsedStatement> {
         let or_replace = self.eat("OR REPLACE");
         let read_only = self.eat("SOURCE");
         let kind = self.source_kind()?;
@@ -58,14 +58,14 @@ impl Cursor<'_, '_> {
         let create =
             Create { kind, name, or_replace, if_not_exists, read_only, properties: self.properties()? };
         if !has_columns && !read_only && self.eat("AS") {
-            return Ok(Command::CreateAs(create, self.select()?));
+            return Ok(ParsedStatement::CreateAs(create, self.select()?));
         }
         ensure!(
             !self.sees_any(&["AS", "SELECT"]),
             self.at(),
             "write CREATE {kind} name AS SELECT ..., without a list of columns"
         );
-        Ok(Command::Create(create, columns))
+        Ok(ParsedStatement::Create(create, columns))
     }
 
     fn source_kind(&mut self) -> Result<SourceKind> {
@@ -81,13 +81,13 @@ impl Cursor<'_, '_> {
         Ok(ColumnDefinition { column: Column::new(name.text, ty), is_key: self.eat(marker), at: name.at })
     }
 
-    fn properties(&mut self) -> Result<Vec<Property>> {
+    fn properties(&mut self) -> Result<Vec<WithProperty>> {
         if !self.eat("WITH") {
             return Ok(Vec::new());
         }
         self.parenthesized(|this| {
             let name = this.string().or_else(|_| this.any_name())?;
-            Ok(Property { name: Name { text: name.text.to_uppercase(), ..name }, value: this.setting()? })
+            Ok(WithProperty { name: Name { text: name.text.to_uppercase(), ..name }, value: this.setting()? })
         })
     }
 
@@ -99,11 +99,11 @@ impl Cursor<'_, '_> {
         Ok(Name { text: value.to_string(), at })
     }
 
-    fn insert(&mut self) -> Result<Command> {
+    fn insert(&mut self) -> Result<ParsedStatement> {
         self.expect("INTO")?;
         let sink = self.name()?;
         if self.sees_any(&["WITH", "SELECT"]) {
-            return Ok(Command::InsertSelect {
+            return Ok(ParsedStatement::InsertSelect {
                 sink,
                 properties: self.properties()?,
                 select: self.select()?,
@@ -114,10 +114,10 @@ impl Cursor<'_, '_> {
         self.expect("VALUES")?;
         let values = self.parenthesized(Self::expression)?;
         ensure!(*self.peek(0) != Token::Comma, self.at(), "INSERT takes one row; write a statement for each");
-        Ok(Command::InsertValues { sink, columns, values })
+        Ok(ParsedStatement::InsertValues { sink, columns, values })
     }
 
-    fn alter(&mut self) -> Result<Command> {
+    fn alter(&mut self) -> Result<ParsedStatement> {
         let kind = self.source_kind()?;
         let name = self.name()?;
         let columns = self.list(|this| {
@@ -125,50 +125,50 @@ impl Cursor<'_, '_> {
             this.eat("COLUMN");
             this.column(kind)
         })?;
-        Ok(Command::Alter { kind, name, columns })
+        Ok(ParsedStatement::Alter { kind, name, columns })
     }
 
-    fn drop_source(&mut self) -> Result<Command> {
+    fn drop_source(&mut self) -> Result<ParsedStatement> {
         let kind = self.source_kind()?;
         let if_exists = self.eat("IF EXISTS");
         let name = self.name()?;
-        Ok(Command::Drop { kind, name, if_exists, delete_topic: self.eat("DELETE TOPIC") })
+        Ok(ParsedStatement::Drop { kind, name, if_exists, delete_topic: self.eat("DELETE TOPIC") })
     }
 
-    fn show(&mut self) -> Result<Command> {
+    fn show(&mut self) -> Result<ParsedStatement> {
         let all = self.eat("ALL");
         let subject = self.choose(&[
-            ("STREAMS", Subject::Sources(SourceKind::Stream)),
-            ("TABLES", Subject::Sources(SourceKind::Table)),
-            ("TOPICS", Subject::Topics { all }),
-            ("QUERIES", Subject::Queries),
-            ("FUNCTIONS", Subject::Functions),
-            ("PROPERTIES", Subject::Properties),
-            ("TYPES", Subject::Types),
-            ("VARIABLES", Subject::Variables),
+            ("STREAMS", ShowSubject::Sources(SourceKind::Stream)),
+            ("TABLES", ShowSubject::Sources(SourceKind::Table)),
+            ("TOPICS", ShowSubject::Topics { all }),
+            ("QUERIES", ShowSubject::Queries),
+            ("FUNCTIONS", ShowSubject::Functions),
+            ("PROPERTIES", ShowSubject::Properties),
+            ("TYPES", ShowSubject::Types),
+            ("VARIABLES", ShowSubject::Variables),
         ])?;
         self.eat("EXTENDED");
-        Ok(Command::Show(subject))
+        Ok(ParsedStatement::Show(subject))
     }
 
-    fn describe(&mut self) -> Result<Command> {
+    fn describe(&mut self) -> Result<ParsedStatement> {
         if self.sees_any(&["STREAMS", "TABLES"]) {
             return self.show();
         }
         // Older versions of ksqlDB put the word first.
         let extended = self.eat("EXTENDED");
         let name = self.name()?;
-        Ok(Command::Describe { name, extended: extended || self.eat("EXTENDED") })
+        Ok(ParsedStatement::Describe { name, extended: extended || self.eat("EXTENDED") })
     }
 
-    fn explain(&mut self) -> Result<Command> {
+    fn explain(&mut self) -> Result<ParsedStatement> {
         if self.sees_any(&["SELECT", "CREATE", "INSERT"]) {
-            return Ok(Command::Explain(Box::new(self.command()?)));
+            return Ok(ParsedStatement::Explain(Box::new(self.command()?)));
         }
-        self.verbatim("a query or its id").map(Command::ExplainQuery)
+        self.verbatim("a query or its id").map(ParsedStatement::ExplainQuery)
     }
 
-    fn print(&mut self) -> Result<Command> {
+    fn print(&mut self) -> Result<ParsedStatement> {
         let Name { text: topic, at } = self.verbatim("a topic")?;
         let mut print = Print { topic, from_beginning: false, interval: 1, limit: None };
         loop {
@@ -183,7 +183,7 @@ impl Cursor<'_, '_> {
             } else if self.eat("LIMIT") {
                 print.limit = Some(self.count()?);
             } else {
-                return Ok(Command::Print { print, at });
+                return Ok(ParsedStatement::Print { print, at });
             }
         }
     }

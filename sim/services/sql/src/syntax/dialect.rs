@@ -1,7 +1,7 @@
 //! Connects `sqlparser`'s expression parser to ours.
 //!
 //! Its tree has no room for `STRUCT(a := 1)`, `x => y` or ksqlDB's types. So the dialect parses each operand
-//! into a [`Node`], sets it aside, and hands `sqlparser` a placeholder. Lowering puts the nodes back.
+//! into an [`ExprNode`], sets it aside, and hands `sqlparser` a placeholder. Lowering puts the nodes back.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -12,7 +12,7 @@ use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
 use trial_streams::{Type, Value};
 
-use super::{Cursor, Form, NESTING_MAX, Node};
+use super::{Cursor, ExprNode, Form, NESTING_MAX};
 use crate::error::{Mistake, Result, bail, ensure};
 use crate::expr::{Arithmetic, Comparison};
 
@@ -27,7 +27,7 @@ type Parsed<T> = std::result::Result<T, ParserError>;
 pub struct Ksql {
     pub text: String,
     pub types: BTreeMap<String, Type>,
-    operands: RefCell<Vec<Option<Node>>>,
+    operands: RefCell<Vec<Option<ExprNode>>>,
     operators: Cell<usize>,
     /// The mistake behind the error that is passing through `sqlparser`.
     mistake: RefCell<Option<Mistake>>,
@@ -75,7 +75,7 @@ impl Ksql {
         Ksql { text: text.into(), types: types.clone(), ..Ksql::default() }
     }
 
-    fn set_aside(&self, node: Result<Node>) -> Parsed<Expr> {
+    fn set_aside(&self, node: Result<ExprNode>) -> Parsed<Expr> {
         let node = node.map_err(|mistake| {
             self.mistake.replace(Some(mistake));
             // The one error after which `sqlparser` never tries another reading.
@@ -86,7 +86,7 @@ impl Ksql {
         Ok(Expr::Identifier(Ident::new((operands.len() - 1).to_string())))
     }
 
-    fn lower(&self, expr: &Expr, at: usize, depth: usize) -> Result<Node> {
+    fn lower(&self, expr: &Expr, at: usize, depth: usize) -> Result<ExprNode> {
         check_height(depth, at)?;
         if let Expr::Identifier(placeholder) = expr
             && let Ok(index) = placeholder.value.parse::<usize>()
@@ -102,10 +102,10 @@ impl Ksql {
             args.push(self.lower(operand, at, depth + 1)?);
         }
         if matches!(expr, Expr::Case { else_result: None, .. }) {
-            args.push(Node::new(Form::Literal(Value::Null), Vec::new(), at)?);
+            args.push(ExprNode::new(Form::Literal(Value::Null), Vec::new(), at)?);
         }
         let at = args[0].at;
-        Node::new(form, args, at)?.negated_if(negated)
+        ExprNode::new(form, args, at)?.negated_if(negated)
     }
 }
 
@@ -163,32 +163,32 @@ fn check_height(height: usize, at: usize) -> Result<()> {
     Ok(())
 }
 
-impl Node {
-    pub(super) fn new(form: Form, args: Vec<Node>, at: usize) -> Result<Node> {
+impl ExprNode {
+    pub(super) fn new(form: Form, args: Vec<ExprNode>, at: usize) -> Result<ExprNode> {
         let height = args.iter().map(|arg| arg.height + 1).max().unwrap_or(0);
         check_height(height, at)?;
-        Ok(Node { form, args, at, height })
+        Ok(ExprNode { form, args, at, height })
     }
 
-    pub(super) fn negated_if(self, negated: bool) -> Result<Node> {
+    pub(super) fn negated_if(self, negated: bool) -> Result<ExprNode> {
         let at = self.at;
-        if negated { Node::new(Form::Not, vec![self], at) } else { Ok(self) }
+        if negated { ExprNode::new(Form::Not, vec![self], at) } else { Ok(self) }
     }
 }
 
 impl Cursor<'_, '_> {
-    pub fn expression(&mut self) -> Result<Node> {
+    pub fn expression(&mut self) -> Result<ExprNode> {
         self.delegate(&|parser| parser.parse_expr())
     }
 
     /// Reads an expression whose operators bind more tightly than `precedence`.
-    pub fn expression_above(&mut self, precedence: Precedence) -> Result<Node> {
+    pub fn expression_above(&mut self, precedence: Precedence) -> Result<ExprNode> {
         let precedence = self.dialect.prec_value(precedence);
         self.delegate(&|parser| parser.parse_subexpr(precedence))
     }
 
     /// Lets `sqlparser` read an expression.
-    pub fn delegate(&mut self, parse: &dyn Fn(&mut Parser) -> Parsed<Expr>) -> Result<Node> {
+    pub fn delegate(&mut self, parse: &dyn Fn(&mut Parser) -> Parsed<Expr>) -> Result<ExprNode> {
         let at = self.at();
         match parse(self.parser) {
             Ok(expr) => self.dialect.lower(&expr, at, 0),
@@ -213,7 +213,7 @@ impl Cursor<'_, '_> {
         Mistake { at: offset.parse().unwrap_or(self.at()), message }
     }
 
-    fn in_list(&mut self, left: &Expr) -> Result<Node> {
+    fn in_list(&mut self, left: &Expr) -> Result<ExprNode> {
         let at = self.at();
         let negated = self.eat("NOT");
         let mut args = vec![self.dialect.lower(left, at, 0)?];
@@ -221,6 +221,6 @@ impl Cursor<'_, '_> {
         self.refuse_subquery()?;
         args.extend(self.parenthesized(Self::expression)?);
         ensure!(args.len() > 1, at, "IN needs at least one value");
-        Node::new(Form::In, args, at)?.negated_if(negated)
+        ExprNode::new(Form::In, args, at)?.negated_if(negated)
     }
 }

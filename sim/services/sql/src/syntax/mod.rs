@@ -28,7 +28,7 @@ pub use types::check_size;
 const NESTING_MAX: usize = 40;
 
 /// Parses one statement. `types` holds the results of `CREATE TYPE`.
-pub fn parse(text: &str, types: &BTreeMap<String, Type>) -> Result<Command> {
+pub fn parse(text: &str, types: &BTreeMap<String, Type>) -> Result<ParsedStatement> {
     ensure!(text.len() <= STATEMENT_BYTES_MAX, 0, "the statement is longer than 1 MiB; split it");
     let dialect = Ksql::new(text, types);
     let tokens = tokenize(&dialect, text)?;

@@ -4,23 +4,23 @@ use sqlparser::dialect::Precedence;
 use sqlparser::tokenizer::Token;
 use trial_streams::{Decimal, Value};
 
-use super::{Cursor, Form, Node};
+use super::{Cursor, ExprNode, Form};
 use crate::error::{Result, bail};
 
 impl Cursor<'_, '_> {
     /// Reads an operand with its signs, subscripts and fields.
-    pub fn operand(&mut self) -> Result<Node> {
+    pub fn operand(&mut self) -> Result<ExprNode> {
         let at = self.at();
         let mut node = self.primary()?;
         loop {
             node = if self.eat_token(Token::LBracket) {
                 let index = self.expression()?;
                 self.expect_token(Token::RBracket)?;
-                Node::new(Form::Index, vec![node, index], at)?
+                ExprNode::new(Form::Index, vec![node, index], at)?
             } else if self.eat_token(Token::Arrow) {
                 let form =
                     if self.eat_token(Token::Mul) { Form::AllFields } else { Form::Field(self.any_name()?) };
-                Node::new(form, vec![node], at)?
+                ExprNode::new(form, vec![node], at)?
             } else if *self.peek(0) == Token::Period {
                 bail!(self.at(), "unexpected `.`; read a struct's field with `->`");
             } else {
@@ -29,15 +29,15 @@ impl Cursor<'_, '_> {
         }
     }
 
-    fn primary(&mut self) -> Result<Node> {
+    fn primary(&mut self) -> Result<ExprNode> {
         let at = self.at();
         self.refuse_subquery()?;
         if let Some(value) = self.literal()? {
-            Node::new(Form::Literal(value), Vec::new(), at)
+            ExprNode::new(Form::Literal(value), Vec::new(), at)
         } else if self.eat("NOT") {
             self.expression_above(Precedence::UnaryNot)?.negated_if(true)
         } else if self.eat_token(Token::Minus) {
-            Node::new(Form::Negate, vec![self.expression_above(Precedence::MulDivModOp)?], at)
+            ExprNode::new(Form::Negate, vec![self.expression_above(Precedence::MulDivModOp)?], at)
         } else if self.eat_token(Token::Plus) {
             self.expression_above(Precedence::MulDivModOp)
         } else if self.eat("CASE") {
@@ -47,7 +47,7 @@ impl Cursor<'_, '_> {
             self.expect_token(Token::RParen).map(|()| inner)
         } else if self.sees_name() {
             let (form, args) = self.named()?;
-            Node::new(form, args, at)
+            ExprNode::new(form, args, at)
         } else {
             Err(self.expected("an expression"))
         }
@@ -72,7 +72,7 @@ impl Cursor<'_, '_> {
         Ok(Some(value))
     }
 
-    fn named(&mut self) -> Result<(Form, Vec<Node>)> {
+    fn named(&mut self) -> Result<(Form, Vec<ExprNode>)> {
         let name = self.name()?.text;
         if name == "ARRAY" && self.eat_token(Token::LBracket) {
             Ok((Form::Array, self.list_until(Token::RBracket, Self::expression)?))
@@ -86,7 +86,7 @@ impl Cursor<'_, '_> {
     }
 
     /// Reads what follows a name and an opening parenthesis.
-    fn call(&mut self, name: String) -> Result<(Form, Vec<Node>)> {
+    fn call(&mut self, name: String) -> Result<(Form, Vec<ExprNode>)> {
         match name.as_str() {
             "CAST" => {
                 let value = self.expression()?;
@@ -112,12 +112,12 @@ impl Cursor<'_, '_> {
         }
     }
 
-    fn assigned(&mut self) -> Result<Node> {
+    fn assigned(&mut self) -> Result<ExprNode> {
         self.expect_token(Token::Assignment)?;
         self.expression()
     }
 
-    fn argument(&mut self) -> Result<Node> {
+    fn argument(&mut self) -> Result<ExprNode> {
         let at = self.at();
         let ends_parameters =
             |ahead| *self.peek(ahead) == Token::RParen && *self.peek(ahead + 1) == Token::RArrow;
@@ -133,7 +133,7 @@ impl Cursor<'_, '_> {
         if let Some(name) = parameters.iter().find(|name| !seen.insert(&name.text)) {
             bail!(name.at, "the lambda has two parameters named `{}`; rename one", name.text);
         }
-        Node::new(
+        ExprNode::new(
             Form::Lambda(parameters.into_iter().map(|name| name.text).collect()),
             vec![self.expression()?],
             at,

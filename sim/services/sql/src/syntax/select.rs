@@ -5,7 +5,8 @@ use trial_streams::value::DAY_MS;
 use trial_streams::{JoinWindows, Windows};
 
 use super::{
-    Condition, Cursor, Emit, Join, JoinType, Name, Node, OrderKey, Relation, Select, SelectItem, WindowClause,
+    Condition, Cursor, Emit, ExprNode, Join, JoinType, Name, OrderKey, Relation, Select, SelectItem,
+    WindowClause,
 };
 use crate::error::{Mistake, Result, bail, ensure};
 
@@ -193,7 +194,7 @@ impl Cursor<'_, '_> {
     }
 
     /// Reads `BY a, b` or `BY (a, b)`.
-    fn keys(&mut self) -> Result<Vec<Node>> {
+    fn keys(&mut self) -> Result<Vec<ExprNode>> {
         self.expect("BY")?;
         let mut depth = 0;
         for ahead in 0.. {

@@ -13,9 +13,9 @@ pub struct Name {
 
 /// An expression.
 #[derive(Debug)]
-pub struct Node {
+pub struct ExprNode {
     pub form: Form,
-    pub args: Vec<Node>,
+    pub args: Vec<ExprNode>,
     pub at: usize,
     pub height: usize,
 }
@@ -51,18 +51,18 @@ pub enum Form {
     Between,
 }
 
-pub enum Command {
+pub enum ParsedStatement {
     Create(Create, Vec<ColumnDefinition>),
     CreateAs(Create, Select),
     InsertSelect {
         sink: Name,
-        properties: Vec<Property>,
+        properties: Vec<WithProperty>,
         select: Select,
     },
     InsertValues {
         sink: Name,
         columns: Vec<Name>,
-        values: Vec<Node>,
+        values: Vec<ExprNode>,
     },
     Select(Select),
     Alter {
@@ -89,13 +89,13 @@ pub enum Command {
     },
     Set(String, Option<Name>),
     Define(String, Option<String>),
-    Show(Subject),
+    Show(ShowSubject),
     Describe {
         name: Name,
         extended: bool,
     },
     DescribeFunction(Name),
-    Explain(Box<Command>),
+    Explain(Box<ParsedStatement>),
     ExplainQuery(Name),
     Print {
         print: Print,
@@ -104,7 +104,7 @@ pub enum Command {
 }
 
 #[derive(Clone, Copy)]
-pub enum Subject {
+pub enum ShowSubject {
     Sources(SourceKind),
     Topics { all: bool },
     Queries,
@@ -120,7 +120,7 @@ pub struct Create {
     pub or_replace: bool,
     pub if_not_exists: bool,
     pub read_only: bool,
-    pub properties: Vec<Property>,
+    pub properties: Vec<WithProperty>,
 }
 
 pub struct ColumnDefinition {
@@ -130,7 +130,7 @@ pub struct ColumnDefinition {
 }
 
 /// An entry of a `WITH` clause.
-pub struct Property {
+pub struct WithProperty {
     pub name: Name,
     pub value: Name,
 }
@@ -142,8 +142,8 @@ pub struct Select {
     pub joins: Vec<Join>,
     pub window: Option<WindowClause>,
     pub filter: Option<Condition>,
-    pub group_by: Vec<Node>,
-    pub partition_by: Vec<Node>,
+    pub group_by: Vec<ExprNode>,
+    pub partition_by: Vec<ExprNode>,
     pub having: Option<Condition>,
     pub emit: Option<Emit>,
     pub order_by: Vec<OrderKey>,
@@ -151,18 +151,18 @@ pub struct Select {
 }
 
 pub struct OrderKey {
-    pub node: Node,
+    pub node: ExprNode,
     pub is_descending: bool,
     pub nulls_first: bool,
 }
 
 pub enum SelectItem {
     All { source: Option<String>, at: usize },
-    One { node: Node, alias: Option<Name> },
+    One { node: ExprNode, alias: Option<Name> },
 }
 
 pub struct Condition {
-    pub node: Node,
+    pub node: ExprNode,
     /// The clause on one line, for `EXPLAIN`.
     pub text: String,
 }
@@ -177,7 +177,7 @@ pub struct Join {
     pub ty: JoinType,
     pub relation: Relation,
     pub within: Option<JoinWindows>,
-    pub on: Node,
+    pub on: ExprNode,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -29,10 +29,10 @@ use trial_wire::messages::{
 };
 use trial_wire::{BatchBuilder, Batches, Compression, ErrorCode, RequestKind, ResponseKind, TopicName, Uuid};
 
-use super::metadata::{BrokerState, ClusterMetadata, PartitionState};
+use super::metadata::{ClusterMetadata, PartitionState, RegisteredBroker};
 use super::{
-    FoundDirectory, LogDirectory, MetadataChanges, Output, ReplicaContext, ReplicaManager, RequestFailure,
-    RequestId,
+    FoundDirectory, LogDirectory, MetadataChanges, ReplicaContext, ReplicaManager, ReplicaOutput,
+    RequestFailure, RequestId,
 };
 use crate::Token;
 
@@ -98,8 +98,8 @@ impl ClusterMetadata for TestMetadata {
             recovering: false,
         })
     }
-    fn broker(&self, id: NodeId) -> Option<BrokerState<'_>> {
-        self.brokers.get(&id).map(|b| BrokerState {
+    fn broker(&self, id: NodeId) -> Option<RegisteredBroker<'_>> {
+        self.brokers.get(&id).map(|b| RegisteredBroker {
             epoch: b.epoch,
             fenced: b.fenced,
             in_controlled_shutdown: b.in_controlled_shutdown,
@@ -140,7 +140,7 @@ struct Cluster {
     traces: Vec<(NodeId, TraceEvent)>,
     unanswered: Vec<(Token, bool)>,
     /// Outputs addressed to each node's coordinators.
-    for_coordinators: Vec<(NodeId, Output)>,
+    for_coordinators: Vec<(NodeId, ReplicaOutput)>,
     last_token: i32,
     /// Fetches between brokers so far.
     fetches: usize,
@@ -322,10 +322,12 @@ impl Cluster {
         }
     }
 
-    fn carry_out(&mut self, from: NodeId, output: Output) {
+    fn carry_out(&mut self, from: NodeId, output: ReplicaOutput) {
         match output {
-            Output::Respond { token, body } if token.conn == CLIENT => self.answers.push((token, *body)),
-            Output::Respond { token, body } => {
+            ReplicaOutput::Respond { token, body } if token.conn == CLIENT => {
+                self.answers.push((token, *body))
+            }
+            ReplicaOutput::Respond { token, body } => {
                 let to = NodeId(i32::try_from(token.conn.0).unwrap());
                 let id = RequestId(u64::try_from(token.correlation_id).unwrap());
                 let lost = self.cut.contains(&from) || self.cut.contains(&to);
@@ -335,8 +337,8 @@ impl Cluster {
                     self.with(to, |replicas, ctx| replicas.handle_response(ctx, id, result));
                 }
             }
-            Output::NoResponse { token, close } => self.unanswered.push((token, close)),
-            Output::ToBroker { node, id, version, body } => {
+            ReplicaOutput::NoResponse { token, close } => self.unanswered.push((token, close)),
+            ReplicaOutput::ToBroker { node, id, version, body } => {
                 let lost = self.cut.contains(&from) || self.cut.contains(&node);
                 if lost || !self.nodes.contains_key(&node) {
                     let failure = Err(RequestFailure::Disconnected);
@@ -357,13 +359,13 @@ impl Cluster {
                 });
                 self.fetches += 1;
             }
-            Output::ToController { id, body, .. } => self.to_controller.push_back((from, id, *body)),
-            Output::Leadership { .. }
-            | Output::Committed { .. }
-            | Output::Verified { .. }
-            | Output::VerifyTransaction { .. } => self.for_coordinators.push((from, output)),
-            Output::Trace(event) => self.traces.push((from, *event)),
-            Output::DirectoryFailed { path, .. } => self.failed_directories.push((from, path)),
+            ReplicaOutput::ToController { id, body, .. } => self.to_controller.push_back((from, id, *body)),
+            ReplicaOutput::Leadership { .. }
+            | ReplicaOutput::Committed { .. }
+            | ReplicaOutput::Verified { .. }
+            | ReplicaOutput::VerifyTransaction { .. } => self.for_coordinators.push((from, output)),
+            ReplicaOutput::Trace(event) => self.traces.push((from, *event)),
+            ReplicaOutput::DirectoryFailed { path, .. } => self.failed_directories.push((from, path)),
         }
     }
 

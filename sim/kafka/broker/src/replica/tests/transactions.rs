@@ -59,11 +59,12 @@ impl Cluster {
     /// Takes the verification requests since the last call: id, partitions and the `add` flag.
     fn asked(&mut self) -> Vec<(VerificationId, Vec<i32>, bool)> {
         let outputs = std::mem::take(&mut self.for_coordinators);
-        let (asked, rest): (Vec<_>, Vec<_>) =
-            outputs.into_iter().partition(|(_, output)| matches!(output, Output::VerifyTransaction { .. }));
+        let (asked, rest): (Vec<_>, Vec<_>) = outputs
+            .into_iter()
+            .partition(|(_, output)| matches!(output, ReplicaOutput::VerifyTransaction { .. }));
         self.for_coordinators = rest;
         let verification = |(_, output)| match output {
-            Output::VerifyTransaction { id, partitions, add, .. } => {
+            ReplicaOutput::VerifyTransaction { id, partitions, add, .. } => {
                 (id, partitions.iter().map(|tp| tp.partition).collect(), add)
             }
             other => panic!("{other:?}"),
@@ -100,7 +101,7 @@ impl Cluster {
     fn committed(&mut self) -> Vec<(u64, Result<(), ErrorCode>)> {
         let outputs = std::mem::take(&mut self.for_coordinators).into_iter();
         let told = outputs.filter_map(|(_, output)| match output {
-            Output::Committed { waiter, result } | Output::Verified { waiter, result } => {
+            ReplicaOutput::Committed { waiter, result } | ReplicaOutput::Verified { waiter, result } => {
                 Some((waiter.0, result))
             }
             _ => None,
@@ -112,7 +113,7 @@ impl Cluster {
 #[test]
 fn own_appends_are_awaited_and_belong_to_one_leadership() {
     let mut cluster = Cluster::new(&[]);
-    let leads = |tp| (A, Output::Leadership { tp, leader_epoch: Some(EPOCH) });
+    let leads = |tp| (A, ReplicaOutput::Leadership { tp, leader_epoch: Some(EPOCH) });
     assert_eq!(cluster.for_coordinators, [leads(P0), leads(P1)]);
     cluster.for_coordinators.clear();
     cluster.cut.insert(C);
@@ -140,7 +141,7 @@ fn own_appends_are_awaited_and_belong_to_one_leadership() {
 
     cluster.elect(P0, B, &[A, B, C]);
     cluster.publish();
-    let lost = Output::Leadership { tp: P0, leader_epoch: None };
+    let lost = ReplicaOutput::Leadership { tp: P0, leader_epoch: None };
     assert!(cluster.for_coordinators.contains(&(A, lost)));
     assert_eq!(cluster.committed(), [(4, Err(ErrorCode::NotLeaderOrFollower))]);
     let refused = cluster.with(A, |replicas, ctx| replicas.append_own(ctx, P0, &own("b"), EPOCH));

@@ -22,7 +22,7 @@ impl Credentials for Users {
 }
 
 struct Test {
-    session: Session,
+    session: SaslSession,
     users: Users,
     now: Time,
     version: i16,
@@ -34,7 +34,7 @@ impl Test {
         let salt = Bytes::from_static(b"salt");
         let alice = ScramCredential::new(ScramMechanism::Sha256, b"secret", salt, 4096);
         Test {
-            session: Session::new(mechanisms.into()),
+            session: SaslSession::new(mechanisms.into()),
             users: Users(BTreeMap::from([("alice", alice)])),
             now: Time::ZERO,
             version: 1,

@@ -18,7 +18,7 @@ use trial_wire::messages::{
 use trial_wire::{ApiKey, ErrorCode, RequestKind, StrBytes, TopicName};
 
 use crate::consumer::Consumer;
-use crate::network::{Failure, TopicSlot};
+use crate::network::{NetworkFailure, TopicSlot};
 
 use super::application::Exchange;
 use super::assignor::{self, Assignor};
@@ -578,7 +578,7 @@ impl Consumer {
         now: Now,
         io: &mut Io<'_>,
         joined: MemberIdAndEpoch,
-        outcome: Result<Option<ErrorCode>, Option<Failure>>,
+        outcome: Result<Option<ErrorCode>, Option<NetworkFailure>>,
     ) {
         let session_ends = now.mono + self.group_mut().config.session_timeout;
         let retry_at = now.mono + self.config.network.retry.wait(0, io.rng);

@@ -7,7 +7,7 @@ use trial_wire::messages::offset_commit_request::{OffsetCommitRequestPartition, 
 use trial_wire::messages::{GroupId, OffsetCommitRequest, OffsetCommitResponse};
 use trial_wire::{ApiKey, ErrorCode, RequestKind, TopicName};
 
-use crate::consumer::partition::Position;
+use crate::consumer::partition::FetchPosition;
 use crate::consumer::{Consumer, ConsumerEvent};
 use crate::errors;
 
@@ -28,7 +28,7 @@ pub(super) struct Commits {
 
 #[derive(Clone, Debug)]
 struct Commit {
-    offsets: Vec<(Ownership, Position)>,
+    offsets: Vec<(Ownership, FetchPosition)>,
     /// Retry on transient errors.
     retry: bool,
     /// This is an auto-commit.
@@ -81,10 +81,10 @@ impl Consumer {
         Ownership { index, number: self.partitions[index].ownership }
     }
 
-    fn positions_of(&self, offsets: &[(usize, Offset)]) -> Vec<(Ownership, Position)> {
+    fn positions_of(&self, offsets: &[(usize, Offset)]) -> Vec<(Ownership, FetchPosition)> {
         let position = |(index, offset): &(usize, Offset)| {
             let known = self.partitions[*index].position.filter(|position| position.offset == *offset);
-            let unknown = Position { offset: *offset, offset_epoch: LeaderEpoch::NONE };
+            let unknown = FetchPosition { offset: *offset, offset_epoch: LeaderEpoch::NONE };
             (self.ownership(*index), known.unwrap_or(unknown))
         };
         offsets.iter().map(position).collect()
@@ -93,7 +93,7 @@ impl Consumer {
     fn begin_commit(
         &mut self,
         now: Now,
-        offsets: Vec<(Ownership, Position)>,
+        offsets: Vec<(Ownership, FetchPosition)>,
         retry: bool,
         auto: bool,
         timeout: Span,
@@ -118,7 +118,7 @@ impl Consumer {
     }
 
     /// Returns the consumed position of every owned partition.
-    fn consumed(&self) -> Vec<(Ownership, Position)> {
+    fn consumed(&self) -> Vec<(Ownership, FetchPosition)> {
         let position = |index| Some((self.ownership(index), self.partitions[index].position?));
         self.owned().filter_map(position).collect()
     }
@@ -193,7 +193,7 @@ impl Consumer {
     }
 
     /// Returns the identity to commit with, or the error that prevents the commit.
-    fn may_commit(&mut self, offsets: &[(Ownership, Position)]) -> Result<MemberIdAndEpoch, ErrorCode> {
+    fn may_commit(&mut self, offsets: &[(Ownership, FetchPosition)]) -> Result<MemberIdAndEpoch, ErrorCode> {
         let group = self.group_mut();
         let Some(joined) = group.joined() else { return Err(ErrorCode::UnknownMemberId) };
         let rebalancing = matches!(&group.membership, Membership::Classic(classic) if !classic.is_stable());
@@ -206,7 +206,7 @@ impl Consumer {
     fn commit_request(
         &mut self,
         joined: &MemberIdAndEpoch,
-        offsets: &[(Ownership, Position)],
+        offsets: &[(Ownership, FetchPosition)],
     ) -> OffsetCommitRequest {
         let mut topics: BTreeMap<TopicName, Vec<OffsetCommitRequestPartition>> = BTreeMap::new();
         for (ownership, position) in offsets {

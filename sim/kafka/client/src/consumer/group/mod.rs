@@ -25,7 +25,7 @@ use std::collections::BTreeSet;
 use trial_node::{Io, NodeId, Now, Offset, Span, Time};
 use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName};
 
-use crate::network::{Failure, Outgoing, TopicSlot};
+use crate::network::{NetworkFailure, Outgoing, TopicSlot};
 
 use super::partition::{Assigned, FetchState};
 use super::{Consumer, ConsumerEvent, PendingRequest};
@@ -432,7 +432,7 @@ impl Consumer {
         now: Now,
         io: &mut Io<'_>,
         group_request: GroupRequest,
-        outcome: Result<ResponseKind, Failure>,
+        outcome: Result<ResponseKind, NetworkFailure>,
     ) {
         if outcome.is_err() && !matches!(group_request, GroupRequest::Coordinator) {
             self.group_mut().coordinator.forget();
@@ -448,7 +448,9 @@ impl Consumer {
             (GroupRequest::Join(_), Ok(ResponseKind::JoinGroup(response))) => {
                 self.handle_join_group(now, io, response)
             }
-            (GroupRequest::Join(sent_at), Err(Failure::TimedOut)) => self.join_timed_out(now, io, sent_at),
+            (GroupRequest::Join(sent_at), Err(NetworkFailure::TimedOut)) => {
+                self.join_timed_out(now, io, sent_at)
+            }
             (GroupRequest::Join(_), _) => self.join_failed(now, io, None),
             (GroupRequest::Sync(joined), Ok(ResponseKind::SyncGroup(response))) => {
                 self.handle_sync_group(now, io, joined, response);
@@ -478,7 +480,7 @@ impl Consumer {
                 self.handle_offset_commit(now, io, id, joined, response);
             }
             (GroupRequest::Commit(id, _), outcome) => {
-                let timed_out = matches!(outcome, Err(Failure::TimedOut));
+                let timed_out = matches!(outcome, Err(NetworkFailure::TimedOut));
                 let error = if timed_out { ErrorCode::RequestTimedOut } else { ErrorCode::NetworkException };
                 self.handle_commit_error(now, io, id, error, true, true);
             }

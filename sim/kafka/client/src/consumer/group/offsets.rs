@@ -9,7 +9,7 @@ use trial_wire::messages::{GroupId, OffsetFetchRequest, OffsetFetchResponse};
 use trial_wire::{ApiKey, ErrorCode, RequestKind, TopicName};
 
 use crate::consumer::Consumer;
-use crate::consumer::partition::{FetchState, Position};
+use crate::consumer::partition::{FetchPosition, FetchState};
 
 use super::coordinator::is_coordinator_gone;
 use super::{GroupProtocol, GroupRequest, Ownership};
@@ -155,7 +155,7 @@ impl Consumer {
             self.partitions[index].commit_metadata = told.metadata.clone().unwrap_or_default();
         }
         let offset_epoch = LeaderEpoch(told.committed_leader_epoch);
-        self.jump(index, Position { offset, offset_epoch });
+        self.jump(index, FetchPosition { offset, offset_epoch });
         if offset_epoch != LeaderEpoch::NONE {
             // The log may have been truncated since the commit (KIP-320).
             self.partitions[index].state = FetchState::AwaitValidation;

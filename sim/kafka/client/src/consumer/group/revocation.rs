@@ -15,12 +15,12 @@ use super::{GroupProtocol, Membership};
 #[derive(Clone, Debug)]
 pub(super) struct Revocation {
     partitions: Vec<usize>,
-    stage: Stage,
+    stage: RevocationStage,
     then: AfterRevocation,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Stage {
+enum RevocationStage {
     /// Waits for a commit.
     Committing(CommitId),
     /// Waits for [`Consumer::revoked`].
@@ -40,7 +40,7 @@ pub(super) enum AfterRevocation {
 
 impl Revocation {
     pub fn awaits_application(&self) -> bool {
-        self.stage == Stage::AwaitApplication
+        self.stage == RevocationStage::AwaitApplication
     }
 }
 
@@ -76,7 +76,7 @@ impl Consumer {
         let commit = if commit { self.auto_commit(now) } else { None };
         match commit {
             Some(commit) => {
-                let stage = Stage::Committing(commit);
+                let stage = RevocationStage::Committing(commit);
                 self.group_mut().revocation = Some(Revocation { partitions, stage, then });
             }
             None => self.notify_revoking(now, partitions, then),
@@ -86,7 +86,9 @@ impl Consumer {
     /// Continues the revocation once its commit has succeeded or failed.
     pub(super) fn advance_revocation(&mut self, now: Now) {
         let group = self.group_mut();
-        let Some(Revocation { stage: Stage::Committing(commit), .. }) = group.revocation else { return };
+        let Some(Revocation { stage: RevocationStage::Committing(commit), .. }) = group.revocation else {
+            return;
+        };
         if group.commits.is_pending(commit) {
             return;
         }
@@ -100,7 +102,7 @@ impl Consumer {
             // A member that was removed from the group loses all its partitions.
             self.lose_all();
         }
-        let revocation = Revocation { partitions, stage: Stage::AwaitApplication, then };
+        let revocation = Revocation { partitions, stage: RevocationStage::AwaitApplication, then };
         if is_member && !revocation.partitions.is_empty() {
             self.events.push(ConsumerEvent::Revoking { partitions: revocation.partitions.clone() });
             self.group_mut().revocation = Some(revocation);

@@ -10,7 +10,7 @@ use trial_wire::{ErrorCode, StrBytes};
 
 use super::member::{JoinParams, Member, span_ms};
 use super::succession::Successions;
-use crate::Record;
+use crate::CoordinatorRecord;
 use crate::group::context::{GroupContext, owned};
 use crate::group::record::{GroupMetadata, GroupRecord, MemberMetadata, text};
 use crate::group::timers;
@@ -171,7 +171,7 @@ impl ClassicGroup {
     }
 
     /// Appends the tombstone of the group to `records`.
-    pub(in crate::group) fn tombstones(&self, records: &mut Vec<Record>) {
+    pub(in crate::group) fn tombstones(&self, records: &mut Vec<CoordinatorRecord>) {
         records.push(GroupRecord::Group { group: &self.id, value: None }.encode());
     }
 
@@ -306,7 +306,10 @@ impl ClassicGroup {
     }
 
     /// Encodes the current state of the group with the given assignments.
-    pub(super) fn record(&self, assignment: impl Fn(&StrBytes, &Member) -> bytes::Bytes) -> Record {
+    pub(super) fn record(
+        &self,
+        assignment: impl Fn(&StrBytes, &Member) -> bytes::Bytes,
+    ) -> CoordinatorRecord {
         let protocol = self.protocol.as_deref();
         let payloads: Vec<_> = self
             .members

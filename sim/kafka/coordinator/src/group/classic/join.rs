@@ -6,7 +6,7 @@ use trial_wire::{ErrorCode, StrBytes};
 use super::group::{ClassicGroup, State};
 use super::member::{JoinParams, Member, PendingJoin, StaticReplacement};
 use super::{Caller, DeferredJoin, Timer};
-use crate::Record;
+use crate::CoordinatorRecord;
 use crate::group::context::{AfterAppend, GroupContext, owned};
 use crate::group::coordinator::{Group, Groups};
 use crate::group::record::text::STRING_LENGTH_MAX;
@@ -147,7 +147,7 @@ impl ClassicGroup {
         &mut self,
         ctx: &mut GroupContext<'_, '_>,
         join: Join<'_>,
-    ) -> Result<Option<Record>, (StrBytes, ErrorCode)> {
+    ) -> Result<Option<CoordinatorRecord>, (StrBytes, ErrorCode)> {
         if !self.has_room_for(ctx, &join.member_id) {
             self.remove(ctx, &join.member_id);
             return Err((StrBytes::new(), ErrorCode::GroupMaxSizeReached));
@@ -192,7 +192,7 @@ impl ClassicGroup {
         &mut self,
         ctx: &mut GroupContext<'_, '_>,
         join: Join<'_>,
-    ) -> Result<Option<Record>, (StrBytes, ErrorCode)> {
+    ) -> Result<Option<CoordinatorRecord>, (StrBytes, ErrorCode)> {
         let name = join.instance_id.as_deref().unwrap_or(join.client_id);
         let new_id = StrBytes::from_string(format!("{name}-{}", ctx.random_uuid()));
         if let Some(instance_id) = join.instance_id.clone() {
@@ -224,14 +224,19 @@ impl ClassicGroup {
         instance_id: StrBytes,
         new_id: StrBytes,
         join: Join<'_>,
-    ) -> Option<Record> {
+    ) -> Option<CoordinatorRecord> {
         match self.static_members.get(&instance_id).cloned() {
             Some(old_id) => self.replace(ctx, instance_id, old_id, new_id, join),
             None => self.add(ctx, new_id, join),
         }
     }
 
-    fn add(&mut self, ctx: &mut GroupContext<'_, '_>, id: StrBytes, join: Join<'_>) -> Option<Record> {
+    fn add(
+        &mut self,
+        ctx: &mut GroupContext<'_, '_>,
+        id: StrBytes,
+        join: Join<'_>,
+    ) -> Option<CoordinatorRecord> {
         if let State::PreparingRebalance { initial: Some(delay) } = &mut self.state {
             delay.new_member_added = true;
         }
@@ -259,7 +264,7 @@ impl ClassicGroup {
     }
 
     /// Handles a join from an existing member.
-    fn rejoin(&mut self, ctx: &mut GroupContext<'_, '_>, join: Join<'_>) -> Option<Record> {
+    fn rejoin(&mut self, ctx: &mut GroupContext<'_, '_>, join: Join<'_>) -> Option<CoordinatorRecord> {
         let member = self.members.get(&join.member_id).expect("member was validated");
         let same = member.params.protocols == join.params.protocols;
         let leads = self.is_leader(&join.member_id);
@@ -307,7 +312,7 @@ impl ClassicGroup {
         old_id: StrBytes,
         new_id: StrBytes,
         join: Join<'_>,
-    ) -> Option<Record> {
+    ) -> Option<CoordinatorRecord> {
         let old_leader = self.leader.clone();
         self.rename(ctx, &instance_id, &old_id, &new_id);
         let old_params = self.members[&new_id].params.clone();

@@ -104,7 +104,7 @@ impl ClassicGroup {
         &mut self,
         ctx: &mut GroupContext<'_, '_>,
         members: Vec<MemberIdentity>,
-    ) -> (Vec<LeaveResult>, Option<crate::Record>) {
+    ) -> (Vec<LeaveResult>, Option<crate::CoordinatorRecord>) {
         let left: Vec<_> = members
             .into_iter()
             .map(|member| {

@@ -5,7 +5,7 @@ use trial_node::Span;
 use trial_wire::StrBytes;
 use trial_wire::messages::join_group_request::JoinGroupRequestProtocol;
 
-use crate::CallId;
+use crate::CoordinatorCallId;
 
 #[derive(Clone, Debug)]
 pub(super) struct Member {
@@ -19,7 +19,7 @@ pub(super) struct Member {
     /// A JoinGroup waiting for the other members.
     pub(super) join: Option<PendingJoin>,
     /// A SyncGroup waiting for the leader's assignment to arrive and commit.
-    pub(super) sync: Option<CallId>,
+    pub(super) sync: Option<CoordinatorCallId>,
     /// True until the member's first generation. Until then it lacks its id and cannot send heartbeats.
     pub(super) is_new: bool,
 }
@@ -36,7 +36,7 @@ pub(super) struct JoinParams {
 /// A JoinGroup that has not been answered yet.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct PendingJoin {
-    pub(super) call: CallId,
+    pub(super) call: CoordinatorCallId,
     pub(super) version: i16,
 }
 

@@ -8,7 +8,7 @@ use trial_wire::{ErrorCode, StrBytes, TopicName};
 use super::group::{CONSUMER_PROTOCOL, ClassicGroup, State};
 use super::join::refusal;
 use super::member::{JoinParams, Member};
-use crate::Record;
+use crate::CoordinatorRecord;
 use crate::group::consumer_protocol::decode_assignment;
 use crate::group::context::GroupContext;
 use crate::group::migrant::MigratingMember;
@@ -38,7 +38,7 @@ impl ClassicGroup {
         id: StrBytes,
         generation: i32,
         migrants: Vec<MigratingMember>,
-    ) -> Record {
+    ) -> CoordinatorRecord {
         let mut group = ClassicGroup::new(id);
         group.generation = generation;
         group.protocol_type = Some(StrBytes::from_static_str(CONSUMER_PROTOCOL));
@@ -71,7 +71,10 @@ impl ClassicGroup {
     }
 
     /// Starts the first rebalance after a downgrade.
-    pub(super) fn rebalance_after_downgrade(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<Record> {
+    pub(super) fn rebalance_after_downgrade(
+        &mut self,
+        ctx: &mut GroupContext<'_, '_>,
+    ) -> Option<CoordinatorRecord> {
         if !self.is_downgraded() {
             return None;
         }

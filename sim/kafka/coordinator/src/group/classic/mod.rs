@@ -27,7 +27,7 @@ pub(super) use sync::sync;
 
 use super::context::{GroupContext, owned};
 use super::coordinator::{Group, Groups};
-use crate::CallId;
+use crate::CoordinatorCallId;
 
 /// The timers of a classic group.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -65,7 +65,7 @@ pub(super) enum AfterAppend {
 /// A JoinGroup waiting for its group to be created.
 #[derive(Clone, Debug)]
 pub(super) struct DeferredJoin {
-    call: CallId,
+    call: CoordinatorCallId,
     version: i16,
     client_id: StrBytes,
     client_host: StrBytes,
@@ -82,11 +82,11 @@ impl DeferredJoin {
 /// The header fields and origin of a request.
 #[derive(Clone, Copy)]
 pub(super) struct Caller<'a> {
-    pub(super) call: CallId,
+    pub(super) call: CoordinatorCallId,
     pub(super) version: i16,
     pub(super) client_id: &'a str,
     pub(super) client_host: &'a str,
-    /// See [`Request`](crate::Request).
+    /// See [`CoordinatorCall`](crate::CoordinatorCall).
     pub(super) describes: Option<&'a dyn Fn(&TopicName) -> bool>,
 }
 

@@ -10,7 +10,7 @@ use trial_wire::{ErrorCode, StrBytes};
 use super::Timer;
 use super::group::{ClassicGroup, InitialDelay, State};
 use super::join::refusal;
-use crate::Record;
+use crate::CoordinatorRecord;
 use crate::group::context::{AfterAppend, GroupContext};
 
 impl ClassicGroup {
@@ -27,12 +27,15 @@ impl ClassicGroup {
     }
 
     /// Starts a rebalance, or tries to complete the join phase if one is under way.
-    pub(super) fn rebalance_or_complete_join(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<Record> {
+    pub(super) fn rebalance_or_complete_join(
+        &mut self,
+        ctx: &mut GroupContext<'_, '_>,
+    ) -> Option<CoordinatorRecord> {
         if self.state.is_preparing() { self.maybe_complete_join(ctx) } else { self.prepare_rebalance(ctx) }
     }
 
     /// Starts a rebalance, which requires every member to rejoin.
-    pub(super) fn prepare_rebalance(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<Record> {
+    pub(super) fn prepare_rebalance(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<CoordinatorRecord> {
         if self.state == State::CompletingRebalance {
             self.refuse_assignments(ctx, ErrorCode::RebalanceInProgress);
         }
@@ -55,7 +58,10 @@ impl ClassicGroup {
     }
 
     /// Completes the join phase if all members have joined. An initial rebalance always waits out its delay.
-    pub(super) fn maybe_complete_join(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<Record> {
+    pub(super) fn maybe_complete_join(
+        &mut self,
+        ctx: &mut GroupContext<'_, '_>,
+    ) -> Option<CoordinatorRecord> {
         if self.state == (State::PreparingRebalance { initial: None }) && self.all_joined() {
             return self.complete_join(ctx);
         }
@@ -84,7 +90,7 @@ impl ClassicGroup {
 
     /// Starts the next generation with the members that joined. Static members stay until their session
     /// expires (KIP-345). Returns a record if the group is now empty.
-    fn complete_join(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<Record> {
+    fn complete_join(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<CoordinatorRecord> {
         ctx.out.timers.cancel(&self.timer(Timer::Join));
         let missing = |member: &super::member::Member| member.join.is_none() && member.instance_id.is_none();
         let gone: Vec<_> =
@@ -170,7 +176,7 @@ impl ClassicGroup {
         }
     }
 
-    fn join_timed_out(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<Record> {
+    fn join_timed_out(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<CoordinatorRecord> {
         let State::PreparingRebalance { initial } = &mut self.state else { return None };
         match initial {
             Some(delay) if delay.new_member_added && delay.remaining.0 > 0 => {
@@ -186,7 +192,7 @@ impl ClassicGroup {
     }
 
     /// Removes members that joined but never sent SyncGroup.
-    fn sync_timed_out(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<Record> {
+    fn sync_timed_out(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<CoordinatorRecord> {
         let in_generation = matches!(self.state, State::CompletingRebalance | State::Stable);
         if !in_generation || self.pending_sync.is_empty() {
             return None;
@@ -201,7 +207,7 @@ impl ClassicGroup {
         &mut self,
         ctx: &mut GroupContext<'_, '_>,
         member_id: &StrBytes,
-    ) -> Option<Record> {
+    ) -> Option<CoordinatorRecord> {
         if self.pending_join.contains(member_id) {
             self.remove(ctx, member_id);
         } else if self.members.get(member_id).is_some_and(|member| !member.is_exempt_from_heartbeats()) {

@@ -10,7 +10,7 @@ use super::member::{Member, MemberAssignment, MemberMetadata};
 use super::regex::{InvalidRegex, RegexResolution, Regexes};
 use super::target::Members;
 use super::{ConsumerGroup, TopicMetadata};
-use crate::Record;
+use crate::CoordinatorRecord;
 use crate::group::context::GroupContext;
 
 /// The state of a heartbeat's sender before the heartbeat.
@@ -58,7 +58,7 @@ pub(super) struct Change<'a, 'g> {
     /// The sender's updated metadata.
     pub(super) metadata: &'a MemberMetadata,
     /// The records to append, in order.
-    pub(super) records: Vec<Record>,
+    pub(super) records: Vec<CoordinatorRecord>,
 }
 
 /// A group epoch and its subscription metadata.

@@ -7,7 +7,7 @@ use trial_wire::messages::leave_group_request::MemberIdentity;
 use trial_wire::{ErrorCode, StrBytes};
 
 use super::ConsumerGroup;
-use crate::Record;
+use crate::CoordinatorRecord;
 use crate::group::classic::LeaveResult;
 use crate::group::context::GroupContext;
 
@@ -17,7 +17,7 @@ impl ConsumerGroup {
         &self,
         ctx: &mut GroupContext<'_, '_>,
         members: Vec<MemberIdentity>,
-    ) -> (Vec<LeaveResult>, Vec<Record>) {
+    ) -> (Vec<LeaveResult>, Vec<CoordinatorRecord>) {
         let mut out: Vec<StrBytes> = Vec::new();
         let legacy = ctx.config.behavior.is_legacy();
         let left = members

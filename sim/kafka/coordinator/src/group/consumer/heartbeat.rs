@@ -14,7 +14,7 @@ use super::member::{
 };
 use super::reconcile::{Target, reconcile};
 use super::regex::{InvalidRegex, RegexResolution};
-use crate::Record;
+use crate::CoordinatorRecord;
 use crate::group::GroupConfig;
 use crate::group::classic::Caller;
 use crate::group::context::{AfterAppend, GroupContext};
@@ -29,7 +29,7 @@ pub(in crate::group) struct Heartbeat<'a> {
     pub(in crate::group) body: ConsumerGroupHeartbeatRequest,
     /// Records that convert a classic group: its tombstone and its members' state. They precede the
     /// heartbeat's own records and are dropped if the heartbeat is rejected.
-    pub(in crate::group) before: Vec<Record>,
+    pub(in crate::group) before: Vec<CoordinatorRecord>,
 }
 
 /// The reason a heartbeat was rejected.
@@ -50,7 +50,7 @@ fn reworded<T>(error: ErrorCode, message: String, legacy: impl Into<String>) -> 
 
 /// The result of updating and reconciling a member.
 pub(super) struct MemberUpdate {
-    pub(super) records: Vec<Record>,
+    pub(super) records: Vec<CoordinatorRecord>,
     /// The member's new assignment.
     pub(super) assignment: MemberAssignment,
     /// True if the logged topic metadata is known to be up to date.
@@ -59,7 +59,7 @@ pub(super) struct MemberUpdate {
 
 /// The result of a heartbeat.
 struct Decision {
-    records: Vec<Record>,
+    records: Vec<CoordinatorRecord>,
     response: ConsumerGroupHeartbeatResponse,
     /// True if the logged topic metadata is known to be up to date.
     topics_confirmed: bool,

@@ -15,7 +15,7 @@ use crate::group::consumer_protocol::{self, Subscription};
 use crate::group::context::{GroupContext, owned};
 use crate::group::migrant::MigratingMember;
 use crate::group::{GroupConfig, timers};
-use crate::{ClusterMetadata, Record};
+use crate::{ClusterMetadata, CoordinatorRecord};
 
 use trial_node::Span;
 
@@ -78,7 +78,7 @@ impl ConsumerGroup {
     }
 
     /// Appends the records that create this group.
-    pub(in crate::group) fn records(&self, records: &mut Vec<Record>) {
+    pub(in crate::group) fn records(&self, records: &mut Vec<CoordinatorRecord>) {
         let members = &self.members;
         records.extend(members.iter().map(|(id, member)| self.metadata_record(id, &member.metadata)));
         records.push(self.epoch_record(self.epoch));
@@ -106,7 +106,11 @@ impl ConsumerGroup {
 
     /// Returns the records that convert the group, minus `gone`, to a classic group, and schedules a
     /// rebalance.
-    pub(super) fn downgrade(&self, ctx: &mut GroupContext<'_, '_>, gone: &[StrBytes]) -> Vec<Record> {
+    pub(super) fn downgrade(
+        &self,
+        ctx: &mut GroupContext<'_, '_>,
+        gone: &[StrBytes],
+    ) -> Vec<CoordinatorRecord> {
         let migrants = self.members.iter().filter(|(id, _)| !gone.contains(id)).filter_map(|(id, member)| {
             let classic = member.metadata.classic.clone()?;
             let held = member.assignment.assigned.union(&member.assignment.pending_revocation);

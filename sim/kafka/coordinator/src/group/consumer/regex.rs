@@ -15,7 +15,7 @@ use super::member::MemberMetadata;
 use super::target::Members;
 use crate::group::context::owned;
 use crate::group::record::RegularExpression;
-use crate::{CoordinatorContext, Record, pattern};
+use crate::{CoordinatorContext, CoordinatorRecord, pattern};
 
 /// Resolved subscriptions, keyed by regex.
 pub(super) type Regexes = BTreeMap<StrBytes, ResolvedRegex>;
@@ -33,7 +33,7 @@ pub(super) struct ResolvedRegex {
 /// Controls whether a request resolves new or stale regexes.
 #[derive(Clone, Copy)]
 pub(super) enum RegexResolution<'a> {
-    /// Resolve them, filtering topics with the `describes` check of the [`Request`](crate::Request).
+    /// Resolve them, filtering topics with the `describes` check of the [`CoordinatorCall`](crate::CoordinatorCall).
     For(Option<&'a dyn Fn(&TopicName) -> bool>),
     /// Leave them unchanged.
     Nothing,
@@ -74,7 +74,7 @@ impl ConsumerGroup {
         sender: &MemberMetadata,
         env: &CoordinatorContext<'_>,
         resolving: RegexResolution<'_>,
-        records: &mut Vec<Record>,
+        records: &mut Vec<CoordinatorRecord>,
     ) -> Result<Cow<'_, Regexes>, InvalidRegex> {
         let wanted = members.regexes();
         if wanted.is_empty() && self.regexes.is_empty() {
@@ -116,7 +116,7 @@ impl ConsumerGroup {
         &self,
         members: &Members<'_>,
         regexes: &mut Regexes,
-        records: &mut Vec<Record>,
+        records: &mut Vec<CoordinatorRecord>,
     ) {
         let wanted = members.regexes();
         regexes.retain(|regex, _| {

@@ -6,7 +6,7 @@ use trial_wire::StrBytes;
 use super::ConsumerGroup;
 use super::member::{MemberMetadata, MemberState};
 use super::target::Members;
-use crate::Record;
+use crate::CoordinatorRecord;
 use crate::group::context::{AfterAppend, GroupContext};
 use crate::group::timers;
 
@@ -103,7 +103,11 @@ impl ConsumerGroup {
 
     /// Returns the records that remove `members`. The next heartbeat recomputes the target assignment. If
     /// only classic members remain, the group is downgraded.
-    pub(super) fn removal(&self, ctx: &mut GroupContext<'_, '_>, members: &[StrBytes]) -> Vec<Record> {
+    pub(super) fn removal(
+        &self,
+        ctx: &mut GroupContext<'_, '_>,
+        members: &[StrBytes],
+    ) -> Vec<CoordinatorRecord> {
         if members.len() < self.members.len() && self.downgrades_without(ctx.config, members) {
             return self.downgrade(ctx, members);
         }

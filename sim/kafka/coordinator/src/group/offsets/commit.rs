@@ -17,7 +17,7 @@ use super::super::coordinator::{Group, Groups};
 use super::super::record::text::STRING_LENGTH_MAX;
 use super::super::record::{GroupRecord, OffsetCommit, OffsetCommitKey};
 use super::Offsets;
-use crate::{CallId, Record};
+use crate::{CoordinatorCallId, CoordinatorRecord};
 
 /// First version that supports KIP-848 member epochs.
 const MEMBER_EPOCH: i16 = 9;
@@ -29,7 +29,7 @@ pub(in crate::group) fn commit(
     groups: &mut Groups,
     offsets: &mut Offsets,
     ctx: &mut GroupContext<'_, '_>,
-    (call, version): (CallId, i16),
+    (call, version): (CoordinatorCallId, i16),
     body: OffsetCommitRequest,
 ) {
     let valid = validate(groups, ctx, version, &body).err();
@@ -64,7 +64,7 @@ pub(in crate::group) fn commit_in_transaction(
     groups: &Groups,
     offsets: &mut Offsets,
     ctx: &mut GroupContext<'_, '_>,
-    call: CallId,
+    call: CoordinatorCallId,
     body: TxnOffsetCommitRequest,
 ) {
     let valid = validate_in_transaction(groups, &body, ctx.config.behavior).err();
@@ -160,7 +160,7 @@ struct Commits<'a> {
     /// An error that rejects the whole request.
     refused: Option<ErrorCode>,
     expire_timestamp_ms: Option<i64>,
-    records: Vec<Record>,
+    records: Vec<CoordinatorRecord>,
 }
 
 /// One partition's entry in a commit request.

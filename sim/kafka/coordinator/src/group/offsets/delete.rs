@@ -12,14 +12,14 @@ use super::super::context::{AfterAppend, GroupContext};
 use super::super::coordinator::{Group, Groups};
 use super::super::record::OffsetCommitKey;
 use super::{CommittedOffset, GroupOffsets, Offsets, iter, tombstone};
-use crate::{CallId, ClusterMetadata, Record};
+use crate::{ClusterMetadata, CoordinatorCallId, CoordinatorRecord};
 
 /// Handles OffsetDelete.
 pub(in crate::group) fn delete(
     groups: &Groups,
     offsets: &Offsets,
     ctx: &mut GroupContext<'_, '_>,
-    call: CallId,
+    call: CoordinatorCallId,
     body: OffsetDeleteRequest,
 ) {
     let group = match validate(groups, &body) {
@@ -103,7 +103,7 @@ fn expire_group(
     group: &Group,
     offsets: &GroupOffsets,
     ctx: &mut GroupContext<'_, '_>,
-    records: &mut Vec<Record>,
+    records: &mut Vec<CoordinatorRecord>,
 ) -> bool {
     let expiry = match group {
         Group::Classic(group) => group.offsets_expire(),
@@ -190,7 +190,7 @@ impl Offsets {
         }
     }
 
-    fn topic_tombstones(&self, topic: &StrBytes, records: &mut Vec<Record>) {
+    fn topic_tombstones(&self, topic: &StrBytes, records: &mut Vec<CoordinatorRecord>) {
         for (group, offsets) in &self.groups {
             let partitions: std::collections::BTreeSet<i32> = offsets
                 .pending

@@ -16,7 +16,7 @@ pub(super) use fetch::fetch;
 
 use super::context::owned;
 use super::record::{GroupRecord, OffsetCommit, OffsetCommitKey};
-use crate::{Marker, Record};
+use crate::{CoordinatorRecord, Marker};
 
 /// The offsets of all groups. Only records and markers change them.
 #[derive(Clone, Debug, Default)]
@@ -137,7 +137,7 @@ impl Offsets {
     }
 
     /// Appends tombstones for all of a group's offsets, including pending ones.
-    pub(super) fn tombstones(&self, group: &StrBytes, records: &mut Vec<Record>) {
+    pub(super) fn tombstones(&self, group: &StrBytes, records: &mut Vec<CoordinatorRecord>) {
         let Some(offsets) = self.groups.get(group) else { return };
         let all = offsets.pending.values().chain([&offsets.committed]).flat_map(iter);
         let keys: BTreeSet<_> =
@@ -190,6 +190,6 @@ fn iter(offsets: &TopicOffsets) -> impl Iterator<Item = (&StrBytes, i32, &Commit
     })
 }
 
-fn tombstone(key: OffsetCommitKey<'_>) -> Record {
+fn tombstone(key: OffsetCommitKey<'_>) -> CoordinatorRecord {
     GroupRecord::Offset { key, value: None }.encode()
 }

@@ -7,8 +7,8 @@ use trial_wire::primitive::{
 };
 
 use super::text::{put_string, string};
-use super::{RecordError, read_value, record};
-use crate::Record;
+use super::{GroupRecordError, read_value, record};
+use crate::CoordinatorRecord;
 
 /// A record of a KIP-848 group. A record without a value is a tombstone.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -183,7 +183,7 @@ impl<'a> ConsumerGroupRecord<'a> {
     }
 
     /// Encodes the key and value.
-    pub fn encode(&self) -> Record {
+    pub fn encode(&self) -> CoordinatorRecord {
         match self {
             ConsumerGroupRecord::Metadata { group, epoch } => encode(3, &[group], epoch.as_ref(), put_i32),
             ConsumerGroupRecord::PartitionMetadata { group, topics } => {
@@ -225,7 +225,7 @@ impl<'a> ConsumerGroupRecord<'a> {
         kind: i16,
         key: &mut Reader<'a>,
         value: Option<&'a [u8]>,
-    ) -> Result<Self, RecordError> {
+    ) -> Result<Self, GroupRecordError> {
         let group = string(key)?;
         Ok(match kind {
             3 => ConsumerGroupRecord::Metadata { group, epoch: decode(kind, value, Reader::i32)? },
@@ -282,7 +282,7 @@ fn encode<T: ?Sized>(
     key: &[&str],
     value: Option<&T>,
     put: impl FnOnce(&mut Vec<u8>, &T),
-) -> Record {
+) -> CoordinatorRecord {
     let put_key = |out: &mut Vec<u8>| key.iter().for_each(|part| put_string(out, part));
     let put_value = value.map(|value| {
         |out: &mut Vec<u8>| {
@@ -301,7 +301,7 @@ fn decode<'a, T>(
     kind: i16,
     value: Option<&'a [u8]>,
     read: impl FnOnce(&mut Reader<'a>) -> Result<T, ReadError>,
-) -> Result<Option<T>, RecordError> {
+) -> Result<Option<T>, GroupRecordError> {
     read_value(kind, value, 0..=0, |_, reader| {
         let value = read(reader)?;
         reader.skip_tagged_fields()?;

@@ -20,7 +20,7 @@ pub use consumer::{
 };
 pub use offset::{OffsetCommit, OffsetCommitKey};
 
-use crate::Record;
+use crate::CoordinatorRecord;
 
 /// One record of `__consumer_offsets`. Without a value it is a tombstone.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,7 +45,7 @@ pub enum GroupRecord<'a> {
 
 /// An error decoding a `__consumer_offsets` record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum RecordError {
+pub enum GroupRecordError {
     /// The key or the value is malformed.
     #[error(transparent)]
     Malformed(#[from] ReadError),
@@ -63,8 +63,11 @@ impl<'a> GroupRecord<'a> {
     /// Decodes a record. Returns `None` for unknown types, such as share group records.
     ///
     /// # Errors
-    /// [`RecordError`].
-    pub fn decode(key: &'a [u8], value: Option<&'a [u8]>) -> Result<Option<GroupRecord<'a>>, RecordError> {
+    /// [`GroupRecordError`].
+    pub fn decode(
+        key: &'a [u8],
+        value: Option<&'a [u8]>,
+    ) -> Result<Option<GroupRecord<'a>>, GroupRecordError> {
         let mut key = Reader::new(key);
         let kind = key.i16()?;
         let record = match kind {
@@ -86,7 +89,7 @@ impl<'a> GroupRecord<'a> {
     }
 
     /// Encodes the record in the versions that Kafka 4 writes.
-    pub fn encode(&self) -> Record {
+    pub fn encode(&self) -> CoordinatorRecord {
         match self {
             GroupRecord::Offset { key, value } => {
                 record(1, |out| key.put(out), value.as_ref().map(|value| |out: &mut _| value.put(out)))
@@ -107,12 +110,12 @@ fn read_value<'a, T>(
     value: Option<&'a [u8]>,
     versions: std::ops::RangeInclusive<i16>,
     read: impl FnOnce(i16, &mut Reader<'a>) -> Result<T, ReadError>,
-) -> Result<Option<T>, RecordError> {
+) -> Result<Option<T>, GroupRecordError> {
     let Some(value) = value else { return Ok(None) };
     let mut reader = Reader::new(value);
     let version = reader.i16()?;
     if !versions.contains(&version) {
-        return Err(RecordError::Version { key, version });
+        return Err(GroupRecordError::Version { key, version });
     }
     let read = read(version, &mut reader)?;
     reader.finish()?;
@@ -124,7 +127,7 @@ fn record(
     kind: i16,
     put_key: impl FnOnce(&mut Vec<u8>),
     put_value: Option<impl FnOnce(&mut Vec<u8>)>,
-) -> Record {
+) -> CoordinatorRecord {
     let mut key = Vec::with_capacity(64);
     key.extend_from_slice(&kind.to_be_bytes());
     put_key(&mut key);
@@ -133,5 +136,5 @@ fn record(
         put(&mut value);
         Bytes::from(value)
     });
-    Record { key: Bytes::from(key), value }
+    CoordinatorRecord { key: Bytes::from(key), value }
 }

@@ -19,8 +19,8 @@ use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName, Uuid
 use crate::group::record::GroupRecord;
 use crate::group::{GroupConfig, GroupCoordinator};
 use crate::{
-    CallId, ClusterMetadata, Coordinator, CoordinatorContext, LogRecord, Marker, Output, Record, Request,
-    Ticket,
+    ClusterMetadata, Coordinator, CoordinatorCall, CoordinatorCallId, CoordinatorContext, CoordinatorOutput,
+    CoordinatorRecord, LogRecord, Marker, Ticket,
 };
 
 pub(super) const GROUP: &str = "billing";
@@ -65,7 +65,7 @@ impl ClusterMetadata for Topics {
 
 #[derive(Clone, Debug)]
 enum Entry {
-    Record(Option<(ProducerId, ProducerEpoch)>, Record),
+    Record(Option<(ProducerId, ProducerEpoch)>, CoordinatorRecord),
     Marker(Marker),
 }
 
@@ -83,8 +83,8 @@ pub(super) struct Driver {
     /// Appends fail at once.
     pub(super) fail: Option<ErrorCode>,
     held: Vec<Ticket>,
-    versions: BTreeMap<CallId, i16>,
-    answers: BTreeMap<CallId, ResponseKind>,
+    versions: BTreeMap<CoordinatorCallId, i16>,
+    answers: BTreeMap<CoordinatorCallId, ResponseKind>,
 }
 
 impl Driver {
@@ -121,25 +121,27 @@ impl Driver {
         );
         while let Some(output) = self.coordinator.poll_output() {
             match output {
-                Output::Append { ticket, records, transaction } => self.append(ticket, records, transaction),
-                Output::Respond { call, body } => self.take_answer(call, body),
-                Output::RespondOnceCommitted { call, body, instead } => {
+                CoordinatorOutput::Append { ticket, records, transaction } => {
+                    self.append(ticket, records, transaction)
+                }
+                CoordinatorOutput::Respond { call, body } => self.take_answer(call, body),
+                CoordinatorOutput::RespondOnceCommitted { call, body, instead } => {
                     self.encode(call, &instead);
                     self.take_answer(call, body);
                 }
-                Output::Trace(_) => {}
+                CoordinatorOutput::Trace(_) => {}
                 other => panic!("{other:?}"),
             }
         }
     }
 
-    fn take_answer(&mut self, call: CallId, body: ResponseKind) {
+    fn take_answer(&mut self, call: CoordinatorCallId, body: ResponseKind) {
         self.encode(call, &body);
         assert!(self.answers.insert(call, body).is_none(), "{call:?} is answered twice");
     }
 
     /// Asserts that the response can be encoded in the request's version.
-    fn encode(&self, call: CallId, body: &ResponseKind) {
+    fn encode(&self, call: CoordinatorCallId, body: &ResponseKind) {
         let encoded = encode_response(body, self.versions[&call], &mut BytesMut::new());
         assert_eq!(encoded, Ok(()), "{body:?}");
     }
@@ -147,7 +149,7 @@ impl Driver {
     fn append(
         &mut self,
         ticket: Ticket,
-        records: Vec<Record>,
+        records: Vec<CoordinatorRecord>,
         transaction: Option<(ProducerId, ProducerEpoch)>,
     ) {
         if let Some(error) = self.fail {
@@ -199,20 +201,23 @@ impl Driver {
     }
 
     /// Sends a request.
-    pub(super) fn send(&mut self, version: i16, body: impl Into<RequestKind>) -> CallId {
+    pub(super) fn send(&mut self, version: i16, body: impl Into<RequestKind>) -> CoordinatorCallId {
         self.calls += 1;
-        let call = CallId(self.calls);
+        let call = CoordinatorCallId(self.calls);
         let body = body.into();
         self.versions.insert(call, version);
         self.with_env(|coordinator, env| {
             let (client_id, client_host) = ("client", "/10.0.0.1");
-            coordinator.handle(env, Request { call, version, client_id, client_host, describes: None, body });
+            coordinator.handle(
+                env,
+                CoordinatorCall { call, version, client_id, client_host, describes: None, body },
+            );
         });
         call
     }
 
     /// Takes the response to a request, if it has arrived.
-    pub(super) fn answer(&mut self, call: CallId) -> Option<ResponseKind> {
+    pub(super) fn answer(&mut self, call: CoordinatorCallId) -> Option<ResponseKind> {
         self.answers.remove(&call)
     }
 
@@ -254,7 +259,8 @@ impl Driver {
         let last: BTreeMap<_, _> =
             self.log.iter().enumerate().filter_map(|(offset, entry)| Some((key(entry)?, offset))).collect();
         let is_last = |offset, entry: &Entry| key(entry).is_none_or(|key| last[&key] == offset);
-        let tombstone = |entry: &Entry| matches!(entry, Entry::Record(_, Record { value: None, .. }));
+        let tombstone =
+            |entry: &Entry| matches!(entry, Entry::Record(_, CoordinatorRecord { value: None, .. }));
         let tail = self.load(is_last);
         let clean = self.load(|offset, entry| is_last(offset, entry) && !tombstone(entry));
         for loaded in [&loaded, &tail, &clean] {
@@ -279,18 +285,18 @@ impl Driver {
         entries(&self.coordinator)
     }
 
-    pub(super) fn join(&mut self, version: i16, request: JoinGroupRequest) -> CallId {
+    pub(super) fn join(&mut self, version: i16, request: JoinGroupRequest) -> CoordinatorCallId {
         self.send(version, request)
     }
 
-    pub(super) fn joined(&mut self, call: CallId) -> Option<JoinGroupResponse> {
+    pub(super) fn joined(&mut self, call: CoordinatorCallId) -> Option<JoinGroupResponse> {
         self.answer(call).map(|response| match response {
             ResponseKind::JoinGroup(response) => response,
             other => panic!("{other:?}"),
         })
     }
 
-    pub(super) fn synced(&mut self, call: CallId) -> Option<SyncGroupResponse> {
+    pub(super) fn synced(&mut self, call: CoordinatorCallId) -> Option<SyncGroupResponse> {
         self.answer(call).map(|response| match response {
             ResponseKind::SyncGroup(response) => response,
             other => panic!("{other:?}"),

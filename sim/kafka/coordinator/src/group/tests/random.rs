@@ -8,7 +8,7 @@ use trial_wire::messages::{JoinGroupRequest, LeaveGroupRequest};
 use trial_wire::{ErrorCode, StrBytes};
 
 use super::driver::{Driver, GROUP, join, sync, text};
-use crate::CallId;
+use crate::CoordinatorCallId;
 
 /// The client-side state of a member.
 #[derive(Clone, Debug, Default)]
@@ -18,8 +18,8 @@ struct Process {
     generation: i32,
     leads: bool,
     members: Vec<StrBytes>,
-    waits: Option<CallId>,
-    syncs: Option<CallId>,
+    waits: Option<CoordinatorCallId>,
+    syncs: Option<CoordinatorCallId>,
 }
 
 impl Process {

@@ -32,8 +32,8 @@ use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName, Uuid
 
 use super::{TransactionConfig, TransactionCoordinator, marker_transaction_version, record, state};
 use crate::{
-    CallId, ClusterMetadata, Coordinator, CoordinatorContext, LogRecord, Output, Record, Request, SendId,
-    Ticket,
+    ClusterMetadata, Coordinator, CoordinatorCall, CoordinatorCallId, CoordinatorContext, CoordinatorOutput,
+    CoordinatorRecord, LogRecord, SendId, Ticket,
 };
 
 /// Topics with their partitions' leaders.
@@ -77,7 +77,7 @@ struct Harness {
     metadata: Metadata,
     rng: Rng,
     now: Now,
-    log: Vec<Record>,
+    log: Vec<CoordinatorRecord>,
     /// The end offset of each uncommitted append.
     uncommitted: VecDeque<(Ticket, usize)>,
     /// If set, appends fail with this error.
@@ -90,7 +90,7 @@ struct Harness {
     traces: Vec<String>,
     calls: u64,
     /// Unanswered requests.
-    waiting: BTreeSet<CallId>,
+    waiting: BTreeSet<CoordinatorCallId>,
 }
 
 const START_MS: i64 = 1_000_000;
@@ -143,7 +143,7 @@ impl Harness {
                 metadata: &self.metadata,
             };
             match output {
-                Output::Append { ticket, records, transaction: None } => {
+                CoordinatorOutput::Append { ticket, records, transaction: None } => {
                     lines.extend(records.iter().map(show_record));
                     if let Some(refusal) = self.refusal {
                         self.coordinator.completed(&mut env, ticket, Err(refusal));
@@ -156,20 +156,20 @@ impl Harness {
                     }
                     self.uncommitted.push_back((ticket, self.log.len()));
                 }
-                Output::Respond { call, body } => {
+                CoordinatorOutput::Respond { call, body } => {
                     assert!(self.waiting.remove(&call), "each request is answered once");
                     lines.push(show_response(body));
                 }
-                Output::Send { id, to, version: 1, body: RequestKind::WriteTxnMarkers(body) } => {
+                CoordinatorOutput::Send { id, to, version: 1, body: RequestKind::WriteTxnMarkers(body) } => {
                     lines.push(format!("send {to}: {}", show_markers(&body)));
                     self.sent.push_back((id, body));
                 }
-                Output::ProducerId { id } => {
+                CoordinatorOutput::ProducerId { id } => {
                     let result = self.next_producer_id;
                     self.next_producer_id = result.map(|id| id + 1);
                     self.coordinator.producer_id(&mut env, id, result.map(ProducerId));
                 }
-                Output::Trace(event) => self.traces.push(event.to_string()),
+                CoordinatorOutput::Trace(event) => self.traces.push(event.to_string()),
                 other => panic!("unexpected {other:?}"),
             }
         }
@@ -178,10 +178,13 @@ impl Harness {
 
     fn ask(&mut self, version: i16, body: RequestKind) -> Vec<String> {
         self.calls += 1;
-        let call = CallId(self.calls);
+        let call = CoordinatorCallId(self.calls);
         self.waiting.insert(call);
         self.with(|c, env| {
-            c.handle(env, Request { call, version, client_id: "", client_host: "", describes: None, body })
+            c.handle(
+                env,
+                CoordinatorCall { call, version, client_id: "", client_host: "", describes: None, body },
+            )
         })
     }
 
@@ -372,11 +375,11 @@ fn marker_response(request: &WriteTxnMarkersRequest, code: i16) -> WriteTxnMarke
     WriteTxnMarkersResponse::default().with_markers(markers.collect())
 }
 
-fn as_logged(offset: Offset, record: &Record) -> LogRecord<'_> {
+fn as_logged(offset: Offset, record: &CoordinatorRecord) -> LogRecord<'_> {
     LogRecord { offset, transaction: None, key: &record.key, value: record.value.as_deref() }
 }
 
-fn show_record(record: &Record) -> String {
+fn show_record(record: &CoordinatorRecord) -> String {
     let id = record::decode_key(&record.key).unwrap().unwrap();
     let Some(value) = &record.value else { return format!("append {id} gone") };
     let value = record::decode_value(value).unwrap().unwrap();

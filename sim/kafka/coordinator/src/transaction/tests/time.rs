@@ -7,7 +7,7 @@ use trial_wire::messages::{
 use trial_wire::{RequestKind, ResponseKind, StrBytes};
 
 use super::{Harness, NEW, START_MS};
-use crate::{CallId, Coordinator, CoordinatorContext, Output, Request};
+use crate::{Coordinator, CoordinatorCall, CoordinatorCallId, CoordinatorContext, CoordinatorOutput};
 
 const B0: &[(&str, &[i32])] = &[("b", &[0])];
 
@@ -55,11 +55,17 @@ fn answer(harness: &mut Harness, body: RequestKind) -> ResponseKind {
         rng: &mut harness.rng,
         metadata: &harness.metadata,
     };
-    let request =
-        Request { call: CallId(0), version: 0, client_id: "", client_host: "", describes: None, body };
+    let request = CoordinatorCall {
+        call: CoordinatorCallId(0),
+        version: 0,
+        client_id: "",
+        client_host: "",
+        describes: None,
+        body,
+    };
     harness.coordinator.handle(&mut env, request);
     match harness.coordinator.poll_output() {
-        Some(Output::Respond { call: CallId(0), body }) => body,
+        Some(CoordinatorOutput::Respond { call: CoordinatorCallId(0), body }) => body,
         other => panic!("unexpected {other:?}"),
     }
 }

@@ -21,11 +21,11 @@ fn records_are_refused_one_by_one_with_reasons() {
     builder.push(NOW + 3_600_001, Some(b"k"), Some(b"v"), &[]);
     builder.push(NOW - 5_000, None, Some(b"v"), &[]);
     let batch = builder.build();
-    let timestamp = |index, timestamp, earliest, latest| RecordError {
+    let timestamp = |index, timestamp, earliest, latest| RejectedRecord {
         index,
         fault: RecordFault::Timestamp { timestamp, earliest, latest },
     };
-    let no_key = |index| RecordError { index, fault: RecordFault::NoKey };
+    let no_key = |index| RejectedRecord { index, fault: RecordFault::NoKey };
     let late = (NOW + 3_600_001, NOW - i64::MAX, NOW + 3_600_000);
     assert_eq!(refused(config(), &batch), [timestamp(2, late.0, late.1, late.2)]);
     let narrow = LogConfig { message_timestamp_before_max_ms: 4_999, ..config() };

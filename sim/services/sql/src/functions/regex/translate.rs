@@ -43,7 +43,7 @@ const METHODS: [(&str, &str); 7] = [
 
 type Result<T> = std::result::Result<T, String>;
 
-pub struct Translation {
+pub struct RegexTranslation {
     pub pattern: String,
     /// The numbers of the named groups.
     pub names: BTreeMap<String, usize>,
@@ -51,14 +51,14 @@ pub struct Translation {
     pub has_unicode_reference: bool,
 }
 
-pub fn translate(java: &str) -> Result<Translation> {
+pub fn translate(java: &str) -> Result<RegexTranslation> {
     let unquoted = unquote(java);
     let mut reader = Reader { rest: &unquoted, ..Reader::default() };
     let pattern = reader.alternatives()?;
     if !reader.rest.is_empty() {
         return Err("a `)` has no `(`; write \\) for the character itself".into());
     }
-    Ok(Translation { pattern, names: reader.names, has_unicode_reference: reader.has_unicode_reference })
+    Ok(RegexTranslation { pattern, names: reader.names, has_unicode_reference: reader.has_unicode_reference })
 }
 
 /// Replaces each `\Q...\E` with its characters, escaped.

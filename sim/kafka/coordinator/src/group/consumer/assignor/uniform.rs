@@ -21,7 +21,7 @@ pub(super) fn assign<'a>(
     members: &Subscribers<'a>,
     topics: &PartitionCounts,
 ) -> BTreeMap<&'a str, Partitions> {
-    let mut plan = Plan::new(members, topics);
+    let mut plan = DraftAssignment::new(members, topics);
     for topic in 0..plan.topics.len() {
         plan.keep_and_fill(topic);
     }
@@ -43,15 +43,15 @@ struct Topic {
     owners: Vec<Option<usize>>,
 }
 
-struct Plan<'a> {
+struct DraftAssignment<'a> {
     ids: Vec<&'a str>,
     /// The partition count of each member.
     loads: Vec<usize>,
     topics: Vec<Topic>,
 }
 
-impl<'a> Plan<'a> {
-    fn new(members: &Subscribers<'a>, counts: &PartitionCounts) -> Plan<'a> {
+impl<'a> DraftAssignment<'a> {
+    fn new(members: &Subscribers<'a>, counts: &PartitionCounts) -> DraftAssignment<'a> {
         let mut loads = vec![0; members.len()];
         let mut topics: Vec<Topic> = counts
             .iter()
@@ -85,7 +85,7 @@ impl<'a> Plan<'a> {
                 .then(a.subscribers.len().cmp(&b.subscribers.len()))
                 .then(a.id.cmp(&b.id))
         });
-        Plan { ids: members.keys().copied().collect(), loads, topics }
+        DraftAssignment { ids: members.keys().copied().collect(), loads, topics }
     }
 
     /// Assigns unowned partitions to the least loaded subscribers.

@@ -13,7 +13,10 @@ use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName, Uuid
 
 use crate::group::record::{ConsumerGroupRecord, GroupRecord};
 use crate::group::{GroupConfig, GroupCoordinator};
-use crate::{CallId, ClusterMetadata, Coordinator, CoordinatorContext, LogRecord, Output, Record, Request};
+use crate::{
+    ClusterMetadata, Coordinator, CoordinatorCall, CoordinatorCallId, CoordinatorContext, CoordinatorOutput,
+    CoordinatorRecord, LogRecord,
+};
 
 pub(super) const GROUP: &str = "billing";
 
@@ -67,13 +70,13 @@ pub(super) struct Driver {
     rng: Rng,
     now: Time,
     calls: u64,
-    log: Vec<Record>,
+    log: Vec<CoordinatorRecord>,
     /// Fails appends as if too few replicas were in sync.
     pub(super) refuses_appends: bool,
     /// A topic the caller may not describe.
     pub(super) hidden: Option<&'static str>,
     members: BTreeSet<String>,
-    answers: BTreeMap<CallId, ResponseKind>,
+    answers: BTreeMap<CoordinatorCallId, ResponseKind>,
 }
 
 impl Driver {
@@ -113,7 +116,7 @@ impl Driver {
     fn drain(&mut self) {
         while let Some(output) = self.coordinator.poll_output() {
             match output {
-                Output::Append { ticket, records, transaction } => {
+                CoordinatorOutput::Append { ticket, records, transaction } => {
                     assert_eq!(transaction, None);
                     let result = self.append(records);
                     let now = Now { mono: self.now, wall_ms: 0 };
@@ -125,16 +128,19 @@ impl Driver {
                     };
                     self.coordinator.completed(&mut env, ticket, result);
                 }
-                Output::Respond { call, body } | Output::RespondOnceCommitted { call, body, .. } => {
+                CoordinatorOutput::Respond { call, body }
+                | CoordinatorOutput::RespondOnceCommitted { call, body, .. } => {
                     assert!(self.answers.insert(call, body).is_none(), "{call:?} is answered twice");
                 }
-                Output::Trace(_) => {}
-                other @ (Output::Send { .. } | Output::ProducerId { .. }) => panic!("{other:?}"),
+                CoordinatorOutput::Trace(_) => {}
+                other @ (CoordinatorOutput::Send { .. } | CoordinatorOutput::ProducerId { .. }) => {
+                    panic!("{other:?}")
+                }
             }
         }
     }
 
-    fn append(&mut self, records: Vec<Record>) -> Result<Offset, ErrorCode> {
+    fn append(&mut self, records: Vec<CoordinatorRecord>) -> Result<Offset, ErrorCode> {
         if self.refuses_appends {
             return Err(ErrorCode::NotEnoughReplicas);
         }
@@ -146,7 +152,7 @@ impl Driver {
         Ok(Offset(self.log.len() as i64))
     }
 
-    fn note_member(&mut self, record: &Record) {
+    fn note_member(&mut self, record: &CoordinatorRecord) {
         let decoded = GroupRecord::decode(&record.key, record.value.as_deref());
         if let Ok(Some(GroupRecord::Consumer(ConsumerGroupRecord::MemberMetadata {
             member, value, ..
@@ -192,14 +198,15 @@ impl Driver {
 
     pub(super) fn ask(&mut self, version: i16, body: impl Into<RequestKind>) -> ResponseKind {
         self.calls += 1;
-        let call = CallId(self.calls);
+        let call = CoordinatorCallId(self.calls);
         let body = body.into();
         let hidden = self.hidden;
         let describes = move |name: &TopicName| hidden != Some(name.as_str());
         self.with_env(|coordinator, env| {
             let (client_id, client_host) = ("client", "/10.0.0.1");
             let describes: Option<&dyn Fn(&TopicName) -> bool> = Some(&describes);
-            coordinator.handle(env, Request { call, version, client_id, client_host, describes, body });
+            coordinator
+                .handle(env, CoordinatorCall { call, version, client_id, client_host, describes, body });
         });
         self.answers.remove(&call).expect("a committed log leaves no request waiting")
     }
@@ -271,7 +278,7 @@ impl Driver {
     }
 }
 
-fn replay(coordinator: &mut GroupCoordinator, offset: usize, record: &Record) {
+fn replay(coordinator: &mut GroupCoordinator, offset: usize, record: &CoordinatorRecord) {
     let record = LogRecord {
         offset: Offset(offset as i64),
         transaction: None,
@@ -281,7 +288,7 @@ fn replay(coordinator: &mut GroupCoordinator, offset: usize, record: &Record) {
     coordinator.replay(record).expect("it was written by a coordinator");
 }
 
-fn load<'a>(config: &GroupConfig, log: impl Iterator<Item = &'a Record>) -> GroupCoordinator {
+fn load<'a>(config: &GroupConfig, log: impl Iterator<Item = &'a CoordinatorRecord>) -> GroupCoordinator {
     let mut loaded = GroupCoordinator::new(config.clone());
     for (offset, record) in log.enumerate() {
         replay(&mut loaded, offset, record);
@@ -295,7 +302,7 @@ fn entries(coordinator: &GroupCoordinator) -> Vec<String> {
     entries
 }
 
-fn show(record: &Record) -> String {
+fn show(record: &CoordinatorRecord) -> String {
     let decoded = GroupRecord::decode(&record.key, record.value.as_deref()).expect("it is well-formed");
     let Some(GroupRecord::Consumer(part)) = decoded else { return format!("{decoded:?}") };
     match part {

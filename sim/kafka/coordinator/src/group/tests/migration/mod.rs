@@ -15,7 +15,7 @@ use trial_wire::{ErrorCode, ResponseKind, StrBytes, TopicName, Uuid};
 
 use super::driver::{Driver, GROUP, join, subscription, sync, text};
 use super::offsets::commit;
-use crate::CallId;
+use crate::CoordinatorCallId;
 use crate::group::consumer_protocol::{TopicPartitions, decode_assignment, encode_assignment};
 use crate::group::record::{ConsumerGroupRecord, GroupRecord};
 use crate::group::{GroupConfig, MigrationPolicy};
@@ -106,7 +106,7 @@ fn assigned(driver: &mut Driver, generation: i32, member: &StrBytes) -> Result<V
     read_assignment(driver, call).expect("it is answered at once")
 }
 
-fn read_assignment(driver: &mut Driver, call: CallId) -> Option<Result<Vec<i32>, i16>> {
+fn read_assignment(driver: &mut Driver, call: CoordinatorCallId) -> Option<Result<Vec<i32>, i16>> {
     let answer = driver.synced(call)?;
     if answer.error_code != 0 {
         return Some(Err(answer.error_code));

@@ -16,7 +16,7 @@ use trial_wire::{ErrorCode, StrBytes};
 use super::super::driver::{Driver, join, sync, text};
 use super::super::offsets::commit;
 use super::{ILLEGAL, REBALANCE, UNKNOWN, beat, given, group, holding, leave, read_assignment};
-use crate::CallId;
+use crate::CoordinatorCallId;
 use crate::group::GroupConfig;
 use crate::group::consumer_protocol::Subscription;
 
@@ -33,9 +33,9 @@ enum Protocol {
 enum State {
     /// Needs to join or rejoin.
     Joins,
-    WaitsForJoin(CallId),
+    WaitsForJoin(CoordinatorCallId),
     Syncs(Vec<JoinGroupResponseMember>),
-    WaitsForSync(CallId),
+    WaitsForSync(CoordinatorCallId),
     Stable,
 }
 
