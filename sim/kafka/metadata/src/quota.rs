@@ -81,6 +81,7 @@ pub fn quota_of(
     if image.quotas().is_empty() {
         return None;
     }
+
     let name = |name: &StrBytes| Some(QuotaName::Named(name.clone()));
     let named_user = name(user);
     let named_client = name(client_id);
@@ -89,6 +90,8 @@ pub fn quota_of(
         let entity = QuotaEntity { user: user.clone(), client_id: client_id.clone(), ip: None };
         image.quotas().get(&entity)?.get(key.name().as_bytes()).copied()
     };
+
+    // Kafka's order of precedence, most specific first.
     let levels = [
         (&named_user, &named_client),
         (&named_user, &default),

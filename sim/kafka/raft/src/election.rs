@@ -54,11 +54,13 @@ impl<L: ReplicatedLog> Raft<L> {
         let Some(partition) = messages::vote_partition(request) else {
             return Ok(VoteResponse::default().with_error_code(ErrorCode::InvalidRequest.code()));
         };
+
         let candidate = NodeId(partition.replica_id.0);
         let epoch = LeaderEpoch(partition.replica_epoch);
         let pre_vote = partition.pre_vote;
         let end =
             OffsetAndEpoch::new(Offset(partition.last_offset), LeaderEpoch(partition.last_offset_epoch));
+
         // A candidate has just started its epoch, so its log cannot have records from that epoch.
         let possible_epoch = if pre_vote { end.epoch <= epoch } else { end.epoch < epoch };
         let possible_epoch = possible_epoch && epoch != LAST_EPOCH;
@@ -76,9 +78,11 @@ impl<L: ReplicatedLog> Raft<L> {
         if error.is_some() {
             return Ok(messages::vote_response(&self.config, version, self.status(error), false));
         }
+
         if epoch > self.election.epoch {
             self.become_unattached(ctx, epoch)?;
         }
+
         let granted = self.can_grant_vote(candidate, end, pre_vote);
         if granted && !pre_vote && self.election.voted.is_none() {
             // Reset the election timer to give the candidate time to win. Its chances are as good as ours.
@@ -86,6 +90,7 @@ impl<L: ReplicatedLog> Raft<L> {
             let election = ElectionState { voted: Some(candidate), ..self.election };
             self.set_role(ctx, election, QuorumRole::Unattached { election_deadline })?;
         }
+
         Ok(messages::vote_response(&self.config, version, self.status(None), granted))
     }
 
@@ -202,6 +207,7 @@ impl<L: ReplicatedLog> Raft<L> {
         let Some(partition) = messages::end_partition(request) else {
             return Ok(EndQuorumEpochResponse::default().with_error_code(ErrorCode::InvalidRequest.code()));
         };
+
         let leader = NodeId(partition.leader_id.0);
         let epoch = LeaderEpoch(partition.leader_epoch);
         let error = self.check_leader_request(leader, epoch);
@@ -216,6 +222,7 @@ impl<L: ReplicatedLog> Raft<L> {
                 follower.has_fetched = false;
             }
         }
+
         Ok(messages::end_response(&self.config, version, self.status(error)))
     }
 

@@ -23,11 +23,13 @@ impl<L: ReplicatedLog> Raft<L> {
         if self.peers.any_in_flight() {
             return Ok(());
         }
+
         let leader = self.election.leader.expect("a follower knows its leader");
         let given_up = follower.fetch_deadline <= now;
         if given_up && let Some(partial) = follower.snapshot.take() {
             self.snapshots.abandon(ctx.disk, partial)?;
         }
+
         let QuorumRole::Follower(Follower { snapshot, .. }) = &self.role else {
             return Ok(());
         };
@@ -40,6 +42,7 @@ impl<L: ReplicatedLog> Raft<L> {
             }
             return Ok(());
         }
+
         let to = if !given_up && self.peers.is_ready(leader, now) {
             Some(leader)
         } else {
@@ -69,6 +72,7 @@ impl<L: ReplicatedLog> Raft<L> {
         else {
             return Ok(ResponseOutcome::Backoff);
         };
+
         if let Some(handled) = self.handle_common_response(ctx, status)? {
             return Ok(handled);
         }
@@ -78,6 +82,7 @@ impl<L: ReplicatedLog> Raft<L> {
         if self.election.leader != Some(from) {
             return Ok(ResponseOutcome::Backoff);
         }
+
         let diverging = &partition.diverging_epoch;
         let snapshot = &partition.snapshot_id;
         if diverging.epoch >= 0 {
@@ -99,9 +104,11 @@ impl<L: ReplicatedLog> Raft<L> {
                 return Ok(ResponseOutcome::Backoff);
             }
             if partition.high_watermark >= 0 {
+                // The leader's high watermark may lie beyond what this follower has fetched so far.
                 self.advance_high_watermark(Offset(partition.high_watermark).min(self.log.end_offset()));
             }
         }
+
         self.fetched_from_leader(ctx);
         Ok(ResponseOutcome::Accepted)
     }
@@ -158,6 +165,7 @@ impl<L: ReplicatedLog> Raft<L> {
         } else {
             local.offset
         };
+
         let from = self.log.end_offset();
         let low = self.high_watermark.unwrap_or(Offset::ZERO).max(self.log.start_offset());
         if offset < low {
@@ -171,6 +179,7 @@ impl<L: ReplicatedLog> Raft<L> {
         if offset >= from {
             return Ok(());
         }
+
         self.log.truncate_to(ctx.disk, offset)?;
         self.truncations += 1;
         self.changed = true;
@@ -189,6 +198,7 @@ impl<L: ReplicatedLog> Raft<L> {
         else {
             return Ok(ResponseOutcome::Backoff);
         };
+
         let gone = matches!(status.error, Some(ErrorCode::SnapshotNotFound | ErrorCode::PositionOutOfRange));
         let epoch = self.election.epoch;
         if let Some(handled) = self.handle_common_response(ctx, status)? {
@@ -203,6 +213,7 @@ impl<L: ReplicatedLog> Raft<L> {
             }
             return Ok(handled);
         }
+
         let QuorumRole::Follower(Follower { snapshot: Some(partial), .. }) = &mut self.role else {
             return Ok(ResponseOutcome::Backoff);
         };
@@ -214,10 +225,12 @@ impl<L: ReplicatedLog> Raft<L> {
         if !fits || partition.unaligned_records.is_empty() {
             return Ok(ResponseOutcome::Backoff);
         }
+
         partial.append(ctx.disk, partition.unaligned_records.clone())?;
         if partial.position(ctx.disk) >= partition.size {
             self.complete_snapshot(ctx)?;
         }
+
         self.fetched_from_leader(ctx);
         Ok(ResponseOutcome::Accepted)
     }

@@ -39,6 +39,7 @@ impl<L: ReplicatedLog> Raft<L> {
         if epoch != current {
             return Err(RaftAppendError::NotLeader { epoch, current, leader: known });
         }
+
         let size = values.iter().map(|value| BatchBuilder::record_size_bound(None, Some(value), &[])).sum();
         if size > BATCH_BYTES_MAX {
             return Err(RaftAppendError::TooLarge { size, max: BATCH_BYTES_MAX });
@@ -47,6 +48,7 @@ impl<L: ReplicatedLog> Raft<L> {
         if leader.pending.as_ref().is_some_and(full) {
             self.write_pending(ctx)?;
         }
+
         let end = self.log.end_offset();
         let write_at = ctx.now.mono + self.config.append_linger;
         let QuorumRole::Leader(leader) = &mut self.role else {
@@ -57,6 +59,7 @@ impl<L: ReplicatedLog> Raft<L> {
             builder.base_offset(end.0).leader_epoch(epoch.0);
             PendingBatch { builder, next_offset: end, write_at }
         });
+
         for value in values {
             pending.builder.push(ctx.now.wall_ms, None, Some(value), &[]);
             pending.next_offset += 1;
@@ -153,6 +156,7 @@ impl<L: ReplicatedLog> Raft<L> {
         let Some(partition) = messages::fetch_partition(version, request) else {
             return top_level(ErrorCode::InvalidRequest);
         };
+
         let replica = messages::fetch_replica(version, request);
         let epoch = LeaderEpoch(partition.current_leader_epoch);
         let malformed = request.max_wait_ms < 0
@@ -164,6 +168,7 @@ impl<L: ReplicatedLog> Raft<L> {
         if error.is_some() {
             return Ok(Some(messages::fetch_error(&self.config, version, self.status(error))));
         }
+
         let wait = Span::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0));
         let fetch = HeldFetch {
             token,
@@ -171,12 +176,14 @@ impl<L: ReplicatedLog> Raft<L> {
             offset: Offset(partition.fetch_offset),
             last_fetched_epoch: partition.last_fetched_epoch,
             max_bytes: request.max_bytes.min(partition.partition_max_bytes),
+            // Only version 18 tells the leader which high watermark the follower knows (KIP-1166).
             high_watermark: if version >= 18 { partition.high_watermark } else { i64::MAX },
             deadline: ctx.now.mono + wait,
         };
         if let Some(replica) = replica {
             self.record_fetch(ctx, replica, &fetch)?;
         }
+
         let has_updates = |partition: &fetch_response::PartitionData| {
             partition.records.as_ref().is_some_and(|records| !records.is_empty())
                 || partition.diverging_epoch.epoch >= 0
@@ -187,6 +194,7 @@ impl<L: ReplicatedLog> Raft<L> {
         if wait == Span::ZERO || has_updates(&partition) {
             return Ok(Some(messages::fetch_response(&self.config, version, self.status(None), partition)));
         }
+
         if let QuorumRole::Leader(leader) = &mut self.role {
             leader.held.push(fetch);
         }
@@ -205,13 +213,16 @@ impl<L: ReplicatedLog> Raft<L> {
         let QuorumRole::Leader(leader) = &mut self.role else {
             return Ok(());
         };
+
         leader.check_quorum(&self.config, id, ctx.now.mono);
+        // A diverging replica is alive, but its fetch offset says nothing about this log.
         if !valid {
             if let Some(voter) = leader.voter_mut(id) {
                 voter.last_contact = Some(ctx.now.mono);
             }
             return Ok(());
         }
+
         match leader.voter_mut(id) {
             Some(voter) => {
                 voter.fetched(ctx.now, fetch.offset, end);
@@ -234,10 +245,12 @@ impl<L: ReplicatedLog> Raft<L> {
             QuorumRole::Leader(leader) => leader.high_watermark,
             _ => None,
         };
+
         let mut partition = fetch_response::PartitionData::default()
             .with_high_watermark(known.unwrap_or(Offset::UNKNOWN).0)
             .with_log_start_offset(self.log.start_offset().0)
             .with_records(Some(Bytes::new()));
+
         // An empty follower catches up faster from the snapshot than from the log.
         let valid = match self.snapshots.latest().filter(|_| fetch.offset == Offset::ZERO) {
             Some(latest) => ValidOffset::Snapshot(latest),
@@ -259,6 +272,7 @@ impl<L: ReplicatedLog> Raft<L> {
                 partition.snapshot_id.end_offset = id.offset.0;
             }
         }
+
         Ok(partition)
     }
 
@@ -278,6 +292,7 @@ impl<L: ReplicatedLog> Raft<L> {
         let Some(asked) = messages::fetch_snapshot_partition(request) else {
             return Ok(FetchSnapshotResponse::default().with_error_code(ErrorCode::InvalidRequest.code()));
         };
+
         let id =
             OffsetAndEpoch::new(Offset(asked.snapshot_id.end_offset), LeaderEpoch(asked.snapshot_id.epoch));
         let mut partition = fetch_snapshot_response::PartitionSnapshot::default().with_snapshot_id(
@@ -285,6 +300,7 @@ impl<L: ReplicatedLog> Raft<L> {
                 .with_end_offset(id.offset.0)
                 .with_epoch(id.epoch.0),
         );
+
         let mut error = self.check_led_epoch(LeaderEpoch(asked.current_leader_epoch));
         if error.is_none() && !self.snapshots.contains(id) {
             error = Some(ErrorCode::SnapshotNotFound);
@@ -299,6 +315,7 @@ impl<L: ReplicatedLog> Raft<L> {
                 None => error = Some(ErrorCode::PositionOutOfRange),
             }
         }
+
         if error.is_none()
             && let QuorumRole::Leader(leader) = &mut self.role
         {
@@ -308,6 +325,7 @@ impl<L: ReplicatedLog> Raft<L> {
                 voter.last_contact = Some(ctx.now.mono);
             }
         }
+
         Ok(messages::fetch_snapshot_response(&self.config, version, self.status(error), partition))
     }
 
@@ -324,15 +342,18 @@ impl<L: ReplicatedLog> Raft<L> {
             partition.error_code = ErrorCode::UnknownTopicOrPartition.code();
             return messages::describe_response(&self.config, version, partition);
         }
+
         let own = self.config.node_id;
         let epoch = self.election.epoch;
         let QuorumRole::Leader(leader) = &mut self.role else {
             partition.error_code = ErrorCode::NotLeaderOrFollower.code();
             return messages::describe_response(&self.config, version, partition);
         };
+
         leader.observers.retain(|_, observer| {
             observer.last_fetch.is_some_and(|fetch| now.mono.since(fetch.mono) < OBSERVER_SESSION_TIMEOUT)
         });
+
         let itself = describe_quorum_response::ReplicaState::default()
             .with_replica_id(BrokerId(own.0))
             .with_log_end_offset(leader.flushed.0)
@@ -341,6 +362,7 @@ impl<L: ReplicatedLog> Raft<L> {
         let mut voters: Vec<_> = leader.voters.iter().map(describe).collect();
         voters.push(itself);
         voters.sort_by_key(|voter| voter.replica_id);
+
         partition.leader_id = BrokerId(own.0);
         partition.leader_epoch = epoch.0;
         partition.high_watermark = leader.high_watermark.unwrap_or(Offset::UNKNOWN).0;

@@ -278,12 +278,14 @@ pub(crate) fn fetch_request(
     if version >= 18 {
         partition.high_watermark = high_watermark.unwrap_or(Offset::UNKNOWN).0;
     }
+
     let mut topic = fetch_request::FetchTopic::default().with_partitions(vec![partition]);
     if version >= 13 {
         topic.topic_id = METADATA_TOPIC_ID;
     } else {
         topic.topic = self::topic();
     }
+
     let mut request = FetchRequest::default()
         .with_cluster_id(Some(config.cluster_id.clone()))
         .with_max_wait_ms(i32::try_from(config.fetch_max_wait.as_millis()).unwrap_or(i32::MAX))

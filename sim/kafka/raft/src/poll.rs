@@ -92,6 +92,7 @@ impl<L: ReplicatedLog> Raft<L> {
                 self.send_end_epochs(ctx);
             }
         }
+
         Ok(Next::Wait)
     }
 
@@ -164,6 +165,7 @@ impl<L: ReplicatedLog> Raft<L> {
                 next = Some(next.map_or(time, |next| next.min(time)));
             }
         };
+
         match &self.role {
             QuorumRole::Unattached { election_deadline } => {
                 consider(election_deadline.filter(|_| !self.shutting_down));
@@ -211,6 +213,7 @@ impl<L: ReplicatedLog> Raft<L> {
                 }
             }
         }
+
         next
     }
 }

@@ -95,6 +95,7 @@ impl<L: ReplicatedLog> Raft<L> {
         {
             self.election = ElectionState::unknown_leader(self.election.epoch);
         }
+
         let found = self.election;
         let own = self.config.node_id;
         let log_epoch = self.log_end().epoch;
@@ -115,6 +116,7 @@ impl<L: ReplicatedLog> Raft<L> {
             QuorumRole::Unattached { election_deadline: Some(self.random_election_deadline(ctx)) }
         };
         self.role = role;
+
         if found.epoch < log_epoch {
             self.set_role(ctx, ElectionState::unknown_leader(log_epoch), self.role.clone())?;
         }
@@ -123,10 +125,12 @@ impl<L: ReplicatedLog> Raft<L> {
         {
             self.become_follower(ctx, leader, self.election.epoch)?;
         }
+
         // Always report the initial leader and epoch, even if they did not change.
         let (leader, epoch) = self.leader_and_epoch();
         self.outputs.retain(|output| !matches!(output, RaftOutput::LeaderChanged { .. }));
         self.outputs.push_front(RaftOutput::LeaderChanged { leader, epoch });
+
         if self.is_only_voter() {
             self.become_prospective(ctx)?;
         }
@@ -186,6 +190,7 @@ impl<L: ReplicatedLog> Raft<L> {
             }
             _ => panic!("not a quorum request"),
         };
+
         self.outputs.push_back(RaftOutput::Response { token, body: response });
         self.poll(ctx)
     }
@@ -210,6 +215,7 @@ impl<L: ReplicatedLog> Raft<L> {
         let Some((from, request_type)) = self.peers.answered(id) else {
             return Ok(());
         };
+
         let handled = match (request_type, body) {
             (RequestType::Vote, ResponseKind::Vote(response)) => {
                 self.handle_vote_response(ctx, from, &response)?
@@ -228,6 +234,7 @@ impl<L: ReplicatedLog> Raft<L> {
             }
             _ => ResponseOutcome::Backoff,
         };
+
         if handled == ResponseOutcome::Backoff {
             self.peers.pause(from, ctx.now.mono + self.config.retry_backoff);
         }

@@ -28,10 +28,13 @@ impl<L: ReplicatedLog> Raft<L> {
     ) -> Result<(), RaftError> {
         assert!(election.epoch >= self.election.epoch, "the epoch must not decrease");
         let before = self.leader_and_epoch();
+
+        // The vote and the epoch must be durable before anything is done in the new role.
         if election != self.election {
             quorum_state::write(&self.config, ctx.disk, &election)?;
             self.election = election;
         }
+
         let left = std::mem::replace(&mut self.role, role);
         self.peers.reset();
         self.changed = true;
@@ -48,6 +51,7 @@ impl<L: ReplicatedLog> Raft<L> {
             }
             _ => {}
         }
+
         let (leader, epoch) = self.leader_and_epoch();
         if before != (leader, epoch) {
             self.outputs.push_back(RaftOutput::LeaderChanged { leader, epoch });

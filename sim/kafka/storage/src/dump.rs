@@ -117,6 +117,7 @@ impl Dump {
         out: &mut dyn Write,
     ) -> Result<(), DumpError> {
         writeln!(out, "Dumping {path}")?;
+
         let name = path.rsplit_once('/').map_or(path, |(_, name)| name);
         let mut file = InputFile { path, name, content: Bytes::new() };
         let suffix = name.rsplit_once('.').map_or(name, |(_, suffix)| suffix);
@@ -128,6 +129,7 @@ impl Dump {
                  leader-epoch-checkpoint",
             ));
         }
+
         file.content = load(path)?;
         match suffix {
             "index" => self.offset_index(&file, &load(&file.sibling("log"))?, out),

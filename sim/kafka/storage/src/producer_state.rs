@@ -226,11 +226,13 @@ impl ProducerStateManager {
         let producer_id = ProducerId(header.producer_id);
         let epoch = ProducerEpoch(header.producer_epoch);
         let entry = self.producers.get(&producer_id);
+
         if origin == AppendOrigin::Client
             && let Some(duplicate) = entry.and_then(|entry| entry.find_duplicate(header))
         {
             return Ok(Some(duplicate));
         }
+
         // A producer can recover from a stale epoch, so that error comes first (KAFKA-19690).
         let fenced = entry.is_some_and(|entry| epoch < entry.epoch) && !config.behavior.is_legacy();
         if config.transaction_partition_verification && header.is_transactional() && !fenced {
@@ -242,6 +244,7 @@ impl ProducerStateManager {
                 return Err(AppendError::InvalidTxnState { producer_id });
             }
         }
+
         let Some(entry) = entry else {
             if origin == AppendOrigin::Client {
                 let sequence = header.base_sequence;
@@ -253,9 +256,11 @@ impl ProducerStateManager {
             }
             return Ok(None);
         };
+
         if epoch < entry.epoch {
             return Err(AppendError::InvalidProducerEpoch { producer_id, epoch, current: entry.epoch });
         }
+
         if origin == AppendOrigin::Client {
             self.check_verified_sequence(header)?;
             if !entry.is_next(header) {
@@ -264,6 +269,7 @@ impl ProducerStateManager {
                 return Err(AppendError::OutOfOrderSequence { producer_id, sequence, last_sequence });
             }
         }
+
         if entry.current_txn_first_offset.is_some() && !header.is_transactional() {
             return Err(AppendError::InvalidTxnState { producer_id });
         }
@@ -327,6 +333,7 @@ impl ProducerStateManager {
         if header.producer_id < 0 {
             return None;
         }
+
         let producer_id = ProducerId(header.producer_id);
         let epoch = ProducerEpoch(header.producer_epoch);
         // In version 2 a marker has the epoch of the next transaction, whose verification goes on
@@ -335,11 +342,13 @@ impl ProducerStateManager {
         if header.is_transactional() && !ends_previous {
             self.verifications.end(producer_id);
         }
+
         let end = match control {
             None => None,
             // Skip batches emptied by compaction, and unknown control records from a newer Kafka.
             Some(control) => Some(end_txn(control)?),
         };
+
         let entry = self.producers.entry(producer_id).or_insert_with(|| ProducerStateEntry {
             cut_short_by: self.forgotten.remove(&producer_id).map(|_| KafkaFault::ProducerForgotten),
             ..ProducerStateEntry::new(epoch)
@@ -347,6 +356,7 @@ impl ProducerStateManager {
         entry.idle_since = None;
         entry.set_epoch(epoch);
         entry.last_timestamp = header.max_timestamp;
+
         let Some(end) = end else {
             entry.add_batch(BatchMetadata::of(header));
             if header.is_transactional() && entry.current_txn_first_offset.is_none() {
@@ -355,11 +365,13 @@ impl ProducerStateManager {
             }
             return None;
         };
+
         entry.coordinator_epoch = end.coordinator_epoch;
         let first_offset = entry.current_txn_first_offset.take()?;
         let last_offset = Offset(header.last_offset());
         self.ongoing_txns.remove(&first_offset);
         self.unreplicated_txns.insert(first_offset, last_offset);
+
         let next_open = self.ongoing_txns.first().copied();
         let last_stable_offset = next_open.unwrap_or(last_offset + 1);
         (!end.commit).then_some(AbortedTxn { producer_id, first_offset, last_offset, last_stable_offset })
@@ -442,11 +454,13 @@ impl ProducerStateManager {
         let out_of_bounds = |offset: &Offset| *offset > log_end_offset || *offset <= log_start_offset;
         let strays: Vec<Offset> = self.snapshots.iter().copied().filter(out_of_bounds).collect();
         self.remove_snapshots(disk, folder, &strays)?;
+
         let mut unusable = Vec::new();
         self.producers.clear();
         self.ongoing_txns.clear();
         self.unreplicated_txns.clear();
         self.map_end_offset = log_start_offset;
+
         while let Some(offset) = self.snapshots.range(..=replay_from).next_back().copied() {
             let path = snapshot_path(folder, offset);
             let content = whole_file::read(disk, &path)?;

@@ -242,10 +242,12 @@ impl LogSegment {
         if offset >= self.next_offset {
             return Ok(None);
         }
+
         let relative = self.relative(offset.max(self.base_offset));
         let entry = self.offset_index.floor(relative);
         let mut position = entry.map_or(0, |entry| entry.position);
         let mut lowest = self.base_offset.0;
+
         while position < self.size {
             let header = self.header_at(disk, position)?;
             if header.base_offset < lowest {
@@ -260,6 +262,7 @@ impl LogSegment {
             if lowest > self.next_offset.0 || header.size as u64 > u64::from(self.size - position) {
                 return Err(misplaced(position, "it ends beyond its segment"));
             }
+
             if header.last_offset() >= offset.0 {
                 return Ok(Some((position, header)));
             }
@@ -281,6 +284,7 @@ impl LogSegment {
     ) -> Result<(), LogReadError> {
         let mut at = 0;
         let mut lowest = from.0;
+
         while at < records.len() {
             let header = Batch::check(&records[at..], at)?;
             let place = position + at as u32;
@@ -291,9 +295,11 @@ impl LogSegment {
             if epoch.is_some_and(|epoch| epoch.0 != header.partition_leader_epoch) {
                 return Err(misplaced(place, "it is of another leader epoch"));
             }
+
             lowest = header.next_offset();
             at += header.size;
         }
+
         let end = position + records.len() as u32;
         let next = if end < self.size { self.header_at(disk, end)?.base_offset } else { self.next_offset.0 };
         if next < lowest {
@@ -338,6 +344,7 @@ impl LogSegment {
     ) -> Result<Result<(), BadIndex>, DiskError> {
         let offset_path = path(folder, self.base_offset, "index");
         let time_path = path(folder, self.base_offset, "timeindex");
+
         self.offset_index = match Index::load(disk, &offset_path)? {
             Ok(index) => index,
             Err(what) => return Ok(Err(BadIndex { path: offset_path, what })),
@@ -346,6 +353,7 @@ impl LogSegment {
             Ok(index) => index,
             Err(what) => return Ok(Err(BadIndex { path: time_path, what })),
         };
+
         let entries = self.offset_index.entries().len();
         if entries > 0 && self.time_index.last().is_none() {
             return Ok(Err(BadIndex {
@@ -367,6 +375,7 @@ impl LogSegment {
         if self.time_index.last().is_some_and(beyond) {
             return Ok(Err(BadIndex { path: time_path, what: "it goes beyond the log's end".to_owned() }));
         }
+
         self.indexes_durable = true;
         Ok(Ok(()))
     }
@@ -499,6 +508,7 @@ impl LogSegment {
         if from == 0 {
             self.next_offset = self.base_offset;
         }
+
         let mut content = Vec::new();
         while u64::from(self.size) < end {
             let position = self.size;
@@ -506,6 +516,7 @@ impl LogSegment {
                 let what = format!("{} bytes are too few for a batch", end - u64::from(position));
                 return Ok(Some(BadBatch { position, what }));
             }
+
             let header = match self.header_at(disk, position) {
                 Ok(header) => header,
                 Err(error) => return bad_batch(position, error).map(Some),
@@ -515,11 +526,13 @@ impl LogSegment {
                 let what = format!("a batch of {} bytes, of which {left} are there", header.size);
                 return Ok(Some(BadBatch { position, what }));
             }
+
             let lowest = if position == from && from > 0 { self.base_offset } else { self.next_offset };
             if header.base_offset < lowest.0 || self.is_out_of_reach(Offset(header.last_offset())) {
                 let what = format!("a batch at offset {}, expected {lowest}", header.base_offset);
                 return Ok(Some(BadBatch { position, what }));
             }
+
             if check == Check::Content {
                 // Copy instead of sharing, to avoid touching each batch's reference count.
                 content.resize(header.size, 0);
@@ -528,11 +541,13 @@ impl LogSegment {
                     return bad_batch(position, error.into()).map(Some);
                 }
             }
+
             let epoch = epochs.and_then(|epochs| epochs.epoch_for_offset(Offset(header.last_offset())));
             if epoch.is_some_and(|epoch| epoch.0 != header.partition_leader_epoch) {
                 let what = format!("a batch of leader epoch {}", header.partition_leader_epoch);
                 return Ok(Some(BadBatch { position, what }));
             }
+
             self.note(&header, index_interval_bytes);
         }
         Ok(None)

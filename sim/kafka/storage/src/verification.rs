@@ -70,6 +70,7 @@ impl Verifications {
                 since_ms: now_ms,
             }
         });
+
         if epoch > entry.epoch {
             entry.epoch = epoch;
             entry.bumps_epoch = bumps_epoch;

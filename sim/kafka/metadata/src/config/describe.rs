@@ -75,6 +75,7 @@ pub fn describe(
         ConfigScope::ClientMetrics => layers.own_source = ConfigSource::ClientMetrics,
         ConfigScope::Topic | ConfigScope::Broker => {}
     }
+
     let only_defaults = *resource == ConfigResource::BrokerDefault;
     let wanted = |source| !only_defaults || source == ConfigSource::BrokerDefault;
     if static_config.behavior.is_legacy() {
@@ -83,6 +84,7 @@ pub fn describe(
     if scope != ConfigScope::Broker {
         return own_entries(scope, &layers);
     }
+
     let static_config = static_config.with_values(identity);
     let layers = Layers { static_config: &static_config, ..layers };
     let overridden = [layers.broker_default, layers.broker.filter(|_| !only_defaults)];
@@ -92,6 +94,7 @@ pub fn describe(
         names.extend(scope.keys().values().filter(|key| !key.internal).map(|key| key.name));
         names.extend(static_config.values.keys().copied());
     }
+
     names.into_iter().map(|name| broker_entry(&layers, name, wanted)).collect()
 }
 

@@ -172,12 +172,14 @@ impl ConfigDef {
                 .all(|who| who.is_empty() || who.strip_prefix("User:").is_some_and(|name| !name.is_empty())),
             ConfigKind::Words | ConfigKind::Text => true,
         };
+
         if valid && self.link == ConfigLink::Fixed && !text.eq_ignore_ascii_case(self.default) {
             return Err(ConfigError::Fixed { name: self.name, default: self.default });
         }
         if valid {
             return Ok(());
         }
+
         Err(ConfigError::Invalid {
             name: self.name,
             value: value.to_owned(),

@@ -124,6 +124,7 @@ impl StaticConfig {
                 ("group.consumer.max.session.timeout.ms", broker.group_consumer_max_session_timeout),
             ),
         ];
+
         for ((name, value), (limit, at_most)) in ordered {
             if value > at_most {
                 return Err(ConfigError::TooLarge {
@@ -231,12 +232,14 @@ impl<'a> Layers<'a> {
             ConfigLink::ReadOnly => (None, def.name, false),
         };
         let dynamic_key = dynamic.then_some(broker_key);
+
         let layer = |overrides: Option<&'a Overrides>, key: Option<&'static str>, source| {
             let overrides = overrides?;
             let key = key?;
             let value = overrides.get(key.as_bytes())?.as_str();
             def.validate(value).ok().map(|()| (key, value, source))
         };
+
         [
             layer(self.own, topic_key, self.own_source),
             layer(self.broker, dynamic_key, ConfigSource::Broker),

@@ -128,6 +128,7 @@ impl ConfigKey {
         let [name, config_type, default, valid, link, visibility] = cells[..] else {
             panic!("malformed row in schema.tsv: {row}")
         };
+
         let config_type = match config_type {
             "BOOLEAN" => ConfigType::Boolean,
             "STRING" => ConfigType::String,
@@ -140,6 +141,7 @@ impl ConfigKey {
             "PASSWORD" => ConfigType::Password,
             other => panic!("unknown type in schema.tsv: {other}"),
         };
+
         let (update_mode, synonym) = match link {
             "read-only" => (UpdateMode::ReadOnly, None),
             "per-broker" => (UpdateMode::PerBroker, None),
@@ -147,6 +149,7 @@ impl ConfigKey {
             "cluster-wide" | "" => (UpdateMode::ClusterWide, None),
             synonym => (UpdateMode::ClusterWide, Some(synonym)),
         };
+
         let is_throttle = update_mode == UpdateMode::Throttle;
         ConfigKey {
             name,
@@ -173,9 +176,11 @@ impl ConfigKey {
             };
             return Err(self.invalid(value, &why));
         };
+
         if self.name == "compression.gzip.level" && !matches!(text.parse(), Ok(-1 | 1..=9)) {
             return Err(self.invalid(&text, "Value must be between 1 and 9 or equal to -1"));
         }
+
         if let Some((min, max)) = self.valid.split_once(",...") {
             let max = max.trim_start_matches(',');
             let below = |a: &str, b: &str| matches!((a.parse::<f64>(), b.parse()), (Ok(a), Ok(b)) if a < b);
@@ -185,6 +190,7 @@ impl ConfigKey {
                 _ => Ok(()),
             };
         }
+
         let is_list = self.config_type == ConfigType::List;
         if self.valid.is_empty() || (is_list && text.is_empty()) {
             return Ok(());

@@ -48,9 +48,11 @@ pub(crate) fn validate(
     let before = Layers::new(static_config, image, node, image.config(resource));
     let values = new.iter().map(|(name, value)| (name.as_str(), value.as_str()));
     let changes: Vec<_> = values.filter(|(name, value)| before.own_value(name) != Some(*value)).collect();
+
     if static_config.behavior.is_legacy() {
         return changes.iter().try_for_each(|(name, value)| legacy::validate(scope, name, value));
     }
+
     let invalid_config = |message| Refusal { code: ErrorCode::InvalidConfig, message };
     // Kafka keeps this code for broker configs, although the request is well-formed (KAFKA-13609).
     let invalid_request = |message| Refusal { code: ErrorCode::InvalidRequest, message };
@@ -58,6 +60,7 @@ pub(crate) fn validate(
         let what = "The configuration value cannot be added because it exceeds the maximum value size";
         return Err(invalid_config(format!("{what} of {} bytes.", i16::MAX)));
     }
+
     let after = Layers { own: Some(new), ..before };
     match resource {
         ConfigResource::Topic(_) => check_topic(&after, &changes).map_err(invalid_config),

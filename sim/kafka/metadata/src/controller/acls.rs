@@ -94,6 +94,7 @@ fn created(creation: &AclCreation) -> Result<Acl, ApiError> {
         .ok_or_else(|| invalid(format!("Invalid operation {}", creation.operation)))?;
     let permission = AclPermission::from_code(creation.permission_type)
         .ok_or_else(|| invalid(format!("Invalid permissionType {}", creation.permission_type)))?;
+
     if creation.resource_name.is_empty() {
         return Err(invalid("Invalid empty resource name".to_owned()));
     }
@@ -104,6 +105,7 @@ fn created(creation: &AclCreation) -> Result<Acl, ApiError> {
         let what = "no colon is present separating the principal type from the principal name";
         return Err(invalid(format!("Could not parse principal from `{}` ({what})", creation.principal)));
     }
+
     Ok(Acl {
         resource_type,
         resource_name: creation.resource_name.clone(),

@@ -164,6 +164,8 @@ impl QuorumController {
                 );
             }
         };
+
+        // A broker's epoch is the offset of its registration record.
         let caught_up = request.current_metadata_offset >= registration.broker_epoch;
         let (state, mut next) = self.next_state(registration, request, caught_up);
         let mut records = Vec::new();
@@ -173,6 +175,7 @@ impl QuorumController {
         } else if state == BrokerControlState::ControlledShutdown && self.may_exit(broker_id) {
             next = BrokerControlState::ShutdownNow;
         }
+
         if state != next {
             match next {
                 BrokerControlState::Fenced | BrokerControlState::ShutdownNow
@@ -187,6 +190,7 @@ impl QuorumController {
                 }
             }
         }
+
         let session = self.sessions.get_mut(broker_id);
         session.last_contact = Some(now);
         session.metadata_offset = Offset(request.current_metadata_offset);
@@ -194,6 +198,7 @@ impl QuorumController {
         if state != next && next == BrokerControlState::ControlledShutdown {
             self.entering_shutdown = Some(broker_id);
         }
+
         let fenced = matches!(next, BrokerControlState::Fenced | BrokerControlState::ShutdownNow);
         let response = BrokerHeartbeatResponse::default()
             .with_is_caught_up(caught_up)

@@ -82,6 +82,7 @@ impl QuorumController {
         let mut seen = BTreeSet::new();
         let repeated: BTreeSet<_> =
             changes.iter().map(&resource).filter(|it| !seen.insert(it.clone())).collect();
+
         for change in changes {
             let resource = resource(change);
             let altered = if !repeated.contains(&resource) {
@@ -99,6 +100,7 @@ impl QuorumController {
             };
             outcomes.push(AlterResult { resource, error_code, error_message });
         }
+
         self.clear_eligible(&mut records);
         if validate_only {
             records.clear();
@@ -135,6 +137,7 @@ impl QuorumController {
             |config: &AlterableConfig| config.value.is_none() && config.config_operation != DELETE;
         check_entries(change.configs.iter().map(|config| (&config.name, lacks_value(config))))?;
         let resource = parse_resource(change.resource_type, &change.resource_name)?;
+
         let mut records = Vec::new();
         let mut values = self.image.config(&resource).cloned().unwrap_or_default();
         for config in &change.configs {
@@ -145,6 +148,7 @@ impl QuorumController {
                 Some(value) => values.insert(config.name.clone(), value.clone()),
                 None => values.remove(&config.name),
             };
+
             // Write broker configs even if unchanged, so brokers can reload what they refer to (KAFKA-14136).
             if value.as_ref() != current
                 || matches!(resource, ConfigResource::Broker(_) | ConfigResource::BrokerDefault)
@@ -156,6 +160,7 @@ impl QuorumController {
                 });
             }
         }
+
         self.check_overrides(&resource, &values)?;
         self.check_exists(&resource)?;
         Ok(records)

@@ -55,6 +55,7 @@ impl QuorumController {
                 return ControllerResult::answer(response);
             }
         };
+
         let mut records = Vec::new();
         let mut directories = Vec::with_capacity(request.directories.len());
         for directory in &request.directories {
@@ -77,6 +78,7 @@ impl QuorumController {
             }
             directories.push(DirectoryData::default().with_id(directory.id).with_topics(topics));
         }
+
         let response = AssignReplicasToDirsResponse::default().with_directories(directories);
         ControllerResult::non_atomic(records, response)
     }
@@ -96,6 +98,7 @@ impl QuorumController {
         if partition.directory(broker.broker_id) == directory {
             return Ok(None);
         }
+
         let protects_copies = !self.behavior().has(match self.tracks_eligible_leaders() {
             true => KafkaFault::EmptyReplicaElected,
             false => KafkaFault::UnmountedDisk,
@@ -103,11 +106,13 @@ impl QuorumController {
         if protects_copies && lost_last_complete_replica(broker, partition) {
             return Err(ErrorCode::IneligibleReplica);
         }
+
         let mut moved = partition.clone();
         moved.directories.resize(moved.replicas.len(), Uuid::nil());
         moved.directories[place] = directory;
         let id = TopicIdPartition { topic_id: topic.id, partition: index };
         let mut builder = PartitionChangeBuilder::new(id, &moved, self.rules_of(&topic.name));
+
         let lost = !broker.has_online_dir(partition.directory(broker.broker_id));
         if lost {
             // The log that made the replica eligible is gone, even if the broker shut down cleanly.
@@ -116,6 +121,7 @@ impl QuorumController {
         if !broker.has_online_dir(directory) {
             builder.target_isr.retain(|id| *id != broker.broker_id);
         }
+
         let mut change = self.build(builder).unwrap_or(PartitionChange { id, ..PartitionChange::default() });
         if protects_copies
             && lost
@@ -126,6 +132,7 @@ impl QuorumController {
             let heir = partition.elr.iter().find(|id| **id != broker.broker_id);
             change.last_known_elr = change.last_known_elr.or(heir.map(|id| vec![*id]));
         }
+
         Ok(Some(PartitionChange { directories: Some(moved.directories), ..change }))
     }
 }

@@ -52,6 +52,7 @@ impl QuorumController {
                 }
             }
         }
+
         let turns_on = |record: &MetadataRecord| {
             matches!(record, MetadataRecord::FeatureLevel { name, level: 1.. }
                 if name.as_str() == ELIGIBLE_LEADER_REPLICAS_VERSION_FEATURE)
@@ -59,6 +60,7 @@ impl QuorumController {
         if !self.tracks_eligible_leaders() && records.iter().any(turns_on) {
             records.extend(activation_records(&self.config, &self.image));
         }
+
         let mut response = UpdateFeaturesResponse::default();
         if version <= PER_FEATURE_VERSION {
             let updated = request
@@ -67,6 +69,7 @@ impl QuorumController {
                 .map(|update| UpdatableFeatureResult::default().with_feature(update.feature.clone()));
             response = response.with_results(updated.collect());
         }
+
         if request.validate_only {
             records.clear();
         }
@@ -84,12 +87,14 @@ impl QuorumController {
             let what = format!("Invalid update version {level} for feature {name}. {why}");
             Err(ApiError::new(ErrorCode::InvalidUpdateVersion, what))
         };
+
         if !(UPGRADE..=UNSAFE_DOWNGRADE).contains(&upgrade_type) {
             return refuse("The controller does not support the given upgrade type.".to_owned());
         }
         if level < 0 {
             return refuse("A feature version cannot be less than 0.".to_owned());
         }
+
         let behavior = self.config.static_config.behavior;
         let id = if behavior.is_legacy() { String::new() } else { format!(" {}", self.config.node_id) };
         let known = match features(behavior).find(|feature| feature.name == name.as_str()) {
@@ -105,6 +110,7 @@ impl QuorumController {
             }
             _ => return refuse(format!("Local controller{id} does not support this feature.")),
         };
+
         for broker in self.image.brokers().values() {
             let supported = broker.features.iter().find(|feature| feature.name == *name);
             let (min, max) = supported.map_or((0, 0), |f| (f.min_supported_version, f.max_supported_version));
@@ -112,6 +118,7 @@ impl QuorumController {
                 return refuse(format!("Broker {} only supports versions {min}-{max}", broker.broker_id));
             }
         }
+
         let current = self.image.features().get(name).copied().unwrap_or(0);
         if level < current && upgrade_type == UPGRADE {
             return refuse(
@@ -138,6 +145,7 @@ impl QuorumController {
                 format!("Invalid metadata.version {level}. {why}"),
             ));
         }
+
         Ok(MetadataRecord::FeatureLevel { name: name.clone(), level })
     }
 }

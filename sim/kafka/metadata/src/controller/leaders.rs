@@ -155,6 +155,7 @@ impl QuorumController {
                 return ControllerResult::answer(ElectLeadersResponse::default().with_error_code(code));
             }
         };
+
         let mut records = Vec::new();
         let mut results = Vec::new();
         let result = |topic: &TopicName, partition_result| {
@@ -184,6 +185,7 @@ impl QuorumController {
                 }
             }
         }
+
         let response = ElectLeadersResponse::default().with_replica_election_results(results);
         ControllerResult::non_atomic(records, response)
     }
@@ -249,6 +251,7 @@ impl QuorumController {
         if let Err(error) = self.check_broker_epoch(broker_id, request.broker_epoch) {
             return ControllerResult::answer(AlterPartitionResponse::default().with_error_code(error.code()));
         }
+
         let mut records = Vec::new();
         let mut met = Vec::new();
         let mut topics = Vec::with_capacity(request.topics.len());
@@ -274,6 +277,7 @@ impl QuorumController {
                     .with_partitions(partitions.collect()),
             );
         }
+
         self.faults_met.append(&mut met);
         ControllerResult::non_atomic(records, AlterPartitionResponse::default().with_topics(topics))
     }
@@ -326,6 +330,7 @@ impl QuorumController {
         if data.partition_epoch < partition.partition_epoch {
             return Err(ErrorCode::InvalidUpdateVersion);
         }
+
         let recovery_state =
             LeaderRecoveryState::from_id(data.leader_recovery_state).ok_or(ErrorCode::InvalidRequest)?;
         let distinct = |(i, member): (usize, &BrokerState)| {
@@ -342,6 +347,7 @@ impl QuorumController {
         {
             return Err(ErrorCode::InvalidRequest);
         }
+
         // Reject replicas that are fenced, shutting down, restarted since the leader saw them, or in an
         // offline directory (KIP-841, KIP-903). An epoch of -1 means the leader does not know it.
         let eligible = |member: &BrokerState| {
@@ -354,6 +360,7 @@ impl QuorumController {
         if !new_isr.iter().all(eligible) {
             return Err(ErrorCode::IneligibleReplica);
         }
+
         Ok(recovery_state)
     }
 }

@@ -171,6 +171,7 @@ impl QuorumController {
         let behavior = broker_config.behavior;
         let unclean_interval = broker_config.unclean_leader_election_interval;
         let sessions = Sessions::new(now, broker_config.broker_session_timeout, behavior, &image);
+
         let mut bootstrap = Vec::new();
         if image.features().is_empty() {
             bootstrap.extend(config.features.levels().map(|(name, level)| MetadataRecord::FeatureLevel {
@@ -181,6 +182,7 @@ impl QuorumController {
                 bootstrap.extend(eligible::activation_records(&config, &image));
             }
         }
+
         let mut controller = QuorumController {
             config,
             broker_config,
@@ -193,6 +195,7 @@ impl QuorumController {
             signatures: FaultSignatures::default(),
             faults_met: Vec::new(),
         };
+
         controller.schedule_no_op(now);
         if controller.broker_config.auto_leader_rebalance_enable {
             controller.balance_due = Some(now + controller.balance_interval());

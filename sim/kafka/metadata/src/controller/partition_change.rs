@@ -117,20 +117,24 @@ impl<'a> PartitionChangeBuilder<'a> {
             }
             Elected::Nobody => NodeId::NONE,
         };
+
         let mut change = PartitionChange { id: self.id, ..PartitionChange::default() };
         let replica_goes = partition.replicas.iter().any(|id| !self.target_replicas.contains(id));
         if leader != partition.leader || replica_goes {
             change.leader = Some(leader);
         }
+
         let may_be_empty = self.rules.elr_min_isr.is_some();
         if (may_be_empty || !self.target_isr.is_empty()) && self.target_isr != partition.isr {
             change.isr = Some(self.target_isr);
         }
         change.last_known_elr = self.rules.elr_min_isr.and_then(|_| last_known_leader(partition, &change));
         change.elr = (elr != partition.elr).then_some(elr);
+
         if recovery_state != partition.leader_recovery_state {
             change.leader_recovery_state = Some(recovery_state);
         }
+
         if self.target_replicas != partition.replicas {
             let directory = |id: &NodeId| match partition.replicas.iter().position(|other| other == id) {
                 Some(index) => partition.directories.get(index).copied().unwrap_or_default(),
@@ -145,6 +149,7 @@ impl<'a> PartitionChangeBuilder<'a> {
         if self.target_adding != partition.adding_replicas {
             change.adding_replicas = Some(self.target_adding);
         }
+
         (change != PartitionChange { id: self.id, ..PartitionChange::default() }).then_some(change)
     }
 
@@ -193,6 +198,7 @@ impl<'a> PartitionChangeBuilder<'a> {
             let candidates = if self.target_isr.is_empty() { elr } else { &self.target_isr };
             candidates.contains(id) && can_lead(*id)
         };
+
         let preferred = (self.rules.election == Election::Preferred)
             .then(|| replicas.first().copied())
             .flatten()
@@ -205,6 +211,7 @@ impl<'a> PartitionChangeBuilder<'a> {
             Some(leader) => return Elected::Clean(leader),
             None => {}
         }
+
         // No replica is known to be complete, so waiting would not help. Elect the last leader, with whatever
         // survived on its disk (KIP-966, "balanced" recovery).
         if let (true, [last]) =
@@ -215,6 +222,7 @@ impl<'a> PartitionChangeBuilder<'a> {
         {
             return Elected::Unclean(*last);
         }
+
         let unclean = (self.rules.election == Election::Unclean)
             .then(|| replicas.iter().copied().find(|id| can_lead(*id)))
             .flatten();

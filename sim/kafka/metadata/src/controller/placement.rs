@@ -123,10 +123,12 @@ impl Racks {
             }
             self.stripes = 0;
         }
+
         let epoch = self.epoch;
         let count = self.racks.len();
         let start = self.start % count;
         let mut replicas = Vec::with_capacity(replication_factor);
+
         // Take the leader from the first rack with an unfenced broker.
         let mut leader_rack = start;
         loop {
@@ -136,6 +138,7 @@ impl Racks {
             }
             leader_rack = (leader_rack + 1) % count;
         }
+
         // Take followers from each rack in turn, skipping the leader's rack on the first pass.
         let mut rack = start;
         let mut skip = Some(leader_rack);
@@ -148,6 +151,7 @@ impl Racks {
             }
             rack = (rack + 1) % count;
         }
+
         self.epoch += 1;
         self.stripes += 1;
         self.start = (start + 1) % count;

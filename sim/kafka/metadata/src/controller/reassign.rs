@@ -61,6 +61,7 @@ impl QuorumController {
                     .with_partitions(partitions),
             );
         }
+
         let response = AlterPartitionReassignmentsResponse::default()
             .with_allow_replication_factor_change(request.allow_replication_factor_change)
             .with_error_message(None)
@@ -84,20 +85,24 @@ impl QuorumController {
             .partitions
             .get(&index)
             .ok_or_else(|| unknown(format!("Unable to find partition {}:{index}.", name.as_str())))?;
+
         let id = TopicIdPartition { topic_id: topic.id, partition: index };
         let rules = self.rules_of(name);
         let Some(replicas) = &wanted.replicas else {
             return self.cancel_reassignment(name, id, partition, rules);
         };
+
         let target = self.check_assignment(replicas, None)?;
         if !may_change_factor {
             check_factor(partition, target.len())?;
         }
+
         let adding = self.adding_replicas(partition, &target);
         let removing: BTreeSet<NodeId> =
             partition.replicas.iter().filter(|id| !target.contains(id)).copied().collect();
         let mut removing: Vec<NodeId> = removing.into_iter().collect();
         let target_replicas = target.iter().chain(&removing).copied().collect();
+
         if let ([], [kept, ..]) = (&removing[..], &partition.removing_replicas[..])
             && self.behavior().has(KafkaFault::ReassignmentDropsKeptReplica)
         {
@@ -107,6 +112,7 @@ impl QuorumController {
             self.faults_met.push(KafkaFault::ReassignmentDropsKeptReplica.met(Some(tp), what));
             removing.clone_from(&partition.removing_replicas);
         }
+
         Ok(self.build(PartitionChangeBuilder {
             target_replicas,
             target_removing: removing,
@@ -147,6 +153,7 @@ impl QuorumController {
                 self.behavior().is_legacy().then(|| "No partition reassignment is in progress.".to_owned());
             return Err(ApiError { error: ErrorCode::NoReassignmentInProgress, message });
         }
+
         let stays = |id: &&NodeId| !partition.adding_replicas.contains(id);
         let replicas: Vec<NodeId> = partition.replicas.iter().filter(stays).copied().collect();
         let mut isr: Vec<NodeId> = partition.isr.iter().filter(stays).copied().collect();
@@ -166,6 +173,7 @@ impl QuorumController {
                 })
             })?);
         }
+
         Ok(self.build(PartitionChangeBuilder {
             target_isr: isr,
             target_replicas: replicas,

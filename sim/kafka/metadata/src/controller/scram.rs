@@ -36,6 +36,7 @@ impl QuorumController {
         for upsertion in &request.upsertions {
             change(&upsertion.name, upserted(upsertion));
         }
+
         let mut records = Vec::new();
         let results = changes.into_iter().map(|(user, changed)| {
             let result = AlterUserScramCredentialsResult::default().with_user(user.clone());

@@ -64,6 +64,7 @@ impl FaultSignatures {
             }
             _ => {}
         }
+
         let report = |(fault, id, what): Met| {
             let topic = image.topic(id.topic_id)?.name.clone();
             Some(fault.met(Some(TopicPartition { topic, partition: id.partition }), what))
@@ -105,11 +106,13 @@ impl FaultSignatures {
                 }
             }
         }
+
         if before.leader != NodeId::NONE {
             for member in change.isr.iter().flatten() {
                 self.emptied.remove(&(change.id, *member));
             }
         }
+
         let leader = change.leader.filter(|leader| self.emptied.remove(&(change.id, *leader)))?;
         let (fault, role) = if before.last_known_elr == [leader] {
             (KafkaFault::EmptyReplicaElected, "last known leader")
@@ -118,6 +121,7 @@ impl FaultSignatures {
         } else {
             return None;
         };
+
         Some((
             fault,
             change.id,

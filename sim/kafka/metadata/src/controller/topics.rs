@@ -41,6 +41,7 @@ impl QuorumController {
             let what = "Excessively large number of partitions per request.".to_owned();
             return refuse_all(request, &ApiError::new(ErrorCode::PolicyViolation, what));
         }
+
         let mut records = Vec::new();
         let mut results = Vec::new();
         let names = DuplicateNames::of(request.topics.iter().map(|topic| &topic.name));
@@ -61,6 +62,7 @@ impl QuorumController {
                 Err(error) => not_created(topic, error),
             });
         }
+
         if request.validate_only {
             records.clear();
         }
@@ -76,6 +78,7 @@ impl QuorumController {
         self.check_new_name(&topic.name)?;
         let overrides = creation_overrides(topic)?;
         self.check_overrides(&ConfigResource::Topic(topic.name.clone()), &overrides)?;
+
         let partitions = if topic.assignments.is_empty() {
             self.place_new_topic(topic, rng)?
         } else {
@@ -84,6 +87,7 @@ impl QuorumController {
         if records.len() + 1 + overrides.len() + partitions.len() > MAX_RECORDS_PER_USER_OP {
             return Err(too_many_records());
         }
+
         let replication_factor = partitions[0].replicas.len();
         let result = CreatableTopicResult::default()
             .with_name(topic.name.clone())
@@ -91,6 +95,7 @@ impl QuorumController {
             .with_num_partitions(i32::try_from(partitions.len()).expect("bounded by the record limit"))
             .with_replication_factor(i16::try_from(replication_factor).expect("checked against an i16"))
             .with_configs(Some(self.creation_configs(&overrides)));
+
         let topic_id = result.topic_id;
         records.push(MetadataRecord::Topic { name: topic.name.clone(), topic_id });
         records.extend(overrides.into_iter().map(|(name, value)| MetadataRecord::Config {
@@ -254,6 +259,7 @@ impl QuorumController {
             let what = format!("The manual partition assignment lists {} replicas.", replicas.len());
             return Err(invalid_assignment(what));
         }
+
         let mut sorted = replicas.clone();
         sorted.sort_unstable();
         for (i, id) in sorted.iter().enumerate() {
@@ -268,6 +274,7 @@ impl QuorumController {
                 )));
             }
         }
+
         if let Some(expected) = replication_factor.filter(|expected| *expected != replicas.len()) {
             return Err(invalid_assignment(format!(
                 "The manual partition assignment includes a partition with {} replica(s), but this is not consistent \
@@ -275,6 +282,7 @@ impl QuorumController {
                 replicas.len()
             )));
         }
+
         Ok(replicas)
     }
 
@@ -310,9 +318,11 @@ impl QuorumController {
         let wanted: Vec<_> =
             by_list.chain(request.topics.iter().map(|topic| (topic.name.as_ref(), topic.topic_id))).collect();
         let found: Vec<_> = wanted.iter().map(|(name, id)| self.find_deletable(*name, *id)).collect();
+
         let mut seen = BTreeSet::new();
         let known = found.iter().filter_map(|found| found.as_ref().ok());
         let repeated: BTreeSet<Uuid> = known.map(|(_, id)| *id).filter(|id| !seen.insert(*id)).collect();
+
         let mut answered = BTreeSet::new();
         let mut records = Vec::new();
         let mut responses = Vec::new();
@@ -328,6 +338,7 @@ impl QuorumController {
                 }
                 continue;
             }
+
             let deleted = found.and_then(|(name, id)| {
                 if records.len() == MAX_RECORDS_PER_USER_OP {
                     return Err(too_many_records());
@@ -346,6 +357,7 @@ impl QuorumController {
                     .with_error_message(error.message()),
             });
         }
+
         ControllerResult::atomic(records, DeleteTopicsResponse::default().with_responses(responses))
     }
 
@@ -427,10 +439,12 @@ impl QuorumController {
             );
             return Err(ApiError::new(ErrorCode::InvalidPartitions, what));
         }
+
         let additional = usize::try_from(request.count - current).expect("count exceeds current");
         if records.len() + additional > MAX_RECORDS_PER_USER_OP {
             return Err(too_many_records());
         }
+
         let replication_factor =
             topic.partitions.values().next().expect("a topic has a partition").replicas.len();
         let registrations = match &request.assignments {
@@ -448,6 +462,7 @@ impl QuorumController {
                 manual.collect::<Result<_, _>>()?
             }
         };
+
         records.extend(registrations.into_iter().zip(current..).map(|(registration, partition)| {
             MetadataRecord::Partition { id: TopicIdPartition { topic_id: topic.id, partition }, registration }
         }));

@@ -123,6 +123,7 @@ impl MetadataImage {
         for broker in self.brokers.values() {
             push(Entity::Broker(broker));
         }
+
         for topic in self.topics.values() {
             push(Entity::Topic(topic));
             for (partition, registration) in &topic.partitions {
@@ -132,6 +133,7 @@ impl MetadataImage {
                 ));
             }
         }
+
         for (resource, overrides) in self.configs.iter() {
             for (name, value) in overrides {
                 push(Entity::Config(resource, name, value));
@@ -142,6 +144,7 @@ impl MetadataImage {
                 push(Entity::Quota(entity, key, *value));
             }
         }
+
         for (name, credentials) in self.scram_credentials.iter() {
             for (mechanism, credential) in credentials {
                 push(Entity::ScramCredential(name, *mechanism, credential));
@@ -150,9 +153,11 @@ impl MetadataImage {
         for (id, acl) in self.acls.iter() {
             push(Entity::Acl(*id, acl));
         }
+
         if self.next_producer_id != ProducerId::default() {
             push(Entity::NextProducerId(self.next_producer_id));
         }
+
         records
     }
 

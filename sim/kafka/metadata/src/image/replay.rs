@@ -40,12 +40,15 @@ impl PartitionRegistration {
         if let Some(adding) = &change.adding_replicas {
             self.adding_replicas.clone_from(adding);
         }
+
         if let Some(elr) = &change.elr {
             self.elr.clone_from(elr);
         }
         if let Some(last_known_elr) = &change.last_known_elr {
             self.last_known_elr.clone_from(last_known_elr);
         }
+
+        // A change that names the leader bumps the epoch even if the leader stays the same.
         if let Some(leader) = change.leader {
             self.leader = leader;
             self.leader_epoch = LeaderEpoch(self.leader_epoch.0 + 1);
@@ -53,6 +56,7 @@ impl PartitionRegistration {
         if let Some(state) = change.leader_recovery_state {
             self.leader_recovery_state = state;
         }
+
         self.partition_epoch += 1;
     }
 }
@@ -135,6 +139,7 @@ impl MetadataImage {
             MetadataRecord::ClearElr { topic } => self.replay_clear_elr(topic.as_ref(), delta),
             MetadataRecord::NoOp => {}
         }
+
         Ok(())
     }
 

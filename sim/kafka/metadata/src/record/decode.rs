@@ -144,6 +144,7 @@ fn read_fields(reader: &mut Reader<'_>, key: u32, version: u32) -> Result<Metada
         }
         _ => unreachable!("the key was looked up before"),
     };
+
     reader.skip_tagged_fields()?;
     Ok(record)
 }
@@ -189,6 +190,7 @@ fn read_register_broker(reader: &mut Reader<'_>, version: u32) -> Result<Metadat
     }
     let incarnation_id = reader.uuid()?;
     let broker_epoch = reader.i64()?;
+
     let end_points = read_array(reader, |reader| {
         let end_point = BrokerEndpoint {
             name: read_string(reader)?,
@@ -199,6 +201,7 @@ fn read_register_broker(reader: &mut Reader<'_>, version: u32) -> Result<Metadat
         reader.skip_tagged_fields()?;
         Ok(end_point)
     })?;
+
     let features = read_array(reader, |reader| {
         let feature = BrokerFeature {
             name: read_string(reader)?,
@@ -208,9 +211,11 @@ fn read_register_broker(reader: &mut Reader<'_>, version: u32) -> Result<Metadat
         reader.skip_tagged_fields()?;
         Ok(feature)
     })?;
+
     let rack = read_nullable_string(reader)?;
     let fenced = reader.bool()?;
     let in_controlled_shutdown = version >= 1 && reader.bool()?;
+
     let mut log_dirs = Vec::new();
     reader.tagged_fields(|tag, value| {
         if tag == 0 {
@@ -218,6 +223,7 @@ fn read_register_broker(reader: &mut Reader<'_>, version: u32) -> Result<Metadat
         }
         Ok(())
     })?;
+
     Ok(MetadataRecord::RegisterBroker(BrokerRegistration {
         broker_id,
         broker_epoch,
@@ -259,6 +265,7 @@ fn read_partition(reader: &mut Reader<'_>, version: u32) -> Result<MetadataRecor
     } else {
         registration.directories = vec![Uuid::nil(); registration.replicas.len()];
     }
+
     let mut state = None;
     reader.tagged_fields(|tag, value| {
         match tag {
@@ -270,6 +277,7 @@ fn read_partition(reader: &mut Reader<'_>, version: u32) -> Result<MetadataRecor
         Ok(())
     })?;
     registration.leader_recovery_state = read_recovery_state(state)?.unwrap_or_default();
+
     let id = TopicIdPartition { topic_id, partition };
     Ok(MetadataRecord::Partition { id, registration })
 }
@@ -318,6 +326,7 @@ fn read_client_quota(reader: &mut Reader<'_>) -> Result<MetadataRecord, FieldsEr
 fn read_registration_change(reader: &mut Reader<'_>) -> Result<MetadataRecord, FieldsError> {
     let broker_id = NodeId(reader.i32()?);
     let broker_epoch = reader.i64()?;
+
     let mut fenced = 0;
     let mut shutdown = 0;
     let mut log_dirs = None;
@@ -331,6 +340,7 @@ fn read_registration_change(reader: &mut Reader<'_>) -> Result<MetadataRecord, F
         }
         Ok(())
     })?;
+
     Ok(MetadataRecord::BrokerRegistrationChange(BrokerRegistrationChange {
         broker_id,
         broker_epoch,

@@ -165,6 +165,7 @@ pub(crate) fn put_register_broker(out: &mut Vec<u8>, registration: &BrokerRegist
     out.push(0); // IsMigratingZkBroker
     put_uuid(out, registration.incarnation_id);
     out.extend_from_slice(&registration.broker_epoch.to_be_bytes());
+
     put_compact_array_len(out, registration.end_points.len());
     for end_point in &registration.end_points {
         put_compact_string(out, Some(&end_point.name));
@@ -173,6 +174,7 @@ pub(crate) fn put_register_broker(out: &mut Vec<u8>, registration: &BrokerRegist
         out.extend_from_slice(&end_point.security_protocol.to_be_bytes());
         put_uvarint(out, 0);
     }
+
     put_compact_array_len(out, registration.features.len());
     for feature in &registration.features {
         put_compact_string(out, Some(&feature.name));
@@ -180,9 +182,11 @@ pub(crate) fn put_register_broker(out: &mut Vec<u8>, registration: &BrokerRegist
         out.extend_from_slice(&feature.max_supported_version.to_be_bytes());
         put_uvarint(out, 0);
     }
+
     put_compact_string(out, registration.rack.as_deref());
     out.push(registration.fenced.into());
     out.push(registration.in_controlled_shutdown.into());
+
     let mut tags = Tags::default();
     if !registration.log_dirs.is_empty() {
         tags.add(0, |out| put_uuids(out, &registration.log_dirs));
@@ -219,6 +223,7 @@ fn put_partition_change(out: &mut Vec<u8>, change: &PartitionChange) {
     put_header(out, PARTITION_CHANGE, 2);
     out.extend_from_slice(&change.id.partition.to_be_bytes());
     put_uuid(out, change.id.topic_id);
+
     let mut tags = Tags::default();
     if let Some(isr) = &change.isr {
         tags.add(0, |out| put_nodes(out, isr));
@@ -247,6 +252,7 @@ fn put_partition_change(out: &mut Vec<u8>, change: &PartitionChange) {
     if let Some(directories) = &change.directories {
         tags.add(8, |out| put_uuids(out, directories));
     }
+
     tags.put(out);
 }
 

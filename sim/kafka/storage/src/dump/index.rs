@@ -88,6 +88,7 @@ impl Dump {
         let base = file.base_offset()?;
         let offsets = sparse(offsets, |entry: &OffsetEntry| entry.relative_offset == 0);
         let mut before = -1;
+
         for entry in sparse(&file.content, |entry: &TimeEntry| entry.relative_offset == 0) {
             let offset = base + i64::from(entry.relative_offset);
             let timestamp = entry.timestamp;
@@ -112,11 +113,13 @@ impl Dump {
                     self.problem(heading.to_owned(), line);
                 }
             }
+
             if !self.options.verify_index_only {
                 writeln!(out, "timestamp: {timestamp} offset: {offset}")?;
             }
             before = timestamp;
         }
+
         Ok(())
     }
 }

@@ -44,33 +44,37 @@ impl Dump {
                 writeln!(out, "Snapshot end offset: {offset}, epoch: {epoch}")?;
             }
         }
+
         let mut position = 0;
-        let mut well = true;
+        let mut is_well_formed = true;
         let mut last_offset = None;
         while let Some(batch) = batch_at(&file.content, position) {
             let batch = match batch {
                 Ok(batch) => batch,
                 Err(what) => {
                     self.problem(format!("Malformed batch in {}", file.path), format!("  {what}"));
-                    well = false;
+                    is_well_formed = false;
                     break;
                 }
             };
+
             let valid = Batch::check(batch.bytes(), 0).is_ok();
             batch_line(&batch, position, valid, out)?;
             if !valid {
                 let line = format!("  position {position}, base offset {}", batch.header().base_offset);
                 self.problem(format!("Checksum mismatches in {}", file.path), line);
             }
+
             if self.options.deep || self.options.print_data {
                 self.records(file, &batch, &mut last_offset, out)?;
             }
             position += batch.header().size;
         }
+
         let trailing = file.content.len() - position;
         if trailing > 0 {
             writeln!(out, "Found {trailing} invalid bytes at the end of {}", file.name)?;
-            if well {
+            if is_well_formed {
                 let line = format!("  {trailing} bytes starting at position {position}");
                 self.problem(format!("Incomplete batch at the end of {}", file.path), line);
             }
@@ -136,6 +140,7 @@ fn record_line(
     let shown = options.print_data && !header.is_control();
     let [key, payload] =
         if shown { options.decoder.decode(record.offset, record.key, record.value) } else { [None, None] };
+
     // Match Kafka's tool: with metadata skipped, a record without a key has no leading `|`.
     if !options.skip_record_metadata || key.is_some() {
         write!(out, "|")?;
@@ -161,6 +166,7 @@ fn record_line(
             }
         }
     }
+
     if let Some(key) = key {
         write!(out, " key: {key}")?;
     }

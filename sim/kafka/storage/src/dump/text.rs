@@ -63,6 +63,7 @@ pub(super) fn control(record: &ControlRecord) -> String {
                     range.max_supported_version
                 )
             };
+
             let all: Vec<String> = voters.voters.iter().map(voter).collect();
             format!("KRaftVoters {{\"version\":{},\"voters\":[{}]}}", voters.version, all.join(","))
         }

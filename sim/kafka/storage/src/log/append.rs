@@ -87,6 +87,7 @@ impl UnifiedLog {
         now_ms: i64,
     ) -> Result<Option<AppendInfo>, AppendError> {
         let Some((first, last, whole)) = self.check_fetched(&records)? else { return Ok(None) };
+
         // Batches that go to the same segment are written as one chunk, which shares memory with the leader's log.
         let mut written = 0;
         let mut position = 0;
@@ -97,6 +98,7 @@ impl UnifiedLog {
                 written = position;
                 self.roll(disk, now_ms)?;
             }
+
             self.assign_epoch(disk, LeaderEpoch(header.partition_leader_epoch), Offset(header.base_offset))?;
             let control = match header.is_control() {
                 true => Some(Batch::parse_trusted(records.slice(position..))?),
@@ -105,8 +107,10 @@ impl UnifiedLog {
             self.note_appended(&header, control.as_ref());
             position += header.size;
         }
+
         self.active().append(disk, &[records.slice(written..whole)])?;
         self.flush_if_due(disk)?;
+
         Ok(Some(AppendInfo {
             first_offset: first,
             last_offset: last,

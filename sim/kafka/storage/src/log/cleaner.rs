@@ -158,13 +158,16 @@ impl UnifiedLog {
         if count == 0 {
             return Ok(Cleaned::default());
         }
+
         // A record may only be removed once the newer record or the marker that made it obsolete is durable.
         self.flush(disk)?;
+
         let plan = self.decide(disk, count, now_ms, keys_max);
         let mut plan = plan.map_err(|error| self.uncleanable(error))?;
         count = self.segments[..count].partition_point(|segment| segment.base_offset() < plan.end);
         let size = |segments: &[LogSegment]| segments.iter().map(|s| u64::from(s.size())).sum::<u64>();
         let before = size(&self.segments[..count]);
+
         // Rebuilds the aborted transaction indexes the same way recovery does.
         let mut replayed = ProducerStateManager::default();
         // Clean oldest first: the index in a marker's segment must list an aborted transaction for as long as
@@ -179,6 +182,7 @@ impl UnifiedLog {
             }
             first += 1;
         }
+
         self.cleaned_to = plan.end;
         let bases: BTreeSet<Offset> = self.segments.iter().map(LogSegment::base_offset).collect();
         let keep = |offset| offset >= plan.end || bases.contains(&offset);
@@ -207,6 +211,7 @@ impl UnifiedLog {
         if self.config.behavior.has_bug(KnownBug::MarkerCleanedEarly) {
             plan.in_transaction.clear();
         }
+
         let mut group = CleanedSegment::default();
         let mut same = segments.len() == 1;
         let last = segments.end - 1;
@@ -228,6 +233,7 @@ impl UnifiedLog {
                 }
             }
         }
+
         Ok((!same).then_some(group))
     }
 
@@ -254,6 +260,7 @@ impl UnifiedLog {
             producers: BTreeMap::new(),
             in_transaction: BTreeSet::new(),
         };
+
         self.aborted_transactions(self.segments[0].base_offset(), plan.end, &mut |txn| {
             let of_producer = plan.aborted.entry(txn.producer_id).or_default();
             of_producer.push((txn.first_offset, txn.last_offset));
@@ -261,6 +268,7 @@ impl UnifiedLog {
         if self.config.behavior.has_bug(KnownBug::AbortedOverwrites) {
             plan.aborted.clear();
         }
+
         let mut in_batch = Vec::new();
         for segment in &self.segments[..count] {
             let mut position = 0;
@@ -278,6 +286,7 @@ impl UnifiedLog {
                         return Ok(plan);
                     }
                 }
+
                 if self.producers.producers().contains_key(&ProducerId(header.producer_id))
                     && !self.config.behavior.has_bug(KnownBug::LastSequenceCleaned)
                 {
@@ -286,6 +295,7 @@ impl UnifiedLog {
                 position += header.size as u32;
             }
         }
+
         Ok(plan)
     }
 
@@ -303,6 +313,8 @@ impl UnifiedLog {
         let path = segment::path(&self.folder, base, "log");
         let cleaned = format!("{path}.cleaned");
         let swap = format!("{path}.swap");
+
+        // Once the file has the name `.swap` it is complete, so a crash from then on can finish the swap.
         let file = disk.open(&cleaned, true)?;
         let written =
             disk.truncate(file, 0).and_then(|()| disk.append(file, &chunks)).and_then(|()| disk.sync(file));
@@ -310,6 +322,7 @@ impl UnifiedLog {
         written?;
         disk.rename(&cleaned, &swap)?;
         disk.sync_folder(&self.folder)?;
+
         for old in self.segments.splice(segments, []).rev() {
             if old.base_offset() == base {
                 old.close(disk);
@@ -318,9 +331,11 @@ impl UnifiedLog {
                 old.delete(disk, &self.folder)?;
             }
         }
+
         // Make the deletions durable before the rename, so that the old segments cannot reappear.
         disk.sync_folder(&self.folder)?;
         disk.rename(&swap, &path)?;
+
         let mut segment = LogSegment::open_file(disk, &self.folder, base, now_ms)?;
         let bad = segment.rebuild(disk, Check::Headers, None, self.config.index_interval_bytes)?;
         assert!(bad.is_none(), "the cleaned segment is invalid: {bad:?}");
@@ -331,6 +346,7 @@ impl UnifiedLog {
         segment.seal(disk, &self.folder)?;
         segment.sync_indexes(disk, &self.folder)?;
         disk.sync_folder(&self.folder)?;
+
         self.segments.insert(first, segment);
         Ok(())
     }
@@ -383,9 +399,12 @@ impl CleaningPlan {
         if header.base_offset >= self.end.0 {
             return Ok(Some(batch.clone()));
         }
+
         let producer_id = ProducerId(header.producer_id);
         let horizon = header.delete_horizon_ms();
         let is_over = horizon.is_some_and(|horizon| horizon <= self.now_ms);
+
+        // A marker stays while records of its transaction do, and then for `delete.retention.ms` (KIP-534).
         if header.is_control() {
             let needed = self.in_transaction.remove(&producer_id);
             return Ok(if needed || must_stay || self.is_last_of_producer(header) {
@@ -396,6 +415,7 @@ impl CleaningPlan {
                 (!is_over).then(|| batch.clone())
             });
         }
+
         let mut tombstones = false;
         let kept = if self.is_aborted(header) {
             batch.filtered(DECOMPRESSED_BATCH_LIMIT, |_| false)?
@@ -408,11 +428,14 @@ impl CleaningPlan {
                 stays
             })?
         };
+
         let kept = if tombstones && horizon.is_none() {
             kept.with_delete_horizon(DECOMPRESSED_BATCH_LIMIT, self.delete_horizon_ms)?
         } else {
             kept
         };
+
+        // A producer's last batch stays even if empty, because it holds the producer's sequence number.
         if kept.header().record_count == 0 && !must_stay && !self.is_last_of_producer(header) {
             return Ok(None);
         }

@@ -59,9 +59,11 @@ impl UnifiedLog {
                 let Some(fault) = fault.or_else(|| self.producers.missed_retry(header)) else {
                     return checked;
                 };
+
                 if !self.config.behavior.has(fault) {
                     return self.find_original(disk, header)?.map_or(checked, |original| Ok(Some(original)));
                 }
+
                 // A transactional producer aborts instead of writing the batch again.
                 if !header.is_transactional() {
                     let why = match fault {

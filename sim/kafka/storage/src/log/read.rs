@@ -149,6 +149,7 @@ impl UnifiedLog {
     fn read_indexed(&self, disk: &mut dyn Disk, params: ReadParams) -> Result<FetchData, LogReadError> {
         let ReadParams { from, enough, max_bytes, bound, min_one } = params;
         let nothing = FetchData { records: Bytes::new(), next_offset: from };
+
         for segment in &self.segments[self.segment_of(from)..] {
             let Some((position, header)) = segment.find(disk, from)? else { continue };
             if header.next_offset() > bound.0 || (header.size > max_bytes && !min_one) {
@@ -157,9 +158,11 @@ impl UnifiedLog {
                 self.check(disk, segment, position, batch.bytes(), header.base_offset)?;
                 return Ok(nothing);
             }
+
             let most = max_bytes.max(header.size).min((segment.size() - position) as usize);
             let least = enough.max(header.size).min(most);
             let bytes = disk.read_some(segment.file(), position.into(), least as u64, most as u64)?;
+
             let mut batches = Batches::new(bytes.clone());
             let mut end = 0;
             let mut next_offset = from;
@@ -171,10 +174,12 @@ impl UnifiedLog {
                 end = batches.position();
                 next_offset = Offset(batch.header().next_offset());
             }
+
             let records = bytes.slice(..end);
             self.check(disk, segment, position, &records, header.base_offset)?;
             return Ok(FetchData { records, next_offset });
         }
+
         Ok(nothing)
     }
 

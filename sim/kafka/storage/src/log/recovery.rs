@@ -164,12 +164,14 @@ impl UnifiedLog {
         let trimmed_to = first.map(|entry| entry.start_offset).filter(|start| {
             *start > self.log_start_offset && self.config.delete && !self.config.behavior.is_legacy()
         });
+
         let replay_from = match &loaded {
             Ok(_) if options.clean_shutdown => self.log_end_offset + 1,
             Ok(_) if trimmed_to.is_some() => Offset::ZERO,
             Ok(_) => self.segments[first_unflushed(&self.segments, options.recovery_point)].base_offset(),
             Err(_) => Offset::ZERO,
         };
+
         let was = loaded.as_ref().ok().cloned();
         let saved_entries: Vec<EpochEntry> = was.iter().flat_map(|was| was.entries()).copied().collect();
         self.epochs = match loaded {
@@ -182,6 +184,7 @@ impl UnifiedLog {
                 LeaderEpochCache::default()
             }
         };
+
         self.epochs.truncate_from_end(replay_from);
         let mut epochs = std::mem::take(&mut self.epochs);
         let mut next_offset = replay_from;
@@ -201,6 +204,7 @@ impl UnifiedLog {
             Ok(())
         })
         .map_err(|error| self.damaged(error))?;
+
         epochs.truncate_from_start(self.log_start_offset);
         report.forgotten_start = trimmed_to.filter(|start| epochs.epoch_for_offset(*start + -1).is_some());
         self.epochs = epochs;
@@ -224,10 +228,12 @@ impl UnifiedLog {
         let unusable = self.reload_producers(disk).map_err(|error| self.damaged(error))?;
         self.restore_txn_indexes(disk)?;
         self.producers.remove_expired(now_ms, None, &self.config);
+
         let any_unusable = !unusable.is_empty();
         for (path, what) in unusable {
             report.note(path, format!("{what}: producer state rebuilt from the log"));
         }
+
         let end = self.log_end_offset;
         if clean_shutdown && !any_unusable && end > self.log_start_offset && !self.producers.has_snapshot(end)
         {
@@ -236,6 +242,7 @@ impl UnifiedLog {
                 format!("no producer snapshot at the log's end {end}: producer state rebuilt from the log"),
             );
         }
+
         let bases: BTreeSet<Offset> = self.segments.iter().map(LogSegment::base_offset).collect();
         let folder = &self.folder;
         self.producers.retain_snapshots(disk, folder, |offset| offset == end || bases.contains(&offset))?;
@@ -252,6 +259,7 @@ impl UnifiedLog {
         let end = self.log_end_offset;
         let replay_from = self.first_lost_txn_index().unwrap_or(end);
         let mut unusable = self.producers.truncate_and_reload(disk, &self.folder, start, end, replay_from)?;
+
         // A snapshot omits ended transactions, even if their markers are not committed yet.
         let high_watermark = self.high_watermark;
         let loaded = self.producers.map_end_offset();
@@ -270,6 +278,7 @@ impl UnifiedLog {
                 replay_from,
             )?);
         }
+
         let mut producers = std::mem::take(&mut self.producers);
         let mut aborted = Vec::new();
         let replayed = self.for_each_header(disk, producers.map_end_offset(), |header, batch| {
@@ -285,6 +294,7 @@ impl UnifiedLog {
         producers.on_high_watermark_updated(self.high_watermark);
         self.producers = producers;
         replayed?;
+
         for txn in aborted {
             let at = self.segment_of(txn.last_offset);
             if self.segments[at].txn_index_lost() {
@@ -365,6 +375,7 @@ impl Loader<'_> {
     fn load(&mut self, names: &[String]) -> Result<Vec<LogSegment>, DiskError> {
         let bases: BTreeSet<Offset> = names.iter().filter_map(|name| offset_of(name, "log")).collect();
         self.remove_strays(names, &bases)?;
+
         let mut segments = Vec::new();
         for base_offset in bases {
             segments.push(LogSegment::open_file(self.disk, self.folder, base_offset, self.now_ms)?);
@@ -372,6 +383,7 @@ impl Loader<'_> {
         if segments.is_empty() {
             return Ok(segments);
         }
+
         let unflushed = if self.options.clean_shutdown {
             segments.len()
         } else {
@@ -385,6 +397,7 @@ impl Loader<'_> {
             } else {
                 self.recover(&mut segments[i], next_base)?
             };
+
             // A segment can lose its tail at a batch boundary. Then only the gap before the next segment
             // reveals the loss.
             let end = segments[i].next_offset();
@@ -394,6 +407,7 @@ impl Loader<'_> {
                 break;
             }
         }
+
         Ok(segments)
     }
 

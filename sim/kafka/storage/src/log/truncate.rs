@@ -26,6 +26,7 @@ impl UnifiedLog {
         if self.config.behavior.has_bug(KnownBug::EmptyEpochKept) && offset >= self.log_end_offset {
             return Ok(false);
         }
+
         // Truncate epochs even if no records are removed: a leader that never appended may have left an epoch
         // that starts at the log end offset.
         let epochs_changed = self.epochs.truncate_from_end(offset);
@@ -35,6 +36,7 @@ impl UnifiedLog {
             }
             return Ok(false);
         }
+
         let start = self.log_start_offset;
         self.truncate_records(disk, offset).map_err(|error| self.unreadable(error))?;
         if self.log_end_offset < start && start <= offset {
@@ -43,6 +45,7 @@ impl UnifiedLog {
             self.truncate_fully_and_start_at(disk, start)?;
             return Ok(true);
         }
+
         if self.epochs.truncate_from_end(self.log_end_offset) || epochs_changed {
             self.epochs.save(disk, &self.folder)?;
         }
@@ -54,13 +57,16 @@ impl UnifiedLog {
         let replay = !self.producers.producers().is_empty()
             || self.has_markers_of_expired(disk, offset, self.log_end_offset);
         self.producers.retain_snapshots(disk, &self.folder, |snapshot| snapshot <= offset)?;
+
         let keep = self.segment_of(offset) + 1;
+        // Newest first, so that the remaining segments never have a hole between them.
         for segment in self.segments.drain(keep..).rev() {
             segment.delete(disk, &self.folder)?;
         }
         disk.sync_folder(&self.folder)?;
         self.names_dirty = false;
         self.tail.clear();
+
         let interval = self.config.index_interval_bytes;
         self.active_mut().truncate_to(disk, offset, interval)?;
         // This can be below `offset` if compaction left a gap. Using `offset` would leave a hole before the
@@ -71,6 +77,7 @@ impl UnifiedLog {
         self.cleaned_to = self.cleaned_to.min(self.log_end_offset);
         self.update_high_watermark(self.high_watermark);
         self.truncations += 1;
+
         if replay {
             self.reload_producers(disk)?;
         } else {
