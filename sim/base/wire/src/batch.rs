@@ -174,15 +174,18 @@ impl Header {
         let Some(raw) = bytes.first_chunk::<HEADER_LEN>() else {
             return Err(BatchError::Truncated { position, needed: HEADER_LEN, available: bytes.len() });
         };
+
         let magic = raw[at::MAGIC].cast_signed();
         if magic != MAGIC {
             return Err(BatchError::Magic { position, magic });
         }
+
         let length = i32::from_be_bytes(field(raw, at::BATCH_LENGTH));
         let size = match usize::try_from(length) {
             Ok(length) if length >= HEADER_LEN - LOG_OVERHEAD => length + LOG_OVERHEAD,
             _ => return Err(BatchError::Length { position, length }),
         };
+
         let header = Header {
             base_offset: i64::from_be_bytes(field(raw, 0)),
             size,
@@ -197,6 +200,7 @@ impl Header {
             base_sequence: i32::from_be_bytes(field(raw, at::BASE_SEQUENCE)),
             record_count: i32::from_be_bytes(field(raw, at::RECORD_COUNT)),
         };
+
         match header.invalid_field() {
             None => Ok(header),
             Some(what) => Err(BatchError::Field { position, what }),

@@ -144,6 +144,7 @@ impl ControlRecord {
         let kind = ControlType::of_key(key)?;
         let failed = |what: String| ControlError::Value { kind, what };
         let value = value.ok_or_else(|| failed("it is null".to_owned()))?;
+
         let version = match value.first_chunk() {
             Some(version) => i16::from_be_bytes(*version),
             None => return Err(failed("it is shorter than its version".to_owned())),
@@ -151,6 +152,7 @@ impl ControlRecord {
         if version < 0 {
             return Err(failed(format!("its version is {version}")));
         }
+
         let bytes = Bytes::copy_from_slice(value);
         Ok(match kind {
             ControlType::Abort => ControlRecord::Abort(marker(kind, bytes).map_err(failed)?),

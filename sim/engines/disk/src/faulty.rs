@@ -98,8 +98,11 @@ impl SimDisk {
                 if files.is_empty() {
                     return false;
                 }
+
                 if file == EVERY_FILE {
-                    files.iter().for_each(|path| self.lose_file(path));
+                    for path in &files {
+                        self.lose_file(path);
+                    }
                 } else {
                     self.lose_file(&files[rng.below(files.len() as u64) as usize]);
                 }

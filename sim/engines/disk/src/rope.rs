@@ -121,6 +121,7 @@ impl Rope {
         let last = self.find(position + len - 1);
         let start = self.chunks[first].start;
         let touched = self.chunks[last].end() - start;
+
         // Don't merge two large chunks just to read a few bytes at their boundary.
         if touched > 4 * len || touched > JOINED_MAX {
             let long = len >= LONG;
@@ -135,11 +136,14 @@ impl Rope {
             }
             return if long { buffer_pool.lend(out) } else { out.freeze() };
         }
+
+        // The joined chunk replaces its parts, so that reading these bytes again copies nothing.
         let mut joined = BytesMut::with_capacity(touched as usize);
         for chunk in &self.chunks[first..=last] {
             joined.extend_from_slice(&chunk.bytes);
         }
         let bytes = joined.freeze();
+
         let from = (position - start) as usize;
         let out = bytes.slice(from..from + len as usize);
         self.chunks[first] = Chunk { start, bytes };

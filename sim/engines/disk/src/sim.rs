@@ -183,6 +183,7 @@ impl File {
     /// Decides which data survives a power loss.
     fn lose_power(&mut self, rng: &mut Rng, torn: bool) {
         const PAGE: u64 = 4096;
+
         if self.unsynced_by_device.is_some() {
             self.content.split_off(self.synced);
             self.content.extend(std::mem::take(&mut self.stale));
@@ -192,12 +193,14 @@ impl File {
             self.tear(rng);
             return self.sync();
         }
+
         if self.stale.len() > 0 && rng.chance(1, 2) {
             self.content.split_off(self.synced);
             self.content.extend(std::mem::take(&mut self.stale));
         }
         self.stale = Rope::default();
         self.synced = self.synced.min(self.content.len());
+
         let unsynced = self.dirty_bytes();
         if unsynced > 0 {
             let mut lost = self.content.split_off(self.synced);
@@ -236,6 +239,7 @@ impl File {
                 }
             }
         }
+
         self.sync();
     }
 }
@@ -369,6 +373,7 @@ impl SimDisk {
     pub fn lose_power(&mut self, rng: &mut Rng) {
         self.handles.clear();
         self.lost.clear();
+
         let torn = self.torn_nodes();
         for id in 0..self.nodes.len() as u32 {
             let Some(node) = &mut self.nodes[id as usize] else { continue };
@@ -395,10 +400,12 @@ impl SimDisk {
                 Kind::File(_) | Kind::Folder(_) => {}
             }
         }
+
         self.dirty.clear();
         self.dirty_bytes = 0;
         self.drop_cache();
         self.sweep();
+
         if self.mirror.is_enabled() {
             self.mirror.close_all();
             let contents = self.contents();
@@ -412,6 +419,7 @@ impl SimDisk {
     pub fn write_back(&mut self) -> u64 {
         let before = self.dirty_bytes;
         let mut still = Vec::new();
+
         for id in std::mem::take(&mut self.dirty) {
             let Some(node) = &mut self.nodes[id as usize] else { continue };
             let (dirty, unnamed) = match &mut node.kind {
@@ -435,12 +443,14 @@ impl SimDisk {
                     (!folder.pending.is_empty(), unnamed)
                 }
             };
+
             node.dirty = dirty;
             if dirty {
                 still.push(id);
             }
             self.release(unnamed);
         }
+
         // Slots freed above may have been listed too.
         still.retain(|id| self.nodes[*id as usize].is_some());
         self.dirty = still;
@@ -768,11 +778,13 @@ impl Disk for SimDisk {
         let (source, from_name) = self.parent(from).ok_or_else(|| not_found(from))?;
         let node = *self.folder(source).names.get(from_name).ok_or_else(|| not_found(from))?;
         let (target, to_name) = self.parent(to).ok_or_else(|| not_found(to))?;
+
         match self.folder(target).names.get(to_name) {
             Some(old) if *old == node => return Ok(()),
             Some(old) if self.is_folder(*old) => return Err(failed(to, "a folder has this name")),
             Some(_) | None => {}
         }
+
         self.mirror.apply(|folder| folder.rename(from, to))?;
         if source == target {
             self.change(source, NameOp::Rename(from_name.to_owned(), to_name.to_owned()));
@@ -793,6 +805,7 @@ impl Disk for SimDisk {
             unnamed.retain(|other| *other != node);
             self.release(unnamed);
         }
+
         Ok(())
     }
 

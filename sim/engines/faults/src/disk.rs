@@ -78,6 +78,7 @@ impl<T> DiskForm<T> {
         if self.file.is_some() && !matches!(kind, FaultKind::BitRot | FaultKind::FileLost) {
             return stray("file");
         }
+
         let part = match (self.dir, self.partition) {
             (None, None) => DiskPart::Everything,
             (Some(dir), None) if !dir.is_empty() && !dir.contains('/') => DiskPart::LogDir(dir),
@@ -94,10 +95,12 @@ impl<T> DiskForm<T> {
             }
             (Some(_), Some(_)) => return Err(value(name, "give dir or partition, not both")),
         };
+
         let file = self.file.unwrap_or_else(|| SEGMENT.to_owned());
         if file.is_empty() || file.contains('/') {
             return Err(value(name, "file must be a file name or suffix, as in file = \"index\""));
         }
+
         let what = match kind {
             FaultKind::DiskError => DiskFault::Error(match self.ops {
                 None => FailingOps::ALL,
@@ -124,6 +127,7 @@ impl<T> DiskForm<T> {
             FaultKind::FileLost => DiskFault::FileLost { file },
             _ => unreachable!("only called for disk faults"),
         };
+
         Ok(Fault::Disk { on: self.on, part, what })
     }
 

@@ -116,6 +116,7 @@ impl Authorizer {
         if self.allows(who, operation, resource_type, ANY_NAME) {
             return true;
         }
+
         let none = Patterns::default();
         let patterns = self.patterns.get(&resource_type).unwrap_or(&none);
         let says = |ids: &Vec<Uuid>, permission| {
@@ -128,9 +129,11 @@ impl Authorizer {
         let denied = |ids: Option<&Vec<Uuid>>| ids.is_some_and(|ids| says(ids, AclPermission::Deny));
         let denied_by_prefix =
             |name: &str| (0..=name.len()).any(|end| denied(patterns.prefixed.get(&name.as_bytes()[..end])));
+
         if denied(patterns.literal.get(WILDCARD.as_bytes())) {
             return false;
         }
+
         let allowed = |(_, ids): &(&StrBytes, &Vec<Uuid>)| says(ids, AclPermission::Allow);
         let mut by_prefix = patterns.prefixed.iter().filter(allowed);
         let mut by_name = patterns.literal.iter().filter(allowed);

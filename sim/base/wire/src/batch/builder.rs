@@ -293,16 +293,19 @@ pub(super) fn put_record(
         + bytes_len(value)
         + varint_len(len(headers.len()).into())
         + headers.iter().map(|(name, value)| bytes_len(Some(name)) + bytes_len(Some(value))).sum::<usize>();
+
     if out.capacity() == 0 {
         out.reserve(RECORDS_MIN);
     }
     out.reserve(LENGTH_MAX + body);
+
     put_varint(out, len(body));
-    out.push(0);
+    out.push(0); // Attributes: a record has none.
     put_varlong(out, timestamp_delta);
     put_varint(out, offset_delta);
     put_varint_bytes(out, key);
     put_varint_bytes(out, value);
+
     put_varint(out, len(headers.len()));
     for (name, value) in headers {
         put_varint_bytes(out, Some(name));

@@ -81,6 +81,7 @@ fn decompress_into(scratch: &mut [u8], mut rest: &[u8], limit: usize) -> Result<
         if length == 0 {
             return Ok(Bytes::from(output));
         }
+
         let size = usize::try_from(length & !STORED).expect("a usize has at least 32 bits");
         if size > BLOCK {
             return Err(codec.corrupt("a block is larger than 64 KiB"));
@@ -88,12 +89,14 @@ fn decompress_into(scratch: &mut [u8], mut rest: &[u8], limit: usize) -> Result<
         let (block, after) =
             after.split_at_checked(size).ok_or_else(|| codec.corrupt("a block is cut off"))?;
         rest = after;
+
         let content = if length & STORED != 0 {
             block
         } else {
             let written = lz4::decompress(block, scratch).map_err(|error| codec.corrupt(error))?;
             &scratch[..written]
         };
+
         if content.len() > limit - output.len() {
             return Err(CodecError::TooLarge { codec, limit });
         }

@@ -80,6 +80,7 @@ fn fetch_request(request: &FetchRequest, out: &mut Fields<'_>) {
     out.put(request.isolation_level.to_be_bytes());
     out.put_i32(request.session_id);
     out.put_i32(request.session_epoch);
+
     out.put_count(request.topics.len());
     for FetchTopic { topic_id, partitions, .. } in &request.topics {
         out.put(*topic_id.as_bytes());
@@ -95,13 +96,17 @@ fn fetch_request(request: &FetchRequest, out: &mut Fields<'_>) {
         }
         out.put_u8(0);
     }
+
     out.put_count(request.forgotten_topics_data.len());
     for ForgottenTopic { topic_id, partitions, .. } in &request.forgotten_topics_data {
         out.put(*topic_id.as_bytes());
         out.put_count(partitions.len());
-        partitions.iter().for_each(|partition| out.put_i32(*partition));
+        for partition in partitions {
+            out.put_i32(*partition);
+        }
         out.put_u8(0);
     }
+
     // No rack; one tagged field with the follower's state, or none.
     let state = &request.replica_state;
     if (state.replica_id.0, state.replica_epoch) == (-1, -1) {

@@ -122,6 +122,7 @@ impl<'a> Walk<'a> {
             if i32::try_from(tag).is_err() {
                 return Err(ReadError::Varint { position });
             }
+
             let position = self.reader.position();
             let size = length(position, self.reader.uvarint()?.into())?;
             let start = self.reader.position();
@@ -134,11 +135,13 @@ impl<'a> Walk<'a> {
                     self.reader.bytes(size)?;
                 }
             }
+
             // The decoder ignores the declared size of known tags, so check it here.
             if self.reader.position() - start != size {
                 return Err(ReadError::Length { position, length: i64::try_from(size).unwrap_or(i64::MAX) });
             }
         }
+
         Ok(())
     }
 

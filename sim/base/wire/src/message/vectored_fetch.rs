@@ -67,6 +67,7 @@ fn put_response(
         out.put_i16(response.error_code);
         out.put_i32(response.session_id);
     }
+
     put_array(out, version, Some(response.responses.len()));
     for topic in &response.responses {
         if version >= TOPIC_ID {
@@ -78,12 +79,14 @@ fn put_response(
             out.put_i16(topic.topic.len() as i16);
             out.put_slice(topic.topic.as_bytes());
         }
+
         put_array(out, version, Some(topic.partitions.len()));
         for partition in &topic.partitions {
             put_partition(partition, version, out, apart);
         }
         put_no_tagged_fields(out, version);
     }
+
     put_no_tagged_fields(out, version);
 }
 

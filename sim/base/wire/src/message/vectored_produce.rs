@@ -57,12 +57,14 @@ fn put_request(
     put_text(out, version, request.transactional_id.as_ref().map(|id| id.as_str()));
     out.put_i16(request.acks);
     out.put_i32(request.timeout_ms);
+
     put_len(out, version, Some(request.topic_data.len()));
     for TopicProduceData { name, topic_id, partition_data, .. } in &request.topic_data {
         match version {
             TOPIC_ID.. => out.put(*topic_id.as_bytes()),
             _ => put_text(out, version, Some(name)),
         }
+
         put_len(out, version, Some(partition_data.len()));
         for PartitionProduceData { index, records, .. } in partition_data {
             out.put_i32(*index);
@@ -78,6 +80,7 @@ fn put_request(
         }
         put_no_tagged_fields(out, version);
     }
+
     put_no_tagged_fields(out, version);
 }
 

@@ -76,6 +76,7 @@ impl Attack {
             let lasts = (!fault.is_instant()).then(|| percent.times(to - from));
             FaultEntry::once(at + percent.times(from), fault, lasts)
         };
+
         let kind = match self {
             Attack::Fault(kind) => kind,
             Attack::LateRequest => {
@@ -104,6 +105,7 @@ impl Attack {
                 return vec![during(0, until, hold(Links::Between(vec![on(), peer])))];
             }
         };
+
         let whole = |fault| vec![during(0, 100, fault)];
         let part = match self.damages_data() {
             true => DiskPart::Partition(rng.pick(&config.replicated).clone()),
@@ -115,12 +117,14 @@ impl Attack {
         let disk = |what, crash: fn(Target) -> Fault| {
             vec![during(0, 60, Fault::Disk { on: on(), part, what }), during(50, 100, crash(on()))]
         };
+
         let links = match rng.below(5) {
             0 => Links::OutOf(on()),
             1 => Links::Into(on()),
             2 => Links::Between(vec![on(), Target::Host(rng.pick(&config.brokers).clone())]),
             _ => Links::Around(on()),
         };
+
         match kind {
             FaultKind::Kill => whole(Fault::Kill(on())),
             FaultKind::PowerOff => whole(Fault::PowerOff(on())),

@@ -121,6 +121,7 @@ impl Coordinator for GroupCoordinator {
         let CoordinatorCall { call, version, client_id, client_host, describes, body } = request;
         let mut ctx = GroupContext { env, config: &self.config, out: &mut self.out };
         let caller = classic::Caller { call, version, client_id, client_host, describes };
+
         match body {
             RequestKind::JoinGroup(body) => classic::join(&mut self.groups, &mut ctx, caller, body),
             RequestKind::SyncGroup(body) => classic::sync(&mut self.groups, &mut ctx, caller, body),
@@ -347,6 +348,7 @@ fn heartbeat(
                 } else {
                     ErrorCode::UnknownMemberId
                 };
+
                 let id = body.group_id.as_str();
                 let obstacle = ConsumerGroup::upgrade_obstacle(group, ctx.config);
                 let message = match obstacle.filter(|_| joins && !ctx.config.behavior.is_legacy()) {
@@ -360,9 +362,11 @@ fn heartbeat(
                     .with_error_message(Some(StrBytes::from_string(message)));
                 return ctx.out.respond(caller.call, response);
             };
+
             if !group.has_protocol() && ctx.config.behavior.has(KafkaFault::EarlyUpgradeKillsConsumer) {
                 return fail_early_upgrade(group, ctx, caller, &body.group_id);
             }
+
             group.tombstones(&mut before);
             upgraded.records(&mut before);
             let heartbeat = consumer::Heartbeat { caller, body, before };

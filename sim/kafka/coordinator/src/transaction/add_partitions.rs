@@ -89,6 +89,7 @@ impl TransactionCoordinator {
             producer_id: ProducerId(transaction.producer_id.0),
             producer_epoch: ProducerEpoch(transaction.producer_epoch),
         };
+
         let is_there = |topic: &TopicName, partition: i32| {
             env.metadata.partition_count(topic).is_some_and(|count| (0..count).contains(&partition))
         };
@@ -105,6 +106,7 @@ impl TransactionCoordinator {
                 }
             });
         }
+
         let partitions = transaction.topics.iter().flat_map(|topic| {
             topic
                 .partitions
@@ -129,6 +131,7 @@ impl TransactionCoordinator {
                 }
             };
         }
+
         let partitions: Vec<TopicPartition> = partitions.collect();
         // With transaction version 2, partition leaders add partitions on the client's behalf.
         let client_version = if version >= BATCHED { transaction_version(env) } else { 0 };
@@ -185,6 +188,7 @@ impl TransactionCoordinator {
                 }
             }
         };
+
         match result {
             Ok(Some(next)) => self.append(env, id, Some(next), caller),
             Ok(None) => self.answer(caller, Ok(None)),

@@ -186,6 +186,7 @@ impl TransactionCoordinator {
         else {
             panic!("append completed, but none was pending");
         };
+
         match result {
             Ok(()) => {
                 self.answer(caller, Ok(next.as_ref()));
@@ -197,6 +198,7 @@ impl TransactionCoordinator {
                     let step = Step::Append { next, is_written, caller: Caller::Nobody };
                     entry.pending = Some(PendingTransition { committed, step });
                 }
+
                 let is_forgotten = entry.logged.is_none() && entry.pending.is_none();
                 let is_unfinished = entry.is_busy();
                 self.answer(caller, Err(coordinator_error(error)));
@@ -330,6 +332,7 @@ impl Coordinator for TransactionCoordinator {
             Some(None) => return Ok(()),
             Some(Some(value)) => Some(TransactionMetadata::logged(value)),
         };
+
         let Some(entry) = self.ids.get_mut(id.as_bytes()) else {
             if logged.is_some() {
                 let id = StrBytes::from_string(id.to_owned());
@@ -337,6 +340,7 @@ impl Coordinator for TransactionCoordinator {
             }
             return Ok(());
         };
+
         entry.logged = logged;
         match &mut entry.pending {
             Some(PendingTransition { step: Step::Append { next, is_written, .. }, .. }) => {
@@ -353,6 +357,7 @@ impl Coordinator for TransactionCoordinator {
             }
             None => {}
         }
+
         Ok(())
     }
 
@@ -438,6 +443,7 @@ impl Coordinator for TransactionCoordinator {
         if committed.is_none() {
             self.ids.remove(&id);
         }
+
         let (ProducerIdPurpose::Give { caller, .. }
         | ProducerIdPurpose::Decide { caller, .. }
         | ProducerIdPurpose::Fence { caller }) = purpose;
@@ -445,6 +451,7 @@ impl Coordinator for TransactionCoordinator {
             Ok(producer_id) => producer_id,
             Err(error) => return self.answer(caller, Err(error)),
         };
+
         let now_ms = env.now.wall_ms;
         let next = match (purpose, committed) {
             (ProducerIdPurpose::Give { timeout_ms, .. }, None) => {
@@ -463,6 +470,7 @@ impl Coordinator for TransactionCoordinator {
                 panic!("cannot end a transaction for an unknown transactional id")
             }
         };
+
         self.append(env, &id, Some(next), caller);
     }
 

@@ -37,6 +37,7 @@ impl TransactionCoordinator {
         let Some((entry, known)) = entry.and_then(|entry| Some((entry, entry.committed()?))) else {
             return described.with_error_code(ErrorCode::TransactionalIdNotFound.code());
         };
+
         let partitions = match state::is_prepared(known.log.state) {
             true => &entry.unmarked,
             false => &known.log.partitions,
@@ -50,6 +51,7 @@ impl TransactionCoordinator {
                 ),
             }
         }
+
         described
             .with_producer_id(ProducerId(known.log.producer_id.0))
             .with_producer_epoch(known.log.producer_epoch.0)
@@ -75,6 +77,7 @@ impl TransactionCoordinator {
                 None => unknown.push(filter.clone()),
             }
         }
+
         let pattern = body.transactional_id_pattern.as_deref().filter(|pattern| !pattern.is_empty());
         let Ok(pattern) = pattern.map(pattern::whole).transpose() else {
             let response = ListTransactionsResponse::default()
@@ -85,6 +88,7 @@ impl TransactionCoordinator {
             });
             return;
         };
+
         let producers: BTreeSet<i64> = body.producer_id_filters.iter().map(|id| id.0).collect();
         let mut listed = Vec::new();
         for (id, entry) in &self.ids {
@@ -103,6 +107,7 @@ impl TransactionCoordinator {
                 );
             }
         }
+
         let response = ListTransactionsResponse::default()
             .with_unknown_state_filters(unknown)
             .with_transaction_states(listed);

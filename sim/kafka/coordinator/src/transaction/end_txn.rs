@@ -34,8 +34,10 @@ impl TransactionCoordinator {
             producer_id: ProducerId(body.producer_id.0),
             producer_epoch: ProducerEpoch(body.producer_epoch),
         };
+
         // Transaction version 2 applies only if both the client and the cluster support it.
         let client_version = if version >= 5 && transaction_version(env) >= 2 { 2 } else { 0 };
+
         let entry = self.ids.get(&id);
         let decision = match entry {
             _ if id.is_empty() => Err(ErrorCode::InvalidRequest),
@@ -49,6 +51,7 @@ impl TransactionCoordinator {
         {
             return self.answer(caller, Err(error));
         }
+
         let known = self.ids.get(&id).and_then(Entry::committed);
         match (decision, known) {
             (Err(error), _) => {
@@ -61,6 +64,8 @@ impl TransactionCoordinator {
             }
             (Ok(Decision::Take), known) => {
                 let known = known.expect("there is a transaction to decide");
+                // Ending a transaction bumps the epoch (KIP-890). If none is left, the producer needs a new
+                // id.
                 if client_version >= 2 && known.is_exhausted() {
                     return self.request_producer_id(&id, ProducerIdPurpose::Decide { caller, commit });
                 }

@@ -138,6 +138,7 @@ impl TransactionCoordinator {
                 self.complete_if_marked(env, &id);
                 continue;
             }
+
             let Some((leader, _)) = env.metadata.leader(&tp) else {
                 self.markers.delayed.insert((id, tp));
                 self.timers.retry(env.now.mono);
@@ -147,6 +148,7 @@ impl TransactionCoordinator {
                 self.markers.ready.insert((id, tp));
                 continue;
             }
+
             let markers = by_broker.entry(leader).or_default();
             match markers.last_mut() {
                 Some(marker) if marker.id == id => marker.partitions.push(tp),
@@ -157,6 +159,7 @@ impl TransactionCoordinator {
                 }
             }
         }
+
         for (to, markers) in by_broker {
             let id = SendId(self.next_number());
             let wire = markers.iter().map(|marker| self.wire_marker(marker)).collect();
@@ -202,10 +205,12 @@ impl TransactionCoordinator {
         let InFlightMarkers { to, markers } =
             self.markers.sent.remove(&id).expect("a request is answered once");
         self.markers.busy.remove(&to);
+
         let results = match response {
             Some(ResponseKind::WriteTxnMarkers(response)) => response.markers,
             _ => Vec::new(),
         };
+
         for SentMarker { id, producer_id, partitions } in markers {
             let mut retry = Vec::new();
             let mut is_replaced = false;
@@ -235,6 +240,7 @@ impl TransactionCoordinator {
                     MarkerResult::Replaced => is_replaced = true,
                 }
             }
+
             if is_replaced {
                 self.markers.cancel(&id);
             } else if retry.is_empty() {

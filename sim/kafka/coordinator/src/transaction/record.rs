@@ -79,6 +79,7 @@ pub fn decode_value(value: &[u8]) -> Result<Option<TransactionLogValue>, Transac
         1 => true,
         _ => return Ok(None),
     };
+
     let producer_id = ProducerId(reader.i64()?);
     let producer_epoch = ProducerEpoch(reader.i16()?);
     let timeout_ms = reader.i32()?;
@@ -97,6 +98,7 @@ pub fn decode_value(value: &[u8]) -> Result<Option<TransactionLogValue>, Transac
         start_ms: reader.i64()?,
         client_transaction_version: 0,
     };
+
     if flexible {
         reader.tagged_fields(|tag, mut field| {
             match tag {
@@ -108,6 +110,7 @@ pub fn decode_value(value: &[u8]) -> Result<Option<TransactionLogValue>, Transac
             field.finish()
         })?;
     }
+
     reader.finish()?;
     Ok(Some(value))
 }
@@ -211,6 +214,7 @@ fn put_partitions(out: &mut Vec<u8>, value: &TransactionLogValue, flexible: bool
         }
         return;
     }
+
     let mut topics: Vec<(&TopicName, Vec<i32>)> = Vec::new();
     for tp in &value.partitions {
         match topics.last_mut() {
@@ -218,6 +222,7 @@ fn put_partitions(out: &mut Vec<u8>, value: &TransactionLogValue, flexible: bool
             _ => topics.push((&tp.topic, vec![tp.partition])),
         }
     }
+
     put_len(out, topics.len(), flexible);
     for (topic, indexes) in topics {
         if flexible {
@@ -225,6 +230,7 @@ fn put_partitions(out: &mut Vec<u8>, value: &TransactionLogValue, flexible: bool
         } else {
             put_string(out, topic.as_str());
         }
+
         put_len(out, indexes.len(), flexible);
         for index in indexes {
             out.extend(index.to_be_bytes());

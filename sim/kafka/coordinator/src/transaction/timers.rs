@@ -66,6 +66,7 @@ impl TransactionCoordinator {
             if known.log.state != TransactionState::Ongoing {
                 continue;
             }
+
             self.timers
                 .abort(env.now.mono, self.config.transaction_abort_timed_out_transaction_cleanup_interval);
             let due_ms = known.log.start_ms.saturating_add(i64::from(known.log.timeout_ms));
@@ -73,6 +74,7 @@ impl TransactionCoordinator {
                 late.push((id.clone(), known.log.producer_id, known.log.producer_epoch));
             }
         }
+
         for (id, producer_id, producer_epoch) in late {
             if self.pinned.is_some_and(|(partition, count)| partition_for(&id, count) != partition) {
                 let what =
@@ -81,10 +83,12 @@ impl TransactionCoordinator {
                     .push_back(CoordinatorOutput::Trace(KafkaFault::TransactionLogExpanded.met(None, what)));
                 continue;
             }
+
             if self.fence(env, &id, Caller::Nobody).is_err() {
                 // In Kafka, an exception ends the scan.
                 return;
             }
+
             let transactional_id = id;
             self.outputs.push_back(CoordinatorOutput::Trace(TraceEvent::TransactionTimedOut {
                 transactional_id,

@@ -311,6 +311,7 @@ impl ClassicGroup {
         assignment: impl Fn(&StrBytes, &Member) -> bytes::Bytes,
     ) -> CoordinatorRecord {
         let protocol = self.protocol.as_deref();
+        // The record borrows its members' payloads, so they must be held somewhere first.
         let payloads: Vec<_> = self
             .members
             .iter()
@@ -318,6 +319,7 @@ impl ClassicGroup {
                 (protocol.map(|name| member.metadata(name)).unwrap_or_default(), assignment(id, member))
             })
             .collect();
+
         let members = self.members.iter().zip(&payloads).map(|((id, member), (subscription, assignment))| {
             MemberMetadata {
                 member_id: id,
@@ -330,6 +332,7 @@ impl ClassicGroup {
                 assignment,
             }
         });
+
         let value = GroupMetadata {
             protocol_type: self.protocol_type.as_deref().unwrap_or_default(),
             generation: self.generation,

@@ -89,10 +89,12 @@ fn join_or_create(
     if !fits_record(caller, &body) {
         return Err((StrBytes::new(), ErrorCode::InvalidRequest));
     }
+
     let session = super::member::span_ms(body.session_timeout_ms);
     if session < ctx.config.min_session_timeout || session > ctx.config.max_session_timeout {
         return fail(ErrorCode::InvalidSessionTimeout);
     }
+
     let mut records = Vec::new();
     match groups.get_mut(&body.group_id.0) {
         Some(Group::Classic(group)) => {
@@ -107,11 +109,13 @@ fn join_or_create(
         Some(Group::Consumer(group)) => group.tombstones(&mut records),
         None => {}
     }
+
     let mut group = ClassicGroup::new(body.group_id.0.clone());
     let joining = DeferredJoin::new(caller, body);
     if joining.body.protocol_type.is_empty() || joining.body.protocols.is_empty() {
         return Err((StrBytes::new(), ErrorCode::InconsistentGroupProtocol));
     }
+
     group.enter(ctx, State::Empty);
     records.push(group.record(|_, member| member.assignment.clone()));
     ctx.out.append(records, AfterAppend::Classic(group.id, super::AfterAppend::Join(Box::new(joining))));
@@ -155,6 +159,7 @@ impl ClassicGroup {
         if !self.supports(&join.protocol_type, &join.params) {
             return Err((join.member_id, ErrorCode::InconsistentGroupProtocol));
         }
+
         if join.member_id.is_empty() {
             return self.join_unknown(ctx, join);
         }
@@ -167,6 +172,7 @@ impl ClassicGroup {
         {
             return Ok(self.join_static(ctx, instance_id, join.member_id.clone(), join));
         }
+
         self.successions.heard(ctx, join.instance_id.as_ref(), &join.member_id);
         if let Err(error) = self.validate_member(&join.member_id, join.instance_id.as_deref()) {
             return Err((join.member_id, error));
@@ -248,6 +254,7 @@ impl ClassicGroup {
         }
         self.leader.get_or_insert_with(|| id.clone());
         self.pending_join.remove(&id);
+
         let member = Member {
             instance_id: join.instance_id,
             client_id: owned(join.client_id),
@@ -258,6 +265,7 @@ impl ClassicGroup {
             sync: None,
             is_new: true,
         };
+
         ctx.schedule(self.timer(Timer::Heartbeat(id.clone())), NEW_MEMBER_JOIN_TIMEOUT);
         self.members.insert(id, member);
         self.rebalance_or_complete_join(ctx)
@@ -371,6 +379,7 @@ impl ClassicGroup {
         let Some(waiting) = self.members.get_mut(&new_id).and_then(|member| member.join.take()) else {
             return;
         };
+
         if let Some(error) = error {
             let refusal = refusal("", error);
             let error = append_error(&refusal.clone().into(), error);
@@ -380,6 +389,7 @@ impl ClassicGroup {
             self.reset_session_timer(ctx, &old_id);
             return;
         }
+
         self.reset_session_timer(ctx, &new_id);
         let leads = self.is_leader(&new_id);
         let response = if waiting.version >= SKIP_ASSIGNMENT {

@@ -92,26 +92,31 @@ impl ClassicGroup {
     /// expires (KIP-345). Returns a record if the group is now empty.
     fn complete_join(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<CoordinatorRecord> {
         ctx.out.timers.cancel(&self.timer(Timer::Join));
+
         let missing = |member: &super::member::Member| member.join.is_none() && member.instance_id.is_none();
         let gone: Vec<_> =
             self.members.iter().filter(|(_, member)| missing(member)).map(|(id, _)| id.clone()).collect();
         for id in gone {
             self.remove(ctx, &id);
         }
+
         if !self.elect_joined_leader() && !self.members.is_empty() {
             // Only static members remain and none has joined. Keep waiting until their sessions expire.
             ctx.schedule(self.timer(Timer::Join), self.rebalance_timeout());
             return None;
         }
+
         // The generation is an INT32 starting at 0, so in practice it never wraps.
         self.generation = self.generation.wrapping_add(1).max(0);
         self.pending_sync.clear();
         self.protocol = self.select_protocol();
         self.subscribed_topics = self.compute_subscribed_topics();
+
         if self.members.is_empty() {
             self.enter(ctx, State::Empty);
             return Some(self.record(|_, member| member.assignment.clone()));
         }
+
         self.enter(ctx, State::CompletingRebalance);
         ctx.out.trace(TraceEvent::GroupRebalanced {
             group: self.id.clone(),

@@ -55,12 +55,14 @@ impl ClassicGroup {
         if body.generation_id != self.generation {
             return Err(ErrorCode::IllegalGeneration);
         }
+
         let differs = |requested: &Option<StrBytes>, ours: &Option<StrBytes>| {
             requested.is_some() && ours.is_some() && requested != ours
         };
         if differs(&body.protocol_type, &self.protocol_type) || differs(&body.protocol_name, &self.protocol) {
             return Err(ErrorCode::InconsistentGroupProtocol);
         }
+
         match self.state {
             State::Empty => Err(ErrorCode::UnknownMemberId),
             State::PreparingRebalance { .. } => Err(ErrorCode::RebalanceInProgress),
@@ -69,6 +71,7 @@ impl ClassicGroup {
                 if let Some(before) = member.sync.replace(caller.call) {
                     ctx.out.respond(before, refusal(ErrorCode::RebalanceInProgress));
                 }
+
                 self.mark_synced(ctx, &body.member_id);
                 if self.is_leader(&body.member_id) {
                     self.log_assignments(ctx, body);
@@ -112,6 +115,7 @@ impl ClassicGroup {
         if self.state != State::CompletingRebalance || self.generation != generation {
             return;
         }
+
         if let Some(error) = error {
             let error = append_error(&SyncGroupResponse::default().into(), error);
             self.refuse_assignments(ctx, error);
@@ -120,10 +124,12 @@ impl ClassicGroup {
             }
             return;
         }
+
         for (id, member) in &mut self.members {
             member.assignment = assignment_of(&assignments, id);
         }
         self.enter(ctx, State::Stable);
+
         let ids: Vec<_> = self.members.keys().cloned().collect();
         for id in ids {
             let waiting = self.members.get_mut(&id).and_then(|member| member.sync.take());

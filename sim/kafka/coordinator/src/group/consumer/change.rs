@@ -103,19 +103,23 @@ impl<'a, 'g: 'a> Change<'a, 'g> {
                 topics_confirmed: true,
             });
         }
+
         let members = self.members();
         let before = self.records.len();
         let regexes = group.resolve(&members, self.metadata, ctx.env, resolving, &mut self.records)?;
         let resolved = self.records.len() != before;
+
         let topics = members.topics(ctx.env.metadata, &regexes);
         let changed = topics != group.topics;
         if changed {
             self.records.push(group.topics_record(&topics));
         }
+
         let epoch = group.epoch + i32::from(bump || changed || resolved);
         if epoch != group.epoch {
             self.records.push(group.epoch_record(epoch));
         }
+
         let all_resolved = regexes.is_empty() || matches!(resolving, RegexResolution::For(_));
         Ok(EpochUpdate {
             epoch,

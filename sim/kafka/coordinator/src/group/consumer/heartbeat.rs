@@ -132,6 +132,7 @@ fn validate(
 ) -> Result<(), HeartbeatError> {
     let invalid = |message: &str| refused(ErrorCode::InvalidRequest, message);
     let is_empty = |text: &Option<StrBytes>| text.as_ref().is_some_and(|text| text.trim().is_empty());
+
     if body.group_id.trim().is_empty() {
         return invalid("GroupId can't be empty.");
     }
@@ -147,6 +148,7 @@ fn validate(
     if body.member_id.is_empty() && (version >= CLIENT_MAKES_MEMBER_ID || body.member_epoch != JOIN_EPOCH) {
         return invalid("MemberId can't be empty.");
     }
+
     match body.member_epoch {
         JOIN_EPOCH => {
             if body.rebalance_timeout_ms == -1 {
@@ -165,9 +167,11 @@ fn validate(
         epoch if epoch < LEAVE_STATIC_EPOCH => return invalid("MemberEpoch is invalid."),
         _ => {}
     }
+
     if body.subscribed_topic_regex.as_ref().is_some_and(|regex| regex.len() > STRING_LENGTH_MAX) {
         return refused(ErrorCode::InvalidRegularExpression, "SubscribedTopicRegex must fit into a record.");
     }
+
     let supports = |name: &StrBytes| config.consumer_assignors.iter().any(|a| a.name() == name.as_str());
     if let Some(name) = body.server_assignor.as_ref().filter(|name| !supports(name)) {
         let message = format!("ServerAssignor {} is not supported.", name.as_str());
@@ -175,6 +179,7 @@ fn validate(
         let full = format!("{message} Supported assignors: {}.", names.join(", "));
         return reworded(ErrorCode::UnsupportedAssignor, full, message);
     }
+
     Ok(())
 }
 
@@ -264,6 +269,7 @@ impl ConsumerGroup {
     ) -> Result<Sender<'_>, HeartbeatError> {
         let joins = body.member_epoch == JOIN_EPOCH;
         let unknown = |what: String| refused(ErrorCode::UnknownMemberId, what);
+
         let Some(instance_id) = &body.instance_id else {
             return match self.members.get(id) {
                 Some(member) => {
@@ -278,6 +284,7 @@ impl ConsumerGroup {
                 ),
             };
         };
+
         match self.static_member(instance_id) {
             None if joins => Ok(self.members.get(id).map_or_else(Sender::new, Sender::known)),
             None => unknown(format!("Instance id {} is unknown.", instance_id.as_str())),
@@ -286,6 +293,7 @@ impl ConsumerGroup {
                 if member.assignment.epoch == LEAVE_STATIC_EPOCH || member.metadata.classic.is_some() {
                     return Ok(Sender::successor(old, member));
                 }
+
                 // The owner of the instance id is retrying after a lost response.
                 if old == id {
                     let behavior = ctx.config.behavior;
@@ -303,6 +311,7 @@ impl ConsumerGroup {
                         return Ok(Sender::known(member));
                     }
                 }
+
                 let message =
                     format!("Instance id {} is owned by member {}.", instance_id.as_str(), old.as_str());
                 let full = format!(
@@ -340,6 +349,7 @@ impl ConsumerGroup {
             return reworded(ErrorCode::UnknownMemberId, message, "The member is not a member of the group.");
         };
         validate_instance(id, body)?;
+
         let records = if body.member_epoch == LEAVE_EPOCH {
             self.removal(ctx, std::slice::from_ref(id))
         } else {
@@ -352,6 +362,7 @@ impl ConsumerGroup {
             };
             vec![self.assignment_record(id, &away)]
         };
+
         let response = ConsumerGroupHeartbeatResponse::default()
             .with_member_id(Some(id.clone()))
             .with_member_epoch(body.member_epoch);

@@ -128,6 +128,7 @@ impl ConsumerGroup {
                 assignment,
             })
         });
+
         let mut records = Vec::new();
         self.tombstones(&mut records);
         records.push(ClassicGroup::downgrade_record(
@@ -136,6 +137,7 @@ impl ConsumerGroup {
             self.epoch,
             migrants.collect(),
         ));
+
         // If the append fails, the timer finds no classic group and does nothing.
         let timer = timers::Timer::Classic(self.group_id.clone(), classic::Timer::Downgraded);
         ctx.schedule(timer, Span::ZERO);

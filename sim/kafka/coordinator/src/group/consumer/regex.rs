@@ -80,9 +80,11 @@ impl ConsumerGroup {
         if wanted.is_empty() && self.regexes.is_empty() {
             return Ok(Cow::Borrowed(&self.regexes));
         }
+
         let mut regexes = self.regexes.clone();
         self.forget_regexes(members, &mut regexes, records);
         let RegexResolution::For(describes) = resolving else { return Ok(Cow::Owned(regexes)) };
+
         for regex in wanted {
             let known = regexes.get(regex);
             // Resolve once per change, or members with different permissions would keep overwriting each
@@ -92,6 +94,7 @@ impl ConsumerGroup {
             if known.is_some_and(is_right) {
                 continue;
             }
+
             let topics = match matching(regex, env, describes) {
                 Ok(topics) => topics,
                 Err(why) if known.is_none() && sender.subscribed_topic_regex.as_ref() == Some(regex) => {
@@ -100,6 +103,7 @@ impl ConsumerGroup {
                 // The regex was accepted by a coordinator with slightly different syntax rules.
                 Err(_) => BTreeSet::new(),
             };
+
             if known.is_none_or(|known| known.topics != topics) {
                 let version = env.metadata.version();
                 let timestamp_ms = env.now.wall_ms;
@@ -108,6 +112,7 @@ impl ConsumerGroup {
                 regexes.insert(regex.clone(), resolved);
             }
         }
+
         Ok(Cow::Owned(regexes))
     }
 

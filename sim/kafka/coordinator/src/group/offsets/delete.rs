@@ -112,6 +112,7 @@ fn expire_group(
     let earliest_ms = ctx.env.now.wall_ms.saturating_sub(ctx.env.clock_ahead_ms);
     let now_ms =
         if ctx.config.behavior.has(KafkaFault::ClockAhead) { ctx.env.now.wall_ms } else { earliest_ms };
+
     let mut too_early = false;
     let mut all = offsets.pending.is_empty();
     for (topic, partition, committed) in iter(&offsets.committed) {
@@ -125,6 +126,7 @@ fn expire_group(
             all = false;
         }
     }
+
     if too_early {
         let what = format!(
             "offsets of group {id} expired on a broker whose clock is {} s ahead of an earlier reading of \
@@ -133,6 +135,7 @@ fn expire_group(
         );
         ctx.out.trace(KafkaFault::ClockAhead.met(None, what));
     }
+
     all
 }
 

@@ -63,6 +63,7 @@ impl Offsets {
             self.remove(key);
             return;
         };
+
         let group = match self.groups.get_mut(key.group.as_bytes()) {
             Some(group) => group,
             None => self.groups.entry(owned(key.group)).or_default(),
@@ -81,6 +82,7 @@ impl Offsets {
             Some(partitions) => partitions,
             None => offsets.entry(owned(key.topic)).or_default(),
         };
+
         let committed = CommittedOffset {
             record,
             offset: value.offset,

@@ -227,6 +227,7 @@ impl<'a> ConsumerGroupRecord<'a> {
         value: Option<&'a [u8]>,
     ) -> Result<Self, GroupRecordError> {
         let group = string(key)?;
+
         Ok(match kind {
             3 => ConsumerGroupRecord::Metadata { group, epoch: decode(kind, value, Reader::i32)? },
             4 => ConsumerGroupRecord::PartitionMetadata {

@@ -62,6 +62,7 @@ impl<'a> DraftAssignment<'a> {
                     if !member.topics.contains(&id) {
                         continue;
                     }
+
                     subscribers.push(index);
                     let first = TopicIdPartition { topic_id: id, partition: 0 };
                     let last = TopicIdPartition { topic_id: id, partition: i32::MAX };
@@ -77,6 +78,7 @@ impl<'a> DraftAssignment<'a> {
             })
             .filter(|topic| !topic.subscribers.is_empty())
             .collect();
+
         // Topics with the most partitions per subscriber go first; they are the hardest to balance later.
         topics.sort_by(|a, b| {
             let per_subscriber = |x: &Topic, y: &Topic| x.owners.len() * y.subscribers.len();
@@ -85,6 +87,7 @@ impl<'a> DraftAssignment<'a> {
                 .then(a.subscribers.len().cmp(&b.subscribers.len()))
                 .then(a.id.cmp(&b.id))
         });
+
         DraftAssignment { ids: members.keys().copied().collect(), loads, topics }
     }
 
