@@ -21,7 +21,7 @@ use crate::loader::SnapshotDue;
 use crate::published::PublishedMetadata;
 use crate::quorum::{Quorum, env};
 use crate::quotas::Quotas;
-use crate::replica::{self, ReplicaContext, ReplicaManager, RequestFailure};
+use crate::replica::{self, ReplicaContext, ReplicaManager, ReplicaOutput, RequestFailure};
 use crate::security::Security;
 use crate::shutdown::Phase;
 use crate::to_controller::{ControllerResponse, ToController};
@@ -87,14 +87,17 @@ impl Node for Broker {
         let published = PublishedMetadata::new(config.node_id, static_config.clone());
         let effective =
             trial_metadata::BrokerConfig::resolve(&static_config, &published.image, config.node_id);
+
         let directories = log_dirs::open(&config, &effective, io)?;
         let previous_broker_epoch = log_dirs::previous_broker_epoch(&directories);
         let metadata_log_dir = directories[0].path.clone();
         let quorum = Quorum::open(&config, &effective, &metadata_log_dir, io, now)?;
         let replicas = ReplicaManager::open(config.node_id, effective.clone(), io.disk, directories, now);
+
         let coordinators = Coordinators::new(&effective);
         let quotas = Quotas::new(&effective);
         let security = Security::new(&effective);
+
         let identity = BrokerIdentity {
             node_id: config.node_id,
             cluster_id: config.cluster_id.clone(),
@@ -112,6 +115,7 @@ impl Node for Broker {
             log_dir_failure_timeout: effective.log_dir_failure_timeout,
         };
         let lifecycle = BrokerLifecycle::new(identity, lifecycle_config, now, io);
+
         let client_id = StrBytes::from(config.node_id.to_string());
         // KAFKA-14392: give up on a controller early enough to try another before the session ends.
         let lifecycle_timeout = match config.behavior.is_legacy() {
@@ -147,6 +151,7 @@ impl Node for Broker {
             phase: Phase::Running,
             fatal: None,
         };
+
         if broker.is_broker() {
             io.trace(TraceEvent::BrokerStarted);
         } else {
@@ -164,6 +169,7 @@ impl Node for Broker {
         if self.phase == Phase::Halted {
             return;
         }
+
         match input {
             Input::Timeout => self.timeout(now, io),
             Input::Connected { conn } => {
@@ -187,6 +193,7 @@ impl Node for Broker {
             Input::Signal(Signal::Terminate) => self.terminate(now, io),
             Input::Signal(Signal::ResignQuorumLeadership) => self.resign(now, io),
         }
+
         self.settle(now, io);
     }
 
@@ -341,10 +348,12 @@ impl Broker {
             self.completed(now, io, completion);
         }
         self.expire(now, io);
+
         if let Some(body) = self.lifecycle.poll_request(now, self.published.next_offset + -1) {
             let version = latest(request_api(&body));
             self.lifecycle_requests.enqueue(now, (), version, body);
         }
+
         let waiting = self.lifecycle_requests.is_waiting()
             || self.replication_requests.is_waiting()
             || self.forwarding.is_waiting();
@@ -354,39 +363,38 @@ impl Broker {
             self.replication_requests.drive(now, io, &mut self.channels, leader);
             self.forwarding.drive(now, io, &mut self.channels, leader);
         }
+
         self.maybe_finish_resigning(io);
     }
 
-    fn replica_output(&mut self, now: Now, io: &mut Io<'_>, output: replica::ReplicaOutput) {
+    fn replica_output(&mut self, now: Now, io: &mut Io<'_>, output: ReplicaOutput) {
         match output {
-            replica::ReplicaOutput::Respond { token, mut body } => {
+            ReplicaOutput::Respond { token, mut body } => {
                 self.throttle(now, io, token, Some(&mut body));
                 self.connections.respond_boxed(io, token, body);
             }
-            replica::ReplicaOutput::NoResponse { token, close: false } => {
+            ReplicaOutput::NoResponse { token, close: false } => {
                 self.throttle(now, io, token, None);
                 self.connections.no_response(io, token);
             }
-            replica::ReplicaOutput::NoResponse { token, close: true } => {
+            ReplicaOutput::NoResponse { token, close: true } => {
                 self.quotas.closed(token.conn);
                 self.connections.close(io, token.conn);
             }
-            replica::ReplicaOutput::ToBroker { node, id, version, body } => {
-                match self.published.endpoint(node) {
-                    Some(endpoint) => {
-                        let channel = ChannelId { node, purpose: ChannelPurpose::Fetcher };
-                        let timeout = self.effective.replica_socket_timeout;
-                        self.channels.send(now, io, channel, endpoint, (id.0, version, body), timeout);
-                    }
-                    None => self.replicate(now, io, |replicas, ctx| {
-                        replicas.handle_response(ctx, id, Err(RequestFailure::Disconnected));
-                    }),
+            ReplicaOutput::ToBroker { node, id, version, body } => match self.published.endpoint(node) {
+                Some(endpoint) => {
+                    let channel = ChannelId { node, purpose: ChannelPurpose::Fetcher };
+                    let timeout = self.effective.replica_socket_timeout;
+                    self.channels.send(now, io, channel, endpoint, (id.0, version, body), timeout);
                 }
-            }
-            replica::ReplicaOutput::ToController { id, version, body } => {
+                None => self.replicate(now, io, |replicas, ctx| {
+                    replicas.handle_response(ctx, id, Err(RequestFailure::Disconnected));
+                }),
+            },
+            ReplicaOutput::ToController { id, version, body } => {
                 self.replication_requests.enqueue(now, id, version, *body);
             }
-            replica::ReplicaOutput::VerifyTransaction {
+            ReplicaOutput::VerifyTransaction {
                 id,
                 transactional_id,
                 producer_id,
@@ -404,19 +412,19 @@ impl Broker {
                 };
                 self.verify_transaction(now, io, verification);
             }
-            replica::ReplicaOutput::Leadership { tp, leader_epoch } => {
+            ReplicaOutput::Leadership { tp, leader_epoch } => {
                 self.coordinate(now, io, |coordinators, context| {
                     coordinators.groups.leadership(context, tp, leader_epoch);
                     coordinators.transactions.leadership(context, tp, leader_epoch);
                 });
             }
-            replica::ReplicaOutput::Committed { waiter, result } => self.committed(now, io, waiter, result),
-            replica::ReplicaOutput::Verified { waiter, result } => self.verified(now, io, waiter, result),
-            replica::ReplicaOutput::Trace(event) => io.trace(*event),
-            replica::ReplicaOutput::DirectoryFailed { path, error, .. } if path == self.metadata_log_dir => {
+            ReplicaOutput::Committed { waiter, result } => self.committed(now, io, waiter, result),
+            ReplicaOutput::Verified { waiter, result } => self.verified(now, io, waiter, result),
+            ReplicaOutput::Trace(event) => io.trace(*event),
+            ReplicaOutput::DirectoryFailed { path, error, .. } if path == self.metadata_log_dir => {
                 self.fail(&error);
             }
-            replica::ReplicaOutput::DirectoryFailed { id, .. } => self.lifecycle.directory_failed(now, id),
+            ReplicaOutput::DirectoryFailed { id, .. } => self.lifecycle.directory_failed(now, id),
         }
     }
 

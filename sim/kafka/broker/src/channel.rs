@@ -196,6 +196,7 @@ impl Channels {
         let client_id = client_id.unwrap_or_else(|| self.client_id.clone());
         let deadline = now.mono + timeout;
         self.deadline = self.deadline.min(deadline);
+
         let mut channel = self.channels.entry(id).or_insert_with(|| Channel {
             endpoint: endpoint.clone(),
             link: Link::Down { retry_at: Time::ZERO },
@@ -208,6 +209,7 @@ impl Channels {
             channel = self.channels.get_mut(&id).expect("the entry was just looked up");
             channel.endpoint = endpoint.clone();
         }
+
         match channel.link {
             Link::Up { conn } => {
                 self.last_correlation_id = self.last_correlation_id.wrapping_add(1) & i32::MAX;
@@ -276,6 +278,7 @@ impl Channels {
         if now.mono < self.deadline {
             return;
         }
+
         let ids: Vec<ChannelId> = self.channels.keys().copied().collect();
         for id in ids {
             let channel = &self.channels[&id];
@@ -293,6 +296,7 @@ impl Channels {
                 }
                 _ => {}
             }
+
             let channel = self.channels.get_mut(&id).expect("channels are not removed here");
             let mut kept = VecDeque::new();
             for waiting in channel.waiting.drain(..) {
@@ -304,6 +308,7 @@ impl Channels {
                 }
             }
             channel.waiting = kept;
+
             if let Link::Down { retry_at } = channel.link
                 && !channel.waiting.is_empty()
                 && overdue(retry_at)
@@ -311,6 +316,7 @@ impl Channels {
                 self.connect(now, io, id);
             }
         }
+
         self.deadline = self.channels.values().map(Channel::deadline).min().unwrap_or(Time::MAX);
     }
 

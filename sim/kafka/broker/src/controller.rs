@@ -61,13 +61,14 @@ impl Broker {
         {
             return;
         }
+
         let config = ControllerConfig {
             node_id: self.config.node_id,
             cluster_id: self.config.cluster_id.clone(),
             static_config: self.static_config.clone(),
             features: self.features.clone(),
         };
-        let epoch = raft.leader_and_epoch().1;
+        let (_, epoch) = raft.leader_and_epoch();
         let image = self.published.image.clone();
         let (mut controller, mut records) = QuorumController::activate(config, now.mono, image);
         controller.inherit(self.published.signatures.clone());
@@ -75,6 +76,7 @@ impl Broker {
         if !records.is_empty() {
             records.extend(self.bootstrap_security(io));
         }
+
         let next_offset = self.published.next_offset;
         self.controller = Some(ActiveController {
             controller,
@@ -109,6 +111,7 @@ impl Broker {
         let Some(active) = &mut self.controller else {
             return self.connections.respond(io, token, refusal);
         };
+
         let mut at = ControllerContext {
             now,
             api_version: token.api_version,
@@ -116,7 +119,10 @@ impl Broker {
             rng: &mut *io.rng,
         };
         let mut result = request.decide(&mut active.controller, &mut at);
-        active.controller.take_faults_met().into_iter().for_each(|event| io.trace(event));
+        for event in active.controller.take_faults_met() {
+            io.trace(event);
+        }
+
         if client.is_some() {
             let quota = &mut active.mutations.quota(now, client, request.is_strict(token.api_version));
             request.limit(active.controller.image(), &mut result, quota);
@@ -125,6 +131,7 @@ impl Broker {
             let refusal = request.refuse(ErrorCode::PolicyViolation).into();
             return self.connections.respond(io, token, refusal);
         }
+
         let ControllerResult { records, is_atomic, response } = result;
         if !self.append_records(now, io, &records, is_atomic) {
             let refusal = match self.controller {
@@ -133,6 +140,9 @@ impl Broker {
             };
             return self.connections.respond(io, token, refusal);
         }
+
+        // The response waits until its records are committed, so that no client sees a decision that may be
+        // lost.
         let active = self.controller.as_mut().expect("a successful append keeps the controller");
         let response = response.into();
         active.deferred.push_back(Deferred { committed_at: active.next_offset, token, response, refusal });
@@ -174,12 +184,14 @@ impl Broker {
         if records.is_empty() {
             return true;
         }
+
         let values = encode(records);
         let raft = &mut self.quorum.raft;
         let appended = match is_atomic {
             true => raft.append(&mut env(now, io), active.epoch, &values),
             false => append_in_parts(raft, &mut env(now, io), active.epoch, &values),
         };
+
         match appended {
             Ok(last) => {
                 let base = last + (1 - records.len() as i64);

@@ -22,6 +22,7 @@ pub(crate) fn apply(behavior: Behavior, version: i16, response: &mut ResponseKin
 fn placeholders(version: i16, response: &mut ResponseKind) {
     use ErrorCode::*;
     let is_any = |code: i16, errors: &[ErrorCode]| errors.iter().any(|error| error.code() == code);
+
     match response {
         ResponseKind::Fetch(fetched) => {
             for partition in fetched.responses.iter_mut().flat_map(|topic| &mut topic.partitions) {
@@ -63,6 +64,7 @@ fn placeholders(version: i16, response: &mut ResponseKind) {
 
 fn messages(response: &mut ResponseKind) {
     use ResponseKind as Kind;
+
     /// Applies a rule to each result that has no message.
     macro_rules! fill {
         ($results:expr, $rule:expr) => {
@@ -73,10 +75,12 @@ fn messages(response: &mut ResponseKind) {
             }
         };
     }
+
     let null = |_: i16| None;
     let sentence_or_empty = |code: i16| Some(sentence(code).unwrap_or_default());
     let if_denied =
         |code: i16| sentence(code).filter(|_| code == ErrorCode::ClusterAuthorizationFailed.code());
+
     match response {
         Kind::AlterClientQuotas(it) => fill!(&mut it.entries, sentence),
         Kind::AlterConfigs(it) => fill!(&mut it.responses, sentence),

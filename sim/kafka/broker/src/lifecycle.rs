@@ -230,6 +230,7 @@ impl BrokerLifecycle {
                 self.failed_attempts = self.failed_attempts.saturating_add(1);
                 self.communicate_at_once = false;
                 self.schedule(now, wait);
+
                 let Some(ResponseKind::BrokerHeartbeat(response)) = failure else { return None };
                 (response.error_code == ErrorCode::StaleBrokerEpoch.code())
                     .then_some(LifecycleEvent::StaleEpoch)

@@ -106,6 +106,7 @@ impl Broker {
         for batch in Batches::new(content) {
             replay(&batch?, &mut image, &mut loaded, &mut |_, _, _| {})?;
         }
+
         let old = std::mem::replace(&mut self.published.image, image);
         let image = &self.published.image;
         loaded.deleted_topics.append(&mut delta.deleted_topics);
@@ -116,6 +117,7 @@ impl Broker {
         loaded.acls.extend(old.acls().keys());
         loaded.configs.insert(ConfigResource::BrokerDefault);
         *delta = loaded;
+
         self.published.next_offset = id.offset;
         self.published.last_epoch = id.epoch;
         self.published.last_timestamp = None;

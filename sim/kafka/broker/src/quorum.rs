@@ -47,12 +47,14 @@ impl Quorum {
             fetch_max_bytes: RaftConfig::FETCH_MAX_BYTES,
             behavior: config.behavior,
         };
+
         let segment_bytes =
             u32::try_from(effective.metadata_log_segment_bytes).expect("validated to be positive");
         let (log, report) = MetadataLog::open(io.disk, &folder, segment_bytes, now.wall_ms)?;
         for repair in report.repairs {
             io.trace(TraceEvent::Recovered { path: repair.path, what: repair.what });
         }
+
         let raft = Raft::open(raft_config, log, &mut env(now, io))?;
         Ok(Quorum { raft, endpoints, waiting: BTreeMap::new() })
     }

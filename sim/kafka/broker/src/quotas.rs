@@ -185,6 +185,7 @@ impl Broker {
         let forwarded = port == CONTROLLER_PORT;
         // The previous request may have been rejected early, leaving its entry behind.
         self.quotas.in_progress.remove(&token.conn);
+
         let (key, bytes, is_full) = match request {
             RequestKind::CreateTopics(_)
             | RequestKind::DeleteTopics(_)
@@ -198,6 +199,7 @@ impl Broker {
             }
             _ => return,
         };
+
         let (user, client_id) = match forwarded.then(|| forwarded_for(client_id)).flatten() {
             Some((user, client_id)) => {
                 (StrBytes::from(user.to_owned()), StrBytes::from(client_id.to_owned()))
@@ -205,6 +207,7 @@ impl Broker {
             None => (self.user_of(token.conn), client_id.clone()),
         };
         let client_id = &client_id;
+
         let Some((_, quota)) = quota_of(&self.published.image, key, &user, client_id) else { return };
         if let RequestKind::Fetch(fetch) = request {
             limit(fetch, quota, self.quotas.windows);
@@ -227,9 +230,12 @@ impl Broker {
         }
         let Some(noted) = self.quotas.in_progress.remove(&token.conn) else { return };
         let InProgress { key, client_id, user, bytes, is_full } = noted;
+
         // The quota may have changed or been removed since the request arrived.
         let Some(quota) = quota_of(&self.published.image, key, &user, &client_id) else { return };
-        let client = quota.0.clone();
+        let (client, _) = &quota;
+        let client = client.clone();
+
         let throttled_ms = match answer {
             None => self.quotas.record(now, key, quota, bytes),
             Some(ResponseKind::Produce(response)) => {
@@ -251,6 +257,7 @@ impl Broker {
             }
             Some(_) => 0,
         };
+
         self.mute(now, io, token, &client_id, throttled_ms);
     }
 

@@ -46,12 +46,14 @@ pub(super) fn serve(
                 None => fit.push(transaction),
             }
         }
+
         let fit = by_partition(broker, kind, fit, |transaction| transaction.transactional_id.as_str());
         parts.extend(fit.into_iter().map(|(partition, transactions)| {
             let part = AddPartitionsToTxnRequest::default().with_transactions(transactions);
             Part::Ask(partition, part.into(), refuse)
         }));
     }
+
     serve_parts(broker, now, io, (caller, client_id), kind, parts, merge);
 }
 

@@ -21,6 +21,7 @@ pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, reques
         let token = Token { api_version: 0, ..caller.token };
         return broker.connections.respond(io, token, ResponseKind::ApiVersions(response));
     }
+
     let response = if version >= 3
         && !(valid(&request.client_software_name) && valid(&request.client_software_version))
     {
@@ -37,6 +38,7 @@ pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, reques
                 // Clients that send this version cannot parse a minimum of 0 (KAFKA-17492).
                 supported.retain(|feature| feature.min_supported_version > 0);
             }
+
             let supported = supported.into_iter().map(|feature| {
                 SupportedFeatureKey::default()
                     .with_name(feature.name)
@@ -56,6 +58,7 @@ pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, reques
         }
         response
     };
+
     broker.connections.respond(io, caller.token, ResponseKind::ApiVersions(response));
 }
 

@@ -81,8 +81,10 @@ pub(super) fn serve_parts(
             },
         }
     }
+
     let id = broker.next_id();
     broker.gather(io, id, partial);
+
     for (partition, call, at, body) in calls {
         broker.coordinators.calls.part(call, id, at);
         let call = (call, token.api_version, client_id);

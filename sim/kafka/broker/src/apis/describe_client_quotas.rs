@@ -56,6 +56,7 @@ fn filter(request: &DescribeClientQuotasRequest) -> Result<BTreeMap<&str, NameFi
                 _ => Err((ErrorCode::UnsupportedVersion, format!("Unsupported entity type {entity_type}"))),
             };
         }
+
         let name = match (component.match_type, &component._match) {
             (MATCH_EXACT, Some(name)) => Some(QuotaName::Named(name.clone())),
             (MATCH_DEFAULT, None) => Some(QuotaName::Default),
@@ -73,10 +74,12 @@ fn filter(request: &DescribeClientQuotasRequest) -> Result<BTreeMap<&str, NameFi
             }
             (other, _) => return invalid(format!("Unknown match type {other}")),
         };
+
         if wanted.insert(entity_type, name).is_some() {
             return invalid(format!("Entity type {entity_type} cannot appear more than once in the filter."));
         }
     }
+
     if wanted.contains_key(QuotaEntity::IP) && wanted.len() > 1 {
         let what = "Invalid entity filter component combination. IP filter component should not be used \
                     with user or clientId filter component.";

@@ -17,6 +17,7 @@ pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, reques
     if request.endpoint_type != served {
         return broker.connections.respond(io, caller.token, wrong_endpoint(request.endpoint_type).into());
     }
+
     let response = if served == ENDPOINT_TYPE_CONTROLLER {
         let controllers = broker.quorum.controllers().map(|(node, endpoint)| {
             DescribeClusterBroker::default()
@@ -47,6 +48,7 @@ pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, reques
             .with_brokers(shown)
             .with_controller_id(BrokerId(broker.some_live_broker(io).0))
     };
+
     let response = response.with_cluster_id(broker.config.cluster_id.clone());
     broker.connections.respond(io, caller.token, ResponseKind::DescribeCluster(response));
 }

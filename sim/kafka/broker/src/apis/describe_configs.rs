@@ -46,6 +46,7 @@ fn describe(
     let image = &broker.published.image;
     let me = broker.config.node_id;
     let name = &wanted.resource_name;
+
     let why = match (ConfigResource::from_wire(wanted.resource_type, name), wanted.resource_type) {
         (Some(ConfigResource::Topic(topic)), _) if image.topic_named(&topic).is_none() => {
             trial_metadata::check_topic_name(name).map_err(|why| (ErrorCode::InvalidTopicException, why))?;
@@ -71,6 +72,7 @@ fn describe(
         }
         (_, other) => format!("Unsupported resource type: {other}"),
     };
+
     Err((ErrorCode::InvalidRequest, why))
 }
 

@@ -25,6 +25,7 @@ pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, reques
             topics.iter().any(|topic| topic.topic == *name && topic.partitions.contains(&partition))
         }
     };
+
     let results = broker.replicas.directories().map(|directory| {
         let result = DescribeLogDirsResult::default()
             .with_log_dir(StrBytes::from(format!("/{}", directory.path)))
@@ -33,6 +34,7 @@ pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, reques
         if !directory.online {
             return result.with_error_code(ErrorCode::KafkaStorageError.code());
         }
+
         let mut topics: BTreeMap<&TopicName, Vec<DescribeLogDirsPartition>> = BTreeMap::new();
         for (id, log) in directory.logs {
             let Some(topic) = broker.published.image.topic(id.topic_id) else { continue };
@@ -47,11 +49,13 @@ pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, reques
                     .with_offset_lag(lag),
             );
         }
+
         let topics = topics.into_iter().map(|(name, partitions)| {
             DescribeLogDirsTopic::default().with_name(name.clone()).with_partitions(partitions)
         });
         result.with_topics(topics.collect())
     });
+
     let response = DescribeLogDirsResponse::default().with_results(results.collect());
     broker.connections.respond(io, caller.token, ResponseKind::DescribeLogDirs(response));
 }

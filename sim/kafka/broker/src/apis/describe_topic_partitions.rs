@@ -47,6 +47,7 @@ fn describe(
         }
         false => request.topics.iter().map(|topic| &topic.name).collect(),
     };
+
     let mut response = DescribeTopicPartitionsResponse::default();
     if let Some(cursor) = &request.cursor {
         // The cursor's topic may have been deleted, but it must be among the requested topics.
@@ -57,6 +58,7 @@ fn describe(
         }
         names = names.split_off(&cursor.topic_name);
     }
+
     let mut left = limit;
     for name in names {
         let start = match &request.cursor {
@@ -69,6 +71,7 @@ fn describe(
             response.next_cursor = next(0);
             break;
         }
+
         let Some(topic) = image.topic_named(name) else {
             let error = match topic_name_is_valid(name) {
                 true => ErrorCode::UnknownTopicOrPartition,
@@ -79,6 +82,7 @@ fn describe(
             }
             continue;
         };
+
         let partitions: Vec<_> = topic.partitions.range(start..).take(left).collect();
         left -= partitions.len();
         let beyond = partitions.last().map_or(start, |(index, _)| **index + 1);
@@ -88,6 +92,7 @@ fn describe(
             break;
         }
     }
+
     response
 }
 

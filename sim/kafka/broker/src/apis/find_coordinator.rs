@@ -51,6 +51,7 @@ pub(super) fn serve(
                 .with_port(-1),
         }
     };
+
     broker.connections.respond(io, caller.token, ResponseKind::FindCoordinator(response));
 }
 

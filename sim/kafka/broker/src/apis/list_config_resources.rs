@@ -40,6 +40,7 @@ fn list(broker: &Broker, version: i16, request: &ListConfigResourcesRequest) -> 
         _ if request.resource_types.is_empty() => BTreeSet::from(ALL),
         _ => request.resource_types.iter().copied().collect(),
     };
+
     let mut listed = Vec::new();
     for resource_type in types {
         let names: Vec<StrBytes> = match resource_type {
@@ -66,8 +67,10 @@ fn list(broker: &Broker, version: i16, request: &ListConfigResourcesRequest) -> 
                     .with_error_code(ErrorCode::UnsupportedVersion.code());
             }
         };
+
         let named = |name| Listed::default().with_resource_name(name).with_resource_type(resource_type);
         listed.extend(names.into_iter().map(named));
     }
+
     ListConfigResourcesResponse::default().with_config_resources(listed)
 }

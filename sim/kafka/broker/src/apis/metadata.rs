@@ -28,6 +28,7 @@ pub(super) fn serve(
     if let Some(refusal) = refuse_early_ids(version, &request) {
         return broker.connections.respond(io, caller.token, refusal.into());
     }
+
     let (mut topics, missing) = topics(&broker.published, version, &request);
     let may_create = broker.effective.auto_create_topics_enable && request.allow_auto_topic_creation;
     for name in missing {
@@ -45,6 +46,7 @@ pub(super) fn serve(
             broker.auto_create_topic(now, name);
         }
     }
+
     let brokers = broker.published.alive_brokers().map(|(registered, endpoint)| {
         MetadataResponseBroker::default()
             .with_node_id(BrokerId(registered.broker_id.0))
@@ -89,6 +91,7 @@ fn topics(
             return (named.map(|topic| of_topic(published, version, topic)).collect(), Vec::new());
         }
     };
+
     let mut found = Vec::with_capacity(asked.len());
     let mut missing = Vec::new();
     let by_id = asked.iter().any(|topic| !topic.topic_id.is_nil());
@@ -110,6 +113,7 @@ fn topics(
             }),
         }
     }
+
     (found, missing)
 }
 
@@ -145,6 +149,7 @@ fn of_partition(
     };
     let replicas = shown(&state.replicas);
     let isr = shown(&state.isr);
+
     let leader = published.endpoint(state.leader).map(|_| state.leader);
     let error = match leader {
         None if version < 6 || published.image.broker(state.leader).is_none() => {
@@ -156,6 +161,7 @@ fn of_partition(
         }
         Some(_) => None,
     };
+
     let offline = state.replicas.iter().filter(|node| is_offline(published, state, **node));
     let offline = offline.map(|node| BrokerId(node.0));
     MetadataResponsePartition::default()

@@ -101,12 +101,14 @@ pub(crate) fn serve(broker: &mut Broker, now: Now, io: &mut Io<'_>, call: Inboun
     let caller = Caller { token, port };
     let from = (caller, &client_id);
     let key = request_api(&body);
+
     let known = lookup(key).map(|api| offered(broker, api)).is_some_and(|api| {
         api.served_on(caller.listener()) && (api.supports(token.api_version) || key == ApiKey::ApiVersions)
     });
     if !known {
         return broker.connections.close(io, token.conn);
     }
+
     if !trusts(port) && !broker.admits(now, io, token, &body) {
         return;
     }
@@ -115,6 +117,7 @@ pub(crate) fn serve(broker: &mut Broker, now: Now, io: &mut Io<'_>, call: Inboun
         gate::Authorization::Refuse(refusal) => return broker.connections.respond_boxed(io, token, refusal),
         gate::Authorization::Close => return broker.connections.close(io, token.conn),
     }
+
     broker.note_client(token, port, &client_id, &mut body);
     match *body {
         RequestKind::Produce(request) => {

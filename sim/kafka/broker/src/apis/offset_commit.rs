@@ -21,15 +21,16 @@ pub(super) fn serve(
     broker: &mut Broker,
     now: Now,
     io: &mut Io<'_>,
-    caller: (Caller, &StrBytes),
+    (caller, client_id): (Caller, &StrBytes),
     mut request: OffsetCommitRequest,
 ) {
     let kind = CoordinatorKind::Group;
     let mut parts = Vec::with_capacity(3);
-    if caller.0.token.api_version >= TOPIC_ID_VERSION {
+    if caller.token.api_version >= TOPIC_ID_VERSION {
         let (named, unknown) = name_topics(broker, &mut request);
         parts.extend([Part::Done(named.into()), Part::Done(errors(&unknown, ErrorCode::UnknownTopicId))]);
     }
+
     let mut unknown = Vec::new();
     request.topics.retain_mut(|topic| {
         let gone = take_unknown(broker, &topic.name, &mut topic.partitions, |p| p.partition_index);
@@ -41,11 +42,12 @@ pub(super) fn serve(
     if !unknown.is_empty() {
         parts.push(Part::Done(errors(&unknown, ErrorCode::UnknownTopicOrPartition)));
     }
+
     if !request.topics.is_empty() || parts.is_empty() {
         let partition = broker.coordinator_partition(kind, &request.group_id);
         parts.push(Part::Ask(partition, request.into(), refuse));
     }
-    serve_parts(broker, now, io, caller, kind, parts, merge);
+    serve_parts(broker, now, io, (caller, client_id), kind, parts, merge);
 }
 
 /// Resolves topic ids to names. Returns a response skeleton with the known topics (no partitions yet), and

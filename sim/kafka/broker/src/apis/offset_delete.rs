@@ -38,6 +38,7 @@ pub(super) fn serve(
         }
         !topic.partitions.is_empty()
     });
+
     let mut parts = Vec::with_capacity(2);
     if !unknown.is_empty() {
         parts.push(Part::Done(OffsetDeleteResponse::default().with_topics(unknown).into()));

@@ -57,6 +57,7 @@ fn by_topic_id(
     let kind = CoordinatorKind::Group;
     let image = &broker.published.image;
     let mut groups = std::mem::take(&mut request.groups);
+
     let mut unknown = OffsetFetchResponse::default();
     for group in &mut groups {
         let Some(topics) = &mut group.topics else { continue };
@@ -74,6 +75,7 @@ fn by_topic_id(
             unknown.groups.push(gone);
         }
     }
+
     // Coordinators respond with topic names. A dummy group carries the name-to-id mapping to the merge.
     let named = image
         .topic_ids()
@@ -81,6 +83,7 @@ fn by_topic_id(
         .map(|(name, id)| OffsetFetchResponseTopics::default().with_name(name.clone()).with_topic_id(*id));
     let names = OffsetFetchResponseGroup::default().with_topics(named.collect());
     let names = OffsetFetchResponse::default().with_groups(vec![names]);
+
     let mut parts = vec![Part::Done(names.into())];
     for (partition, groups) in by_partition(broker, kind, groups, |group| group.group_id.as_str()) {
         parts.push(Part::Ask(partition, request.clone().with_groups(groups).into(), refuse));

@@ -36,6 +36,7 @@ pub(super) fn serve(
             // applies: it must not end an open transaction of its own epoch.
             transaction_version: if abandoned { 2 } else { marker_transaction_version(marker) },
         };
+
         let mut topics = Vec::with_capacity(marker.topics.len());
         for topic in &marker.topics {
             let mut partitions = Vec::with_capacity(topic.partition_indexes.len());
@@ -70,6 +71,7 @@ pub(super) fn serve(
             WritableTxnMarkerResult::default().with_producer_id(marker.producer_id).with_topics(topics),
         );
     }
+
     if all_done
         && broker.effective.behavior.has(KafkaFault::MarkerUnanswered)
         && ends_with_skip(broker, request)
@@ -81,6 +83,7 @@ pub(super) fn serve(
         );
         return io.trace(KafkaFault::MarkerUnanswered.met(None, what));
     }
+
     let response = WriteTxnMarkersResponse::default().with_markers(results);
     let id = broker.next_id();
     let complete = broker.coordinators.markers.delay(id, caller.token, response, waits);
@@ -125,6 +128,7 @@ fn append(
     if broker.replicas.log_bounds(tp).is_none() && !broker.config.behavior.is_legacy() {
         return Err(ErrorCode::UnknownTopicOrPartition);
     }
+
     let timeout = broker.effective.request_timeout;
     let of_group = topic.as_str() == trial_coordinator::CONSUMER_OFFSETS;
     broker.coordinate(now, io, |coordinators, context| {
@@ -140,6 +144,7 @@ fn append(
         } else {
             context.replicate(|replicas, ctx| replicas.append_marker(ctx, tp, marker))?.last_offset + 1
         };
+
         let committed = context.replicas.log_bounds(tp).is_some_and(|log| log.high_watermark >= end);
         Ok((context.await_committed(tp, end, timeout), committed && !of_group))
     })

@@ -73,6 +73,7 @@ impl Coordinators {
                 config.group_coordinator_append_linger
             },
         };
+
         let transactions = Settings {
             kind: CoordinatorKind::Transaction,
             topic: TRANSACTION_STATE,
@@ -80,6 +81,7 @@ impl Coordinators {
             append_timeout: config.request_timeout,
             append_linger: Span::ZERO,
         };
+
         Coordinators {
             groups: Runtime::new(groups, group_config(config)),
             transactions: Runtime::new(transactions, transaction_config(config)),

@@ -153,6 +153,7 @@ impl<C: Coordinator> Runtime<C> {
         if self.shards.get(&tp.partition).is_some_and(|shard| shard.tp == tp) {
             self.resign(tp.partition);
         }
+
         let own = || context.published.image.topic(tp.topic_id).is_some_and(|topic| self.is_own(&topic.name));
         let Some(leader_epoch) = leader_epoch.filter(|_| own()) else { return };
         let start = context.replicas.log_bounds(tp).map_or(Offset::ZERO, |bounds| bounds.log_start_offset);
@@ -161,6 +162,7 @@ impl<C: Coordinator> Runtime<C> {
             coordinator.pin(tp.partition, count);
         }
         self.shards.insert(tp.partition, Shard::new(coordinator, tp, leader_epoch, start));
+
         let count = context.published.image.topic(tp.topic_id).map_or(0, |topic| topic.partitions.len());
         if let Some(pinned) = self.pinned_partitions.filter(|pinned| usize::try_from(*pinned) != Ok(count)) {
             let what = format!(
@@ -169,6 +171,7 @@ impl<C: Coordinator> Runtime<C> {
             );
             return context.io.trace(KafkaFault::TransactionLogExpanded.met(None, what));
         }
+
         if self.loading.is_empty() {
             self.load_at = context.now.mono + LOAD_CHUNK_DELAY;
         }
@@ -366,6 +369,7 @@ impl<C: Coordinator> Runtime<C> {
         let max_bytes = self.settings.load_buffer_size;
         let stops_early = context.published.static_config.behavior.has_bug(KnownBug::PartialLoad)
             && self.settings.topic == trial_coordinator::CONSUMER_OFFSETS;
+
         match load_chunk(context, &mut shard.coordinator, shard.tp, &mut shard.applied, max_bytes) {
             Ok(Progress::More) if !stops_early => {}
             Ok(Progress::More | Progress::Done) => {
@@ -396,6 +400,7 @@ impl<C: Coordinator> Runtime<C> {
                 self.outputs.push_back(RuntimeOutput::Fatal(format!("{log}: {error}")));
             }
         }
+
         if !self.loading.is_empty() {
             self.load_at = context.now.mono + LOAD_CHUNK_DELAY;
         }
@@ -474,12 +479,15 @@ impl<C: Coordinator> Runtime<C> {
                 CoordinatorOutput::Trace(event) => context.io.trace(event),
             }
         }
+
+        // The coordinator has already replayed lingering records. If they cannot be written, load it again.
         let is_due = shard.flush_at().is_some_and(|at| at <= context.now.mono);
         if shard.diverged || (is_due && shard.flush(context).is_err()) {
             let tp = shard.tp;
             let leader_epoch = shard.leader_epoch;
             return self.leadership(context, tp, Some(leader_epoch));
         }
+
         let due = shard.coordinator.poll_timeout().into_iter().chain(shard.flush_at()).min();
         if due != shard.due {
             if let Some(at) = shard.due {

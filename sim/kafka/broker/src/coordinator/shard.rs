@@ -71,6 +71,7 @@ impl<C: Coordinator> Shard<C> {
             })?;
             self.applied = info.first_offset;
         }
+
         for CoordinatorRecord { key, value } in records {
             let record = LogRecord { offset: self.applied, transaction, key, value: value.as_deref() };
             self.coordinator.replay(record).expect("a coordinator can replay its own records");

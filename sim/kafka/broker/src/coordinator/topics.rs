@@ -46,6 +46,7 @@ pub(crate) fn creatable(config: &BrokerConfig, topic: TopicName) -> CreatableTop
         ),
         _ => (config.num_partitions, config.default_replication_factor, Vec::new()),
     };
+
     let configs = configs.into_iter().map(|(name, value)| {
         CreatableTopicConfig::default()
             .with_name(StrBytes::from_static_str(name))

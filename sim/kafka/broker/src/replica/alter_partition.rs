@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
 use trial_node::{LeaderEpoch, NodeId, Span, TopicIdPartition, TopicPartition, TraceEvent};
-use trial_wire::messages::alter_partition_request::{PartitionData, RegisteredBroker, TopicData};
+use trial_wire::messages::alter_partition_request::{BrokerState, PartitionData, TopicData};
 use trial_wire::messages::{AlterPartitionRequest, AlterPartitionResponse, ApiKey, BrokerId};
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, api};
 
@@ -55,13 +55,14 @@ impl ReplicaManager {
         if queue.unanswered.is_empty() || !queue.in_flight.is_empty() || queue.backing_off {
             return;
         }
+
         let me = self.node_id;
         let mut topics: Vec<TopicData> = Vec::new();
         for (tp, proposal) in &queue.unanswered {
             queue.in_flight.push(*tp);
             let isr = proposal.isr.iter().map(|(id, epoch)| {
                 let epoch = if *id == me { self.broker_epoch } else { *epoch };
-                RegisteredBroker::default().with_broker_id(BrokerId(id.0)).with_broker_epoch(epoch)
+                BrokerState::default().with_broker_id(BrokerId(id.0)).with_broker_epoch(epoch)
             });
             let partition = PartitionData::default()
                 .with_partition_index(tp.partition)
@@ -75,6 +76,7 @@ impl ReplicaManager {
                     .push(TopicData::default().with_topic_id(tp.topic_id).with_partitions(vec![partition])),
             }
         }
+
         let request = AlterPartitionRequest::default()
             .with_broker_id(BrokerId(me.0))
             .with_broker_epoch(self.broker_epoch)
@@ -121,6 +123,7 @@ impl ReplicaManager {
                 }
                 let Some(proposal) = self.alter_partition.unanswered.remove(&tp) else { continue };
                 let Some(partition) = self.partitions.get_mut(&tp) else { continue };
+
                 let isr: Vec<NodeId> = answer.isr.iter().map(|id| NodeId(id.0)).collect();
                 let result = match answer.error_code {
                     0 => Ok(AlteredPartition {
@@ -130,6 +133,7 @@ impl ReplicaManager {
                     }),
                     code => Err(ErrorCode::try_from_code(code).unwrap_or(ErrorCode::UnknownServerError)),
                 };
+
                 match partition.handle_alter_partition(&proposal, result, partition_ctx) {
                     AlterOutcome::Ignored => {}
                     AlterOutcome::Retry => {

@@ -24,6 +24,8 @@ impl ReplicaManager {
         if self.stopped {
             return;
         }
+
+        // Deleted topics go first, because a new topic of the same name needs their folders.
         for topic_id in &changes.deleted_topics {
             let first = TopicIdPartition { topic_id: *topic_id, partition: 0 };
             let last = TopicIdPartition { topic_id: *topic_id, partition: i32::MAX };
@@ -33,6 +35,7 @@ impl ReplicaManager {
                 self.delete(ctx, tp);
             }
         }
+
         let outdated = self.raise_min_isr(ctx, changes);
         for tp in &changes.partitions {
             match ctx.metadata.partition(*tp) {
@@ -40,6 +43,7 @@ impl ReplicaManager {
                 _ => self.delete(ctx, *tp),
             }
         }
+
         for (tp, min_isr, high_watermark) in outdated {
             if let Some(partition) = self.partitions.get(&tp)
                 && partition.log.high_watermark() > high_watermark
@@ -53,9 +57,11 @@ impl ReplicaManager {
                 });
             }
         }
+
         for topic_id in &changes.configured_topics {
             self.configure(ctx, *topic_id);
         }
+
         self.settle(ctx);
     }
 
@@ -149,6 +155,7 @@ impl ReplicaManager {
             Ok(None) => return,
             Err(error) => return self.after.directory_failed(partition.directory, error),
         };
+
         partition.report_stall(partition_ctx, &mut self.after);
         let start = partition.log.log_start_offset();
         if let Some(deleted_to) = partition.forgotten_start.take().filter(|to| start < *to) {
@@ -159,6 +166,7 @@ impl ReplicaManager {
                 )
             });
         }
+
         if change.new_epoch {
             self.after.trace(TraceEvent::PartitionLeader {
                 tp: TopicPartition { topic: partition.topic.clone(), partition: tp.partition },
@@ -167,6 +175,7 @@ impl ReplicaManager {
             });
             self.leadership_changed(tp, Some(state.leader_epoch));
         }
+
         self.role_changed(ctx, tp, change);
         // Recheck pending DeleteRecords requests, which must not wait for a dead follower.
         self.after.acknowledged.push(tp);
@@ -245,6 +254,7 @@ impl ReplicaManager {
             // The checkpoint belongs to an earlier topic with the same name.
             checkpoints.forget(&key);
         }
+
         let checkpointed = |file: &log_dir::OffsetCheckpoint| file.get(&key).copied().unwrap_or(Offset::ZERO);
         let topic_config = ctx.metadata.topic_config(tp.topic_id);
         let options = LogOpen {
@@ -256,6 +266,7 @@ impl ReplicaManager {
             high_watermark: checkpointed(&checkpoints.high_watermarks),
         };
         let (mut log, report) = UnifiedLog::open(ctx.disk, &folder, options, ctx.now.wall_ms)?;
+
         let others =
             ctx.metadata.partition(tp).is_some_and(|state| state.isr.iter().any(|id| *id != self.node_id));
         if report.lost_front && others {
@@ -263,12 +274,15 @@ impl ReplicaManager {
             // missing.
             log.truncate_fully_and_start_at(ctx.disk, Offset::ZERO)?;
         }
+
         for repair in report.repairs {
             self.after.trace(TraceEvent::Recovered { path: repair.path, what: repair.what });
         }
+
         checkpoints.recovery_point_moved(recovery_point, log.recovery_point());
         log.set_cleaned_to(checkpointed(&checkpoints.cleaned_to));
         log.assign_topic_id(ctx.disk, tp.topic_id)?;
+
         let mut partition = Partition::new(tp, topic, directory, log, topic_config.min_insync_replicas);
         partition.throttled = throttled(&topic_config, tp, self.node_id);
         partition.forgotten_start = report.forgotten_start;
@@ -334,6 +348,7 @@ fn compression(topic: &TopicConfig) -> Option<(Compression, i32)> {
 
 fn log_config(broker: &BrokerConfig, topic: &TopicConfig) -> LogConfig {
     let has_policy = |policy| topic.cleanup_policy.iter().any(|item| item == policy);
+
     LogConfig {
         behavior: broker.behavior,
         segment_bytes: match topic.internal_segment_bytes {

@@ -64,6 +64,7 @@ impl ReplicaManager {
         if queue.waiting.is_empty() || !queue.in_flight.is_empty() || queue.failed {
             return;
         }
+
         let mut directories: BTreeMap<Uuid, Vec<TopicData>> = BTreeMap::new();
         while let Some((tp, id)) = self.assignments.waiting.pop_first() {
             let state = ctx.metadata.partition(tp);
@@ -73,6 +74,7 @@ impl ReplicaManager {
             if !state.is_some_and(news) {
                 continue;
             }
+
             self.assignments.in_flight.insert(tp, id);
             let partition = PartitionData::default().with_partition_index(tp.partition);
             let topics = directories.entry(id).or_default();
@@ -85,9 +87,11 @@ impl ReplicaManager {
                 break;
             }
         }
+
         if self.assignments.in_flight.is_empty() {
             return;
         }
+
         let directories = directories
             .into_iter()
             .map(|(id, topics)| DirectoryData::default().with_id(id).with_topics(topics));
@@ -127,9 +131,11 @@ impl ReplicaManager {
                 }
             }
         }
+
         if left.is_empty() || std::mem::replace(&mut queue.backing_off, true) {
             return;
         }
+
         queue.failures += 1;
         let wait = FIRST_BACKOFF.times(1 << queue.failures.min(20)).0.min(MAX_BACKOFF.0);
         let wait = ctx.rng.between(wait - wait / 50, wait + wait / 50).min(MAX_BACKOFF.0);

@@ -61,14 +61,17 @@ impl ClockWitnesses {
         if required <= now.wall_ms || config.message_timestamp_type != TimestampType::CreateTime {
             return now.wall_ms;
         }
+
         let latest = self.own.max(self.controller).saturating_add(self.uptime_ms(now.mono));
         let behind_ms = latest.saturating_sub(now.wall_ms);
         if behind_ms <= TOLERANCE_MS || latest < required || !partition.is_leader() {
             return now.wall_ms;
         }
+
         if !config.behavior.has(KafkaFault::ClockBehind) {
             return latest;
         }
+
         after.met(KafkaFault::ClockBehind, partition, || {
             format!(
                 "leader {} rejects records as too new; its clock is {} s behind an earlier reading of its own \

@@ -80,6 +80,7 @@ impl ReplicaManager {
             let topic = DeleteRecordsTopicResult::default().with_name(topic.name).with_partitions(results);
             delayed.response.topics.push(topic);
         }
+
         if delayed.waits.is_empty() {
             self.after.respond(token, ResponseKind::DeleteRecords(delayed.response));
         } else {
@@ -103,6 +104,7 @@ impl ReplicaManager {
         if trial_coordinator::is_internal(topic.as_str()) {
             return Err(ErrorCode::InvalidTopicException);
         }
+
         let tp = TopicIdPartition { topic_id, partition };
         let Some(partition) = self.partitions.get_mut(&tp) else { return Err(self.not_hosted(ctx, tp)) };
         if !partition.is_leader() {
@@ -111,11 +113,13 @@ impl ReplicaManager {
         if !partition.log.config().delete {
             return Err(ErrorCode::PolicyViolation);
         }
+
         let high_watermark = partition.log.high_watermark();
         let required = if offset == HIGH_WATERMARK { high_watermark } else { Offset(offset) };
         if required < Offset::ZERO || required > high_watermark {
             return Err(ErrorCode::OffsetOutOfRange);
         }
+
         let from = partition.log.log_start_offset();
         match partition.log.advance_log_start_offset(ctx.disk, required) {
             Ok(true) => {
@@ -145,6 +149,7 @@ impl ReplicaManager {
                 false => ErrorCode::UnknownTopicOrPartition,
             }),
         };
+
         let try_complete = |delayed: &mut DelayedDeleteRecords| {
             let low_watermark = low_watermark();
             let (mut waits, others): (Vec<Wait>, Vec<Wait>) =
@@ -159,6 +164,7 @@ impl ReplicaManager {
                 }
                 false
             });
+
             let verdict = match (waits.is_empty(), others.is_empty()) {
                 (false, _) => WatchStatus::Waits,
                 (true, true) => WatchStatus::Complete,
@@ -168,6 +174,7 @@ impl ReplicaManager {
             delayed.waits.append(&mut waits);
             verdict
         };
+
         let after = &mut self.after;
         self.deletions.check(tp, try_complete, |delayed| {
             after.respond(delayed.token, ResponseKind::DeleteRecords(delayed.response));

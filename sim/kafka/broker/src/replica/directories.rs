@@ -194,6 +194,7 @@ impl ReplicaManager {
         let find = |wanted: &dyn Fn(&Directory) -> bool| {
             self.directories.iter().position(|directory| online(directory) && wanted(directory))
         };
+
         find(&|directory| is_assigned(directory) && has_log(directory))
             .or_else(|| find(&has_log))
             .or_else(|| find(&is_assigned))

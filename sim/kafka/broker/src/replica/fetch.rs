@@ -121,6 +121,7 @@ impl ReplicaManager {
                 for tp in began.forgotten {
                     self.unwatch(tp, began.key, params.replica);
                 }
+
                 if self.config.replica_selector_class.ends_with("RackAwareReplicaSelector")
                     && params.replica.is_none()
                     && version >= FETCH_FROM_FOLLOWER_VERSION
@@ -133,9 +134,11 @@ impl ReplicaManager {
                 {
                     session.set_access(access);
                 }
+
                 self.begin_fetch(ctx, token, version, began.key, request.max_wait_ms);
             }
         }
+
         self.settle(ctx);
     }
 
@@ -175,11 +178,13 @@ impl ReplicaManager {
         let superseded = session.waiting.take();
         let params = session.params;
         self.fail_waiting(key, superseded);
+
         let mut reads = mem::take(&mut self.reads);
         self.read_queued(ctx, key, &mut reads);
         if let Some(replica) = params.replica {
             self.update_follower(ctx, key, replica, params.broker_epoch, &mut reads);
         }
+
         let Some(session) = self.sessions.get_mut(key) else { return };
         let nothing_wanted = session.partitions.is_empty() && session.unknown.is_empty();
         if max_wait_ms <= 0 || nothing_wanted || is_satisfied(session, &reads, self.config.behavior) {
@@ -190,6 +195,7 @@ impl ReplicaManager {
             requeue_for_response(session, &reads);
             self.fetch_waits.set(deadline, key);
         }
+
         reads.clear();
         self.reads = reads;
     }
@@ -224,12 +230,14 @@ impl ReplicaManager {
         let FetchSession { params, partitions, queue, rack, access, .. } = session;
         let params =
             if ignores_isolation { &FetchParams { read_committed: false, ..*params } } else { &*params };
+
         let mut budget = params.max_bytes;
         let mut min_one = true;
         while let Some(slot) = queue.pop_front() {
             let fetched = &mut partitions[slot];
             fetched.queued = false;
             let tp = fetched.tp;
+
             let readable = access.as_deref().is_none_or(|access| {
                 // An unknown topic id needs no authorization.
                 let name = ctx.metadata.topic_name(tp.topic_id);
@@ -255,6 +263,7 @@ impl ReplicaManager {
                         };
                         partition.watchers.push(Watcher { key, slot, bound });
                     }
+
                     let throttled = self.leader_throttle.is_on()
                         && partition.throttled.leader
                         && params.replica.is_some_and(|replica| !partition.is_in_sync(replica))
@@ -274,6 +283,7 @@ impl ReplicaManager {
                     read_partition(ctx, partition, fetched, reading, &mut self.after)
                 }
             };
+
             let read = PartitionRead {
                 tp,
                 slot,
@@ -289,6 +299,7 @@ impl ReplicaManager {
                 log_start_offset: fetched.log_start_offset,
                 outcome,
             };
+
             budget = budget.saturating_sub(read.len());
             min_one = min_one && read.len() == 0;
             reads.push(read);
@@ -311,6 +322,7 @@ impl ReplicaManager {
                 continue;
             }
             let Some(partition) = self.partitions.get_mut(&read.tp) else { continue };
+
             let fetch = FollowerFetch {
                 replica,
                 broker_epoch,
@@ -352,6 +364,7 @@ impl ReplicaManager {
         let Some(session) = self.sessions.get_mut(key) else { return };
         let full = session.params.full;
         session.params.full = false;
+
         let mut response = FetchResponse::default().with_session_id(session.id());
         for (name, partition) in session.unknown.drain(..) {
             let readable = session.access.as_deref().is_none_or(|it| it.topic(AclOperation::Read, &name));
@@ -366,21 +379,25 @@ impl ReplicaManager {
                 .responses
                 .push(FetchableTopicResponse::default().with_topic(name).with_partitions(vec![data]));
         }
+
         // For fairness, partitions that returned no data go first next time.
         for served in [false, true] {
             for read in reads.iter().filter(|read| read.again && (read.len() > 0) == served) {
                 session.enqueue(read.slot);
             }
         }
+
         for read in reads {
             if !full && !read.has_changes {
                 continue;
             }
+
             let fetched = &mut session.partitions[read.slot];
             let sent = read.outcome.as_ref().ok();
             fetched.sent_high_watermark = sent.map_or(Offset::UNKNOWN, |read| read.high_watermark);
             fetched.sent_log_start_offset = sent.map_or(Offset::UNKNOWN, |read| read.log_start_offset);
             let tp = read.tp;
+
             if let Ok(Read { preferred: Some(replica), .. }) = read.outcome
                 && let Some(partition) = self.partitions.get(&tp)
             {
@@ -389,12 +406,14 @@ impl ReplicaManager {
                     replica,
                 });
             }
+
             if self.leader_throttle.is_on()
                 && session.params.replica.is_some()
                 && self.partitions.get(&tp).is_some_and(|partition| partition.throttled.leader)
             {
                 self.leader_throttle.record(ctx.now.mono, read.len());
             }
+
             // Kafka 4 sends zstd even to clients that predate it.
             let legacy = self.config.behavior.is_legacy();
             let in_zstd = legacy
@@ -413,6 +432,7 @@ impl ReplicaManager {
                     response.node_endpoints.clear();
                 }
             }
+
             let by_name = session.params.by_name;
             match response.responses.last_mut().filter(|topic| topic_is(ctx, topic, tp, by_name)) {
                 Some(topic) => topic.partitions.push(data),
@@ -433,6 +453,7 @@ impl ReplicaManager {
                 }
             }
         }
+
         if key.is_temporary()
             && let Some(ended) = self.sessions.end(key)
         {
@@ -507,6 +528,7 @@ fn read_partition(
     if let Some(elsewhere) = elsewhere {
         return (Ok(Read::offsets_only(partition, Some(elsewhere))), true);
     }
+
     let bound = match params.replica {
         Some(replica) if !partition.is_assigned(replica) => {
             // Either this broker has not seen the follower's assignment yet, or the follower has not seen its
@@ -520,12 +542,14 @@ fn read_partition(
         None if params.read_committed => partition.log.last_stable_offset(),
         None => partition.log.high_watermark(),
     };
+
     let enough = usize::try_from(params.min_bytes).unwrap_or(0).max(ENOUGH);
     // Stopping early must not spare a follower a response that is too large for its segments.
     let may_overflow = partition.log.config().follower_append_max().is_some_and(|max| limit > max);
     let limits = (if may_overflow { limit } else { enough }, limit);
     let read =
         partition.read(ctx.disk, fetched.fetch_offset, fetched.last_fetched_epoch, limits, bound, min_one);
+
     let mut told = Read::offsets_only(partition, None);
     match read {
         Err(error) => return (Err(after.read_failed(partition.directory, error)), true),
@@ -546,6 +570,7 @@ fn read_partition(
             told.records = data.records;
         }
     }
+
     let behind = fetched.fetch_offset < bound || told.diverging.is_some();
     // Recheck an out-of-sync follower on every fetch, since it may become eligible for the ISR.
     let joins = params.replica.is_some_and(|replica| !partition.is_in_sync(replica));

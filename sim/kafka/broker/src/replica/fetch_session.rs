@@ -267,6 +267,7 @@ impl FetchSessions {
                 if request.session_id > 0 {
                     ended.extend(self.end(FetchKey(i64::from(request.session_id))));
                 }
+
                 let mut lasts = request.session_epoch == INITIAL_EPOCH && !request.topics.is_empty();
                 if lasts {
                     lasts = self.make_room(params.replica, partition_count(request), now, &mut ended);
@@ -285,6 +286,7 @@ impl FetchSessions {
                     created: now,
                     last_used: now,
                 };
+
                 session.update_partitions(metadata, request);
                 self.cached += usize::from(lasts);
                 self.sessions.insert(key, session);
@@ -303,10 +305,12 @@ impl FetchSessions {
                 if session.params.by_name != params.by_name {
                     return Err(ErrorCode::FetchSessionTopicIdError);
                 }
+
                 session.next_epoch = if epoch == i32::MAX { 1 } else { epoch + 1 };
                 session.params = params;
                 session.last_used = now;
                 session.update_partitions(metadata, request);
+
                 let mut forgotten = Vec::new();
                 for topic in &request.forgotten_topics_data {
                     let id =
@@ -326,6 +330,7 @@ impl FetchSessions {
                     let partitions = &session.partitions;
                     session.queue.retain(|slot| partitions[*slot].queued);
                 }
+
                 Ok(SessionUpdate { key, forgotten, ended: Vec::new() })
             }
         }
@@ -364,9 +369,11 @@ impl FetchSessions {
                 ended.extend(self.end(key));
             }
         }
+
         if self.cached < self.slots {
             return true;
         }
+
         let stale = self
             .cached()
             .filter(|session| now.since(session.last_used) > EVICTION_AGE)
@@ -385,6 +392,7 @@ impl FetchSessions {
                 .min_by_key(|session| (rank(session), session.key))
                 .filter(|session| rank(session) < (replica.is_some(), size))
         });
+
         match victim.map(|session| session.key) {
             Some(key) => {
                 ended.extend(self.end(key));

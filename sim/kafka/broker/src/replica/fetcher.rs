@@ -166,6 +166,7 @@ impl Fetcher {
         let mut add = |fetching: &mut Fetching| {
             let Fetching { tp, leader_epoch, position, .. } = *fetching;
             fetching.sent = Some((leader_epoch, position));
+
             let mut wanted = FetchPartition::default();
             wanted.partition = tp.partition;
             wanted.current_leader_epoch = leader_epoch.0;
@@ -173,6 +174,7 @@ impl Fetcher {
             wanted.last_fetched_epoch = position.last_fetched_epoch.unwrap_or(LeaderEpoch::NONE).0;
             wanted.log_start_offset = position.log_start_offset.0;
             wanted.partition_max_bytes = max_bytes;
+
             match topics.last_mut().filter(|topic| topic.topic_id == tp.topic_id) {
                 Some(topic) => topic.partitions.push(wanted),
                 None => {
@@ -187,6 +189,7 @@ impl Fetcher {
                 }
             }
         };
+
         let mut changed = std::mem::take(&mut self.changed);
         if self.session_epoch == 0 {
             self.forgotten.clear();
@@ -209,6 +212,7 @@ impl Fetcher {
         }
         changed.clear();
         self.changed = changed;
+
         let mut forgotten: Vec<ForgottenTopic> = Vec::new();
         for tp in self.forgotten.drain(..) {
             // The partition may have been added back since.
@@ -222,6 +226,7 @@ impl Fetcher {
                 ),
             }
         }
+
         (topics, forgotten)
     }
 
@@ -282,12 +287,14 @@ impl ReplicaManager {
             self.fetchers.remove(&leader);
             return;
         }
+
         if fetcher.in_flight.is_some() || fetcher.backing_off.is_some() {
             return;
         }
         if self.follower_throttle.is_exceeded(ctx.now.mono) {
             self.hold_back(ctx.now.mono, leader);
         }
+
         let Some(fetcher) = self.fetchers.get_mut(&leader) else { return };
         let (in_flight, version, body) = if let Some((tp, epoch, timestamp)) = fetcher.next_lookup() {
             let Some(name) = ctx.metadata.topic_name(tp.topic_id) else { return };
@@ -319,6 +326,7 @@ impl ReplicaManager {
         } else {
             return;
         };
+
         let id = self.send(RequestPurpose::Fetcher(leader));
         if let Some(fetcher) = self.fetchers.get_mut(&leader) {
             fetcher.in_flight = Some((id, in_flight));
@@ -413,6 +421,7 @@ impl ReplicaManager {
         if fetching.phase != Phase::Fetching || !fetching.is_sent() {
             return;
         }
+
         match ErrorCode::try_from_code(data.error_code) {
             // Invalid end offset. Truncating to it would wipe the local log.
             None if data.diverging_epoch.epoch >= 0 && data.diverging_epoch.end_offset < 0 => {
@@ -481,6 +490,7 @@ impl ReplicaManager {
             let Some(truncated) = self.partitions.get_mut(&tp) else { return Ok(None) };
             partition = truncated;
         }
+
         if partition.throttled.follower {
             self.follower_throttle.record(ctx.now.mono, records.len());
         }
@@ -493,6 +503,7 @@ impl ReplicaManager {
                 return Err(error);
             }
         };
+
         let old_high_watermark = partition.log.high_watermark();
         let old_start = partition.log.log_start_offset();
         let high_watermark = partition.log.update_high_watermark(Offset(data.high_watermark));
@@ -503,6 +514,7 @@ impl ReplicaManager {
                 self.after.directory_failed(partition.directory, error);
             }
         }
+
         let moved = high_watermark != old_high_watermark;
         let start_moved = partition.log.log_start_offset() != old_start;
         if grew || moved || start_moved {
@@ -510,6 +522,7 @@ impl ReplicaManager {
                 ChangeFlags { log_end: grew, high_watermark: moved || start_moved, ..ChangeFlags::default() };
             self.after.note(partition, &mut self.sessions, flags);
         }
+
         let position = Position::of(&partition.log);
         let directory = partition.directory;
         if start_moved && partition.log.starts_at_a_segment() {
@@ -517,12 +530,14 @@ impl ReplicaManager {
         } else if start_moved {
             self.records_deleted(ctx.now.mono, directory);
         }
+
         if grew {
             self.appended(ctx.now.mono);
         }
         if moved {
             self.high_watermark_moved(ctx.now.mono);
         }
+
         Ok(Some(position))
     }
 
@@ -602,10 +617,12 @@ impl ReplicaManager {
             fetching.leader_epoch == epoch && fetching.phase == Phase::OutOfRange(timestamp)
         });
         let Some(partition) = self.partitions.get_mut(&tp).filter(|_| current) else { return };
+
         let answer = response.topics.first().and_then(|topic| topic.partitions.first());
         let Some(answer) = answer.filter(|answer| answer.error_code == 0 && answer.offset >= 0) else {
             return self.delay(ctx.now.mono, leader, tp);
         };
+
         let offset = Offset(answer.offset);
         let end = partition.log.log_end_offset();
         if timestamp == LATEST && offset >= end {
@@ -626,6 +643,7 @@ impl ReplicaManager {
             self.directories[directory].checkpoints.recovery_point_moved(recovery_point, now);
             self.truncated(ctx.now.mono, tp, end, high_watermark);
         }
+
         if let Some(fetcher) = self.fetchers.get_mut(&leader) {
             fetcher.set_phase(tp, Phase::Fetching);
         }

@@ -79,12 +79,14 @@ impl ReplicaManager {
             read_committed: request.isolation_level == 1,
             version,
         };
+
         let mut mentions: BTreeMap<_, u32> = BTreeMap::new();
         for topic in &request.topics {
             for wanted in &topic.partitions {
                 *mentions.entry((&topic.name, wanted.partition_index)).or_default() += 1;
             }
         }
+
         let mut topics = Vec::with_capacity(request.topics.len());
         for topic in &request.topics {
             let mut answers = Vec::with_capacity(topic.partitions.len());
@@ -107,6 +109,7 @@ impl ReplicaManager {
                     Err(code) => answer.with_error_code(code.code()),
                 });
             }
+
             if answers.is_empty() && !topic.partitions.is_empty() {
                 continue;
             }
@@ -114,6 +117,7 @@ impl ReplicaManager {
                 ListOffsetsTopicResponse::default().with_name(topic.name.clone()).with_partitions(answers),
             );
         }
+
         let response = ListOffsetsResponse::default().with_topics(topics);
         self.after.respond(token, ResponseKind::ListOffsets(response));
         self.settle(ctx);
@@ -195,12 +199,14 @@ fn find_offset(
     params: LookupParams,
 ) -> Result<Option<FoundOffset>, LookupError> {
     partition.check(wanted.current_leader_epoch, params.replica != DEBUGGING_REPLICA)?;
+
     let log = &partition.log;
     let end = match (params.replica < 0 && params.replica != DEBUGGING_REPLICA, params.read_committed) {
         (false, _) => log.log_end_offset(),
         (true, true) => log.last_stable_offset(),
         (true, false) => log.high_watermark(),
     };
+
     let by_time = match wanted.timestamp {
         EARLIEST | EARLIEST_LOCAL => {
             let offset = log.log_start_offset();
@@ -216,6 +222,7 @@ fn find_offset(
         MAX_TIMESTAMP => log.offset_of_max_timestamp(ctx.disk),
         timestamp => log.offset_for_timestamp(ctx.disk, timestamp),
     };
+
     match by_time?.filter(|found| found.offset < end) {
         Some(found) => Ok(Some(FoundOffset {
             timestamp: found.timestamp,

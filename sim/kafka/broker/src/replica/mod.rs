@@ -365,6 +365,7 @@ impl ReplicaManager {
         timers.set(now.mono + config.producer_id_expiration_check_interval, Timer::ExpireProducers);
         timers.set(now.mono + config.log_cleaner_backoff, Timer::CleanLogs);
         timers.set(now.mono + config.log_retention_check_interval, Timer::DeleteOldSegments);
+
         let mut replicas = ReplicaManager {
             sessions: FetchSessions::new(config.max_incremental_fetch_session_cache_slots, config.behavior),
             node_id,
@@ -397,6 +398,7 @@ impl ReplicaManager {
             stopped: false,
             reads: Vec::new(),
         };
+
         for directory in directories {
             let (directory, failed) = Directory::open(disk, directory);
             if let Some(error) = failed {
@@ -535,6 +537,7 @@ impl ReplicaManager {
             if !self.after.failed.is_empty() {
                 continue;
             }
+
             // Most steps fill only one of these lists.
             if !self.after.acknowledged.is_empty() {
                 let mut acknowledged = std::mem::take(&mut self.after.acknowledged);
@@ -559,6 +562,7 @@ impl ReplicaManager {
                 }
                 self.after.fetchers = fetchers;
             }
+
             self.send_alter_partition();
             self.send_assignments(ctx);
             if self.after.failed.is_empty() {

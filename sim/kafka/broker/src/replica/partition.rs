@@ -154,6 +154,7 @@ impl Partition {
         if state.partition_epoch <= self.partition_epoch {
             return Ok(None);
         }
+
         let mut change =
             RoleChange { new_epoch: state.leader_epoch > self.leader_epoch, ..RoleChange::default() };
         let (mut leadership, new_leader) = match std::mem::replace(&mut self.role, Role::Follower) {
@@ -166,12 +167,14 @@ impl Partition {
         leadership.assign(ctx.me, state.replicas);
         let isr = leadership.isr.commit(state.isr);
         change.isr = isr.filter(|_| !new_leader);
+
         if change.new_epoch {
             let end = self.log.log_end_offset();
             self.log.assign_epoch_start(disk, state.leader_epoch)?;
             leadership.begin_epoch(end, state.isr, new_leader, ctx.now);
             self.leader_epoch = state.leader_epoch;
         }
+
         self.partition_epoch = state.partition_epoch;
         self.leader = ctx.me;
         self.role = Role::Leader(leadership);
@@ -356,6 +359,7 @@ impl Partition {
             log_start_offset: self.log.log_start_offset(),
             log_end_offset: self.log.log_end_offset(),
         };
+
         if last_fetched_epoch >= 0 {
             let (epoch, end_offset) =
                 self.log.end_offset_for_epoch(LeaderEpoch(last_fetched_epoch)).ok_or_else(out_of_range)?;
@@ -367,6 +371,7 @@ impl Partition {
                 return Ok(LogRead::Diverging(epoch, end_offset));
             }
         }
+
         if offset == self.log.log_end_offset() {
             return Ok(LogRead::Data(FetchData { next_offset: offset, ..FetchData::default() }));
         }
@@ -445,6 +450,7 @@ impl Partition {
         let Some(leadership) = self.leadership().filter(|l| l.isr.is_pending(proposal)) else {
             return AlterOutcome::Ignored;
         };
+
         match answer {
             Ok(altered)
                 if altered.leader_epoch == leader_epoch && altered.partition_epoch >= partition_epoch =>

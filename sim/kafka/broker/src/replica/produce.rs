@@ -258,15 +258,18 @@ impl ReplicaManager {
         let Some(partition) = self.partitions.get_mut(&tp) else {
             return Err(self.not_hosted(ctx, tp).into());
         };
+
         let now_ms =
             self.clock.append_time(ctx.now, partition, &mut self.after, batch.header().max_timestamp);
         let append = LeaderAppend { batch, acks, origin, now_ms };
         let appended = partition.append_as_leader(ctx.disk, append, &self.sessions, partition_ctx);
+
         if let Some((fault, what)) = partition.log.take_fault_met() {
             let name = TopicPartition { topic: partition.topic.clone(), partition: tp.partition };
             let what = format!("in {name}, {what}");
             self.after.trace(fault.met(Some(name), what));
         }
+
         match appended {
             Ok((info, high_watermark_moved)) => {
                 if !info.duplicate || high_watermark_moved {
@@ -277,6 +280,7 @@ impl ReplicaManager {
                     };
                     self.after.note(partition, &mut self.sessions, flags);
                     partition.report_stall(partition_ctx, &mut self.after);
+
                     let begins_to_lag = partition.begins_to_lag();
                     self.appended(ctx.now.mono);
                     if high_watermark_moved {

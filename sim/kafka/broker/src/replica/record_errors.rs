@@ -19,6 +19,7 @@ pub(super) fn rejection(code: ErrorCode, tp: &TopicPartition, errors: &[Rejected
         ),
     };
     let records: Vec<_> = errors.iter().map(|error| (error.index, message(error))).collect();
+
     let cause = if code == ErrorCode::InvalidTimestamp {
         "invalid timestamp".to_owned()
     } else {
@@ -32,6 +33,7 @@ pub(super) fn rejection(code: ErrorCode, tp: &TopicPartition, errors: &[Rejected
             first.join(", ")
         )
     };
+
     Rejection {
         records,
         ..Rejection::new(code, format!("One or more records have been rejected due to {cause}"))

@@ -33,6 +33,7 @@ impl ReplicaManager {
             if !partition.log.is_cleaning_due(ctx.now.wall_ms) {
                 continue;
             }
+
             let keys_max = cleaner_keys_max(
                 self.config.log_cleaner_dedupe_buffer_size,
                 self.config.log_cleaner_io_buffer_load_factor.0,
@@ -52,15 +53,18 @@ impl ReplicaManager {
                 Err(CleanError::Disk(error)) => self.after.directory_failed(partition.directory, error),
             }
         }
+
         for directory in cleaned {
             let written = self.write_cleaner_offsets(ctx.disk, directory);
             self.fail_on_error(directory, written);
         }
+
         if !self.config.behavior.is_legacy() {
             // A failed cleaning leaves its log unusable.
             self.take_failed_offline(ctx);
             self.enforce_retention(ctx, |config| config.compact);
         }
+
         // Cleaning takes no time, so a backoff of 0 would stop the clock.
         let backoff = self.config.log_cleaner_backoff.max(Span::from_millis(1));
         self.timers.set(ctx.now.mono + backoff, Timer::CleanLogs);
@@ -97,6 +101,7 @@ impl ReplicaManager {
             if !partition.log.enforce_retention(ctx.disk, now_ms)? {
                 continue;
             }
+
             self.directories[directory].checkpoints.log_start_moved();
             if partition.is_leader() {
                 let tp = name(partition);
@@ -106,6 +111,8 @@ impl ReplicaManager {
             let flags = ChangeFlags { high_watermark: true, ..ChangeFlags::default() };
             self.after.note(partition, &mut self.sessions, flags);
         }
+
+        // Checkpoint the new log start offsets before the segments below them are deleted.
         self.checkpoint_log_starts(ctx, directory)?;
         for partition in self.partitions.values_mut().filter(included) {
             partition.log.delete_old_segments(ctx.disk, ctx.now.wall_ms)?;

@@ -72,6 +72,7 @@ impl ReplicaManager {
                 Timer::FetchedPartition(leader, tp) => self.fetched_partition_backed_off(leader, tp, now),
             }
         }
+
         while let Some(delayed) = self.produces.pop_expired(now) {
             self.expire_produce(ctx, delayed);
         }
@@ -84,6 +85,7 @@ impl ReplicaManager {
         while let Some(key) = self.fetch_waits.pop(now) {
             self.complete_fetch(ctx, key, true);
         }
+
         self.settle(ctx);
     }
 

@@ -115,6 +115,7 @@ impl ReplicaManager {
             let result = Err(ErrorCode::InvalidProducerEpoch);
             return self.after.outputs.push_back(ReplicaOutput::Verified { waiter, result });
         }
+
         // Offset commits have no sequence numbers.
         let write = FirstWrite { sequence: -1, bumps_epoch: self.bumps_epoch(support) };
         let Some(partition) = self.partitions.get_mut(&tp).filter(|partition| partition.is_leader()) else {
@@ -125,6 +126,7 @@ impl ReplicaManager {
         let Some(guard) = guard else {
             return self.after.outputs.push_back(ReplicaOutput::Verified { waiter, result: Ok(()) });
         };
+
         let asked = vec![GuardedPartition { tp, guard }];
         let verification = PendingVerification {
             producer_id,
@@ -158,6 +160,7 @@ impl ReplicaManager {
             let at = ctx.now.mono + self.config.add_partitions_to_txn_retry_backoff;
             return self.timers.set(at, Timer::Verify(id));
         }
+
         let verification = self.verifications.waiting.remove(&id).expect("the entry was just looked up");
         let mut refused = Vec::new();
         for &GuardedPartition { tp, guard } in &verification.asked {
@@ -174,6 +177,7 @@ impl ReplicaManager {
                 ),
             }
         }
+
         match verification.requester {
             Requester::Own(waiter) => {
                 let result = refused.first().map_or(Ok(()), |(_, code)| Err(own_error(*code)));
@@ -189,6 +193,7 @@ impl ReplicaManager {
                 self.append_produce(ctx, token, version, request, refused);
             }
         }
+
         self.settle(ctx);
     }
 
@@ -221,6 +226,7 @@ impl ReplicaManager {
         let Some(transactional_id) = wanted.map(|id| id.0.clone()) else {
             return Ok(Some(unverified.request));
         };
+
         let mut producer = None;
         let mut asked = Vec::new();
         for topic in &unverified.request.topic_data {
@@ -235,24 +241,32 @@ impl ReplicaManager {
                 if !header.is_transactional() || header.producer_id < 0 {
                     continue;
                 }
-                let own = (ProducerId(header.producer_id), ProducerEpoch(header.producer_epoch));
+
+                let producer_id = ProducerId(header.producer_id);
+                let epoch = ProducerEpoch(header.producer_epoch);
+                let own = (producer_id, epoch);
                 if *producer.get_or_insert(own) != own {
                     return Err((ErrorCode::InvalidProducerIdMapping, unverified.request));
                 }
+
                 let tp = TopicIdPartition { topic_id, partition: data.index };
                 // The append rejects a stale epoch.
                 if self.is_fenced(tp, own) {
                     continue;
                 }
+
                 let write =
                     FirstWrite { sequence: header.base_sequence, bumps_epoch: self.bumps_epoch(support) };
                 let partition = self.partitions.get_mut(&tp).filter(|partition| partition.is_leader());
                 let Some(partition) = partition else { continue };
-                if let Some(guard) = partition.log.begin_verification(own.0, own.1, write, ctx.now.wall_ms) {
+                if let Some(guard) =
+                    partition.log.begin_verification(producer_id, epoch, write, ctx.now.wall_ms)
+                {
                     asked.push(GuardedPartition { tp, guard });
                 }
             }
         }
+
         let Some((producer_id, producer_epoch)) = producer.filter(|_| !asked.is_empty()) else {
             return Ok(Some(unverified.request));
         };

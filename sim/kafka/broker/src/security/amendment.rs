@@ -48,6 +48,7 @@ impl Amendment {
             Some(access) if !access.cluster(AclOperation::Describe) => 0,
             access => authorized_operations(access, ResourceType::Cluster, CLUSTER_NAME),
         };
+
         match response {
             ResponseKind::Metadata(metadata) => {
                 if self.cluster_operations {
@@ -88,6 +89,7 @@ impl Amendment {
 /// Removes the resources the client may not describe.
 fn hide(access: &Access, response: &mut ResponseKind) {
     let topic = |name: &str| access.topic(AclOperation::Describe, name);
+
     match response {
         ResponseKind::Metadata(metadata) => {
             metadata.topics.retain(|found| found.name.as_ref().is_none_or(|name| topic(name)));
@@ -117,7 +119,9 @@ fn hide(access: &Access, response: &mut ResponseKind) {
             for found in created.topics.iter_mut().filter(|found| found.error_code == 0) {
                 if !access.topic(AclOperation::DescribeConfigs, &found.name) {
                     found.topic_config_error_code = ErrorCode::TopicAuthorizationFailed.code();
-                    (found.num_partitions, found.replication_factor, found.configs) = (-1, -1, None);
+                    found.num_partitions = -1;
+                    found.replication_factor = -1;
+                    found.configs = None;
                 }
             }
         }
@@ -130,6 +134,7 @@ fn hide(access: &Access, response: &mut ResponseKind) {
                 let subscribed = group.members.iter().flat_map(|member| &member.subscribed_topic_names);
                 let names = assignments.map(|assigned| &assigned.topic_name).chain(subscribed);
                 let may_see_all = { names }.all(|name| topic(name));
+
                 if !may_see_all {
                     group.error_code = ErrorCode::TopicAuthorizationFailed.code();
                     let what =
@@ -146,6 +151,7 @@ fn hide(access: &Access, response: &mut ResponseKind) {
 /// Merges the authorization errors into the response.
 fn add(response: &mut ResponseKind, refused: ResponseKind) {
     use ResponseKind as Kind;
+
     match (response, refused) {
         (Kind::Produce(all), Kind::Produce(refused)) => all.responses.extend(refused.responses),
         (Kind::ListOffsets(all), Kind::ListOffsets(refused)) => all.topics.extend(refused.topics),

@@ -171,6 +171,7 @@ impl SaslSession {
                 .with_error_message(Some(StrBytes::from_string(message)));
             AuthAction::Fail(Some(response.into()))
         };
+
         match server.step(&request.auth_bytes, ctx.credentials) {
             Ok(SaslServerStep::Continue(token)) => {
                 self.state = SaslState::Authenticating { mechanism, server };
@@ -182,6 +183,7 @@ impl SaslSession {
                     let dotted = |who: &KafkaPrincipal| who.text().replacen(':', ".", 1);
                     return refuse(format!("{what} {}: {}", dotted(before), dotted(&principal)));
                 }
+
                 // TLS clients cannot re-authenticate, so only SASL sessions expire, as in Kafka.
                 let lifetime = match mechanism {
                     SaslMechanism::External => Span::ZERO,
@@ -192,6 +194,7 @@ impl SaslSession {
                 let mechanism = Some(mechanism);
                 self.known = Some(ClientIdentity { principal, mechanism, expires_at, reauthenticated_at });
                 self.state = SaslState::Open;
+
                 let lifetime_ms = i64::try_from(lifetime.as_millis()).unwrap_or(i64::MAX);
                 let response = SaslAuthenticateResponse::default()
                     .with_auth_bytes(token)

@@ -94,6 +94,7 @@ impl Gate<'_> {
             }
             return self.offset_fetch_of_one(request);
         }
+
         let mut refused = OffsetFetchResponse::default();
         let groups = take(&mut request.groups, |group| self.access.group(Describe, &group.group_id));
         refused.groups.extend(groups.into_iter().flatten().map(|group| {
@@ -101,6 +102,7 @@ impl Gate<'_> {
                 .with_group_id(group.group_id)
                 .with_error_code(GROUP_REFUSED.code())
         }));
+
         for group in &mut request.groups {
             let Some(topics) = &mut group.topics else {
                 self.amendment.hide = true;
@@ -112,6 +114,7 @@ impl Gate<'_> {
                 name.is_none_or(|name| self.access.topic(Describe, name))
             });
             let Some(hidden) = hidden else { continue };
+
             let hidden = hidden.into_iter().map(|topic| {
                 let partitions = topic.partition_indexes.iter().map(|index| {
                     OffsetFetchResponsePartitions::default()
@@ -131,6 +134,7 @@ impl Gate<'_> {
                     .with_topics(hidden.collect()),
             );
         }
+
         let some = (!refused.groups.is_empty()).then(|| refused.into());
         self.refuse_parts(some, request.groups.is_empty())
     }

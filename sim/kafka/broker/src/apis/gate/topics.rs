@@ -140,6 +140,7 @@ impl Gate<'_> {
             self.amendment.hide = true;
             return None;
         };
+
         let creates = self.may_create_topics && request.allow_auto_topic_creation;
         let creates_any = creates && self.access.cluster(Create);
         let by_id = topics.iter().any(|topic| !topic.topic_id.is_nil());
@@ -158,6 +159,7 @@ impl Gate<'_> {
                 (None, _) => true,
             }
         })?;
+
         // In version 0, an empty list means all topics.
         self.amendment.no_topics = self.version == 0 && topics.is_empty();
         let refused = refused.into_iter().map(|topic| {
@@ -204,12 +206,14 @@ impl Gate<'_> {
         if self.access.cluster(Delete) {
             return None;
         }
+
         let image = self.image;
         let by_name = take(&mut request.topic_names, |name| self.access.topic(Delete, name));
         let others = take(&mut request.topics, |topic| {
             let known = image.topic(topic.topic_id).map(|topic| &topic.name);
             topic.name.as_ref().or(known).is_none_or(|name| self.access.topic(Delete, name))
         });
+
         let by_name = by_name.into_iter().flatten().map(|name| (Some(name), Uuid::nil()));
         let others = others.into_iter().flatten().map(|topic| {
             let known = image.topic(topic.topic_id).map(|topic| topic.name.clone());
@@ -226,6 +230,7 @@ impl Gate<'_> {
                 .with_topic_id(topic_id)
                 .with_error_code(error.code())
         });
+
         let refused: Vec<_> = refused.collect();
         let some = (!refused.is_empty()).then(|| DeleteTopicsResponse::default().with_responses(refused));
         self.refuse_parts(some.map(Into::into), request.topic_names.is_empty() && request.topics.is_empty())
