@@ -172,6 +172,7 @@ impl AdminCall {
     /// Builds the request, giving the broker `timeout` to complete it.
     pub(super) fn request(&self, timeout: Span) -> RequestKind {
         let timeout_ms = timeout.as_millis() as i32;
+
         match self {
             AdminCall::CreateTopics(topics) => RequestKind::CreateTopics(
                 CreateTopicsRequest::default()
@@ -360,6 +361,7 @@ pub(super) fn must_retry(response: &ResponseKind) -> bool {
             )
         })
     };
+
     match response {
         ResponseKind::CreateTopics(r) => r.topics.iter().any(|topic| away(topic.error_code)),
         ResponseKind::DeleteTopics(r) => r.responses.iter().any(|topic| away(topic.error_code)),

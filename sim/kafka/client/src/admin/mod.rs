@@ -203,6 +203,7 @@ impl Admin {
         if pending.retry_at > now.mono {
             return;
         }
+
         let timeout = pending.deadline.since(now.mono).min(self.config.network.request_timeout);
         if !self.config.network.behavior.has(KafkaFault::LateDelete) && !self.resolve_names(id) {
             return;
@@ -210,12 +211,14 @@ impl Admin {
         let Some(node) = self.target(now, io, id).filter(|node| self.network.ready(now, io, *node)) else {
             return;
         };
+
         let lookup = self.calls[&id].lookup();
         let call = lookup.as_ref().unwrap_or(&self.calls[&id].call);
         let Some(api_version) = self.network.version(node, call.api()) else {
             self.answer(id, Err(CallError::UnsupportedVersion));
             return;
         };
+
         let request = Outgoing {
             api: call.api(),
             api_version,

@@ -18,6 +18,7 @@ impl Consumer {
     /// from that broker are still buffered.
     pub(super) fn send_fetches(&mut self, now: Now, io: &mut Io<'_>) {
         self.update_sessions(now);
+
         let mut from = NodeId(0);
         while let Some(node) = self.sessions.next_idle(from) {
             from = NodeId(node.0 + 1);
@@ -27,6 +28,7 @@ impl Consumer {
                 continue;
             }
             let Some(api_version) = self.network.version(node, ApiKey::Fetch) else { continue };
+
             let metadata = self.network.metadata();
             let name_of = |topic| metadata.topic(topic).name.clone();
             let request = self.sessions.with(node).request(api_version >= 13, name_of);
@@ -40,6 +42,7 @@ impl Consumer {
                 .with_session_epoch(request.session_epoch)
                 .with_topics(request.topics)
                 .with_forgotten_topics_data(request.forgotten);
+
             let request = Outgoing {
                 api: ApiKey::Fetch,
                 api_version,
@@ -114,6 +117,7 @@ impl Consumer {
         let Some(position) = assigned.position.filter(|position| current && position.offset == asked) else {
             return;
         };
+
         if let Some(error) = ErrorCode::try_from_code(data.error_code) {
             self.handle_partition_error(now, index, error, &data, endpoints);
             return;
@@ -121,13 +125,16 @@ impl Consumer {
         if data.preferred_read_replica.0 >= 0 {
             return self.read_from(now, index, NodeId(data.preferred_read_replica.0));
         }
+
         if std::mem::take(&mut assigned.inherited) && position.offset.0 > data.log_start_offset.max(0) {
             self.events.push(ConsumerEvent::InheritedPosition { index, offset: position.offset });
         }
+
         let end = if self.config.read_committed { data.last_stable_offset } else { data.high_watermark };
         if end >= 0 {
             assigned.end_offset = Some(Offset(end));
         }
+
         if let Some(records) = data.records.filter(|records| !records.is_empty()) {
             let mut fetched = Fetched::new(index, position, records, self.config.check_crcs);
             if self.config.read_committed {
@@ -171,6 +178,7 @@ impl Consumer {
         if !from_leader {
             self.dirty.push(index);
         }
+
         match error {
             // The follower may be lagging; only the leader knows where the log ends.
             ErrorCode::OffsetOutOfRange if !from_leader => return,
@@ -183,6 +191,7 @@ impl Consumer {
             error if !error.is_retriable() => self.events.push(ConsumerEvent::Refused { index, error }),
             _ => {}
         }
+
         // Kafka's consumer keeps retrying the same broker until new metadata arrives. That only adds noise,
         // so wait instead.
         if is_invalid_metadata(error) {

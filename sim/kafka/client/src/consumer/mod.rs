@@ -342,6 +342,7 @@ impl Consumer {
         if !self.group_polled(now) {
             return 0;
         }
+
         let max = self.config.max_poll_records;
         let mut taken = 0;
         while taken < max
@@ -354,6 +355,7 @@ impl Consumer {
                 self.fetched.pop_front();
                 continue;
             }
+
             let outcome = take(fetched, max - taken);
             assigned.position = Some(fetched.next);
             self.dirty.push(index);
@@ -372,6 +374,7 @@ impl Consumer {
                 }
             }
         }
+
         taken
     }
 
@@ -386,6 +389,7 @@ impl Consumer {
         if self.closed {
             return;
         }
+
         self.network.poll(now, io, &mut self.completions);
         let mut completions = std::mem::take(&mut self.completions);
         for Completion { node, context, outcome, api_version } in completions.drain(..) {
@@ -456,6 +460,7 @@ impl Consumer {
         if metadata.version() == self.metadata_version {
             return;
         }
+
         self.metadata_version = metadata.version();
         for (index, assigned) in self.partitions.iter_mut().enumerate() {
             // A recreated topic has a new id, but may have the same leader and epoch.
@@ -469,18 +474,22 @@ impl Consumer {
                     self.pending_lookups.insert(index);
                 }
             }
+
             if std::mem::take(&mut assigned.awaits_metadata) || assigned.topic_id != topic_id {
                 assigned.topic_id = topic_id;
                 self.dirty.push(index);
             }
+
             let gone = |(node, _): &mut (NodeId, Time)| !metadata.nodes().contains_key(node);
             if assigned.read_replica.take_if(gone).is_some() {
                 self.dirty.push(index);
             }
+
             let Some((leader, epoch)) = metadata.leader(assigned.topic, assigned.partition) else { continue };
             if !assigned.set_leader(leader, epoch) {
                 continue;
             }
+
             if let Some(old) = assigned.source.take_if(|source| *source != leader) {
                 self.sessions.with(old).update(index, None);
             }

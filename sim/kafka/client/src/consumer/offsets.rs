@@ -40,6 +40,7 @@ impl Consumer {
         if self.pending_lookups.is_empty() {
             return;
         }
+
         let mut by_leader: BTreeMap<(NodeId, bool), Vec<OffsetLookup>> = BTreeMap::new();
         let mut leader_unknown = false;
         for index in self.pending_lookups.clone() {
@@ -52,6 +53,7 @@ impl Consumer {
             if !assigned.needs_lookup() || !assigned.may_try(now.mono) {
                 continue;
             }
+
             let asked = OffsetLookup {
                 index,
                 state: assigned.state,
@@ -64,20 +66,24 @@ impl Consumer {
                 None => leader_unknown = true,
             }
         }
+
         if leader_unknown {
             self.network.metadata_mut().request_update();
         }
+
         for ((leader, validate), asked) in by_leader {
             let api = if validate { ApiKey::OffsetForLeaderEpoch } else { ApiKey::ListOffsets };
             if !self.network.ready(now, io, leader) {
                 continue;
             }
             let Some(api_version) = self.network.version(leader, api) else { continue };
+
             let body = if validate { self.epochs_request(&asked) } else { self.offsets_request(now, &asked) };
             for asked in &asked {
                 self.partitions[asked.index].asking = true;
                 self.pending_lookups.remove(&asked.index);
             }
+
             let timeout = self.config.network.request_timeout;
             let body = Box::new(body);
             let request =
@@ -103,6 +109,7 @@ impl Consumer {
                 FetchState::AwaitReset(ResetPolicy::Latest | ResetPolicy::ByDuration(_)) => LATEST,
                 _ => EARLIEST,
             };
+
             let epoch = assigned.leader.map_or(LeaderEpoch::NONE, |(_, epoch)| epoch);
             let partition = ListOffsetsPartition::default()
                 .with_partition_index(assigned.partition)
@@ -110,6 +117,7 @@ impl Consumer {
                 .with_timestamp(timestamp);
             topics.entry(self.topic_name(asked.index)).or_default().push(partition);
         }
+
         let topics = topics.into_iter().map(|(name, partitions)| {
             ListOffsetsTopic::default().with_name(name).with_partitions(partitions)
         });

@@ -73,6 +73,7 @@ impl Fetched {
                 let Some(batch) = self.next_batch()? else { break };
                 self.open(&batch)?;
             }
+
             let Some((records, after)) = &self.current else { continue };
             let mut complete = true;
             for record in records.iter() {
@@ -84,11 +85,13 @@ impl Fetched {
                     complete = false;
                     break;
                 }
+
                 each(self.index, &record);
                 taken += 1;
                 self.next =
                     FetchPosition { offset: Offset(record.offset + 1), offset_epoch: after.offset_epoch };
             }
+
             if complete {
                 self.next = *after;
                 self.current = None;
@@ -114,6 +117,7 @@ impl Fetched {
             if header.next_offset() <= self.next.offset.0 {
                 continue;
             }
+
             if !self.skips(&batch)? {
                 let base_offset = self.next.offset.0.max(header.base_offset);
                 let mut records = if base_offset == header.base_offset {
@@ -133,6 +137,7 @@ impl Fetched {
                     taken += records as usize;
                 }
             }
+
             self.next = after(&header);
         }
         Ok(taken)

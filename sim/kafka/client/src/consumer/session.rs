@@ -104,6 +104,7 @@ impl FetchSession {
         // Most requests name at most one topic.
         let mut topics = Vec::with_capacity(self.changed.len().min(1));
         let mut forgotten = Vec::new();
+
         if self.epoch == INITIAL_EPOCH {
             self.changed.clear();
             self.partitions.retain(|_, part| {
@@ -111,6 +112,7 @@ impl FetchSession {
                 part.wanted.inspect(|wanted| name(&mut topics, wanted, topic_ids, name_of)).is_some()
             });
         }
+
         self.changed.sort_unstable();
         for index in self.changed.drain(..) {
             // A duplicate entry may already have removed the partition.
@@ -123,6 +125,7 @@ impl FetchSession {
             if sent == wanted {
                 continue;
             }
+
             if let Some(sent) = sent.filter(|sent| wanted.is_none_or(|wanted| wanted.tp != sent.tp)) {
                 let topic = ForgottenTopic::default().with_partitions(vec![sent.tp.partition]);
                 forgotten.push(if topic_ids {
@@ -135,6 +138,7 @@ impl FetchSession {
                 name(&mut topics, &wanted, topic_ids, name_of);
             }
         }
+
         SessionRequest { session_id: self.id, session_epoch: self.epoch, topics, forgotten }
     }
 

@@ -309,6 +309,7 @@ impl<C> NetworkClient<C> {
         let Some(node) = self.node_of(conn) else { return };
         let connection = self.connections.get_mut(node).expect("node_of returns a known connection");
         connection.last_used = now.mono;
+
         let expected =
             connection.in_flight.front().is_some_and(|r| r.correlation_id == response.correlation_id);
         if !expected {
@@ -331,18 +332,23 @@ impl<C> NetworkClient<C> {
             );
             return;
         }
+
         let request = connection.in_flight.pop_front().expect("the queue is not empty");
+
+        // Brokers respond at once and expect the client to wait out the throttle time (KIP-219).
         let throttle_ms = u64::try_from(message::throttle_time_ms(&response.body)).unwrap_or(0);
         if throttle_ms > 0 {
             let until = now.mono + Span::from_millis(throttle_ms);
             connection.throttled_until = Some(connection.throttled_until.map_or(until, |at| at.max(until)));
         }
+
         let api_version = request.api_version;
         if let Purpose::Owner(context) = request.purpose {
             older::lift_response(&mut response.body, api_version);
             done.push(Completion { node, api_version, context, outcome: Ok(response.body) });
             return;
         }
+
         match (request.purpose, *response.body) {
             (Purpose::ApiVersions, ResponseKind::ApiVersions(body)) => {
                 self.handle_api_versions(now, node, api_version, &body, io, done);
@@ -382,6 +388,7 @@ impl<C> NetworkClient<C> {
                 } else {
                     self.log_in(now, node, false, io);
                 }
+
                 if response.finalized_features_epoch > self.features_epoch {
                     self.features_epoch = response.finalized_features_epoch;
                     let mut features = response.finalized_features.iter();
@@ -461,12 +468,14 @@ impl<C> NetworkClient<C> {
         if !matches!(why, DisconnectReason::Closed(_)) {
             io.close(connection.conn().expect("the connection is open"));
         }
+
         if connection.failures == 0 && !matches!(why, DisconnectReason::Idle) {
             let endpoint = &connection.endpoint;
             io.trace(TraceEvent::ClientError {
                 what: format!("{}: {endpoint}: {}", self.client_id.as_str(), why.text()),
             });
         }
+
         connection.disconnected(now.mono, &self.config, io.rng);
         for request in std::mem::take(&mut connection.in_flight) {
             match request.purpose {
@@ -485,6 +494,7 @@ impl<C> NetworkClient<C> {
                 }
             }
         }
+
         let error = match why {
             DisconnectReason::Idle | DisconnectReason::Rebootstrap => return,
             DisconnectReason::TimedOut => ErrorCode::RequestTimedOut,
@@ -492,6 +502,7 @@ impl<C> NetworkClient<C> {
             _ => ErrorCode::NetworkException,
         };
         self.note_error(now, error);
+
         // The broker may be gone for good. Refresh the metadata, subject to backoff.
         if !self.metadata_in_flight && self.metadata.next_update() <= now.mono {
             self.metadata.update_failed(now.mono, io.rng);
@@ -549,9 +560,11 @@ impl<C> NetworkClient<C> {
         if self.metadata_in_flight || self.metadata.next_update() > now.mono {
             return;
         }
+
         if self.metadata.should_rebootstrap(now.mono, self.config.rebootstrap_trigger) {
             self.rebootstrap(now, io, done);
         }
+
         let mut node = self.least_loaded(now, io);
         if node.is_none() && !self.any_ready() {
             self.metadata.rebootstrap();
@@ -562,6 +575,7 @@ impl<C> NetworkClient<C> {
                 Some(self.first_reconnect().unwrap_or(now.mono + self.config.reconnect.max));
             return;
         };
+
         let fit = |connection: &Connection<C>| {
             connection.can_send(&self.config) && connection.reauthenticate_at > now.mono
         };
@@ -601,6 +615,7 @@ impl<C> NetworkClient<C> {
     pub fn least_loaded(&self, now: Now, io: &mut Io<'_>) -> Option<NodeId> {
         let nodes = self.metadata.nodes();
         let first = io.rng.below(nodes.len() as u64) as usize;
+
         let mut ready: Option<(usize, NodeId)> = None;
         let mut preparing = None;
         let mut can_connect: Option<(Time, NodeId)> = None;
@@ -627,6 +642,7 @@ impl<C> NetworkClient<C> {
                 can_connect = Some((connection.last_attempt, node));
             }
         }
+
         ready.map(|(_, node)| node).or(preparing).or(can_connect.map(|(_, node)| node))
     }
 

@@ -265,6 +265,7 @@ impl Metadata {
             self.update_failed(now, rng);
             return;
         }
+
         self.version += 1;
         self.refresh.failures = 0;
         self.refresh.requested = self.refresh.topics_added;
@@ -272,10 +273,12 @@ impl Metadata {
         self.refresh.last_success = Some(now);
         self.controller = NodeId(response.controller_id.0);
         self.nodes = nodes;
+
         let mut progress = false;
         for topic in response.topics {
             progress |= self.update_topic(topic);
         }
+
         self.refresh.equivalent = if progress { 0 } else { self.refresh.equivalent + 1 };
         let attempts = self.refresh.equivalent.saturating_sub(1);
         self.refresh.allowed_at = if self.refresh.topics_added {

@@ -246,6 +246,7 @@ impl ProducerBatch {
         let mut parts: Vec<ProducerBatch> = Vec::new();
         let mut base = self.sequence;
         let raw = CompressionRatio::default();
+
         for (record, token) in built.records(usize::MAX)?.into_iter().zip(self.tokens.iter()) {
             let headers: Vec<(&[u8], &[u8])> =
                 record.headers.iter().map(|(k, v)| (k.as_ref(), v.as_deref().unwrap_or_default())).collect();
@@ -257,6 +258,7 @@ impl ProducerBatch {
                 headers: &headers,
                 token,
             };
+
             let fits = |part: &ProducerBatch| {
                 part.has_room(part.estimated_size(&raw), again.size_bound(), batch_size)
             };
@@ -277,8 +279,10 @@ impl ProducerBatch {
                 }
                 parts.push(part);
             }
+
             parts.last_mut().expect("a part was pushed above").push(&again);
         }
+
         for part in &mut parts {
             part.close();
         }

@@ -102,9 +102,11 @@ impl ProducerConfig {
         let mut properties = Properties::new(given);
         let mut config =
             ProducerConfig { network: NetworkConfig::read(&mut properties)?, ..Default::default() };
+
         let mut max_in_flight = 5;
         properties.number("max.in.flight.requests.per.connection", 1, 1_000_000, &mut max_in_flight)?;
         config.network.max_in_flight = max_in_flight;
+
         properties.choice("acks", &[("all", -1), ("-1", -1), ("0", 0), ("1", 1)], &mut config.acks)?;
         properties.number("retries", 0, i32::MAX as u32, &mut config.retries)?;
         properties.number("batch.size", 0, i32::MAX as usize, &mut config.batch_size)?;
@@ -118,6 +120,7 @@ impl ProducerConfig {
         properties.number("max.request.size", 0, i32::MAX as usize, &mut config.max_request_size)?;
         properties.millis("delivery.timeout.ms", &mut config.delivery_timeout)?;
         properties.flag("enable.idempotence", &mut config.idempotence)?;
+
         let codecs = ["none", "gzip", "snappy", "lz4", "zstd"];
         let codecs = codecs.map(|name| (name, Compression::from_name(name).unwrap_or_default()));
         let mut codec = Compression::None;
@@ -131,10 +134,12 @@ impl ProducerConfig {
                 config.compression.level = level;
             }
         }
+
         config.transactional_id =
             properties.text("transactional.id").map(|id| StrBytes::from_string(id.to_owned()));
         properties.millis("transaction.timeout.ms", &mut config.transaction_timeout)?;
         properties.finish()?;
+
         config.settle_idempotence(given.contains_key("enable.idempotence"))?;
         config.settle_delivery_timeout(given.contains_key("delivery.timeout.ms"))?;
         if config.transactional_id.is_some() && !config.idempotence {

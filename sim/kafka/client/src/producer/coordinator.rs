@@ -107,6 +107,7 @@ impl Producer {
         let producer = self.idempotence.as_ref().and_then(idempotence::Idempotence::producer);
         let (producer_id, producer_epoch) = producer.unwrap_or((ProducerId::NONE, ProducerEpoch(-1)));
         let producer_id = producer_id.0.into();
+
         match txn_request {
             TxnRequest::FindCoordinator(kind) => {
                 let key = match kind {
@@ -205,6 +206,7 @@ impl Producer {
             transactions.unanswered(&txn_request, retry_at);
             return;
         };
+
         let error = match (&txn_request, response) {
             (TxnRequest::FindCoordinator(kind), ResponseKind::FindCoordinator(response)) => {
                 match parse_coordinator(response) {
@@ -240,6 +242,7 @@ impl Producer {
             }
             _ => unreachable!("the network client rejects mismatched responses"),
         };
+
         match error {
             None => self.transactions.as_mut().expect("the producer is transactional").done(&txn_request),
             Some(error) => self.transaction_refused(now, io, &txn_request, error),

@@ -283,6 +283,7 @@ impl Idempotence {
                     None => !batch.sequence_reset && !successor,
                     Some(unresolved) => base == Some(unresolved),
                 };
+
                 if certain_gap {
                     self.to_rewrite.insert(batch.slot);
                 }

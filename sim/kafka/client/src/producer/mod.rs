@@ -114,6 +114,7 @@ impl Producer {
                 "must list at least one broker".to_owned(),
             ));
         }
+
         Ok(Producer {
             network: NetworkClient::new(config.network.clone(), client_id, bootstrap),
             accumulator: Accumulator::new(config.clone()),
@@ -186,17 +187,20 @@ impl Producer {
         if record.partition.is_some_and(|p| usize::try_from(p).is_ok_and(|p| p >= partitions)) {
             return Err(SendError::Failed(ErrorCode::UnknownTopicOrPartition));
         }
+
         let ignores_keys = self.config.partitioner == Partitioner::UniformSticky;
         let sticky = (record.key.is_none() || ignores_keys) && record.partition.is_none();
         let finished = sticky && self.accumulator.finish_sticky_batch(topic, |_, _| bound);
         let metadata = self.network.metadata();
         let slot = self.accumulator.choose_partition(metadata, topic, partitions, record, io.rng);
+
         let taken = self.accumulator.append(now.mono, slot, record, bound);
         if finished || matches!(taken, Ok(Some(_))) {
             // If any batch is already due, even a held-back one, a request to its broker could carry this
             // batch too.
             self.wake_at = timeout::first([self.wake_at, self.accumulator.first_due()]);
         }
+
         self.settled = settled && taken.is_ok() && !self.out_of_memory;
         self.out_of_memory = taken.is_err();
         if taken.is_ok() {
@@ -234,17 +238,20 @@ impl Producer {
             Ok(partitions) => partitions,
             Err(refusal) => return (first, Some(refusal)),
         };
+
         let too_large = Some(SendError::Failed(ErrorCode::MessageTooLarge));
         // Check before choosing a partition, which draws a random number.
         if self.is_too_large(bound(series.value(series.place(first), 0).len())) {
             return (first, too_large);
         }
+
         let finished = self
             .accumulator
             .finish_sticky_batch(topic, |last, templates| last.next_bound(series, first, templates));
         let metadata = self.network.metadata();
         let partition = self.accumulator.choose_unkeyed_partition(metadata, topic, partitions, io.rng);
         let slot = Slot { topic, partition };
+
         let takes_turns = self.config.partitioner == Partitioner::RoundRobin;
         // An unsettled producer must be polled after every record, and so must one with a batch newly due.
         let end = if settled && !finished && !takes_turns { end } else { first + 1 };
@@ -252,12 +259,14 @@ impl Producer {
         if self.accumulator.reschedule(slot).is_some() || finished {
             self.wake_at = timeout::first([self.wake_at, self.accumulator.first_due()]);
         }
+
         self.settled = settled && stop.is_none() && !self.out_of_memory;
         self.out_of_memory = stop == Some(AppendError::BufferFull);
         if next > first {
             self.accumulator.end_turn(slot);
             self.add_to_transaction(slot);
         }
+
         let refusal = match stop {
             None => None,
             Some(AppendError::BufferFull) => Some(SendError::BufferFull),
@@ -434,6 +443,7 @@ impl Producer {
         if self.settled && self.wake_at.is_none_or(|at| at > now.mono) {
             return;
         }
+
         self.network.poll(now, io, &mut self.completions);
         // Expire batches before handling request timeouts, so that an expired in-flight batch fails as
         // ambiguous.
@@ -445,6 +455,7 @@ impl Producer {
             }
             self.completions = completions;
         }
+
         if let Some(idempotence) = &mut self.idempotence {
             idempotence.settle(&mut self.accumulator, now.mono);
         }
@@ -452,11 +463,13 @@ impl Producer {
         self.drop_unsent();
         self.init_producer_id(now, io);
         self.follow_leaders();
+
         let committing = self.transactions.as_ref().is_some_and(Transactions::is_committing);
         self.accumulator.set_skip_linger(self.flushing || self.out_of_memory || committing);
         self.drive_transaction(now, io);
         while self.send_batches(now, io) {}
         self.wake_at = self.next_wake(now);
+
         // The fast path is off while we need a producer id, a coordinator or metadata, since each poll then
         // picks a broker.
         let initialized = self.idempotence.as_ref().is_none_or(|idempotence| {

@@ -61,6 +61,7 @@ impl Producer {
         if from > now.mono || self.fatal.is_some() {
             return;
         }
+
         let Some(node) = self.network.least_loaded(now, io) else {
             idempotence.init = InitProducerId::Needed { from: now.mono + self.config.network.retry.initial };
             self.network.metadata_mut().request_update();
@@ -73,6 +74,7 @@ impl Producer {
             self.fail_fatally(ErrorCode::UnsupportedVersion);
             return;
         };
+
         idempotence.init = InitProducerId::InFlight;
         let body = InitProducerIdRequest::default()
             .with_transactional_id(None)
@@ -163,6 +165,7 @@ impl Producer {
         if self.accumulator.first_due().is_none_or(|at| at > now.mono) {
             return false;
         }
+
         let mut nodes = std::mem::take(&mut self.candidates);
         let mut leader_unknown = false;
         for slot in self.accumulator.due_slots(now.mono) {
@@ -178,6 +181,7 @@ impl Producer {
         if leader_unknown {
             self.network.metadata_mut().request_update();
         }
+
         nodes.retain(|node| self.network.ready(now, io, *node));
         let mut sent = false;
         if !nodes.is_empty() {
@@ -189,6 +193,7 @@ impl Producer {
             waiting.clear();
             self.waiting = waiting;
         }
+
         self.candidates = nodes;
         sent
     }
@@ -198,6 +203,7 @@ impl Producer {
         // Later versions implicitly add the partition to the transaction (KIP-890).
         let explicit = self.transactions.as_ref().is_some_and(|transactions| !transactions.implicit);
         let api_version = if explicit { api_version.min(11) } else { api_version };
+
         // With few topics, a linear search is faster than a map.
         let mut topics: Vec<(TopicSlot, Vec<PartitionProduceData>)> = Vec::with_capacity(1);
         let mut batches: Vec<InFlightBatch> = Vec::with_capacity(1);
@@ -210,12 +216,14 @@ impl Producer {
             if leader != node || !self.may_send_first(now, slot) {
                 continue;
             }
+
             let id = self.accumulator.queue(slot).waiting[0];
             if !batches.is_empty()
                 && size + self.accumulator.estimated_size(id) > self.config.max_request_size
             {
                 break;
             }
+
             if let Some(idempotence) = &mut self.idempotence {
                 idempotence.assign(&mut self.accumulator, id);
             }
@@ -225,6 +233,7 @@ impl Producer {
             let batch = self.accumulator.batch_mut(id).expect("the batch was just built");
             batch.leader_epoch = epoch;
             batch.sent.get_or_insert(now.mono);
+
             let sequence = batch.sequence.zip(batch.last_sequence());
             let topic_id = self.network.metadata().topic(slot.topic).id;
             batches.push(InFlightBatch { id, slot, topic_id, sequence });
@@ -234,11 +243,15 @@ impl Producer {
                 Some((_, partitions)) => partitions.push(data),
                 None => topics.push((slot.topic, vec![data])),
             }
+
+            // With one request in flight allowed, muting keeps the order even if the leader moves meanwhile.
             self.accumulator.queue_mut(slot).muted = self.config.network.max_in_flight == 1;
         }
+
         if batches.is_empty() {
             return false;
         }
+
         topics.sort_unstable_by_key(|(topic, _)| *topic);
         let body = Box::new(self.produce_request(api_version, topics));
         if self.config.acks == 0 {
@@ -391,10 +404,12 @@ impl Producer {
             }
             return;
         };
+
         let Some(error) = answer.error else {
             self.acknowledge(sent.id, answer.base_offset);
             return;
         };
+
         batch.maybe_written |= !is_rejection_before_append(error);
         let divisible = batch.record_count() > 1;
         self.network.note_error(now, error);
@@ -417,6 +432,7 @@ impl Producer {
                 .is_some_and(|b| b.attempts < self.config.retries && !b.maybe_written);
             self.fail(sent.id, error, unused);
         }
+
         if is_invalid_metadata(error) {
             self.network.metadata_mut().request_update();
         }

@@ -345,6 +345,7 @@ impl Transactions {
         if *txn_request == (TxnRequest::EndTxn { commit: true }) && !refuses_commit(error) {
             self.commit_in_doubt = true;
         }
+
         let verdict = verdict(txn_request, error, self.behavior);
         match verdict {
             ErrorAction::Retry | ErrorAction::Moved => self.retry_at = retry_at,
@@ -361,7 +362,8 @@ impl Transactions {
                 }
             }
             ErrorAction::Uninitialize => {
-                (self.state, self.retry_at) = (TransactionState::Uninitialized, retry_at)
+                self.state = TransactionState::Uninitialized;
+                self.retry_at = retry_at;
             }
             ErrorAction::Fatal => {
                 let fenced = matches!(error, ErrorCode::InvalidProducerEpoch | ErrorCode::ProducerFenced);
@@ -369,6 +371,7 @@ impl Transactions {
                 self.state = TransactionState::FatalError(error);
             }
         }
+
         if verdict == ErrorAction::Moved
             && let Some(kind) = txn_request.coordinator()
         {

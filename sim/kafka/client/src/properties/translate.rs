@@ -177,6 +177,7 @@ fn java_value(name: &str, written: &str, value: &str) -> String {
     {
         return value.to_owned();
     }
+
     let plain = plain_value(name, value).to_lowercase();
     match (name, plain.as_str()) {
         ("partition.assignment.strategy", _) => {

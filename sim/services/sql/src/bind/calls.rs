@@ -26,6 +26,7 @@ impl Binder<'_> {
                         "aggregate functions cannot be nested; aggregate the result in a second query"
                     );
                 }
+
                 let over_table =
                     self.inputs.first().is_some_and(|input| input.source.kind == SourceKind::Table);
                 Aggregate::bind(kind, usage, args, over_table, node.at)
@@ -38,6 +39,7 @@ impl Binder<'_> {
                         "table functions cannot be nested; select the inner one into a stream first"
                     );
                 }
+
                 let ty = items.ty.item().clone();
                 Ok(items.wrap(Op::Explode, ty))
             }
@@ -61,6 +63,7 @@ impl Binder<'_> {
         let at = call.at;
         let plain = if iteration == Iteration::Reduce { 2 } else { 1 };
         ensure!(call.args.len() > plain, at, "too few arguments; write {usage}");
+
         let mut args = self.bind_all(&call.args[..plain])?;
         let mut parameters: Vec<Type> = args[1..].iter().map(|state| state.ty.clone()).collect();
         match &args[0].ty {
@@ -71,6 +74,7 @@ impl Binder<'_> {
         for lambda in &call.args[plain..] {
             args.push(self.lambda(lambda, &parameters, usage)?);
         }
+
         let ty = match (iteration, &mut args[..], parameters.len()) {
             (Iteration::Filter, [collection, keep], _) => {
                 require_boolean(keep).map(|()| collection.ty.clone())?
@@ -92,6 +96,7 @@ impl Binder<'_> {
             }
             _ => bail!(at, "wrong number of lambdas; write {usage}"),
         };
+
         Ok(Expr { op: Op::Iterate(iteration), args, ty, at })
     }
 

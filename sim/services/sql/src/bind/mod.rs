@@ -105,6 +105,7 @@ fn combine(form: &Form, mut args: Vec<Expr>, at: usize) -> Result<Expr> {
         }
         _ => (predicate(form, &mut args)?, Type::Boolean),
     };
+
     Ok(Expr { op, args, ty, at })
 }
 

@@ -32,6 +32,7 @@ impl With<'_> {
             )
         };
         self.check("VALUE", format, columns)?;
+
         let given = self.get("WRAP_SINGLE_VALUE");
         let wrap = given
             .cloned()
@@ -52,6 +53,7 @@ impl With<'_> {
                 "the {format} format cannot wrap a value; remove WRAP_SINGLE_VALUE"
             );
         }
+
         let row = Type::Struct(columns.into());
         let unwrap = format == Format::Kafka || (format == Format::Json && wrap == Some(false));
         Ok(if unwrap { Codec::unwrapped(format, row) } else { Codec::new(format, row) })

@@ -31,12 +31,14 @@ impl Catalog {
             "`{}` is windowed; insert into the stream that it comes from",
             sink.name
         );
+
         if columns.is_empty() {
             columns.extend(sink.schema.columns().map(|column| Name { text: column.name.clone(), at }));
         }
         let mut given = self.assign_values(&sink, &columns, values)?;
         let timestamp = given.get(ROWTIME).and_then(Value::as_i64);
         ensure!(timestamp.is_none_or(|ms| ms >= 0), at, "ROWTIME cannot be negative");
+
         let mut row =
             |columns: &[Column]| Value::row(columns.iter().map(|column| given.remove(&column.name).into()));
         let key = row(&sink.schema.key);
@@ -46,6 +48,7 @@ impl Catalog {
         {
             bail!(at, "a table's row needs its primary key; give `{}` a value", sink.schema.key[index].name);
         }
+
         let key = sink.key_codec.to_bytes(if key.items().len() > 1 { &key } else { key.field(0) });
         Ok(Statement::Insert(Insert {
             key,
@@ -69,6 +72,7 @@ impl Catalog {
             listed(),
             values.len()
         );
+
         let row_time = Column::new(ROWTIME, Type::BigInt);
         let columns = || sink.schema.columns().chain([&row_time]);
         let mut given = BTreeMap::new();
@@ -90,6 +94,7 @@ impl Catalog {
                 name.text
             );
         }
+
         Ok(given)
     }
 

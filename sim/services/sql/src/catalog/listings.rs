@@ -13,6 +13,7 @@ use crate::{Listing, Query, Source, SourceKind, Statement};
 impl Catalog {
     pub(super) fn show(&self, subject: ShowSubject) -> Listing {
         let pair = |(name, value): (&String, &String)| [name.clone(), value.clone()];
+
         match subject {
             ShowSubject::Sources(kind) => {
                 let title = if kind == SourceKind::Stream { "Stream Name" } else { "Table Name" };

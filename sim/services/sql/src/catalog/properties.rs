@@ -128,6 +128,7 @@ impl<'a> With<'a> {
                 &schema.columns().map(|column| &*column.name).collect::<Vec<_>>(),
             ));
         };
+
         let format = match (&column.ty, self.get("TIMESTAMP_FORMAT")) {
             (Type::BigInt | Type::Timestamp, None) => None,
             (Type::String, Some(format)) => {
@@ -139,6 +140,7 @@ impl<'a> With<'a> {
                 "`{name}` is {ty}; a timestamp column is BIGINT or TIMESTAMP without TIMESTAMP_FORMAT, or STRING with it"
             ),
         };
+
         let slot =
             index.checked_sub(schema.key.len()).map_or(Slot::of_key(index, schema.key.len()), Slot::Value);
         Ok(Some(TimestampColumn { name, slot, format }))

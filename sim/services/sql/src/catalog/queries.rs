@@ -17,6 +17,7 @@ impl Catalog {
         let name = &create.name.text;
         let at = create.name.at;
         let with = With::new(&create.properties, COMMON, self, at)?;
+
         let analysis = self.analyze_persistent(select)?;
         match (create.kind, analysis.kind()) {
             (SourceKind::Stream, SourceKind::Table) => {
@@ -27,21 +28,25 @@ impl Catalog {
             }
             _ => {}
         }
+
         let (sink, values) = self.define_sink(name, &with, &analysis, sql)?;
         self.check_name(create, &sink)?;
         let create_topic =
             self.new_topic(&sink, &with, select.window.and_then(|window| window.retention_ms))?;
+
         let old = self.creator(name);
         let stem = if create.kind == SourceKind::Stream { "CSAS" } else { "CTAS" };
         let id = old
             .map_or_else(|| self.next_id(&format!("{stem}_{}", name.to_uppercase())), |old| old.id.clone());
         let query = self.plan_query(id, &analysis, values, sink, sql, true)?;
+
         let keeps_state = old.is_none_or(|old| old.sources == query.sources && old.state == query.state);
         ensure!(
             keeps_state,
             at,
             "the new query has other sources or state than the old one; create it under a new name"
         );
+
         let replaces = old.map(|old| old.id.clone());
         self.register(&query.sink);
         Ok(Statement::Persistent { query: self.start(query), create_topic, replaces })
@@ -90,6 +95,7 @@ impl Catalog {
             "a query can only insert into a stream, and `{}` is a table; use CREATE TABLE ... AS SELECT",
             sink.name
         );
+
         let analysis = self.analyze_persistent(select)?;
         ensure!(
             analysis.kind() == SourceKind::Stream,
@@ -102,6 +108,7 @@ impl Catalog {
             "the keys of `{}` and of the query are not windowed alike",
             sink.name
         );
+
         let (schema, mut values) = analysis.sink_columns()?;
         let fits = |from: &[Column], to: &[Column], accepts: fn(&Type, &Type) -> bool| {
             from.len() == to.len()
@@ -121,12 +128,14 @@ impl Catalog {
             sink.name,
             sink.schema
         );
+
         for (value, column) in values.iter_mut().zip(&sink.schema.value) {
             let is_lossless =
                 value.constant().is_some() || common_type(&value.ty, &column.ty).as_ref() == Some(&column.ty);
             ensure!(is_lossless, value.at, "{} may not fit into `{column}`; use CAST", value.ty);
             convert(value, &column.ty)?;
         }
+
         let query = self.plan_query(self.insert_id(properties, at)?, &analysis, values, sink, sql, false)?;
         Ok(Statement::Persistent { query: self.start(query), create_topic: None, replaces: None })
     }
@@ -226,6 +235,7 @@ impl Catalog {
             }
             analysis.skip_empty_groups();
         }
+
         analysis.skip_empty_events();
         let sink =
             Sink { topic: PushQuery::TOPIC, key: &Codec::INTERNAL, value: &Codec::INTERNAL, timestamp: None };
@@ -233,6 +243,7 @@ impl Catalog {
         let plan = analysis
             .plan(self.application_id(&format!("transient_{}", self.statements_executed)), values, sink)?
             .plan;
+
         Ok(Statement::Push(PushQuery {
             plan,
             columns: analysis.columns(),

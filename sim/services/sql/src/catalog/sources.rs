@@ -25,6 +25,7 @@ impl Catalog {
         let Some(topic) = with.get("KAFKA_TOPIC") else {
             bail!(at, "the topic is missing; add WITH (KAFKA_TOPIC='...', VALUE_FORMAT='JSON')")
         };
+
         let schema = extend(Schema::default(), columns)?;
         let key_codec = with.key_codec(&schema.key, None)?;
         let value_codec = with.value_codec(&schema.value, None)?;
@@ -33,6 +34,7 @@ impl Catalog {
             at,
             "the columns are missing; list them after the name, as in (id INT, name STRING)"
         );
+
         let window = with.window()?;
         if schema.key.is_empty() {
             ensure!(
@@ -46,6 +48,7 @@ impl Catalog {
                 "a windowed stream needs a key; write KEY after the type of the column in the record's key"
             );
         }
+
         let source = Source {
             name: create.name.text.clone(),
             kind: create.kind,
@@ -59,6 +62,7 @@ impl Catalog {
             sql: sql.into(),
             read_only: create.read_only,
         };
+
         self.check_name(create, &source)?;
         self.check_no_creator(&create.name)?;
         let create_topic = self.new_topic(&source, &with, None)?;
@@ -122,6 +126,7 @@ impl Catalog {
             at,
             "`{name}` is not a valid name; use up to 128 letters, digits, `.`, `_` and `-`"
         );
+
         let old = self.sources.get(name);
         let read_only = new.read_only || old.is_some_and(|old| old.read_only);
         ensure!(
@@ -130,6 +135,7 @@ impl Catalog {
             "a SOURCE {} cannot be replaced; DROP it and create it again",
             new.kind
         );
+
         let Some(old) = old else { return Ok(()) };
         ensure!(
             create.or_replace,
@@ -137,6 +143,7 @@ impl Catalog {
             "the {} `{name}` already exists; DROP it first, or use CREATE OR REPLACE",
             old.kind
         );
+
         let fixed = |source: &Source| {
             (
                 source.kind,
@@ -204,6 +211,7 @@ impl Catalog {
             name.text,
             users.join(" and ")
         );
+
         let delete_topic = delete_topic.then(|| source.topic.clone());
         if let Some(topic) = &delete_topic {
             check_writable(source, name.at)?;
@@ -217,6 +225,7 @@ impl Catalog {
             }
             self.topics.remove(topic);
         }
+
         self.sources.remove(&name.text);
         let terminate =
             self.queries.extract_if(.., |query| query.sink.name == name.text).map(|query| query.id).collect();

@@ -74,6 +74,7 @@ impl Expr {
     fn value(&self, scope: &Scope) -> Option<Value> {
         let arg = |index: usize| self.args[index].value(scope);
         let each = || self.args.iter().map(|arg| arg.value(scope).unwrap_or_default());
+
         match &self.op {
             Op::Literal(value) => Some(value.clone()),
             Op::Read(slot) => Some(slot.read(scope.record)),
@@ -175,6 +176,7 @@ impl Expr {
         let collection = self.args[0].value(scope)?;
         let mut items = collection.items().iter();
         let mut entries = collection.entries().iter();
+
         let apply = |body: usize, parameters: &[&Value]| {
             scope.calls.set(scope.calls.get() + 1);
             let result = self.args[body].value(&Scope { parameters, outer: Some(scope), ..*scope })?;
@@ -190,6 +192,7 @@ impl Expr {
             apply(1, parameters).filter(|kept| !kept.is_null()).map(|kept| kept.is_true())
         };
         let initial = || self.args[1].value(scope).filter(|state| !state.is_null());
+
         match (iteration, matches!(self.args[0].ty, Type::Map(..))) {
             (Iteration::Reduce, false) => items.try_fold(initial()?, |state, item| reduce(&[&state, item])),
             (Iteration::Reduce, true) => {

@@ -73,6 +73,7 @@ impl Aggregate {
         at: usize,
     ) -> Result<Expr> {
         let wrong = wrong_arguments(&args, usage, at);
+
         let mut take_literal = |allowed: bool, ty: Type| {
             let allowed = allowed && args.len() > 1;
             args.pop_if(|last| allowed && last.ty == ty && last.constant().is_some())?.constant().cloned()
@@ -82,6 +83,7 @@ impl Aggregate {
         let limit = take_literal(matches!(kind, Earliest | Latest | Top | TopDistinct), Type::Int)
             .and_then(|count| count.as_i64());
         ensure!(limit.is_none_or(|count| count > 0), at, "the count must be at least 1");
+
         let input = match (kind, &args[..]) {
             (Count, []) => Expr::literal(true.into(), at),
             (Correlation, [x, y]) if x.ty.is_number() && y.ty.is_number() => bundle(args, at),
@@ -90,6 +92,7 @@ impl Aggregate {
             (_, [only]) if kind != Correlation => only.clone(),
             _ => return Err(wrong),
         };
+
         let aggregate = Aggregate {
             kind,
             limit: limit.map(|count| count as usize),

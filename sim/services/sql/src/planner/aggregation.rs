@@ -25,9 +25,11 @@ impl<'a> Planner<'a> {
             .having
             .clone()
             .map(|having| Filter { expr: over_state(&having.expr, &keys, &mut calls), ..having });
+
         if keys.is_empty() {
             keys.push(Expr::literal(1.into(), grouping.at));
         }
+
         self.state.keys = keys.clone();
         self.state.windows = grouping.windows.map(|windows| WindowedState {
             windows,
@@ -38,10 +40,12 @@ impl<'a> Planner<'a> {
             .iter()
             .map(|(function, input)| input.clone().wrap(Op::Aggregate(function.clone()), input.ty.clone()))
             .collect();
+
         let calls =
             calls.into_iter().map(|(function, input)| (function, self.layout.place(&input))).collect();
         let table = self.fold(flow, grouping, keys, calls).materialized(STORE);
         self.expose(STORE, having.clone(), Some(row.clone()));
+
         // A final result that fails HAVING needs no tombstone, since nothing came before it.
         let results = if grouping.is_final {
             Flow::Stream(table.suppress(Suppressed::UntilWindowCloses).to_stream())

@@ -58,6 +58,7 @@ impl Analysis {
         let filter = filter(&select.filter, &mut |node| binder.scalar(node, "WHERE"))?;
         let group_by = key_list(&select.group_by, &mut binder, "GROUP BY")?;
         let partition_by = key_list(&select.partition_by, &mut binder, "PARTITION BY")?;
+
         binder.has_window = select.window.is_some();
         let mut items = select_list::bind(select, &partition_by, &mut binder)?;
         let selected = items.len();
@@ -68,10 +69,12 @@ impl Analysis {
         {
             catalog.limit_collections(expr);
         }
+
         let results: Vec<_> =
             items.iter().map(|item| &item.expr).chain(having.as_ref().map(|having| &having.expr)).collect();
         let aggregates = results.iter().any(|expr| expr.find(Op::is_aggregate).is_some());
         check_clauses(select, &results, aggregates, inputs[0].source.kind)?;
+
         let (shape, keys) = if aggregates {
             results.iter().try_for_each(|expr| check_grouped(expr, &group_by, &binder))?;
             let is_final = select.emit == Some(Emit::Final);
@@ -96,6 +99,7 @@ impl Analysis {
         } else {
             (Shape::PartitionBy, partition_by)
         };
+
         let keys = keys.iter().map(|key| (key.clone(), binder.describe(key))).collect();
         Ok(Analysis {
             at: select.at,
@@ -239,10 +243,12 @@ fn check_clauses(select: &Select, results: &[&Expr], aggregates: bool, input: So
             "GROUP BY and HAVING need an aggregate function; select one, such as COUNT(*)"
         );
     }
+
     if let Some(node) = select.partition_by.first() {
         ensure!(!aggregates, node.at, "GROUP BY already sets the key; remove PARTITION BY");
         ensure!(is_stream, node.at, "a table cannot get a new key with PARTITION BY; use GROUP BY");
     }
+
     if let Some(window) = select.window {
         ensure!(
             aggregates,
@@ -251,11 +257,13 @@ fn check_clauses(select: &Select, results: &[&Expr], aggregates: bool, input: So
         );
         ensure!(is_stream, window.at, "a table cannot be windowed; read its topic as a stream");
     }
+
     ensure!(
         select.emit != Some(Emit::Final) || select.window.is_some(),
         select.at,
         "only windows have final results; add WINDOW, or use EMIT CHANGES"
     );
+
     if let Some(call) = results.iter().find_map(|expr| expr.find(Op::is_explode)) {
         ensure!(
             !aggregates,

@@ -39,6 +39,7 @@ pub fn analyze(select: &Select, binder: &mut Binder) -> Result<(Vec<JoinStep>, V
     let inputs = binder.inputs;
     let mut keys: Vec<Vec<Expr>> = inputs[0].keys(select.at).into_iter().map(|key| vec![key]).collect();
     let mut steps = Vec::new();
+
     for (join, index) in select.joins.iter().zip(1..) {
         let [(owner, left), (_, right)] = sides(join, index, binder)?;
         let is_known_key = matches!(&keys[..], [equal] if equal.contains(&left));
@@ -48,9 +49,11 @@ pub fn analyze(select: &Select, binder: &mut Binder) -> Result<(Vec<JoinStep>, V
             && steps.iter().all(|step: &JoinStep| step.method == Method::PrimaryKey);
         let left = JoinSide { is_key: is_known_key || is_primary, on: left };
         let right = JoinSide { is_key: right.slot() == Some(Slot::Key), on: right };
+
         let step =
             JoinStep { ty: join.ty, method: method(join, &inputs[..=index], &left, &right)?, left, right };
         check_windows(&step, &inputs[owner], &inputs[index], join.at)?;
+
         if step.method != Method::ForeignKey {
             check_partitions(&inputs[0], &inputs[index], join.relation.name.at)?;
             let mut equal = if is_known_key { keys.remove(0) } else { vec![step.left.on.clone()] };
@@ -59,6 +62,7 @@ pub fn analyze(select: &Select, binder: &mut Binder) -> Result<(Vec<JoinStep>, V
         }
         steps.push(step);
     }
+
     if let (Some(last), [equal]) = (steps.last(), &mut keys[..]) {
         equal.retain(|key| key.column().is_some());
         if equal.is_empty() {
@@ -79,6 +83,7 @@ fn sides(join: &Join, index: usize, binder: &mut Binder) -> Result<[(usize, Expr
         on.at,
         "ON takes one equality, such as a.id = b.id; move other conditions to WHERE"
     );
+
     let mut side = |side: usize| {
         let expr = binder.scalar(&on.args[side], "ON")?;
         let mut owners: Vec<_> = expr.parts().filter_map(Expr::column).map(|id| id.input).collect();
@@ -88,22 +93,24 @@ fn sides(join: &Join, index: usize, binder: &mut Binder) -> Result<[(usize, Expr
         };
         Ok((owner, expr))
     };
-    let a = side(0)?;
-    let b = side(1)?;
-    let [left, right] = if a.0 < b.0 { [a, b] } else { [b, a] };
+
+    let mut sides = [side(0)?, side(1)?];
+    sides.sort_by_key(|(input, _)| *input);
+    let [(left_input, left), (right_input, right)] = &sides;
     ensure!(
-        left.0 < index && right.0 == index,
+        *left_input < index && *right_input == index,
         on.at,
         "ON must compare `{alias}` with a source that comes before it"
     );
     ensure!(
-        left.1.ty == right.1.ty,
+        left.ty == right.ty,
         on.at,
         "the join compares {} with {}; CAST one side so that the keys have one type",
-        left.1.ty,
-        right.1.ty
+        left.ty,
+        right.ty
     );
-    check_key_type(&left.1.ty, on.at).map(|()| [left, right])
+    check_key_type(&left.ty, on.at)?;
+    Ok(sides)
 }
 
 fn method(join: &Join, inputs: &[FromSource], left: &JoinSide, right: &JoinSide) -> Result<Method> {
@@ -134,6 +141,7 @@ fn method(join: &Join, inputs: &[FromSource], left: &JoinSide, right: &JoinSide)
         }
         _ => Method::ForeignKey,
     };
+
     ensure!(
         matches!(join.ty, JoinType::Inner | JoinType::Left),
         at,

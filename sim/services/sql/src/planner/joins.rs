@@ -42,19 +42,21 @@ impl<'a> Planner<'a> {
                 format!("{prefix}Join-right"),
             );
         }
-        let widths =
-            (self.layout.packed().partition_point(|id| id.input < input), right_layout.packed().len());
+
+        let left_width = self.layout.packed().partition_point(|id| id.input < input);
+        let right_width = right_layout.packed().len();
         // A right join is a left join with the sides swapped.
         let swap = step.ty == JoinType::Right;
         let joiner = move |this: &Record, other: &Value| {
             let (left, right) = swapped(swap, &this.value, other);
             Value::row(
-                (0..widths.0)
+                (0..left_width)
                     .map(|index| left.field(index))
-                    .chain((0..widths.1).map(|index| right.field(index)))
+                    .chain((0..right_width).map(|index| right.field(index)))
                     .cloned(),
             )
         };
+
         let kind = match step.ty {
             JoinType::Inner => JoinKind::Inner,
             JoinType::Left | JoinType::Right => JoinKind::Left,

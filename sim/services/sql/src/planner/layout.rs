@@ -81,6 +81,7 @@ impl Layout {
         if let Some(window) = source.window {
             consumed = consumed.windowed(window);
         }
+
         // A record that is prepared is decoded twice, so a stream packs its rows afterwards if it can.
         let slots = || self.packed().iter().map(|id| id.slot);
         let packs_later = *self != Layout::Direct
@@ -91,6 +92,7 @@ impl Layout {
             let columns = slots().map(|slot| Expr::leaf(Op::Read(slot), Type::Null, 0));
             return Flow::Stream(builder.stream(&source.topic, consumed)).project(row(columns.collect()));
         }
+
         if source.timestamp.is_some() || *self != Layout::Direct {
             let timestamp = source.timestamp.clone();
             let layout = self.clone();
@@ -101,6 +103,7 @@ impl Layout {
                 Ok(())
             });
         }
+
         match source.kind {
             SourceKind::Stream => Flow::Stream(builder.stream(&source.topic, consumed)),
             SourceKind::Table => Flow::Table(builder.table(&source.topic, consumed).materialized(store)),

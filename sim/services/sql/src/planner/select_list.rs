@@ -100,6 +100,7 @@ pub fn bind(select: &Select, partition_by: &[Expr], binder: &mut Binder) -> Resu
                 items.push(Item { name, expr, from_star: false });
             }
         }
+
         ensure!(
             items.len() <= COLUMNS_MAX,
             select.at,
@@ -162,8 +163,9 @@ impl Analysis {
     /// Returns the schema of the topic that a persistent query writes, and the expressions of its value.
     pub fn sink_columns(&self) -> Result<(Schema, Vec<Expr>)> {
         let mut values = self.items.clone();
-        let is_key = |item: &Item| self.keys.iter().any(|key| key.0 == item.expr);
+        let is_key = |item: &Item| self.keys.iter().any(|(key, _)| *key == item.expr);
         values.retain(|item| !item.from_star || system_slot(&item.name).is_none() || is_key(item));
+
         let mut names = BTreeSet::new();
         for Item { name, expr, from_star } in &values {
             ensure!(
@@ -177,6 +179,7 @@ impl Analysis {
                 "the result has two columns named `{name}`; rename one with AS"
             );
         }
+
         let mut key = Vec::new();
         for (expr, name) in &self.keys {
             match &values.extract_if(.., |item| item.expr == *expr).collect::<Vec<_>>()[..] {
@@ -188,6 +191,7 @@ impl Analysis {
                 ),
             }
         }
+
         ensure!(
             !values.is_empty(),
             self.at,

@@ -45,15 +45,22 @@ pub fn parse(text: &str, types: &BTreeMap<String, Type>) -> Result<ParsedStateme
 /// Lists the tokens without white space. The column of each is its byte offset.
 fn tokenize(dialect: &Ksql, text: &str) -> Result<Vec<TokenWithSpan>> {
     let mut chars = text.chars();
-    let mut reached = (1, 1);
+    let mut line = 1;
+    let mut column = 1;
     let mut offset_of = |place: Location| {
-        while reached < (place.line, place.column)
+        while (line, column) < (place.line, place.column)
             && let Some(next) = chars.next()
         {
-            reached = if next == '\n' { (reached.0 + 1, 1) } else { (reached.0, reached.1 + 1) };
+            if next == '\n' {
+                line += 1;
+                column = 1;
+            } else {
+                column += 1;
+            }
         }
         text.len() - chars.as_str().len()
     };
+
     let raw = Tokenizer::new(dialect, text).tokenize_with_location().map_err(|error| Mistake {
         at: offset_of(error.location),
         message: format!(
@@ -61,6 +68,7 @@ fn tokenize(dialect: &Ksql, text: &str) -> Result<Vec<TokenWithSpan>> {
             error.message.replace("EOF", "end").trim_end_matches('.').to_lowercase()
         ),
     })?;
+
     let placed = |token, at: usize| {
         let place = Location::new(1, at as u64);
         TokenWithSpan::new(token, Span::new(place, place))
@@ -82,6 +90,7 @@ fn tokenize(dialect: &Ksql, text: &str) -> Result<Vec<TokenWithSpan>> {
             _ => tokens.push(placed(token, at)),
         }
     }
+
     tokens.push(placed(Token::EOF, text.len()));
     Ok(tokens)
 }

@@ -141,6 +141,7 @@ impl Cursor<'_, '_> {
 
     fn window(&mut self) -> Result<WindowClause> {
         type Shape = fn(i64) -> Windows;
+
         // The grammar allows a name, which nothing uses.
         self.skip(usize::from(self.word(1).is_some() && *self.peek(2) == Token::LParen));
         let at = self.at();
@@ -151,11 +152,13 @@ impl Cursor<'_, '_> {
             ("SESSION", Some(Windows::session)),
             ("SLIDING", Some(Windows::sliding)),
         ])?;
+
         self.expect_token(Token::LParen)?;
         if !is_session {
             self.expect("SIZE")?;
         }
         let size_ms = self.duration_ms()?;
+
         let mut options = [None; 3];
         while self.eat_token(Token::Comma) {
             const OPTIONS: [(&str, usize); 3] = [("ADVANCE BY", 0), ("RETENTION", 1), ("GRACE PERIOD", 2)];
@@ -165,6 +168,7 @@ impl Cursor<'_, '_> {
             options[option] = Some(self.duration_ms()?);
         }
         self.expect_token(Token::RParen)?;
+
         let [advance_ms, retention_ms, grace_ms] = options;
         let shape = match (shape, advance_ms) {
             (Some(shape), None) => shape(size_ms),

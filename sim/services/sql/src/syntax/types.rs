@@ -74,6 +74,7 @@ impl Cursor<'_, '_> {
             self.skip(4);
             return Ok(Type::String);
         }
+
         Ok(match self.parser.parse_data_type().map_err(|error| self.translate(error))? {
             DataType::Boolean => Type::Boolean,
             DataType::Int(None) | DataType::Integer(None) => Type::Int,

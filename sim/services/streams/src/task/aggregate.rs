@@ -27,6 +27,7 @@ impl Step<'_> {
         if self.skips(record.key.is_null() || (needs_value && record.value.is_null())) {
             return;
         }
+
         let close_time = self.state.progress.observe(node, record.timestamp) - windows.close_delay_ms();
         let is_late = match windows.shape {
             Shape::Hopping { size_ms, advance_ms } => {
@@ -53,6 +54,7 @@ impl Step<'_> {
                 merged.end < close_time
             }
         };
+
         self.state.counts.late += u64::from(is_late);
     }
 

@@ -72,12 +72,14 @@ impl Step<'_> {
         {
             return;
         }
+
         let hash = self.hash(&row.value);
         let mut send = |key, request: Request| {
             let fields =
                 [hash.clone(), self.state.partition.into(), row.key.clone(), (request as i32).into()];
             self.forward(node, &row.rekeyed(key, Value::row(fields)));
         };
+
         if is_inner && new_key.is_null() {
             send(old_key, Request::UnsubscribeAndAnswer);
         } else if !old_key.is_null() && old_key != new_key {

@@ -104,9 +104,11 @@ impl Step<'_> {
         {
             return;
         }
+
         let (closed, last_seen) = self.closed_unmatched(join, now);
         self.state.progress.next_unmatched.remove(&join.merge);
         self.state.progress.next_unmatched.extend(last_seen.map(|time| (join.merge, time)));
+
         for (stored_key, entry) in closed {
             let (side, key) = split_unmatched_key(&stored_key);
             if let Ok((key, window)) = self.plan.node(join.merge).key.decode(key) {

@@ -31,6 +31,7 @@ impl Value {
     pub fn encode(&self, out: &mut Vec<u8>) {
         let is_wide = matches!(self, Value::Decimal(decimal) if decimal.narrow().is_none());
         out.push(if is_wide { tag::WIDE_DECIMAL } else { self.tag() });
+
         match self {
             Value::Null | Value::Boolean(_) => {}
             Value::Int(n) | Value::Date(n) | Value::Time(n) => put_varint((*n).into(), out),
@@ -50,7 +51,9 @@ impl Value {
             Value::Bytes(bytes) => put_bytes(bytes, out),
             Value::Array(items) | Value::Struct(items) => {
                 put_varint(items.len() as i64, out);
-                items.iter().for_each(|item| item.encode(out));
+                for item in items.iter() {
+                    item.encode(out);
+                }
             }
             Value::Map(entries) => {
                 put_varint(entries.len() as i64, out);

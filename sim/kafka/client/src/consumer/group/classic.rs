@@ -302,6 +302,7 @@ impl Consumer {
             return;
         }
         let Some(coordinator) = self.coordinator(now, io, ApiKey::JoinGroup) else { return };
+
         let user_data = std::mem::take(&mut self.classic().exchange).subscription;
         let owned: Vec<TopicPartition> = {
             let mut owned: Vec<TopicPartition> = self
@@ -314,6 +315,7 @@ impl Consumer {
             owned.sort();
             owned
         };
+
         let request_timeout = self.config.network.request_timeout;
         let behavior = self.config.network.behavior;
         let (group, classic) = self.classic_and_group();
@@ -334,6 +336,7 @@ impl Consumer {
                 .with_name(StrBytes::from_static_str(assignor.name()))
                 .with_metadata(subscription.encode())
         });
+
         let body = JoinGroupRequest::default()
             .with_group_id(GroupId(config.group_id.clone()))
             .with_session_timeout_ms(config.session_timeout.as_millis() as i32)
@@ -342,17 +345,20 @@ impl Consumer {
             .with_group_instance_id(config.instance_id.clone())
             .with_protocol_type(StrBytes::from_static_str(PROTOCOL_TYPE))
             .with_protocols(protocols.collect());
+
         let timeout = if behavior.has(KafkaFault::SilentCoordinator) {
             request_timeout.max(config.max_poll_interval + JOIN_TIMEOUT_MARGIN)
         } else {
             // Repeating JoinGroup is safe: a live coordinator lets the new request wait in place of the old.
             request_timeout
         };
+
         let topics = group.topics.clone();
         let classic = self.classic();
         classic.state = State::Joining;
         classic.counts = None;
         classic.joined_topics = topics;
+
         let message = (ApiKey::JoinGroup, RequestKind::JoinGroup(body));
         self.ask_coordinator_for(now, io, coordinator, message, GroupRequest::Join(now.mono), timeout);
     }
@@ -476,6 +482,7 @@ impl Consumer {
         if self.group_mut().config.application_assigns() {
             return self.classic().exchange.assignments.take();
         }
+
         let assignor = self.classic().assignor.expect("JoinGroup selected an assignor");
         let subscribers: Vec<assignor::Member> = members
             .iter()
@@ -490,6 +497,7 @@ impl Consumer {
                 )
             })
             .collect();
+
         let mut counts = BTreeMap::new();
         let topics: BTreeSet<TopicName> =
             subscribers.iter().flat_map(|member| member.topics.iter().cloned()).collect();
@@ -501,6 +509,7 @@ impl Consumer {
             }
             counts.insert(name, self.network.metadata().partition_count(slot).unwrap_or(0));
         }
+
         let assigned = assignor::assign(assignor, &subscribers, &counts);
         self.classic().counts = Some(counts);
         let assignments = members.iter().zip(assigned).map(|(member, partitions)| {
@@ -522,6 +531,7 @@ impl Consumer {
         if classic.state != State::Syncing || classic.identity() != joined {
             return;
         }
+
         let resubscribed = classic.joined_topics != group.topics;
         let classic = self.classic();
         match ErrorCode::try_from_code(response.error_code) {
@@ -587,6 +597,7 @@ impl Consumer {
         if classic.identity() != joined {
             return;
         }
+
         classic.heartbeat.in_flight = false;
         match outcome {
             Ok(None) => classic.heartbeat.session_ends = session_ends,

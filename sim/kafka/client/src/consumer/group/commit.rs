@@ -173,6 +173,7 @@ impl Consumer {
                 self.end_commit(id, Ok(()));
                 continue;
             }
+
             let offsets = commit.offsets.clone();
             let joined = match self.may_commit(&offsets) {
                 Ok(joined) => joined,
@@ -182,8 +183,12 @@ impl Consumer {
                 }
             };
             let Some(coordinator) = self.coordinator(now, io, ApiKey::OffsetCommit) else { return };
+
             self.report_commit(id, joined.epoch);
-            offsets.iter().for_each(|(ownership, _)| self.report_stale_commit(io, ownership.index, false));
+            for (ownership, _) in &offsets {
+                self.report_stale_commit(io, ownership.index, false);
+            }
+
             let body = self.commit_request(&joined, &offsets);
             let commit = self.group_mut().commits.pending.get_mut(&id).expect("checked above");
             commit.in_flight = true;
@@ -294,6 +299,7 @@ impl Consumer {
             }
             return;
         };
+
         let partly = codes().any(|code| code == 0);
         // The coordinator also returns these errors when its append started but timed out.
         let unclear = matches!(
@@ -306,6 +312,7 @@ impl Consumer {
         if unclear && error != ErrorCode::UnknownServerError {
             self.group_mut().coordinator.forget();
         }
+
         let unchanged = self.group_mut().joined().as_ref() == Some(&joined);
         let group = self.group_mut();
         // A retry under the new epoch is safe only if partitions are never revoked in the background.
@@ -324,6 +331,7 @@ impl Consumer {
                 _ => {}
             }
         }
+
         let retriable = matches!(
             error,
             ErrorCode::CoordinatorLoadInProgress

@@ -440,6 +440,7 @@ impl Consumer {
         if let Some(error) = outcome.as_ref().ok().and_then(first_error) {
             self.network.note_error(now, error);
         }
+
         match (group_request, outcome) {
             (GroupRequest::Coordinator, Ok(ResponseKind::FindCoordinator(response))) => {
                 self.handle_find_coordinator(now, io, Some(response));

@@ -46,6 +46,7 @@ impl Consumer {
         if group.committed.deadline().is_none_or(|at| at > now.mono) || group.closing.is_some() {
             return;
         }
+
         let waiting = std::mem::take(&mut self.group_mut().committed.waiting);
         // The application may have called `seek` in the meantime.
         let waiting: BTreeSet<usize> = waiting
@@ -57,6 +58,7 @@ impl Consumer {
             return;
         }
         let Some(coordinator) = self.coordinator(now, io, ApiKey::OffsetFetch) else { return };
+
         let mut topics: BTreeMap<TopicName, Vec<i32>> = BTreeMap::new();
         let mut asked = Vec::new();
         for index in waiting {
@@ -67,6 +69,7 @@ impl Consumer {
         let topics = topics.into_iter().map(|(name, partitions)| {
             OffsetFetchRequestTopics::default().with_name(name).with_partition_indexes(partitions)
         });
+
         let group = self.group_mut();
         group.committed.asking = true;
         let mut body = OffsetFetchRequestGroup::default()
@@ -76,6 +79,7 @@ impl Consumer {
         if let (GroupProtocol::Consumer, Some(joined)) = (group.config.protocol, group.joined()) {
             body = body.with_member_id(Some(joined.member_id)).with_member_epoch(joined.epoch);
         }
+
         // KIP-447: wait for pending transactional offset commits.
         let body = OffsetFetchRequest::default().with_groups(vec![body]).with_require_stable(true);
         let message = (ApiKey::OffsetFetch, RequestKind::OffsetFetch(body));
@@ -100,6 +104,7 @@ impl Consumer {
             }
             _ => {}
         }
+
         if let (Some(group), None) = (group, error) {
             for topic in group.topics {
                 for told in topic.partitions {
@@ -107,6 +112,7 @@ impl Consumer {
                 }
             }
         }
+
         let missing = asked.iter().any(|ownership| {
             self.is_current(*ownership) && self.group_mut().committed.waiting.contains(&ownership.index)
         });
@@ -140,20 +146,24 @@ impl Consumer {
         else {
             return;
         };
+
         // Partition errors are transient: a transaction is still open (UNSTABLE_OFFSET_COMMIT), or the
         // coordinator does not know the topic yet.
         if told.error_code != 0 || self.partitions[index].state != FetchState::AwaitCommitted {
             return;
         }
+
         self.group_mut().committed.forget(index);
         if told.committed_offset < 0 {
             return self.reset(index);
         }
+
         let offset = Offset(told.committed_offset);
         self.partitions[index].committed = Some(offset);
         if self.group_mut().config.application_assigns() {
             self.partitions[index].commit_metadata = told.metadata.clone().unwrap_or_default();
         }
+
         let offset_epoch = LeaderEpoch(told.committed_leader_epoch);
         self.jump(index, FetchPosition { offset, offset_epoch });
         if offset_epoch != LeaderEpoch::NONE {

@@ -145,6 +145,7 @@ impl Consumer {
             reconciler.next_at = now.mono;
             return true;
         }
+
         let Some(target) = self.reconciler().target.clone() else { return false };
         let metadata = self.network.metadata();
         let known: BTreeSet<(TopicSlot, i32)> = target
@@ -162,6 +163,7 @@ impl Consumer {
                 return false;
             }
         }
+
         let revoked = owned.difference(&known).map(|tp| self.indexes[tp]).collect();
         let added = known.difference(&owned).copied().collect();
         self.begin_revocation(now, revoked, true, AfterRevocation::Adopt(added));
@@ -187,14 +189,18 @@ impl Consumer {
         if self.reconciler().pending_leave && self.send_reconciler_leave(now, io) {
             self.reconciler().pending_leave = false;
         }
+
         if self.reconciler().deadline().is_none_or(|at| at > now.mono) {
             return;
         }
         let Some(coordinator) = self.coordinator(now, io, ApiKey::ConsumerGroupHeartbeat) else { return };
+
+        // In this protocol the consumer makes up its own member id (KIP-1082).
         if self.reconciler().member_id.is_empty() {
             let id = (u128::from(io.rng.next_u64()) << 64) | u128::from(io.rng.next_u64());
             self.reconciler().member_id = StrBytes::from_string(Uuid::from_u128(id).to_string());
         }
+
         let has = self.owned_by_topic();
         let (group, reconciler) = self.reconciler_and_group();
         let config = &group.config;
@@ -213,12 +219,14 @@ impl Consumer {
         if reconciler.send_full || reconciler.acknowledge {
             body = body.with_topic_partitions(Some(has));
         }
+
         let number = reconciler.number;
         let reconciler = self.reconciler();
         reconciler.in_flight = true;
         reconciler.send_full = false;
         reconciler.acknowledge = false;
         reconciler.next_at = now.mono + reconciler.interval;
+
         let message = (ApiKey::ConsumerGroupHeartbeat, RequestKind::ConsumerGroupHeartbeat(body));
         self.ask_coordinator(now, io, coordinator, message, GroupRequest::Reconcile(number));
     }
@@ -249,6 +257,7 @@ impl Consumer {
         if reconciler.number != number {
             return;
         }
+
         reconciler.in_flight = false;
         let error = match &response {
             Some(response) => ErrorCode::try_from_code(response.error_code),

@@ -117,6 +117,7 @@ impl Consumer {
                 self.disown(*index);
             }
         }
+
         if self.group_mut().closing.is_some() {
             let rest: Vec<usize> = self.owned().collect();
             if !rest.is_empty() {
@@ -124,6 +125,7 @@ impl Consumer {
             }
             return;
         }
+
         let given_up = !partitions.is_empty();
         match then {
             // The member was removed during revocation. Report its partitions as lost before rejoining.

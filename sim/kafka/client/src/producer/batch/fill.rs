@@ -141,11 +141,13 @@ impl ProducerBatch {
         let mut records = before;
         let mut payload = 0;
         let mut stop = None;
+
         let all = before + (next.end - next.start) as usize;
         while records < all {
             if records == templates.get(template).len() {
                 templates.grow(template, series);
             }
+
             let template = templates.get(template);
             let value_len = template.value_len(records);
             match gauge.look(value_len) {
@@ -156,15 +158,18 @@ impl ProducerBatch {
                     break;
                 }
             }
-            (records, payload) = (records + 1, payload + value_len as u64);
+
+            records += 1;
+            payload += value_len as u64;
             if !gauge.added(HEADER_LEN + template.size(records)) {
                 break;
             }
         }
+
         let end = next.start + (records - before) as u64;
         if end > next.start {
-            let timestamps = (wall_ms(now, series.at(next.start)), wall_ms(now, series.at(end - 1)));
-            self.builder.extend(timestamps.0, records - before, templates.get(template));
+            let first_timestamp = wall_ms(now, series.at(next.start));
+            self.builder.extend(first_timestamp, records - before, templates.get(template));
         }
         (end, stop, payload)
     }
@@ -182,6 +187,7 @@ impl ProducerBatch {
         // The timestamp of the records before `same_until`.
         let mut timestamp = 0;
         let mut same_until = next.start;
+
         for n in next.clone() {
             let value = series.value(series.place(n), 0);
             match gauge.look(value.len()) {
@@ -189,10 +195,12 @@ impl ProducerBatch {
                 Fit::Full => return (n, None, payload),
                 Fit::TooLarge => return (n, Some(AppendError::TooLarge), payload),
             }
+
             if n >= same_until {
                 timestamp = wall_ms(now, series.at(n));
                 same_until = series.first_from(when(now, timestamp + 1));
             }
+
             self.builder.push(timestamp, None, Some(value), &[]);
             payload += value.len() as u64;
             if !gauge.added(self.builder.uncompressed_size()) {
@@ -218,6 +226,7 @@ impl ProducerBatch {
         let batch_size = limits.batch_size;
         let mut gauge = self.gauge(limits);
         let mut uncompressed = self.builder.uncompressed_size();
+
         for (n, nth) in next.clone().zip(self.tokens.len()..) {
             let value_len = match template {
                 Some((_, template)) if nth < template.len() => template.value_len(nth),
@@ -227,6 +236,7 @@ impl ProducerBatch {
             if !matches!(gauge.look(value_len), Fit::Fits) {
                 return n;
             }
+
             uncompressed = match template {
                 Some((_, template)) if nth < template.len() && n < same_size => {
                     HEADER_LEN + template.size(nth + 1)
@@ -238,6 +248,7 @@ impl ProducerBatch {
                     uncompressed + self.builder.value_size(nth, timestamp, value_len)
                 }
             };
+
             if !gauge.added(uncompressed) {
                 return if gauge.size >= batch_size { n } else { n + 1 };
             }
