@@ -54,10 +54,15 @@ impl Rope {
     pub(super) fn write(&mut self, pieces: &[Bytes]) {
         let len: usize = pieces.iter().map(Bytes::len).sum();
         if pieces.len() == 1 || len as u64 <= JOINED_MAX {
-            return pieces.iter().for_each(|piece| self.push(piece.clone()));
+            for piece in pieces {
+                self.push(piece.clone());
+            }
+            return;
         }
         let mut joined = BytesMut::with_capacity(len);
-        pieces.iter().for_each(|piece| joined.extend_from_slice(piece));
+        for piece in pieces {
+            joined.extend_from_slice(piece);
+        }
         self.push(joined.freeze());
     }
 

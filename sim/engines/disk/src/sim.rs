@@ -333,11 +333,11 @@ impl SimDisk {
                 self.commit_folder(id);
             }
         }
-        self.dirty.iter().for_each(|id| {
+        for id in &self.dirty {
             if let Some(node) = &mut self.nodes[*id as usize] {
                 node.dirty = false;
             }
-        });
+        }
         self.dirty.clear();
     }
 

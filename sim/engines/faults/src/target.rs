@@ -172,7 +172,11 @@ impl Target {
     /// Calls `each` with the target or, for a list, with every target in it.
     pub fn for_each(&self, each: &mut dyn FnMut(&Target)) {
         match self {
-            Target::Many(targets) => targets.iter().for_each(|target| target.for_each(each)),
+            Target::Many(targets) => {
+                for target in &targets {
+                    target.for_each(each);
+                }
+            }
             one => each(one),
         }
     }

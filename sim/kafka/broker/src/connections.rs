@@ -260,18 +260,32 @@ fn advertise(port: u16, response: &mut ResponseKind) {
         }
     };
     match response {
-        ResponseKind::Metadata(metadata) => metadata.brokers.iter_mut().for_each(|b| replace(&mut b.port)),
+        ResponseKind::Metadata(metadata) => {
+            for b in &mut metadata.brokers {
+                replace(&mut b.port);
+            }
+        }
         ResponseKind::FindCoordinator(found) => {
             replace(&mut found.port);
-            found.coordinators.iter_mut().for_each(|c| replace(&mut c.port));
+            for c in &mut found.coordinators {
+                replace(&mut c.port);
+            }
         }
         ResponseKind::DescribeCluster(cluster) => {
-            cluster.brokers.iter_mut().for_each(|b| replace(&mut b.port));
+            for b in &mut cluster.brokers {
+                replace(&mut b.port);
+            }
         }
         ResponseKind::Produce(produce) => {
-            produce.node_endpoints.iter_mut().for_each(|n| replace(&mut n.port))
+            for n in &mut produce.node_endpoints {
+                replace(&mut n.port);
+            }
         }
-        ResponseKind::Fetch(fetch) => fetch.node_endpoints.iter_mut().for_each(|n| replace(&mut n.port)),
+        ResponseKind::Fetch(fetch) => {
+            for n in &mut fetch.node_endpoints {
+                replace(&mut n.port);
+            }
+        }
         _ => {}
     }
 }

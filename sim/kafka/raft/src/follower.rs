@@ -138,7 +138,8 @@ impl<L: ReplicatedLog> Raft<L> {
             if !continues {
                 break;
             }
-            (next, epoch) = (header.next_offset(), header.partition_leader_epoch);
+            next = header.next_offset();
+            epoch = header.partition_leader_epoch;
             valid_bytes += header.size;
         }
         if valid_bytes == 0 {

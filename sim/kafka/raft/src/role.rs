@@ -201,7 +201,7 @@ impl Leader {
     /// The other voters, the most caught up first.
     pub fn preferred_successors(&self) -> Vec<NodeId> {
         let mut voters: Vec<_> = self.voters.iter().map(|voter| (voter.end_offset, voter.id)).collect();
-        voters.sort_unstable_by(|a, b| b.0.cmp(&a.0).then(a.1.cmp(&b.1)));
+        voters.sort_unstable_by_key(|&(end_offset, id)| (std::cmp::Reverse(end_offset), id));
         voters.into_iter().map(|(_, id)| id).collect()
     }
 

@@ -54,7 +54,9 @@ impl Driver {
     ) -> Result<(), RecordError> {
         let source = self.plan.topic_id(topic).filter(|id| !self.topics[id.0].readers.is_empty());
         let source = source.ok_or_else(|| RecordError::NotASource { topic: topic.into() })?;
-        self.tasks.iter_mut().for_each(|task| task.set_clock(timestamp));
+        for task in &mut self.tasks {
+            task.set_clock(timestamp);
+        }
         let mut result = self.deliver(source, key, value, timestamp);
         for _ in 0..=FOLLOW_UPS_MAX {
             let Some(next) = self.next_unread() else { return result };

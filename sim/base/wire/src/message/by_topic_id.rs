@@ -156,7 +156,9 @@ fn put_fetch(request: &OffsetFetchRequest, out: &mut Fields<'_>) {
             Some(topics) => put_array(out, topics, |out, topic| {
                 out.put(*topic.topic_id.as_bytes());
                 out.put_count(topic.partition_indexes.len());
-                topic.partition_indexes.iter().for_each(|partition| out.put_i32(*partition));
+                for partition in &topic.partition_indexes {
+                    out.put_i32(*partition);
+                }
             }),
         }
     });

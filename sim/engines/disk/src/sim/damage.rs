@@ -143,7 +143,9 @@ impl SimDisk {
     #[inline]
     pub(crate) fn damage_into(&self, file: FileId, position: u64, out: &mut [u8]) {
         if self.damaged {
-            self.damage_at(file, position, out.len()).for_each(|(at, byte)| out[at] = byte);
+            for (at, byte) in self.damage_at(file, position, out.len()) {
+                out[at] = byte;
+            }
         }
     }
 

@@ -84,9 +84,15 @@ pub(crate) fn serve_acls<R: ControllerRequest>(
         let why = || Some(StrBytes::from_static_str("No Authorizer is configured."));
         match &mut refusal {
             _ if broker.effective.behavior.is_legacy() => {}
-            ResponseKind::CreateAcls(all) => all.results.iter_mut().for_each(|one| one.error_message = why()),
+            ResponseKind::CreateAcls(all) => {
+                for one in &mut all.results {
+                    one.error_message = why();
+                }
+            }
             ResponseKind::DeleteAcls(all) => {
-                all.filter_results.iter_mut().for_each(|one| one.error_message = why())
+                for one in &mut all.filter_results {
+                    one.error_message = why();
+                }
             }
             _ => {}
         }

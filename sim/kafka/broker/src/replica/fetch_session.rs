@@ -105,7 +105,9 @@ impl FetchSession {
     pub fn set_access(&mut self, access: Access) {
         if !self.access.as_deref().is_some_and(|before| before.is_same(&access)) {
             let partitions: Vec<_> = self.partitions.iter().map(|(_, slot)| slot).collect();
-            partitions.into_iter().for_each(|slot| self.enqueue(slot));
+            for slot in partitions {
+                self.enqueue(slot);
+            }
         }
         self.access = Some(Box::new(access));
     }

@@ -461,7 +461,9 @@ impl ReplicaManager {
         self.after.changed.clear();
         self.after.generation += 1;
         if !self.lost.is_empty() {
-            self.lost.drain(..).for_each(|partition| partition.log.abandon(disk));
+            for partition in self.lost.drain(..) {
+                partition.log.abandon(disk);
+            }
         }
     }
 

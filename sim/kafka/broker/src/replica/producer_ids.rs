@@ -29,7 +29,9 @@ impl ProducerIds {
     fn take(&mut self) -> Option<i64> {
         if self.left == 0 {
             let (start, len) = self.reserve.take()?;
-            (self.next, self.left, self.low) = (start, len, len / 10);
+            self.next = start;
+            self.left = len;
+            self.low = len / 10;
         }
         self.next += 1;
         self.left -= 1;

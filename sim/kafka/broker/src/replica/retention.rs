@@ -112,7 +112,6 @@ impl ReplicaManager {
             self.after.note(partition, &mut self.sessions, flags);
         }
 
-        // Checkpoint the new log start offsets before the segments below them are deleted.
         self.checkpoint_log_starts(ctx, directory)?;
         for partition in self.partitions.values_mut().filter(included) {
             partition.log.delete_old_segments(ctx.disk, ctx.now.wall_ms)?;

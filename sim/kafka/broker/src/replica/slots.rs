@@ -70,7 +70,9 @@ impl<T> PartitionSlots<T> {
 
     /// Calls `each` with every partition, in order.
     pub fn for_each_mut(&mut self, mut each: impl FnMut(&mut T)) {
-        self.slots.values().for_each(|slot| each(&mut self.entries[slot.0]));
+        for slot in self.slots.values() {
+            each(&mut self.entries[slot.0]);
+        }
     }
 }
 

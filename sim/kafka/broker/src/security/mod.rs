@@ -115,7 +115,9 @@ impl Security {
     pub fn acls_changed(&mut self, image: &MetadataImage, delta: &MetadataDelta) {
         let Some(authorizer) = self.authorizer.as_mut().filter(|_| !delta.acls.is_empty()) else { return };
         let authorizer = Arc::make_mut(authorizer);
-        delta.acls.iter().for_each(|id| authorizer.set(*id, image.acls().get(id)));
+        for id in &delta.acls {
+            authorizer.set(*id, image.acls().get(id));
+        }
     }
 
     /// Creates the session for a new connection on `port`, or `None` if the listener is trusted.

@@ -55,7 +55,8 @@ struct Batches(VecDeque<(BatchId, ProducerBatch)>);
 impl Batches {
     fn find(&self, id: BatchId) -> Option<usize> {
         // The id gives the index directly, unless batches completed out of order.
-        let place = id.0.checked_sub(self.0.front()?.0.0)? as usize;
+        let (first, _) = self.0.front()?;
+        let place = id.0.checked_sub(first.0)? as usize;
         match self.0.get(place) {
             Some((there, _)) if *there == id => Some(place),
             _ => self.0.binary_search_by_key(&id, |(id, _)| *id).ok(),
@@ -324,7 +325,11 @@ impl Accumulator {
         }
         match template {
             Some(template) => batch.use_template(template),
-            None => self.spares.pop().into_iter().for_each(|buffer| batch.use_buffer(buffer)),
+            None => {
+                if let Some(buffer) = self.spares.pop() {
+                    batch.use_buffer(buffer);
+                }
+            }
         }
         let queue = self.queue_mut(slot);
         queue.waiting.push_back(id);
@@ -453,7 +458,9 @@ impl Accumulator {
             self.expiry.set(part.created + self.config.delivery_timeout, *id);
             self.batches.push(*id, part);
         }
-        ids.iter().rev().for_each(|id| self.reenqueue(*id));
+        for id in ids.iter().rev() {
+            self.reenqueue(*id);
+        }
         ids
     }
 

@@ -206,7 +206,8 @@ impl Idempotence {
         if sequences.producer != producer {
             *sequences = PartitionSequences { producer, ..PartitionSequences::default() };
         }
-        let sequence = Sequence { id: producer.0, epoch: producer.1, base: sequences.next };
+        let (producer_id, epoch) = producer;
+        let sequence = Sequence { id: producer_id, epoch, base: sequences.next };
         sequences.next = add_to_sequence(sequences.next, count);
         sequences.track(sequence, id);
         sequences.recent.copy_within(1.., 0);
@@ -352,7 +353,8 @@ impl Idempotence {
             let old = std::mem::take(&mut accumulator.queue_mut(slot).sequences);
             let mut sequences = PartitionSequences { producer, ..PartitionSequences::default() };
             for (_, batch_id) in old.tracked {
-                let sequence = Sequence { id: producer.0, epoch: producer.1, base: sequences.next };
+                let (producer_id, epoch) = producer;
+                let sequence = Sequence { id: producer_id, epoch, base: sequences.next };
                 let batch = accumulator.batch_mut(batch_id).expect("tracked batches exist");
                 batch.set_sequence(sequence);
                 batch.sequence_reset = true;

@@ -52,7 +52,7 @@ fn whole_ms(at: Time) -> i64 {
 pub(super) struct Templates {
     compression: CodecLevel,
     /// Each template with the index of its first value.
-    templates: Vec<(u64, Template)>,
+    templates: Vec<PlacedTemplate>,
     by_place: BTreeMap<(TopicSlot, u64), TemplateId>,
     /// The total size of the templates, in bytes.
     size: usize,
@@ -65,6 +65,13 @@ pub(super) struct Templates {
 /// An index into [`Templates`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct TemplateId(usize);
+
+#[derive(Clone, Debug)]
+struct PlacedTemplate {
+    /// The index of the template's first value.
+    place: u64,
+    template: Template,
+}
 
 impl Templates {
     /// Creates an empty cache that keeps at most `memory` bytes of built batches.
@@ -99,23 +106,23 @@ impl Templates {
         }
         self.last = wanted;
         let id = TemplateId(self.templates.len());
-        self.templates.push((place, Template::new(self.compression)));
+        self.templates.push(PlacedTemplate { place, template: Template::new(self.compression) });
         self.by_place.insert(wanted, id);
         id
     }
 
     /// Returns the index of the template's first value.
     pub fn place(&self, TemplateId(at): TemplateId) -> u64 {
-        self.templates[at].0
+        self.templates[at].place
     }
 
     pub fn get(&self, TemplateId(at): TemplateId) -> &Template {
-        &self.templates[at].1
+        &self.templates[at].template
     }
 
     /// Adds a record to a template.
     pub fn grow(&mut self, TemplateId(at): TemplateId, series: &dyn Series) {
-        let (place, template) = &mut self.templates[at];
+        let PlacedTemplate { place, template } = &mut self.templates[at];
         let before = template.size(template.len());
         template.push(series.value(*place, template.len()));
         self.size += template.size(template.len()) - before;
@@ -123,7 +130,7 @@ impl Templates {
 
     /// Builds a batch from a template.
     pub fn build(&mut self, TemplateId(at): TemplateId, builder: &BatchBuilder) -> Batch {
-        let (batch, kept) = builder.build_from(&mut self.templates[at].1);
+        let (batch, kept) = builder.build_from(&mut self.templates[at].template);
         self.kept -= kept;
         batch
     }
@@ -132,7 +139,7 @@ impl Templates {
     pub fn recycle(&mut self, TemplateId(at): TemplateId, batch: Batch) {
         let records = batch.header().record_count as usize;
         if self.kept + batch.header().size <= self.kept_max {
-            self.kept += self.templates[at].1.recycle(records, batch);
+            self.kept += self.templates[at].template.recycle(records, batch);
         }
     }
 }

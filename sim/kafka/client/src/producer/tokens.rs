@@ -67,7 +67,8 @@ impl Tokens {
                 (alone(&run) || run.step == step) && run.first == last.first + u64::from(last.count) * step
             };
             if let Some(step) = step.filter(|step| fits(*step)) {
-                (last.step, last.count) = (step, last.count + run.count);
+                last.step = step;
+                last.count += run.count;
                 return;
             }
         }

@@ -301,7 +301,8 @@ impl Transactions {
             TxnRequest::FindCoordinator(_) => {}
             TxnRequest::InitProducerId => {
                 self.state = TransactionState::Ready;
-                (self.bump, self.forgotten) = (false, false);
+                self.bump = false;
+                self.forgotten = false;
             }
             TxnRequest::AddPartitions(added) => {
                 for slot in added {

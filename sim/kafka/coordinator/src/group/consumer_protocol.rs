@@ -75,7 +75,9 @@ pub(super) fn encode_assignment(assigned: &[TopicPartitions<'_>], subscription: 
     for TopicPartitions { topic, partitions } in assigned {
         put_string(&mut out, topic);
         put_array_len(&mut out, partitions.len());
-        partitions.iter().for_each(|partition| out.extend_from_slice(&partition.to_be_bytes()));
+        for partition in &partitions {
+            out.extend_from_slice(&partition.to_be_bytes());
+        }
     }
     // No user data.
     out.extend_from_slice(&(-1i32).to_be_bytes());

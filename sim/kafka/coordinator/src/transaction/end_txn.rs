@@ -64,8 +64,7 @@ impl TransactionCoordinator {
             }
             (Ok(Decision::Take), known) => {
                 let known = known.expect("there is a transaction to decide");
-                // Ending a transaction bumps the epoch (KIP-890). If none is left, the producer needs a new
-                // id.
+                // Each end bumps the epoch (KIP-890). If no epoch is left, the producer needs a new id.
                 if client_version >= 2 && known.is_exhausted() {
                     return self.request_producer_id(&id, ProducerIdPurpose::Decide { caller, commit });
                 }

@@ -144,7 +144,9 @@ fn broker_entry(layers: &Layers<'_>, name: &str, wanted: impl Fn(ConfigSource) -
     let mut synonyms = broker_synonyms(layers, name);
     synonyms.retain(|synonym| wanted(synonym.source));
     if config_type.is_sensitive() {
-        synonyms.iter_mut().for_each(|synonym| synonym.value = None);
+        for synonym in &mut synonyms {
+            synonym.value = None;
+        }
     }
     let mode = key.map(|key| key.update_mode);
     ConfigEntry {

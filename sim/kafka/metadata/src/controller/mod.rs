@@ -289,7 +289,9 @@ impl QuorumController {
             if self.behavior().has_bug(KnownBug::FencedTogether) {
                 let others = self.image.brokers().values().filter(|it| !it.fenced && it.broker_id != broker);
                 let expired = others.filter(|it| !self.sessions.is_valid(it.broker_id, now));
-                expired.for_each(|it| self.fence(it.broker_id, &mut records));
+                for other in expired {
+                    self.fence(other.broker_id, &mut records);
+                }
             }
         } else if self.unclean_check_due.is_some_and(|due| due <= now) {
             let unclean_interval = self.broker_config.unclean_leader_election_interval;

@@ -314,7 +314,7 @@ impl UnifiedLog {
         let cleaned = format!("{path}.cleaned");
         let swap = format!("{path}.swap");
 
-        // Once the file has the name `.swap` it is complete, so a crash from then on can finish the swap.
+        // Only a complete file gets the name `.swap`, because recovery installs such files.
         let file = disk.open(&cleaned, true)?;
         let written =
             disk.truncate(file, 0).and_then(|()| disk.append(file, &chunks)).and_then(|()| disk.sync(file));

@@ -122,9 +122,10 @@ impl UnifiedLog {
         let mut records = disk.read_some(self.active().file(), batch.position.into(), least, len as u64)?;
         let mut next_offset = next_offset;
         if records.len() < len {
-            let whole = self.tail_batches(first, ReadParams { max_bytes: records.len(), ..params });
-            records.truncate(whole.0);
-            next_offset = whole.1;
+            let (whole_len, after_whole) =
+                self.tail_batches(first, ReadParams { max_bytes: records.len(), ..params });
+            records.truncate(whole_len);
+            next_offset = after_whole;
         }
         self.check(disk, self.active(), batch.position, &records, batch.base_offset.0)?;
         Ok(FetchData { records, next_offset })

@@ -17,7 +17,7 @@ pub static SYSTEM_COLUMNS: [(&str, Slot, Type); 5] = [
 ];
 
 pub fn system_slot(name: &str) -> Option<Slot> {
-    SYSTEM_COLUMNS.iter().find(|column| column.0 == name).map(|column| column.1)
+    SYSTEM_COLUMNS.iter().find(|(known, ..)| *known == name).map(|(_, slot, _)| *slot)
 }
 
 /// A source in a `FROM` clause.
@@ -35,7 +35,7 @@ impl FromSource {
             .map(|index| Slot::of_key(index, schema.key.len()))
             .chain((0..).map(Slot::Value));
         let system =
-            SYSTEM_COLUMNS.iter().filter(|column| source.window.is_some() || !column.1.is_window_bound());
+            SYSTEM_COLUMNS.iter().filter(|(_, slot, _)| source.window.is_some() || !slot.is_window_bound());
         let system = system.map(|(name, slot, ty)| (Column::new(*name, ty.clone()), *slot));
         let columns = schema
             .columns()
@@ -121,8 +121,7 @@ impl<'a> Binder<'a> {
     /// Names an expression in a message.
     pub fn describe(&self, expr: &Expr) -> String {
         let input = expr.column().map(|id| &self.inputs[id.input]);
-        let column =
-            input.and_then(|input| input.columns.iter().find(|column| Some(column.1) == expr.column()));
+        let column = input.and_then(|input| input.columns.iter().find(|(_, id)| Some(*id) == expr.column()));
         match (input.zip(column), &self.synthetic_key) {
             (Some((_, (column, _))), _) if self.inputs.len() == 1 => format!("`{}`", column.name),
             (Some((input, (column, _))), _) => format!("`{}.{}`", input.alias, column.name),

@@ -86,7 +86,7 @@ impl Catalog {
         }
         let details = details
             .into_iter()
-            .filter(|detail| !detail.1.is_empty())
+            .filter(|(_, value)| !value.is_empty())
             .map(|(label, text)| (label.into(), text))
             .collect();
         Ok(Statement::Describe { columns: source_columns(source), details })

@@ -203,7 +203,10 @@ impl Catalog {
     /// Applies the properties that limit `COLLECT_LIST` and `COLLECT_SET`.
     pub(crate) fn limit_collections(&self, expr: &mut Expr) {
         let Op::Aggregate(aggregate) = &mut expr.op else {
-            return expr.args.iter_mut().for_each(|arg| self.limit_collections(arg));
+            for arg in &mut expr.args {
+                self.limit_collections(arg);
+            }
+            return;
         };
         let property = match aggregate.kind {
             AggregateKind::CollectList => "ksql.functions.collect.list.limit",

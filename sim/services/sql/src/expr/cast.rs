@@ -95,7 +95,7 @@ fn parse(text: &str, to: &Type) -> Option<Value> {
 pub fn parse_boolean(text: &str) -> Option<bool> {
     let text = text.trim().to_ascii_lowercase();
     let words = [("true", true), ("yes", true), ("false", false), ("no", false)];
-    words.iter().find(|(word, _)| !text.is_empty() && word.starts_with(&text)).map(|word| word.1)
+    words.iter().find(|(word, _)| !text.is_empty() && word.starts_with(&text)).map(|(_, value)| *value)
 }
 
 /// Returns what `toString` gives for the object that ksqlDB holds the value in.

@@ -210,13 +210,18 @@ impl Aggregate {
             Count => self.tally(state, later, later.as_i64().unwrap_or(0)),
             Sum if later.is_null() => *state = Value::Null,
             Sum | Min | Max => self.add(state, later),
-            Histogram | Attribute => later
-                .entries()
-                .iter()
-                .for_each(|(key, count)| self.tally(state, key, count.as_i64().unwrap_or(0))),
+            Histogram | Attribute => {
+                for (key, count) in later.entries() {
+                    self.tally(state, key, count.as_i64().unwrap_or(0));
+                }
+            }
             Average | Deviation | Variance => add_moments(state, doubles(later)),
             Correlation => add_sums(state, doubles(later)),
-            _ => later.items().iter().for_each(|item| self.add(state, item)),
+            _ => {
+                for item in later.items() {
+                    self.add(state, item);
+                }
+            }
         }
     }
 
@@ -316,13 +321,16 @@ fn add_moments(state: &mut Value, [m, more, more_spread]: [f64; 3]) {
 
 fn count_key(state: &mut Value, key: &Value, weight: i64) {
     let mut entries = state.entries().to_vec();
-    match entries.binary_search_by(|entry| entry.0.cmp(key)) {
-        Ok(index) => entries[index].1 = entries[index].1.as_i64().map(|count| count + weight).into(),
+    match entries.binary_search_by(|(known, _)| known.cmp(key)) {
+        Ok(index) => {
+            let (_, count) = &mut entries[index];
+            *count = count.as_i64().map(|count| count + weight).into();
+        }
         Err(index) if entries.len() < HISTOGRAM_KEYS_MAX => {
             entries.insert(index, (key.clone(), weight.into()))
         }
         Err(_) => {}
     }
-    entries.retain(|entry| entry.1.as_i64() > Some(0));
+    entries.retain(|(_, count)| count.as_i64() > Some(0));
     *state = Value::Map(entries.into());
 }

@@ -106,7 +106,7 @@ pub fn lookup(name: &str, at: usize) -> Result<Definition> {
         ("UNNEST", "EXPLODE"),
     ];
     all().find(|definition| definition.name() == name).ok_or_else(|| {
-        let ours = ELSEWHERE.iter().find(|names| names.0 == name).map(|names| names.1);
+        let ours = ELSEWHERE.iter().find(|(theirs, _)| *theirs == name).map(|(_, ours)| *ours);
         let near = ours.or_else(|| suggestion(name, &all().map(Definition::name).collect::<Vec<_>>()));
         let fix =
             near.map_or("SHOW FUNCTIONS lists them all".into(), |near| format!("did you mean `{near}`?"));

@@ -98,7 +98,8 @@ impl Zone {
         if info.abbreviation().starts_with(char::is_alphabetic) {
             return Some(info.abbreviation().to_owned());
         }
-        let (standard, summer, _) = ABBREVIATIONS.iter().find(|known| Some(known.2) == self.region())?;
+        let (standard, summer, _) =
+            ABBREVIATIONS.iter().find(|(_, _, region)| Some(*region) == self.region())?;
         Some(if info.dst().is_dst() { *summer } else { *standard }.to_owned()).filter(|name| !name.is_empty())
     }
 

@@ -109,7 +109,7 @@ impl<'a> Planner<'a> {
         self.key_codec = internal_key_codec(self.key_codec.format(), &columns);
         let is_compound = keys.len() > 1;
         let key = self.layout.place(&key(keys));
-        let inputs = row(calls.iter().map(|call| call.1.clone()).collect());
+        let inputs = row(calls.iter().map(|(_, input)| input.clone()).collect());
         for (index, (_, input)) in calls.iter_mut().enumerate() {
             *input = input.read_from(Slot::Value(index));
         }

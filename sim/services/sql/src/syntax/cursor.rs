@@ -53,7 +53,9 @@ impl<'p, 'd> Cursor<'p, 'd> {
     }
 
     pub fn skip(&mut self, count: usize) {
-        (0..count).for_each(|_| self.parser.advance_token());
+        for _ in 0..count {
+            self.parser.advance_token();
+        }
     }
 
     /// Returns an upcoming token if it is a word without quotes.
@@ -206,7 +208,8 @@ impl<'p, 'd> Cursor<'p, 'd> {
     /// Reports that the next token is not `what`.
     pub fn expected(&self, what: &str) -> Mistake {
         let at = self.at();
-        let tried: Vec<_> = self.tried.iter().filter(|tried| tried.0 == at).map(|tried| tried.1).collect();
+        let tried: Vec<_> =
+            self.tried.iter().filter(|(place, _)| *place == at).map(|(_, what)| *what).collect();
         let near = |word: &str| {
             suggestion(&word.to_uppercase(), &tried).filter(|near| !near.eq_ignore_ascii_case(word))
         };

@@ -57,7 +57,8 @@ pub(crate) fn encode(value: &Value, ty: &Type, out: &mut Vec<u8>) {
             write_each(b"[]", items.len(), out, &|index, out| encode(&items[index], ty.item(), out));
         }
         (Value::Map(entries), _) => write_each(b"{}", entries.len(), out, &|index, out| {
-            write_member(&entries[index].0.to_string(), &entries[index].1, ty.item(), out);
+            let (key, value) = &entries[index];
+            write_member(&key.to_string(), value, ty.item(), out);
         }),
         _ => scalar::write(value, out),
     }

@@ -40,7 +40,9 @@ impl Plan {
         }
         for group in self.copartition_groups() {
             let count = self.common_count(group, &fixed)?;
-            group.iter().for_each(|topic| fixed[topic.0] = count);
+            for topic in group {
+                fixed[topic.0] = count;
+            }
         }
         Ok(self.propagate(&fixed))
     }
@@ -48,14 +50,16 @@ impl Plan {
     fn common_count(&self, group: &[TopicId], fixed: &[Option<u32>]) -> Result<Option<u32>, PartitionError> {
         let known = group.iter().filter_map(|&topic| Some((fixed[topic.0]?, &self.topic(topic).name)));
         let Some((fewest, most)) = known.clone().min().zip(known.max()) else { return Ok(None) };
-        if fewest.0 == most.0 {
-            return Ok(Some(most.0));
+        let (partitions, topic) = fewest;
+        let (partner_partitions, partner) = most;
+        if partitions == partner_partitions {
+            return Ok(Some(partitions));
         }
         Err(PartitionError::NotCopartitioned {
-            topic: fewest.1.clone(),
-            partitions: fewest.0,
-            partner: most.1.clone(),
-            partner_partitions: most.0,
+            topic: topic.clone(),
+            partitions,
+            partner: partner.clone(),
+            partner_partitions,
         })
     }
 
@@ -70,10 +74,14 @@ impl Plan {
             let tasks: Vec<u32> = self.sub_topologies().iter().map(|part| widest(&part.sources)).collect();
             for (part, &count) in self.sub_topologies().iter().zip(&tasks) {
                 let changelogs = part.stores.iter().filter_map(|&store| self.store(store).changelog);
-                changelogs.chain(part.sinks.iter().copied()).for_each(|topic| widen(topic, count));
+                for topic in changelogs.chain(part.sinks.iter().copied()) {
+                    widen(topic, count);
+                }
             }
             for group in self.copartition_groups() {
-                group.iter().for_each(|&topic| widen(topic, widest(group)));
+                for &topic in group {
+                    widen(topic, widest(group));
+                }
             }
             if topics == before {
                 return PartitionCounts { topics, tasks };

@@ -41,10 +41,10 @@ impl Step<'_> {
                 self.key_bytes(table, probe).and_then(|key| self.read(table, &key)).unwrap_or_default()
             }
             Operator::JoinedTable(join) => {
-                let left = self.look_up(join.left, probe);
-                let right = self.look_up(join.right, probe);
-                let timestamp = left.1.max(right.1);
-                (join.apply(Side::Left, &probe.with_value(left.0).at(timestamp), &right.0), timestamp)
+                let (left, left_timestamp) = self.look_up(join.left, probe);
+                let (right, right_timestamp) = self.look_up(join.right, probe);
+                let timestamp = left_timestamp.max(right_timestamp);
+                (join.apply(Side::Left, &probe.with_value(left).at(timestamp), &right), timestamp)
             }
             view => {
                 let (value, timestamp) = self.look_up(node.parents[0], probe);

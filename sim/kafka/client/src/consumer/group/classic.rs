@@ -640,7 +640,8 @@ impl Consumer {
         let body =
             LeaveGroupRequest::default().with_group_id(GroupId(self.group_mut().config.group_id.clone()));
         // Since version 3, the request takes a list of members (KIP-345).
-        let body = if coordinator.1 < 3 {
+        let (_, api_version) = coordinator;
+        let body = if api_version < 3 {
             body.with_member_id(member_id)
         } else {
             body.with_members(vec![MemberIdentity::default().with_member_id(member_id)])

@@ -25,7 +25,9 @@ impl Subscription {
     pub fn encode(&self) -> Bytes {
         let mut out = VERSION.to_be_bytes().to_vec();
         put_len(&mut out, self.topics.len());
-        self.topics.iter().for_each(|topic| put_string(&mut out, topic));
+        for topic in &self.topics {
+            put_string(&mut out, topic);
+        }
         put_nullable_bytes(&mut out, self.user_data.as_deref());
         put_partitions(&mut out, &self.owned);
         out.extend_from_slice(&self.generation.to_be_bytes());
@@ -135,7 +137,9 @@ fn put_partitions(out: &mut Vec<u8>, partitions: &[TopicPartition]) {
     for topic in topics {
         put_string(out, &topic[0].topic);
         put_len(out, topic.len());
-        topic.iter().for_each(|tp| out.extend_from_slice(&tp.partition.to_be_bytes()));
+        for tp in topic {
+            out.extend_from_slice(&tp.partition.to_be_bytes());
+        }
     }
 }
 

@@ -266,7 +266,8 @@ impl Consumer {
     /// Closes the connections at once, without leaving the group. The consumer must not be polled again.
     pub fn disconnect(&mut self, io: &mut Io<'_>) {
         self.network.close(io);
-        (self.closed, self.wake_at) = (true, None);
+        self.closed = true;
+        self.wake_at = None;
     }
 
     /// Returns true once [`Consumer::close`] has finished. A closed consumer cannot be reused.
@@ -544,7 +545,9 @@ impl Consumer {
         if partitions.is_empty() {
             return;
         }
-        partitions.iter().for_each(|index| self.disown(*index));
+        for index in &partitions {
+            self.disown(*index);
+        }
         self.events.push(ConsumerEvent::Lost { partitions });
     }
 

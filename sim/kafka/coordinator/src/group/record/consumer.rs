@@ -284,7 +284,11 @@ fn encode<T: ?Sized>(
     value: Option<&T>,
     put: impl FnOnce(&mut Vec<u8>, &T),
 ) -> CoordinatorRecord {
-    let put_key = |out: &mut Vec<u8>| key.iter().for_each(|part| put_string(out, part));
+    let put_key = |out: &mut Vec<u8>| {
+        for part in key {
+            put_string(out, part);
+        }
+    };
     let put_value = value.map(|value| {
         |out: &mut Vec<u8>| {
             out.extend_from_slice(&0i16.to_be_bytes());
@@ -320,7 +324,9 @@ fn array<'a, T>(
 
 fn put_array<T>(out: &mut Vec<u8>, elements: &[T], put: impl Fn(&mut Vec<u8>, &T)) {
     put_compact_array_len(out, elements.len());
-    elements.iter().for_each(|element| put(out, element));
+    for element in elements {
+        put(out, element);
+    }
 }
 
 fn put_i32(out: &mut Vec<u8>, value: &i32) {

@@ -43,7 +43,8 @@ fn pieces(pattern: &str) -> impl Iterator<Item = Piece> + Clone {
     std::iter::from_fn(move || {
         let mut c = chars.next()?;
         if c == '\'' && chars.next_if_eq(&c).is_none() {
-            (c, quoted) = (chars.next()?, !quoted);
+            c = chars.next()?;
+            quoted = !quoted;
         }
         Some(match c {
             '[' if !quoted => Piece::OptionalStart,

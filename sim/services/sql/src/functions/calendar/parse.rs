@@ -223,7 +223,9 @@ impl Reading<'_> {
             let abbreviated = Zone::abbreviated(name).filter(|_| letter == 'z');
             Some((end, abbreviated.or_else(|| Some((Zone::parse(name).ok()?, false)))?))
         })?;
-        (self.rest, self.zone, self.standard_time) = (&self.rest[end..], Some(zone), standard_time);
+        self.rest = &self.rest[end..];
+        self.zone = Some(zone);
+        self.standard_time = standard_time;
         Some(())
     }
 

@@ -112,7 +112,8 @@ fn group_number(text: &str, groups: usize) -> Option<(usize, &str)> {
     let mut number = digit(0)?;
     let mut length = 1;
     while let Some(longer) = digit(length).map(|next| number * 10 + next).filter(|longer| *longer <= groups) {
-        (number, length) = (longer, length + 1);
+        number = longer;
+        length += 1;
     }
     Some((number, &text[length..]))
 }

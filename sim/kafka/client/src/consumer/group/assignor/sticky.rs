@@ -35,19 +35,25 @@ pub(super) fn assign(members: &[&Member], counts: &BTreeMap<TopicName, usize>) -
 /// Maps each partition to its previous owner. If two members claim it, the later generation wins (KIP-792); a
 /// tie yields `None`.
 fn owners(members: &[&Member]) -> BTreeMap<TopicPartition, Option<usize>> {
-    let mut owners: BTreeMap<TopicPartition, (i32, Option<usize>)> = BTreeMap::new();
+    #[derive(Clone, Copy)]
+    struct Claim {
+        generation: i32,
+        owner: Option<usize>,
+    }
+
+    let mut claims: BTreeMap<TopicPartition, Claim> = BTreeMap::new();
     for (index, member) in members.iter().enumerate() {
         for tp in &member.owned {
-            let claim = (member.generation, Some(index));
-            let owner = owners.entry(tp.clone()).or_insert(claim);
-            if owner.0 < member.generation {
-                *owner = claim;
-            } else if owner.0 == member.generation && owner.1 != Some(index) {
-                owner.1 = None;
+            let claim = Claim { generation: member.generation, owner: Some(index) };
+            let best = claims.entry(tp.clone()).or_insert(claim);
+            if best.generation < claim.generation {
+                *best = claim;
+            } else if best.generation == claim.generation && best.owner != claim.owner {
+                best.owner = None;
             }
         }
     }
-    owners.into_iter().map(|(tp, (_, owner))| (tp, owner)).collect()
+    claims.into_iter().map(|(tp, claim)| (tp, claim.owner)).collect()
 }
 
 /// Moves one partition to a less loaded member. Returns false if no move improves the balance.
