@@ -173,7 +173,7 @@ impl Target {
     pub fn for_each(&self, each: &mut dyn FnMut(&Target)) {
         match self {
             Target::Many(targets) => {
-                for target in &targets {
+                for target in targets {
                     target.for_each(each);
                 }
             }

@@ -259,31 +259,32 @@ fn advertise(port: u16, response: &mut ResponseKind) {
             *port = listener;
         }
     };
+
     match response {
         ResponseKind::Metadata(metadata) => {
-            for b in &mut metadata.brokers {
-                replace(&mut b.port);
+            for broker in &mut metadata.brokers {
+                replace(&mut broker.port);
             }
         }
         ResponseKind::FindCoordinator(found) => {
             replace(&mut found.port);
-            for c in &mut found.coordinators {
-                replace(&mut c.port);
+            for coordinator in &mut found.coordinators {
+                replace(&mut coordinator.port);
             }
         }
         ResponseKind::DescribeCluster(cluster) => {
-            for b in &mut cluster.brokers {
-                replace(&mut b.port);
+            for broker in &mut cluster.brokers {
+                replace(&mut broker.port);
             }
         }
         ResponseKind::Produce(produce) => {
-            for n in &mut produce.node_endpoints {
-                replace(&mut n.port);
+            for endpoint in &mut produce.node_endpoints {
+                replace(&mut endpoint.port);
             }
         }
         ResponseKind::Fetch(fetch) => {
-            for n in &mut fetch.node_endpoints {
-                replace(&mut n.port);
+            for endpoint in &mut fetch.node_endpoints {
+                replace(&mut endpoint.port);
             }
         }
         _ => {}

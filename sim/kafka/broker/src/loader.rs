@@ -45,7 +45,7 @@ enum LoadError {
     #[error("metadata log at offset {offset}: {source}")]
     Record { offset: i64, source: trial_metadata::MetadataDecodeError },
     #[error("metadata log at offset {offset}: {source}")]
-    Replay { offset: i64, source: trial_metadata::ReplayError },
+    Replay { offset: i64, source: trial_metadata::ImageReplayError },
     #[error("metadata log at offset {offset}: a record has no value")]
     NoValue { offset: i64 },
 }

@@ -11,7 +11,7 @@ use trial_metadata::{
 use trial_node::{Endpoint, LeaderEpoch, NodeId, Offset, Span, TopicIdPartition, TopicPartition};
 use trial_wire::{StrBytes, TopicName, Uuid};
 
-use crate::replica::{ClusterMetadata, MetadataChanges, PartitionState, RegisteredBroker};
+use crate::replica::{MetadataCache, MetadataChanges, PartitionState, RegisteredBroker};
 
 /// The name of the listener that clients and brokers use.
 pub(crate) const LISTENER: &str = "PLAINTEXT";
@@ -138,7 +138,7 @@ impl trial_coordinator::ClusterMetadata for PublishedMetadata {
     }
 }
 
-impl ClusterMetadata for PublishedMetadata {
+impl MetadataCache for PublishedMetadata {
     fn topic_id(&self, name: &TopicName) -> Option<Uuid> {
         self.image.topic_ids().get(name).copied()
     }

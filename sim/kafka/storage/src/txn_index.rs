@@ -5,7 +5,7 @@ use bytes::{BufMut, BytesMut};
 use trial_node::view::AbortedTransactionView;
 use trial_node::{Offset, ProducerId};
 
-use crate::index::{Entry, Index};
+use crate::index::{Index, IndexEntry};
 
 const VERSION: i16 = 0;
 
@@ -21,7 +21,7 @@ pub(crate) struct AbortedTxn {
     pub(crate) last_stable_offset: Offset,
 }
 
-impl Entry for AbortedTxn {
+impl IndexEntry for AbortedTxn {
     const SIZE: usize = 34;
 
     fn encode(&self, out: &mut BytesMut) {

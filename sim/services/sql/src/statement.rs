@@ -7,7 +7,7 @@ use bytes::Bytes;
 use trial_streams::{Codec, Column, Plan, Schema, WindowKind};
 
 use crate::catalog::TimestampColumn;
-use crate::planner::{StateLayout, View};
+use crate::planner::{StateLayout, TableView};
 use crate::{PullQuery, Ranking};
 
 /// The result of a statement. The catalog already reflects it.
@@ -144,7 +144,7 @@ pub struct Query {
     pub sink: Source,
     /// The store that pull queries read, if the sink is a table.
     pub store: Option<String>,
-    pub(crate) view: Option<View>,
+    pub(crate) view: Option<TableView>,
     pub(crate) state: StateLayout,
     /// False for `INSERT INTO`, which adds to a stream that exists.
     pub creates_sink: bool,

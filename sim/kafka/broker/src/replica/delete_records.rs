@@ -8,7 +8,7 @@ use trial_wire::{ErrorCode, ResponseKind, TopicName};
 
 use super::partition::{Partition, Role};
 use super::purgatory::WatchStatus;
-use super::{ChangeFlags, ClusterMetadata, ReplicaContext, ReplicaManager};
+use super::{ChangeFlags, MetadataCache, ReplicaContext, ReplicaManager};
 use crate::Token;
 
 /// The sentinel offset for deleting all committed records.
@@ -41,7 +41,7 @@ impl DelayedDeleteRecords {
 
 impl Partition {
     /// The lowest log start offset among the live replicas, as known to the leader.
-    fn low_watermark(&self, metadata: &dyn ClusterMetadata) -> Result<Offset, ErrorCode> {
+    fn low_watermark(&self, metadata: &dyn MetadataCache) -> Result<Offset, ErrorCode> {
         let Role::Leader(leadership) = &self.role else { return Err(ErrorCode::NotLeaderOrFollower) };
         let is_live = |id| metadata.broker(id).is_some_and(|broker| !broker.fenced);
         let remotes = leadership.remotes.iter().filter(|remote| is_live(remote.id));

@@ -12,7 +12,7 @@ use trial_wire::messages::fetch_request::FetchPartition;
 use trial_wire::messages::{FetchRequest, FetchResponse};
 use trial_wire::{ErrorCode, StrBytes, Uuid};
 
-use super::metadata::ClusterMetadata;
+use super::metadata::MetadataCache;
 use super::slots::{PartitionSlots, Slot};
 use crate::Token;
 use crate::security::Access;
@@ -120,7 +120,7 @@ impl FetchSession {
     }
 
     /// Marks the partitions of a withheld response as unsent, so a later response includes them.
-    pub fn mark_unsent(&mut self, metadata: &dyn ClusterMetadata, answer: &FetchResponse) {
+    pub fn mark_unsent(&mut self, metadata: &dyn MetadataCache, answer: &FetchResponse) {
         for topic in &answer.responses {
             let id = if self.params.by_name { metadata.topic_id(&topic.topic) } else { Some(topic.topic_id) };
             for told in &topic.partitions {
@@ -165,7 +165,7 @@ impl FetchSession {
         self.enqueue(slot);
     }
 
-    fn update_partitions(&mut self, metadata: &dyn ClusterMetadata, request: &FetchRequest) {
+    fn update_partitions(&mut self, metadata: &dyn MetadataCache, request: &FetchRequest) {
         for topic in &request.topics {
             let id = if self.params.by_name { metadata.topic_id(&topic.topic) } else { Some(topic.topic_id) };
             for wanted in &topic.partitions {
@@ -257,7 +257,7 @@ impl FetchSessions {
     /// changed.
     pub fn begin(
         &mut self,
-        metadata: &dyn ClusterMetadata,
+        metadata: &dyn MetadataCache,
         rng: &mut Rng,
         now: Time,
         params: FetchParams,
@@ -434,7 +434,7 @@ mod tests {
 
     struct Nothing;
 
-    impl ClusterMetadata for Nothing {
+    impl MetadataCache for Nothing {
         fn topic_id(&self, _: &TopicName) -> Option<Uuid> {
             None
         }

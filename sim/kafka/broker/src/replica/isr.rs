@@ -3,7 +3,7 @@
 use trial_node::{Behavior, KafkaFault, KnownBug, LeaderEpoch, NodeId, Offset, Span, Time, TopicIdPartition};
 
 use super::fetch_session::FetchKey;
-use super::metadata::ClusterMetadata;
+use super::metadata::MetadataCache;
 
 /// The leader's view of one follower.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -96,7 +96,7 @@ impl RemoteReplica {
 
     /// Returns true if the replica's broker may join an ISR: it is unfenced, not shutting down, and in the epoch
     /// it fetched with (KIP-841, KIP-903).
-    fn is_eligible(&self, metadata: &dyn ClusterMetadata) -> bool {
+    fn is_eligible(&self, metadata: &dyn MetadataCache) -> bool {
         metadata.broker(self.id).is_some_and(|broker| {
             !broker.fenced
                 && !broker.in_controlled_shutdown
@@ -242,7 +242,7 @@ impl Leadership {
         min_insync_replicas: usize,
         now: Time,
         max_lag: Span,
-        metadata: &dyn ClusterMetadata,
+        metadata: &dyn MetadataCache,
     ) -> Option<Offset> {
         if self.is_under_min_isr(min_insync_replicas) {
             return None;
@@ -269,7 +269,7 @@ impl Leadership {
         leader_end: Offset,
         now: Time,
         max_lag: Span,
-        metadata: &dyn ClusterMetadata,
+        metadata: &dyn MetadataCache,
     ) -> Option<NodeId> {
         if !self.behavior.has(KafkaFault::FailedDiskStall) || self.isr.committed.len() > self.remotes.len() {
             return None;
@@ -298,7 +298,7 @@ impl Leadership {
         high_watermark: Offset,
         leader_epoch: LeaderEpoch,
         partition_epoch: i32,
-        metadata: &dyn ClusterMetadata,
+        metadata: &dyn MetadataCache,
     ) -> Option<Proposal> {
         if self.isr.is_in_flight() || self.isr.committed.contains(&id) {
             return None;
@@ -377,7 +377,7 @@ mod tests {
     /// failed log directory.
     struct Brokers(Endpoint, NodeId, NodeId, NodeId);
 
-    impl ClusterMetadata for Brokers {
+    impl MetadataCache for Brokers {
         fn topic_id(&self, _: &TopicName) -> Option<Uuid> {
             None
         }

@@ -37,7 +37,7 @@ pub struct RegisteredBroker<'a> {
 }
 
 /// Read access to cluster metadata, backed by the broker's metadata image.
-pub trait ClusterMetadata {
+pub trait MetadataCache {
     /// The id of the topic called `name`.
     fn topic_id(&self, name: &TopicName) -> Option<Uuid>;
 

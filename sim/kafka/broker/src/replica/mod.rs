@@ -82,7 +82,7 @@ pub use committed::Waiter;
 pub(crate) use directories::as_disk_error;
 pub use directories::{DirectoryView, FoundDirectory, LogDirectory};
 pub use local::LogBounds;
-pub use metadata::{ClusterMetadata, PartitionState, RegisteredBroker};
+pub use metadata::{MetadataCache, PartitionState, RegisteredBroker};
 pub use transactions::TransactionMarker;
 pub use verification::{TransactionSupport, VerificationId};
 
@@ -200,7 +200,7 @@ pub struct ReplicaContext<'a> {
     /// The broker's random stream.
     pub rng: &'a mut Rng,
     /// The cluster's metadata as the broker knows it.
-    pub metadata: &'a dyn ClusterMetadata,
+    pub metadata: &'a dyn MetadataCache,
 }
 
 /// Metadata changes that affect replication.

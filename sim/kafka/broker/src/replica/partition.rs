@@ -10,7 +10,7 @@ use trial_wire::{Batch, ErrorCode, TopicName};
 use super::PendingWork;
 use super::fetch_session::{FetchKey, FetchSessions};
 use super::isr::{IsrChange, Leadership, Proposal};
-use super::metadata::{ClusterMetadata, PartitionState};
+use super::metadata::{MetadataCache, PartitionState};
 use super::slots::Slot;
 
 /// This broker's role for a partition.
@@ -46,7 +46,7 @@ pub(super) struct PartitionContext<'a> {
     pub me: NodeId,
     pub now: Time,
     pub replica_lag_time_max: Span,
-    pub metadata: &'a dyn ClusterMetadata,
+    pub metadata: &'a dyn MetadataCache,
 }
 
 /// The effect of a metadata update on a replica.

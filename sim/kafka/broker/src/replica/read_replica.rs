@@ -3,14 +3,14 @@
 use trial_node::{NodeId, Offset};
 use trial_wire::StrBytes;
 
-use super::metadata::ClusterMetadata;
+use super::metadata::MetadataCache;
 use super::partition::{Partition, Role};
 
 /// Picks a replica in the consumer's rack, like Kafka's rack-aware selector: the leader if possible,
 /// otherwise the most caught-up ISR member that has `offset`. Returns `None` if the consumer should stay on
 /// the leader, or this broker does not lead.
 pub(super) fn preferred_read_replica(
-    metadata: &dyn ClusterMetadata,
+    metadata: &dyn MetadataCache,
     partition: &Partition,
     me: NodeId,
     rack: &StrBytes,

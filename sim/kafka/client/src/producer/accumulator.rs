@@ -317,6 +317,7 @@ impl Accumulator {
             return Err(BufferFull);
         }
         self.free -= charge;
+
         self.last_id += 1;
         let id = BatchId(self.last_id);
         let mut batch = ProducerBatch::new(slot, now, self.config.compression, charge);
@@ -331,6 +332,7 @@ impl Accumulator {
                 }
             }
         }
+
         let queue = self.queue_mut(slot);
         queue.waiting.push_back(id);
         queue.used = true;

@@ -75,7 +75,7 @@ pub(super) fn encode_assignment(assigned: &[TopicPartitions<'_>], subscription: 
     for TopicPartitions { topic, partitions } in assigned {
         put_string(&mut out, topic);
         put_array_len(&mut out, partitions.len());
-        for partition in &partitions {
+        for partition in partitions {
             out.extend_from_slice(&partition.to_be_bytes());
         }
     }

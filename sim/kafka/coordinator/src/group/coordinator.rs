@@ -12,7 +12,7 @@ use super::classic::ClassicGroup;
 use super::consumer::{self, ConsumerGroup};
 use super::context::{AfterAppend, GroupContext, Outbox, owned};
 use super::offsets::Offsets;
-use super::record::{ConsumerGroupRecord, GroupMetadata, GroupRecord};
+use super::record::{ClassicGroupMetadata, ConsumerGroupRecord, GroupRecord};
 use super::refusal::{append_error, refuse};
 use super::timers::Timer;
 use super::{GroupConfig, admin, classic, offsets};
@@ -264,7 +264,7 @@ impl Coordinator for GroupCoordinator {
 }
 
 impl GroupCoordinator {
-    fn replay_classic(&mut self, id: &str, value: Option<GroupMetadata<'_>>) {
+    fn replay_classic(&mut self, id: &str, value: Option<ClassicGroupMetadata<'_>>) {
         let Some(value) = value else {
             if let Some(Group::Classic(_)) = self.groups.get(id.as_bytes()) {
                 self.groups.remove(id.as_bytes());

@@ -61,7 +61,7 @@ pub struct TopicImage {
 
 /// A record is inconsistent with the image. This indicates a corrupt log or a bug.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum ReplayError {
+pub enum ImageReplayError {
     /// The record refers to an unregistered broker or broker epoch.
     #[error(
         "a metadata record refers to broker {broker_id} with epoch {broker_epoch}, which is not registered"

@@ -8,7 +8,7 @@ use trial_security::{ScramCredential, ScramMechanism};
 use trial_wire::{StrBytes, TopicName, Uuid};
 
 use super::digest::{self, Entity};
-use super::{MetadataDelta, MetadataImage, ReplayError, TopicImage};
+use super::{ImageReplayError, MetadataDelta, MetadataImage, TopicImage};
 use crate::record::{
     BrokerRegistration, BrokerRegistrationChange, ConfigResource, MetadataRecord, PartitionChange,
     PartitionRegistration, QuotaEntity, QuotaValue,
@@ -65,8 +65,12 @@ impl MetadataImage {
     /// Applies one record, and adds what changed to `delta`. On an error the image is unchanged.
     ///
     /// # Errors
-    /// [`ReplayError`].
-    pub fn replay(&mut self, record: &MetadataRecord, delta: &mut MetadataDelta) -> Result<(), ReplayError> {
+    /// [`ImageReplayError`].
+    pub fn replay(
+        &mut self,
+        record: &MetadataRecord,
+        delta: &mut MetadataDelta,
+    ) -> Result<(), ImageReplayError> {
         match record {
             MetadataRecord::RegisterBroker(registration) => self.replay_register_broker(registration, delta),
             MetadataRecord::UnregisterBroker { broker_id, broker_epoch } => {
@@ -132,7 +136,7 @@ impl MetadataImage {
             }
             MetadataRecord::RemoveAccessControlEntry { id } => {
                 let gone = Arc::make_mut(&mut self.acls).remove(id);
-                let gone = gone.ok_or(ReplayError::UnknownAcl { id: *id })?;
+                let gone = gone.ok_or(ImageReplayError::UnknownAcl { id: *id })?;
                 self.update_digest(Some(Entity::Acl(*id, &gone)), None);
                 delta.acls.insert(*id);
             }
@@ -153,11 +157,15 @@ impl MetadataImage {
         }
     }
 
-    fn registered(&self, broker_id: NodeId, broker_epoch: i64) -> Result<&BrokerRegistration, ReplayError> {
+    fn registered(
+        &self,
+        broker_id: NodeId,
+        broker_epoch: i64,
+    ) -> Result<&BrokerRegistration, ImageReplayError> {
         self.brokers
             .get(&broker_id)
             .filter(|registration| registration.broker_epoch == broker_epoch)
-            .ok_or(ReplayError::UnknownBroker { broker_id, broker_epoch })
+            .ok_or(ImageReplayError::UnknownBroker { broker_id, broker_epoch })
     }
 
     fn replay_register_broker(&mut self, registration: &BrokerRegistration, delta: &mut MetadataDelta) {
@@ -172,7 +180,7 @@ impl MetadataImage {
         broker_epoch: i64,
         delta: &mut MetadataDelta,
         change: impl FnOnce(&mut BrokerRegistration),
-    ) -> Result<(), ReplayError> {
+    ) -> Result<(), ImageReplayError> {
         let mut registration = self.registered(broker_id, broker_epoch)?.clone();
         change(&mut registration);
         self.replay_register_broker(&registration, delta);
@@ -184,9 +192,9 @@ impl MetadataImage {
         name: &TopicName,
         topic_id: Uuid,
         delta: &mut MetadataDelta,
-    ) -> Result<(), ReplayError> {
+    ) -> Result<(), ImageReplayError> {
         if self.topic_ids.contains_key(name) || self.topics.contains_key(&topic_id) {
-            return Err(ReplayError::DuplicateTopic { name: name.clone() });
+            return Err(ImageReplayError::DuplicateTopic { name: name.clone() });
         }
         let topic = TopicImage { id: topic_id, name: name.clone(), partitions: BTreeMap::new() };
         self.update_digest(None, Some(Entity::Topic(&topic)));
@@ -196,10 +204,10 @@ impl MetadataImage {
         Ok(())
     }
 
-    fn topic_mut(&mut self, topic_id: Uuid) -> Result<&mut TopicImage, ReplayError> {
+    fn topic_mut(&mut self, topic_id: Uuid) -> Result<&mut TopicImage, ImageReplayError> {
         let topic = Arc::make_mut(&mut self.topics)
             .get_mut(&topic_id)
-            .ok_or(ReplayError::UnknownTopic { topic_id })?;
+            .ok_or(ImageReplayError::UnknownTopic { topic_id })?;
         Ok(Arc::make_mut(topic))
     }
 
@@ -208,7 +216,7 @@ impl MetadataImage {
         id: TopicIdPartition,
         registration: &PartitionRegistration,
         delta: &mut MetadataDelta,
-    ) -> Result<(), ReplayError> {
+    ) -> Result<(), ImageReplayError> {
         let before = self.topic_mut(id.topic_id)?.partitions.insert(id.partition, registration.clone());
         let before = before.as_ref().map(|before| Entity::Partition(id, before));
         self.update_digest(before, Some(Entity::Partition(id, registration)));
@@ -220,16 +228,16 @@ impl MetadataImage {
         &mut self,
         change: &PartitionChange,
         delta: &mut MetadataDelta,
-    ) -> Result<(), ReplayError> {
+    ) -> Result<(), ImageReplayError> {
         let id = change.id;
         if !self.topics.contains_key(&id.topic_id) {
-            return Err(ReplayError::UnknownTopic { topic_id: id.topic_id });
+            return Err(ImageReplayError::UnknownTopic { topic_id: id.topic_id });
         }
         let registration = self
             .topic_mut(id.topic_id)?
             .partitions
             .get_mut(&id.partition)
-            .ok_or(ReplayError::UnknownPartition { id })?;
+            .ok_or(ImageReplayError::UnknownPartition { id })?;
         let before = digest::of(Entity::Partition(id, registration));
         registration.apply(change);
         let after = digest::of(Entity::Partition(id, registration));
@@ -238,9 +246,13 @@ impl MetadataImage {
         Ok(())
     }
 
-    fn replay_remove_topic(&mut self, topic_id: Uuid, delta: &mut MetadataDelta) -> Result<(), ReplayError> {
+    fn replay_remove_topic(
+        &mut self,
+        topic_id: Uuid,
+        delta: &mut MetadataDelta,
+    ) -> Result<(), ImageReplayError> {
         if !self.topics.contains_key(&topic_id) {
-            return Err(ReplayError::UnknownTopic { topic_id });
+            return Err(ImageReplayError::UnknownTopic { topic_id });
         }
         let topic = Arc::make_mut(&mut self.topics).remove(&topic_id).expect("key was just checked");
         Arc::make_mut(&mut self.topic_ids).remove(&topic.name);
@@ -335,13 +347,13 @@ impl MetadataImage {
         name: &StrBytes,
         mechanism: ScramMechanism,
         credential: Option<&ScramCredential>,
-    ) -> Result<(), ReplayError> {
+    ) -> Result<(), ImageReplayError> {
         let users = Arc::make_mut(&mut self.scram_credentials);
         let before = match credential {
             Some(credential) => users.entry(name.clone()).or_default().insert(mechanism, credential.clone()),
             None => {
                 let gone = users.get_mut(name).and_then(|credentials| credentials.remove(&mechanism));
-                Some(gone.ok_or_else(|| ReplayError::UnknownCredential { name: name.clone() })?)
+                Some(gone.ok_or_else(|| ImageReplayError::UnknownCredential { name: name.clone() })?)
             }
         };
         if users.get(name).is_some_and(BTreeMap::is_empty) {
@@ -352,10 +364,10 @@ impl MetadataImage {
         Ok(())
     }
 
-    fn replay_producer_ids(&mut self, next_producer_id: ProducerId) -> Result<(), ReplayError> {
+    fn replay_producer_ids(&mut self, next_producer_id: ProducerId) -> Result<(), ImageReplayError> {
         let before = self.next_producer_id;
         if next_producer_id <= before {
-            return Err(ReplayError::ProducerIds { next_producer_id, before });
+            return Err(ImageReplayError::ProducerIds { next_producer_id, before });
         }
         self.next_producer_id = next_producer_id;
         let known = |id| (id != ProducerId::default()).then_some(Entity::NextProducerId(id));

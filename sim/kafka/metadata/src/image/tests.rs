@@ -220,25 +220,28 @@ fn inconsistent_records_fail_and_change_nothing() {
     let change_of =
         |id| MetadataRecord::PartitionChange(PartitionChange { id, ..PartitionChange::default() });
     let cases = [
-        (stale, ReplayError::UnknownBroker { broker_id: NodeId(1), broker_epoch: 4 }),
-        (gone, ReplayError::UnknownBroker { broker_id: NodeId(3), broker_epoch: 5 }),
-        (change_of(elsewhere), ReplayError::UnknownTopic { topic_id: nowhere }),
-        (change_of(id(1)), ReplayError::UnknownPartition { id: id(1) }),
-        (MetadataRecord::RemoveTopic { topic_id: nowhere }, ReplayError::UnknownTopic { topic_id: nowhere }),
+        (stale, ImageReplayError::UnknownBroker { broker_id: NodeId(1), broker_epoch: 4 }),
+        (gone, ImageReplayError::UnknownBroker { broker_id: NodeId(3), broker_epoch: 5 }),
+        (change_of(elsewhere), ImageReplayError::UnknownTopic { topic_id: nowhere }),
+        (change_of(id(1)), ImageReplayError::UnknownPartition { id: id(1) }),
+        (
+            MetadataRecord::RemoveTopic { topic_id: nowhere },
+            ImageReplayError::UnknownTopic { topic_id: nowhere },
+        ),
         (
             MetadataRecord::Partition { id: elsewhere, registration: PartitionRegistration::default() },
-            ReplayError::UnknownTopic { topic_id: nowhere },
+            ImageReplayError::UnknownTopic { topic_id: nowhere },
         ),
-        (no_acl(1), ReplayError::UnknownAcl { id: Uuid::from_u128(1) }),
-        (no_credential(), ReplayError::UnknownCredential { name: StrBytes::from("alice") }),
-        (topic(), ReplayError::DuplicateTopic { name: TopicName(StrBytes::from("orders")) }),
+        (no_acl(1), ImageReplayError::UnknownAcl { id: Uuid::from_u128(1) }),
+        (no_credential(), ImageReplayError::UnknownCredential { name: StrBytes::from("alice") }),
+        (topic(), ImageReplayError::DuplicateTopic { name: TopicName(StrBytes::from("orders")) }),
         (
             MetadataRecord::ProducerIds {
                 broker_id: NodeId(1),
                 broker_epoch: 5,
                 next_producer_id: ProducerId(0),
             },
-            ReplayError::ProducerIds { next_producer_id: ProducerId(0), before: ProducerId(0) },
+            ImageReplayError::ProducerIds { next_producer_id: ProducerId(0), before: ProducerId(0) },
         ),
     ];
     for (record, error) in cases {

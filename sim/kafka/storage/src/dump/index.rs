@@ -10,14 +10,14 @@ use trial_wire::batch::RECORDS_MAX;
 use super::log::batch_at;
 use super::text::Optional;
 use super::{Dump, DumpError, InputFile};
-use crate::index::{Entry, OffsetEntry, TimeEntry};
+use crate::index::{IndexEntry, OffsetEntry, TimeEntry};
 use crate::leader_epoch::LeaderEpochCache;
 use crate::producer_snapshot;
 use crate::txn_index::AbortedTxn;
 
 /// Decodes the entries of an index. Kafka pads an active segment's index with zeros, so any entry after the
 /// first with relative offset 0 marks the end.
-fn sparse<E: Entry>(content: &Bytes, is_zero: impl Fn(&E) -> bool) -> Vec<E> {
+fn sparse<E: IndexEntry>(content: &Bytes, is_zero: impl Fn(&E) -> bool) -> Vec<E> {
     let entries = content.chunks_exact(E::SIZE).map_while(E::decode);
     entries.enumerate().take_while(|(i, entry)| *i == 0 || !is_zero(entry)).map(|(_, entry)| entry).collect()
 }

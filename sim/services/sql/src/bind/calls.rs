@@ -7,18 +7,18 @@ use super::{Binder, require_boolean};
 use crate::SourceKind;
 use crate::error::{Result, bail, ensure};
 use crate::expr::{Expr, Iteration, Op};
-use crate::functions::{self, Aggregate, Definition, ScalarCall};
+use crate::functions::{self, Aggregate, FunctionDefinition, ScalarCall};
 use crate::syntax::{ExprNode, Form, unit_ms};
 
 impl Binder<'_> {
     pub(super) fn call(&mut self, name: &str, node: &ExprNode) -> Result<Expr> {
         match functions::lookup(name, node.at)? {
-            Definition::Scalar(function) if function.takes_unit() => {
+            FunctionDefinition::Scalar(function) if function.takes_unit() => {
                 ScalarCall::bind(name, self.with_unit(node)?, node.at)
             }
-            Definition::Scalar(_) => ScalarCall::bind(name, self.bind_all(&node.args)?, node.at),
-            Definition::Iteration(iteration, usage) => self.iteration(iteration, usage, node),
-            Definition::Aggregate(kind, usage) => {
+            FunctionDefinition::Scalar(_) => ScalarCall::bind(name, self.bind_all(&node.args)?, node.at),
+            FunctionDefinition::Iteration(iteration, usage) => self.iteration(iteration, usage, node),
+            FunctionDefinition::Aggregate(kind, usage) => {
                 let args = self.row_arguments(node)?;
                 if let Some(inner) = args.iter().find_map(|arg| arg.find(Op::is_aggregate)) {
                     bail!(
@@ -31,7 +31,7 @@ impl Binder<'_> {
                     self.inputs.first().is_some_and(|input| input.source.kind == SourceKind::Table);
                 Aggregate::bind(kind, usage, args, over_table, node.at)
             }
-            Definition::Table(_) => {
+            FunctionDefinition::Table(_) => {
                 let items = ScalarCall::bind(name, self.row_arguments(node)?, node.at)?;
                 if let Some(inner) = items.find(Op::is_explode) {
                     bail!(

@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use super::Catalog;
 use crate::expr::Op;
 use crate::functions::AggregateKind;
-use crate::planner::Analysis;
+use crate::planner::QueryAnalysis;
 use crate::{Caveat, Query, Source, SourceKind};
 
 impl Catalog {
-    pub(super) fn caveat(&self, analysis: &Analysis) -> Option<Caveat> {
+    pub(super) fn caveat(&self, analysis: &QueryAnalysis) -> Option<Caveat> {
         analysis.grouping()?;
         let ranks = analysis.items.iter().flat_map(|item| item.expr.parts()).any(|part| {
             matches!(&part.op, Op::Aggregate(it) if matches!(it.kind, AggregateKind::Top | AggregateKind::TopDistinct))

@@ -8,7 +8,7 @@ use super::sources::{check_writable, is_legal_name};
 use crate::bind::coerce::{common_type, convert};
 use crate::error::{Mistake, Result, bail, ensure};
 use crate::expr::Expr;
-use crate::planner::{Analysis, Planned, Sink};
+use crate::planner::{Planned, QueryAnalysis, Sink};
 use crate::syntax::{Create, Name, Select, WithProperty};
 use crate::{PullQuery, PushQuery, Query, Source, SourceKind, Statement};
 
@@ -56,7 +56,7 @@ impl Catalog {
         &self,
         name: &str,
         with: &With,
-        analysis: &Analysis,
+        analysis: &QueryAnalysis,
         sql: &str,
     ) -> Result<(Source, Vec<Expr>)> {
         let (schema, values) = analysis.sink_columns()?;
@@ -158,14 +158,14 @@ impl Catalog {
         ids.find(|id| self.queries().all(|query| query.id != *id)).unwrap_or_default()
     }
 
-    fn analyze_persistent(&self, select: &Select) -> Result<Analysis> {
+    fn analyze_persistent(&self, select: &Select) -> Result<QueryAnalysis> {
         if let Some(key) = select.order_by.first() {
             bail!(
                 key.node.at,
                 "a persistent query never ends, so it cannot be sorted; put ORDER BY ... LIMIT in the SELECT that reads its result, or keep a ranking with TOPK over a table"
             );
         }
-        let analysis = Analysis::new(select, self)?;
+        let analysis = QueryAnalysis::new(select, self)?;
         ensure!(select.limit.is_none(), select.at, "a persistent query never ends; remove LIMIT");
         ensure!(
             analysis.grouping().is_none() || !analysis.keys.is_empty(),
@@ -186,7 +186,7 @@ impl Catalog {
     fn plan_query(
         &self,
         id: String,
-        analysis: &Analysis,
+        analysis: &QueryAnalysis,
         values: Vec<Expr>,
         sink: Source,
         sql: &str,
@@ -220,7 +220,7 @@ impl Catalog {
     }
 
     pub(super) fn select(&self, select: &Select) -> Result<Statement> {
-        let mut analysis = Analysis::new(select, self)?;
+        let mut analysis = QueryAnalysis::new(select, self)?;
         let until_end = select.emit.is_none();
         if until_end {
             ensure!(

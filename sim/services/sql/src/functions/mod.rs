@@ -47,7 +47,7 @@ const ITERATIONS: [(Iteration, &str); 3] = [
 
 /// One form of a function. The text is its usage, which starts with its name.
 #[derive(Clone, Copy)]
-pub enum Definition {
+pub enum FunctionDefinition {
     Scalar(&'static Function),
     /// Returns an array, each item of which becomes a row.
     Table(&'static Function),
@@ -55,7 +55,7 @@ pub enum Definition {
     Aggregate(AggregateKind, &'static str),
 }
 
-impl Definition {
+impl FunctionDefinition {
     pub fn name(self) -> &'static str {
         match self {
             Self::Scalar(function) | Self::Table(function) => function.name,
@@ -79,7 +79,7 @@ impl Definition {
     }
 }
 
-pub fn all() -> impl Iterator<Item = Definition> {
+pub fn all() -> impl Iterator<Item = FunctionDefinition> {
     let scalars = [
         collections::FUNCTIONS,
         encodings::FUNCTIONS,
@@ -90,14 +90,14 @@ pub fn all() -> impl Iterator<Item = Definition> {
         times::FUNCTIONS,
         urls::FUNCTIONS,
     ];
-    (scalars.into_iter().flatten().map(Definition::Scalar))
-        .chain(collections::TABLE_FUNCTIONS.iter().map(Definition::Table))
-        .chain(ITERATIONS.iter().map(|&(iteration, usage)| Definition::Iteration(iteration, usage)))
-        .chain(aggregate::FUNCTIONS.iter().map(|&(kind, usage)| Definition::Aggregate(kind, usage)))
+    (scalars.into_iter().flatten().map(FunctionDefinition::Scalar))
+        .chain(collections::TABLE_FUNCTIONS.iter().map(FunctionDefinition::Table))
+        .chain(ITERATIONS.iter().map(|&(iteration, usage)| FunctionDefinition::Iteration(iteration, usage)))
+        .chain(aggregate::FUNCTIONS.iter().map(|&(kind, usage)| FunctionDefinition::Aggregate(kind, usage)))
 }
 
 /// Returns the first form of a function.
-pub fn lookup(name: &str, at: usize) -> Result<Definition> {
+pub fn lookup(name: &str, at: usize) -> Result<FunctionDefinition> {
     const ELSEWHERE: [(&str, &str); 5] = [
         ("UPPER", "UCASE"),
         ("LOWER", "LCASE"),
@@ -107,7 +107,8 @@ pub fn lookup(name: &str, at: usize) -> Result<Definition> {
     ];
     all().find(|definition| definition.name() == name).ok_or_else(|| {
         let ours = ELSEWHERE.iter().find(|(theirs, _)| *theirs == name).map(|(_, ours)| *ours);
-        let near = ours.or_else(|| suggestion(name, &all().map(Definition::name).collect::<Vec<_>>()));
+        let near =
+            ours.or_else(|| suggestion(name, &all().map(FunctionDefinition::name).collect::<Vec<_>>()));
         let fix =
             near.map_or("SHOW FUNCTIONS lists them all".into(), |near| format!("did you mean `{near}`?"));
         Mistake { at, message: format!("unknown function `{name}`; {fix}") }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use trial_streams::{Type, Value};
 
-use super::{Args, Definition, Regex, ScalarCall, Zone, calendar};
+use super::{Args, FunctionDefinition, Regex, ScalarCall, Zone, calendar};
 use crate::bind::coerce::{common_type, convert, spells_time};
 use crate::error::{Mistake, Result};
 use crate::expr::{Expr, Op};
@@ -152,7 +152,7 @@ impl ScalarCall {
     pub fn bind(name: &str, mut args: Vec<Expr>, at: usize) -> Result<Expr> {
         let overloads = || super::all().filter(|definition| definition.name() == name);
         let chosen = overloads().find_map(|definition| match definition {
-            Definition::Scalar(function) | Definition::Table(function) => {
+            FunctionDefinition::Scalar(function) | FunctionDefinition::Table(function) => {
                 Some((function, function.accept(&args)?))
             }
             _ => None,
@@ -160,7 +160,7 @@ impl ScalarCall {
         let Some((function, (kinds, t))) = chosen else {
             return Err(wrong_arguments(
                 &args,
-                &overloads().map(Definition::usage).collect::<Vec<_>>().join(" or "),
+                &overloads().map(FunctionDefinition::usage).collect::<Vec<_>>().join(" or "),
                 at,
             ));
         };

@@ -14,12 +14,12 @@ use crate::syntax::{Condition, Emit, ExprNode, Select, WindowClause};
 use crate::{Catalog, SourceKind};
 
 /// A query whose names and types are checked.
-pub struct Analysis {
+pub struct QueryAnalysis {
     pub at: usize,
     pub inputs: Vec<FromSource>,
     pub joins: Vec<JoinStep>,
     pub filter: Option<Filter>,
-    pub shape: Shape,
+    pub shape: QueryShape,
     /// The parts of the result's key, each with its name in messages.
     pub keys: Vec<(Expr, String)>,
     /// The selected columns, then those that only `ORDER BY` needs.
@@ -36,7 +36,7 @@ pub struct Filter {
 }
 
 /// The step after `FROM` and `WHERE`.
-pub enum Shape {
+pub enum QueryShape {
     Project,
     PartitionBy,
     Aggregate(Grouping),
@@ -50,8 +50,8 @@ pub struct Grouping {
     pub is_final: bool,
 }
 
-impl Analysis {
-    pub fn new(select: &Select, catalog: &Catalog) -> Result<Analysis> {
+impl QueryAnalysis {
+    pub fn new(select: &Select, catalog: &Catalog) -> Result<QueryAnalysis> {
         let inputs = inputs(select, catalog)?;
         let mut binder = Binder::new(&inputs);
         let (joins, key_choices) = join_rules::analyze(select, &mut binder)?;
@@ -79,7 +79,7 @@ impl Analysis {
             results.iter().try_for_each(|expr| check_grouped(expr, &group_by, &binder))?;
             let is_final = select.emit == Some(Emit::Final);
             (
-                Shape::Aggregate(Grouping {
+                QueryShape::Aggregate(Grouping {
                     at: select.window.map_or(select.at, |clause| clause.at),
                     windows: select.window.map(|clause| windows(clause, is_final)),
                     having,
@@ -90,18 +90,18 @@ impl Analysis {
         } else if select.partition_by.is_empty() {
             let is_selected = |key: &&Expr| items.iter().any(|item| item.expr == **key);
             (
-                Shape::Project,
+                QueryShape::Project,
                 key_choices
                     .iter()
                     .map(|choices| choices.iter().find(is_selected).unwrap_or(&choices[0]).clone())
                     .collect(),
             )
         } else {
-            (Shape::PartitionBy, partition_by)
+            (QueryShape::PartitionBy, partition_by)
         };
 
         let keys = keys.iter().map(|key| (key.clone(), binder.describe(key))).collect();
-        Ok(Analysis {
+        Ok(QueryAnalysis {
             at: select.at,
             inputs,
             joins,
@@ -116,7 +116,7 @@ impl Analysis {
     }
 
     pub fn grouping(&self) -> Option<&Grouping> {
-        if let Shape::Aggregate(grouping) = &self.shape { Some(grouping) } else { None }
+        if let QueryShape::Aggregate(grouping) = &self.shape { Some(grouping) } else { None }
     }
 
     pub fn kind(&self) -> SourceKind {
@@ -142,7 +142,7 @@ impl Analysis {
 
     /// Hides the groups of a table that all rows have left. A query that follows changes must show that they did.
     pub fn skip_empty_groups(&mut self) {
-        let Shape::Aggregate(Grouping { having, at, .. }) = &mut self.shape else { return };
+        let QueryShape::Aggregate(Grouping { having, at, .. }) = &mut self.shape else { return };
         if self.inputs[0].source.kind == SourceKind::Stream || self.keys.is_empty() {
             return;
         }

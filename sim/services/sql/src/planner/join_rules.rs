@@ -8,7 +8,7 @@ use crate::SourceKind::{Stream, Table};
 use crate::bind::{Binder, FromSource};
 use crate::error::{Result, bail, ensure};
 use crate::expr::{Comparison, Expr, Slot};
-use crate::syntax::{Form, Join, JoinType, Select};
+use crate::syntax::{Form, JoinClause, JoinType, Select};
 
 /// Joins the next input to the result so far.
 #[derive(Clone, Debug, PartialEq)]
@@ -75,7 +75,7 @@ pub fn analyze(select: &Select, binder: &mut Binder) -> Result<(Vec<JoinStep>, V
 }
 
 /// Returns the two sides of the condition with the input of each, the new input last.
-fn sides(join: &Join, index: usize, binder: &mut Binder) -> Result<[(usize, Expr); 2]> {
+fn sides(join: &JoinClause, index: usize, binder: &mut Binder) -> Result<[(usize, Expr); 2]> {
     let on = &join.on;
     let alias = &join.relation.alias.text;
     ensure!(
@@ -113,7 +113,7 @@ fn sides(join: &Join, index: usize, binder: &mut Binder) -> Result<[(usize, Expr
     Ok(sides)
 }
 
-fn method(join: &Join, inputs: &[FromSource], left: &JoinSide, right: &JoinSide) -> Result<Method> {
+fn method(join: &JoinClause, inputs: &[FromSource], left: &JoinSide, right: &JoinSide) -> Result<Method> {
     let at = join.at;
     let other = &inputs[inputs.len() - 1].source;
     let method = match (inputs[0].source.kind, other.kind, join.within) {

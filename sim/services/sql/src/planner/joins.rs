@@ -3,7 +3,7 @@
 use trial_streams::{Codec, Column, JoinKind, JoinWindows, Record, Repartitioned, Value};
 
 use super::join_rules::{JoinSide, JoinStep, Method};
-use super::{Flow, Layout, Planner, serde};
+use super::{Flow, Planner, RowLayout, serde};
 use crate::catalog::internal_key_codec;
 use crate::syntax::JoinType;
 
@@ -84,7 +84,7 @@ impl<'a> Planner<'a> {
         &self,
         flow: Flow<'a>,
         side: &JoinSide,
-        layout: &Layout,
+        layout: &RowLayout,
         codec: &Codec,
         name: String,
     ) -> Flow<'a> {

@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use trial_streams::{Codec, Consumed, Format, Position, Record, Serde, StreamsBuilder, Type, Value};
 
-use super::{Analysis, Flow, Shape};
+use super::{Flow, QueryAnalysis, QueryShape};
 use crate::expr::{ColumnId, Expr, Op, Slot};
 use crate::{Source, SourceKind};
 
 /// The form of the rows that leave `FROM`.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Layout {
+pub enum RowLayout {
     /// The records of the one input, as they were decoded.
     Direct,
     /// Rows of just these columns, in order. Joins and tables store rows, and a stored row no longer has
@@ -19,8 +19,8 @@ pub enum Layout {
     Packed(Vec<ColumnId>),
 }
 
-impl Layout {
-    pub fn new(query: &Analysis, values: &[Expr]) -> Layout {
+impl RowLayout {
+    pub fn new(query: &QueryAnalysis, values: &[Expr]) -> RowLayout {
         let having = query.grouping().and_then(|grouping| grouping.having.as_ref());
         let mut exprs: Vec<&Expr> =
             query.filter.iter().chain(having).map(|filter| &filter.expr).chain(values).collect();
@@ -32,29 +32,31 @@ impl Layout {
                 .filter(|side| !side.is_key)
                 .map(|side| &side.on),
         );
-        exprs.extend(query.keys.iter().map(|key| &key.0).filter(|_| !matches!(query.shape, Shape::Project)));
+        exprs.extend(
+            query.keys.iter().map(|key| &key.0).filter(|_| !matches!(query.shape, QueryShape::Project)),
+        );
         let used: BTreeSet<_> = exprs.into_iter().flat_map(Expr::parts).filter_map(Expr::column).collect();
         let is_table = query.inputs[0].source.kind == SourceKind::Table;
         let gets_lost = |id: &ColumnId| id.slot.is_position() || (is_table && id.slot == Slot::Timestamp);
         if query.joins.is_empty() && !used.iter().any(gets_lost) {
-            Layout::Direct
+            RowLayout::Direct
         } else {
-            Layout::Packed(used.into_iter().collect())
+            RowLayout::Packed(used.into_iter().collect())
         }
     }
 
     /// Returns the layout of one input's rows before they are joined.
-    pub fn of_input(&self, input: usize) -> Layout {
+    pub fn of_input(&self, input: usize) -> RowLayout {
         match self {
-            Layout::Direct => Layout::Direct,
-            Layout::Packed(columns) => {
-                Layout::Packed(columns.iter().copied().filter(|id| id.input == input).collect())
+            RowLayout::Direct => RowLayout::Direct,
+            RowLayout::Packed(columns) => {
+                RowLayout::Packed(columns.iter().copied().filter(|id| id.input == input).collect())
             }
         }
     }
 
     pub fn packed(&self) -> &[ColumnId] {
-        if let Layout::Packed(columns) = self { columns } else { &[] }
+        if let RowLayout::Packed(columns) = self { columns } else { &[] }
     }
 
     /// Replaces an expression's columns with their places in the rows.
@@ -62,8 +64,8 @@ impl Layout {
         expr.rewrite(&mut |part| {
             let id = part.column()?;
             Some(part.read_from(match self {
-                Layout::Direct => id.slot,
-                Layout::Packed(columns) => {
+                RowLayout::Direct => id.slot,
+                RowLayout::Packed(columns) => {
                     Slot::Value(columns.binary_search(&id).expect("every used column is packed"))
                 }
             }))
@@ -84,7 +86,7 @@ impl Layout {
 
         // A record that is prepared is decoded twice, so a stream packs its rows afterwards if it can.
         let slots = || self.packed().iter().map(|id| id.slot);
-        let packs_later = *self != Layout::Direct
+        let packs_later = *self != RowLayout::Direct
             && source.kind == SourceKind::Stream
             && source.timestamp.is_none()
             && !slots().any(Slot::is_position);
@@ -93,7 +95,7 @@ impl Layout {
             return Flow::Stream(builder.stream(&source.topic, consumed)).project(row(columns.collect()));
         }
 
-        if source.timestamp.is_some() || *self != Layout::Direct {
+        if source.timestamp.is_some() || *self != RowLayout::Direct {
             let timestamp = source.timestamp.clone();
             let layout = self.clone();
             consumed = consumed.prepare(move |record, position| {
@@ -111,7 +113,7 @@ impl Layout {
     }
 
     fn pack(&self, record: &mut Record, position: Position) {
-        if let Layout::Packed(columns) = self
+        if let RowLayout::Packed(columns) = self
             && !record.value.is_null()
         {
             record.value = Value::row(columns.iter().map(|id| match id.slot {

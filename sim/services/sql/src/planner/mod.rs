@@ -17,10 +17,10 @@ use trial_streams::{Codec, KStream, KTable, Plan, Produced, Record, StreamsBuild
 use crate::catalog::TimestampColumn;
 use crate::error::{Mistake, Result};
 use crate::expr::Expr;
-pub use analysis::{Analysis, check_key_type};
-use analysis::{Filter, Grouping, Shape};
+use analysis::{Filter, Grouping, QueryShape};
+pub use analysis::{QueryAnalysis, check_key_type};
 use join_rules::JoinStep;
-use layout::{Layout, row, serde};
+use layout::{RowLayout, row, serde};
 pub use pull::PullQuery;
 pub use ranking::Ranking;
 pub use select_list::{COLUMNS_MAX, Item};
@@ -39,13 +39,13 @@ pub struct Sink<'a> {
 
 pub struct Planned {
     pub plan: Arc<Plan>,
-    pub view: Option<View>,
+    pub view: Option<TableView>,
     pub state: StateLayout,
 }
 
 /// The way from the entries of a store to the rows of a query's table. It saves a second store.
 #[derive(Clone, Debug)]
-pub struct View {
+pub struct TableView {
     pub store: &'static str,
     key_codec: Codec,
     filter: Option<Expr>,
@@ -56,7 +56,7 @@ pub struct View {
 /// Everything that decides what a query's stores hold. Only a query with an equal one can take them over.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct StateLayout {
-    rows: Option<Layout>,
+    rows: Option<RowLayout>,
     joins: Vec<JoinStep>,
     keys: Vec<Expr>,
     values: Vec<Expr>,
@@ -112,20 +112,20 @@ impl<'b> Flow<'b> {
 
 /// The state of planning one query.
 struct Planner<'a> {
-    query: &'a Analysis,
+    query: &'a QueryAnalysis,
     builder: &'a StreamsBuilder,
-    layout: Layout,
+    layout: RowLayout,
     /// The encoding by which the records are partitioned at this point.
     key_codec: Codec,
-    view: Option<View>,
+    view: Option<TableView>,
     state: StateLayout,
 }
 
-impl Analysis {
+impl QueryAnalysis {
     /// Builds the plan that writes `values` to `sink`.
     pub fn plan(&self, application_id: String, values: Vec<Expr>, sink: Sink) -> Result<Planned> {
         let builder = StreamsBuilder::new(application_id);
-        let layout = Layout::new(self, &values);
+        let layout = RowLayout::new(self, &values);
         let key_codec = self.inputs[0].source.key_codec.clone();
         let mut planner = Planner {
             query: self,
@@ -173,7 +173,7 @@ impl<'a> Planner<'a> {
     }
 
     fn expose(&mut self, store: &'static str, filter: Option<Filter>, row: Option<Expr>) {
-        self.view = Some(View {
+        self.view = Some(TableView {
             store,
             key_codec: self.key_codec.clone(),
             filter: filter.map(|filter| filter.expr),

@@ -5,7 +5,7 @@ use std::cell::Cell;
 use trial_streams::{Codec, KStream, Record, Value};
 
 use super::layout::{key, serde};
-use super::{Flow, Planner, Shape};
+use super::{Flow, Planner, QueryShape};
 use crate::expr::{Expr, Op, Slot, charge};
 
 /// The most memory for the rows of one record, which a task holds all at once.
@@ -14,7 +14,7 @@ const ROWS_BYTES_MAX: usize = 256 << 20;
 impl<'a> Planner<'a> {
     pub(super) fn project_stream(&self, stream: KStream<'a>, row: &Expr, sink_key: &Codec) -> Flow<'a> {
         let rows = Rows::new(&self.layout.place(row), self.query.rows_max());
-        if !matches!(self.query.shape, Shape::PartitionBy) {
+        if !matches!(self.query.shape, QueryShape::PartitionBy) {
             return match rows.arrays[..] {
                 [] => Flow::Stream(stream).project(rows.row),
                 _ => Flow::Stream(stream.flat_map_values(move |record| rows.of(record))),
@@ -25,7 +25,7 @@ impl<'a> Planner<'a> {
         let from_key = |part: &Expr| match part.parts().filter_map(Expr::slot).all(Slot::is_key)
             && self.query.joins.is_empty()
         {
-            true => super::Layout::Direct.place(part),
+            true => super::RowLayout::Direct.place(part),
             false => Expr::literal(Value::Null, part.at),
         };
         let without_value = key(parts.iter().map(from_key).collect());

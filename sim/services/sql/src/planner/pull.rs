@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use trial_streams::{Codec, Column, Context, Record, Type, Value, WindowKind};
 
-use super::{Analysis, Layout, Ranking, View};
+use super::{QueryAnalysis, Ranking, RowLayout, TableView};
 use crate::Caveat;
 use crate::error::{Result, bail};
 use crate::expr::{Comparison, Expr, Op, Slot, can_cast, cast};
@@ -28,15 +28,15 @@ pub struct PullQuery {
     /// The columns of the result.
     pub columns: Vec<Column>,
     ranking: Ranking,
-    view: View,
+    view: TableView,
     filter: Option<Expr>,
     values: Vec<Expr>,
 }
 
 impl PullQuery {
-    pub(crate) fn new(select: &Analysis, query: &str, view: &View) -> Result<PullQuery> {
-        let filter = select.filter.as_ref().map(|filter| Layout::Direct.place(&filter.expr));
-        let values: Vec<_> = select.items.iter().map(|item| Layout::Direct.place(&item.expr)).collect();
+    pub(crate) fn new(select: &QueryAnalysis, query: &str, view: &TableView) -> Result<PullQuery> {
+        let filter = select.filter.as_ref().map(|filter| RowLayout::Direct.place(&filter.expr));
+        let values: Vec<_> = select.items.iter().map(|item| RowLayout::Direct.place(&item.expr)).collect();
         if let Some(column) = values
             .iter()
             .chain(&filter)

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use trial_streams::{Column, Schema, Type};
 
-use super::Analysis;
+use super::QueryAnalysis;
 use crate::bind::{Binder, FromSource, system_slot};
 use crate::error::{Result, bail, ensure};
 use crate::expr::{Expr, Op, Slot};
@@ -159,7 +159,7 @@ fn new_keys_first(mut rest: Vec<Item>, select: &Select, keys: &[Expr], binder: &
     items
 }
 
-impl Analysis {
+impl QueryAnalysis {
     /// Returns the schema of the topic that a persistent query writes, and the expressions of its value.
     pub fn sink_columns(&self) -> Result<(Schema, Vec<Expr>)> {
         let mut values = self.items.clone();

@@ -5,7 +5,7 @@ use trial_streams::value::DAY_MS;
 use trial_streams::{JoinWindows, Windows};
 
 use super::{
-    Condition, Cursor, Emit, ExprNode, Join, JoinType, Name, OrderKey, Relation, Select, SelectItem,
+    Condition, Cursor, Emit, ExprNode, JoinClause, JoinType, Name, OrderKey, Relation, Select, SelectItem,
     WindowClause,
 };
 use crate::error::{Mistake, Result, bail, ensure};
@@ -106,14 +106,14 @@ impl Cursor<'_, '_> {
         Ok(Relation { alias: self.alias()?.unwrap_or_else(|| name.clone()), name })
     }
 
-    fn joins(&mut self) -> Result<Vec<Join>> {
+    fn joins(&mut self) -> Result<Vec<JoinClause>> {
         let mut joins = Vec::new();
         while let (at, Some(ty)) = (self.at(), self.join_type()?) {
             ensure!(joins.len() < JOINS_MAX, at, "the query has more than {JOINS_MAX} joins; split it");
             let relation = self.relation()?;
             let within = self.after("WITHIN", Self::within)?;
             self.expect("ON")?;
-            joins.push(Join { at, ty, relation, within, on: self.expression()? });
+            joins.push(JoinClause { at, ty, relation, within, on: self.expression()? });
         }
         Ok(joins)
     }

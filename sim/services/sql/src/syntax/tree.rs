@@ -139,7 +139,7 @@ pub struct Select {
     pub at: usize,
     pub items: Vec<SelectItem>,
     pub from: Relation,
-    pub joins: Vec<Join>,
+    pub joins: Vec<JoinClause>,
     pub window: Option<WindowClause>,
     pub filter: Option<Condition>,
     pub group_by: Vec<ExprNode>,
@@ -172,7 +172,7 @@ pub struct Relation {
     pub alias: Name,
 }
 
-pub struct Join {
+pub struct JoinClause {
     pub at: usize,
     pub ty: JoinType,
     pub relation: Relation,

@@ -29,7 +29,7 @@ use trial_wire::messages::{
 };
 use trial_wire::{BatchBuilder, Batches, Compression, ErrorCode, RequestKind, ResponseKind, TopicName, Uuid};
 
-use super::metadata::{ClusterMetadata, PartitionState, RegisteredBroker};
+use super::metadata::{MetadataCache, PartitionState, RegisteredBroker};
 use super::{
     FoundDirectory, LogDirectory, MetadataChanges, ReplicaContext, ReplicaManager, ReplicaOutput,
     RequestFailure, RequestId,
@@ -80,7 +80,7 @@ struct TestMetadata {
     names: BTreeMap<Uuid, TopicName>,
 }
 
-impl ClusterMetadata for TestMetadata {
+impl MetadataCache for TestMetadata {
     fn topic_id(&self, name: &TopicName) -> Option<Uuid> {
         self.names.iter().find(|(_, known)| *known == name).map(|(id, _)| *id)
     }

@@ -8,11 +8,11 @@ use trial_wire::messages::describe_groups_response::{DescribedGroup, DescribedGr
 use trial_wire::primitive::Reader;
 use trial_wire::{ErrorCode, StrBytes};
 
-use super::member::{JoinParams, Member, span_ms};
+use super::member::{ClassicGroupMember, JoinParams, span_ms};
 use super::succession::Successions;
 use crate::CoordinatorRecord;
 use crate::group::context::{GroupContext, owned};
-use crate::group::record::{GroupMetadata, GroupRecord, MemberMetadata, text};
+use crate::group::record::{ClassicGroupMetadata, GenerationMember, GroupRecord, text};
 use crate::group::timers;
 
 /// The protocol type of consumers. Other clients, such as Connect workers, do not assign partitions.
@@ -23,7 +23,7 @@ pub(in crate::group) const CONSUMER_PROTOCOL: &str = "consumer";
 pub(in crate::group) struct ClassicGroup {
     pub(super) id: StrBytes,
     pub(super) logged: Option<LoggedGeneration>,
-    pub(super) state: State,
+    pub(super) state: ClassicGroupState,
     /// Time of the last state change, in Unix milliseconds.
     pub(super) state_since_ms: Option<i64>,
     pub(super) generation: i32,
@@ -32,7 +32,7 @@ pub(in crate::group) struct ClassicGroup {
     /// The selected assignor.
     pub(super) protocol: Option<StrBytes>,
     pub(super) leader: Option<StrBytes>,
-    pub(super) members: BTreeMap<StrBytes, Member>,
+    pub(super) members: BTreeMap<StrBytes, ClassicGroupMember>,
     /// Maps each static member's instance id to its member id.
     pub(super) static_members: BTreeMap<StrBytes, StrBytes>,
     /// Member ids that were issued but have not yet been used to join (KIP-394).
@@ -55,7 +55,7 @@ pub(super) struct LoggedGeneration {
 
 /// The rebalance state of a group.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum State {
+pub(super) enum ClassicGroupState {
     /// No members.
     Empty,
     /// Waiting for members to join.
@@ -78,9 +78,9 @@ pub(super) struct InitialDelay {
     pub(super) new_member_added: bool,
 }
 
-impl State {
+impl ClassicGroupState {
     pub(super) fn is_preparing(&self) -> bool {
-        matches!(self, State::PreparingRebalance { .. })
+        matches!(self, ClassicGroupState::PreparingRebalance { .. })
     }
 }
 
@@ -90,7 +90,7 @@ impl ClassicGroup {
         ClassicGroup {
             id,
             logged: None,
-            state: State::Empty,
+            state: ClassicGroupState::Empty,
             state_since_ms: None,
             generation: 0,
             protocol_type: None,
@@ -108,16 +108,16 @@ impl ClassicGroup {
 
     /// Returns true if the group has no members. Ids in `pending_join` do not count.
     pub(in crate::group) fn is_empty(&self) -> bool {
-        self.state == State::Empty
+        self.state == ClassicGroupState::Empty
     }
 
     /// Kafka's name for the current state.
     pub(in crate::group) fn state_name(&self) -> &'static str {
         match self.state {
-            State::Empty => "Empty",
-            State::PreparingRebalance { .. } => "PreparingRebalance",
-            State::CompletingRebalance => "CompletingRebalance",
-            State::Stable => "Stable",
+            ClassicGroupState::Empty => "Empty",
+            ClassicGroupState::PreparingRebalance { .. } => "PreparingRebalance",
+            ClassicGroupState::CompletingRebalance => "CompletingRebalance",
+            ClassicGroupState::Stable => "Stable",
         }
     }
 
@@ -142,8 +142,12 @@ impl ClassicGroup {
     pub(in crate::group) fn offsets_expire(&self) -> Expiry {
         match (&self.protocol_type, &self.state) {
             (None, _) => Expiry::FromCommit,
-            (Some(_), State::Empty) => self.state_since_ms.map_or(Expiry::FromCommit, Expiry::From),
-            (Some(_), State::Stable) if self.uses_consumer_protocol() && self.subscribed_topics.is_some() => {
+            (Some(_), ClassicGroupState::Empty) => {
+                self.state_since_ms.map_or(Expiry::FromCommit, Expiry::From)
+            }
+            (Some(_), ClassicGroupState::Stable)
+                if self.uses_consumer_protocol() && self.subscribed_topics.is_some() =>
+            {
                 Expiry::FromCommit
             }
             _ => Expiry::Never,
@@ -152,7 +156,7 @@ impl ClassicGroup {
 
     /// Builds the group's DescribeGroups entry.
     pub(in crate::group) fn describe(&self) -> DescribedGroup {
-        let protocol = self.protocol.as_ref().filter(|_| self.state == State::Stable);
+        let protocol = self.protocol.as_ref().filter(|_| self.state == ClassicGroupState::Stable);
         let members = self.members.iter().map(|(id, member)| {
             DescribedGroupMember::default()
                 .with_member_id(id.clone())
@@ -178,7 +182,7 @@ impl ClassicGroup {
     /// Visits the group as last logged, if it was. Only `rebalancing` comes from the in-memory state.
     pub(in crate::group) fn entries(&self, each: &mut dyn FnMut(CoordinatorEntry<'_>)) {
         let Some(LoggedGeneration { generation, members }) = self.logged else { return };
-        let rebalancing = !matches!(self.state, State::Empty | State::Stable);
+        let rebalancing = !matches!(self.state, ClassicGroupState::Empty | ClassicGroupState::Stable);
         each(CoordinatorEntry::Group {
             group: &self.id,
             classic: true,
@@ -212,7 +216,7 @@ impl ClassicGroup {
             // producers sent no member id before KIP-447.
             return Err(ErrorCode::UnknownMemberId);
         }
-        if !transactional && self.state == State::CompletingRebalance {
+        if !transactional && self.state == ClassicGroupState::CompletingRebalance {
             return Err(ErrorCode::RebalanceInProgress);
         }
         Ok(())
@@ -224,7 +228,7 @@ impl ClassicGroup {
         ctx: &mut GroupContext<'_, '_>,
         member_id: &StrBytes,
     ) {
-        if self.state == State::Stable || self.state.is_preparing() {
+        if self.state == ClassicGroupState::Stable || self.state.is_preparing() {
             self.reset_session_timer(ctx, member_id);
         }
     }
@@ -289,7 +293,7 @@ impl ClassicGroup {
         votes.into_iter().find(|(_, count)| *count == most).map(|(name, _)| name.clone())
     }
 
-    pub(super) fn enter(&mut self, ctx: &GroupContext<'_, '_>, state: State) {
+    pub(super) fn enter(&mut self, ctx: &GroupContext<'_, '_>, state: ClassicGroupState) {
         self.state = state;
         self.state_since_ms = Some(ctx.env.now.wall_ms);
     }
@@ -308,7 +312,7 @@ impl ClassicGroup {
     /// Encodes the current state of the group with the given assignments.
     pub(super) fn record(
         &self,
-        assignment: impl Fn(&StrBytes, &Member) -> bytes::Bytes,
+        assignment: impl Fn(&StrBytes, &ClassicGroupMember) -> bytes::Bytes,
     ) -> CoordinatorRecord {
         let protocol = self.protocol.as_deref();
         // The record borrows its members' payloads, so they must be held somewhere first.
@@ -321,7 +325,7 @@ impl ClassicGroup {
             .collect();
 
         let members = self.members.iter().zip(&payloads).map(|((id, member), (subscription, assignment))| {
-            MemberMetadata {
+            GenerationMember {
                 member_id: id,
                 group_instance_id: member.instance_id.as_deref(),
                 client_id: &member.client_id,
@@ -333,7 +337,7 @@ impl ClassicGroup {
             }
         });
 
-        let value = GroupMetadata {
+        let value = ClassicGroupMetadata {
             protocol_type: self.protocol_type.as_deref().unwrap_or_default(),
             generation: self.generation,
             protocol,

@@ -3,8 +3,8 @@
 use trial_wire::messages::{JoinGroupRequest, JoinGroupResponse};
 use trial_wire::{ErrorCode, StrBytes};
 
-use super::group::{ClassicGroup, State};
-use super::member::{JoinParams, Member, PendingJoin, StaticReplacement};
+use super::group::{ClassicGroup, ClassicGroupState};
+use super::member::{ClassicGroupMember, JoinParams, PendingJoin, StaticReplacement};
 use super::{Caller, DeferredJoin, Timer};
 use crate::CoordinatorRecord;
 use crate::group::context::{AfterAppend, GroupContext, owned};
@@ -116,7 +116,7 @@ fn join_or_create(
         return Err((StrBytes::new(), ErrorCode::InconsistentGroupProtocol));
     }
 
-    group.enter(ctx, State::Empty);
+    group.enter(ctx, ClassicGroupState::Empty);
     records.push(group.record(|_, member| member.assignment.clone()));
     ctx.out.append(records, AfterAppend::Classic(group.id, super::AfterAppend::Join(Box::new(joining))));
     Ok(())
@@ -185,11 +185,13 @@ impl ClassicGroup {
         let member = self.members.get(member_id);
         let max = ctx.config.max_size;
         match self.state {
-            State::Empty => true,
-            State::PreparingRebalance { .. } => {
+            ClassicGroupState::Empty => true,
+            ClassicGroupState::PreparingRebalance { .. } => {
                 member.is_some_and(|member| member.join.is_some()) || self.awaiting_join() < max
             }
-            State::CompletingRebalance | State::Stable => member.is_some() || self.members.len() < max,
+            ClassicGroupState::CompletingRebalance | ClassicGroupState::Stable => {
+                member.is_some() || self.members.len() < max
+            }
         }
     }
 
@@ -243,7 +245,7 @@ impl ClassicGroup {
         id: StrBytes,
         join: Join<'_>,
     ) -> Option<CoordinatorRecord> {
-        if let State::PreparingRebalance { initial: Some(delay) } = &mut self.state {
+        if let ClassicGroupState::PreparingRebalance { initial: Some(delay) } = &mut self.state {
             delay.new_member_added = true;
         }
         if self.members.is_empty() {
@@ -255,7 +257,7 @@ impl ClassicGroup {
         self.leader.get_or_insert_with(|| id.clone());
         self.pending_join.remove(&id);
 
-        let member = Member {
+        let member = ClassicGroupMember {
             instance_id: join.instance_id,
             client_id: owned(join.client_id),
             client_host: owned(join.client_host),
@@ -278,23 +280,25 @@ impl ClassicGroup {
         let leads = self.is_leader(&join.member_id);
         match self.state {
             // The member missed the response, so send it again.
-            State::CompletingRebalance if same => {
+            ClassicGroupState::CompletingRebalance if same => {
                 let members = if leads { self.subscriptions() } else { Vec::new() };
                 let response = self.joined(&join.member_id).with_members(members);
                 ctx.out.respond(join.waiting.call, response);
                 None
             }
             // The leader is excluded: it rejoins to trigger a new assignment, as topics may have changed.
-            State::Stable if same && !leads => {
+            ClassicGroupState::Stable if same && !leads => {
                 let response = self.joined(&join.member_id);
                 ctx.out.respond(join.waiting.call, response);
                 None
             }
-            State::PreparingRebalance { .. } | State::CompletingRebalance | State::Stable => {
+            ClassicGroupState::PreparingRebalance { .. }
+            | ClassicGroupState::CompletingRebalance
+            | ClassicGroupState::Stable => {
                 self.update(ctx, &join.member_id, join.params, join.waiting);
                 self.rebalance_or_complete_join(ctx)
             }
-            State::Empty => unreachable!("an empty group has no members"),
+            ClassicGroupState::Empty => unreachable!("an empty group has no members"),
         }
     }
 
@@ -327,7 +331,7 @@ impl ClassicGroup {
         self.update(ctx, &new_id, join.params, join.waiting);
         self.reset_session_timer(ctx, &new_id);
         match self.state {
-            State::Stable if self.select_protocol() == self.protocol => {
+            ClassicGroupState::Stable if self.select_protocol() == self.protocol => {
                 let record = self.record(|_, member| member.assignment.clone());
                 let replaced = StaticReplacement { instance_id, old_id, new_id, old_params, old_leader };
                 let then = super::AfterAppend::StaticReplacement(Box::new(replaced));
@@ -335,9 +339,9 @@ impl ClassicGroup {
                 None
             }
             // The leader may be assigning to the old id, leaving the new id nothing in this generation.
-            State::Stable | State::CompletingRebalance => self.prepare_rebalance(ctx),
-            State::PreparingRebalance { .. } => self.maybe_complete_join(ctx),
-            State::Empty => unreachable!("an empty group has no members"),
+            ClassicGroupState::Stable | ClassicGroupState::CompletingRebalance => self.prepare_rebalance(ctx),
+            ClassicGroupState::PreparingRebalance { .. } => self.maybe_complete_join(ctx),
+            ClassicGroupState::Empty => unreachable!("an empty group has no members"),
         }
     }
 

@@ -6,7 +6,7 @@ use trial_wire::messages::{HeartbeatRequest, HeartbeatResponse, LeaveGroupReques
 use trial_wire::{ErrorCode, StrBytes};
 
 use super::Caller;
-use super::group::{ClassicGroup, State};
+use super::group::{ClassicGroup, ClassicGroupState};
 use crate::group::context::{AfterAppend, GroupContext};
 use crate::group::coordinator::{Group, Groups};
 
@@ -122,9 +122,9 @@ impl ClassicGroup {
             return (left, None);
         }
         let record = match self.state {
-            State::Empty => None,
-            State::PreparingRebalance { .. } => self.maybe_complete_join(ctx),
-            State::CompletingRebalance | State::Stable => self.prepare_rebalance(ctx),
+            ClassicGroupState::Empty => None,
+            ClassicGroupState::PreparingRebalance { .. } => self.maybe_complete_join(ctx),
+            ClassicGroupState::CompletingRebalance | ClassicGroupState::Stable => self.prepare_rebalance(ctx),
         };
         (left, record)
     }

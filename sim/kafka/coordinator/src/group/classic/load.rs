@@ -2,17 +2,17 @@
 
 use bytes::Bytes;
 
-use super::group::{ClassicGroup, LoggedGeneration, State};
-use super::member::{JoinParams, Member};
+use super::group::{ClassicGroup, ClassicGroupState, LoggedGeneration};
+use super::member::{ClassicGroupMember, JoinParams};
 use crate::group::context::{GroupContext, Outbox, owned};
-use crate::group::record::{GroupMetadata, MemberMetadata};
+use crate::group::record::{ClassicGroupMetadata, GenerationMember};
 use trial_node::KafkaFault;
 use trial_wire::messages::SyncGroupResponse;
 use trial_wire::{ErrorCode, StrBytes};
 
 impl ClassicGroup {
     /// Applies a logged generation. A `live` group wrote the record itself, so it keeps its in-memory state.
-    pub(in crate::group) fn replay(&mut self, value: &GroupMetadata<'_>, live: bool) {
+    pub(in crate::group) fn replay(&mut self, value: &ClassicGroupMetadata<'_>, live: bool) {
         self.logged = Some(LoggedGeneration { generation: value.generation, members: value.members.len() });
         if live {
             return;
@@ -20,7 +20,8 @@ impl ClassicGroup {
         let logged = self.logged;
         *self = ClassicGroup::new(self.id.clone());
         self.logged = logged;
-        self.state = if value.members.is_empty() { State::Empty } else { State::Stable };
+        self.state =
+            if value.members.is_empty() { ClassicGroupState::Empty } else { ClassicGroupState::Stable };
         self.state_since_ms = Some(value.current_state_timestamp_ms).filter(|&at| at != -1);
         self.generation = value.generation;
         self.protocol_type = Some(value.protocol_type).filter(|name| !name.is_empty()).map(owned);
@@ -66,7 +67,7 @@ impl ClassicGroup {
     }
 }
 
-fn member(protocol: Option<&str>, stored: &MemberMetadata<'_>) -> Member {
+fn member(protocol: Option<&str>, stored: &GenerationMember<'_>) -> ClassicGroupMember {
     let protocols = protocol.map(|name| (owned(name), Bytes::copy_from_slice(stored.subscription)));
     // Version 0 of the record has no rebalance timeout.
     let rebalance_timeout_ms = if stored.rebalance_timeout_ms == -1 {
@@ -74,7 +75,7 @@ fn member(protocol: Option<&str>, stored: &MemberMetadata<'_>) -> Member {
     } else {
         stored.rebalance_timeout_ms
     };
-    Member {
+    ClassicGroupMember {
         instance_id: stored.group_instance_id.map(|id| -> StrBytes { owned(id) }),
         client_id: owned(stored.client_id),
         client_host: owned(stored.client_host),

@@ -8,7 +8,7 @@ use trial_wire::messages::join_group_request::JoinGroupRequestProtocol;
 use crate::CoordinatorCallId;
 
 #[derive(Clone, Debug)]
-pub(super) struct Member {
+pub(super) struct ClassicGroupMember {
     /// The `group.instance.id` of a static member (KIP-345).
     pub(super) instance_id: Option<StrBytes>,
     pub(super) client_id: StrBytes,
@@ -73,7 +73,7 @@ impl JoinParams {
     }
 }
 
-impl Member {
+impl ClassicGroupMember {
     /// Returns the member's metadata for an assignor.
     pub(super) fn metadata(&self, protocol: &str) -> Bytes {
         let entry = self.params.protocols.iter().find(|(name, _)| name.as_str() == protocol);

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use trial_node::{KafkaFault, TopicPartition};
 use trial_wire::{ErrorCode, StrBytes, TopicName};
 
-use super::group::{CONSUMER_PROTOCOL, ClassicGroup, State};
+use super::group::{CONSUMER_PROTOCOL, ClassicGroup, ClassicGroupState};
 use super::join::refusal;
-use super::member::{JoinParams, Member};
+use super::member::{ClassicGroupMember, JoinParams};
 use crate::CoordinatorRecord;
 use crate::group::consumer_protocol::decode_assignment;
 use crate::group::context::GroupContext;
@@ -43,7 +43,7 @@ impl ClassicGroup {
         group.generation = generation;
         group.protocol_type = Some(StrBytes::from_static_str(CONSUMER_PROTOCOL));
         for migrant in migrants {
-            let member = Member {
+            let member = ClassicGroupMember {
                 instance_id: migrant.instance_id,
                 client_id: migrant.client_id,
                 client_host: migrant.client_host,
@@ -60,14 +60,15 @@ impl ClassicGroup {
             group.members.insert(migrant.id, member);
         }
         group.protocol = group.select_protocol();
-        let state = if group.members.is_empty() { State::Empty } else { State::Stable };
+        let state =
+            if group.members.is_empty() { ClassicGroupState::Empty } else { ClassicGroupState::Stable };
         group.enter(ctx, state);
         group.record(|_, member| member.assignment.clone())
     }
 
     /// Returns true if the group was downgraded from KIP-848 and has not rebalanced since.
     pub(in crate::group) fn is_downgraded(&self) -> bool {
-        self.state == State::Stable && self.leader.is_none()
+        self.state == ClassicGroupState::Stable && self.leader.is_none()
     }
 
     /// Starts the first rebalance after a downgrade.
@@ -86,7 +87,7 @@ impl ClassicGroup {
 
     /// Reports the partitions without an owner, once a member carries on after a skipped rebalance.
     pub(super) fn report_forgotten_partitions(&mut self, ctx: &mut GroupContext<'_, '_>) {
-        if self.skipped_rebalance.take() != Some(self.generation) || self.state != State::Stable {
+        if self.skipped_rebalance.take() != Some(self.generation) || self.state != ClassicGroupState::Stable {
             return;
         }
         let assignments =

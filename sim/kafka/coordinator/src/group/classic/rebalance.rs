@@ -8,7 +8,7 @@ use trial_wire::messages::join_group_response::JoinGroupResponseMember;
 use trial_wire::{ErrorCode, StrBytes};
 
 use super::Timer;
-use super::group::{ClassicGroup, InitialDelay, State};
+use super::group::{ClassicGroup, ClassicGroupState, InitialDelay};
 use super::join::refusal;
 use crate::CoordinatorRecord;
 use crate::group::context::{AfterAppend, GroupContext};
@@ -36,7 +36,7 @@ impl ClassicGroup {
 
     /// Starts a rebalance, which requires every member to rejoin.
     pub(super) fn prepare_rebalance(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<CoordinatorRecord> {
-        if self.state == State::CompletingRebalance {
+        if self.state == ClassicGroupState::CompletingRebalance {
             self.refuse_assignments(ctx, ErrorCode::RebalanceInProgress);
         }
         self.pending_sync.clear();
@@ -46,10 +46,10 @@ impl ClassicGroup {
             let remaining = self.rebalance_timeout() - delay;
             ctx.schedule(self.timer(Timer::Join), delay);
             let initial = Some(InitialDelay { delay, remaining, new_member_added: false });
-            self.enter(ctx, State::PreparingRebalance { initial });
+            self.enter(ctx, ClassicGroupState::PreparingRebalance { initial });
             return None;
         }
-        self.enter(ctx, State::PreparingRebalance { initial: None });
+        self.enter(ctx, ClassicGroupState::PreparingRebalance { initial: None });
         if self.all_joined() {
             return self.complete_join(ctx);
         }
@@ -62,7 +62,7 @@ impl ClassicGroup {
         &mut self,
         ctx: &mut GroupContext<'_, '_>,
     ) -> Option<CoordinatorRecord> {
-        if self.state == (State::PreparingRebalance { initial: None }) && self.all_joined() {
+        if self.state == (ClassicGroupState::PreparingRebalance { initial: None }) && self.all_joined() {
             return self.complete_join(ctx);
         }
         None
@@ -93,7 +93,9 @@ impl ClassicGroup {
     fn complete_join(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<CoordinatorRecord> {
         ctx.out.timers.cancel(&self.timer(Timer::Join));
 
-        let missing = |member: &super::member::Member| member.join.is_none() && member.instance_id.is_none();
+        let missing = |member: &super::member::ClassicGroupMember| {
+            member.join.is_none() && member.instance_id.is_none()
+        };
         let gone: Vec<_> =
             self.members.iter().filter(|(_, member)| missing(member)).map(|(id, _)| id.clone()).collect();
         for id in gone {
@@ -113,11 +115,11 @@ impl ClassicGroup {
         self.subscribed_topics = self.compute_subscribed_topics();
 
         if self.members.is_empty() {
-            self.enter(ctx, State::Empty);
+            self.enter(ctx, ClassicGroupState::Empty);
             return Some(self.record(|_, member| member.assignment.clone()));
         }
 
-        self.enter(ctx, State::CompletingRebalance);
+        self.enter(ctx, ClassicGroupState::CompletingRebalance);
         ctx.out.trace(TraceEvent::GroupRebalanced {
             group: self.id.clone(),
             generation: self.generation,
@@ -182,7 +184,7 @@ impl ClassicGroup {
     }
 
     fn join_timed_out(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<CoordinatorRecord> {
-        let State::PreparingRebalance { initial } = &mut self.state else { return None };
+        let ClassicGroupState::PreparingRebalance { initial } = &mut self.state else { return None };
         match initial {
             Some(delay) if delay.new_member_added && delay.remaining.0 > 0 => {
                 let next = ctx.config.initial_rebalance_delay.min(delay.remaining);
@@ -198,7 +200,8 @@ impl ClassicGroup {
 
     /// Removes members that joined but never sent SyncGroup.
     fn sync_timed_out(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<CoordinatorRecord> {
-        let in_generation = matches!(self.state, State::CompletingRebalance | State::Stable);
+        let in_generation =
+            matches!(self.state, ClassicGroupState::CompletingRebalance | ClassicGroupState::Stable);
         if !in_generation || self.pending_sync.is_empty() {
             return None;
         }

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use trial_wire::messages::{SyncGroupRequest, SyncGroupResponse};
 use trial_wire::{ErrorCode, StrBytes};
 
-use super::group::{ClassicGroup, State};
+use super::group::{ClassicGroup, ClassicGroupState};
 use super::{Caller, Timer};
 use crate::group::context::{AfterAppend, GroupContext};
 use crate::group::coordinator::{Group, Groups};
@@ -64,9 +64,9 @@ impl ClassicGroup {
         }
 
         match self.state {
-            State::Empty => Err(ErrorCode::UnknownMemberId),
-            State::PreparingRebalance { .. } => Err(ErrorCode::RebalanceInProgress),
-            State::CompletingRebalance => {
+            ClassicGroupState::Empty => Err(ErrorCode::UnknownMemberId),
+            ClassicGroupState::PreparingRebalance { .. } => Err(ErrorCode::RebalanceInProgress),
+            ClassicGroupState::CompletingRebalance => {
                 let member = self.members.get_mut(&body.member_id).expect("member was validated");
                 if let Some(before) = member.sync.replace(caller.call) {
                     ctx.out.respond(before, refusal(ErrorCode::RebalanceInProgress));
@@ -78,7 +78,7 @@ impl ClassicGroup {
                 }
                 Ok(())
             }
-            State::Stable => {
+            ClassicGroupState::Stable => {
                 self.mark_synced(ctx, &body.member_id);
                 let response = self.synced_response(&body.member_id);
                 ctx.out.respond(caller.call, response);
@@ -112,7 +112,7 @@ impl ClassicGroup {
         error: Option<ErrorCode>,
     ) {
         // Another rebalance may have started while the append was in flight.
-        if self.state != State::CompletingRebalance || self.generation != generation {
+        if self.state != ClassicGroupState::CompletingRebalance || self.generation != generation {
             return;
         }
 
@@ -128,7 +128,7 @@ impl ClassicGroup {
         for (id, member) in &mut self.members {
             member.assignment = assignment_of(&assignments, id);
         }
-        self.enter(ctx, State::Stable);
+        self.enter(ctx, ClassicGroupState::Stable);
 
         let ids: Vec<_> = self.members.keys().cloned().collect();
         for id in ids {

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use trial_wire::{StrBytes, TopicName};
 
 use super::assignor::Partitions;
-use super::member::{Member, MemberAssignment, MemberMetadata};
+use super::member::{ConsumerGroupMember, MemberAssignment, MemberMetadata};
 use super::regex::{InvalidRegex, RegexResolution, Regexes};
 use super::target::Members;
 use super::{ConsumerGroup, TopicMetadata};
@@ -26,18 +26,18 @@ pub(super) struct Sender<'g> {
 impl<'g> Sender<'g> {
     /// A new member.
     pub(super) fn new() -> Sender<'g> {
-        let Member { metadata, assignment } = Member::default();
+        let ConsumerGroupMember { metadata, assignment } = ConsumerGroupMember::default();
         Sender { predecessor: None, is_new: true, metadata, assignment }
     }
 
     /// An existing member.
-    pub(super) fn known(member: &Member) -> Sender<'g> {
-        let Member { metadata, assignment } = member.clone();
+    pub(super) fn known(member: &ConsumerGroupMember) -> Sender<'g> {
+        let ConsumerGroupMember { metadata, assignment } = member.clone();
         Sender { predecessor: None, is_new: false, metadata, assignment }
     }
 
     /// A static member rejoining under a new id. It inherits the partitions, but its epoch starts over.
-    pub(super) fn successor(predecessor: &'g StrBytes, member: &Member) -> Sender<'g> {
+    pub(super) fn successor(predecessor: &'g StrBytes, member: &ConsumerGroupMember) -> Sender<'g> {
         let assigned = member.assignment.assigned.clone();
         Sender {
             predecessor: Some(predecessor),

@@ -12,7 +12,7 @@ use trial_wire::{ErrorCode, StrBytes, TopicName};
 use super::ConsumerGroup;
 use super::change::Sender;
 use super::heartbeat::MemberUpdate;
-use super::member::{ClassicMember, Member, MemberMetadata, MemberState, each_of};
+use super::member::{ClassicMember, ConsumerGroupMember, MemberMetadata, MemberState, each_of};
 use super::regex::RegexResolution;
 use super::timeout::Timer;
 use crate::ClusterMetadata;
@@ -139,7 +139,7 @@ impl ConsumerGroup {
         body: SyncGroupRequest,
     ) -> Result<(), ErrorCode> {
         let member = self.classic_member(&body.member_id, body.group_instance_id.as_ref())?;
-        let Member { metadata, assignment } = member;
+        let ConsumerGroupMember { metadata, assignment } = member;
         if body.generation_id != assignment.epoch {
             return Err(ErrorCode::IllegalGeneration);
         }
@@ -178,7 +178,7 @@ impl ConsumerGroup {
         body: &HeartbeatRequest,
     ) -> Result<(), ErrorCode> {
         let member = self.classic_member(&body.member_id, body.group_instance_id.as_ref())?;
-        let Member { metadata, assignment } = member;
+        let ConsumerGroupMember { metadata, assignment } = member;
         if body.generation_id != assignment.epoch {
             return Err(ErrorCode::IllegalGeneration);
         }
@@ -197,7 +197,7 @@ impl ConsumerGroup {
     }
 
     /// Returns true if other members still own partitions in this member's target.
-    fn waits_for_others(&self, id: &StrBytes, member: &Member) -> bool {
+    fn waits_for_others(&self, id: &StrBytes, member: &ConsumerGroupMember) -> bool {
         let missing = self.targets.get(id).into_iter().flatten();
         missing
             .filter(|partition| !member.assignment.assigned.contains(partition))
@@ -208,7 +208,7 @@ impl ConsumerGroup {
         &self,
         member_id: &StrBytes,
         instance_id: Option<&StrBytes>,
-    ) -> Result<&Member, ErrorCode> {
+    ) -> Result<&ConsumerGroupMember, ErrorCode> {
         let member = match instance_id {
             None => self.members.get(member_id).ok_or(ErrorCode::UnknownMemberId)?,
             Some(instance_id) => match self.static_member(instance_id) {

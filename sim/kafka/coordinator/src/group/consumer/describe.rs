@@ -7,7 +7,7 @@ use trial_wire::{StrBytes, TopicName};
 
 use super::ConsumerGroup;
 use super::assignor::Partitions;
-use super::member::{Member, by_topic};
+use super::member::{ConsumerGroupMember, by_topic};
 use super::target::preferred_assignor;
 use crate::ClusterMetadata;
 use crate::group::ServerAssignor;
@@ -42,7 +42,7 @@ impl ConsumerGroup {
 
 fn describe_member(
     id: &StrBytes,
-    member: &Member,
+    member: &ConsumerGroupMember,
     target: &Partitions,
     metadata: &dyn ClusterMetadata,
 ) -> DescribedMember {

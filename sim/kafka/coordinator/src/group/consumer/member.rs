@@ -21,12 +21,12 @@ pub(super) const LEAVE_EPOCH: i32 = -1;
 pub(super) const LEAVE_STATIC_EPOCH: i32 = -2;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Member {
+pub(super) struct ConsumerGroupMember {
     pub(super) metadata: MemberMetadata,
     pub(super) assignment: MemberAssignment,
 }
 
-impl Member {
+impl ConsumerGroupMember {
     /// Checks that the member is in `epoch`.
     ///
     /// # Errors

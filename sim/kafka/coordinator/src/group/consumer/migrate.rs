@@ -9,7 +9,7 @@ use trial_wire::{StrBytes, TopicName};
 use super::ConsumerGroup;
 use super::assignor::Partitions;
 use super::classic::{as_assignment, by_id};
-use super::member::{ClassicMember, Member, MemberAssignment, MemberMetadata};
+use super::member::{ClassicMember, ConsumerGroupMember, MemberAssignment, MemberMetadata};
 use crate::group::classic::{self, ClassicGroup};
 use crate::group::consumer_protocol::{self, Subscription};
 use crate::group::context::{GroupContext, owned};
@@ -48,7 +48,7 @@ impl ConsumerGroup {
                 ..MemberAssignment::default()
             };
             claims.push((migrant.id.clone(), claimed));
-            group.members.insert(migrant.id, Member { metadata, assignment });
+            group.members.insert(migrant.id, ConsumerGroupMember { metadata, assignment });
         }
         // Assignments are empty during a rebalance, but cooperative members keep reading (KIP-429).
         for (id, claimed) in claims {

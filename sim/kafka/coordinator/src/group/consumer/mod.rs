@@ -38,7 +38,7 @@ use trial_node::{Offset, TopicIdPartition};
 use trial_wire::{ErrorCode, StrBytes, TopicName, Uuid};
 
 use self::assignor::Partitions;
-use self::member::{LEAVE_EPOCH, Member, MemberAssignment, MemberMetadata};
+use self::member::{ConsumerGroupMember, LEAVE_EPOCH, MemberAssignment, MemberMetadata};
 use self::regex::{Regexes, ResolvedRegex};
 use super::context::owned;
 use super::record::ConsumerGroupRecord;
@@ -55,7 +55,7 @@ pub(super) struct ConsumerGroup {
     epoch: i32,
     /// Metadata of the subscribed topics as of the last refresh.
     topics: BTreeMap<TopicName, TopicMetadata>,
-    members: BTreeMap<StrBytes, Member>,
+    members: BTreeMap<StrBytes, ConsumerGroupMember>,
     /// The latest resolution of each regex subscription.
     regexes: Regexes,
     /// The group epoch the target assignment was computed for.
@@ -138,16 +138,16 @@ impl ConsumerGroup {
         }
     }
 
-    fn member_mut(&mut self, member_id: &str) -> &mut Member {
+    fn member_mut(&mut self, member_id: &str) -> &mut ConsumerGroupMember {
         self.members.entry(owned(member_id)).or_default()
     }
 
-    fn member(&self, member_id: &str) -> Option<&Member> {
+    fn member(&self, member_id: &str) -> Option<&ConsumerGroupMember> {
         self.members.get(member_id.as_bytes())
     }
 
     /// Finds a member by `group.instance.id`.
-    fn static_member(&self, instance_id: &StrBytes) -> Option<(&StrBytes, &Member)> {
+    fn static_member(&self, instance_id: &StrBytes) -> Option<(&StrBytes, &ConsumerGroupMember)> {
         self.members.iter().find(|(_, member)| member.metadata.instance_id.as_ref() == Some(instance_id))
     }
 
@@ -189,7 +189,7 @@ impl ConsumerGroup {
     /// Returns true if any member subscribes to the topic, which protects its offsets from expiry and
     /// deletion.
     pub(super) fn is_subscribed_to(&self, topic: &str) -> bool {
-        let names = |member: &Member| {
+        let names = |member: &ConsumerGroupMember| {
             member.metadata.subscribed_topic_names.iter().any(|name| name.as_str() == topic)
         };
         let matches = |resolved: &ResolvedRegex| resolved.topics.iter().any(|name| name.as_str() == topic);
@@ -249,7 +249,7 @@ impl ConsumerGroup {
             // An empty group never gets a new target assignment.
             rebalancing: !self.is_empty() && (self.epoch > self.target_epoch || !self.is_reconciled()),
         });
-        for (id, Member { assignment, .. }) in &self.members {
+        for (id, ConsumerGroupMember { assignment, .. }) in &self.members {
             for partition in assignment.assigned.union(&assignment.pending_revocation) {
                 each(CoordinatorEntry::Owned {
                     group,

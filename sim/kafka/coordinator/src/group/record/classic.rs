@@ -6,7 +6,7 @@ use super::text::{array_len, bytes, put_array_len, put_bytes, put_nullable_strin
 
 /// A generation of a group.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct GroupMetadata<'a> {
+pub struct ClassicGroupMetadata<'a> {
     /// `consumer` for consumers; empty if the group has never had members.
     pub protocol_type: &'a str,
     /// The generation, 0 and up.
@@ -18,12 +18,12 @@ pub struct GroupMetadata<'a> {
     /// Time of the last state change in Unix milliseconds, or -1 if unknown.
     pub current_state_timestamp_ms: i64,
     /// The members.
-    pub members: Vec<MemberMetadata<'a>>,
+    pub members: Vec<GenerationMember<'a>>,
 }
 
 /// A member of a generation.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct MemberMetadata<'a> {
+pub struct GenerationMember<'a> {
     /// The member id.
     pub member_id: &'a str,
     /// `group.instance.id` (KIP-345).
@@ -42,7 +42,7 @@ pub struct MemberMetadata<'a> {
     pub assignment: &'a [u8],
 }
 
-impl<'a> GroupMetadata<'a> {
+impl<'a> ClassicGroupMetadata<'a> {
     pub(super) fn read(version: i16, reader: &mut Reader<'a>) -> Result<Self, ReadError> {
         let flexible = version >= 4;
         let protocol_type = if flexible { reader.compact_string()? } else { string(reader)? };
@@ -53,12 +53,19 @@ impl<'a> GroupMetadata<'a> {
         let count = if flexible { reader.compact_array_len()? } else { array_len(reader)? };
         let mut members = Vec::new();
         for _ in 0..count {
-            members.push(MemberMetadata::read(version, reader)?);
+            members.push(GenerationMember::read(version, reader)?);
         }
         if flexible {
             reader.skip_tagged_fields()?;
         }
-        Ok(GroupMetadata { protocol_type, generation, protocol, leader, current_state_timestamp_ms, members })
+        Ok(ClassicGroupMetadata {
+            protocol_type,
+            generation,
+            protocol,
+            leader,
+            current_state_timestamp_ms,
+            members,
+        })
     }
 
     /// Writes version 3.
@@ -76,7 +83,7 @@ impl<'a> GroupMetadata<'a> {
     }
 }
 
-impl<'a> MemberMetadata<'a> {
+impl<'a> GenerationMember<'a> {
     fn read(version: i16, reader: &mut Reader<'a>) -> Result<Self, ReadError> {
         let flexible = version >= 4;
         let member_id = if flexible { reader.compact_string()? } else { string(reader)? };
@@ -90,7 +97,7 @@ impl<'a> MemberMetadata<'a> {
         if flexible {
             reader.skip_tagged_fields()?;
         }
-        Ok(MemberMetadata {
+        Ok(GenerationMember {
             member_id,
             group_instance_id,
             client_id,

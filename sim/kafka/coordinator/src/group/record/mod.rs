@@ -13,7 +13,7 @@ pub(super) mod text;
 use bytes::Bytes;
 use trial_wire::primitive::{ReadError, Reader};
 
-pub use classic::{GroupMetadata, MemberMetadata};
+pub use classic::{ClassicGroupMetadata, GenerationMember};
 pub use consumer::{
     ClassicMemberMetadata, ConsumerGroupRecord, ConsumerMemberMetadata, CurrentMemberAssignment,
     RegularExpression, TopicMetadata, TopicPartitions,
@@ -37,7 +37,7 @@ pub enum GroupRecord<'a> {
         /// The group.
         group: &'a str,
         /// The group's latest generation.
-        value: Option<GroupMetadata<'a>>,
+        value: Option<ClassicGroupMetadata<'a>>,
     },
     /// A record of a KIP-848 group (keys 3 to 8 and 16).
     Consumer(ConsumerGroupRecord<'a>),
@@ -78,7 +78,7 @@ impl<'a> GroupRecord<'a> {
             }
             2 => {
                 let group = text::string(&mut key)?;
-                let value = read_value(kind, value, 0..=4, GroupMetadata::read)?;
+                let value = read_value(kind, value, 0..=4, ClassicGroupMetadata::read)?;
                 GroupRecord::Group { group, value }
             }
             3..=8 | 16 => GroupRecord::Consumer(ConsumerGroupRecord::read(kind, &mut key, value)?),

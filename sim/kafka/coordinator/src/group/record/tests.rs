@@ -56,7 +56,7 @@ proptest! {
         (protocol, leader) in (option::of(text()), option::of(text())),
         members in vec((text(), option::of(text()), text(), any::<i32>(), vec(any::<u8>(), 0..9)), 0..4),
     ) {
-        let members = members.iter().map(|(id, instance, client, timeout, bytes)| MemberMetadata {
+        let members = members.iter().map(|(id, instance, client, timeout, bytes)| GenerationMember {
             member_id: id,
             group_instance_id: instance.as_deref(),
             client_id: client,
@@ -66,7 +66,7 @@ proptest! {
             subscription: bytes,
             assignment: &bytes[bytes.len() / 2..],
         });
-        let value = GroupMetadata {
+        let value = ClassicGroupMetadata {
             protocol_type: &protocol_type,
             generation,
             protocol: protocol.as_deref(),

@@ -9,7 +9,7 @@ use trial_wire::{ErrorCode, ResponseKind, StrBytes};
 
 use super::driver::{Driver, GROUP, join, part, subscription, sync, text};
 use crate::group::GroupConfig;
-use crate::group::record::{GroupMetadata, GroupRecord};
+use crate::group::record::{ClassicGroupMetadata, GroupRecord};
 
 fn leave(driver: &mut Driver, members: &[&StrBytes]) -> Vec<i16> {
     let members = members.iter().map(|id| MemberIdentity::default().with_member_id((*id).clone()));
@@ -24,7 +24,7 @@ fn leave(driver: &mut Driver, members: &[&StrBytes]) -> Vec<i16> {
     }
 }
 
-fn last_generation<'a>(records: &'a [GroupRecord<'a>]) -> &'a GroupMetadata<'a> {
+fn last_generation<'a>(records: &'a [GroupRecord<'a>]) -> &'a ClassicGroupMetadata<'a> {
     match records.last() {
         Some(GroupRecord::Group { group: GROUP, value: Some(value) }) => value,
         other => panic!("{other:?}"),
