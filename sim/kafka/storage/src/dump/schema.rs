@@ -22,14 +22,14 @@ pub(super) struct Schema {
 
 pub(super) struct Field {
     name: &'static str,
-    kind: FieldType,
+    kind: Kind,
     since: i16,
     until: i16,
     /// The tag, and the default as JSON. A tagged field is not printed if it has its default.
     tagged: Option<(u32, &'static str)>,
 }
 
-pub(super) enum FieldType {
+pub(super) enum Kind {
     Bool,
     Int8,
     Int16,
@@ -40,7 +40,7 @@ pub(super) enum FieldType {
     Uuid,
     String,
     Bytes,
-    Array(&'static FieldType),
+    Array(&'static Kind),
     Struct(&'static [Field]),
     NullableStruct(&'static [Field]),
 }
@@ -55,7 +55,7 @@ pub(super) const fn schema(
     Schema { id, name, latest, flexible_since, fields }
 }
 
-pub(super) const fn field(name: &'static str, kind: FieldType) -> Field {
+pub(super) const fn field(name: &'static str, kind: Kind) -> Field {
     Field { name, kind, since: 0, until: i16::MAX, tagged: None }
 }
 
@@ -107,39 +107,35 @@ impl Encoding {
         Ok(Json::Object(values.into_iter().filter_map(|(field, value)| Some((field.name, value?))).collect()))
     }
 
-    fn value<'a>(self, reader: &mut Reader<'a>, kind: &FieldType) -> Result<Json<'a>, ReadError> {
+    fn value<'a>(self, reader: &mut Reader<'a>, kind: &Kind) -> Result<Json<'a>, ReadError> {
         Ok(match kind {
-            FieldType::Bool => Json::Literal(reader.bool()?.to_string()),
-            FieldType::Int8 => Json::Literal(reader.i8()?.to_string()),
-            FieldType::Int16 => Json::Literal(reader.i16()?.to_string()),
-            FieldType::Uint16 => Json::Literal(reader.u16()?.to_string()),
-            FieldType::Int32 => Json::Literal(reader.i32()?.to_string()),
-            FieldType::Int64 => Json::Literal(reader.i64()?.to_string()),
-            FieldType::Float64 => Json::Literal(java_double(f64::from_bits(reader.i64()? as u64))),
-            FieldType::Uuid => Json::Text(uuid_text::encode(reader.uuid()?)),
+            Kind::Bool => Json::Literal(reader.bool()?.to_string()),
+            Kind::Int8 => Json::Literal(reader.i8()?.to_string()),
+            Kind::Int16 => Json::Literal(reader.i16()?.to_string()),
+            Kind::Uint16 => Json::Literal(reader.u16()?.to_string()),
+            Kind::Int32 => Json::Literal(reader.i32()?.to_string()),
+            Kind::Int64 => Json::Literal(reader.i64()?.to_string()),
+            Kind::Float64 => Json::Literal(java_double(f64::from_bits(reader.i64()? as u64))),
+            Kind::Uuid => Json::Text(uuid_text::encode(reader.uuid()?)),
             // Null is -1, or 0 in a tagged field.
-            FieldType::NullableStruct(_) if reader.i8()? <= 0 => Json::Null,
-            FieldType::Struct(fields) | FieldType::NullableStruct(fields) => self.object(reader, fields)?,
-            FieldType::String | FieldType::Bytes | FieldType::Array(_) => {
-                match (self.length(reader, kind)?, kind) {
-                    (None, _) => Json::Null,
-                    (Some(length), FieldType::Array(item)) => {
-                        Json::Array((0..length).map(|_| self.value(reader, item)).collect::<Result<_, _>>()?)
-                    }
-                    (Some(length), FieldType::Bytes) => Json::Binary(reader.bytes(length)?),
-                    (Some(length), _) => {
-                        Json::Text(String::from_utf8_lossy(reader.bytes(length)?).into_owned())
-                    }
+            Kind::NullableStruct(_) if reader.i8()? <= 0 => Json::Null,
+            Kind::Struct(fields) | Kind::NullableStruct(fields) => self.object(reader, fields)?,
+            Kind::String | Kind::Bytes | Kind::Array(_) => match (self.length(reader, kind)?, kind) {
+                (None, _) => Json::Null,
+                (Some(length), Kind::Array(item)) => {
+                    Json::Array((0..length).map(|_| self.value(reader, item)).collect::<Result<_, _>>()?)
                 }
-            }
+                (Some(length), Kind::Bytes) => Json::Binary(reader.bytes(length)?),
+                (Some(length), _) => Json::Text(String::from_utf8_lossy(reader.bytes(length)?).into_owned()),
+            },
         })
     }
 
     /// Reads a length prefix; `None` stands for null.
-    fn length(self, reader: &mut Reader<'_>, kind: &FieldType) -> Result<Option<usize>, ReadError> {
+    fn length(self, reader: &mut Reader<'_>, kind: &Kind) -> Result<Option<usize>, ReadError> {
         let length = match kind {
             _ if self.flexible => i64::from(reader.uvarint()?) - 1,
-            FieldType::String => i64::from(reader.i16()?),
+            Kind::String => i64::from(reader.i16()?),
             _ => i64::from(reader.i32()?),
         };
         Ok(usize::try_from(length).ok())
