@@ -23,10 +23,10 @@ pub use controller::{
 pub use feature::{
     BootstrapFeatures, FeatureError, METADATA_VERSION, METADATA_VERSION_FEATURE, supported_features,
 };
-pub use image::{MetadataDelta, MetadataImage, ReplayError, TopicImage};
+pub use image::{ImageReplayError, MetadataDelta, MetadataImage, TopicImage};
 pub use record::{
     BrokerEndpoint, BrokerFeature, BrokerRegistration, BrokerRegistrationChange, ConfigResource,
-    LOST_DIRECTORY, LeaderRecoveryState, MetadataRecord, PartitionChange, PartitionRegistration, QuotaEntity,
-    QuotaName, QuotaValue, RESERVED_DIRECTORIES, RecordError, UNASSIGNED_DIRECTORY,
+    LOST_DIRECTORY, LeaderRecoveryState, MetadataDecodeError, MetadataRecord, PartitionChange,
+    PartitionRegistration, QuotaEntity, QuotaName, QuotaValue, RESERVED_DIRECTORIES, UNASSIGNED_DIRECTORY,
 };
 pub use topic_name::check_topic_name;

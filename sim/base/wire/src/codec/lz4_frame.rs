@@ -81,6 +81,7 @@ fn decompress_into(scratch: &mut [u8], mut rest: &[u8], limit: usize) -> Result<
         if length == 0 {
             return Ok(Bytes::from(output));
         }
+
         let size = usize::try_from(length & !STORED).expect("a usize has at least 32 bits");
         if size > BLOCK {
             return Err(codec.corrupt("a block is larger than 64 KiB"));
@@ -88,12 +89,14 @@ fn decompress_into(scratch: &mut [u8], mut rest: &[u8], limit: usize) -> Result<
         let (block, after) =
             after.split_at_checked(size).ok_or_else(|| codec.corrupt("a block is cut off"))?;
         rest = after;
+
         let content = if length & STORED != 0 {
             block
         } else {
             let written = lz4::decompress(block, scratch).map_err(|error| codec.corrupt(error))?;
             &scratch[..written]
         };
+
         if content.len() > limit - output.len() {
             return Err(CodecError::TooLarge { codec, limit });
         }
@@ -114,7 +117,8 @@ fn decompress_any(input: &[u8], limit: usize) -> Result<Bytes, CodecError> {
 fn first_frame(input: &[u8]) -> Option<&[u8]> {
     let (&flags, mut rest) = input.strip_prefix(&HEADER[..4])?.split_first()?;
     let has = |flag: u8, size: usize| if flags & flag != 0 { size } else { 0 };
-    let (block_checksum, content_checksum) = (has(0x10, 4), has(0x04, 4));
+    let block_checksum = has(0x10, 4);
+    let content_checksum = has(0x04, 4);
     // Skip the block size byte, the optional content size and dictionary id, and the header checksum.
     rest = rest.get(1 + has(0x08, 8) + has(0x01, 4) + 1..)?;
     loop {

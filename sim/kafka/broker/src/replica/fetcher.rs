@@ -19,7 +19,9 @@ use trial_wire::{Batch, ErrorCode, RequestKind, ResponseKind, api};
 use super::list_offsets::{EARLIEST, LATEST};
 use super::slots::{PartitionSlots, Slot};
 use super::timers::Timer;
-use super::{ChangeFlags, Output, ReplicaContext, ReplicaManager, RequestFailure, RequestId, RequestPurpose};
+use super::{
+    ChangeFlags, ReplicaContext, ReplicaManager, ReplicaOutput, RequestFailure, RequestId, RequestPurpose,
+};
 
 /// A partition's state in its fetcher.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -164,6 +166,7 @@ impl Fetcher {
         let mut add = |fetching: &mut Fetching| {
             let Fetching { tp, leader_epoch, position, .. } = *fetching;
             fetching.sent = Some((leader_epoch, position));
+
             let mut wanted = FetchPartition::default();
             wanted.partition = tp.partition;
             wanted.current_leader_epoch = leader_epoch.0;
@@ -171,6 +174,7 @@ impl Fetcher {
             wanted.last_fetched_epoch = position.last_fetched_epoch.unwrap_or(LeaderEpoch::NONE).0;
             wanted.log_start_offset = position.log_start_offset.0;
             wanted.partition_max_bytes = max_bytes;
+
             match topics.last_mut().filter(|topic| topic.topic_id == tp.topic_id) {
                 Some(topic) => topic.partitions.push(wanted),
                 None => {
@@ -185,6 +189,7 @@ impl Fetcher {
                 }
             }
         };
+
         let mut changed = std::mem::take(&mut self.changed);
         if self.session_epoch == 0 {
             self.forgotten.clear();
@@ -207,6 +212,7 @@ impl Fetcher {
         }
         changed.clear();
         self.changed = changed;
+
         let mut forgotten: Vec<ForgottenTopic> = Vec::new();
         for tp in self.forgotten.drain(..) {
             // The partition may have been added back since.
@@ -220,6 +226,7 @@ impl Fetcher {
                 ),
             }
         }
+
         (topics, forgotten)
     }
 
@@ -280,12 +287,14 @@ impl ReplicaManager {
             self.fetchers.remove(&leader);
             return;
         }
+
         if fetcher.in_flight.is_some() || fetcher.backing_off.is_some() {
             return;
         }
         if self.follower_throttle.is_exceeded(ctx.now.mono) {
             self.hold_back(ctx.now.mono, leader);
         }
+
         let Some(fetcher) = self.fetchers.get_mut(&leader) else { return };
         let (in_flight, version, body) = if let Some((tp, epoch, timestamp)) = fetcher.next_lookup() {
             let Some(name) = ctx.metadata.topic_name(tp.topic_id) else { return };
@@ -317,11 +326,12 @@ impl ReplicaManager {
         } else {
             return;
         };
+
         let id = self.send(RequestPurpose::Fetcher(leader));
         if let Some(fetcher) = self.fetchers.get_mut(&leader) {
             fetcher.in_flight = Some((id, in_flight));
         }
-        self.after.outputs.push_back(Output::ToBroker { node: leader, id, version, body });
+        self.after.outputs.push_back(ReplicaOutput::ToBroker { node: leader, id, version, body });
     }
 
     /// Delays throttled replicas that are not caught up by one backoff period (KIP-73).
@@ -411,6 +421,7 @@ impl ReplicaManager {
         if fetching.phase != Phase::Fetching || !fetching.is_sent() {
             return;
         }
+
         match ErrorCode::try_from_code(data.error_code) {
             // Invalid end offset. Truncating to it would wipe the local log.
             None if data.diverging_epoch.epoch >= 0 && data.diverging_epoch.end_offset < 0 => {
@@ -479,6 +490,7 @@ impl ReplicaManager {
             let Some(truncated) = self.partitions.get_mut(&tp) else { return Ok(None) };
             partition = truncated;
         }
+
         if partition.throttled.follower {
             self.follower_throttle.record(ctx.now.mono, records.len());
         }
@@ -491,8 +503,9 @@ impl ReplicaManager {
                 return Err(error);
             }
         };
-        let (old_high_watermark, old_start) =
-            (partition.log.high_watermark(), partition.log.log_start_offset());
+
+        let old_high_watermark = partition.log.high_watermark();
+        let old_start = partition.log.log_start_offset();
         let high_watermark = partition.log.update_high_watermark(Offset(data.high_watermark));
         if data.log_start_offset > old_start.0 {
             // The next retention check deletes the segments.
@@ -501,6 +514,7 @@ impl ReplicaManager {
                 self.after.directory_failed(partition.directory, error);
             }
         }
+
         let moved = high_watermark != old_high_watermark;
         let start_moved = partition.log.log_start_offset() != old_start;
         if grew || moved || start_moved {
@@ -508,18 +522,22 @@ impl ReplicaManager {
                 ChangeFlags { log_end: grew, high_watermark: moved || start_moved, ..ChangeFlags::default() };
             self.after.note(partition, &mut self.sessions, flags);
         }
-        let (position, directory) = (Position::of(&partition.log), partition.directory);
+
+        let position = Position::of(&partition.log);
+        let directory = partition.directory;
         if start_moved && partition.log.starts_at_a_segment() {
             self.directories[directory].checkpoints.log_start_moved();
         } else if start_moved {
             self.records_deleted(ctx.now.mono, directory);
         }
+
         if grew {
             self.appended(ctx.now.mono);
         }
         if moved {
             self.high_watermark_moved(ctx.now.mono);
         }
+
         Ok(Some(position))
     }
 
@@ -547,7 +565,8 @@ impl ReplicaManager {
         let from = partition.log.log_end_offset();
         let high_watermark = partition.log.high_watermark();
         // Truncate even if no records are removed, to drop any epoch this broker led without appending.
-        let (directory, recovery_point) = (partition.directory, partition.log.recovery_point());
+        let directory = partition.directory;
+        let recovery_point = partition.log.recovery_point();
         match partition.log.truncate_to(ctx.disk, to) {
             Ok(true) => {
                 let now = partition.log.recovery_point();
@@ -598,11 +617,14 @@ impl ReplicaManager {
             fetching.leader_epoch == epoch && fetching.phase == Phase::OutOfRange(timestamp)
         });
         let Some(partition) = self.partitions.get_mut(&tp).filter(|_| current) else { return };
+
         let answer = response.topics.first().and_then(|topic| topic.partitions.first());
         let Some(answer) = answer.filter(|answer| answer.error_code == 0 && answer.offset >= 0) else {
             return self.delay(ctx.now.mono, leader, tp);
         };
-        let (offset, end) = (Offset(answer.offset), partition.log.log_end_offset());
+
+        let offset = Offset(answer.offset);
+        let end = partition.log.log_end_offset();
         if timestamp == LATEST && offset >= end {
             // We are not ahead of the leader, so we must be behind its log's start.
             return fetcher.set_phase(tp, Phase::OutOfRange(EARLIEST));
@@ -612,7 +634,8 @@ impl ReplicaManager {
             self.truncate(ctx, tp, offset);
         } else if offset > end {
             let high_watermark = partition.log.high_watermark();
-            let (directory, recovery_point) = (partition.directory, partition.log.recovery_point());
+            let directory = partition.directory;
+            let recovery_point = partition.log.recovery_point();
             if let Err(error) = partition.log.truncate_fully_and_start_at(ctx.disk, offset) {
                 return self.after.directory_failed(directory, error);
             }
@@ -620,6 +643,7 @@ impl ReplicaManager {
             self.directories[directory].checkpoints.recovery_point_moved(recovery_point, now);
             self.truncated(ctx.now.mono, tp, end, high_watermark);
         }
+
         if let Some(fetcher) = self.fetchers.get_mut(&leader) {
             fetcher.set_phase(tp, Phase::Fetching);
         }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use trial_node::{Offset, Span, TopicIdPartition, TopicPartition};
-use trial_storage::{AppendError, AppendInfo, AppendOrigin, RecordError, RecordFault};
+use trial_storage::{AppendError, AppendInfo, AppendOrigin, RecordFault, RejectedRecord};
 use trial_wire::messages::produce_response::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse, TopicProduceResponse,
 };
@@ -16,7 +16,7 @@ use trial_wire::{Batch, BatchError, Compression, ErrorCode, ResponseKind, StrByt
 use super::directories::not_served;
 use super::partition::{LeaderAppend, LeaderAppendError, Partition};
 use super::purgatory::WatchStatus;
-use super::{ChangeFlags, Output, PendingWork, ReplicaContext, ReplicaManager, record_errors};
+use super::{ChangeFlags, PendingWork, ReplicaContext, ReplicaManager, ReplicaOutput, record_errors};
 use crate::Token;
 
 /// The first version with zstd (KIP-110).
@@ -220,7 +220,7 @@ impl ReplicaManager {
         }
 
         if acks == 0 {
-            self.after.outputs.push_back(Output::NoResponse { token, close: failed });
+            self.after.outputs.push_back(ReplicaOutput::NoResponse { token, close: failed });
         } else {
             let timeout = Span::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
             self.answer_or_wait(ctx, delayed, timeout);
@@ -258,15 +258,18 @@ impl ReplicaManager {
         let Some(partition) = self.partitions.get_mut(&tp) else {
             return Err(self.not_hosted(ctx, tp).into());
         };
+
         let now_ms =
             self.clock.append_time(ctx.now, partition, &mut self.after, batch.header().max_timestamp);
         let append = LeaderAppend { batch, acks, origin, now_ms };
         let appended = partition.append_as_leader(ctx.disk, append, &self.sessions, partition_ctx);
+
         if let Some((fault, what)) = partition.log.take_fault_met() {
             let name = TopicPartition { topic: partition.topic.clone(), partition: tp.partition };
             let what = format!("in {name}, {what}");
             self.after.trace(fault.met(Some(name), what));
         }
+
         match appended {
             Ok((info, high_watermark_moved)) => {
                 if !info.duplicate || high_watermark_moved {
@@ -277,6 +280,7 @@ impl ReplicaManager {
                     };
                     self.after.note(partition, &mut self.sessions, flags);
                     partition.report_stall(partition_ctx, &mut self.after);
+
                     let begins_to_lag = partition.begins_to_lag();
                     self.appended(ctx.now.mono);
                     if high_watermark_moved {
@@ -339,7 +343,8 @@ impl ReplicaManager {
         let partition =
             LazyCell::new(|| self.partitions.get(&tp).ok_or_else(|| not_served(&self.offline, tp)));
         let try_complete = |delayed: &mut DelayedProduce| {
-            let (mut at, mut waits) = (0, false);
+            let mut at = 0;
+            let mut waits = false;
             // A request may name a partition more than once.
             while let Some(wait) = delayed.waits.get(at).copied() {
                 match acknowledgement(*partition, wait.required) {
@@ -466,7 +471,7 @@ fn append_error_code(error: &AppendError) -> ErrorCode {
         AppendError::Batch(error) => batch_error_code(error),
         AppendError::InvalidRecord { .. } => ErrorCode::InvalidRecord,
         AppendError::Records { errors } => {
-            let of_timestamp = |error: &RecordError| matches!(error.fault, RecordFault::Timestamp { .. });
+            let of_timestamp = |error: &RejectedRecord| matches!(error.fault, RecordFault::Timestamp { .. });
             if errors.iter().any(of_timestamp) {
                 ErrorCode::InvalidTimestamp
             } else {

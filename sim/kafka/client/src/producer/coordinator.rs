@@ -15,7 +15,7 @@ use trial_wire::messages::{
 use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, TopicName};
 
 use crate::errors;
-use crate::network::{Failure, Outgoing};
+use crate::network::{NetworkFailure, Outgoing};
 
 use super::accumulator::Slot;
 use super::sender::PendingRequest;
@@ -107,6 +107,7 @@ impl Producer {
         let producer = self.idempotence.as_ref().and_then(idempotence::Idempotence::producer);
         let (producer_id, producer_epoch) = producer.unwrap_or((ProducerId::NONE, ProducerEpoch(-1)));
         let producer_id = producer_id.0.into();
+
         match txn_request {
             TxnRequest::FindCoordinator(kind) => {
                 let key = match kind {
@@ -196,7 +197,7 @@ impl Producer {
         now: Now,
         io: &mut Io<'_>,
         txn_request: TxnRequest,
-        outcome: Result<ResponseKind, Failure>,
+        outcome: Result<ResponseKind, NetworkFailure>,
     ) {
         let retry_at = now.mono + self.config.network.retry.initial;
         let Some(transactions) = &mut self.transactions else { return };
@@ -205,6 +206,7 @@ impl Producer {
             transactions.unanswered(&txn_request, retry_at);
             return;
         };
+
         let error = match (&txn_request, response) {
             (TxnRequest::FindCoordinator(kind), ResponseKind::FindCoordinator(response)) => {
                 match parse_coordinator(response) {
@@ -240,6 +242,7 @@ impl Producer {
             }
             _ => unreachable!("the network client rejects mismatched responses"),
         };
+
         match error {
             None => self.transactions.as_mut().expect("the producer is transactional").done(&txn_request),
             Some(error) => self.transaction_refused(now, io, &txn_request, error),
@@ -320,7 +323,8 @@ fn offsets_error(response: TxnOffsetCommitResponse) -> (Vec<TopicPartition>, Opt
         ErrorCode::CoordinatorNotAvailable | ErrorCode::NotCoordinator | ErrorCode::RequestTimedOut => 1,
         _ => 0,
     };
-    let (mut left, mut worst) = (Vec::new(), None);
+    let mut left = Vec::new();
+    let mut worst = None;
     for topic in response.topics {
         for partition in topic.partitions {
             let Some(error) = ErrorCode::try_from_code(partition.error_code) else { continue };

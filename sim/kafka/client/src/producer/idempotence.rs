@@ -199,13 +199,15 @@ impl Idempotence {
         if batch.sequence.is_some() {
             return;
         }
-        let (slot, count) = (batch.slot, batch.record_count());
+        let slot = batch.slot;
+        let count = batch.record_count();
         let producer = self.producer.expect("batches are held back while there is no producer id");
         let sequences = &mut accumulator.queue_mut(slot).sequences;
         if sequences.producer != producer {
             *sequences = PartitionSequences { producer, ..PartitionSequences::default() };
         }
-        let sequence = Sequence { id: producer.0, epoch: producer.1, base: sequences.next };
+        let (producer_id, epoch) = producer;
+        let sequence = Sequence { id: producer_id, epoch, base: sequences.next };
         sequences.next = add_to_sequence(sequences.next, count);
         sequences.track(sequence, id);
         sequences.recent.copy_within(1.., 0);
@@ -282,6 +284,7 @@ impl Idempotence {
                     None => !batch.sequence_reset && !successor,
                     Some(unresolved) => base == Some(unresolved),
                 };
+
                 if certain_gap {
                     self.to_rewrite.insert(batch.slot);
                 }
@@ -317,7 +320,8 @@ impl Idempotence {
         if self.unresolved.is_empty() && self.to_rewrite.is_empty() {
             return;
         }
-        let (to_rewrite, unresolved) = (&mut self.to_rewrite, &mut self.unresolved);
+        let to_rewrite = &mut self.to_rewrite;
+        let unresolved = &mut self.unresolved;
         unresolved.retain(|slot| {
             let sequences = &mut accumulator.queue_mut(*slot).sequences;
             if !sequences.tracked.is_empty() {
@@ -349,7 +353,8 @@ impl Idempotence {
             let old = std::mem::take(&mut accumulator.queue_mut(slot).sequences);
             let mut sequences = PartitionSequences { producer, ..PartitionSequences::default() };
             for (_, batch_id) in old.tracked {
-                let sequence = Sequence { id: producer.0, epoch: producer.1, base: sequences.next };
+                let (producer_id, epoch) = producer;
+                let sequence = Sequence { id: producer_id, epoch, base: sequences.next };
                 let batch = accumulator.batch_mut(batch_id).expect("tracked batches exist");
                 batch.set_sequence(sequence);
                 batch.sequence_reset = true;

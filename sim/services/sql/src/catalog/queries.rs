@@ -8,14 +8,16 @@ use super::sources::{check_writable, is_legal_name};
 use crate::bind::coerce::{common_type, convert};
 use crate::error::{Mistake, Result, bail, ensure};
 use crate::expr::Expr;
-use crate::planner::{Analysis, Planned, Sink};
-use crate::syntax::{Create, Name, Property, Select};
+use crate::planner::{Planned, QueryAnalysis, Sink};
+use crate::syntax::{Create, Name, Select, WithProperty};
 use crate::{PullQuery, PushQuery, Query, Source, SourceKind, Statement};
 
 impl Catalog {
     pub(super) fn create_as(&mut self, create: &Create, select: &Select, sql: &str) -> Result<Statement> {
-        let (name, at) = (&create.name.text, create.name.at);
+        let name = &create.name.text;
+        let at = create.name.at;
         let with = With::new(&create.properties, COMMON, self, at)?;
+
         let analysis = self.analyze_persistent(select)?;
         match (create.kind, analysis.kind()) {
             (SourceKind::Stream, SourceKind::Table) => {
@@ -26,21 +28,25 @@ impl Catalog {
             }
             _ => {}
         }
+
         let (sink, values) = self.define_sink(name, &with, &analysis, sql)?;
         self.check_name(create, &sink)?;
         let create_topic =
             self.new_topic(&sink, &with, select.window.and_then(|window| window.retention_ms))?;
+
         let old = self.creator(name);
         let stem = if create.kind == SourceKind::Stream { "CSAS" } else { "CTAS" };
         let id = old
             .map_or_else(|| self.next_id(&format!("{stem}_{}", name.to_uppercase())), |old| old.id.clone());
         let query = self.plan_query(id, &analysis, values, sink, sql, true)?;
+
         let keeps_state = old.is_none_or(|old| old.sources == query.sources && old.state == query.state);
         ensure!(
             keeps_state,
             at,
             "the new query has other sources or state than the old one; create it under a new name"
         );
+
         let replaces = old.map(|old| old.id.clone());
         self.register(&query.sink);
         Ok(Statement::Persistent { query: self.start(query), create_topic, replaces })
@@ -50,10 +56,11 @@ impl Catalog {
         &self,
         name: &str,
         with: &With,
-        analysis: &Analysis,
+        analysis: &QueryAnalysis,
         sql: &str,
     ) -> Result<(Source, Vec<Expr>)> {
-        let ((schema, values), first) = (analysis.sink_columns()?, &analysis.inputs[0].source);
+        let (schema, values) = analysis.sink_columns()?;
+        let first = &analysis.inputs[0].source;
         let prefix = self.setting("ksql.output.topic.name.prefix").unwrap_or_default().to_owned();
         let topic = with.get("KAFKA_TOPIC").map_or(prefix + name, |topic| topic.text.clone());
         let sink = Source {
@@ -75,11 +82,12 @@ impl Catalog {
     pub(super) fn insert_select(
         &mut self,
         name: &Name,
-        properties: &[Property],
+        properties: &[WithProperty],
         select: &Select,
         sql: &str,
     ) -> Result<Statement> {
-        let (sink, at) = (self.live_source(name)?, name.at);
+        let sink = self.live_source(name)?;
+        let at = name.at;
         check_writable(&sink, at)?;
         ensure!(
             sink.kind == SourceKind::Stream,
@@ -87,6 +95,7 @@ impl Catalog {
             "a query can only insert into a stream, and `{}` is a table; use CREATE TABLE ... AS SELECT",
             sink.name
         );
+
         let analysis = self.analyze_persistent(select)?;
         ensure!(
             analysis.kind() == SourceKind::Stream,
@@ -99,6 +108,7 @@ impl Catalog {
             "the keys of `{}` and of the query are not windowed alike",
             sink.name
         );
+
         let (schema, mut values) = analysis.sink_columns()?;
         let fits = |from: &[Column], to: &[Column], accepts: fn(&Type, &Type) -> bool| {
             from.len() == to.len()
@@ -118,17 +128,19 @@ impl Catalog {
             sink.name,
             sink.schema
         );
+
         for (value, column) in values.iter_mut().zip(&sink.schema.value) {
             let is_lossless =
                 value.constant().is_some() || common_type(&value.ty, &column.ty).as_ref() == Some(&column.ty);
             ensure!(is_lossless, value.at, "{} may not fit into `{column}`; use CAST", value.ty);
             convert(value, &column.ty)?;
         }
+
         let query = self.plan_query(self.insert_id(properties, at)?, &analysis, values, sink, sql, false)?;
         Ok(Statement::Persistent { query: self.start(query), create_topic: None, replaces: None })
     }
 
-    fn insert_id(&self, properties: &[Property], at: usize) -> Result<String> {
+    fn insert_id(&self, properties: &[WithProperty], at: usize) -> Result<String> {
         let Some(id) = With::new(properties, &["QUERY_ID"], self, at)?.get("QUERY_ID") else {
             return Ok(self.next_id("INSERTQUERY"));
         };
@@ -146,14 +158,14 @@ impl Catalog {
         ids.find(|id| self.queries().all(|query| query.id != *id)).unwrap_or_default()
     }
 
-    fn analyze_persistent(&self, select: &Select) -> Result<Analysis> {
+    fn analyze_persistent(&self, select: &Select) -> Result<QueryAnalysis> {
         if let Some(key) = select.order_by.first() {
             bail!(
                 key.node.at,
                 "a persistent query never ends, so it cannot be sorted; put ORDER BY ... LIMIT in the SELECT that reads its result, or keep a ranking with TOPK over a table"
             );
         }
-        let analysis = Analysis::new(select, self)?;
+        let analysis = QueryAnalysis::new(select, self)?;
         ensure!(select.limit.is_none(), select.at, "a persistent query never ends; remove LIMIT");
         ensure!(
             analysis.grouping().is_none() || !analysis.keys.is_empty(),
@@ -174,7 +186,7 @@ impl Catalog {
     fn plan_query(
         &self,
         id: String,
-        analysis: &Analysis,
+        analysis: &QueryAnalysis,
         values: Vec<Expr>,
         sink: Source,
         sql: &str,
@@ -208,7 +220,8 @@ impl Catalog {
     }
 
     pub(super) fn select(&self, select: &Select) -> Result<Statement> {
-        let (mut analysis, until_end) = (Analysis::new(select, self)?, select.emit.is_none());
+        let mut analysis = QueryAnalysis::new(select, self)?;
+        let until_end = select.emit.is_none();
         if until_end {
             ensure!(
                 select.joins.is_empty() && select.partition_by.is_empty(),
@@ -222,6 +235,7 @@ impl Catalog {
             }
             analysis.skip_empty_groups();
         }
+
         analysis.skip_empty_events();
         let sink =
             Sink { topic: PushQuery::TOPIC, key: &Codec::INTERNAL, value: &Codec::INTERNAL, timestamp: None };
@@ -229,6 +243,7 @@ impl Catalog {
         let plan = analysis
             .plan(self.application_id(&format!("transient_{}", self.statements_executed)), values, sink)?
             .plan;
+
         Ok(Statement::Push(PushQuery {
             plan,
             columns: analysis.columns(),

@@ -7,7 +7,7 @@ use trial_wire::messages::offset_commit_request::{OffsetCommitRequestPartition, 
 use trial_wire::messages::{GroupId, OffsetCommitRequest, OffsetCommitResponse};
 use trial_wire::{ApiKey, ErrorCode, RequestKind, TopicName};
 
-use crate::consumer::partition::Position;
+use crate::consumer::partition::FetchPosition;
 use crate::consumer::{Consumer, ConsumerEvent};
 use crate::errors;
 
@@ -28,7 +28,7 @@ pub(super) struct Commits {
 
 #[derive(Clone, Debug)]
 struct Commit {
-    offsets: Vec<(Ownership, Position)>,
+    offsets: Vec<(Ownership, FetchPosition)>,
     /// Retry on transient errors.
     retry: bool,
     /// This is an auto-commit.
@@ -81,10 +81,10 @@ impl Consumer {
         Ownership { index, number: self.partitions[index].ownership }
     }
 
-    fn positions_of(&self, offsets: &[(usize, Offset)]) -> Vec<(Ownership, Position)> {
+    fn positions_of(&self, offsets: &[(usize, Offset)]) -> Vec<(Ownership, FetchPosition)> {
         let position = |(index, offset): &(usize, Offset)| {
             let known = self.partitions[*index].position.filter(|position| position.offset == *offset);
-            let unknown = Position { offset: *offset, offset_epoch: LeaderEpoch::NONE };
+            let unknown = FetchPosition { offset: *offset, offset_epoch: LeaderEpoch::NONE };
             (self.ownership(*index), known.unwrap_or(unknown))
         };
         offsets.iter().map(position).collect()
@@ -93,7 +93,7 @@ impl Consumer {
     fn begin_commit(
         &mut self,
         now: Now,
-        offsets: Vec<(Ownership, Position)>,
+        offsets: Vec<(Ownership, FetchPosition)>,
         retry: bool,
         auto: bool,
         timeout: Span,
@@ -118,7 +118,7 @@ impl Consumer {
     }
 
     /// Returns the consumed position of every owned partition.
-    fn consumed(&self) -> Vec<(Ownership, Position)> {
+    fn consumed(&self) -> Vec<(Ownership, FetchPosition)> {
         let position = |index| Some((self.ownership(index), self.partitions[index].position?));
         self.owned().filter_map(position).collect()
     }
@@ -173,6 +173,7 @@ impl Consumer {
                 self.end_commit(id, Ok(()));
                 continue;
             }
+
             let offsets = commit.offsets.clone();
             let joined = match self.may_commit(&offsets) {
                 Ok(joined) => joined,
@@ -182,8 +183,12 @@ impl Consumer {
                 }
             };
             let Some(coordinator) = self.coordinator(now, io, ApiKey::OffsetCommit) else { return };
+
             self.report_commit(id, joined.epoch);
-            offsets.iter().for_each(|(ownership, _)| self.report_stale_commit(io, ownership.index, false));
+            for (ownership, _) in &offsets {
+                self.report_stale_commit(io, ownership.index, false);
+            }
+
             let body = self.commit_request(&joined, &offsets);
             let commit = self.group_mut().commits.pending.get_mut(&id).expect("checked above");
             commit.in_flight = true;
@@ -193,7 +198,7 @@ impl Consumer {
     }
 
     /// Returns the identity to commit with, or the error that prevents the commit.
-    fn may_commit(&mut self, offsets: &[(Ownership, Position)]) -> Result<MemberIdAndEpoch, ErrorCode> {
+    fn may_commit(&mut self, offsets: &[(Ownership, FetchPosition)]) -> Result<MemberIdAndEpoch, ErrorCode> {
         let group = self.group_mut();
         let Some(joined) = group.joined() else { return Err(ErrorCode::UnknownMemberId) };
         let rebalancing = matches!(&group.membership, Membership::Classic(classic) if !classic.is_stable());
@@ -206,7 +211,7 @@ impl Consumer {
     fn commit_request(
         &mut self,
         joined: &MemberIdAndEpoch,
-        offsets: &[(Ownership, Position)],
+        offsets: &[(Ownership, FetchPosition)],
     ) -> OffsetCommitRequest {
         let mut topics: BTreeMap<TopicName, Vec<OffsetCommitRequestPartition>> = BTreeMap::new();
         for (ownership, position) in offsets {
@@ -294,6 +299,7 @@ impl Consumer {
             }
             return;
         };
+
         let partly = codes().any(|code| code == 0);
         // The coordinator also returns these errors when its append started but timed out.
         let unclear = matches!(
@@ -306,6 +312,7 @@ impl Consumer {
         if unclear && error != ErrorCode::UnknownServerError {
             self.group_mut().coordinator.forget();
         }
+
         let unchanged = self.group_mut().joined().as_ref() == Some(&joined);
         let group = self.group_mut();
         // A retry under the new epoch is safe only if partitions are never revoked in the background.
@@ -324,6 +331,7 @@ impl Consumer {
                 _ => {}
             }
         }
+
         let retriable = matches!(
             error,
             ErrorCode::CoordinatorLoadInProgress

@@ -25,7 +25,7 @@ use std::collections::BTreeSet;
 use trial_node::{Io, NodeId, Now, Offset, Span, Time};
 use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName};
 
-use crate::network::{Failure, Outgoing, TopicSlot};
+use crate::network::{NetworkFailure, Outgoing, TopicSlot};
 
 use super::partition::{Assigned, FetchState};
 use super::{Consumer, ConsumerEvent, PendingRequest};
@@ -266,7 +266,8 @@ impl Consumer {
     /// Closes the connections at once, without leaving the group. The consumer must not be polled again.
     pub fn disconnect(&mut self, io: &mut Io<'_>) {
         self.network.close(io);
-        (self.closed, self.wake_at) = (true, None);
+        self.closed = true;
+        self.wake_at = None;
     }
 
     /// Returns true once [`Consumer::close`] has finished. A closed consumer cannot be reused.
@@ -432,7 +433,7 @@ impl Consumer {
         now: Now,
         io: &mut Io<'_>,
         group_request: GroupRequest,
-        outcome: Result<ResponseKind, Failure>,
+        outcome: Result<ResponseKind, NetworkFailure>,
     ) {
         if outcome.is_err() && !matches!(group_request, GroupRequest::Coordinator) {
             self.group_mut().coordinator.forget();
@@ -440,6 +441,7 @@ impl Consumer {
         if let Some(error) = outcome.as_ref().ok().and_then(first_error) {
             self.network.note_error(now, error);
         }
+
         match (group_request, outcome) {
             (GroupRequest::Coordinator, Ok(ResponseKind::FindCoordinator(response))) => {
                 self.handle_find_coordinator(now, io, Some(response));
@@ -448,7 +450,9 @@ impl Consumer {
             (GroupRequest::Join(_), Ok(ResponseKind::JoinGroup(response))) => {
                 self.handle_join_group(now, io, response)
             }
-            (GroupRequest::Join(sent_at), Err(Failure::TimedOut)) => self.join_timed_out(now, io, sent_at),
+            (GroupRequest::Join(sent_at), Err(NetworkFailure::TimedOut)) => {
+                self.join_timed_out(now, io, sent_at)
+            }
             (GroupRequest::Join(_), _) => self.join_failed(now, io, None),
             (GroupRequest::Sync(joined), Ok(ResponseKind::SyncGroup(response))) => {
                 self.handle_sync_group(now, io, joined, response);
@@ -478,7 +482,7 @@ impl Consumer {
                 self.handle_offset_commit(now, io, id, joined, response);
             }
             (GroupRequest::Commit(id, _), outcome) => {
-                let timed_out = matches!(outcome, Err(Failure::TimedOut));
+                let timed_out = matches!(outcome, Err(NetworkFailure::TimedOut));
                 let error = if timed_out { ErrorCode::RequestTimedOut } else { ErrorCode::NetworkException };
                 self.handle_commit_error(now, io, id, error, true, true);
             }
@@ -541,7 +545,9 @@ impl Consumer {
         if partitions.is_empty() {
             return;
         }
-        partitions.iter().for_each(|index| self.disown(*index));
+        for index in &partitions {
+            self.disown(*index);
+        }
         self.events.push(ConsumerEvent::Lost { partitions });
     }
 

@@ -66,7 +66,8 @@ impl SizeTracker<'_, '_> {
     /// Accounts for a record that grew the batch to `uncompressed` bytes. Returns true if the next record
     /// stays on this partition.
     fn added(&mut self, uncompressed: usize) -> bool {
-        let (before, batch_size) = (self.size, self.limits.batch_size);
+        let before = self.size;
+        let batch_size = self.limits.batch_size;
         self.size = self.limits.ratio.estimate(uncompressed);
         self.limits.sticky.appended(self.size - before, batch_size, self.size >= batch_size);
         self.limits.sticky.current().is_some()
@@ -137,12 +138,16 @@ impl ProducerBatch {
     ) -> (u64, Option<AppendError>, u64) {
         let mut gauge = self.gauge(limits);
         let before = self.tokens.len();
-        let (mut records, mut payload, mut stop) = (before, 0, None);
+        let mut records = before;
+        let mut payload = 0;
+        let mut stop = None;
+
         let all = before + (next.end - next.start) as usize;
         while records < all {
             if records == templates.get(template).len() {
                 templates.grow(template, series);
             }
+
             let template = templates.get(template);
             let value_len = template.value_len(records);
             match gauge.look(value_len) {
@@ -153,15 +158,18 @@ impl ProducerBatch {
                     break;
                 }
             }
-            (records, payload) = (records + 1, payload + value_len as u64);
+
+            records += 1;
+            payload += value_len as u64;
             if !gauge.added(HEADER_LEN + template.size(records)) {
                 break;
             }
         }
+
         let end = next.start + (records - before) as u64;
         if end > next.start {
-            let timestamps = (wall_ms(now, series.at(next.start)), wall_ms(now, series.at(end - 1)));
-            self.builder.extend(timestamps.0, records - before, templates.get(template));
+            let first_timestamp = wall_ms(now, series.at(next.start));
+            self.builder.extend(first_timestamp, records - before, templates.get(template));
         }
         (end, stop, payload)
     }
@@ -177,7 +185,9 @@ impl ProducerBatch {
         let mut gauge = self.gauge(limits);
         let mut payload = 0;
         // The timestamp of the records before `same_until`.
-        let (mut timestamp, mut same_until) = (0, next.start);
+        let mut timestamp = 0;
+        let mut same_until = next.start;
+
         for n in next.clone() {
             let value = series.value(series.place(n), 0);
             match gauge.look(value.len()) {
@@ -185,10 +195,12 @@ impl ProducerBatch {
                 Fit::Full => return (n, None, payload),
                 Fit::TooLarge => return (n, Some(AppendError::TooLarge), payload),
             }
+
             if n >= same_until {
                 timestamp = wall_ms(now, series.at(n));
                 same_until = series.first_from(when(now, timestamp + 1));
             }
+
             self.builder.push(timestamp, None, Some(value), &[]);
             payload += value.len() as u64;
             if !gauge.added(self.builder.uncompressed_size()) {
@@ -214,6 +226,7 @@ impl ProducerBatch {
         let batch_size = limits.batch_size;
         let mut gauge = self.gauge(limits);
         let mut uncompressed = self.builder.uncompressed_size();
+
         for (n, nth) in next.clone().zip(self.tokens.len()..) {
             let value_len = match template {
                 Some((_, template)) if nth < template.len() => template.value_len(nth),
@@ -223,6 +236,7 @@ impl ProducerBatch {
             if !matches!(gauge.look(value_len), Fit::Fits) {
                 return n;
             }
+
             uncompressed = match template {
                 Some((_, template)) if nth < template.len() && n < same_size => {
                     HEADER_LEN + template.size(nth + 1)
@@ -234,6 +248,7 @@ impl ProducerBatch {
                     uncompressed + self.builder.value_size(nth, timestamp, value_len)
                 }
             };
+
             if !gauge.added(uncompressed) {
                 return if gauge.size >= batch_size { n } else { n + 1 };
             }

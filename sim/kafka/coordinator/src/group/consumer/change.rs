@@ -6,11 +6,11 @@ use std::collections::BTreeMap;
 use trial_wire::{StrBytes, TopicName};
 
 use super::assignor::Partitions;
-use super::member::{Member, MemberAssignment, MemberMetadata};
+use super::member::{ConsumerGroupMember, MemberAssignment, MemberMetadata};
 use super::regex::{InvalidRegex, RegexResolution, Regexes};
 use super::target::Members;
 use super::{ConsumerGroup, TopicMetadata};
-use crate::Record;
+use crate::CoordinatorRecord;
 use crate::group::context::GroupContext;
 
 /// The state of a heartbeat's sender before the heartbeat.
@@ -26,18 +26,18 @@ pub(super) struct Sender<'g> {
 impl<'g> Sender<'g> {
     /// A new member.
     pub(super) fn new() -> Sender<'g> {
-        let Member { metadata, assignment } = Member::default();
+        let ConsumerGroupMember { metadata, assignment } = ConsumerGroupMember::default();
         Sender { predecessor: None, is_new: true, metadata, assignment }
     }
 
     /// An existing member.
-    pub(super) fn known(member: &Member) -> Sender<'g> {
-        let Member { metadata, assignment } = member.clone();
+    pub(super) fn known(member: &ConsumerGroupMember) -> Sender<'g> {
+        let ConsumerGroupMember { metadata, assignment } = member.clone();
         Sender { predecessor: None, is_new: false, metadata, assignment }
     }
 
     /// A static member rejoining under a new id. It inherits the partitions, but its epoch starts over.
-    pub(super) fn successor(predecessor: &'g StrBytes, member: &Member) -> Sender<'g> {
+    pub(super) fn successor(predecessor: &'g StrBytes, member: &ConsumerGroupMember) -> Sender<'g> {
         let assigned = member.assignment.assigned.clone();
         Sender {
             predecessor: Some(predecessor),
@@ -58,7 +58,7 @@ pub(super) struct Change<'a, 'g> {
     /// The sender's updated metadata.
     pub(super) metadata: &'a MemberMetadata,
     /// The records to append, in order.
-    pub(super) records: Vec<Record>,
+    pub(super) records: Vec<CoordinatorRecord>,
 }
 
 /// A group epoch and its subscription metadata.
@@ -103,19 +103,23 @@ impl<'a, 'g: 'a> Change<'a, 'g> {
                 topics_confirmed: true,
             });
         }
+
         let members = self.members();
         let before = self.records.len();
         let regexes = group.resolve(&members, self.metadata, ctx.env, resolving, &mut self.records)?;
         let resolved = self.records.len() != before;
+
         let topics = members.topics(ctx.env.metadata, &regexes);
         let changed = topics != group.topics;
         if changed {
             self.records.push(group.topics_record(&topics));
         }
+
         let epoch = group.epoch + i32::from(bump || changed || resolved);
         if epoch != group.epoch {
             self.records.push(group.epoch_record(epoch));
         }
+
         let all_resolved = regexes.is_empty() || matches!(resolving, RegexResolution::For(_));
         Ok(EpochUpdate {
             epoch,
