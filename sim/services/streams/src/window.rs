@@ -119,7 +119,7 @@ impl Windows {
     }
 
     /// Returns the time from a window's end until it closes.
-    pub(crate) fn close_delay_ms(self) -> i64 {
+    pub fn close_delay_ms(self) -> i64 {
         match self.shape {
             Shape::Session { gap_ms } => self.grace_ms.saturating_add(gap_ms),
             _ => self.grace_ms,
