@@ -27,7 +27,7 @@ mod syntax;
 
 pub use catalog::Catalog;
 pub use error::SqlError;
-pub use planner::{PullQuery, Ranking};
+pub use planner::{FinalResults, PullQuery, Ranking};
 pub use record_text::{key_text, value_text};
 pub use script::{StatementText, is_complete, split};
 pub use statement::{

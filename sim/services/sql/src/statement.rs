@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use trial_streams::{Codec, Column, Plan, Schema, WindowKind};
+use trial_text::format::counted;
 
 use crate::catalog::TimestampColumn;
 use crate::planner::{StateLayout, View};
-use crate::{PullQuery, Ranking};
+use crate::{FinalResults, PullQuery, Ranking};
 
 /// The result of a statement. The catalog already reflects it.
 #[derive(Clone, Debug)]
@@ -150,6 +151,8 @@ pub struct Query {
     pub creates_sink: bool,
     /// A reason to doubt its result.
     pub caveat: Option<Caveat>,
+    /// Its input, if that is windows which close in one partition after another.
+    pub(crate) final_results: Option<FinalResults>,
 }
 
 /// A reason why a valid query may not give what its author expects.
@@ -169,15 +172,22 @@ pub enum Caveat {
     )]
     OpenWindows { table: String, partitions: u32 },
     #[error(
+        "left out {} that would be incomplete: {table} has EMIT FINAL, and the window is still open in a partition that \
+         no later record has reached; for current rows, remove EMIT FINAL and aggregate the table itself, as in {}",
+        counted(*.rows as u64, "row"),
+        ranking_of(.table, true)
+    )]
+    IncompleteRows { table: String, rows: usize },
+    #[error(
         "this result can be incomplete: it shows a window of {table} that is past its retention, which some partitions \
          have dropped; pick a later one with WHERE WINDOWSTART >= ..., or give the table's WINDOW a longer RETENTION"
     )]
     ExpiredWindows { table: String },
 }
 
-fn ranking_of(table: &str, is_windowed: bool) -> String {
+pub(crate) fn ranking_of(table: &str, is_windowed: bool) -> String {
     if is_windowed {
-        format!("SELECT WINDOWSTART, TOPK(..., 5) FROM {table} GROUP BY WINDOWSTART")
+        format!("SELECT WINDOWSTART AS since, TOPK(..., 5) FROM {table} GROUP BY WINDOWSTART")
     } else {
         format!("SELECT * FROM {table} ORDER BY ... DESC LIMIT 5, or with TOPK(..., 5) FROM {table}")
     }

@@ -78,7 +78,8 @@ impl LocalTasks {
     }
 
     fn deliver(&mut self, record: &SourceRecord<'_>, wall_ms: i64) -> Result<(), RecordError> {
-        let (mut result, partition) = (Ok(()), record.position.partition as usize);
+        let partition = record.position.partition as usize;
+        let mut result = Ok(());
         for (part, tasks) in self.plan.sub_topologies().iter().zip(&mut self.tasks) {
             let readers =
                 match (part.sources.contains(&record.topic), part.global_sources.contains(&record.topic)) {
@@ -94,6 +95,7 @@ impl LocalTasks {
                 }
             }
         }
+
         for record in self.emitted.drain(..) {
             match self.plan.topic(record.topic).kind {
                 TopicKind::External => self.results.push(record),

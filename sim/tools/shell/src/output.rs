@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use trial_reports::layout::column_widths;
 use trial_reports::words::spreadsheet_text;
 use trial_sql::Listing;
 use trial_streams::{Column, Type, Value};
@@ -35,7 +36,7 @@ pub enum Format {
 }
 
 /// Prints one result at a time: [`begin`](Self::begin), its rows, [`end`](Self::end).
-pub(crate) struct Output {
+pub(crate) struct ResultWriter {
     format: Format,
     terminal: Box<dyn Terminal>,
     columns: Vec<Column>,
@@ -47,9 +48,9 @@ pub(crate) struct Output {
     pub rows: u64,
 }
 
-impl Output {
-    pub fn new(format: Format, terminal: Box<dyn Terminal>) -> Output {
-        Output { format, terminal, columns: Vec::new(), held: Vec::new(), widths: Vec::new(), rows: 0 }
+impl ResultWriter {
+    pub fn new(format: Format, terminal: Box<dyn Terminal>) -> ResultWriter {
+        ResultWriter { format, terminal, columns: Vec::new(), held: Vec::new(), widths: Vec::new(), rows: 0 }
     }
 
     /// Prints prose, apart from the results if a program reads them.
@@ -70,7 +71,9 @@ impl Output {
 
     pub fn listing(&mut self, Listing { header, rows }: Listing) {
         self.begin(header.into_iter().map(|name| Column::new(name, Type::String)).collect());
-        rows.into_iter().for_each(|row| self.row(&Vec::from_iter(row.into_iter().map(Value::from))));
+        for row in rows {
+            self.row(&Vec::from_iter(row.into_iter().map(Value::from)));
+        }
         self.end();
     }
 
@@ -78,7 +81,10 @@ impl Output {
         if self.format == Format::Json {
             rename_repeated(&mut columns);
         }
-        (self.columns, self.widths, self.rows) = (columns, Vec::new(), 0);
+        self.columns = columns;
+        self.widths.clear();
+        self.rows = 0;
+
         if self.format == Format::Csv {
             let names =
                 self.columns.iter().map(|column| csv_cell(&column.name.as_str().into(), &Type::String));
@@ -121,7 +127,9 @@ impl Output {
     pub fn flush(&mut self) {
         if !self.held.is_empty() {
             self.header();
-            std::mem::take(&mut self.held).iter().for_each(|row| self.aligned(row));
+            for row in std::mem::take(&mut self.held) {
+                self.print_cells(&row);
+            }
         }
     }
 
@@ -146,17 +154,12 @@ impl Output {
             return;
         }
         let names: Vec<_> = self.columns.iter().map(|column| one_line(&column.name)).collect();
-        self.widths = vec![0; names.len()];
-        for row in self.held.iter().chain([&names]) {
-            for (width, cell) in self.widths.iter_mut().zip(row) {
-                *width = cell.chars().count().clamp(*width, WIDTH_MAX);
-            }
-        }
-        self.aligned(&names);
+        self.widths = column_widths(self.held.iter().chain([&names]), WIDTH_MAX);
+        self.print_cells(&names);
         self.terminal.print(&Vec::from_iter(self.widths.iter().map(|width| "-".repeat(width + 2))).join("+"));
     }
 
-    fn aligned(&mut self, row: &[String]) {
+    fn print_cells(&mut self, row: &[String]) {
         let cells = row.iter().zip(&self.widths).map(|(cell, width)| format!(" {cell:width$} "));
         self.terminal.print(Vec::from_iter(cells).join("|").trim_end());
     }

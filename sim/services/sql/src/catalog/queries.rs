@@ -9,8 +9,9 @@ use crate::bind::coerce::{common_type, convert};
 use crate::error::{Mistake, Result, bail, ensure};
 use crate::expr::Expr;
 use crate::planner::{Analysis, Planned, Sink};
+use crate::statement::ranking_of;
 use crate::syntax::{Create, Name, Property, Select};
-use crate::{PullQuery, PushQuery, Query, Source, SourceKind, Statement};
+use crate::{Caveat, FinalResults, PullQuery, PushQuery, Query, Source, SourceKind, Statement};
 
 impl Catalog {
     pub(super) fn create_as(&mut self, create: &Create, select: &Select, sql: &str) -> Result<Statement> {
@@ -155,17 +156,25 @@ impl Catalog {
         }
         let analysis = Analysis::new(select, self)?;
         ensure!(select.limit.is_none(), select.at, "a persistent query never ends; remove LIMIT");
+
+        // A single group over all windows would have each key once per window.
+        let grouping = match analysis.inputs[0].source.window {
+            Some(_) => "WINDOWSTART AS since and GROUP BY WINDOWSTART, for one row per window",
+            None => "GROUP BY, with a constant for a single group",
+        };
         ensure!(
             analysis.grouping().is_none() || !analysis.keys.is_empty(),
             select.at,
-            "a table needs a key; add GROUP BY, with a constant for a single group"
+            "a table needs a key; add {grouping}"
         );
+
         let only_aggregates = analysis.grouping().is_some() && analysis.joins.is_empty();
         for Source { name, kind, window, topic, .. } in analysis.inputs.iter().map(|input| &input.source) {
             ensure!(
                 *kind == SourceKind::Stream || window.is_none() || only_aggregates,
                 select.from.name.at,
-                "a persistent query can only aggregate the windowed table `{name}`, as with GROUP BY WINDOWSTART; to follow its updates, create a stream over its topic `{topic}` with WINDOW_TYPE and WINDOW_SIZE"
+                "a persistent query can only aggregate the windowed table `{name}`, without a join; rank it with {}; to copy or join its updates, but not to rank them, create a stream over its topic `{topic}` with WINDOW_TYPE and WINDOW_SIZE",
+                ranking_of(name, true)
             );
         }
         Ok(analysis)
@@ -186,6 +195,14 @@ impl Catalog {
             analysis.plan(self.application_id(&format!("query_{id}")), values, target)?;
         let sources = analysis.inputs.iter().map(|input| input.source.name.clone()).collect();
         let store = view.as_ref().map(|view| view.store.into());
+
+        let caveat = self.caveat(analysis);
+        let final_results = match &caveat {
+            Some(Caveat::OpenWindows { table, .. }) => {
+                self.creator(table).and_then(|feeder| FinalResults::new(analysis, feeder))
+            }
+            _ => None,
+        };
         Ok(Query {
             id,
             sql: sql.into(),
@@ -196,7 +213,8 @@ impl Catalog {
             view,
             state,
             creates_sink,
-            caveat: self.caveat(analysis),
+            caveat,
+            final_results,
         })
     }
 
@@ -215,10 +233,10 @@ impl Catalog {
                 select.at,
                 "a pull query cannot join or repartition; add EMIT CHANGES, or use CREATE ... AS SELECT"
             );
-            if let Some(Query { id, view: Some(view), .. }) = self.creator(&select.from.name.text)
+            if let Some(query @ Query { view: Some(view), .. }) = self.creator(&select.from.name.text)
                 && analysis.grouping().is_none()
             {
-                return PullQuery::new(&analysis, id, view).map(Statement::Pull);
+                return PullQuery::new(&analysis, query, view).map(Statement::Pull);
             }
             analysis.skip_empty_groups();
         }

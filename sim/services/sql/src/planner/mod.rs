@@ -2,6 +2,7 @@
 
 mod aggregation;
 mod analysis;
+mod final_results;
 mod join_rules;
 mod joins;
 mod layout;
@@ -19,6 +20,7 @@ use crate::error::{Mistake, Result};
 use crate::expr::Expr;
 pub use analysis::{Analysis, check_key_type};
 use analysis::{Filter, Grouping, Shape};
+pub use final_results::FinalResults;
 use join_rules::JoinStep;
 use layout::{Layout, row, serde};
 pub use pull::PullQuery;

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use trial_streams::{Codec, Column, Context, Record, Type, Value, WindowKind};
 
-use super::{Analysis, Layout, Ranking, View};
-use crate::Caveat;
+use super::{Analysis, FinalResults, Layout, Ranking, View};
 use crate::error::{Result, bail};
 use crate::expr::{Comparison, Expr, Op, Slot, can_cast, cast};
+use crate::{Caveat, Query};
 
 /// Past this many keys, a query scans the table.
 const LOOKUPS_MAX: usize = 10_000;
@@ -27,6 +27,10 @@ pub struct PullQuery {
     pub keys: Option<Vec<Value>>,
     /// The columns of the result.
     pub columns: Vec<Column>,
+    /// The reason to doubt the table's rows, from the query that maintains it.
+    pub table_caveat: Option<Caveat>,
+    /// The way to tell incomplete rows, if that reason is [`Caveat::OpenWindows`] and each row has one window.
+    pub final_results: Option<FinalResults>,
     ranking: Ranking,
     view: View,
     filter: Option<Expr>,
@@ -34,7 +38,7 @@ pub struct PullQuery {
 }
 
 impl PullQuery {
-    pub(crate) fn new(select: &Analysis, query: &str, view: &View) -> Result<PullQuery> {
+    pub(crate) fn new(select: &Analysis, query: &Query, view: &View) -> Result<PullQuery> {
         let filter = select.filter.as_ref().map(|filter| Layout::Direct.place(&filter.expr));
         let values: Vec<_> = select.items.iter().map(|item| Layout::Direct.place(&item.expr)).collect();
         if let Some(column) = values
@@ -51,11 +55,13 @@ impl PullQuery {
         let table = &select.inputs[0].source;
         Ok(PullQuery {
             table: table.name.clone(),
-            query: query.into(),
+            query: query.id.clone(),
             store: view.store.into(),
             key_codec: view.key_codec.clone(),
             keys: filter.as_ref().and_then(|filter| keys(filter, &table.schema.key)),
             columns: select.columns(),
+            table_caveat: query.caveat.clone(),
+            final_results: query.final_results.clone(),
             ranking: select.ranking(),
             view: view.clone(),
             filter,

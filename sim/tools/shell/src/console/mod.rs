@@ -113,11 +113,18 @@ impl Console {
 
     fn wake(&mut self, now: Now, io: &mut Io<'_>) {
         self.has_work = false;
-        self.retired.take().into_iter().for_each(|reader| reader.close(io));
+        if let Some(reader) = self.retired.take() {
+            reader.close(io);
+        }
+
         self.admin.poll(now, io);
         self.writer.step(now, None, io);
-        self.reader.iter_mut().for_each(|reader| reader.step(now, None, io));
-        self.instances.values_mut().for_each(|instance| instance.step(now, None, io));
+        if let Some(reader) = &mut self.reader {
+            reader.step(now, None, io);
+        }
+        for instance in self.instances.values_mut() {
+            instance.step(now, None, io);
+        }
     }
 }
 

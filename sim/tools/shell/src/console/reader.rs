@@ -64,6 +64,7 @@ impl Reader {
             client_id(),
             access.bootstrap.clone(),
         )?;
+
         let mut partitions = Vec::new();
         for (tp, &end) in ends {
             let topic = consumer.topic(&tp.topic);
@@ -154,6 +155,7 @@ impl Reader {
                 self.refusal = Some(error);
             }
         }
+
         for index in 0..self.partitions.len() {
             let pauses = self.has_enough(index);
             match (std::mem::replace(&mut self.partitions[index].is_paused, pauses), pauses) {
@@ -176,7 +178,8 @@ impl Reader {
         self.consumer.take(now, &mut |index, record| {
             let Partition { tp, end, unread, .. } = &mut self.partitions[index];
             if !self.is_bounded || record.offset < end.0 {
-                let (key, value) = (record.key.map(&mut copy), record.value.map(&mut copy));
+                let key = record.key.map(&mut copy);
+                let value = record.value.map(&mut copy);
                 unread.push_back(Fetched {
                     tp: tp.clone(),
                     offset: record.offset,

@@ -3,7 +3,7 @@
 use trial_node::Span;
 use trial_text::quantity::parse_span;
 
-use super::{Flow, Session};
+use super::{Flow, SqlSession};
 use crate::Error;
 
 const WAIT_MAX: Span = Span::from_secs(24 * 3600);
@@ -64,7 +64,7 @@ fn unquoted(text: &str) -> String {
     text.trim_matches(['\'', '"']).replace("''", "'")
 }
 
-impl Session {
+impl SqlSession {
     /// Executes the statements in a file.
     ///
     /// # Errors

@@ -5,6 +5,7 @@ mod persistent;
 mod print;
 mod scan;
 mod select;
+mod settings;
 mod settle;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,12 +20,12 @@ use trial_streams::Plan;
 
 use crate::cluster::{Cluster, Real, Simulated};
 use crate::link::Link;
-use crate::output::Output;
+use crate::output::ResultWriter;
 use crate::{Error, Format, Terminal};
 pub use directive::is_complete;
 use directive::{Directive, HELP};
 
-/// The settings of a [`Session`].
+/// The settings of a [`SqlSession`].
 pub struct Options {
     /// The destination of results and warnings.
     pub terminal: Box<dyn Terminal>,
@@ -53,10 +54,10 @@ pub enum Flow {
     Exit,
 }
 
-/// A catalog of streams and tables, with the queries that run on them. [`Session::close`] cleans up after it.
-pub struct Session {
+/// A catalog of streams and tables, with the queries that run on them. [`SqlSession::close`] cleans up after it.
+pub struct SqlSession {
     link: Link,
-    output: Output,
+    output: ResultWriter,
     catalog: Catalog,
     /// The plans of the persistent queries by id, the scenario's included.
     plans: BTreeMap<String, Plan>,
@@ -74,17 +75,20 @@ pub struct Session {
     duration: Option<Span>,
 }
 
-impl Session {
+impl SqlSession {
     /// Simulates `scenario` up to `at`, by default the end of its load and faults.
     ///
     /// # Errors
     /// If the scenario cannot run.
-    pub fn simulated(scenario: Scenario, at: Option<Span>, options: Options) -> Result<Session, Error> {
+    pub fn simulated(scenario: Scenario, at: Option<Span>, options: Options) -> Result<SqlSession, Error> {
         let mut catalog = Catalog::default();
-        scenario.queries.iter().rev().for_each(|entry| catalog.adopt(&entry.get_ref().program.catalog));
+        for entry in scenario.queries.iter().rev() {
+            catalog.adopt(&entry.get_ref().program.catalog);
+        }
         catalog.set_service_id("prompt_");
+
         let cluster = Simulated::start(scenario, options.seed)?;
-        let mut session = Session::new(Box::new(cluster), catalog, options);
+        let mut session = SqlSession::new(Box::new(cluster), catalog, options);
         while at.is_none() && !session.link.cluster.is_load_over() {
             session.link.step(Time::MAX)?;
         }
@@ -101,18 +105,18 @@ impl Session {
         security: &Security,
         wall_ms: i64,
         options: Options,
-    ) -> Result<Session, Error> {
+    ) -> Result<SqlSession, Error> {
         let mut catalog = Catalog::default();
         catalog.set_service_id(trial_runner::guest::prefix(RunMark(options.seed)));
         let cluster = Real::connect(bootstrap, security, options.seed, wall_ms)?;
-        Ok(Session::new(Box::new(cluster), catalog, options))
+        Ok(SqlSession::new(Box::new(cluster), catalog, options))
     }
 
-    fn new(cluster: Box<dyn Cluster>, catalog: Catalog, options: Options) -> Session {
+    fn new(cluster: Box<dyn Cluster>, catalog: Catalog, options: Options) -> SqlSession {
         let Options { terminal, format, read_script, interrupt, is_attended, idle, duration, .. } = options;
-        Session {
+        SqlSession {
             link: Link { cluster, interrupt, topics: BTreeMap::new() },
-            output: Output::new(format, terminal),
+            output: ResultWriter::new(format, terminal),
             plans: catalog.queries().map(|query| (query.id.clone(), Plan::clone(&query.plan))).collect(),
             catalog,
             reported: BTreeSet::new(),
@@ -198,6 +202,7 @@ impl Session {
             self.catalog.set_topics(self.link.topics.clone());
         }
         self.catalog.set_clock(self.link.cluster.now().wall_ms);
+
         let before = self.catalog.clone();
         let statement = self.catalog.execute(text)?;
         self.apply(statement, previous).inspect_err(|_| self.roll_back(before))
@@ -225,7 +230,9 @@ impl Session {
             Statement::Print(print) => self.print(&print)?,
             Statement::Show(listing) => self.output.listing(listing),
             Statement::Describe { columns, details } => {
-                details.iter().for_each(|(name, value)| self.output.say(&format!("{name:<20} : {value}")));
+                for (name, value) in &details {
+                    self.output.say(&format!("{name:<20} : {value}"));
+                }
                 self.output.listing(columns);
             }
             Statement::Explain { columns, plan } => {

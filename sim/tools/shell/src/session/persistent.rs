@@ -3,45 +3,15 @@
 use trial_client::App;
 use trial_net::remote::Needs;
 use trial_node::Behavior;
-use trial_query::{Instance, InstanceConfig, Settings, transactional_id};
+use trial_query::{Instance, InstanceConfig, transactional_id};
 use trial_sql::{NewTopic, Query, Source};
 use trial_streams::{Plan, TopicKind};
 
-use super::Session;
+use super::SqlSession;
 use crate::Error;
 use crate::console::CLIENT_ID;
 
-/// Settings under which every update appears, and soon. SET overrides them.
-const DEFAULTS: [(&str, &str); 5] = [
-    ("commit.interval.ms", "100"),
-    ("statestore.cache.max.bytes", "0"),
-    ("linger.ms", "5"),
-    ("isolation.level", "read_committed"),
-    ("internal.leave.group.on.close", "true"),
-];
-
-impl Session {
-    pub(super) fn settings(&self) -> Result<Settings, Error> {
-        let mut properties = self.link.cluster.console().access.properties(&DEFAULTS);
-        let set = self.catalog.properties().iter();
-        properties.extend(set.map(|(name, value)| (Settings::standard_name(name), value.clone())));
-        Ok(Settings::from_properties(&properties)?)
-    }
-
-    /// Checks a setting that the catalog has taken.
-    pub(super) fn set(&mut self, name: &str, value: Option<String>) -> Result<(), Error> {
-        let is_ignored = self.settings()?.ignored.contains(&Settings::standard_name(name));
-        match value {
-            Some(_) if is_ignored => self.output.warn(&format!("{name} has no effect in Trial")),
-            Some(value) => self.output.say(&format!("Set {name} to {value}")),
-            None => {
-                Settings::check_name(name)?;
-                self.output.say(&format!("Unset {name}"));
-            }
-        }
-        Ok(())
-    }
-
+impl SqlSession {
     /// Lists the ids of the queries that this session started.
     pub(super) fn own_queries(&self) -> Vec<String> {
         self.plans.keys().filter(|id| self.owns(id)).cloned().collect()
@@ -75,6 +45,7 @@ impl Session {
         if sink.is_none() && replaces.is_none() && query.creates_sink {
             self.warn_if_written(&query.sink)?;
         }
+
         match replaces {
             // The successor takes over the offsets and the changelogs.
             Some(id) if id == query.id && self.owns(&id) => {
@@ -83,6 +54,7 @@ impl Session {
             }
             other => self.finish(other.as_slice())?,
         }
+
         sink.map_or(Ok(()), |topic| self.create_topic(topic))?;
         self.link.work().instances.insert(plan.application_id().to_owned(), instance);
         self.plans.insert(query.id.clone(), plan);
@@ -92,8 +64,11 @@ impl Session {
             }
             return Err(error);
         }
+
         self.output.say(&format!("Started query {}, which writes to {}", query.id, query.sink.name));
-        query.caveat.iter().for_each(|caveat| self.output.warn(&format!("{}: {caveat}", query.sink.name)));
+        if let Some(caveat) = &query.caveat {
+            self.output.warn(&format!("{}: {caveat}", query.sink.name));
+        }
         Ok(())
     }
 
@@ -134,7 +109,9 @@ impl Session {
         ids.iter().try_for_each(|id| self.settle_unless_failed(id))?;
         self.warn_of_skipped_records();
         self.terminate(ids)?;
-        ids.iter().for_each(|id| self.output.say(&format!("Terminated query {id}")));
+        for id in ids {
+            self.output.say(&format!("Terminated query {id}"));
+        }
         Ok(())
     }
 
@@ -156,8 +133,10 @@ impl Session {
         if plans.is_empty() {
             return Ok(());
         }
+
         let groups: Vec<_> = plans.iter().map(|plan| plan.application_id().to_owned()).collect();
         let internal = plans.iter().flat_map(Plan::topics).filter(|topic| topic.kind != TopicKind::External);
+
         let stopped = self.stop(&plans);
         let deleted = self.link.delete_topics(internal.map(|topic| topic.name.clone()).collect());
         stopped.and(deleted).and(self.link.cluster.delete_groups(&groups)).map_err(|error| {
@@ -170,7 +149,10 @@ impl Session {
             plans.iter().any(|plan| plan.application_id() == instance.plan().application_id())
         };
         let now = self.link.cluster.now();
-        self.link.work().instances.values_mut().filter(|it| is_among(it)).for_each(|it| it.stop(now));
+        for instance in self.link.work().instances.values_mut().filter(|it| is_among(it)) {
+            instance.stop(now);
+        }
+
         let stopped = self.link.wait("stop the query", |cluster| {
             cluster.console().instances.values().filter(|it| is_among(it)).all(App::is_stopped).then_some(())
         });

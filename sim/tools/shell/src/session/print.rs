@@ -3,11 +3,11 @@
 use trial_sql::{Print, Source};
 use trial_streams::{Column, PartitionError, Type, Value};
 
-use super::Session;
+use super::SqlSession;
 use super::scan::{RecordSink, Scan};
 use crate::Error;
 use crate::console::Fetched;
-use crate::output::Output;
+use crate::output::ResultWriter;
 
 const COLUMNS: [(&str, Type); 5] = [
     ("ROWTIME", Type::Timestamp),
@@ -17,7 +17,7 @@ const COLUMNS: [(&str, Type); 5] = [
     ("VALUE", Type::String),
 ];
 
-impl Session {
+impl SqlSession {
     pub(super) fn print(&mut self, print: &Print) -> Result<(), Error> {
         let Print { topic, from_beginning, interval, limit } = print.clone();
         let partitions =
@@ -41,7 +41,7 @@ struct Printer {
 }
 
 impl RecordSink for Printer {
-    fn accept(&mut self, record: &Fetched, _wall_ms: i64, output: &mut Output) -> Result<(), Error> {
+    fn accept(&mut self, record: &Fetched, _wall_ms: i64, output: &mut ResultWriter) -> Result<(), Error> {
         if self.seen.is_multiple_of(self.interval) {
             let source = self.source.as_ref();
             output.row(&[

@@ -3,11 +3,11 @@
 use trial_net::remote::Needs;
 use trial_node::{Span, Time};
 
-use super::Session;
+use super::SqlSession;
 use crate::Error;
 use crate::console::{Fetched, Reader};
 use crate::link::{PATIENCE, reading};
-use crate::output::Output;
+use crate::output::ResultWriter;
 
 /// Ends a scan of a real cluster that nothing else would end.
 const UNATTENDED_IDLE: Span = Span::from_secs(3);
@@ -33,10 +33,10 @@ pub(super) trait RecordSink {
     }
 
     /// Takes a record at the time `wall_ms`.
-    fn accept(&mut self, record: &Fetched, wall_ms: i64, output: &mut Output) -> Result<(), Error>;
+    fn accept(&mut self, record: &Fetched, wall_ms: i64, output: &mut ResultWriter) -> Result<(), Error>;
 }
 
-impl Session {
+impl SqlSession {
     pub(super) fn scan(&mut self, scan: &Scan, sink: &mut dyn RecordSink) -> Result<(), Error> {
         let read = scan.topics.iter().map(|(topic, _)| topic.clone()).collect();
         self.link.cluster.check(&Needs { read, ..Needs::default() })?;
@@ -48,9 +48,11 @@ impl Session {
         if !scan.follows {
             reader.stop_at(&ends);
         }
+
         let result = self.read(scan, sink);
         self.output.flush();
         self.link.work().retire_reader();
+
         if !scan.from_start && self.output.rows == 0 && self.link.cluster.is_load_over() {
             self.output.warn(
                 "no new records will come; read old ones with FROM BEGINNING or auto.offset.reset=earliest",
@@ -72,15 +74,18 @@ impl Session {
 
     fn read(&mut self, scan: &Scan, sink: &mut dyn RecordSink) -> Result<(), Error> {
         let began = self.link.now();
-        let (mut last_record, mut last_progress) = (began, began);
+        let mut last_record = began;
+        let mut last_progress = began;
         while scan.limit.is_none_or(|limit| self.output.rows < limit) {
             let now = self.link.now();
             if let Some(record) = self.reader().take(|record| sink.time_of(record)) {
                 sink.accept(&record, self.link.cluster.now().wall_ms, &mut self.output)?;
                 self.link.check_interrupt()?;
-                (last_record, last_progress) = (now, now);
+                last_record = now;
+                last_progress = now;
                 continue;
             }
+
             if let Some(code) = self.reader().refusal {
                 return Err(Error::refused(&reading(&scan.topics), code, None));
             }
@@ -101,9 +106,12 @@ impl Session {
                     "a transaction is still open in {tp}; records from its start on are not visible yet"
                 ));
             }
+
             if scan.follows && self.duration.is_some_and(|duration| began + duration <= now) {
                 break;
             }
+
+            // Only queries still write, so the scan can end where their output does.
             if self.link.cluster.is_load_over() && !self.reader().is_bounded() {
                 self.settle_writers(scan)?;
                 let ends = self.link.end_offsets(&scan.topics)?;

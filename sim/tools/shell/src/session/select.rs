@@ -3,60 +3,100 @@
 use std::collections::BTreeMap;
 
 use trial_client::consumer::ResetPolicy;
+use trial_client::producer::partition_for_key;
 use trial_query::Instance;
-use trial_sql::{PullQuery, PushQuery, Ranking, SourceKind};
-use trial_streams::{Codec, Context, RecordError, TopicKind, Value};
+use trial_sql::{Caveat, PullQuery, PushQuery, Ranking, SourceKind};
+use trial_streams::{Codec, Context, Record, RecordError, TopicKind, Value};
 use trial_text::format::counted;
 
-use super::Session;
+use super::SqlSession;
 use super::scan::{RecordSink, Scan};
 use super::settle::sized;
 use crate::Error;
 use crate::console::Fetched;
 use crate::local_tasks::LocalTasks;
-use crate::output::Output;
+use crate::output::ResultWriter;
 
-impl Session {
+impl SqlSession {
     /// Reads a table from the stores of its query.
     pub(super) fn pull(&mut self, query: &PullQuery) -> Result<(), Error> {
         self.settle(vec![query.query.clone()])?;
-        let (action, asked) = (format!("read {}", query.table), self.link.now());
-        let application = self.plans.get(&query.query).map_or("", |plan| plan.application_id());
-        let found = self.link.wait(&action, |cluster| {
-            Instance::lookup(&cluster.instances(application), &query.store, query.keys.as_deref())
-        });
-        let records = found.map_err(|error| match error {
-            Error::Stuck { action } => {
-                Error::Refused { action, why: format!("query {} is not running", query.query) }
-            }
-            other => other,
-        })?;
-        if asked < self.link.now() {
-            self.output.warn(&format!(
-                "waited {} for an instance that holds {}",
-                self.link.now().since(asked),
-                query.table
-            ));
-        }
+        let mut records = self.lookup(&query.table, &query.query, &query.store, query.keys.as_deref())?;
 
         let context = Context::at(self.link.cluster.now().wall_ms);
-        query.caveat(&records, &context).iter().for_each(|caveat| self.output.warn(&caveat.to_string()));
+        let of_table = self.remove_incomplete(query, &mut records)?;
+        for caveat in of_table.into_iter().chain(query.caveat(&records, &context)) {
+            self.output.warn(&caveat.to_string());
+        }
         let rows = query.rows(records, &context);
         if let Some(failure) = context.first_failure() {
             self.output.warn_of_failure("the SELECT", failure);
         }
 
         self.output.begin(query.columns.clone());
-        rows.iter().for_each(|row| self.output.row(row));
+        for row in &rows {
+            self.output.row(row);
+        }
         self.output.end();
         Ok(())
     }
 
+    /// Reads some keys, or all, from the store that the query `id` keeps for `table`.
+    fn lookup(
+        &mut self,
+        table: &str,
+        id: &str,
+        store: &str,
+        keys: Option<&[Value]>,
+    ) -> Result<Vec<Record>, Error> {
+        let asked = self.link.now();
+        let application = self.plans.get(id).map_or("", |plan| plan.application_id());
+        let found = self.link.wait(&format!("read {table}"), |cluster| {
+            Instance::lookup(&cluster.instances(application), store, keys)
+        });
+        let records = found.map_err(|error| match error {
+            Error::Stuck { action } => Error::Refused { action, why: format!("query {id} is not running") },
+            other => other,
+        })?;
+
+        if asked < self.link.now() {
+            let waited = self.link.now().since(asked);
+            self.output.warn(&format!("waited {waited} for an instance that holds {table}"));
+        }
+        Ok(records)
+    }
+
+    /// Removes the entries that are known to be incomplete, and returns what the reader must know about the table.
+    fn remove_incomplete(
+        &mut self,
+        query: &PullQuery,
+        entries: &mut Vec<Record>,
+    ) -> Result<Option<Caveat>, Error> {
+        let running =
+            query.final_results.as_ref().and_then(|it| Some((it, self.plans.get(&it.query)?.clone())));
+        let Some((feeder, plan)) = running else {
+            // A scenario's own queries get their caveats as notes, if its load leaves a reason for them.
+            return Ok(query.table_caveat.clone().filter(|_| self.owns(&query.query)));
+        };
+
+        let fed = self.lookup(&feeder.table, &feeder.query, &feeder.store, None)?;
+        let store = plan.store(plan.store_id(&feeder.store).expect("the store has just answered"));
+        let counts = plan.partition_counts(|name| self.link.topics.get(name).copied())?;
+        let tasks = counts.tasks[store.sub_topology] as usize;
+        let partition_of =
+            |key: &Value| partition_for_key(&store.partition_key(key).unwrap_or_default(), tasks);
+
+        let rows = feeder.remove_incomplete(entries, &fed, partition_of);
+        Ok((rows > 0).then(|| Caveat::IncompleteRows { table: feeder.table.clone(), rows }))
+    }
+
     pub(super) fn push(&mut self, query: &PushQuery) -> Result<(), Error> {
-        let (plan, settings) = (&query.plan, self.settings()?);
+        let plan = &query.plan;
+        let settings = self.settings()?;
         let counts = plan.partition_counts(|name| {
             self.link.topics.get(name).copied().or((name == PushQuery::TOPIC).then_some(1))
         })?;
+
         let sources =
             plan.sub_topologies().iter().flat_map(|part| part.sources.iter().chain(&part.global_sources));
         let scan = Scan {
@@ -69,6 +109,7 @@ impl Session {
             follows: !query.until_end,
             limit: query.limit,
         };
+
         let mut results = Results {
             query,
             tasks: LocalTasks::new(plan, counts),
@@ -78,7 +119,10 @@ impl Session {
             skipped: 0,
             has_failed: false,
         };
-        query.caveat.iter().for_each(|caveat| self.output.warn(&caveat.to_string()));
+
+        if let Some(caveat) = &query.caveat {
+            self.output.warn(&caveat.to_string());
+        }
         self.output.begin(query.columns.clone());
         self.scan(&scan, &mut results)?;
         results.finish(&mut self.output);
@@ -103,7 +147,7 @@ impl RecordSink for Results<'_> {
         self.tasks.event_time(record)
     }
 
-    fn accept(&mut self, record: &Fetched, wall_ms: i64, output: &mut Output) -> Result<(), Error> {
+    fn accept(&mut self, record: &Fetched, wall_ms: i64, output: &mut ResultWriter) -> Result<(), Error> {
         self.tasks.process(record, wall_ms).or_else(|error| self.skip(&error, output))?;
         if let Some(failure) = self.tasks.first_failure.as_ref().filter(|_| !self.has_failed) {
             output.warn_of_failure("the SELECT", failure);
@@ -134,7 +178,7 @@ fn key_in_words(key: &Value, window: &[u8]) -> String {
 }
 
 impl Results<'_> {
-    fn skip(&mut self, error: &RecordError, output: &mut Output) -> Result<(), Error> {
+    fn skip(&mut self, error: &RecordError, output: &mut ResultWriter) -> Result<(), Error> {
         if self.fails_on_undecodable && matches!(error, RecordError::Undecodable { .. }) {
             return Err(Error::QueryFailed { id: "SELECT".to_owned(), why: error.to_string() });
         }
@@ -145,9 +189,13 @@ impl Results<'_> {
         Ok(())
     }
 
-    fn finish(mut self, output: &mut Output) {
-        self.table.into_values().for_each(|row| self.ranking.push(row));
-        self.ranking.finish().for_each(|row| output.row(&row));
+    fn finish(mut self, output: &mut ResultWriter) {
+        for row in self.table.into_values() {
+            self.ranking.push(row);
+        }
+        for row in self.ranking.finish() {
+            output.row(&row);
+        }
 
         let dropped = [(self.skipped, "record", "skipped"), (self.tasks.late(), "late record", "dropped")];
         let remarks = dropped.iter().filter(|(count, ..)| *count > 0);

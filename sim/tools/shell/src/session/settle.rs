@@ -6,7 +6,7 @@ use trial_node::{Offset, Span, TopicPartition};
 use trial_query::{Instance, InstanceView, Role, State};
 use trial_streams::{PartitionCounts, Plan, TopicId};
 
-use super::Session;
+use super::SqlSession;
 use crate::Error;
 use crate::link::PATIENCE;
 
@@ -15,7 +15,7 @@ const POLL_INTERVAL: Span = Span::from_millis(5);
 
 type Offsets = BTreeMap<TopicPartition, Offset>;
 
-impl Session {
+impl SqlSession {
     /// Waits for these queries, each after those that feed it.
     pub(super) fn settle(&mut self, ids: Vec<String>) -> Result<(), Error> {
         let mut seen = BTreeSet::new();
@@ -51,6 +51,7 @@ impl Session {
         for writer in Vec::from_iter(sources.iter().flat_map(|(topic, _)| self.writers_of(topic))) {
             self.settle_from_upstream(&writer, seen)?;
         }
+
         // In the middle of a scenario, its queries are shown as they are.
         if self.owns(id) || self.link.cluster.is_load_over() { self.settle_one(id, &sources) } else { Ok(()) }
     }
@@ -90,7 +91,8 @@ impl Session {
         id: &str,
         mut is_ready: impl FnMut(&[&Instance], &[InstanceView]) -> bool,
     ) -> Result<(), Error> {
-        let (mut last_positions, mut moved_at) = (Offsets::new(), self.link.now());
+        let mut last_positions = Offsets::new();
+        let mut moved_at = self.link.now();
         loop {
             let instances = self.link.cluster.instances(self.plans[id].application_id());
             let views: Vec<_> = instances.iter().map(|instance| instance.view()).collect();
@@ -102,9 +104,11 @@ impl Session {
             if views.iter().all(|view| view.state == State::Stopped) || is_ready(&instances, &views) {
                 return Ok(());
             }
+
             let positions = positions(&views);
             if positions != last_positions {
-                (last_positions, moved_at) = (positions, self.link.now());
+                last_positions = positions;
+                moved_at = self.link.now();
             } else if moved_at + PATIENCE < self.link.now() {
                 let awaits_commit = |(instance, view): (&&Instance, &InstanceView)| {
                     view.uncommitted && instance.next_commit() > self.link.now()
@@ -115,6 +119,7 @@ impl Session {
                     Error::Stuck { action: format!("run query {id}") }
                 });
             }
+
             self.wait(POLL_INTERVAL)?;
         }
     }
