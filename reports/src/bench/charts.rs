@@ -7,7 +7,7 @@ use super::{BenchInterval, BenchRecord, BenchRun, Histogram, LoadResult, RunStat
 use crate::draw::axis::{LEFT, RIGHT, TimeAxis, ValueAxis, WIDTH};
 use crate::draw::chart::{Curve, CurveStyle, Ink, along_time, by_percentile};
 use crate::draw::labels::{legend, log_label, nines};
-use crate::layout::{esc, shortened};
+use crate::layout::{Block, Text, esc, shortened};
 use trial_text::format::count;
 
 /// Longer series are downsampled by merging intervals.
@@ -22,17 +22,18 @@ type Joined<'a> = &'a [BenchInterval];
 type Quantity<'a> = (Ink, CurveStyle, &'a str, &'a dyn Fn(Joined<'_>) -> Option<f64>);
 
 /// Charts a workload's throughput, latency, backlog and lag over time.
-pub(crate) fn along(run: &BenchRun, load: &LoadResult, kind_of_time: &str) -> String {
+pub(crate) fn along(run: &BenchRun, load: &LoadResult, kind_of_time: &str) -> Vec<Block> {
     let time = TimeAxis::new(run.end_ns());
     let series = &load.series;
     if series.is_empty() {
-        return "<p class=\"none\">No interval was recorded.</p>\n".to_owned();
+        return vec![Block::nothing("No interval was recorded.")];
     }
+
     let per_second = |joined: Joined<'_>, n: fn(&BenchInterval) -> u64| {
         let length = total(joined.iter().map(|at| at.length_ns));
         (length > 0).then(|| total(joined.iter().map(n)) as f64 * 1e9 / length as f64)
     };
-    let mut out = format!("<h4>Throughput <small>records/s, {kind_of_time} time</small></h4>\n");
+    let mut blocks = vec![title("Throughput", format!("records/s, {kind_of_time} time"))];
     let offered = load.offered_per_1000_s.map(|offered| offered as f64 / 1e3);
     let read = |at: Joined<'_>| per_second(at, |at| at.read_records).filter(|_| !load.groups.is_empty());
     let readers = if load.groups.len() > 1 { "read, over all groups" } else { "read by consumers" };
@@ -41,12 +42,12 @@ pub(crate) fn along(run: &BenchRun, load: &LoadResult, kind_of_time: &str) -> St
         (Ink::Second, CurveStyle::Line(5), readers, &read),
         (Ink::First, CurveStyle::Line(2), "acknowledged", &|at| per_second(at, |at| at.acked_records)),
     ];
-    out += &linear("Records per second", time, series, &throughput, &|v| axis_rate(*v));
+    blocks.push(linear("Records per second", time, series, &throughput, &|v| axis_rate(*v)));
 
     let log10 = |ns: Option<u64>| ns.map(|ns| (ns.max(1) as f64).log10());
     let worst =
         |joined: Joined<'_>, ns: fn(&BenchInterval) -> Option<u64>| log10(joined.iter().filter_map(ns).max());
-    let latencies: [(&str, &str, Quantity<'_>, Quantity<'_>); 2] = [
+    let latencies: [(&str, &'static str, Quantity<'_>, Quantity<'_>); 2] = [
         (
             "Produce latency",
             "from the intended send time to the acknowledgement",
@@ -71,35 +72,42 @@ pub(crate) fn along(run: &BenchRun, load: &LoadResult, kind_of_time: &str) -> St
     for (name, what, p99, p50) in latencies {
         let quantities = [p99, p50];
         if series.chunks(joined(series)).any(|at| quantities.iter().any(|(.., value)| value(at).is_some())) {
-            out += &format!("<h4>{name} <small>{what}; logarithmic</small></h4>\n");
-            out += &drawn(name, time, series, &quantities, &y, &log_label);
+            blocks.push(title(name, Text::literal(what).and("; logarithmic")));
+            blocks.push(drawn(name, time, series, &quantities, &y, &log_label));
         }
     }
 
-    out += "<h4>Backlog <small>records at the end of each interval</small></h4>\n";
+    blocks.push(title("Backlog", "records at the end of each interval"));
     let last = |joined: Joined<'_>, n: fn(&BenchInterval) -> u64| joined.last().map(|at| n(at) as f64);
     let backlog: [Quantity<'_>; 2] = [
         (Ink::Second, CurveStyle::Line(2), "acknowledged, not read yet (lag)", &|at| last(at, |at| at.lag)),
         (Ink::First, CurveStyle::Line(2), "due, not acknowledged yet", &|at| last(at, |at| at.backlog)),
     ];
     let consumed = !load.groups.is_empty();
-    out += &linear("Backlog", time, series, &backlog[usize::from(!consumed)..], &|v| count(*v as u64));
-    out
+    blocks.push(linear("Backlog", time, series, &backlog[usize::from(!consumed)..], &|v| count(*v as u64)));
+    blocks
+}
+
+/// Makes the heading of a chart, with its unit or scale in small print.
+fn title(name: &str, scale: impl Into<Text>) -> Block {
+    Block::Subheading(Text::from(name).aside(scale))
 }
 
 /// Charts client CPU usage over time; empty if it was not measured.
-pub(crate) fn client(run: &BenchRun) -> String {
+pub(crate) fn client(run: &BenchRun) -> Vec<Block> {
     let series = run.loads.first().map_or(&[][..], |load| &load.series);
     if series.iter().all(|at| at.client_cpu_permille.is_none()) {
-        return String::new();
+        return Vec::new();
     }
+
     let most =
         |at: Joined<'_>| at.iter().filter_map(|at| at.client_cpu_permille).max().map(|n| n as f64 / 1e3);
     let busy: [Quantity<'_>; 1] = [(Ink::First, CurveStyle::Line(2), "cores in use", &most)];
-    let mut out = "<h3>Client CPU <small>cores used by the load generator</small></h3>\n".to_owned();
     let label = |cores: &f64| format!("{cores:.1}");
-    out += &linear("Cores in use by the client", TimeAxis::new(run.end_ns()), series, &busy, &label);
-    out
+    vec![
+        Block::heading(Text::from("Client CPU").aside("cores used by the load generator")),
+        linear("Cores in use by the client", TimeAxis::new(run.end_ns()), series, &busy, &label),
+    ]
 }
 
 /// Charts a workload's latencies by percentile.
@@ -110,34 +118,23 @@ pub(crate) fn percentiles(load: &LoadResult) -> String {
         "" => "end to end".to_owned(),
         name => format!("end to end, {}", esc(name)),
     };
-    let mut curves: Vec<(Ink, CurveStyle, String, &Histogram)> = vec![
-        (Ink::Base, CurveStyle::Line(2), "waiting to be sent".to_owned(), &load.waiting),
-        (Ink::First, CurveStyle::Line(2), "produce".to_owned(), &load.produce),
+    let line = |ink, name: String, histogram: &Histogram| (ink, CurveStyle::Line(2), name, curve(histogram));
+
+    let mut curves = vec![
+        line(Ink::Base, "waiting to be sent".to_owned(), &load.waiting),
+        line(Ink::First, "produce".to_owned(), &load.produce),
     ];
     // There are few colours, so show only the fastest and slowest group.
     if let [fastest, .., slowest] = groups[..] {
         let which = |which| {
             if groups.len() > 2 { format!(" ({which} of {} groups)", groups.len()) } else { String::new() }
         };
-        curves.push((
-            Ink::Second,
-            CurveStyle::Line(2),
-            named(slowest) + &which("slowest"),
-            &slowest.end_to_end,
-        ));
-        curves.push((
-            Ink::Third,
-            CurveStyle::Line(2),
-            named(fastest) + &which("fastest"),
-            &fastest.end_to_end,
-        ));
+        curves.push(line(Ink::Second, named(slowest) + &which("slowest"), &slowest.end_to_end));
+        curves.push(line(Ink::Third, named(fastest) + &which("fastest"), &fastest.end_to_end));
     } else if let [only] = groups[..] {
-        curves.push((Ink::Second, CurveStyle::Line(2), named(only), &only.end_to_end));
+        curves.push(line(Ink::Second, named(only), &only.end_to_end));
     }
-    let curves = curves
-        .into_iter()
-        .map(|(ink, curve_style, name, histogram)| (ink, curve_style, name, curve(histogram)));
-    quantile_curves(&curves.collect::<Vec<_>>())
+    quantile_curves(&curves)
 }
 
 /// A percentile curve: colour, style, name as HTML, and points (quantile in millionths, ns).
@@ -150,12 +147,14 @@ pub(crate) fn quantile_curves(curves: &[QuantileCurve]) -> String {
     else {
         return String::new();
     };
+
     let rarest = points().map(|(ppm, _)| *ppm).max().unwrap_or(0);
     let (x, x_label) = nines(1_000_000 / u64::from(1_000_000 - rarest.min(999_999)));
     let y = ValueAxis::log10(min, max);
     let place = |(ppm, ns): &(u32, u64)| {
         (6.0 - f64::from(1_000_000 - ppm.min(&999_999)).log10(), (*ns.max(&1) as f64).log10())
     };
+
     let mut lines = Vec::new();
     let mut names = Vec::new();
     for (ink, curve_style, name, points) in curves.iter().filter(|(.., points)| !points.is_empty()) {
@@ -166,11 +165,10 @@ pub(crate) fn quantile_curves(curves: &[QuantileCurve]) -> String {
         });
         names.push((*ink, *curve_style, name.as_str()));
     }
-    format!(
-        "<h4>Latency by percentile <small>each step to the right is ten times as rare; logarithmic</small></h4>\n{}<div class=\"scroll\">\n{}</div>\n",
-        legend(&names),
-        by_percentile("Latency by percentile", &x, &x_label, &y, &log_label, &lines)
-    )
+
+    let heading = title("Latency by percentile", "each step to the right is ten times as rare; logarithmic");
+    let chart = by_percentile("Latency by percentile", &x, &x_label, &y, &log_label, &lines);
+    heading.to_html() + &legend(&names) + &Block::scrolling(&chart).to_html()
 }
 
 /// Charts a workload's throughput and latency across runs, with the varied setting on the x axis.
@@ -204,7 +202,7 @@ pub(crate) fn sweep(record: &BenchRecord, workload: &str) -> String {
         curve_style,
         segments: values.iter().enumerate().map(|(i, value)| column(i, *value, 0.32)).collect(),
     };
-    let mut out = format!("<h4>Throughput <small>records/s by {}</small></h4>\n", esc(&setting));
+    let mut out = title("Throughput", format!("records/s by {setting}")).to_html();
     if !key.is_empty() {
         out += &legend(&key);
     }
@@ -226,7 +224,7 @@ pub(crate) fn sweep(record: &BenchRecord, workload: &str) -> String {
             segments: at(ppm).map(|(i, ns)| column(i, (ns.max(1) as f64).log10(), 0.32)).collect(),
         }));
         key.extend(percentiles.map(|(_, ink, name)| (ink, CurveStyle::Line(2), name)));
-        out += &format!("<h4>Produce latency <small>by {}; logarithmic</small></h4>\n", esc(&setting));
+        out += &title("Produce latency", format!("by {setting}; logarithmic")).to_html();
         out += &legend(&key);
         out += &by_percentile("Produce latency of each run", &x, &x_label, &y, &log_label, &curves);
     }
@@ -276,7 +274,7 @@ fn linear(
     series: &[BenchInterval],
     quantities: &[Quantity<'_>],
     label: &dyn Fn(&f64) -> String,
-) -> String {
+) -> Block {
     let values = series.chunks(joined(series)).flat_map(|at| quantities.iter().filter_map(move |q| q.3(at)));
     drawn(what, time, series, quantities, &ValueAxis::linear(values.fold(0.0, f64::max)), label)
 }
@@ -288,7 +286,7 @@ fn drawn(
     quantities: &[Quantity<'_>],
     y: &ValueAxis,
     label: &dyn Fn(&f64) -> String,
-) -> String {
+) -> Block {
     let steps = |ink, curve_style, value: &dyn Fn(Joined<'_>) -> Option<f64>| {
         let mut segments: Vec<Vec<(f64, f64)>> = Vec::new();
         let mut ended = None;
@@ -297,7 +295,9 @@ fn drawn(
                 ended = None;
                 continue;
             };
-            let (from, to) = (first.from_ns, last.from_ns.saturating_add(last.length_ns));
+
+            let from = first.from_ns;
+            let to = last.from_ns.saturating_add(last.length_ns);
             if ended != Some(from) || segments.is_empty() {
                 segments.push(Vec::new());
             }
@@ -309,6 +309,7 @@ fn drawn(
         }
         Curve { ink, curve_style, segments }
     };
+
     let warmup = steps(Ink::Base, CurveStyle::Area, &|at| at.iter().all(|at| !at.measured).then_some(y.high));
     let mut key = Vec::new();
     let mut curves = Vec::new();
@@ -323,9 +324,6 @@ fn drawn(
             curves.push(curve);
         }
     }
-    format!(
-        "{}<div class=\"scroll\">\n{}</div>\n",
-        legend(&key),
-        along_time(what, time, &[], y, label, &curves)
-    )
+
+    Block::html(legend(&key) + &Block::scrolling(&along_time(what, time, &[], y, label, &curves)).to_html())
 }

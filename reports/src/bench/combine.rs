@@ -53,6 +53,7 @@ pub(crate) fn run(parts: &[Part<'_>]) -> BenchRun {
 fn load(parts: &[Part<'_>], load: usize) -> LoadResult {
     let loads: Vec<&LoadResult> = parts.iter().map(|part| &part.run.loads[load]).collect();
     let sum = |n: fn(&LoadResult) -> u64| total(loads.iter().map(|load| n(load)));
+
     let mut failed = BTreeMap::new();
     let mut groups: Vec<GroupResult> = Vec::new();
     for load in &loads {
@@ -72,6 +73,7 @@ fn load(parts: &[Part<'_>], load: usize) -> LoadResult {
             }
         }
     }
+
     let offsets = parts.iter().map(|part| part.offset);
     LoadResult {
         name: loads[0].name.clone(),
@@ -100,6 +102,7 @@ fn series(parts: &[(&[BenchInterval], u64)]) -> Vec<BenchInterval> {
             places.entry(place).or_default().push((part, at));
         }
     }
+
     let together = |(place, all): (u64, Vec<(usize, &BenchInterval)>)| {
         let sum = |n: fn(&BenchInterval) -> u64| total(all.iter().map(|(_, at)| n(at)));
         let worst = |ns: fn(&BenchInterval) -> Option<u64>| all.iter().filter_map(|(_, at)| ns(at)).max();
@@ -109,12 +112,14 @@ fn series(parts: &[(&[BenchInterval], u64)]) -> Vec<BenchInterval> {
             let each: Option<Vec<Histogram>> = busy.map(|(_, at)| Some(of(at)?.unpack())).collect();
             each.filter(|each| !each.is_empty()).map(|each| merged(each.iter()))
         };
+
         let produce = histogram(|at| at.acked_records, |at| at.produce.as_ref());
         let end_to_end = histogram(|at| at.read_records, |at| at.end_to_end.as_ref());
         // Without histograms, use the worst client's percentile, which is an upper bound on the combined one.
         let percentile = |all: &Option<Histogram>, q, worst: Option<u64>| {
             all.as_ref().filter(|all| all.count() > 0).map(|all| all.hdr().value_at_quantile(q)).or(worst)
         };
+
         let everyone =
             (0..parts.len()).all(|part| all.iter().any(|(other, at)| *other == part && at.measured));
         BenchInterval {
@@ -136,6 +141,7 @@ fn series(parts: &[(&[BenchInterval], u64)]) -> Vec<BenchInterval> {
             end_to_end: end_to_end.as_ref().map(PackedHistogram::from),
         }
     };
+
     places.into_iter().map(together).collect()
 }
 

@@ -62,6 +62,7 @@ pub fn from_run(record: &RunRecord) -> BenchRecord {
             ..BenchInterval::default()
         }
     });
+
     let kind = if record.in_real_time() { TargetKind::Served } else { TargetKind::Simulated };
     let brokers = record.timeline.lanes.iter().filter(|lane| lane.broker).count();
     let settings = [("scenario", &record.scenario), ("variant", &record.variant), ("engine", &record.engine)];
@@ -110,6 +111,7 @@ pub(crate) fn from_openmessaging(result: &OpenMessagingResult) -> BenchRecord {
             ..BenchInterval::default()
         }
     });
+
     let load = load(&result.workload, series.collect());
     let points = |quantiles: &BTreeMap<String, f64>| {
         let mut points: Vec<(f64, u64)> = quantiles
@@ -124,9 +126,11 @@ pub(crate) fn from_openmessaging(result: &OpenMessagingResult) -> BenchRecord {
     let read = total(load.series.iter().map(|at| at.read_records));
     let produce = from_points(load.acked_records, &points(&result.aggregated_publish_latency_quantiles));
     let end_to_end = from_points(read, &points(&result.aggregated_end_to_end_latency_quantiles));
+
+    let is_rabbitmq = result.driver.to_lowercase().contains("rabbit");
     BenchRecord {
         target: Target {
-            kind: if result.driver.to_lowercase().contains("rabbit") { TargetKind::Rabbitmq } else { TargetKind::Real },
+            kind: if is_rabbitmq { TargetKind::Rabbitmq } else { TargetKind::Real },
             name: format!("{}, measured by the OpenMessaging Benchmark", result.driver),
             brokers: 0,
             profile: None,

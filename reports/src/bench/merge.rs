@@ -37,6 +37,7 @@ pub fn merge(parts: &[BenchRecord]) -> Result<BenchRecord, MergeError> {
     for part in &order[1..] {
         belongs(first, &parts[*part]).map_err(|reason| MergeError { part: Some(*part), reason })?;
     }
+
     let began: Vec<Option<i64>> = order.iter().map(|part| began_ns(&parts[*part])).collect();
     let earliest = began.iter().flatten().min().copied();
     let known = began.iter().all(Option::is_some);
@@ -45,6 +46,7 @@ pub fn merge(parts: &[BenchRecord]) -> Result<BenchRecord, MergeError> {
         .map(|began| began.zip(earliest).map_or(0, |(began, earliest)| (began - earliest) as u64))
         .map(|offset| if known { offset } else { 0 })
         .collect();
+
     let mut runs = Vec::new();
     for run in 0..first.runs.len() {
         let start = offsets.iter().copied().min().unwrap_or(0);
@@ -64,18 +66,21 @@ pub fn merge(parts: &[BenchRecord]) -> Result<BenchRecord, MergeError> {
                 ),
             });
         }
+
         runs.push(combine::run(&of_run));
         // The next run of a part begins when this one has ended.
         for (offset, part) in offsets.iter_mut().zip(&of_run) {
             *offset = offset.saturating_add(part.run.end_ns());
         }
     }
+
     let mut notes = notes(parts, &order);
     if !known {
         notes.push(
             "some parts have no start time, so series are aligned as if all started together".to_owned(),
         );
     }
+
     let best = first.best.filter(|_| order.iter().all(|part| parts[*part].best == first.best));
     let best = best.or((runs.len() == 1).then_some(0));
     let started = order.iter().zip(&began).min_by_key(|(_, began)| **began);
@@ -107,6 +112,7 @@ fn in_order(parts: &[BenchRecord]) -> Result<Vec<usize>, MergeError> {
                 "not part of a shared load; run each part with its share, e.g. --share 1/2".to_owned(),
             );
         };
+
         if *whole.get_or_insert(of) != of {
             let other = whole.unwrap_or(of);
             return wrong(
@@ -118,6 +124,7 @@ fn in_order(parts: &[BenchRecord]) -> Result<Vec<usize>, MergeError> {
             return wrong(Some(part), format!("share {nth}/{of} appears twice"));
         }
     }
+
     let Some(whole) = whole else {
         return wrong(None, "nothing to merge; pass each part's report folder".to_owned());
     };
@@ -125,7 +132,8 @@ fn in_order(parts: &[BenchRecord]) -> Result<Vec<usize>, MergeError> {
     let missing = (1..=whole).find(|nth| !found.contains_key(nth));
     match missing {
         Some(nth) => {
-            let (there, missing) = (found.len(), whole as usize - found.len());
+            let there = found.len();
+            let missing = whole as usize - there;
             let others = if missing > 1 { format!(" and {} more", missing - 1) } else { String::new() };
             wrong(None, format!("missing share {nth}/{whole}{others}; found {there} of {whole}"))
         }
@@ -148,19 +156,22 @@ fn belongs(first: &BenchRecord, part: &BenchRecord) -> Result<(), String> {
             part.target.name, first.target.name
         ));
     }
+
     let value = |record: &BenchRecord, setting: &Setting| {
         let same = |other: &&Setting| other.of == setting.of && other.name == setting.name;
         record.settings.iter().find(same).map_or("unset".to_owned(), |setting| setting.value.clone())
     };
     for setting in first.settings.iter().chain(&part.settings).filter(|setting| !is_share(setting)) {
-        let (a, b) = (value(first, setting), value(part, setting));
-        if a != b {
+        let expected = value(first, setting);
+        let found = value(part, setting);
+        if expected != found {
             return Err(format!(
-                "this part used different settings: {} {} is {b}, not {a}",
+                "this part used different settings: {} {} is {found}, not {expected}",
                 setting.of, setting.name
             ));
         }
     }
+
     let names = |record: &BenchRecord| {
         let loads = |run: &BenchRun| (run.name.clone(), run.loads.len());
         record.runs.iter().map(loads).collect::<Vec<_>>()
@@ -205,9 +216,12 @@ fn notes(parts: &[BenchRecord], order: &[usize]) -> Vec<String> {
 fn answer(parts: usize, run: Option<&BenchRun>) -> String {
     let Some(run) = run else { return "Nothing was measured.".to_owned() };
     let sum = |n: fn(&super::LoadResult) -> u64| run.per_second(total(run.loads.iter().map(n)));
-    let (records, bytes) = (rate(sum(|load| load.acked_records)), bytes_rate(sum(|load| load.acked_bytes)));
+    let records = rate(sum(|load| load.acked_records));
+    let bytes = bytes_rate(sum(|load| load.acked_bytes));
     let mut produce = super::Histogram::default();
-    run.loads.iter().for_each(|load| produce.merge(&load.produce));
+    for load in &run.loads {
+        produce.merge(&load.produce);
+    }
     let latency = match (run.state, produce.percentile(990_000)) {
         (RunState::Overloaded, _) => ", but the clients or the cluster were overloaded".to_owned(),
         (_, Some(p99)) => format!(", 99 % of them within {}", span(p99)),

@@ -37,6 +37,7 @@ pub fn runs_csv(record: &BenchRecord) -> String {
     for latency in ["produce", "waiting"] {
         header.extend(columns(latency));
     }
+
     let rows = record.runs.iter().enumerate().flat_map(|(index, run)| {
         run.loads.iter().map(move |load| {
             let mut row = vec![
@@ -111,6 +112,7 @@ pub fn bench_series_csv(record: &BenchRecord) -> String {
         "end_to_end_p99_ns",
         "client_cpu_permille",
     ];
+
     let optional = |value: Option<u64>| value.map_or(String::new(), |value| value.to_string());
     let loads = record.runs.iter().enumerate().flat_map(|(index, run)| {
         run.loads.iter().flat_map(move |load| load.series.iter().map(move |at| (index, run, load, at)))

@@ -14,12 +14,14 @@ pub fn to_text(record: &BenchRecord) -> String {
     for note in &record.notes {
         out += &format!("note: {}\n", plain(note));
     }
+
     let rows = record.rows();
     if rows.is_empty() {
         return out;
     }
     out.push('\n');
     out += &table(&rows);
+
     let any = |state| rows.iter().any(|row| row.run.state == state);
     if any(RunState::Overloaded) {
         out += &format!("{OVERLOADED_MARK} {OVERLOADED_NOTE}\n");
@@ -42,6 +44,7 @@ fn table(rows: &[Row<'_>]) -> String {
         ("p99", |row| row.run.latency(&row.load.produce, 990_000)),
         ("p99.9", |row| row.run.latency(&row.load.produce, 999_000)),
     ];
+
     if rows.iter().any(|row| row.load.slowest_group().is_some()) {
         columns.push(("end to end p99", |row| {
             let group = row.load.slowest_group();
@@ -59,6 +62,7 @@ fn table(rows: &[Row<'_>]) -> String {
     if rows.iter().any(|row| matches!(row.run.state, RunState::Unsteady | RunState::Interrupted)) {
         columns.push(("state", |row| row.run.state.name().to_owned()));
     }
+
     let head = columns.iter().map(|(name, _)| (*name).to_owned()).collect();
     let body = rows.iter().map(|row| columns.iter().map(|(_, cell)| cell(row)).collect());
     Grid::FIGURES.lines(&Vec::from_iter([head].into_iter().chain(body)))

@@ -99,7 +99,8 @@ impl ValueAxis {
     pub(crate) fn log10(min: u64, max: u64) -> ValueAxis {
         let round: Vec<f64> =
             (0..20).flat_map(|e| [1.0, 2.0, 5.0].map(|lead| (lead * 10f64.powi(e)).log10())).collect();
-        let (min, max) = ((min.max(1) as f64).log10(), (max.max(1) as f64).log10());
+        let min = (min.max(1) as f64).log10();
+        let max = (max.max(1) as f64).log10();
         let low = round.iter().rposition(|r| *r <= min + 1e-9).unwrap_or(0);
         let high = round.iter().position(|r| *r >= max - 1e-9).unwrap_or(round.len() - 1).max(low + 1);
         let (low, high) = if high - low < 2 { (low.saturating_sub(1), high + 1) } else { (low, high) };

@@ -186,7 +186,8 @@ pub(crate) fn shade(faults: &[FaultSpan]) -> f64 {
     let starts = faults.iter().map(|f| (f.from_ns, 1));
     let mut changes: Vec<(u64, i32)> = starts.chain(faults.iter().map(|f| (f.to_ns, -1))).collect();
     changes.sort_unstable();
-    let (mut now, mut most) = (0, 0);
+    let mut now = 0;
+    let mut most = 0;
     for (_, change) in changes {
         now += change;
         most = most.max(now);
@@ -235,6 +236,7 @@ fn plot<'a>(
         .y_label_formatter(y_label)
         .set_all_tick_mark_size(4)
         .draw()?;
+
     for (from, to) in bands {
         let style = Ink::Fault.rgb().mix(frame.shade).filled();
         chart.draw_series([Rectangle::new([(*from, y.low), (*to, y.high)], style)])?;
@@ -243,6 +245,7 @@ fn plot<'a>(
             Ink::Fault.rgb().mix((4.0 * frame.shade).min(0.7)),
         )])?;
     }
+
     for curve in curves {
         let color = curve.ink.rgb();
         for points in curve.segments.iter().map(|s| s.iter().copied()) {

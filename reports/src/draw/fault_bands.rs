@@ -53,7 +53,9 @@ pub(crate) fn labels(faults: &[FaultSpan], time: TimeAxis) -> (String, usize) {
     if faults.len() > BANDS_MAX {
         return (density(faults, time), 2);
     }
+
     let mut out = String::new();
+    // The x coordinate from which each row is free.
     let mut free = Vec::new();
     for (i, fault) in faults.iter().enumerate() {
         let what = if faults.len() <= WORDED_MAX { fault.what.as_str() } else { "" };
@@ -64,6 +66,7 @@ pub(crate) fn labels(faults: &[FaultSpan], time: TimeAxis) -> (String, usize) {
         // Near the right edge, put the label to the left of its band.
         let (start, end, class) =
             if from + width <= right { (from, from + width, "fl") } else { (from - width, from, "fl end") };
+
         let row = match free.iter().position(|free| start >= *free) {
             Some(row) => row,
             None if free.len() < FAULT_ROWS_MAX => {
@@ -73,10 +76,11 @@ pub(crate) fn labels(faults: &[FaultSpan], time: TimeAxis) -> (String, usize) {
             None => continue,
         };
         free[row] = end;
-        let (x, y) = (from, FAULT_ROW * (row as f64 + 1.0) - 2.0);
+
+        let y = FAULT_ROW * (row as f64 + 1.0) - 2.0;
         let title =
             lanes::title(&fault.what, fault.from_ns, fault.to_ns.min(time.end_ns()).max(fault.from_ns));
-        out += &format!(r#"<text class="{class}" x="{x:.1}" y="{y:.1}">{}{title}</text>"#, esc(&words));
+        out += &format!(r#"<text class="{class}" x="{from:.1}" y="{y:.1}">{}{title}</text>"#, esc(&words));
     }
     (out, free.len())
 }

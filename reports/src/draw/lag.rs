@@ -41,7 +41,8 @@ pub fn lag_chart(
 /// Returns the corners of a step curve. In a long series, several samples share a step at their peak.
 fn lag_points(lag: &[(u64, u64)], time: TimeAxis) -> Vec<(f64, f64)> {
     let width = (time.end_ns() / POINTS_MAX as u64).max(1);
-    let (mut points, mut level) = (vec![(0.0, 0.0)], 0.0);
+    let mut points = vec![(0.0, 0.0)];
+    let mut level = 0.0;
     for samples in lag.chunk_by(|a, b| a.0 / width == b.0 / width) {
         let (at, last) = samples[samples.len() - 1];
         let peak = samples.iter().map(|(_, lag)| *lag).max().unwrap_or(last);

@@ -173,7 +173,8 @@ fn steps(
         }
         let label = n.to_string();
         if time.x(to) - time.x(from) >= 7.0 * label.len() as f64 + 5.0 {
-            let (x, y) = (time.x(from) + 4.0, y + height / 2.0 + 3.5);
+            let x = time.x(from) + 4.0;
+            let y = y + height / 2.0 + 3.5;
             out += &format!(r#"<text class="n" x="{x:.1}" y="{y:.1}">{label}</text>"#);
         }
     }
@@ -184,7 +185,8 @@ fn steps(
 fn state_words(lane: &Lane, time: TimeAxis, y: f64) -> String {
     let mut out = String::new();
     for span in lane.states.iter().filter(|s| s.state != HostState::Up) {
-        let (from, to) = (time.x(span.from_ns), time.x(span.to_ns));
+        let from = time.x(span.from_ns);
+        let to = time.x(span.to_ns);
         let word = word(span.state);
         if to - from >= 7.0 * word.len() as f64 + 6.0 {
             let x = (from + to) / 2.0;

@@ -127,7 +127,9 @@ impl<'a> Layout<'a> {
     fn clients(&mut self, clients: &[&'a Lane], apart: &BTreeSet<&str>) {
         let (alone, together): (Vec<&Lane>, Vec<&Lane>) =
             clients.iter().partition(|l| apart.contains(l.host.as_str()));
-        alone.iter().for_each(|lane| self.plain(lane));
+        for lane in &alone {
+            self.plain(lane);
+        }
         if !together.is_empty() {
             let name =
                 counted(together.len() as u64, if alone.is_empty() { "client" } else { "more client" });

@@ -32,6 +32,7 @@ impl Block {
     fn element(&self) -> String {
         match self {
             Block::Heading(text) => element("h3", "", text),
+            Block::Subheading(text) => element("h4", "", text),
             Block::Paragraph { class, text } => element("p", class, text),
             Block::List { class, items } => {
                 let items: String = items.iter().map(|item| element("li", "", item) + "\n").collect();

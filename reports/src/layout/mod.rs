@@ -7,6 +7,7 @@
 mod columns;
 mod escape;
 mod html;
+mod page;
 mod plain;
 mod summary;
 mod table;
@@ -16,6 +17,7 @@ pub use columns::{Grid, aligned, column_widths};
 pub(crate) use escape::NOT_IN_XML;
 pub use escape::{Escaped, esc, shortened};
 pub use html::blocks_to_html;
+pub(crate) use page::{PAGE_END, Tile, page_start, strip, tiles};
 pub use summary::Summary;
 pub use table::{Cell, Column, Row, Table};
 pub use text::Text;
@@ -23,7 +25,7 @@ pub(crate) use text::unbroken;
 use trial_text::format::count;
 
 /// A part of a report, with a title.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Section {
     /// The anchor on the page, or empty.
     pub id: &'static str,
@@ -45,6 +47,8 @@ impl Section {
 pub enum Block {
     /// A heading below the section's.
     Heading(Text),
+    /// A heading below a [`Block::Heading`].
+    Subheading(Text),
     /// Running text.
     Paragraph {
         /// The CSS class, or empty.
@@ -120,6 +124,11 @@ impl Block {
     /// Makes a drawing that only a page shows. Users' text in `html` must be escaped already.
     pub fn html(html: String) -> Block {
         Block::Drawing { html, text: String::new() }
+    }
+
+    /// Like [`Block::html`], for a drawing that scrolls sideways on a narrow page.
+    pub fn scrolling(html: &str) -> Block {
+        Block::html(format!("<div class=\"scroll\">\n{html}</div>\n"))
     }
 
     /// Makes the note under a table that was cut to `max` rows, which points to the file with all of them.

@@ -24,7 +24,9 @@ impl Block {
     /// Renders the block as indented lines.
     pub fn to_text(&self) -> String {
         match self {
-            Block::Heading(text) | Block::Paragraph { text, .. } => wrapped("  ", &text.plain),
+            Block::Heading(text) | Block::Subheading(text) | Block::Paragraph { text, .. } => {
+                wrapped("  ", &text.plain)
+            }
             Block::List { items, .. } => items.iter().map(|item| wrapped("  - ", &item.plain)).collect(),
             Block::Table(table) => table.to_text(),
             Block::Code(code) => format!("  {}\n", code.replace('\n', "\n  ")),

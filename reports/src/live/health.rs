@@ -84,10 +84,8 @@ impl Live {
             worst => {
                 let (class, label) = worst.label();
                 let affected = healths().filter(|health| *health == worst).count();
-                let (all, verb) = (
-                    counted(self.partitions.len() as u64, "partition"),
-                    if affected == 1 { "is" } else { "are" },
-                );
+                let all = counted(self.partitions.len() as u64, "partition");
+                let verb = if affected == 1 { "is" } else { "are" };
                 (class, format!("{affected} of {all} {verb} {label}."), worst.meaning())
             }
         }

@@ -11,7 +11,8 @@ use crate::layout::esc;
 /// Renders a checkbox per node and a button per rack. The script turns the checkboxes into an order.
 pub(super) fn splitter(live: &Live) -> String {
     let checkbox = |(index, node): (usize, &LiveNode)| {
-        let (name, checked) = (esc(&node.name), if index == 0 { " checked" } else { "" });
+        let name = esc(&node.name);
+        let checked = if index == 0 { " checked" } else { "" };
         format!(
             r#"<label><input type="checkbox" value="{name}" aria-label="Split off {name}"{checked}>{name}</label>"#
         )

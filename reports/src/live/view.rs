@@ -4,7 +4,7 @@ use super::cluster::{self, button};
 use super::{Live, StoryKind, network};
 use crate::draw::axis::TimeAxis;
 use crate::draw::timeline;
-use crate::layout::esc;
+use crate::layout::{blocks_to_html, esc};
 use crate::run::alerts::clock;
 use crate::run::latency;
 use trial_text::format::{count, span};
@@ -12,8 +12,10 @@ use trial_text::format::{count, span};
 impl Live {
     /// Renders the page's content. Every part is always present, so that the script can update it in place.
     pub fn to_html(&self) -> String {
-        let (partitions, groups) = (cluster::partitions(self), cluster::groups(self));
-        let (faults, story) = (self.active_faults(), self.told());
+        let partitions = cluster::partitions(self);
+        let groups = cluster::groups(self);
+        let faults = self.active_faults();
+        let story = self.told();
         let columns = format!(
             r#"<div class="columns"><div>{partitions}{groups}</div><div>{faults}{story}</div></div>"#
         );
@@ -21,7 +23,8 @@ impl Live {
     }
 
     fn header(&self) -> String {
-        let (record, series) = (&self.record, &self.record.series);
+        let record = &self.record;
+        let series = &record.series;
         let (class, headline, meaning) = self.status();
         let last = |values: &[u64]| values.last().copied().unwrap_or(0);
         let tiles = [
@@ -103,13 +106,14 @@ impl Live {
     }
 
     fn charts(&self) -> String {
-        let (record, time) = (&self.record, TimeAxis::new(self.record.simulated_ns));
+        let record = &self.record;
+        let time = TimeAxis::new(record.simulated_ns);
         format!(
             r#"<section id="time"><h2>Timeline</h2><p class="note">The counts include the partitions of Kafka's internal topics. <span class="on-phone">Swipe sideways to see the whole run.</span></p><div class="scroll" tabindex="0" role="group" aria-label="Charts">{}{}{}{}</div></section>"#,
             timeline::legend(&record.timeline, &[]),
             timeline::draw(&record.timeline, &[], time),
-            latency::throughput(record, time),
-            latency::along(record, time),
+            blocks_to_html(&latency::throughput(record, time)),
+            blocks_to_html(&latency::along(record, time)),
         )
     }
 }

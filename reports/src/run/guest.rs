@@ -1,6 +1,6 @@
 //! Renders the report section for a run against an external cluster.
 
-use crate::layout::esc;
+use crate::layout::{Block, Section, Text};
 use crate::{GuestRecord, RunRecord};
 use trial_text::format::counted;
 
@@ -12,23 +12,26 @@ impl GuestRecord {
 }
 
 /// Renders the cluster's description and lists anything that the run skipped or left behind.
-pub(crate) fn section(record: &RunRecord) -> String {
-    let Some(guest) = &record.guest else { return String::new() };
-    let mut out = String::from("<section id=\"guest\">\n<h2>The cluster</h2>\n");
-    out += &format!(
-        "<p>{}. The run's topics, groups and transactional ids used the prefix <code>{}</code>.</p>\n",
-        esc(&guest.cluster()),
-        esc(&guest.prefix)
-    );
+pub(crate) fn section(record: &RunRecord) -> Section {
+    let Some(guest) = &record.guest else { return Section::default() };
+    let description = Text::from(guest.cluster())
+        .and(Text::literal(". The run's topics, groups and transactional ids used the prefix "))
+        .and(Text::code(&guest.prefix))
+        .and(".");
+
+    let mut blocks = vec![Block::paragraph(description)];
     for (about, list) in [
         ("Could not be removed", &guest.left_behind),
         ("Skipped: needs a cluster run by Trial", &guest.skipped),
         ("Checkers skipped: they need access to broker internals", &guest.not_judged),
     ] {
         if !list.is_empty() {
-            let items: String = list.iter().map(|item| format!("<li>{}</li>\n", esc(item))).collect();
-            out += &format!("<details open><summary>{about}</summary>\n<ul>\n{items}</ul></details>\n");
+            blocks.push(Block::Details {
+                summary: about.into(),
+                is_open: true,
+                blocks: vec![Block::list(list)],
+            });
         }
     }
-    out + "</section>\n"
+    Section::new("guest", "The cluster", blocks)
 }

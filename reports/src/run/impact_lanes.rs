@@ -4,9 +4,8 @@ use std::collections::BTreeMap;
 
 use trial_text::format::counted;
 
-use super::page::left_out;
 use crate::draw::{LAG_CURVES_MAX, TimeAxis, fault_bands, lag_chart, lanes, timeline};
-use crate::layout::{esc, shortened};
+use crate::layout::{Block, Text, esc, shortened};
 use crate::{Outage, OutageKind, RunRecord};
 
 /// The most lanes for groups, and the most for everything else.
@@ -18,15 +17,18 @@ const TITLE_OUTAGES_MAX: usize = 3;
 const CHARACTER: f64 = 6.4;
 
 /// Draws a lane for each topic with an outage, for the quorum if it had one, and for each group.
-pub(crate) fn draw(record: &RunRecord, time: TimeAxis) -> String {
+pub(crate) fn draw(record: &RunRecord, time: TimeAxis) -> Vec<Block> {
     if record.outages.is_empty() && record.groups.is_empty() {
-        return String::new();
+        return Vec::new();
     }
+
     let mut outages: BTreeMap<(OutageKind, &str), Vec<&Outage>> = BTreeMap::new();
     for outage in &record.outages {
         outages.entry((outage.kind, &outage.name)).or_default().push(outage);
     }
-    let (mut body, mut y) = (String::new(), 6.0);
+
+    let mut body = String::new();
+    let mut y = 6.0;
     for group in record.worst_groups(LANES_MAX) {
         let own = outages.get(&(OutageKind::Group, &group.name)).map_or(&[][..], Vec::as_slice);
         body += &lane(&group.name, own, time, y);
@@ -35,15 +37,19 @@ pub(crate) fn draw(record: &RunRecord, time: TimeAxis) -> String {
         body += &lanes::periods("stall", "read nothing", &group.stalls, time, (y + 22.0, 4.0));
         y += BAR_HEIGHT + 16.0;
     }
+
     outages.retain(|(kind, _), _| *kind != OutageKind::Group);
     for ((_, name), own) in outages.iter().take(LANES_MAX) {
         body += &lane(name, own, time, y);
         y += BAR_HEIGHT + 8.0;
     }
+
     let bands = fault_bands::bands(&record.timeline.faults, time, (0.0, y), &BTreeMap::new());
     let drawing = timeline::framed("Outages of groups and topics", time, (0.0, y), &(bands + &body));
-    let more = left_out(outages.len().max(record.groups.len()), LANES_MAX, "record.json");
-    format!("<h3>Groups and topics</h3>\n<p class=\"legend\">{}</p>\n{drawing}{more}", keys(record))
+    let legend = format!("<p class=\"legend\">{}</p>\n", keys(record));
+    let mut blocks = vec![Block::heading("Groups and topics"), Block::html(legend + &drawing)];
+    blocks.extend(Block::left_out(outages.len().max(record.groups.len()), LANES_MAX, "record.json"));
+    blocks
 }
 
 fn keys(record: &RunRecord) -> String {
@@ -68,6 +74,7 @@ fn lane(name: &str, outages: &[&Outage], time: TimeAxis, y: f64) -> String {
     let end = time.end_ns();
     let mut out = lanes::host_name("host plain", name, y + 12.0, 20);
     out += &lanes::rect("up", time, (0, end), (y, BAR_HEIGHT), "");
+
     for (span, run) in lanes::runs(outages, time, |outage| (outage.from_ns, outage.to_ns.unwrap_or(end))) {
         let line =
             |outage: &&Outage| format!("{}, {}: {}", outage.subject(2), outage.when(), outage.main_reason());
@@ -82,6 +89,7 @@ fn lane(name: &str, outages: &[&Outage], time: TimeAxis, y: f64) -> String {
             (y, BAR_HEIGHT),
             &format!("<title>{}</title>", esc(&lines.join("\n"))),
         );
+
         let longest = run.iter().max_by_key(|outage| outage.length_ns(end));
         // A bar of many short outages must not pass for one long one.
         match longest.filter(|outage| outage.length_ns(end) >= span.1.saturating_sub(span.0) / 2) {
@@ -97,7 +105,8 @@ fn lane(name: &str, outages: &[&Outage], time: TimeAxis, y: f64) -> String {
 
 /// Writes each reason where it applied, if there is room.
 fn reason_labels(outage: &Outage, time: TimeAxis, y: f64) -> String {
-    let (mut out, mut x) = (String::new(), 0.0);
+    let mut out = String::new();
+    let mut x = 0.0;
     for reason in &outage.reasons {
         x = (time.x(reason.from_ns) + 5.0).max(x);
         out += &label(&reason.what, &mut x, time.x(reason.to_ns), y);
@@ -115,15 +124,17 @@ fn label(words: &str, x: &mut f64, right: f64, y: f64) -> String {
 }
 
 /// Charts the lag of the groups that fell furthest behind.
-pub(crate) fn lag(record: &RunRecord, time: TimeAxis) -> String {
+pub(crate) fn lag(record: &RunRecord, time: TimeAxis) -> Vec<Block> {
     let groups = record.worst_groups(LAG_CURVES_MAX);
     if groups.is_empty() {
-        return String::new();
+        return Vec::new();
     }
+
     let series: Vec<_> = groups.iter().map(|group| (group.name.as_str(), group.lag.as_slice())).collect();
-    format!(
-        "<h3>Consumer lag <small>records acknowledged and not yet read</small></h3>\n{}{}",
-        lag_chart("Consumer lag", &series, groups[0].lag_max, record, time),
-        left_out(record.groups.len(), groups.len(), "record.json"),
-    )
+    let mut blocks = vec![
+        Block::heading(Text::from("Consumer lag").aside("records acknowledged and not yet read")),
+        Block::html(lag_chart("Consumer lag", &series, groups[0].lag_max, record, time)),
+    ];
+    blocks.extend(Block::left_out(record.groups.len(), groups.len(), "record.json"));
+    blocks
 }

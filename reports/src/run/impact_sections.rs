@@ -1,10 +1,10 @@
 //! Renders the sections on what clients suffered: records that went wrong, outages and consumer groups.
 
-use super::page::left_out;
-use crate::draw::axis::TimeAxis;
-use crate::layout::esc;
-use crate::{Fencing, Outage, OutageKind, RunRecord};
 use trial_text::format::{count, counted, listed, span};
+
+use crate::draw::TimeAxis;
+use crate::layout::{Block, Section, blocks_to_html, esc};
+use crate::{Fencing, Outage, OutageKind, RecordCount, RunRecord};
 
 /// Limits for the page. record.json has everything.
 const OUTAGES_OPEN_MAX: usize = 8;
@@ -12,94 +12,107 @@ const ENTRIES_MAX: usize = 100;
 const LINES_MAX: usize = 12;
 
 /// Renders the records that failed or were lost, duplicated, reordered or read again, if there are any.
-pub(crate) fn records(record: &RunRecord) -> String {
-    let mut out = String::new();
+pub(crate) fn records(record: &RunRecord) -> Section {
+    let mut blocks = Vec::new();
     if record.failed_records > 0 {
+        let heading = format!("{} failed", count(record.failed_records));
         let note = "records on which producers gave up";
-        out += &entry(
-            &format!("{} failed", count(record.failed_records)),
-            note,
-            &list(record.failures_in_words().collect()),
-        );
+        blocks.push(entry(&heading, note, &list(record.failures_in_words().collect())));
     }
+
     for figure in record.record_counts().iter().filter(|figure| figure.count > 0) {
-        let lines = match figure.kind {
-            Some(kind) => record
-                .anomalies
-                .iter()
-                .filter(|a| a.kind == kind)
-                .map(|a| record.anomaly_in_words(a))
-                .collect(),
-            None => {
-                let groups = record.groups.iter().filter(|group| group.read_again_records > 0);
-                groups.map(|group| format!("{} by {}", count(group.read_again_records), group.name)).collect()
-            }
-        };
-        out += &entry(&format!("{} {}", count(figure.count), figure.name), figure.meaning, &list(lines));
+        let heading = format!("{} {}", count(figure.count), figure.name);
+        blocks.push(entry(&heading, figure.meaning, &list(breakdown(record, figure))));
     }
+
     if !record.fenced.is_empty() {
         let note = "each time, the open transaction is aborted";
-        out += &entry("Fenced producers", note, &list(record.fenced.iter().map(Fencing::in_words).collect()));
+        blocks.push(entry(
+            "Fenced producers",
+            note,
+            &list(record.fenced.iter().map(Fencing::in_words).collect()),
+        ));
     }
-    section("records", "What happened to the records", &out)
+    Section::new("records", "What happened to the records", blocks)
+}
+
+/// Lists the anomalies behind a count, or the groups that read records again.
+fn breakdown(record: &RunRecord, figure: &RecordCount) -> Vec<String> {
+    match figure.kind {
+        Some(kind) => {
+            let anomalies = record.anomalies.iter().filter(|anomaly| anomaly.kind == kind);
+            anomalies.map(|anomaly| record.anomaly_in_words(anomaly)).collect()
+        }
+        None => {
+            let groups = record.groups.iter().filter(|group| group.read_again_records > 0);
+            groups.map(|group| format!("{} by {}", count(group.read_again_records), group.name)).collect()
+        }
+    }
 }
 
 /// Renders the worst outages, with their reasons and faults.
-pub(crate) fn outages(record: &RunRecord, time: TimeAxis) -> String {
-    let mut out = match record.outages.len() {
-        0 => {
-            "<p class=\"none\">No partition, group or quorum was out for long enough to be listed.".to_owned()
-        }
+pub(crate) fn outages(record: &RunRecord, time: TimeAxis) -> Section {
+    let mut text = match record.outages.len() {
+        0 => "No partition, group or quorum was out for long enough to be listed.".to_owned(),
         n => format!(
-            "<p>{}, the worst of each kind first. Each bar spans the whole run.",
+            "{}, the worst of each kind first. Each bar spans the whole run.",
             counted(n as u64, "outage")
         ),
     };
     if let Some(worst) = &record.leaderless {
-        let (total, more) = (span(worst.total_ns), if worst.ongoing { " or more" } else { "" });
-        out += &format!(" The most time without a leader was {total}{more}, for {}.", esc(&worst.partition));
+        let total = span(worst.total_ns);
+        let more = if worst.ongoing { " or more" } else { "" };
+        text += &format!(" The most time without a leader was {total}{more}, for {}.", worst.partition);
     }
-    out += "</p>\n";
+    let mut blocks =
+        vec![if record.outages.is_empty() { Block::nothing(text) } else { Block::paragraph(text) }];
+
     let mut entries = record.worst_outages(ENTRIES_MAX).into_iter().map(|o| outage(o, record, time));
-    out.extend(entries.by_ref().take(OUTAGES_OPEN_MAX));
+    blocks.extend(entries.by_ref().take(OUTAGES_OPEN_MAX));
     if let more @ 1.. = entries.len() {
-        let summary = counted(more as u64, "more outage");
-        out += &format!("<details><summary>{summary}</summary>\n{}</details>\n", entries.collect::<String>());
+        blocks.push(Block::folded(counted(more as u64, "more outage"), entries.collect()));
     }
-    out += &left_out(record.outages.len(), ENTRIES_MAX, "record.json");
-    section("unavailability", "Unavailability", &out)
+    blocks.extend(Block::left_out(record.outages.len(), ENTRIES_MAX, "record.json"));
+    Section::new("unavailability", "Unavailability", blocks)
 }
 
 /// Renders each group's joins, lag and troubles.
-pub(crate) fn groups(record: &RunRecord) -> String {
-    let mut out = String::new();
+pub(crate) fn groups(record: &RunRecord) -> Section {
+    let mut blocks = Vec::new();
     for group in record.worst_groups(ENTRIES_MAX) {
         let mut lines = group.in_words();
         if group.backlog_records > 0 {
             let records = counted(group.backlog_records, "record");
             lines.push(format!("end-to-end latency leaves out {records} sent before it had its partitions"));
         }
-        out += &entry(&group.name, &format!("{} read", counted(group.read_records, "record")), &list(lines));
+        blocks.push(entry(
+            &group.name,
+            &format!("{} read", counted(group.read_records, "record")),
+            &list(lines),
+        ));
     }
-    out += &left_out(record.groups.len(), ENTRIES_MAX, "record.json");
-    section("groups", "Consumers", &out)
+    blocks.extend(Block::left_out(record.groups.len(), ENTRIES_MAX, "record.json"));
+    Section::new("groups", "Consumers", blocks)
 }
 
-fn outage(outage: &Outage, record: &RunRecord, time: TimeAxis) -> String {
+fn outage(outage: &Outage, record: &RunRecord, time: TimeAxis) -> Block {
     let length = outage.length_ns(record.simulated_ns);
     let [start, width] = [outage.from_ns, length].map(|ns| 100.0 * ns as f64 / time.end_ns() as f64);
-    let mut body =
+    let bar =
         format!("<div class=\"track\"><i style=\"margin-left:{start:.1}%;width:{width:.1}%\"></i></div>\n");
-    body += &list(outage.reasons_in_words(record.simulated_ns).collect());
+
+    let mut body = vec![Block::html(bar)];
+    body.extend(list(outage.reasons_in_words(record.simulated_ns).collect()));
     if !outage.faults.is_empty() {
-        body +=
-            &format!("<p class=\"blame\">Caused by {}</p>\n", esc(&record.faults_in_words(&outage.faults)));
+        let text = format!("Caused by {}", record.faults_in_words(&outage.faults));
+        body.push(Block::Paragraph { class: "blame", text: text.into() });
     }
+
     let name = match &outage.partitions[..] {
         [] => &outage.name,
         [only] if outage.kind != OutageKind::Group => only,
         partitions => {
-            body += &format!("<p class=\"note\">Affected {}</p>\n", esc(&listed(partitions, 6)));
+            body.push(Block::note(format!("Affected {}", listed(partitions, 6))));
             &outage.name
         }
     };
@@ -107,24 +120,18 @@ fn outage(outage: &Outage, record: &RunRecord, time: TimeAxis) -> String {
     entry(name, &format!("{}{more}, {}", span(length), outage.when()), &body)
 }
 
-/// Renders a heading and a note, both plain text, beside `body`, which is HTML.
-fn entry(heading: &str, note: &str, body: &str) -> String {
-    let (heading, note) = (esc(heading), esc(note));
-    format!(
-        "<article class=\"entry\">\n<div><h3>{heading}</h3><p class=\"note\">{note}</p></div>\n<div>{body}</div>\n</article>\n"
-    )
+/// Renders a heading and a note beside `body`.
+fn entry(heading: &str, note: &str, body: &[Block]) -> Block {
+    Block::html(format!(
+        "<article class=\"entry\">\n<div><h3>{}</h3><p class=\"note\">{}</p></div>\n<div>{}</div>\n</article>\n",
+        esc(heading),
+        esc(note),
+        blocks_to_html(body)
+    ))
 }
 
-fn list(lines: Vec<String>) -> String {
-    let mut out = String::from("<ul>\n");
-    out.extend(lines.iter().take(LINES_MAX).map(|line| format!("<li>{}</li>\n", esc(line))));
-    out + "</ul>\n" + &left_out(lines.len(), LINES_MAX, "record.json")
-}
-
-/// Renders a section, or nothing if it has no body.
-fn section(id: &str, heading: &str, body: &str) -> String {
-    if body.is_empty() {
-        return String::new();
-    }
-    format!("<section id=\"{id}\">\n<h2>{heading}</h2>\n{body}</section>\n")
+fn list(lines: Vec<String>) -> Vec<Block> {
+    let mut blocks = vec![Block::list(lines.iter().take(LINES_MAX))];
+    blocks.extend(Block::left_out(lines.len(), LINES_MAX, "record.json"));
+    blocks
 }

@@ -63,8 +63,9 @@ impl Outage {
 impl Fencing {
     /// Describes the fencing in a sentence.
     pub fn in_words(&self) -> String {
-        let (hosts, times, id) =
-            (listed(&self.hosts, 4), counted(self.count, "time"), &self.transactional_id);
+        let hosts = listed(&self.hosts, 4);
+        let times = counted(self.count, "time");
+        let id = &self.transactional_id;
         match self.hosts.len() {
             1 => format!("{hosts} was fenced {times} (transactional.id={id})"),
             _ => format!("{hosts} share transactional.id={id} and were fenced {times}"),

@@ -116,7 +116,8 @@ impl JunitCase {
 
     /// Renders the `testcase` element. The library only writes whole documents, so it is cut out of one.
     fn xml(&self, repeat: Option<&str>) -> String {
-        let (mut report, mut suite) = (Report::new(""), TestSuite::new(""));
+        let mut report = Report::new("");
+        let mut suite = TestSuite::new("");
         suite.add_test_case(self.test_case(repeat));
         let document = report.add_test_suite(suite).to_string().expect("writing XML to memory cannot fail");
         let document = document.replace(NOT_IN_XML, "\u{fffd}");
@@ -195,17 +196,23 @@ fn failure(record: &RunRecord) -> CaseFailure {
     let mut traced = BTreeSet::new();
     for cause in record.causes.iter().filter(|cause| cause.violations > 0 && !cause.allowed) {
         text += &format!("{}\n", cause.headline());
-        cause.evidence.iter().chain([&cause.advice()]).for_each(|line| text += &format!("  {line}\n"));
+        for line in cause.evidence.iter().chain([&cause.advice()]) {
+            text += &format!("  {line}\n");
+        }
     }
     for violation in record.violations.iter().filter(|violation| !violation.expected) {
         let evidence = violation.evidence.first().map_or("", String::as_str);
         first.get_or_insert((violation.property.as_str(), evidence.to_owned()));
         text += &format!("{} at {} ns\n", violation.property, violation.at_ns);
-        violation.evidence.iter().for_each(|line| text += &format!("  {line}\n"));
+        for line in &violation.evidence {
+            text += &format!("  {line}\n");
+        }
         // Violations found at the same instant share a trace.
         if traced.insert(&violation.trace) {
             text += "last trace lines:\n";
-            violation.trace.iter().for_each(|line| text += &format!("  {line}\n"));
+            for line in &violation.trace {
+                text += &format!("  {line}\n");
+            }
         }
     }
     for expectation in record.expectations.iter().filter(|expectation| !expectation.met) {

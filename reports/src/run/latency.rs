@@ -4,6 +4,7 @@ use crate::draw::POINTS_MAX;
 use crate::draw::axis::{TimeAxis, ValueAxis};
 use crate::draw::chart::{Curve, CurveStyle, Ink, along_time, by_percentile};
 use crate::draw::labels::{legend, log_label, nines};
+use crate::layout::{Block, Column, Section, Table, Text};
 use crate::{Distribution, RunRecord};
 use trial_text::format::{bytes, count, rate, span};
 
@@ -11,12 +12,13 @@ use trial_text::format::{bytes, count, rate, span};
 const BURST_MAX: f64 = 4.0;
 
 /// Charts records per second over time.
-pub(crate) fn throughput(record: &RunRecord, time: TimeAxis) -> String {
+pub(crate) fn throughput(record: &RunRecord, time: TimeAxis) -> Vec<Block> {
     let series = &record.series;
-    let mut out = String::from("<h3>Throughput <small>records/s</small></h3>\n");
+    let heading = Block::heading(Text::from("Throughput").aside("records/s"));
     if series.sent.is_empty() || series.interval_ns == 0 {
-        return out + "<p class=\"none\">No interval was recorded.</p>\n";
+        return vec![heading, Block::nothing("No interval was recorded.")];
     }
+
     let joined = joined(series.sent.len());
     let interval = series.interval_ns.saturating_mul(joined as u64);
     let per_second = |values: &[u64]| -> Vec<Option<f64>> {
@@ -29,6 +31,7 @@ pub(crate) fn throughput(record: &RunRecord, time: TimeAxis) -> String {
             })
             .collect()
     };
+
     let quantities = [
         (Ink::Base, CurveStyle::Area, &series.sent, "sent (handed to producers)"),
         // Draw the wide line under the narrow one. They usually coincide, and both should stay visible.
@@ -44,33 +47,33 @@ pub(crate) fn throughput(record: &RunRecord, time: TimeAxis) -> String {
         curves.push(Curve::steps(ink, curve_style, interval, time.end_ns(), &values));
         names.push((ink, curve_style, name));
     }
-    out += &legend(&names);
+
     rates.sort_by(f64::total_cmp);
     let most = rates.last().copied().unwrap_or(0.0);
     let usual = rates.get(rates.len() * 9 / 10).copied().unwrap_or(0.0);
     let y = ValueAxis::linear(most.min(BURST_MAX * usual));
-    let bursts = if most > y.high {
-        format!(" Bursts of up to {} records/s are cut off.", rate(most))
-    } else {
-        String::new()
-    };
     let what = format!("Records per second over {} time: sent, acknowledged, read", record.kind_of_time());
-    out += &along_time(&what, time, &record.timeline.faults, &y, &|v| rate(*v), &curves);
+    let chart =
+        legend(&names) + &along_time(&what, time, &record.timeline.faults, &y, &|v| rate(*v), &curves);
+
     let total = series.acked_bytes.iter().fold(0u64, |sum, v| sum.saturating_add(*v));
     let peak = per_second(&series.acked_bytes).into_iter().flatten().fold(0.0, f64::max);
     let mean = total as f64 * 1e9 / time.end_ns() as f64;
-    out += &format!(
-        "<p class=\"note\">Keys and values acknowledged: {} in total, {}/s on average, {}/s at peak (over {}).{bursts}</p>\n",
+    let mut note = format!(
+        "Keys and values acknowledged: {} in total, {}/s on average, {}/s at peak (over {}).",
         bytes(total),
         bytes(mean as u64),
         bytes(peak as u64),
         span(interval),
     );
-    out
+    if most > y.high {
+        note += &format!(" Bursts of up to {} records/s are cut off.", rate(most));
+    }
+    vec![heading, Block::html(chart), Block::note(note)]
 }
 
 /// Charts produce and end-to-end latency over time, on the same scale.
-pub(crate) fn along(record: &RunRecord, time: TimeAxis) -> String {
+pub(crate) fn along(record: &RunRecord, time: TimeAxis) -> Vec<Block> {
     let s = &record.series;
     let all = [
         &s.produce_p50,
@@ -82,22 +85,27 @@ pub(crate) fn along(record: &RunRecord, time: TimeAxis) -> String {
     ];
     let values = || all.iter().flat_map(|v| v.iter()).copied().filter(|v| *v > 0);
     let y = ValueAxis::log10(values().min().unwrap_or(100_000), values().max().unwrap_or(1_000_000_000));
+
     let joined = joined(s.sent.len());
     let note = if joined == 1 {
         String::new()
     } else {
         format!("; each step shows the worst of {joined} intervals")
     };
-    let mut out = String::new();
+
+    let mut blocks = Vec::new();
     for (name, what, [p50, p99, max]) in [
         ("Produce latency", "from the intended send time to the acknowledgement", [all[0], all[1], all[2]]),
         ("End-to-end latency", "from the intended send time to a consumer's read", [all[3], all[4], all[5]]),
     ] {
-        out += &format!("<h3>{name} <small>{what}; logarithmic{note}</small></h3>\n");
+        blocks.push(Block::heading(
+            Text::from(name).aside(Text::literal(what).and(format!("; logarithmic{note}"))),
+        ));
         if p50.iter().chain(max).all(|v| *v == 0) || s.interval_ns == 0 {
-            out += "<p class=\"none\">No latency was recorded.</p>\n";
+            blocks.push(Block::nothing("No latency was recorded."));
             continue;
         }
+
         let quantities = [
             (Ink::Third, CurveStyle::Dashed, max, "max"),
             (Ink::Second, CurveStyle::Line(2), p99, "p99"),
@@ -115,50 +123,83 @@ pub(crate) fn along(record: &RunRecord, time: TimeAxis) -> String {
             )
         };
         let curves: Vec<Curve> = quantities.iter().map(curve).collect();
-        out += &legend(&quantities.map(|(ink, curve_style, _, name)| (ink, curve_style, name)));
-        out += &along_time(name, time, &record.timeline.faults, &y, &log_label, &curves);
+        let legend = legend(&quantities.map(|(ink, curve_style, _, name)| (ink, curve_style, name)));
+        blocks.push(Block::html(
+            legend + &along_time(name, time, &record.timeline.faults, &y, &log_label, &curves),
+        ));
     }
-    out
+    blocks
 }
 
 /// Renders the percentile chart and table for both latencies.
-pub(crate) fn distributions(record: &RunRecord) -> String {
+pub(crate) fn distributions(record: &RunRecord) -> Section {
     let both = [
-        ("produce", "intended send time → acknowledgement", &record.latency_ns.produce, Ink::First),
-        ("end to end", "intended send time → consumer's read", &record.latency_ns.end_to_end, Ink::Second),
+        Measured {
+            name: "produce",
+            what: "intended send time → acknowledgement",
+            distribution: &record.latency_ns.produce,
+            ink: Ink::First,
+        },
+        Measured {
+            name: "end to end",
+            what: "intended send time → consumer's read",
+            distribution: &record.latency_ns.end_to_end,
+            ink: Ink::Second,
+        },
     ];
-    let mut out = String::from("<section id=\"latency\">\n<h2>Latency distribution</h2>\n");
+
     let kind = if record.in_real_time() { "Real" } else { "Simulated" };
-    out += &format!(
-        "<p>{kind} time, measured from each record's <em>intended</em> send time, so producer stalls count as latency. End-to-end latency covers the records sent once their consumers had their partitions. Each step to the right is ten times as rare.</p>\n"
+    let method = Text::from(kind).and(Text::literal(" time, measured from each record's ")).and(Text::stressed("intended")).and(
+        " send time, so producer stalls count as latency. End-to-end latency covers the records sent once their \
+         consumers had their partitions. Each step to the right is ten times as rare.",
     );
-    let present: Vec<_> = both.iter().filter(|(_, _, d, _)| d.count > 0).collect();
+
+    let mut blocks = vec![Block::paragraph(method)];
+    blocks.extend(percentile_chart(&both));
+    blocks.push(percentile_table(&both));
+    Section::new("latency", "Latency distribution", blocks)
+}
+
+/// One kind of latency.
+struct Measured<'a> {
+    name: &'static str,
+    /// Its start and end.
+    what: &'static str,
+    distribution: &'a Distribution,
+    ink: Ink,
+}
+
+fn percentile_chart(latencies: &[Measured<'_>]) -> Vec<Block> {
+    let present: Vec<_> = latencies.iter().filter(|latency| latency.distribution.count > 0).collect();
     if present.is_empty() {
-        out += "<p class=\"none\">No record was acknowledged or read, so there is no latency.</p>\n";
-    } else {
-        let (x, x_label) = nines(present.iter().map(|(_, _, d, _)| d.count).max().unwrap_or(1));
-        let min = present.iter().map(|(_, _, d, _)| d.min).min().unwrap_or(1);
-        let max = present.iter().map(|(_, _, d, _)| d.max).max().unwrap_or(1);
-        let y = ValueAxis::log10(min, max);
-        let curves: Vec<Curve> =
-            present.iter().map(|(_, _, d, ink)| quantile_curve(d, *ink, x.high)).collect();
-        let names: Vec<_> =
-            present.iter().map(|(name, _, _, ink)| (*ink, CurveStyle::Line(2), *name)).collect();
-        out += &legend(&names);
-        out += "<div class=\"scroll\">\n";
-        out += &by_percentile("Latency by percentile", &x, &x_label, &y, &log_label, &curves);
-        out += "</div>\n";
+        return vec![Block::nothing("No record was acknowledged or read, so there is no latency.")];
     }
-    out += "<div class=\"scroll\">\n<table class=\"numbers\">\n<thead><tr><th class=\"text\">latency</th><th>min</th><th>p50</th><th>p90</th><th>p99</th><th>p99.9</th><th>p99.99</th><th>max</th><th>records</th></tr></thead>\n<tbody>\n";
-    for (name, what, d, _) in both {
-        out += &format!("<tr><th>{name} <small>{what}</small></th>");
+
+    let distributions = || present.iter().map(|latency| latency.distribution);
+    let (x, x_label) = nines(distributions().map(|d| d.count).max().unwrap_or(1));
+    let min = distributions().map(|d| d.min).min().unwrap_or(1);
+    let max = distributions().map(|d| d.max).max().unwrap_or(1);
+    let y = ValueAxis::log10(min, max);
+
+    let curves: Vec<Curve> =
+        present.iter().map(|it| quantile_curve(it.distribution, it.ink, x.high)).collect();
+    let names: Vec<_> = present.iter().map(|it| (it.ink, CurveStyle::Line(2), it.name)).collect();
+    let chart = by_percentile("Latency by percentile", &x, &x_label, &y, &log_label, &curves);
+    vec![Block::html(legend(&names)), Block::scrolling(&chart)]
+}
+
+fn percentile_table(latencies: &[Measured<'_>]) -> Block {
+    let figures = ["min", "p50", "p90", "p99", "p99.9", "p99.99", "max", "records"].map(Column::figures);
+    let mut table = Table::numbers([Column::names("latency")].into_iter().chain(figures));
+    for Measured { name, what, distribution: d, .. } in latencies {
+        let mut row = vec![Text::from(*name).aside(Text::literal(what))];
         for ns in [d.min, d.p50, d.p90, d.p99, d.p99_9, d.p99_99, d.max] {
-            let text = if d.count == 0 { "–".to_owned() } else { span(ns) };
-            out += &format!("<td>{text}</td>");
+            row.push(if d.count == 0 { "–".into() } else { span(ns).into() });
         }
-        out += &format!("<td>{}</td></tr>\n", count(d.count));
+        row.push(count(d.count).into());
+        table.push(row);
     }
-    out + "</tbody>\n</table>\n</div>\n</section>\n"
+    Block::Table(table)
 }
 
 /// Returns the number of intervals per plotted point.

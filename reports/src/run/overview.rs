@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::layout::esc;
+use crate::layout::{self, Block, Section, Text, Tile, blocks_to_html, esc};
 use crate::words::shell_word;
-use crate::{RunRecord, Verdict};
+use crate::{RunRecord, Verdict, ViolationRecord};
 use trial_text::format::{bytes, count, counted, seconds, span};
 
 /// Maximum number of violations shown.
@@ -23,32 +23,25 @@ pub(crate) fn header(record: &RunRecord) -> String {
         super::why::lead(record),
         esc(&record.about)
     );
-    out += &format!("<p class=\"story\">{}</p>\n", story(record));
+
+    out += &Block::Paragraph { class: "story", text: story(record).into() }.to_html();
     out += &tiles(record);
     out += &record_counts(record);
     out += &headline(record);
-    out += "<dl class=\"strip\">\n";
-    if !record.variant.is_empty() {
-        out += &format!("<div><dt>variant</dt><dd>{}</dd></div>\n", esc(&record.variant));
-    }
+
     let seed = record.seed.to_string();
     let simulated = format!("{} s", seconds(record.simulated_ns));
     let time = format!("{} time", record.kind_of_time());
-    for (name, value) in [
+    let facts: [(&str, &str); 7] = [
+        ("variant", &record.variant),
         ("engine", &record.engine),
         ("profile", &record.profile),
         ("seed", &seed),
         (&time, &simulated),
         ("commit", &record.commit),
         ("trace hash", &record.trace_hash),
-    ]
-    .into_iter()
-    .filter(|(_, value)| !value.is_empty())
-    {
-        out += &format!("<div><dt>{name}</dt><dd>{}</dd></div>\n", esc(value));
-    }
-    out += "</dl>\n</header>\n";
-    out
+    ];
+    out + &layout::strip(facts.into_iter().filter(|(_, value)| !value.is_empty())) + "</header>\n"
 }
 
 /// Summarizes the run in three sentences.
@@ -57,8 +50,9 @@ fn story(record: &RunRecord) -> String {
     let brokers = lanes().filter(|l| l.broker).count() as u64;
     let clients = lanes().count() as u64 - brokers;
     let faults = record.timeline.faults.len() as u64;
+
     let cluster = match &record.guest {
-        Some(guest) => esc(&guest.cluster()).to_string(),
+        Some(guest) => guest.cluster(),
         None if record.in_real_time() => {
             format!("A Kafka cluster of {} on loopback sockets", counted(brokers, "broker"))
         }
@@ -71,12 +65,14 @@ fn story(record: &RunRecord) -> String {
         record.kind_of_time(),
         if faults == 0 { "no faults".to_owned() } else { counted(faults, "fault") },
     );
+
     out += &format!(
         "Of {} sent, {} were acknowledged and {} failed. ",
         counted(record.sent_records, "record"),
         count(record.acked_records),
         count(record.failed_records),
     );
+
     let found = match record.violations.len() as u64 {
         0 => "no violations".to_owned(),
         n => counted(n, "violation"),
@@ -89,40 +85,27 @@ fn story(record: &RunRecord) -> String {
 }
 
 fn tiles(record: &RunRecord) -> String {
-    let latency = |ns: u64, count: u64| if count == 0 { "–".to_owned() } else { span(ns) };
-    let (produce, end_to_end) = (&record.latency_ns.produce, &record.latency_ns.end_to_end);
     let mut tiles = vec![
-        ("acknowledged", count(record.acked_records), "records".to_owned()),
-        ("read", count(record.read_records), "records, by all consumers".to_owned()),
-        (
-            "produce p99",
-            latency(produce.p99, produce.count),
-            format!("median {}", latency(produce.p50, produce.count)),
-        ),
-        (
-            "end-to-end p99",
-            latency(end_to_end.p99, end_to_end.count),
-            format!("median {}", latency(end_to_end.p50, end_to_end.count)),
-        ),
+        Tile::new("acknowledged", count(record.acked_records), "records"),
+        Tile::new("read", count(record.read_records), "records, by all consumers"),
     ];
+    for (name, latency) in
+        [("produce p99", &record.latency_ns.produce), ("end-to-end p99", &record.latency_ns.end_to_end)]
+    {
+        let time = |ns: u64| if latency.count == 0 { "–".to_owned() } else { span(ns) };
+        tiles.push(Tile::new(name, time(latency.p99), format!("median {}", time(latency.p50))));
+    }
+
     if let Some(outage) = record.longest_outage() {
         let open = if record.has_ongoing_outage() { "≥ " } else { "" };
         let length = span(outage.length_ns(record.simulated_ns));
-        tiles.push(("longest outage", format!("{open}{length}"), outage.subject(1)));
+        tiles.push(Tile::new("longest outage", format!("{open}{length}"), outage.subject(1)));
     }
     if record.compression.is_measured() {
         let sizes = format!("{} of records", bytes(record.compression.record_bytes));
-        tiles.push(("compression", format!("{:.2}", record.compression.ratio()), sizes));
+        tiles.push(Tile::new("compression", format!("{:.2}", record.compression.ratio()), sizes));
     }
-    let mut out = String::from("<div class=\"tiles\">\n");
-    for (name, value, note) in tiles {
-        out += &format!(
-            "<div><span class=\"name\">{name}</span><b>{}</b><span class=\"note\">{}</span></div>\n",
-            esc(&value),
-            esc(&note)
-        );
-    }
-    out + "</div>\n"
+    layout::tiles(&tiles)
 }
 
 /// Renders the longest outage in a sentence, with a link to all of them.
@@ -155,89 +138,93 @@ fn record_counts(record: &RunRecord) -> String {
     out + "</ul>\n"
 }
 
-/// Renders the known causes, and the losses and duplicates that settings allow.
-pub(crate) fn causes(record: &RunRecord) -> String {
-    let mut out = String::new();
-    for cause in &record.causes {
-        let class = if cause.allowed || cause.violations == 0 { "expected" } else { "unexpected" };
-        out += &format!(
-            "<article class=\"violation {class}\">\n<h3>{}</h3>\n<ul class=\"evidence\">\n",
-            esc(&cause.headline())
-        );
-        out.extend(cause.evidence.iter().map(|line| format!("<li>{}</li>\n", esc(line))));
-        out += &format!("</ul>\n<p>{}</p>\n</article>\n", esc(&cause.advice()));
-    }
-    if !out.is_empty() {
-        out = format!("<section id=\"causes\">\n<h2>Known causes</h2>\n{out}</section>\n");
-    }
-    if !record.remarks.is_empty() {
-        out += "<section id=\"remarks\">\n<h2>Notes</h2>\n<ul>\n";
-        out.extend(record.remarks.iter().map(|remark| format!("<li>{}</li>\n", esc(remark))));
-        out += "</ul>\n</section>\n";
-    }
-    if !record.notes.is_empty() {
-        out += "<section id=\"allowed\">\n<h2>What the settings allow</h2>\n<ul>\n";
-        out.extend(record.notes.iter().map(|note| format!("<li>{}</li>\n", esc(&note.what))));
-        out += "</ul>\n</section>\n";
-    }
-    out
+/// Renders the known causes.
+pub(crate) fn causes(record: &RunRecord) -> Section {
+    let cards = record.causes.iter().map(|cause| {
+        let blocks = [
+            Block::heading(cause.headline()),
+            Block::list_of_class("evidence", &cause.evidence),
+            Block::paragraph(cause.advice()),
+        ];
+        card(cause.allowed || cause.violations == 0, &blocks)
+    });
+    Section::new("causes", "Known causes", cards.collect())
+}
+
+pub(crate) fn remarks(record: &RunRecord) -> Section {
+    let list = (!record.remarks.is_empty()).then(|| Block::list(&record.remarks));
+    Section::new("remarks", "Notes", Vec::from_iter(list))
+}
+
+/// Renders the losses and duplicates that settings allow.
+pub(crate) fn allowed(record: &RunRecord) -> Section {
+    let list = (!record.notes.is_empty()).then(|| Block::list(record.notes.iter().map(|note| &note.what)));
+    Section::new("allowed", "What the settings allow", Vec::from_iter(list))
+}
+
+/// Sets a finding off by a bar, which is amber if it was expected and red if not.
+fn card(is_expected: bool, blocks: &[Block]) -> Block {
+    let class = if is_expected { "expected" } else { "unexpected" };
+    Block::html(format!("<article class=\"violation {class}\">\n{}</article>\n", blocks_to_html(blocks)))
 }
 
 /// Renders the violations with their evidence.
-pub(crate) fn violations(record: &RunRecord) -> String {
+pub(crate) fn violations(record: &RunRecord) -> Section {
     if record.violations.is_empty() {
-        return String::new();
+        return Section::default();
     }
-    let mut out = String::from("<section id=\"violations\">\n<h2>Violations</h2>\n");
+
+    let mut blocks = Vec::new();
     let mut traced = BTreeSet::new();
     for violation in record.violations.iter().take(VIOLATIONS_MAX) {
-        let (class, note) = if violation.expected {
-            ("expected", "the scenario expects this")
-        } else {
-            ("unexpected", "not expected")
-        };
-        out += &format!(
-            "<article class=\"violation {class}\">\n<h3>{} <span class=\"badge small\">{note}</span></h3>\n",
-            esc(&violation.property)
-        );
-        out +=
-            &format!("<p>Found at {} s of {} time.</p>\n", seconds(violation.at_ns), record.kind_of_time());
-        out.extend(violation.cause.iter().map(|cause| format!("<p>Caused by {}.</p>\n", esc(cause))));
-        if !violation.evidence.is_empty() {
-            out += "<ul class=\"evidence\">\n";
-            for line in &violation.evidence {
-                out += &format!("<li>{}</li>\n", esc(line));
-            }
-            out += "</ul>\n";
-        }
+        let mut parts = finding(record, violation);
         // Violations found at the same instant share a trace. Expand only the first unexpected one.
         if !violation.trace.is_empty() && traced.insert((violation.expected, &violation.trace)) {
             let shown = traced.iter().filter(|(expected, _)| !expected).count();
-            let open = if !violation.expected && shown == 1 { " open" } else { "" };
-            out += &format!("<details{open}><summary>Trace leading up to the violation</summary>\n<pre>");
-            for line in &violation.trace {
-                out += &format!("{}\n", esc(line));
-            }
-            out += "</pre></details>\n";
+            parts.push(Block::Details {
+                summary: "Trace leading up to the violation".into(),
+                is_open: !violation.expected && shown == 1,
+                blocks: vec![Block::Code(violation.trace.join("\n") + "\n")],
+            });
         }
-        out += "</article>\n";
+        blocks.push(card(violation.expected, &parts));
     }
+
     if record.violations.len() > VIOLATIONS_MAX {
         let more = (record.violations.len() - VIOLATIONS_MAX) as u64;
-        out += &format!("<p class=\"note\">{} more are in record.json.</p>\n", count(more));
+        blocks.push(Block::note(format!("{} more are in record.json.", count(more))));
     }
-    out += &format!("<p>To reproduce the violation, run:</p>\n{}</section>\n", command(record));
-    out
+    blocks.push(Block::paragraph("To reproduce the violation, run:"));
+    blocks.push(Block::html(command(record)));
+    Section::new("violations", "Violations", blocks)
+}
+
+/// Renders a violation's property, time, cause and evidence.
+fn finding(record: &RunRecord, violation: &ViolationRecord) -> Vec<Block> {
+    let note = if violation.expected { "the scenario expects this" } else { "not expected" };
+    let badge = Text::drawn(format!(" <span class=\"badge small\">{note}</span>"), &format!(" ({note})"));
+
+    let mut blocks = vec![
+        Block::heading(Text::from(&violation.property).and(badge)),
+        Block::paragraph(format!(
+            "Found at {} s of {} time.",
+            seconds(violation.at_ns),
+            record.kind_of_time()
+        )),
+    ];
+    blocks.extend(violation.cause.iter().map(|cause| Block::paragraph(format!("Caused by {cause}."))));
+    if !violation.evidence.is_empty() {
+        blocks.push(Block::list_of_class("evidence", &violation.evidence));
+    }
+    blocks
 }
 
 /// Renders the scenario's expectations and whether they were met.
-pub(crate) fn expectations(record: &RunRecord) -> String {
+pub(crate) fn expectations(record: &RunRecord) -> Section {
     if record.expectations.is_empty() {
-        return String::new();
+        return Section::default();
     }
-    let mut out = String::from(
-        "<section id=\"expectations\">\n<h2>What the scenario expects</h2>\n<ul class=\"expect\">\n",
-    );
+
     let violated = record.violations.iter().filter(|v| !v.expected).count() as u64;
     let held = match violated {
         0 => "none found".to_owned(),
@@ -245,6 +232,8 @@ pub(crate) fn expectations(record: &RunRecord) -> String {
     };
     let own = [("no unexpected violations", violated == 0, held.as_str())];
     let listed = record.expectations.iter().map(|e| (e.what.as_str(), e.met, e.found.as_str()));
+
+    let mut out = String::from("<ul class=\"expect\">\n");
     for (what, met, found) in own.into_iter().chain(listed) {
         let (class, mark, word) = if met { ("met", "✓", "") } else { ("unmet", "✗", "not met: ") };
         out += &format!(
@@ -253,7 +242,7 @@ pub(crate) fn expectations(record: &RunRecord) -> String {
             esc(found)
         );
     }
-    out + "</ul>\n</section>\n"
+    Section::new("expectations", "What the scenario expects", vec![Block::html(out + "</ul>\n")])
 }
 
 /// Renders the command that reproduces the run.
@@ -266,6 +255,7 @@ pub(crate) fn command(record: &RunRecord) -> String {
     if let Some(repeat) = &record.repeat {
         return format!("<pre class=\"command\">{}</pre>\n", esc(repeat));
     }
+
     let scenario =
         shell_word(if record.drawn_scenario.is_some() { "scenario.toml" } else { &record.scenario });
     // `transaction.version=1` is chosen with `--transaction-version 1`.
@@ -281,6 +271,7 @@ pub(crate) fn command(record: &RunRecord) -> String {
         (_, Some(guest)) => format!(" --bootstrap {}", guest.bootstrap),
         (other, None) => format!(" --engine {other}"),
     };
+
     format!(
         "<pre class=\"command\">trial run {} --seed {}{}{}</pre>\n",
         esc(&scenario),

@@ -1,12 +1,12 @@
 //! Renders a run as a self-contained HTML page.
 
-use super::overview::{self, command};
-use super::{alerts, guest, impact_lanes, impact_sections, latency};
-use crate::draw::axis::TimeAxis;
-use crate::draw::timeline;
-use crate::layout::{Block, blocks_to_html, esc, shortened};
-use crate::{RunRecord, Verdict};
 use trial_text::format::{bytes, count, counted, seconds, seconds_fine, span};
+
+use super::overview::{self, command};
+use super::{alerts, guest, impact_lanes, impact_sections, latency, why};
+use crate::draw::{TimeAxis, timeline};
+use crate::layout::{Block, Column, PAGE_END, Section, Table, Text, blocks_to_html, page_start, shortened};
+use crate::{PipelineRecord, RunRecord, Transactions, Verdict};
 
 /// Row limits for tables and lists. The JSON and CSV files hold the full data.
 const FAULTS_MAX: usize = 40;
@@ -22,71 +22,79 @@ pub fn to_html(record: &RunRecord) -> String {
         Verdict::Fail if record.inconclusive().is_some() => "stopped",
         Verdict::Fail => "fail",
     };
-    let mut out = format!(
-        "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
-         <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
-         <meta name=\"color-scheme\" content=\"light dark\">\n<link rel=\"icon\" href=\"data:,\">\n\
-         <title>{}, seed {}: {verdict}</title>\n<style>\n{}</style>\n</head>\n<body>\n<main>\n",
-        esc(&record.scenario),
-        record.seed,
-        include_str!("../layout/style.css"),
-    );
+
+    let mut out = page_start(&format!("{}, seed {}: {verdict}", record.scenario, record.seed), "");
     out += &overview::header(record);
-    out += &super::why::section(record);
-    out += &overview::causes(record);
-    out += &overview::violations(record);
-    out += &overview::expectations(record);
-    out += &impact_sections::records(record);
-    out += &guest::section(record);
-    out += &outside(record);
-    out += &pipelines(record);
-    out += &over_time(record, time);
-    out += &super::why::slider(record);
+
+    let findings = [
+        why::other_chains(record),
+        why::faults(record),
+        overview::causes(record),
+        overview::remarks(record),
+        overview::allowed(record),
+        overview::violations(record),
+        overview::expectations(record),
+        impact_sections::records(record),
+        guest::section(record),
+        outside(record),
+        pipelines(record),
+        over_time(record, time),
+        why::slider(record),
+    ];
+    out.extend(findings.iter().map(Section::to_html));
     out += &crate::query::page::section(record, time);
-    out += &alerts::page::section(record);
-    out += &impact_sections::outages(record, time);
-    out += &impact_sections::groups(record);
-    out += &faults(record);
-    out += &latency::distributions(record);
-    out += &compression(record);
-    out += &details(record);
-    out += &footer(record);
-    out += "</main>\n</body>\n</html>\n";
-    out
+
+    let particulars = [
+        alerts::page::section(record),
+        impact_sections::outages(record, time),
+        impact_sections::groups(record),
+        faults(record),
+        latency::distributions(record),
+        compression(record),
+        details(record),
+    ];
+    out.extend(particulars.iter().map(Section::to_html));
+    out + &footer(record) + PAGE_END
 }
 
-fn over_time(record: &RunRecord, time: TimeAxis) -> String {
-    let mut out = String::from("<section id=\"time\">\n<h2>What happened</h2>\n");
-    out += &format!(
-        "<p>Everything here shares one axis: {} time since the start of the run. Faults are orange. <span class=\"on-desktop\">Hover over a shape for details.</span><span class=\"on-phone\">Swipe sideways to see the whole run.</span></p>\n",
+fn over_time(record: &RunRecord, time: TimeAxis) -> Section {
+    let hints = "<span class=\"on-desktop\">Hover over a shape for details.</span>\
+                 <span class=\"on-phone\">Swipe sideways to see the whole run.</span>";
+    let introduction = Text::from(format!(
+        "Everything here shares one axis: {} time since the start of the run. Faults are orange. ",
         record.kind_of_time()
-    );
-    out += "<div class=\"scroll\">\n<h3>Hosts</h3>\n";
+    ))
+    .and(Text::drawn(hints.to_owned(), ""));
+
+    let mut charts = vec![Block::heading("Hosts")];
     if record.timeline.lanes.is_empty() {
-        out += "<p class=\"none\">No host was recorded.</p>\n";
+        charts.push(Block::nothing("No host was recorded."));
     } else {
-        out += &timeline::legend(&record.timeline, &record.violations);
-        out += &timeline::draw(&record.timeline, &record.violations, time);
+        charts.push(Block::html(timeline::legend(&record.timeline, &record.violations)));
+        charts.push(Block::html(timeline::draw(&record.timeline, &record.violations, time)));
     }
-    out += &alerts::page::lanes(record, time);
-    out += &impact_lanes::draw(record, time);
-    out += &latency::throughput(record, time);
-    out += &impact_lanes::lag(record, time);
-    out += &latency::along(record, time);
-    out + "</div>\n</section>\n"
+    charts.extend(alerts::page::lanes(record, time));
+    charts.extend(impact_lanes::draw(record, time));
+    charts.extend(latency::throughput(record, time));
+    charts.extend(impact_lanes::lag(record, time));
+    charts.extend(latency::along(record, time));
+
+    // The charts scroll together, so that their axes stay lined up.
+    let blocks = vec![Block::paragraph(introduction), Block::scrolling(&blocks_to_html(&charts))];
+    Section::new("time", "What happened", blocks)
 }
 
 /// Renders the traffic of external clients.
-fn outside(record: &RunRecord) -> String {
-    let Some(outside) = &record.outside else { return String::new() };
-    let mut out = String::from("<section id=\"outside\">\n<h2>External clients</h2>\n");
-    out += &format!(
-        "<p>They opened {} ({} closed by the cluster), sent {} and received {}.",
+fn outside(record: &RunRecord) -> Section {
+    let Some(outside) = &record.outside else { return Section::default() };
+    let mut out = format!(
+        "They opened {} ({} closed by the cluster), sent {} and received {}.",
         counted(outside.connections, "connection"),
         count(outside.ended_connections),
         counted(outside.requests, "request"),
         counted(outside.responses, "response"),
     );
+
     if outside.sent_records > 0 {
         let latency = &outside.produce_latency_ns;
         out += &format!(
@@ -99,8 +107,9 @@ fn outside(record: &RunRecord) -> String {
         );
     }
     for (error, records) in &outside.failures {
-        out += &format!(" {} were refused with {}.", count(*records), esc(error));
+        out += &format!(" {} were refused with {error}.", count(*records));
     }
+
     if outside.fetched_records > 0 {
         out += &format!(
             " They fetched {} ({}).",
@@ -108,154 +117,156 @@ fn outside(record: &RunRecord) -> String {
             bytes(outside.fetched_bytes)
         );
     }
-    out + "</p>\n</section>\n"
+
+    Section::new("outside", "External clients", vec![Block::paragraph(out)])
 }
 
 /// Renders each pipeline's delivery guarantee next to its results.
-fn pipelines(record: &RunRecord) -> String {
-    let t = record.transactions;
-    if record.pipelines.is_empty() && t == crate::Transactions::default() {
-        return String::new();
+fn pipelines(record: &RunRecord) -> Section {
+    let mut blocks = Vec::new();
+    if record.transactions != Transactions::default() {
+        let Transactions { committed, aborted, unknown } = record.transactions;
+        blocks.push(Block::paragraph(format!(
+            "Transactions as seen by clients: {} committed, {} aborted, {} with unknown outcome.",
+            count(committed),
+            count(aborted),
+            count(unknown)
+        )));
     }
-    let mut out = String::from("<section id=\"pipelines\">\n<h2>Pipelines and transactions</h2>\n");
-    if t != crate::Transactions::default() {
-        out += &format!(
-            "<p>Transactions as seen by clients: {} committed, {} aborted, {} with unknown outcome.</p>\n",
-            count(t.committed),
-            count(t.aborted),
-            count(t.unknown)
+
+    if !record.pipelines.is_empty() {
+        let explanation = Text::literal(
+            "A pipeline reads a topic as a consumer group and writes one output record per input. An input is lost if \
+             it is below the group's committed offset and has no output, and duplicated if it has more than one. The \
+             counts are what a ",
         );
+        blocks.push(Block::paragraph(
+            explanation.and(Text::code("read_committed")).and(" consumer sees at the end."),
+        ));
+        blocks.push(pipeline_table(&record.pipelines));
     }
-    if record.pipelines.is_empty() {
-        return out + "</section>\n";
-    }
-    out += "<p>A pipeline reads a topic as a consumer group and writes one output record per input. An input is lost if it is below the group's committed offset and has no output, and duplicated if it has more than one. The counts are what a <code>read_committed</code> consumer sees at the end.</p>\n";
-    out += "<div class=\"scroll\">\n<table class=\"numbers\">\n<thead><tr><th class=\"text\">group</th><th class=\"text\">guarantee</th><th class=\"text\">from → to</th><th>inputs</th><th>committed</th><th>outputs</th><th>lost</th><th>duplicated</th></tr></thead>\n<tbody>\n";
-    for p in &record.pipelines {
-        out += &format!(
-            "<tr><th class=\"text\">{}</th><td class=\"text\">{}</td><td class=\"text\">{} → {}</td><td>{}</td><td>{}</td><td>{}</td><td>{}</td><td>{}</td></tr>\n",
-            esc(&p.group),
-            esc(&p.semantics),
-            esc(&p.from),
-            esc(&p.to),
-            count(p.inputs),
-            count(p.committed),
-            count(p.outputs),
-            count(p.lost),
-            count(p.duplicated)
-        );
-    }
-    out + "</tbody>\n</table>\n</div>\n</section>\n"
+    Section::new("pipelines", "Pipelines and transactions", blocks)
 }
 
-fn faults(record: &RunRecord) -> String {
+fn pipeline_table(pipelines: &[PipelineRecord]) -> Block {
+    let words = [
+        Column { names_rows: true, ..Column::words("group") },
+        Column::words("guarantee"),
+        Column::words("from → to"),
+    ];
+    let figures = ["inputs", "committed", "outputs", "lost", "duplicated"].map(Column::figures);
+    let mut table = Table::numbers(words.into_iter().chain(figures));
+    for p in pipelines {
+        let words = [p.group.clone(), p.semantics.clone(), format!("{} → {}", p.from, p.to)];
+        table.push(
+            words.into_iter().chain([p.inputs, p.committed, p.outputs, p.lost, p.duplicated].map(count)),
+        );
+    }
+    Block::Table(table)
+}
+
+fn faults(record: &RunRecord) -> Section {
     let faults = &record.timeline.faults;
     if faults.is_empty() {
-        return "<section id=\"faults\">\n<h2>Faults</h2>\n<p class=\"none\">No faults were injected.</p>\n</section>\n".to_owned();
+        return Section::new("faults", "Faults", vec![Block::nothing("No faults were injected.")]);
     }
-    let mut out = String::from(
-        "<section id=\"faults\">\n<h2>Faults</h2>\n<div class=\"scroll\">\n<table class=\"numbers\">\n<thead><tr><th></th><th class=\"text\">what</th><th>from (s)</th><th>to (s)</th><th>length</th></tr></thead>\n<tbody>\n",
-    );
+
+    let mut table = Table::numbers([
+        Column { names_rows: true, ..Column::figures("") },
+        Column::words("what"),
+        Column::figures("from (s)"),
+        Column::figures("to (s)"),
+        Column::figures("length"),
+    ]);
     for (i, fault) in faults.iter().take(FAULTS_MAX).enumerate() {
         let (to, length) = if fault.to_ns <= fault.from_ns {
             ("–".to_owned(), "instant".to_owned())
         } else {
             (seconds(fault.to_ns), span(fault.to_ns - fault.from_ns))
         };
-        out += &format!(
-            "<tr><th>F{}</th><td class=\"text\">{}</td><td>{}</td><td>{to}</td><td>{length}</td></tr>\n",
-            i + 1,
-            esc(&fault.what),
-            seconds(fault.from_ns),
-        );
+        table.push([format!("F{}", i + 1), fault.what.clone(), seconds(fault.from_ns), to, length]);
     }
-    out += "</tbody>\n</table>\n</div>\n";
-    out += &left_out(faults.len(), FAULTS_MAX, "record.json");
-    out + "</section>\n"
+
+    let mut blocks = vec![Block::Table(table)];
+    blocks.extend(Block::left_out(faults.len(), FAULTS_MAX, "record.json"));
+    Section::new("faults", "Faults", blocks)
 }
 
-fn compression(record: &RunRecord) -> String {
+fn compression(record: &RunRecord) -> Section {
     if record.guest.is_some() {
         // An external cluster's logs are not inspected.
-        return String::new();
+        return Section::default();
     }
-    let c = record.compression;
-    let mut out = String::from("<section id=\"compression\">\n<h2>Compression</h2>\n");
-    if c.partial {
-        return out
-            + "<p class=\"none\">Not measured: some batches were deleted, compacted or offline at the end, or written by a query.</p>\n</section>\n";
-    }
-    if c.batch_bytes == 0 {
-        return out + "<p class=\"none\">No batch was committed.</p>\n</section>\n";
-    }
-    out += &format!(
-        "<p><b class=\"figure\">{:.2}</b> bytes of records per byte of log: {} ({} bytes) of acknowledged keys and values take up {} ({} bytes) of committed batches in one replica's log, including headers. A ratio below 1 means that headers outweigh what the codec saved.</p>\n",
-        c.ratio(),
-        bytes(c.record_bytes),
-        count(c.record_bytes),
-        bytes(c.batch_bytes),
-        count(c.batch_bytes),
-    );
-    out + "</section>\n"
+
+    let sizes = record.compression;
+    let block = if sizes.partial {
+        Block::nothing(
+            "Not measured: some batches were deleted, compacted or offline at the end, or written by a query.",
+        )
+    } else if sizes.batch_bytes == 0 {
+        Block::nothing("No batch was committed.")
+    } else {
+        let ratio = format!("{:.2}", sizes.ratio());
+        let exact = |size: u64| format!("{} ({} bytes)", bytes(size), count(size));
+        let text = Text::drawn(format!("<b class=\"figure\">{ratio}</b>"), &ratio)
+            .and(format!(
+                " bytes of records per byte of log: {} of acknowledged keys and values take up {} of committed batches",
+                exact(sizes.record_bytes),
+                exact(sizes.batch_bytes)
+            ))
+            .and(Text::literal(
+                " in one replica's log, including headers. A ratio below 1 means that headers outweigh what the codec saved.",
+            ));
+        Block::paragraph(text)
+    };
+    Section::new("compression", "Compression", vec![block])
 }
 
-fn details(record: &RunRecord) -> String {
-    let mut out = String::from("<section id=\"details\">\n<h2>Details</h2>\n");
+fn details(record: &RunRecord) -> Section {
     let plan = if record.fault_plan.trim().is_empty() { "# no fault\n" } else { &record.fault_plan };
-    out += &format!(
-        "<details><summary>Fault plan <small>as executed, in scenario file syntax; also in fault-plan.toml</small></summary>\n<pre>{}</pre></details>\n",
-        esc(&shortened(plan, PLAN_CHARS_MAX))
+    let plan = Block::folded(
+        Text::from("Fault plan").aside("as executed, in scenario file syntax; also in fault-plan.toml"),
+        vec![Block::Code(shortened(plan, PLAN_CHARS_MAX))],
     );
-    let events = &record.timeline.events;
-    out += &format!(
-        "<details><summary>Trace events <small>{}</small></summary>\n",
-        counted(events.len() as u64, "event")
+
+    let checkers = Block::folded(
+        Text::from("Enabled checkers").aside(count(record.checkers.len() as u64)),
+        vec![Block::list_of_class("names", &record.checkers)],
     );
-    if events.is_empty() {
-        out += "<p class=\"none\">None.</p>\n";
-    } else {
-        out += "<div class=\"scroll\">\n<table class=\"numbers events\">\n<thead><tr><th>at (s)</th><th class=\"text\">host</th><th class=\"text\">event</th></tr></thead>\n<tbody>\n";
-        for event in events.iter().take(EVENTS_MAX) {
-            out += &format!(
-                "<tr><td>{}</td><td class=\"text\">{}</td><td class=\"text\">{}</td></tr>\n",
-                seconds_fine(event.at_ns),
-                esc(&event.host),
-                esc(&event.what)
-            );
-        }
-        out += "</tbody>\n</table>\n</div>\n";
-        out += &left_out(events.len(), EVENTS_MAX, "timeline.csv");
-    }
-    out += "</details>\n";
-    out += &format!(
-        "<details><summary>Enabled checkers <small>{}</small></summary>\n<ul class=\"names\">\n",
-        count(record.checkers.len() as u64)
-    );
-    for checker in &record.checkers {
-        out += &format!("<li>{}</li>\n", esc(checker));
-    }
-    out += "</ul></details>\n";
-    out += &format!(
-        "<details><summary>Hash checkpoints <small>to find where two runs diverge</small></summary>\n<div class=\"scroll\">\n<table class=\"numbers\">\n<thead><tr><th>events</th><th>{} time (s)</th><th class=\"text\">trace hash</th></tr></thead>\n<tbody>\n",
-        record.kind_of_time()
-    );
-    for (events, at, hash) in record.checkpoints.iter().take(CHECKPOINTS_MAX) {
-        out += &format!(
-            "<tr><td>{}</td><td>{}</td><td class=\"text\"><code>{}</code></td></tr>\n",
-            count(*events),
-            seconds_fine(*at),
-            esc(hash)
-        );
-    }
-    out += "</tbody>\n</table>\n</div>\n";
-    out += &left_out(record.checkpoints.len(), CHECKPOINTS_MAX, "record.json");
-    out += "</details>\n";
-    out += &format!(
-        "<p class=\"note\">The nodes executed {} and sent {}. This folder also contains record.json (everything), series.csv, latency.csv, timeline.csv and fault-plan.toml.</p>\n",
+
+    let files = Block::note(format!(
+        "The nodes executed {} and sent {}. This folder also contains record.json (everything), series.csv, \
+         latency.csv, timeline.csv and fault-plan.toml.",
         counted(record.events, "step"),
         counted(record.rpcs, "RPC")
-    );
-    out + "</section>\n"
+    ));
+    Section::new("details", "Details", vec![plan, trace_events(record), checkers, checkpoints(record), files])
+}
+
+fn trace_events(record: &RunRecord) -> Block {
+    let events = &record.timeline.events;
+    let columns = [Column::figures("at (s)"), Column::words("host"), Column::words("event")];
+    let mut table = Table { class: "numbers events", ..Table::new(columns) };
+    for event in events.iter().take(EVENTS_MAX) {
+        table.push([&seconds_fine(event.at_ns), &event.host, &event.what]);
+    }
+
+    let mut blocks = vec![if events.is_empty() { Block::nothing("None.") } else { Block::Table(table) }];
+    blocks.extend(Block::left_out(events.len(), EVENTS_MAX, "timeline.csv"));
+    Block::folded(Text::from("Trace events").aside(counted(events.len() as u64, "event")), blocks)
+}
+
+fn checkpoints(record: &RunRecord) -> Block {
+    let time = format!("{} time (s)", record.kind_of_time());
+    let mut table =
+        Table::numbers([Column::figures("events"), Column::figures(time), Column::words("trace hash")]);
+    for (events, at, hash) in record.checkpoints.iter().take(CHECKPOINTS_MAX) {
+        table.push([count(*events).into(), seconds_fine(*at).into(), Text::code(hash)]);
+    }
+
+    let mut blocks = vec![Block::Table(table)];
+    blocks.extend(Block::left_out(record.checkpoints.len(), CHECKPOINTS_MAX, "record.json"));
+    Block::folded(Text::from("Hash checkpoints").aside("to find where two runs diverge"), blocks)
 }
 
 fn footer(record: &RunRecord) -> String {
@@ -273,7 +284,7 @@ fn footer(record: &RunRecord) -> String {
     )
 }
 
-/// Renders a note under a truncated table, pointing to the file with all rows.
+// SHIM: for query/
 pub(crate) fn left_out(rows: usize, max: usize, file: &str) -> String {
     blocks_to_html(&Block::left_out(rows, max, file))
 }

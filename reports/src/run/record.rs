@@ -333,7 +333,8 @@ impl CauseRecord {
 
     /// Says what the cause did to the verdict and what the reader can do.
     pub fn advice(&self) -> String {
-        let (name, violations) = (&self.name, trial_text::format::counted(self.violations, "violation"));
+        let name = &self.name;
+        let violations = trial_text::format::counted(self.violations, "violation");
         let harm = match (self.violations, self.allowed) {
             (0, _) => "It caused no violation.".to_owned(),
             (_, true) => format!("It caused {violations}, which the scenario allows."),

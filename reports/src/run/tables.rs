@@ -32,6 +32,7 @@ pub fn series_csv(record: &RunRecord) -> String {
         &s.end_to_end_p99,
         &s.end_to_end_max,
     ];
+
     let rows = (0..s.sent.len()).map(|i| {
         let from = i as u64 * s.interval_ns;
         let to = from.saturating_add(s.interval_ns).min(record.simulated_ns.max(from));

@@ -5,7 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::RunRecord;
-use crate::layout::esc;
+use crate::layout::{Block, Column, Section, Table, Text, esc};
 use trial_text::format::seconds;
 
 /// The most faults in a table.
@@ -86,6 +86,7 @@ impl Explanation {
         let yes = |is: bool| if is { "yes" } else { "no" };
         let mut faults: Vec<&FaultWeight> = self.faults.iter().collect();
         faults.sort_by_key(|fault| (fault.mattered != Some(true), !fault.in_chain));
+
         let heading = ["fault", "what", "in the chain", "mattered", "the run without it"];
         let mut rows = vec![heading.map(str::to_owned).to_vec()];
         for fault in faults.iter().take(FAULTS_MAX) {
@@ -96,10 +97,12 @@ impl Explanation {
                 }
                 _ => fault.number.to_string(),
             };
-            let (mattered, without) = (fault.mattered.map_or("not tested", yes), fault.without.as_deref());
-            let cells = [&label, &fault.what, yes(fault.in_chain), mattered, without.unwrap_or_default()];
+            let mattered = fault.mattered.map_or("not tested", yes);
+            let without = fault.without.as_deref().unwrap_or_default();
+            let cells = [&label, &fault.what, yes(fault.in_chain), mattered, without];
             rows.push(cells.map(str::to_owned).to_vec());
         }
+
         if faults.len() > FAULTS_MAX {
             rows.push(vec![String::new(), format!("and {} more", faults.len() - FAULTS_MAX)]);
         }
@@ -133,29 +136,31 @@ pub(crate) fn lead(record: &RunRecord) -> String {
     record.why.iter().flat_map(|why| why.chains.first()).map(chain).collect()
 }
 
-/// Renders the other chains and the table of faults.
-pub(crate) fn section(record: &RunRecord) -> String {
-    let Some(why) = &record.why else { return String::new() };
-    let mut out = String::new();
-    if let [_, others @ ..] = &why.chains[..]
-        && !others.is_empty()
-    {
-        let chains: String = others.iter().map(chain).collect();
-        out += &format!("<section id=\"why\">\n<h2>What else went wrong</h2>\n{chains}</section>\n");
+/// Renders the chains after the first.
+pub(crate) fn other_chains(record: &RunRecord) -> Section {
+    let others = record.why.iter().flat_map(|why| why.chains.iter().skip(1));
+    Section::new("why", "What else went wrong", others.map(chain).map(Block::html).collect())
+}
+
+/// Renders the table of faults.
+pub(crate) fn faults(record: &RunRecord) -> Section {
+    let Some(why) = record.why.as_ref().filter(|why| !why.faults.is_empty()) else {
+        return Section::default();
+    };
+    let mut rows = why.fault_table().into_iter();
+    let mut heading = rows.next().unwrap_or_default();
+    // The last two columns are the results of runs without a fault.
+    if why.faults.iter().all(|fault| fault.without.is_none()) {
+        heading.truncate(heading.len() - 2);
     }
-    if why.faults.is_empty() {
-        return out;
+
+    let mut table = Table::new(heading.into_iter().map(Column::words));
+    for mut row in rows {
+        row.truncate(table.columns.len());
+        table.push(row);
     }
-    out += "<section id=\"mattered\">\n<h2>Which faults mattered</h2>\n<div class=\"scroll\">\n<table>\n";
-    let is_tested = why.faults.iter().any(|fault| fault.without.is_some());
-    for (index, row) in why.fault_table().iter().enumerate() {
-        let tag = if index == 0 { "th" } else { "td" };
-        let cells = row.iter().take(if is_tested { row.len() } else { 3 });
-        let cells: Vec<String> =
-            cells.map(|cell| format!("<{tag} class=\"text\">{}</{tag}>", esc(cell))).collect();
-        out += &format!("<tr>{}</tr>\n", cells.concat());
-    }
-    out + "</table>\n</div>\n<p class=\"note\"><code>trial why FOLDER</code> tests each fault by repeating the run without it.</p>\n</section>\n"
+    let how = Text::code("trial why FOLDER").and(" tests each fault by repeating the run without it.");
+    Section::new("mattered", "Which faults mattered", vec![Block::Table(table), Block::note(how)])
 }
 
 fn chain(chain: &Chain) -> String {
@@ -169,21 +174,25 @@ fn chain(chain: &Chain) -> String {
 }
 
 /// Renders the slider. It starts at the first link of the first chain, or else at the first fault.
-pub(crate) fn slider(record: &RunRecord) -> String {
-    let Some(last) = record.frames.len().checked_sub(1) else { return String::new() };
+pub(crate) fn slider(record: &RunRecord) -> Section {
+    let Some(last) = record.frames.len().checked_sub(1) else { return Section::default() };
     let link = record.why.as_ref().and_then(|why| Some(why.chains.first()?.steps.first()?.at_ns));
     let start_ns = link.or(record.timeline.faults.first().map(|fault| fault.from_ns + 1)).unwrap_or(u64::MAX);
     let shown = record.frames.partition_point(|frame| frame.at_ns < start_ns).min(last);
-    let mut out = format!(
-        "<section id=\"inspect\">\n<h2>The cluster at one instant</h2>\n\
-         <p>Drag the slider or use the arrow keys. <code>trial inspect FOLDER --at TIME</code> shows any time up to {} s, \
-         with the requests in flight.</p>\n\
-         <input type=\"range\" aria-label=\"time\" autocomplete=\"off\" style=\"width:100%;margin:0\" min=\"0\" max=\"{last}\" \
+
+    let usage = Text::from("Drag the slider or use the arrow keys. ")
+        .and(Text::code("trial inspect FOLDER --at TIME"))
+        .and(format!(
+            " shows any time up to {} s, with the requests in flight.",
+            seconds(record.simulated_ns)
+        ));
+    let mut slider = format!(
+        "<input type=\"range\" aria-label=\"time\" autocomplete=\"off\" style=\"width:100%;margin:0\" min=\"0\" max=\"{last}\" \
          value=\"{shown}\" oninput=\"{SHOW_FRAME}\"/>\n",
-        seconds(record.simulated_ns),
     );
     for (index, frame) in record.frames.iter().enumerate() {
-        out += &format!("<pre{}>{}</pre>\n", if index == shown { "" } else { " hidden" }, esc(&frame.text));
+        slider +=
+            &format!("<pre{}>{}</pre>\n", if index == shown { "" } else { " hidden" }, esc(&frame.text));
     }
-    out + "</section>\n"
+    Section::new("inspect", "The cluster at one instant", vec![Block::paragraph(usage), Block::html(slider)])
 }

@@ -17,14 +17,15 @@ const NOTE: &str = "p99 of producing, simulated, on a logarithmic scale. A dashe
 pub(super) fn p99_against_load(record: &SizeRecord) -> String {
     let runs = || record.curves.iter().flat_map(|curve| &curve.runs);
     let latencies = || runs().filter_map(|run| run.p99_ns).chain(record.p99_goal_ns);
-    let (load, height) =
-        (|rate: f64| rate * record.record_bytes as f64, |ns: u64| (ns.max(1) as f64).log10());
+    let load = |rate: f64| rate * record.record_bytes as f64;
+    let height = |ns: u64| (ns.max(1) as f64).log10();
     let highest = runs().filter(|run| run.p99_ns.is_some()).map(|run| run.rate).fold(record.rate, f64::max);
     let x = ValueAxis::linear(load(highest) * 1.1);
     let (low, high) = latencies().min().zip(latencies().max()).unwrap_or((1_000_000, 1_000_000_000));
     let y = ValueAxis::log10(low - low / 5, high.saturating_mul(2));
 
-    let (mut curves, mut names) = (Vec::new(), Vec::new());
+    let mut curves = Vec::new();
+    let mut names = Vec::new();
     let mut draw = |ink, curve_style, name: Option<&'static str>, points| {
         curves.push(Curve { ink, curve_style, segments: vec![points] });
         names.extend(name.map(|name| (ink, curve_style, name)));
@@ -42,6 +43,7 @@ pub(super) fn p99_against_load(record: &SizeRecord) -> String {
     }
     let peak = load(record.rate);
     draw(Ink::Base, CurveStyle::Line(3), Some("peak load"), vec![(peak, y.low), (peak, y.high)]);
+
     let svg = by_percentile("p99 against load", &x, &|at| bytes_rate(*at), &y, &log_label, &curves);
     format!("{}<div class=\"scroll\">{svg}</div>\n<p class=\"note\">{NOTE}</p>\n", legend(&names))
 }
@@ -59,6 +61,7 @@ pub(super) fn bars(record: &SizeRecord) -> String {
         let (within, beyond) = marks.split_at(marks.len().min(BAR));
         format!("{:>8}  {within:BAR$}{line}{beyond}", span(p99))
     };
+
     let goal = record.p99_goal_ns.map(|goal| format!("{:1$}| goal: {2}\n", "", 40 + BAR, span(goal)));
     let mut out = goal.unwrap_or_default();
     for curve in &record.curves {

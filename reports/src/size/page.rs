@@ -6,7 +6,7 @@ use super::SizeRecord;
 use super::outline::sections;
 use crate::bench::head;
 use crate::file::{ReportError, put};
-use crate::layout::{esc, unbroken};
+use crate::layout::{PAGE_END, esc, unbroken};
 
 /// Writes `size.json` and `report.html` to an existing folder and returns the path of the page.
 ///
@@ -29,5 +29,5 @@ pub fn to_html(record: &SizeRecord) -> String {
     out.extend(sections(record).map(|section| section.to_html()));
 
     let commit = esc(&record.commit);
-    out + &format!("<footer class=\"note\">Trial {commit}</footer>\n</main>\n</body>\n</html>\n")
+    out + &format!("<footer class=\"note\">Trial {commit}</footer>\n") + PAGE_END
 }

@@ -6,58 +6,59 @@ use super::AlertRecord;
 use crate::RunRecord;
 use crate::draw::axis::{LEFT, TimeAxis};
 use crate::draw::{fault_bands, lanes, timeline};
-use crate::layout::{esc, shortened};
-use crate::run::page::left_out;
+use crate::layout::{Block, Section, blocks_to_html, esc, shortened};
 
 const LANES_MAX: usize = 50;
 const FIRINGS_MAX: usize = 10;
 
 /// Draws a lane for each rule whose expression ever held.
-pub(crate) fn lanes(record: &RunRecord, time: TimeAxis) -> String {
-    let Some(alerts) = &record.alerts else { return String::new() };
+pub(crate) fn lanes(record: &RunRecord, time: TimeAxis) -> Vec<Block> {
+    let Some(alerts) = &record.alerts else { return Vec::new() };
     let stirred: Vec<_> = alerts.by_interest().into_iter().filter(|rule| rule.stirred()).collect();
     if stirred.is_empty() {
-        return "<h3>Alerts</h3>\n<p class=\"none\">No alert fired or was pending.</p>\n".to_owned();
+        return vec![Block::heading("Alerts"), Block::nothing("No alert fired or was pending.")];
     }
-    let (mut body, mut y) = (String::new(), 2.0);
+
+    let mut body = String::new();
+    let mut y = 2.0;
     for rule in stirred.iter().take(LANES_MAX) {
-        let firing: Vec<_> = rule
-            .firings
-            .iter()
-            .map(|firing| (firing.from_ns, firing.to_ns.unwrap_or(time.end_ns())))
-            .collect();
-        // Names of alerts are too long for the margin.
-        let (name, bar) = (shortened(&rule.title(), 120), (y + 15.0, 9.0));
-        body += &format!(
-            r#"<text class="host plain" x="{}" y="{:.1}">{}</text>"#,
-            LEFT + 3,
-            y + 11.0,
-            esc(&name)
-        );
-        body += &lanes::rect("up", time, (0, time.end_ns()), bar, "");
-        body += &lanes::periods("pending", "pending", &rule.pending, time, bar);
-        body += &lanes::periods("firing", "firing", &firing, time, bar);
+        body += &lane(rule, time, y);
         y += 30.0;
     }
+
     let bands = fault_bands::bands(&record.timeline.faults, time, (0.0, y), &BTreeMap::new());
     let keys = ["pending", "firing"]
         .map(|state| timeline::key(&format!(r#"<rect class="{state}" width="14" height="10"/>"#), state));
     let drawing = timeline::framed("Pending and firing alerts", time, (0.0, y), &(bands + &body));
-    format!(
-        "<h3>Alerts</h3>\n<p class=\"legend\">{}</p>\n{drawing}{}",
-        keys.concat(),
-        left_out(stirred.len(), LANES_MAX, "record.json")
-    )
+
+    let mut blocks = vec![
+        Block::heading("Alerts"),
+        Block::html(format!("<p class=\"legend\">{}</p>\n{drawing}", keys.concat())),
+    ];
+    blocks.extend(Block::left_out(stirred.len(), LANES_MAX, "record.json"));
+    blocks
+}
+
+fn lane(rule: &AlertRecord, time: TimeAxis, y: f64) -> String {
+    // Names of alerts are too long for the margin.
+    let name = shortened(&rule.title(), 120);
+    let mut out =
+        format!(r#"<text class="host plain" x="{}" y="{:.1}">{}</text>"#, LEFT + 3, y + 11.0, esc(&name));
+
+    let bar = (y + 15.0, 9.0);
+    let firing: Vec<_> =
+        rule.firings.iter().map(|firing| (firing.from_ns, firing.to_ns.unwrap_or(time.end_ns()))).collect();
+    out += &lanes::rect("up", time, (0, time.end_ns()), bar, "");
+    out += &lanes::periods("pending", "pending", &rule.pending, time, bar);
+    out + &lanes::periods("firing", "firing", &firing, time, bar)
 }
 
 /// Renders the outcome of every rule.
-pub(crate) fn section(record: &RunRecord) -> String {
-    let Some(alerts) = &record.alerts else { return String::new() };
-    let rules: String = alerts.by_interest().into_iter().map(entry).collect();
-    format!(
-        "<section id=\"alerts\">\n<h2>Alerts</h2>\n<p>{}.</p>\n{rules}</section>\n",
-        esc(&alerts.headline())
-    )
+pub(crate) fn section(record: &RunRecord) -> Section {
+    let Some(alerts) = &record.alerts else { return Section::default() };
+    let mut blocks = vec![Block::paragraph(alerts.headline() + ".")];
+    blocks.extend(alerts.by_interest().into_iter().map(entry).map(Block::html));
+    Section::new("alerts", "Alerts", blocks)
 }
 
 fn entry(rule: &AlertRecord) -> String {
@@ -65,8 +66,9 @@ fn entry(rule: &AlertRecord) -> String {
         rule.firings.iter().take(FIRINGS_MAX).map(|firing| firing.describe()).collect();
     lines.extend(lines.is_empty().then(|| rule.outcome()));
     lines.extend(rule.about());
+
     let mut body: String = lines.iter().map(|line| format!("<p>{}</p>", esc(line))).collect();
-    body += &left_out(rule.firings.len(), FIRINGS_MAX, "record.json");
+    body += &blocks_to_html(&Block::left_out(rule.firings.len(), FIRINGS_MAX, "record.json"));
     body.extend(rule.blind.iter().map(|why| format!("<p class=\"blame\">Blind: {}</p>", esc(why))));
     format!(
         "<div class=\"entry\"><h3>{}</h3><div>{body}<p class=\"note\"><code>{}</code></p></div></div>\n",

@@ -68,8 +68,9 @@ struct RecordLocation {
 impl HistoryIndex {
     fn of(history: &[(Time, ClientEvent)], read_uncommitted: &BTreeSet<u32>) -> HistoryIndex {
         let mut partitions = BTreeSet::new();
-        let (mut transactors, mut open, mut transactional) =
-            (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
+        let mut transactors = BTreeMap::new();
+        let mut open = BTreeSet::new();
+        let mut transactional = BTreeSet::new();
         for (_, event) in history {
             match event {
                 ClientEvent::Transaction(TransactionEvent::Begun { id, consumer }) => {
@@ -93,8 +94,11 @@ impl HistoryIndex {
                 _ => {}
             }
         }
+
+        // A key is a partition's rank among all of them, so records are located in a second pass.
         let keys: BTreeMap<TopicPartition, u32> = partitions.into_iter().cloned().zip(0..).collect();
-        let (mut records, mut left_out) = (BTreeMap::new(), BTreeSet::new());
+        let mut records = BTreeMap::new();
+        let mut left_out = BTreeSet::new();
         for (_, event) in history {
             match event {
                 ClientEvent::SendAcked { producer, sequences, tp, base_offset } => {
@@ -119,6 +123,7 @@ impl HistoryIndex {
                 _ => {}
             }
         }
+
         HistoryIndex { keys, records, transactors, left_out }
     }
 }
@@ -158,7 +163,8 @@ impl Op {
             Kind::Fail => "fail",
             Kind::Info => "info",
         };
-        let (process, at, f) = (self.process, self.at.0, self.f);
+        let Op { process, f, .. } = self;
+        let at = self.at.0;
         write!(out, "{{:index {index}, :time {at}, :process {process}, :type :{kind}, :f :{f}, :value [")
             .expect("writing to a String cannot fail");
         match &self.value {
@@ -326,13 +332,13 @@ impl<'a> Writer<'a> {
                     at,
                     value: Value::MicroOp(vec![]),
                 });
-                let (micros, late) = (Vec::new(), Vec::new());
+
                 let open = OpenTransaction {
                     invoked,
                     process,
                     consumer: *consumer,
-                    micros,
-                    late,
+                    micros: Vec::new(),
+                    late: Vec::new(),
                     committing: false,
                 };
                 self.open.insert(id.producer, (*id, open));
