@@ -7,8 +7,8 @@ use serde::Deserialize;
 
 use super::figures::total;
 use super::{
-    BENCH_SCHEMA, BenchInterval, BenchRecord, BenchRun, GroupResult, Histogram, LoadResult, RunState,
-    Setting, Target, TargetKind,
+    BENCH_SCHEMA, BenchInterval, BenchRecord, BenchRun, BenchSetting, BenchTarget, GroupResult, Histogram,
+    LoadResult, RunState, TargetKind,
 };
 use crate::{Distribution, RunRecord};
 
@@ -68,7 +68,7 @@ pub fn from_run(record: &RunRecord) -> BenchRecord {
     let settings = [("scenario", &record.scenario), ("variant", &record.variant), ("engine", &record.engine)];
     let end_to_end = histogram(&record.latency_ns.end_to_end);
     BenchRecord {
-        target: Target {
+        target: BenchTarget {
             kind,
             name: format!("{}, a scenario with {brokers} brokers", record.scenario),
             brokers: brokers as u32,
@@ -129,7 +129,7 @@ pub(crate) fn from_openmessaging(result: &OpenMessagingResult) -> BenchRecord {
 
     let is_rabbitmq = result.driver.to_lowercase().contains("rabbit");
     BenchRecord {
-        target: Target {
+        target: BenchTarget {
             kind: if is_rabbitmq { TargetKind::Rabbitmq } else { TargetKind::Real },
             name: format!("{}, measured by the OpenMessaging Benchmark", result.driver),
             brokers: 0,
@@ -161,7 +161,7 @@ fn benchmark(load: LoadResult) -> BenchRecord {
         schema: BENCH_SCHEMA.to_owned(),
         commit: "unknown".to_owned(),
         started: None,
-        target: Target { kind: TargetKind::Real, name: String::new(), brokers: 0, profile: None },
+        target: BenchTarget { kind: TargetKind::Real, name: String::new(), brokers: 0, profile: None },
         question: "what was measured".to_owned(),
         answer: String::new(),
         notes: Vec::new(),
@@ -194,8 +194,8 @@ fn group(read_records: u64, end_to_end: Histogram) -> GroupResult {
     GroupResult { name: String::new(), read_records, batch_bytes: 0, lag: 0, end_to_end }
 }
 
-fn setting(of: &str, name: &str, value: &str) -> Setting {
-    Setting { of: of.to_owned(), name: name.to_owned(), value: value.to_owned(), given: true }
+fn setting(of: &str, name: &str, value: &str) -> BenchSetting {
+    BenchSetting { of: of.to_owned(), name: name.to_owned(), value: value.to_owned(), given: true }
 }
 
 fn histogram(distribution: &Distribution) -> Histogram {

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use super::combine::{self, Part};
 use super::figures::{bytes_rate, rate, total};
-use super::{BenchRecord, BenchRun, RunState, Setting, TargetKind};
+use super::{BenchRecord, BenchRun, BenchSetting, RunState, TargetKind};
 use trial_text::format::span;
 
 /// The setting that holds a part's share of the load, such as `2/4`.
@@ -141,7 +141,7 @@ fn in_order(parts: &[BenchRecord]) -> Result<Vec<usize>, MergeError> {
     }
 }
 
-fn is_share(setting: &Setting) -> bool {
+fn is_share(setting: &BenchSetting) -> bool {
     setting.of == "load" && setting.name.trim_start_matches('-') == SHARE
 }
 
@@ -157,8 +157,8 @@ fn belongs(first: &BenchRecord, part: &BenchRecord) -> Result<(), String> {
         ));
     }
 
-    let value = |record: &BenchRecord, setting: &Setting| {
-        let same = |other: &&Setting| other.of == setting.of && other.name == setting.name;
+    let value = |record: &BenchRecord, setting: &BenchSetting| {
+        let same = |other: &&BenchSetting| other.of == setting.of && other.name == setting.name;
         record.settings.iter().find(same).map_or("unset".to_owned(), |setting| setting.value.clone())
     };
     for setting in first.settings.iter().chain(&part.settings).filter(|setting| !is_share(setting)) {

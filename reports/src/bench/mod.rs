@@ -25,8 +25,11 @@ pub use merge::{MergeError, SHARE, merge};
 pub use packed::PackedHistogram;
 pub use page::bench_html;
 pub(crate) use page::head;
-pub use read::{ReadError, read_bench};
+pub use read::{BenchReadError, read_bench};
 pub use record::*;
 pub use tables::{bench_latency_csv, bench_series_csv, groups_csv, runs_csv};
 pub use text::to_text;
 pub use write::{bench_json, write_bench};
+
+// SHIM
+pub use record::{BenchSetting as Setting, BenchTarget as Target};

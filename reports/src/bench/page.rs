@@ -2,7 +2,7 @@
 
 use super::charts;
 use super::figures::{self, NONE, OVERLOADED_MARK, OVERLOADED_NOTE, bytes_rate, percent, rate, total};
-use super::{BenchRecord, BenchRun, Histogram, LoadResult, RunState, Setting};
+use super::{BenchRecord, BenchRun, BenchSetting, Histogram, LoadResult, RunState};
 pub(crate) use crate::layout::unbroken; // SHIM
 use crate::layout::{self, Block, Cell, Column, PAGE_END, Row, Section, Table, Text, Tile, esc, page_start};
 use trial_text::format::{bytes, count, counted, seconds, span};
@@ -360,11 +360,11 @@ fn others(record: &BenchRecord, shown: usize) -> Section {
 }
 
 /// Renders the explicit settings, followed by the defaults in a collapsed section.
-fn settings(settings: &[Setting]) -> Section {
+fn settings(settings: &[BenchSetting]) -> Section {
     if settings.is_empty() {
         return Section::default();
     }
-    let (given, defaults): (Vec<&Setting>, Vec<&Setting>) =
+    let (given, defaults): (Vec<&BenchSetting>, Vec<&BenchSetting>) =
         settings.iter().partition(|setting| setting.given);
 
     let mut blocks = match given.len() {
@@ -378,7 +378,7 @@ fn settings(settings: &[Setting]) -> Section {
     Section::new("settings", "Settings", blocks)
 }
 
-fn settings_table(settings: &[&Setting]) -> Block {
+fn settings_table(settings: &[&BenchSetting]) -> Block {
     let mut table = Table::new(["applies to", "setting", "value"].map(Column::words));
     for setting in settings {
         table.push([Text::from(&setting.of), Text::code(&setting.name), Text::code(&setting.value)]);

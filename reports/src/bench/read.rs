@@ -18,7 +18,7 @@ const RECORDS: [&str; 2] = ["bench.json", "record.json"];
 /// An error loading records.
 #[derive(Debug, thiserror::Error)]
 #[error("{}: {why}", file.display())]
-pub struct ReadError {
+pub struct BenchReadError {
     /// The file or folder.
     pub file: PathBuf,
     /// The problem and how to fix it.
@@ -29,9 +29,9 @@ pub struct ReadError {
 /// `trial bench --json` or `trial run --json`, or an OpenMessaging Benchmark result.
 ///
 /// # Errors
-/// [`ReadError`] if the records are missing or invalid.
-pub fn read_bench(path: &Path) -> Result<Vec<BenchRecord>, ReadError> {
-    let wrong = |file: &Path, why: String| ReadError { file: file.to_owned(), why };
+/// [`BenchReadError`] if the records are missing or invalid.
+pub fn read_bench(path: &Path) -> Result<Vec<BenchRecord>, BenchReadError> {
+    let wrong = |file: &Path, why: String| BenchReadError { file: file.to_owned(), why };
     if !path.is_dir() {
         let failed = |error: std::io::Error| match error.kind() {
             ErrorKind::NotFound => "no such file or folder; pass a report folder".to_owned(),
@@ -53,7 +53,7 @@ pub fn read_bench(path: &Path) -> Result<Vec<BenchRecord>, ReadError> {
             "no bench.json in this folder or its subfolders; pass a folder written by `trial bench --report`";
         return Err(wrong(path, why.to_owned()));
     }
-    let records: Result<Vec<Vec<BenchRecord>>, ReadError> =
+    let records: Result<Vec<Vec<BenchRecord>>, BenchReadError> =
         reports.iter().map(|report| read_bench(report)).collect();
     Ok(records?.into_iter().flatten().collect())
 }

@@ -23,7 +23,7 @@ pub struct BenchRecord {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub started: Option<String>,
     /// The system under test.
-    pub target: Target,
+    pub target: BenchTarget,
     /// The question in a few words, such as `the highest sustained rate`.
     pub question: String,
     /// The answer, in one sentence.
@@ -32,7 +32,7 @@ pub struct BenchRecord {
     /// payloads were synthetic, or a machine profile is not calibrated.
     pub notes: Vec<String>,
     /// The effective settings.
-    pub settings: Vec<Setting>,
+    pub settings: Vec<BenchSetting>,
     /// The runs, in order. Empty only if the benchmark was interrupted before the first.
     pub runs: Vec<BenchRun>,
     /// The run that the answer refers to, as an index into [`BenchRecord::runs`].
@@ -42,7 +42,7 @@ pub struct BenchRecord {
 
 /// The system under test.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Target {
+pub struct BenchTarget {
     /// The kind of system.
     pub kind: TargetKind,
     /// A short description for the headline: `Apache Kafka at localhost:9092, 3 brokers`.
@@ -80,7 +80,7 @@ impl TargetKind {
 
 /// An effective setting.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Setting {
+pub struct BenchSetting {
     /// The component it applies to: `producer`, `consumer`, `topic`, `broker`, `load` or `machine`.
     pub of: String,
     /// The Kafka config or command-line name.

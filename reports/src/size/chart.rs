@@ -2,7 +2,7 @@
 
 use trial_text::format::span;
 
-use super::{Run, SizeRecord};
+use super::{SizeRecord, SizingRun};
 use crate::bench::bytes_rate;
 use crate::draw::axis::ValueAxis;
 use crate::draw::chart::{Curve, CurveStyle, Ink, by_percentile};
@@ -53,7 +53,7 @@ pub(super) fn bars(record: &SizeRecord) -> String {
     let slowest = record.curves.iter().flat_map(|curve| &curve.runs).filter_map(|run| run.p99_ns).max();
     let full = record.p99_goal_ns.or(slowest).unwrap_or(1).max(1);
     let line = if record.p99_goal_ns.is_some() { "|" } else { "" };
-    let bar = |run: &Run| {
+    let bar = |run: &SizingRun| {
         let Some(p99) = run.p99_ns else {
             return format!("overloaded: carries {}", record.throughput(run.carried));
         };

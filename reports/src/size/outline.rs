@@ -4,7 +4,10 @@ use std::collections::BTreeMap;
 
 use trial_text::format::{counted, span};
 
-use super::{Alternative, Interruption, Limit, Restore, Run, SizeRecord, Verdict, chart, dollars, duration};
+use super::{
+    Alternative, Bottleneck, GoalVerdict, Interruption, Restore, SizeRecord, SizingRun, chart, dollars,
+    duration,
+};
 use crate::layout::{Block, Column, Section, Table, Text};
 
 const NONE: &str = "-";
@@ -45,13 +48,13 @@ fn table(words: &[&str], figures: &[&str], rows: impl IntoIterator<Item = Vec<St
     Block::Table(table)
 }
 
-fn limit(record: &SizeRecord, place: usize, limit: &Limit) -> Block {
-    let Limit { what, remedy, .. } = limit;
+fn limit(record: &SizeRecord, place: usize, limit: &Bottleneck) -> Block {
+    let Bottleneck { what, remedy, .. } = limit;
     let mut text = format!("{}: {what}", if place == 0 { "First" } else { "Next" });
     if limit.capacity > 0.0 {
         text += &format!(", above {}", record.load(limit.capacity));
     }
-    let setting = |run: &Run| format!("{} with {}", record.throughput(run.rate), run.state.describe());
+    let setting = |run: &SizingRun| format!("{} with {}", record.throughput(run.rate), run.state.describe());
     text += &match (&limit.before, &limit.raised) {
         (Some(before), Some(raised)) => format!(
             ". Confirmed by a run: offered {}, the cluster {}; with {remedy}, it {}.",
@@ -78,13 +81,13 @@ fn time(ns: Option<u64>) -> String {
 }
 
 /// The highest utilization among these resources.
-fn used(run: &Run, keys: &[&str]) -> String {
+fn used(run: &SizingRun, keys: &[&str]) -> String {
     let most = keys.iter().filter_map(|key| run.used_permille.get(*key)).max();
     format!("{:.1} %", most.map_or(0, |most| *most.min(&1_000)) as f64 / 10.0)
 }
 
 fn latency(record: &SizeRecord) -> Vec<Block> {
-    let row = |name: String, run: &Run| {
+    let row = |name: String, run: &SizingRun| {
         vec![
             name,
             run.verdict.describe().to_owned(),
@@ -112,7 +115,7 @@ fn latency(record: &SizeRecord) -> Vec<Block> {
     // A throttled run replaces the one before it.
     let verdicts =
         BTreeMap::from_iter(record.restores.iter().map(|at| (at.run.state.describe(), &at.run.verdict)));
-    if verdicts.values().any(|verdict| **verdict == Verdict::TooSlow) {
+    if verdicts.values().any(|verdict| **verdict == GoalVerdict::TooSlow) {
         blocks.push(paragraph(SLOW_RESTORE.to_owned()));
     }
     blocks

@@ -29,7 +29,7 @@ pub struct SizeRecord {
     /// The goal for the p99 of producing.
     pub p99_goal_ns: Option<u64>,
     /// The cluster.
-    pub cluster: Cluster,
+    pub cluster: SizedCluster,
     /// The load it could take on top, as a share of the peak. Negative if it falls short.
     pub headroom: Option<f64>,
     /// The same for disk space, if disks are not bought to fit.
@@ -37,9 +37,9 @@ pub struct SizeRecord {
     /// Advice, if the cluster was given.
     pub next_step: Option<String>,
     /// The first limit, then those that appear as each is raised.
-    pub limits: Vec<Limit>,
+    pub limits: Vec<Bottleneck>,
     /// A run at the peak load in each state.
-    pub runs: Vec<Run>,
+    pub runs: Vec<SizingRun>,
     /// Runs at other loads, healthy and degraded.
     pub curves: Vec<LoadCurve>,
     /// The wait between a failure and new leaders.
@@ -53,14 +53,14 @@ pub struct SizeRecord {
     /// Other clusters and settings.
     pub alternatives: Vec<Alternative>,
     /// The monthly bill; empty if the machine has no price.
-    pub costs: Vec<Cost>,
+    pub costs: Vec<CostItem>,
     /// Kafka configs, by the file they belong in.
     pub settings: BTreeMap<String, BTreeMap<String, String>>,
 }
 
 /// The brokers of an answer.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Cluster {
+pub struct SizedCluster {
     /// Brokers, machine and disks in words.
     pub name: String,
     /// The machine type.
@@ -87,7 +87,7 @@ pub struct Cluster {
 /// The condition of a cluster during a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum State {
+pub enum ClusterHealth {
     /// All brokers are up.
     #[default]
     Healthy,
@@ -100,7 +100,7 @@ pub enum State {
 /// The result of a run, held against the goal.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Verdict {
+pub enum GoalVerdict {
     /// The load is carried within the latency goal.
     #[default]
     Holds,
@@ -112,15 +112,15 @@ pub enum Verdict {
 
 /// One simulated measurement.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Run {
+pub struct SizingRun {
     /// The condition of the cluster.
-    pub state: State,
+    pub state: ClusterHealth,
     /// The offered load.
     pub rate: f64,
     /// The load that was acknowledged, replicated and read.
     pub carried: f64,
     /// The result.
-    pub verdict: Verdict,
+    pub verdict: GoalVerdict,
     /// The median of producing; `None` if overloaded, when it only reflects the length of the run.
     pub p50_ns: Option<u64>,
     /// The p99 of producing; `None` if overloaded.
@@ -135,16 +135,16 @@ pub struct Run {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct LoadCurve {
     /// The condition of the cluster.
-    pub state: State,
+    pub state: ClusterHealth,
     /// The highest load at which the goal held; 0 if it never did.
     pub capacity: f64,
     /// The runs.
-    pub runs: Vec<Run>,
+    pub runs: Vec<SizingRun>,
 }
 
 /// A reason why the cluster cannot do more.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Limit {
+pub struct Bottleneck {
     /// A stable name, such as `network` or `disk_space`.
     pub key: String,
     /// The limit in words.
@@ -154,9 +154,9 @@ pub struct Limit {
     /// The change that raises the limit.
     pub remedy: String,
     /// A run that fails at the limit; `None` if the limit is computed or extrapolated.
-    pub before: Option<Run>,
+    pub before: Option<SizingRun>,
     /// The same run with the remedy; `None` if that did not help, so that the limit is only a suspicion.
-    pub raised: Option<Run>,
+    pub raised: Option<SizingRun>,
     /// The disk space per broker in that run, if the limit is disk space.
     #[serde(default)]
     pub raised_disk_bytes: Option<u64>,
@@ -168,7 +168,7 @@ pub struct Limit {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Interruption {
     /// The failure.
-    pub state: State,
+    pub state: ClusterHealth,
     /// The wait with the answer's settings; `None` if records failed or never got through.
     pub wait_ns: Option<u64>,
     /// The wait with `settings`.
@@ -181,7 +181,7 @@ pub struct Interruption {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Restore {
     /// The run while they catch up. Its state is the failure that they return from.
-    pub run: Run,
+    pub run: SizingRun,
     /// The configs that slow them down; empty at full speed.
     #[serde(default)]
     pub throttle: BTreeMap<String, String>,
@@ -210,14 +210,14 @@ pub struct Alternative {
     /// The difference from the answer.
     pub change: String,
     /// The cluster.
-    pub cluster: Cluster,
+    pub cluster: SizedCluster,
     /// Its run at the peak load, in the worst state it is meant for, or the run that ruled it out.
-    pub run: Run,
+    pub run: SizingRun,
 }
 
 /// One item of the monthly bill.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Cost {
+pub struct CostItem {
     /// The item.
     pub item: String,
     /// The amount and the unit price.

@@ -1,6 +1,6 @@
 //! Phrases for the figures of a sizing record.
 
-use super::{Run, SizeRecord, State, Verdict};
+use super::{ClusterHealth, GoalVerdict, SizeRecord, SizingRun};
 use crate::bench::{bytes_rate, rate};
 use trial_text::format::{count, span};
 
@@ -20,28 +20,28 @@ pub fn duration(seconds: f64) -> String {
     }
 }
 
-impl State {
+impl ClusterHealth {
     /// The state in words that can follow "with".
     pub fn describe(self) -> &'static str {
         match self {
-            State::Healthy => "all brokers up",
-            State::BrokerDown => "a broker down",
-            State::ZoneDown => "a zone down",
+            ClusterHealth::Healthy => "all brokers up",
+            ClusterHealth::BrokerDown => "a broker down",
+            ClusterHealth::ZoneDown => "a zone down",
         }
     }
 
     /// The part of the cluster that failed.
     pub(super) fn casualty(self) -> &'static str {
-        if self == State::ZoneDown { "a zone" } else { "a broker" }
+        if self == ClusterHealth::ZoneDown { "a zone" } else { "a broker" }
     }
 }
 
-impl Verdict {
+impl GoalVerdict {
     pub(super) fn describe(self) -> &'static str {
         match self {
-            Verdict::Holds => "holds",
-            Verdict::TooSlow => "too slow",
-            Verdict::Overloaded => "overloaded",
+            GoalVerdict::Holds => "holds",
+            GoalVerdict::TooSlow => "too slow",
+            GoalVerdict::Overloaded => "overloaded",
         }
     }
 }
@@ -57,7 +57,7 @@ impl SizeRecord {
     }
 
     /// Says what the cluster did in a run: `has a p99 of 12.0 ms`.
-    pub fn outcome(&self, run: &Run) -> String {
+    pub fn outcome(&self, run: &SizingRun) -> String {
         match run.p99_ns {
             Some(p99) => format!("has a p99 of {}", span(p99)),
             None => format!("carries only {}", self.load(run.carried)),
