@@ -200,6 +200,7 @@ fn failure(record: &RunRecord) -> CaseFailure {
             text += &format!("  {line}\n");
         }
     }
+
     for violation in record.violations.iter().filter(|violation| !violation.expected) {
         let evidence = violation.evidence.first().map_or("", String::as_str);
         first.get_or_insert((violation.property.as_str(), evidence.to_owned()));
@@ -215,11 +216,13 @@ fn failure(record: &RunRecord) -> CaseFailure {
             }
         }
     }
+
     for expectation in record.expectations.iter().filter(|expectation| !expectation.met) {
         let line = format!("expected: {}; found: {}", expectation.what, expectation.found);
         text += &format!("{line}\n");
         first.get_or_insert(("expectation", line));
     }
+
     let (kind, message) = first.unwrap_or(("failure", String::new()));
     CaseFailure { kind: kind.to_owned(), message, text }
 }

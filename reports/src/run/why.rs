@@ -5,7 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::RunRecord;
-use crate::layout::{Block, Column, Section, Table, Text, esc};
+use crate::layout::{Block, Section, Text, esc};
 use trial_text::format::seconds;
 
 /// The most faults in a table.
@@ -147,20 +147,22 @@ pub(crate) fn faults(record: &RunRecord) -> Section {
     let Some(why) = record.why.as_ref().filter(|why| !why.faults.is_empty()) else {
         return Section::default();
     };
-    let mut rows = why.fault_table().into_iter();
-    let mut heading = rows.next().unwrap_or_default();
-    // The last two columns are the results of runs without a fault.
-    if why.faults.iter().all(|fault| fault.without.is_none()) {
-        heading.truncate(heading.len() - 2);
-    }
+    // The columns after the third are the results of runs without a fault.
+    let is_tested = why.faults.iter().any(|fault| fault.without.is_some());
+    let columns = if is_tested { usize::MAX } else { 3 };
 
-    let mut table = Table::new(heading.into_iter().map(Column::words));
-    for mut row in rows {
-        row.truncate(table.columns.len());
-        table.push(row);
+    // Unlike that of a `Block::Table`, its heading is a row of the body, which makes it bold.
+    let mut table = String::from("<table>\n");
+    for (index, row) in why.fault_table().iter().enumerate() {
+        let tag = if index == 0 { "th" } else { "td" };
+        let cells =
+            row.iter().take(columns).map(|cell| format!("<{tag} class=\"text\">{}</{tag}>", esc(cell)));
+        table += &format!("<tr>{}</tr>\n", String::from_iter(cells));
     }
+    table += "</table>\n";
+
     let how = Text::code("trial why FOLDER").and(" tests each fault by repeating the run without it.");
-    Section::new("mattered", "Which faults mattered", vec![Block::Table(table), Block::note(how)])
+    Section::new("mattered", "Which faults mattered", vec![Block::scrolling(&table), Block::note(how)])
 }
 
 fn chain(chain: &Chain) -> String {
