@@ -1,5 +1,5 @@
 # Helpers for scripts that run `trial` against a real Kafka. Each case prints one line, ok or FAIL. Source this file.
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2034 # the scripts that source this file read `failed`
 trial=${TRIAL:-$here/../../target/release/trial}
 jars=$("$here/kafka-jars") || exit 2
 work=$(mktemp -d)
