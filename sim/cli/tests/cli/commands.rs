@@ -6,7 +6,7 @@ use std::process::{Command, Output, Stdio};
 
 use expect_test::{Expect, expect, expect_file};
 
-use crate::harness::{folder, text, trial_in};
+use crate::harness::{binary, folder, text, trial_in};
 
 /// A light scenario that runs quickly in a debug build.
 const SMALL: &str = r#"
@@ -90,7 +90,7 @@ fn serve_accepts_clients_and_ends_with_a_verdict() {
     let folder = folder("serves");
     let report = folder.join("report");
     let arguments = ["serve", "--listen", "127.0.0.1:0", "--report", report.to_str().unwrap()];
-    let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
+    let mut command = Command::new(binary());
     let mut server = command.args(arguments).stdout(Stdio::piped()).spawn().expect("the binary starts");
     let mut printed = BufReader::new(server.stdout.take().expect("piped output"));
     let mut first = String::new();
@@ -142,7 +142,7 @@ fn a_session_that_fails_is_replayed_and_fails_again() {
     let file = scenario(&folder, SMALL.split("[[fault]]").next().expect("there is a first part"));
     let (session, report) = (folder.join("session"), folder.join("report"));
     let (session, report) = (session.to_str().unwrap(), report.to_str().unwrap());
-    let mut server = Command::new(env!("CARGO_BIN_EXE_trial"))
+    let mut server = Command::new(binary())
         .args(["serve", &file, "--listen", "127.0.0.1:0", "--control", "127.0.0.1:0"])
         .args(["--record", session, "--report", report])
         .stdout(Stdio::piped())
@@ -228,7 +228,7 @@ fn report_folders_are_named_after_the_run() {
     let folder = folder("named");
     let file = scenario(&folder, &SMALL.replace("\"small\"", "\"leader-crash\""));
     let report = |engine: &[&str]| {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
+        let mut command = Command::new(binary());
         command.args(["run", &file]).args(engine).current_dir(&folder);
         let output = command.output().expect("the binary starts");
         assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
@@ -244,7 +244,7 @@ fn report_folders_are_named_after_the_run() {
 #[test]
 fn long_runs_print_an_estimate() {
     let file = scenario(&folder("long"), &SMALL.replace("\"12s\"", "\"1000h\""));
-    let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
+    let mut command = Command::new(binary());
     command.args(["run", &file, "--json", "--max-memory", "10000GB"]);
     let mut child = command.stderr(Stdio::piped()).spawn().expect("it starts");
     let mut note = String::new();
@@ -477,13 +477,13 @@ fn bad_input_exits_2_with_its_location() {
 fn a_broken_pipe_exits_quietly() {
     let (reader, writer) = std::io::pipe().expect("a pipe can be made");
     drop(reader);
-    let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
+    let mut command = Command::new(binary());
     let output = command.args(["list", "--checkers"]).stdout(writer).output().expect("it ends");
     assert_eq!(text(&output.stderr), "");
     assert_eq!(output.status.code(), Some(141));
     let (reader, writer) = std::io::pipe().expect("a pipe can be made");
     drop(reader);
-    let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
+    let mut command = Command::new(binary());
     let output = command.args(["run", "nowhere.toml"]).stderr(writer).output().expect("it ends");
     assert_eq!(output.status.code(), Some(141));
 }
@@ -492,7 +492,7 @@ fn a_broken_pipe_exits_quietly() {
 #[cfg(target_os = "linux")]
 fn stderr_failures_do_not_change_the_exit_code() {
     let full = std::fs::File::options().write(true).open("/dev/full").expect("Linux has it");
-    let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
+    let mut command = Command::new(binary());
     let output = command.args(["run", "nowhere.toml"]).stderr(full).output().expect("it ends");
     assert_eq!(output.status.code(), Some(2));
 }

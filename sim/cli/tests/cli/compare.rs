@@ -11,6 +11,8 @@ use expect_test::{Expect, expect, expect_file};
 use records::Shape;
 use trial_reports::{BenchRecord, write_bench};
 
+use crate::harness::binary;
+
 /// A folder with two reports: `before` and the slower `after`.
 fn reports(test: &str) -> PathBuf {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(test);
@@ -30,7 +32,7 @@ fn reports(test: &str) -> PathBuf {
 
 /// Runs `trial compare` in a folder; returns its exit code, standard output and standard error.
 fn compare(folder: &Path, arguments: &[&str]) -> (Option<i32>, String, String) {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
+    let mut command = Command::new(binary());
     let output =
         command.current_dir(folder).arg("compare").args(arguments).output().expect("the binary starts");
     let text = |bytes| String::from_utf8(bytes).expect("it prints text");

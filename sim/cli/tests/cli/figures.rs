@@ -4,7 +4,7 @@ use trial_reports::{AnomalyKind, Outage, OutageKind, ReasonKind, RunRecord, Verd
 use trial_runner::{Run, RunOptions};
 use trial_scenarios::Scenario;
 
-use crate::harness::{folder, text, trial_in};
+use crate::harness::{binary, folder, text, trial_in};
 
 const S: u64 = 1_000_000_000;
 const ALL: &[u32] = &[1, 2, 3];
@@ -268,7 +268,7 @@ fn the_repeat_command_works_from_another_folder() {
     let shell = |folder, command: &str| {
         let mut shell = std::process::Command::new("sh");
         let output = shell
-            .args(["-c", command, env!("CARGO_BIN_EXE_trial")])
+            .args(["-c", command, binary()])
             .env("PATH", "/usr/bin:/bin")
             .current_dir(folder)
             .output()

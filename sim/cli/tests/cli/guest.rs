@@ -5,7 +5,7 @@ use std::net::TcpListener;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
-use crate::harness::{Cluster, folder, text};
+use crate::harness::{Cluster, binary, folder, text};
 
 /// A few seconds of orders flowing through a pipeline.
 const SCENARIO: &str = r#"
@@ -45,7 +45,7 @@ for = "1s"
 fn command(folder: &Path, scenario: &str, arguments: &[&str]) -> Command {
     let file = folder.join("guest.toml");
     std::fs::write(&file, scenario).expect("the write succeeds");
-    let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
+    let mut command = Command::new(binary());
     command
         .arg("run")
         .arg(file)

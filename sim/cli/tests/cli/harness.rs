@@ -1,8 +1,9 @@
-//! Scratch folders and a served cluster for the end-to-end tests.
+//! The binary, scratch folders and a served cluster for the end-to-end tests.
 
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
+use std::sync::LazyLock;
 
 use trial_net::remote::{ClientProperties, ClusterAdmin, bootstrap};
 
@@ -16,11 +17,27 @@ pub fn folder(test: &str) -> PathBuf {
     folder
 }
 
+/// Returns the path of the binary under test: `TRIAL`, or else the debug build.
+///
+/// The tests take a fraction of the time with a release build.
+pub fn binary() -> &'static str {
+    static PATH: LazyLock<String> = LazyLock::new(|| {
+        let Some(given) = std::env::var_os("TRIAL") else { return env!("CARGO_BIN_EXE_trial").to_owned() };
+        // Cargo starts the tests in this crate's folder, but people start Cargo at the top.
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(given);
+        let path = path.canonicalize().expect("TRIAL names a file");
+        assert!(path.ends_with("trial"), "printed commands need a binary named `trial`");
+        path.to_str().unwrap().to_owned()
+    });
+    &PATH
+}
+
 pub fn trial_in(folder: &Path) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
+    let mut command = Command::new(binary());
     command.current_dir(folder);
+
     // Printed commands start with `trial` only if it is installed.
-    let built = Path::new(env!("CARGO_BIN_EXE_trial")).parent().map(Path::to_owned);
+    let built = Path::new(binary()).parent().map(Path::to_owned);
     let search = std::env::var_os("PATH").unwrap_or_default();
     command
         .env("PATH", std::env::join_paths(built.into_iter().chain(std::env::split_paths(&search))).unwrap());

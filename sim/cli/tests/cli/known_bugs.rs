@@ -24,7 +24,11 @@ fn replay(area: &str) {
         };
         assert_eq!(run(&[]).status.code(), Some(0), "{name} is red without its bug");
         let red = run(&["--bug", name]);
-        assert_eq!(red.status.code(), Some(1), "{name} is not found; run scripts/check/known-bugs --cases {name}");
+        assert_eq!(
+            red.status.code(),
+            Some(1),
+            "{name} is not found; run scripts/check/known-bugs --cases {name}"
+        );
         let record: Value = serde_json::from_slice(&red.stdout).unwrap();
         let is_expected = |it: &Value| it["property"] == header("# checker: ") && it["cause"].is_null();
         assert!(

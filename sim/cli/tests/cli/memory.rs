@@ -5,7 +5,7 @@ use std::process::{Command, Output};
 
 use trial_reports::{BenchRecord, RunRecord, RunState, Verdict};
 
-use crate::harness::{folder, text};
+use crate::harness::{binary, folder, text};
 
 /// 57 GB of records.
 const LARGE: &str = r#"
@@ -34,7 +34,7 @@ fn with_scenario(test: &str, scenario: &str) -> std::path::PathBuf {
 fn limited(folder: &Path, limit: &str, arguments: &[&str]) -> Output {
     let script = format!("ulimit {limit} && exec \"$0\" \"$@\"");
     let mut command = Command::new("sh");
-    command.args(["-c", &script, env!("CARGO_BIN_EXE_trial")]).args(arguments).current_dir(folder);
+    command.args(["-c", &script, binary()]).args(arguments).current_dir(folder);
     command.output().unwrap()
 }
 

@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
-use crate::harness::{folder, text, trial_in};
+use crate::harness::{binary, folder, text, trial_in};
 
 /// A scenario that gets a note, so that both streams are written to.
 const TINY: &str = "duration = '2s'\nwarmup = '1s'\ncluster = { nodes = 1, config = { node.id = 1 } }\n\
@@ -31,7 +31,7 @@ fn closed_pipe() -> Stdio {
 fn with_full_disk(folder: &Path, blocks: u32, line: &str) -> Command {
     let mut shell = Command::new("sh");
     let script = format!("trap '' XFSZ; ulimit -f {blocks}; exec \"$0\" {line}");
-    shell.current_dir(folder).args(["-c", &script, env!("CARGO_BIN_EXE_trial")]);
+    shell.current_dir(folder).args(["-c", &script, binary()]);
     shell
 }
 

@@ -1,70 +1,180 @@
-//! Checks that the files, flags and JSON keys of the first release (commit 03d19e2) still work.
+//! Checks that what earlier releases read, wrote and offered still works.
+//!
+//! Each archive in `golden` holds the output of its release. Never change one.
 
+mod outputs;
+mod stored;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::read_to_string;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use trial_scenarios::Scenario;
+use serde_json::Value;
+use trial_scenarios::{Scenario, catalog};
 
 use crate::harness::{Cluster, folder, text, trial_in};
 
-/// Unpacks the files that the release wrote.
-fn release(test: &str) -> PathBuf {
-    let folder = folder(&format!("released-{test}"));
-    let archive = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden/release-03d19e2.tar.gz");
-    assert!(Command::new("tar").args(["-xzf", archive]).current_dir(&folder).status().unwrap().success());
-    folder
+struct Release {
+    commit: &'static str,
+    scenarios: usize,
+    /// Flags with which its scenarios meet their expectations today.
+    scenario_flags: &'static [&'static str],
+    session_hash: &'static str,
+}
+
+const V0_1: Release = Release {
+    commit: "03d19e2",
+    scenarios: 52,
+    // This fault of Kafka came into Trial later. With it, `log-dir-failure` misses its bound on latency.
+    scenario_flags: &["--mend", "failed-disk-stall"],
+    session_hash: "681d50bef35c51dbaf100bdecbc635e5",
+};
+const V0_2: Release = Release {
+    commit: "86d774b",
+    scenarios: 96,
+    scenario_flags: &[],
+    session_hash: "8aac2aeb4eb653380bb847dbf26e75d8",
+};
+const RELEASES: [Release; 2] = [V0_1, V0_2];
+
+impl Release {
+    /// Unpacks the release's files into a folder for one test.
+    fn unpack(&self, test: &str) -> PathBuf {
+        let folder = folder(&format!("released-{}-{test}", self.commit));
+        let archive = format!("{}/tests/golden/release-{}.tar.gz", env!("CARGO_MANIFEST_DIR"), self.commit);
+        assert!(
+            Command::new("tar").args(["-xzf", &archive]).current_dir(&folder).status().unwrap().success()
+        );
+        folder
+    }
+}
+
+/// Runs `trial`, which must succeed, and returns what it printed.
+#[track_caller]
+fn printed(folder: &Path, arguments: &[&str]) -> String {
+    let output = trial_in(folder).args(arguments).output().unwrap();
+    let stdout = text(&output.stdout);
+    assert!(output.status.success(), "{folder:?}: {arguments:?}\n{stdout}{}", text(&output.stderr));
+    stdout
+}
+
+/// Runs a line of arguments with `--json`.
+#[track_caller]
+fn answer(folder: &Path, line: &str) -> Value {
+    let arguments: Vec<_> = line.split(' ').chain(["--json"]).collect();
+    serde_json::from_str(&printed(folder, &arguments)).unwrap()
+}
+
+/// Returns the fields of a scenario file that decide how it runs.
+fn fields(source: &str) -> toml::Table {
+    let mut table: toml::Table = source.parse().unwrap();
+    table.remove("about");
+    table
 }
 
 #[test]
-fn scenario_files_load() {
-    let files: Vec<_> = release("catalog").join("catalog").read_dir().unwrap().flatten().collect();
-    assert_eq!(files.len(), 52);
-    for file in files {
-        Scenario::from_toml(&file.path().display().to_string(), &read_to_string(file.path()).unwrap())
-            .unwrap();
+fn scenario_files_load_and_run_as_they_expect() {
+    for release in RELEASES {
+        let folder = release.unpack("catalog");
+        let files: Vec<_> = folder.join("catalog").read_dir().unwrap().flatten().collect();
+        assert_eq!(files.len(), release.scenarios);
+
+        for file in files {
+            let path = file.path().display().to_string();
+            let source = read_to_string(&path).unwrap();
+            Scenario::from_toml(&path, &source).unwrap();
+
+            // `scripts/check/hashes` runs those that the catalog still has.
+            let is_same = |(name, today): &(&str, &str)| {
+                path.ends_with(&format!("/{name}.toml")) && fields(today) == fields(&source)
+            };
+            if !catalog::FILES.iter().any(is_same) {
+                printed(&folder, &[&["run", &path, "--seeds", "1-1"], release.scenario_flags].concat());
+            }
+        }
     }
 }
 
 #[test]
 fn flags_exist() {
-    let folder = release("flags");
-    for line in read_to_string(folder.join("flags.txt")).unwrap().lines() {
-        let (command, flag) = line.rsplit_once(' ').unwrap();
-        let help = trial_in(&folder).args(command.split_whitespace()).arg("--help").output().unwrap();
-        let declares = |line: &str| line.split_whitespace().take(2).any(|word| word == flag);
-        assert!(text(&help.stdout).lines().any(declares), "{line}");
+    let mut helps = BTreeMap::new();
+    for release in RELEASES {
+        let folder = release.unpack("flags");
+        for line in read_to_string(folder.join("flags.txt")).unwrap().lines() {
+            let (command, flag) = line.rsplit_once(' ').unwrap();
+            let arguments: Vec<_> = command.split_whitespace().chain(["--help"]).collect();
+            let help = helps.entry(command.to_owned()).or_insert_with(|| printed(&folder, &arguments));
+
+            let declares = |line: &str| line.trim_start().split([' ', ',', '[']).take(3).any(|it| it == flag);
+            assert!(help.lines().any(declares), "{}: {line}", release.commit);
+        }
     }
+}
+
+/// Collects the path of every value, as in `.lanes[].name`.
+fn collect_paths(value: &Value, path: String, paths: &mut BTreeSet<String>) {
+    match value {
+        Value::Array(items) => {
+            for item in items {
+                collect_paths(item, format!("{path}[]"), paths);
+            }
+        }
+        Value::Object(fields) => {
+            for (key, item) in fields {
+                collect_paths(item, format!("{path}.{key}"), paths);
+            }
+        }
+        _ => {}
+    }
+    paths.insert(path);
 }
 
 #[test]
 fn json_keys_exist() {
-    let folder = release("json");
-    let output =
-        trial_in(&folder).args(["run", "catalog/pipeline-broker-kill.toml", "--json"]).output().unwrap();
-    let record: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
-    let keys = read_to_string(folder.join("json-keys.txt")).unwrap();
-    // Only some lanes have periods as the controller.
-    let exists = |key: &str, lane: usize| {
-        record
-            .pointer(&key.replace("lanes[]", &format!("lanes.{lane}")).replace("[]", ".0").replace('.', "/"))
-            .is_some()
-    };
-    let missing = keys.lines().filter(|key| !(0..3).any(|lane| exists(key, lane)));
-    assert_eq!(missing.collect::<Vec<_>>(), [""; 0]);
+    for release in RELEASES {
+        let folder = release.unpack("json");
+        let mut paths = BTreeSet::new();
+        collect_paths(&answer(&folder, "run catalog/pipeline-broker-kill.toml"), String::new(), &mut paths);
+
+        let keys = read_to_string(folder.join("json-keys.txt")).unwrap();
+        let missing: Vec<_> = keys.lines().filter(|key| !paths.contains(*key)).collect();
+        assert_eq!(missing, [""; 0], "{}", release.commit);
+    }
 }
 
 #[test]
-fn a_session_replays_to_its_hash() {
-    let output = trial_in(&release("session")).args(["replay", "session.trial"]).output().unwrap();
-    assert!(output.status.success(), "{output:?}");
-    assert!(text(&output.stdout).contains("681d50bef35c51dbaf100bdecbc635e5"), "{output:?}");
+fn sessions_replay_to_their_hashes() {
+    for release in RELEASES {
+        let record = answer(&release.unpack("session"), "replay session.trial");
+        assert_eq!(record["trace_hash"], release.session_hash);
+    }
 }
 
 #[test]
-fn a_data_directory_opens_with_all_records() {
-    let cluster = Cluster::serve(&release("data"), &["--data-dir", "data"]);
-    let ends = cluster.admin("").end_offsets(&cluster.topics("")).unwrap();
-    // keyed, one topic per codec, txn
-    assert_eq!(ends.values().map(|end| end.0).collect::<Vec<_>>(), [3, 300, 300, 300, 300, 300, 3]);
+fn data_directories_open_with_all_records_and_offsets() {
+    for release in RELEASES {
+        let folder = release.unpack("data");
+        let cluster = Cluster::serve(&folder, &["--data-dir", "data"]);
+        let mut admin = cluster.admin("");
+        let ends = admin.end_offsets(&cluster.topics("")).unwrap();
+        // keyed, one topic per codec, txn
+        assert_eq!(ends.values().map(|end| end.0).collect::<Vec<_>>(), [3, 300, 300, 300, 300, 300, 3]);
+
+        let committed = admin.committed_offsets("readers").unwrap();
+        assert_eq!(committed.values().map(|offset| offset.0).collect::<Vec<_>>(), [120]);
+
+        let values = |topic: &str| -> Vec<Value> {
+            let statement = format!("PRINT '{topic}' FROM BEGINNING;");
+            let rows =
+                printed(&folder, &["sql", "--json", "--bootstrap", &cluster.bootstrap, "-e", &statement]);
+            rows.lines().map(|row| serde_json::from_str::<Value>(row).unwrap()["VALUE"].take()).collect()
+        };
+        assert_eq!(values("keyed"), ["1", "2", "3"]);
+        assert_eq!(values("txn"), ["one", "two"]);
+        for codec in ["none", "gzip", "snappy", "lz4", "zstd"] {
+            let written: Vec<_> = (1..=300).map(|number| format!("{codec} {number}")).collect();
+            assert_eq!(values(&format!("t-{codec}")), written);
+        }
+    }
 }

@@ -1,0 +1,86 @@
+//! Checks that the results which 0.2.0 stored still open, and that its input files mean the same.
+
+use std::fs::read_to_string;
+use std::path::Path;
+
+use serde_json::Value;
+use trial_scenarios::Scenario;
+
+use super::{V0_2, answer, fields, printed};
+
+fn stored(folder: &Path, file: &str) -> String {
+    read_to_string(folder.join("stored").join(file)).unwrap()
+}
+
+#[test]
+fn a_report_is_explained_and_inspected() {
+    let folder = V0_2.unpack("report");
+    let record: Value = serde_json::from_str(&stored(&folder, "run/record.json")).unwrap();
+    assert_eq!(answer(&folder, "run small.toml")["trace_hash"], record["trace_hash"]);
+
+    assert_eq!(answer(&folder, "why stored/run")["faults"][0]["number"], 1);
+    let state = answer(&folder, "inspect stored/run --at 10s");
+    assert_eq!(state["active_faults"][0]["until_ns"], 11_000_000_000u64);
+}
+
+#[test]
+fn a_benchmark_is_compared_with_a_new_one() {
+    let folder = V0_2.unpack("benchmark");
+    answer(&folder, "bench --rate 1k/s --duration 2s --report new");
+    let comparison = answer(&folder, "compare stored/bench new");
+    assert_eq!(comparison["loads"][0]["figures"][0]["values"].as_array().unwrap().len(), 2);
+}
+
+#[test]
+fn an_interrupted_campaign_is_merged() {
+    let folder = V0_2.unpack("merge");
+    assert_eq!(answer(&folder, "campaign merge stored/campaign --report merged")["runs"], 5);
+}
+
+#[test]
+fn an_interrupted_campaign_is_continued() {
+    let folder = V0_2.unpack("continue");
+    assert_eq!(answer(&folder, "campaign small.toml --seeds 7 --report stored/campaign")["runs"], 7);
+}
+
+#[test]
+fn the_plans_of_a_campaign_run() {
+    let folder = V0_2.unpack("plans");
+    for seed in [1, 3, 4, 5] {
+        let record = answer(&folder, &format!("run stored/campaign/plans/seed-{seed}.toml --seed {seed}"));
+        assert_eq!(record["verdict"], "pass");
+    }
+}
+
+#[test]
+fn machine_tables_and_workloads_are_read() {
+    let folder = V0_2.unpack("machines");
+    for (table, machine) in [("stored/calibrated.csv", "calibrated"), ("machines.csv", "rack-server")] {
+        let line = format!("bench workload.yaml --duration 1s --machines {table} --machine {machine}");
+        let record = answer(&folder, &line);
+        assert!(record["target"].to_string().contains(machine), "{}", record["target"]);
+        assert_eq!(record["runs"][0]["loads"][0]["name"], "Orders");
+    }
+}
+
+#[test]
+fn imports_give_the_same_scenarios() {
+    let folder = V0_2.unpack("imports");
+    for file in ["compose.yml", "server.properties", "strimzi.yaml"] {
+        let then = stored(&folder, &format!("{file}.toml"));
+        Scenario::from_toml(file, &then).unwrap();
+
+        let now = printed(&folder, &["import", file, "--fail", "broker"]);
+        assert_eq!(fields(&now), fields(&then), "{file}");
+    }
+}
+
+#[test]
+fn a_script_gives_the_same_rows() {
+    let folder = V0_2.unpack("sql");
+    assert_eq!(
+        printed(&folder, &["sql", "-f", "query.sql", "--format", "csv"]),
+        stored(&folder, "query.csv")
+    );
+    assert_eq!(printed(&folder, &["sql", "-f", "query.sql", "--json"]), stored(&folder, "query.json"));
+}
