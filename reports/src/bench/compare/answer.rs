@@ -12,9 +12,11 @@ pub(crate) fn answers(cases: &[Matched<'_>], loads: &[ComparedLoad]) -> Vec<Stri
         || cases.iter().zip(loads).filter(|(case, _)| case.answers || !any_answers).map(|(_, load)| load);
     let several = judged().count() > 1;
     let sides = cases.first().map_or(0, |case| case.sides.len());
+
     let answer = |side: usize| {
         let mut real = Vec::new();
-        let (mut open, mut noise) = (false, false);
+        let mut open = false;
+        let mut noise = false;
         for load in judged() {
             // Byte throughput is redundant unless the record size changed.
             let changed = |nth: usize| load.figures.get(nth)?.differences[side - 1]?.change;
@@ -32,12 +34,15 @@ pub(crate) fn answers(cases: &[Matched<'_>], loads: &[ComparedLoad]) -> Vec<Stri
                 }
             }
         }
-        let (side, rest) = (letter(side), if open { " (not all figures can be judged)" } else { "" });
+
+        let side = letter(side);
+        let rest = if open { " (not all figures can be judged)" } else { "" };
         match &real[..] {
             [] if !noise => format!("{side} against A: no figure can be judged; see the notes."),
             [] => format!("{side} against A: no difference beyond noise{rest}."),
             real => format!("{side} against A: {}{rest}.", real.join(", ")),
         }
     };
+
     (1..sides).map(answer).collect()
 }

@@ -53,9 +53,11 @@ fn holds(
     };
     let value_of = |side: usize| figure.and_then(|figure| figure.values[side]).ok_or_else(|| missing(side));
     let value = value_of(side)?;
+
     let word = |value| condition.figure.word(value);
     let beyond = |value: f64, bound: f64| if condition.above { value > bound } else { value < bound };
     let overloaded = condition.figure.is_latency() && load.overloaded(side);
+
     let (beyond, found, judgement) = match condition.bound {
         Bound::Value(bound) => (beyond(value, bound), word(value), Judgement::Real),
         Bound::Change(bound) => {
@@ -69,6 +71,7 @@ fn holds(
                     "cannot be judged: {first} was overloaded; measure it again at a lower rate"
                 ));
             }
+
             let difference =
                 figure.and_then(|figure| figure.differences[side - 1]).ok_or_else(|| missing(side))?;
             let share =
@@ -77,6 +80,7 @@ fn holds(
             (beyond(share, bound), found, difference.judgement)
         }
     };
+
     if overloaded {
         // An overloaded run's latency is a lower bound.
         return if beyond && condition.above {
@@ -85,6 +89,7 @@ fn holds(
             Err("cannot be judged: the run was overloaded; measure it again at a lower rate".to_owned())
         };
     }
+
     match judgement {
         _ if !beyond => Ok(None),
         Judgement::Real => Ok(Some(found)),

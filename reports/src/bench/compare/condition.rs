@@ -115,10 +115,12 @@ fn bound(figure: Figure, above: bool, text: &str) -> Result<(Figure, Bound), Str
     let (number, unit) =
         number(text).ok_or_else(|| format!("{text:?} is not a number with a unit; {EXAMPLES}"))?;
     let unit: String = unit.chars().filter(|c| !c.is_whitespace()).collect::<String>().to_lowercase();
+
     if matches!(unit.as_str(), "%" | "percent" | "pct" | "％") {
         let fits = if sign { text.starts_with('+') == above } else { above || number == 0.0 };
         if !fits {
-            let (name, size) = (figure.name(), number.abs());
+            let name = figure.name();
+            let size = number.abs();
             return Err(if above {
                 format!("write '{name} > +{size}%' to fail when it is over {size} % higher than the baseline")
             } else {
@@ -127,9 +129,11 @@ fn bound(figure: Figure, above: bool, text: &str) -> Result<(Figure, Bound), Str
         }
         return Ok((figure, Bound::Change(number / 100.0)));
     }
+
     if sign {
         return Err(format!("only a percentage can have a sign; write {}", example(figure)));
     }
+
     let scale = match figure {
         Figure::Produce(_) | Figure::EndToEnd(_) => duration(&unit),
         Figure::Cpu => duration(unit.trim_end_matches("/mb").trim_end_matches("permb")),

@@ -157,6 +157,7 @@ impl Figure {
             })
         };
         let seconds = |at: &BenchInterval| at.length_ns as f64 / 1e9;
+
         match self {
             Figure::Records => quotient(&|at| Some(at.acked_records as f64), &seconds),
             Figure::Bytes => quotient(&|at| Some(at.acked_bytes as f64), &seconds),

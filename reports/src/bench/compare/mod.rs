@@ -191,7 +191,8 @@ pub(crate) fn figure_of(matched: &Matched<'_>, figure: Figure) -> Option<Compare
     let first = measured(0);
     let assumed_noise = figure.changes_between_runs();
     let difference = |side: usize| {
-        let (a, b) = (values[0]?, values[side]?);
+        let a = values[0]?;
+        let b = values[side]?;
         let incomparable = figure.is_latency() && (matched.overloaded(0) || matched.overloaded(side));
         let judgement = match (&first, measured(side)) {
             _ if incomparable => Judgement::Incomparable,

@@ -48,7 +48,8 @@ pub enum Judgement {
 pub(crate) fn judge(a: &[Measured], b: &[Measured], assumed_noise: f64) -> Judgement {
     let word = |real| if real { Judgement::Real } else { Judgement::Noise };
     let values = |side: &[Measured]| side.iter().map(|run| run.value).collect::<Vec<_>>();
-    let (runs_a, runs_b) = (values(a), values(b));
+    let runs_a = values(a);
+    let runs_b = values(b);
     let change = (mean(&runs_b) / mean(&runs_a)).ln();
     // NaN if both means are 0.
     if change.is_nan() || change.abs() < CHANGE_MIN {
@@ -123,7 +124,9 @@ fn two_sided((a, b): (usize, usize), against: usize) -> f64 {
     // After i rounds, orders[j][u] counts the orderings of i values from `a` and j from `b` with u
     // disagreeing pairs.
     let mut orders = vec![vec![0.0; against + 1]; b + 1];
-    orders.iter_mut().for_each(|of| of[0] = 1.0);
+    for of in &mut orders {
+        of[0] = 1.0;
+    }
     for _ in 0..a {
         for j in 1..=b {
             // The largest value either comes from `a`, and beats all j values from `b`, or comes from `b`.
@@ -152,7 +155,8 @@ fn spread(values: &[f64]) -> f64 {
 
 /// Returns the gap between two sides; negative if they overlap.
 fn distance(a: &[f64], b: &[f64]) -> f64 {
-    let (a, b) = (ends(a), ends(b));
+    let a = ends(a);
+    let b = ends(b);
     (b.0 - a.1).max(a.0 - b.1)
 }
 
@@ -220,7 +224,8 @@ mod tests {
     fn run_to_run_variation_is_noise() {
         // Each run has little variation of its own.
         let steady = |level: f64| run((0..10).map(|i| level + f64::from(i) / 10.0).collect());
-        let (a, b) = ([100.0, 120.0].map(steady), [125.0, 150.0].map(steady));
+        let a = [100.0, 120.0].map(steady);
+        let b = [125.0, 150.0].map(steady);
         assert_eq!(judge(&a, &b, 0.1), Judgement::Noise);
         assert_eq!(judge(&a, &[150.0, 155.0].map(steady), 0.1), Judgement::Real);
         assert_eq!(judge(&a[..1], &[steady(108.0)], 0.1), Judgement::Noise);

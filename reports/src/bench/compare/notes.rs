@@ -24,12 +24,14 @@ pub(crate) fn notes(sides: &[Side], loads: &[Matched<'_>]) -> Vec<String> {
             "times are simulated in {simulated} and real in {real}: differences may come from the model rather than the cluster"
         ));
     }
+
     let rabbit = those(&|side| kinds[side] == TargetKind::Rabbitmq);
     if !rabbit.is_empty() && kinds.iter().any(|kind| *kind != TargetKind::Rabbitmq) {
         notes.push(format!(
             "{rabbit} is RabbitMQ: throughput and latency are comparable, but it has no partitions, batches or consumer groups"
         ));
     }
+
     for load in loads {
         let about = if load.name.is_empty() { String::new() } else { format!(" ({})", load.name) };
         let state = |state| those(&|side| load.sides[side].iter().any(|case| case.run.state == state));
@@ -46,6 +48,7 @@ pub(crate) fn notes(sides: &[Side], loads: &[Matched<'_>]) -> Vec<String> {
                 notes.push(format!("{what}: {sides}{about}; {means}"));
             }
         }
+
         let offered: Vec<Option<u64>> =
             load.sides.iter().map(|side| side[0].load.offered_per_1000_s).collect();
         if offered.iter().any(|rate| *rate != offered[0]) {
@@ -55,6 +58,7 @@ pub(crate) fn notes(sides: &[Side], loads: &[Matched<'_>]) -> Vec<String> {
             notes.push(format!("the offered rates differ{about}: {}", each.join(", ")));
         }
     }
+
     let own: Vec<&Vec<String>> = sides.iter().map(|side| &side.records[0].notes).collect();
     for (side, own_notes) in own.iter().enumerate() {
         for note in *own_notes {
@@ -64,6 +68,7 @@ pub(crate) fn notes(sides: &[Side], loads: &[Matched<'_>]) -> Vec<String> {
             }
         }
     }
+
     let silent = those(&|side| sides[side].records[0].settings.is_empty());
     if !silent.is_empty() {
         notes.push(format!("no settings were recorded for {silent}"));
@@ -89,6 +94,7 @@ pub(crate) fn settings(sides: &[Side]) -> Vec<DifferentSetting> {
             continue;
         }
         seen.push(key);
+
         let same = |other: &&Setting| (other.of.as_str(), other.name.as_str()) == key;
         let found: Vec<Option<&Setting>> = settings.iter().map(|side| side.iter().find(same)).collect();
         let mut known =
@@ -96,11 +102,13 @@ pub(crate) fn settings(sides: &[Side]) -> Vec<DifferentSetting> {
         let value = |found: Option<&Setting>| found.map(|setting| setting.value.clone());
         let first = known.next().flatten();
         let others: Vec<Option<&Setting>> = known.collect();
+
         let differ = others.iter().copied().any(|other| match (first, other) {
             (Some(a), Some(b)) => a.value != b.value,
             (Some(one), None) | (None, Some(one)) => one.given,
             (None, None) => false,
         });
+
         if differ {
             different.push(DifferentSetting {
                 of: setting.of.clone(),

@@ -24,7 +24,9 @@ pub fn compare_html(comparison: &Comparison) -> String {
     }
     out += &notes(&comparison.notes);
     out += "</header>\n<section id=\"figures\">\n<h2>Figures</h2>\n";
-    comparison.loads.iter().for_each(|load| out += &table(load));
+    for load in &comparison.loads {
+        out += &table(load);
+    }
     if comparison.loads.iter().any(|load| load.overloaded.contains(&true)) {
         out += &format!("<p class=\"note\">{OVERLOADED_MARK} {OVERLOADED_NOTE}</p>\n");
     }
@@ -78,7 +80,9 @@ fn settings(comparison: &Comparison) -> String {
         return out + "<p class=\"none\">None.</p>\n</section>\n";
     }
     out += "<div class=\"scroll\">\n<table>\n<thead><tr><th class=\"text\">applies to</th><th class=\"text\">setting</th>";
-    (0..comparison.sides.len()).for_each(|side| out += &format!("<th class=\"text\">{}</th>", letter(side)));
+    for side in 0..comparison.sides.len() {
+        out += &format!("<th class=\"text\">{}</th>", letter(side));
+    }
     out += "</tr></thead>\n<tbody>\n";
     for setting in &comparison.settings {
         out += &format!(

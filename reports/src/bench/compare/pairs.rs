@@ -32,12 +32,14 @@ pub(crate) fn matched(sides: &[Side]) -> Result<Vec<Matched<'_>>, CompareError> 
             return Err(CompareError::Mixed(side.name.clone(), difference));
         }
     }
+
     let runs: Vec<Vec<Repeated<'_>>> = sides.iter().map(runs).collect();
     if let Some(empty) = runs.iter().position(Vec::is_empty) {
         let side = &sides[empty];
         let answer = side.records.first().map_or("it has no record", |record| &record.answer);
         return Err(CompareError::Empty(side.name.clone(), answer.to_owned()));
     }
+
     let Some((first, others)) = runs.split_first() else { return Ok(Vec::new()) };
     let named = |side: &[Repeated<'_>], name: &str| side.iter().position(|(other, _)| *other == name);
     let mut matched = Vec::new();
@@ -52,6 +54,7 @@ pub(crate) fn matched(sides: &[Side]) -> Result<Vec<Matched<'_>>, CompareError> 
         let runs: Vec<&[&BenchRun]> = answers.iter().map(|(_, runs)| &runs[..]).collect();
         loads(&mut matched, &names.collect::<Vec<_>>().join(", "), true, &runs);
     }
+
     for (name, runs) in first {
         let same = others.iter().map(|side| Some(&side[named(side, name)?].1[..]));
         if let Some(same) = same.collect::<Option<Vec<_>>>() {
@@ -59,6 +62,7 @@ pub(crate) fn matched(sides: &[Side]) -> Result<Vec<Matched<'_>>, CompareError> 
             loads(&mut matched, name, answers, &[&[&runs[..]], &same[..]].concat());
         }
     }
+
     if matched.is_empty() {
         let names = |runs: &[Repeated<'_>]| {
             runs.iter().map(|(name, _)| format!("{name:?}")).collect::<Vec<_>>().join(", ")
@@ -81,7 +85,8 @@ fn difference(a: &BenchRecord, b: &BenchRecord) -> Option<String> {
     let settings = |record: &BenchRecord| -> Vec<Setting> {
         record.settings.iter().filter(|setting| !seed(setting)).cloned().collect()
     };
-    let (a, b) = (settings(a), settings(b));
+    let a = settings(a);
+    let b = settings(b);
     let nth = (0..a.len().max(b.len())).find(|nth| a.get(*nth) != b.get(*nth))?;
     let show = |settings: &[Setting]| match settings.get(nth) {
         Some(setting) => format!("{} {} is {}", setting.of, setting.name, setting.value),

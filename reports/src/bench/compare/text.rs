@@ -13,10 +13,14 @@ pub fn compare_text(comparison: &Comparison) -> String {
     let sides = comparison.sides.iter().enumerate();
     out += &aligned(sides.map(|(i, side)| vec![format!("{}  {}", letter(i), about(side))]).collect());
     out.push('\n');
-    comparison.answers.iter().for_each(|answer| out += &format!("{}\n", plain(answer)));
+
+    for answer in &comparison.answers {
+        out += &format!("{}\n", plain(answer));
+    }
     for note in &comparison.notes {
         out += &format!("note: {}\n", plain(note));
     }
+
     let letters: Vec<String> = (0..comparison.sides.len()).map(letter).collect();
     if !comparison.settings.is_empty() {
         let head = [vec!["settings that differ".to_owned()], letters.clone()].concat();
@@ -31,6 +35,7 @@ pub fn compare_text(comparison: &Comparison) -> String {
                 &format!("  and {} more; use --json to see all\n", comparison.settings.len() - SETTINGS_MAX);
         }
     }
+
     for load in &comparison.loads {
         let mut head = vec![plain(&load.name), letters[0].clone()];
         for letter in &letters[1..] {
@@ -47,6 +52,7 @@ pub fn compare_text(comparison: &Comparison) -> String {
         });
         out += &format!("\n{}", aligned([head].into_iter().chain(rows).collect()));
     }
+
     if !comparison.method.is_empty() {
         out += &format!("\n{}\n", comparison.method);
     }

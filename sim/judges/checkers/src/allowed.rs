@@ -16,13 +16,18 @@ impl Allowed {
         let mut allowed = Allowed::default();
         history.readers.explain(history, &mut allowed);
         forgotten.explain(&mut allowed);
+
         let unpromised =
             history.lost().filter(|(id, ..)| history.sent(*id).is_some_and(|sent| !sent.promised));
         let mut by_acks = [0; 2];
-        unpromised.for_each(|(.., offset)| by_acks[usize::from(offset != Offset::UNKNOWN)] += 1);
+        for (.., offset) in unpromised {
+            // With `acks=0`, a producer never learns the offset.
+            by_acks[usize::from(offset != Offset::UNKNOWN)] += 1;
+        }
         for (acks, lost) in by_acks.into_iter().enumerate() {
             allowed.add(lost, format!("got lost without a promise of durability (acks={acks})"));
         }
+
         allowed.add(
             compacted_unread(history),
             "gave way to newer values before any consumer read them (cleanup.policy=compact)".to_owned(),

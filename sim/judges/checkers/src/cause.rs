@@ -80,7 +80,8 @@ impl Causes {
         let first = Cause { at, what, count: 0, violations: 0, latest: at, cured: false };
         let cause = self.0.entry((kind, tp.cloned())).or_insert(first);
         cause.count += 1;
-        (cause.latest, cause.cured) = (at, false);
+        cause.latest = at;
+        cause.cured = false;
     }
 
     pub(crate) fn cure(&mut self, kind: CauseKind) {

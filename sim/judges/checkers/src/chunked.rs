@@ -111,7 +111,9 @@ impl<T: Clone> Chunked<T> {
 
 impl<T> Extend<T> for Chunked<T> {
     fn extend<I: IntoIterator<Item = T>>(&mut self, entries: I) {
-        entries.into_iter().for_each(|entry| self.push(entry));
+        for entry in entries {
+            self.push(entry);
+        }
     }
 }
 

@@ -136,7 +136,8 @@ mod tests {
     fn mistakes(removed: &[i64]) -> String {
         let of = |producer, offset| BatchView { producer_id: ProducerId(producer), ..batch(offset, 0, 0) };
         let in_transaction = |offset, control| BatchView { transactional: true, control, ..of(2, offset) };
-        let (mut checkers, mut broker) = (only(INFO.property), FakeBroker::new(1));
+        let mut checkers = only(INFO.property);
+        let mut broker = FakeBroker::new(1);
         broker.configs.push(("cleanup.policy", "compact"));
         broker.step(&mut checkers, |r| {
             r.batches = vec![of(1, 0), of(1, 1), in_transaction(2, false), in_transaction(3, true)];

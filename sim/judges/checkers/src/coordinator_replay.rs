@@ -55,6 +55,7 @@ impl CoordinatorReplay {
             self.shadows.remove(&key);
             return Ok(());
         };
+
         let known = self.shadows.remove(&key).filter(|shadow| shadow.leader_epoch == view.leader_epoch);
         if known.is_none() {
             check_loaded(at, broker, disk, tp, view, out)?;
@@ -71,7 +72,9 @@ impl CoordinatorReplay {
                 ),
             },
         });
-        let (from, to) = (shadow.read_to, view.applied);
+
+        let from = shadow.read_to;
+        let to = view.applied;
         if from < to {
             broker.records(disk, tp, from, &mut |record| {
                 if (from..to).contains(&record.offset) {
@@ -80,10 +83,12 @@ impl CoordinatorReplay {
             })?;
             shadow.read_to = to;
         }
+
         let mut live = Vec::new();
         broker.coordinator_entries(tp, &mut |entry| live.push(show(entry)));
         let mut replayed = Vec::new();
         shadow.fresh.entries(&mut |entry| replayed.push(show(entry)));
+
         if live != replayed {
             let only = |these: &[String], those: &[String]| {
                 let list: Vec<&str> =
@@ -96,13 +101,16 @@ impl CoordinatorReplay {
                     format!(
                         "the {:?} coordinator of partition {} on broker {} does not match its log up to \
                          offset {to}",
-                        view.kind, tp.partition, key.0
+                        view.kind,
+                        tp.partition,
+                        broker.node_id()
                     ),
                     format!("only in the coordinator: {}", only(&live, &replayed)),
                     format!("only in the log: {}", only(&replayed, &live)),
                 ],
             );
         }
+
         self.shadows.insert(key, shadow);
         Ok(())
     }
@@ -158,7 +166,8 @@ impl ReplayedCoordinator {
 }
 
 fn read(coordinator: &mut impl Coordinator, record: LogRecordView<'_>) {
-    let (producer_id, producer_epoch) = (record.producer_id, record.producer_epoch);
+    let producer_id = record.producer_id;
+    let producer_epoch = record.producer_epoch;
     let kind = record.key.and_then(|key| ControlType::of_key(key).ok());
     match kind.filter(|_| record.control) {
         Some(kind @ (ControlType::Commit | ControlType::Abort)) => {

@@ -35,15 +35,18 @@ impl DataLoss {
         causes: &mut Causes,
     ) -> bool {
         let Change { name: tp, broker: node, now, committed, .. } = change;
-        let (has, needs) = (now.head.log_end_offset, committed.end_as_of(now.head.leader_epoch));
+        let has = now.head.log_end_offset;
+        let needs = committed.end_as_of(now.head.leader_epoch);
         let unclean =
             self.unclean.remove(&((*tp).clone(), *node)).filter(|(epoch, _)| *epoch <= now.head.leader_epoch);
+
         // Logs that agree on a batch agree on all earlier ones, so comparing the last one is enough.
         let last = (needs + -1).max(now.head.log_start_offset);
         let differs =
             !change.compacted && first_difference(&now.batches, &committed.batches, last, needs).is_some();
         let config = |name| broker.config(Some(&tp.topic), name).unwrap_or_default();
         let lacks = has < needs || differs;
+
         // With unclean elections enabled, a former leader that is cut off may go on committing.
         let enabled =
             unclean.is_some() && config("unclean.leader.election.enable").eq_ignore_ascii_case("true");
@@ -60,6 +63,7 @@ impl DataLoss {
             );
             causes.add(elected_at, CauseKind::UncleanElection, Some(tp), what);
         }
+
         // A power failure is no excuse if flushed records are gone, or if another in-sync replica could lead.
         let lost_unflushed = now.head.before_power_loss.is_some_and(|had| unclean.is_none() || had >= needs)
             && has >= now.head.flushed_before_power_loss;
@@ -75,6 +79,7 @@ impl DataLoss {
             );
             causes.add(at, CauseKind::PowerLoss, Some(tp), what);
         }
+
         lacks
     }
 }

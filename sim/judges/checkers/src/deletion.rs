@@ -117,7 +117,11 @@ impl RemovableRecords {
         if record.control {
             let ended = self.open.remove(&record.producer_id).unwrap_or_default();
             match record.key.map(ControlType::of_key) {
-                Some(Ok(ControlType::Commit)) => ended.into_iter().for_each(|record| self.settle(record)),
+                Some(Ok(ControlType::Commit)) => {
+                    for record in ended {
+                        self.settle(record);
+                    }
+                }
                 _ => self.superseded.extend(ended.iter().map(|record| record.offset)),
             }
             return;
@@ -164,10 +168,12 @@ fn justification(
     if removable.asked.contains(&to) {
         return Ok(REQUEST.to_owned());
     }
+
     let left: u64 = change.now.batches.from(to).map(|batch| u64::from(batch.size)).sum();
     if let Some(bytes) = cleanup.retention_bytes.filter(|bytes| left >= *bytes) {
         return Ok(format!("retention.bytes={bytes}"));
     }
+
     let deleted = change.committed.batches.range(removable.below, to);
     // Age cannot justify deleting records that we never saw committed.
     let newest = deleted.map(|batch| batch.max_timestamp).max().unwrap_or(i64::MAX);
@@ -177,10 +183,12 @@ fn justification(
     {
         return Ok(format!("retention.ms={ms}"));
     }
+
     if removable.asked_for_all > 0 {
         removable.asked_for_all -= 1;
         return Ok(REQUEST.to_owned());
     }
+
     let [bytes, ms] =
         [cleanup.retention_bytes, cleanup.retention_ms].map(|limit| limit.map_or(-1, u64::cast_signed));
     Err(format!(
@@ -197,7 +205,8 @@ pub(crate) fn log_start_moved(
     change: &Change<'_>,
     out: &mut Findings,
 ) {
-    let (from, to) = (change.before.log_start_offset, change.now.head.log_start_offset);
+    let from = change.before.log_start_offset;
+    let to = change.now.head.log_start_offset;
     if to <= removable.below || to <= from {
         return;
     }
@@ -206,11 +215,13 @@ pub(crate) fn log_start_moved(
         removable.below = to;
         return;
     }
+
     let wall_ms = load.wall_start_ms.saturating_add_unsigned(at.since(Time::ZERO).as_millis());
     match justification(Cleanup::of(broker, &change.name.topic), removable, change, wall_ms) {
         Ok(setting) => {
             out.forgotten.deleted(change, removable.below, &setting);
-            (removable.below, removable.setting) = (to, setting);
+            removable.below = to;
+            removable.setting = setting;
         }
         Err(why) => out.report_in(
             Scope::Replicas(change.name),
@@ -261,6 +272,7 @@ pub(crate) fn at_rest(
     {
         return;
     }
+
     let mut found: BTreeSet<Offset> = BTreeSet::new();
     let options = LogOpen {
         clean_shutdown: false,
@@ -272,6 +284,7 @@ pub(crate) fn at_rest(
         Ok((log, _)) => log,
         Err(error) => return out.report(now.mono, vec![format!("broker {node}: {error}")]),
     };
+
     let read = log.records(disk, log.log_start_offset(), &mut |record| {
         if record.key.is_some_and(|key| removable.last_of_key.get(key) == Some(&record.offset)) {
             found.insert(record.offset);
@@ -281,6 +294,7 @@ pub(crate) fn at_rest(
         return out
             .report(now.mono, vec![format!("broker {node} cannot read its replica of {name}: {error}")]);
     }
+
     let in_log = |offset: Offset| (log.log_start_offset()..log.log_end_offset()).contains(&offset);
     let lost = removable.last_of_key.iter().filter(|(_, offset)| {
         in_log(**offset) && !removable.superseded.contains(*offset) && !found.contains(*offset)

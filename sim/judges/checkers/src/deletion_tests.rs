@@ -36,7 +36,8 @@ fn starts_at_two(cleanup: Configs) -> Vec<String> {
         let id = RecordId { producer: 0, sequence };
         let tp = TopicPartition::new("orders", 0);
         let topic = tp.topic.clone();
-        let (intended, content) = (Time(0), Content::Plain);
+        let intended = Time(0);
+        let content = Content::Plain;
         let invoked =
             ClientEvent::SendInvoked { id, topic, intended, bytes: 10, idempotent: true, acks: -1, content };
         checkers.client_event(Time(0), &invoked);
@@ -106,7 +107,8 @@ fn at_rest(checkers: &mut Checkers, keys: &[&str]) -> Vec<String> {
     for key in keys {
         let mut batch = BatchBuilder::new(Compression::None);
         batch.push(0, Some(key.as_bytes()), Some(b"v"), &[]);
-        let (batch, origin) = (batch.build(), AppendOrigin::Coordinator);
+        let batch = batch.build();
+        let origin = AppendOrigin::Coordinator;
         log.append_as_leader(&mut disk, &batch, LeaderEpoch(0), origin, 0).unwrap();
     }
     checkers.at_rest(Now { mono: Time(9), wall_ms: 0 }, NodeId(2), &log, &mut disk);
@@ -129,6 +131,7 @@ fn transactional_records_count_once_committed() {
         control,
         ..batch(offset, 0, 10)
     };
+
     let judged = |keys: [&str; 6]| {
         let (mut checkers, mut broker) = setup(COMPACT);
         // Producer 1 aborts its write to key a. Producer 2 commits its write to key b, which precedes another
@@ -147,6 +150,7 @@ fn transactional_records_count_once_committed() {
         });
         at_rest(&mut checkers, &keys)
     };
+
     assert_eq!(judged(["a", "-", "-", "b", "-", "-"]), [""; 0]);
     assert_eq!(
         judged(["-", "a", "b", "-", "-", "-"]),

@@ -234,12 +234,13 @@ impl Checkers {
         let wanted = |property| properties.contains(&property);
         let client: Vec<_> = client_properties(&wanted)
             .into_iter()
-            .map(|(name, property)| (name, property.concerns(), property))
+            .map(|(property, checker)| (property, checker.concerns(), checker))
             .collect();
         let cluster: Vec<_> = cluster_properties(&wanted)
             .into_iter()
-            .map(|(name, property)| (name, property.concerns(), property))
+            .map(|(property, checker)| (property, checker.concerns(), checker))
             .collect();
+
         let client_of =
             |set| places(client.iter().map(|(_, concerns, _)| concerns.intersects(EventKinds::nth(set))));
         let cluster_of = |set| {
@@ -289,6 +290,7 @@ impl Checkers {
         if current {
             self.history.follow_readers(at, event, slot);
         }
+
         let kind = EventKinds::of(event);
         for_each_record(event, |event| {
             if let Event::Acked { id, .. } | Event::Polled { id: Some(id), .. } = event
@@ -297,12 +299,13 @@ impl Checkers {
                 // The offset may belong to either topic, so it cannot be checked.
                 return self.history.apply(&event, earlier);
             }
+
             let sent = event.id().and_then(|id| self.history.sent(id));
             let seen = ObservedEvent { at, event, slot, sent };
             for place in &self.client_of[self.history.kinds(kind, &seen).number()] {
-                let (name, _, property) = &mut self.client[usize::from(*place)];
-                self.findings.of(*name);
-                property.event(&seen, &self.history, &mut self.findings);
+                let (property, _, checker) = &mut self.client[usize::from(*place)];
+                self.findings.of(*property);
+                checker.event(&seen, &self.history, &mut self.findings);
             }
             self.history.apply(&event, slot);
         });
@@ -498,9 +501,9 @@ impl Checkers {
     /// Runs the end-of-run checks. `state` lists everything that has not recovered, as returned by
     /// [`pending`].
     pub fn finish(&mut self, at: Time, state: &[Pending]) {
-        for (name, _, property) in self.client.iter_mut().filter(|(name, ..)| !self.excused.contains(name)) {
-            self.findings.of(*name);
-            property.finish(at, &self.history, &mut self.findings);
+        for (property, _, checker) in self.client.iter_mut().filter(|(it, ..)| !self.excused.contains(it)) {
+            self.findings.of(*property);
+            checker.finish(at, &self.history, &mut self.findings);
         }
         if self.liveness && !self.excused.contains(&liveness::INFO.property) {
             self.findings.of(liveness::INFO.property);

@@ -56,7 +56,8 @@ pub(crate) fn first_difference(
     if from >= to {
         return None;
     }
-    let (mut a, mut b) = (one.range(from, to), other.range(from, to));
+    let mut a = one.range(from, to);
+    let mut b = other.range(from, to);
     loop {
         match (a.next(), b.next()) {
             (None, None) => return None,
@@ -362,7 +363,8 @@ pub(crate) struct Change<'a> {
 impl Change<'_> {
     /// Classifies the change.
     pub(crate) fn change_kinds(&self) -> ReplicaChanges {
-        let (before, now) = (self.before, &self.now.head);
+        let before = self.before;
+        let now = &self.now.head;
         let other_epoch = before.leader_epoch != now.leader_epoch;
         let kinds = [
             (ReplicaChanges::BECAME_LEADER, now.leader && (!before.leader || other_epoch)),
@@ -390,7 +392,8 @@ impl Change<'_> {
     /// Describes [`Change::claimed`] for a violation message.
     pub(crate) fn claim(&self) -> String {
         let (Change { broker, name, before, now, .. }, epoch) = (self, self.now.head.leader_epoch);
-        let (from, to) = (before.high_watermark, now.head.high_watermark);
+        let from = before.high_watermark;
+        let to = now.head.high_watermark;
         format!(
             "broker {broker} leads {name} in epoch {epoch} and moved its high watermark from {from} to {to}"
         )
@@ -419,6 +422,7 @@ impl ClusterModel {
             }
             return Ok(false);
         };
+
         let slot = self.slot_or_new(tp, view.topic);
         let Partition { replicas, committed, inherited, compacted, .. } =
             &mut self.partitions[slot.0 as usize];
@@ -427,6 +431,7 @@ impl ClusterModel {
         let place = replicas.place_or_new(node);
         let is_new = replicas.0.len() > known;
         let replica = &mut replicas.0[place].1;
+
         let found = &mut self.found;
         found.before = replica.head;
         let before = &found.before;
@@ -445,6 +450,7 @@ impl ClusterModel {
             }
             None
         };
+
         if replica.isr != view.isr {
             replica.isr = view.isr.to_vec();
         }
@@ -461,8 +467,14 @@ impl ClusterModel {
             flushed_before_power_loss: before.flushed_before_power_loss,
             before_power_loss: before.before_power_loss.filter(|had| log_end_offset < *had),
         };
-        (found.slot, found.broker, found.place) = (slot, node, place);
-        (found.truncated_to, found.inherited_before, found.lost) = (truncated_to, inherited.end, lost);
+
+        found.slot = slot;
+        found.broker = node;
+        found.place = place;
+        found.truncated_to = truncated_to;
+        found.inherited_before = inherited.end;
+        found.lost = lost;
+
         // Ignore a replica that first appears after the others have committed new records.
         if self.began_with_data
             && is_new
@@ -566,7 +578,8 @@ impl ClusterModel {
         if view.offset <= known.offset || std::mem::replace(known, view).digest == view.digest {
             return None;
         }
-        let (before, mut admissions) = (std::mem::take(decided), Vec::new());
+        let before = std::mem::take(decided);
+        let mut admissions = Vec::new();
         broker.partitions(&mut |p| {
             let leader_epoch = p.leader_epoch;
             if let Some((before, &slot)) = before.get(&p.id).zip(self.slots.get(&p.id)) {
@@ -661,7 +674,8 @@ impl Batches {
         now.0.extend(fresh.iter().copied());
         let before = std::mem::replace(self, now);
         if compacted {
-            let (before, end) = (before.end(log_start), self.end(log_start));
+            let before = before.end(log_start);
+            let end = self.end(log_start);
             fresh.drain(..fresh.partition_point(|batch| batch.base_offset < before));
             return (end < before).then_some(end);
         }
@@ -743,7 +757,8 @@ impl QuorumModel {
         let node = broker.node_id();
         let view = broker.quorum();
         let known = self.nodes.entry(node).or_default();
-        let (before, was_up) = (known.view, known.up);
+        let before = known.view;
+        let was_up = known.up;
         let truncated_to = if !was_up
             || view.truncations != before.truncations
             || view.log_end_offset < before.log_end_offset

@@ -43,12 +43,14 @@ impl State {
             aborted: Vec::new(),
             epochs: Vec::new(),
         };
+
         let start = log.log_start_offset();
         // Recovery may know an open transaction only from its first batch after the log start.
         let undeleted = |producer_id, first: Offset| match first < start {
             true => batches.iter().find(|b| b.producer_id == producer_id).map(|b| b.base_offset),
             false => Some(first),
         };
+
         log.producers(&mut |mut producer| {
             producer.current_txn_first_offset =
                 producer.current_txn_first_offset.and_then(|first| undeleted(producer.producer_id, first));
@@ -63,10 +65,12 @@ impl State {
                 state.producers.push(producer);
             }
         });
+
         log.open_transactions(&mut |open| {
             let first = undeleted(open.producer_id, open.first_offset);
             state.open.extend(first.map(|first_offset| OpenTransactionView { first_offset, ..open }));
         });
+
         log.aborted_transactions(log.log_start_offset(), log.log_end_offset(), &mut |aborted| {
             // A rebuilt index cannot know of records that compaction or retention has removed.
             let from = batches.partition_point(|batch| batch.base_offset < aborted.first_offset);
@@ -75,6 +79,7 @@ impl State {
                 state.aborted.push(AbortedTransactionView { first_offset: first.base_offset, ..aborted });
             }
         });
+
         let mut next = log.latest_epoch();
         while let Some((epoch, end)) = next.and_then(|epoch| log.end_offset_for_epoch(epoch)) {
             // An epoch without records need not survive.
@@ -98,7 +103,8 @@ impl State {
             let found = other.producers.binary_search_by_key(&producer.producer_id, |p| p.producer_id);
             let Ok(other) = found.map(|at| other.producers[at]) else { return false };
             if other.last_sequence == -1 {
-                (producer.last_sequence, producer.last_offset) = (other.last_sequence, other.last_offset);
+                producer.last_sequence = other.last_sequence;
+                producer.last_offset = other.last_offset;
             }
             if other.coordinator_epoch == -1 {
                 producer.coordinator_epoch = -1;
@@ -112,18 +118,22 @@ impl State {
         fn line<T: Debug + PartialEq>(what: &str, live: &T, again: &T) -> Option<String> {
             (live != again).then(|| format!("{what}: {live:?} live, {again:?} from disk"))
         }
+
         let only = |what: &str, live: Vec<String>, again: Vec<String>| {
             let first =
                 |these: &[String], those: &[String]| these.iter().find(|e| !those.contains(e)).cloned();
-            let (live_only, again_only) = (first(&live, &again), first(&again, &live));
+            let live_only = first(&live, &again);
+            let again_only = first(&again, &live);
             let show = |entry: Option<String>| entry.unwrap_or_else(|| "nothing".to_owned());
             (live != again).then(|| {
                 format!("{what}: only live {}; only from disk {}", show(live_only), show(again_only))
             })
         };
+
         fn text<T: Debug>(list: &[T]) -> Vec<String> {
             list.iter().map(|entry| format!("{entry:?}")).collect()
         }
+
         [
             line("log start and end", &self.ends, &again.ends),
             line("high watermark", &self.high_watermark, &again.high_watermark),
@@ -173,6 +183,7 @@ fn compare(
         ..LogOpen::new(*live.config())
     };
     let (mut again, _) = UnifiedLog::open(disk, live.folder(), options, now.wall_ms)?;
+
     let mut batches = Vec::new();
     again.batches(disk, again.log_start_offset(), &mut |batch| {
         if batch.producer_id != ProducerId::NONE {
@@ -180,18 +191,22 @@ fn compare(
         }
     })?;
     recall_committed_markers(&mut again, &batches, live.last_stable_offset());
+
     let expired_ms = now.wall_ms.saturating_sub(live.config().producer_id_expiration_ms);
     let old = batches.iter().filter(|batch| batch.max_timestamp <= expired_ms);
     let old: BTreeSet<ProducerId> = old.map(|batch| batch.producer_id).collect();
     let may_have_expired = |producer: &ProducerDescription| {
         early_expiry || producer.last_timestamp <= expired_ms || old.contains(&producer.producer_id)
     };
+
     let held_by_deleted = live.is_unstable_before_start();
-    let (mut live, mut again) = (State::of(live, &batches), State::of(&again, &batches));
+    let mut live = State::of(live, &batches);
+    let mut again = State::of(&again, &batches);
     if held_by_deleted {
         // The records that hold it back are gone, so recovery need not find them.
         again.last_stable_offset = live.last_stable_offset;
     }
+
     live.forget_like(&again, may_have_expired);
     again.forget_like(&live, may_have_expired);
     Ok(live.differences(&again))
@@ -232,7 +247,8 @@ mod tests {
         let mut builder = BatchBuilder::new(Compression::None);
         builder.push(timestamp, None, Some(b"0123456789"), &[]);
         builder.producer(7, 0, sequence);
-        let (batch, epoch) = (builder.build(), LeaderEpoch(epoch));
+        let batch = builder.build();
+        let epoch = LeaderEpoch(epoch);
         log.append_as_leader(disk, &batch, epoch, AppendOrigin::Client, NOW.wall_ms)
             .expect("the batch is good and the disk has room");
     }

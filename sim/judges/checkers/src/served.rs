@@ -43,7 +43,8 @@ mod tests {
         let topic = FetchableTopicResponse::default()
             .with_topic(TopicName(StrBytes::from_static_str("orders")))
             .with_partitions(vec![data]);
-        let mut out = Findings::default();
+        let mut out = Findings::new(&[INFO.property]);
+        out.of(INFO.property);
         check(Time::ZERO, NodeId(1), &FetchResponse::default().with_responses(vec![topic]), &mut out);
         for violation in out.violations() {
             assert!(violation.evidence[0].contains("of orders-3"), "{violation:?}");

@@ -30,6 +30,7 @@ impl Checkers {
         if !self.unread_keys.is_empty() {
             self.read_earlier_keys(broker, disk)?;
         }
+
         for &tp in broker.changed_replicas() {
             if self.model.update(broker, disk, tp)? {
                 self.replica_changed(at, broker, disk, tp)?;
@@ -38,6 +39,7 @@ impl Checkers {
         while let Some(tp) = self.cleaned.pop() {
             self.check_cleaning(at, broker, disk, &tp)?;
         }
+
         for &tp in broker.changed_coordinators() {
             if broker.coordinator(tp).is_some_and(|view| view.kind == CoordinatorKind::Group) {
                 broker.coordinator_entries(tp, &mut |entry| self.history.group_epochs.observe(at, entry));
@@ -49,13 +51,15 @@ impl Checkers {
                 coordinators.changed(at, broker, disk, tp, &mut self.findings)?;
             }
         }
+
         if broker.quorum_changed() {
             let found = self.quorum_model.update(broker, disk)?;
             let change = found.borrow(&self.quorum_model);
-            for (name, property) in &mut self.quorum {
-                self.findings.of(*name);
-                property.changed(at, &self.quorum_model, &change, &mut self.findings);
+            for (property, checker) in &mut self.quorum {
+                self.findings.of(*property);
+                checker.changed(at, &self.quorum_model, &change, &mut self.findings);
             }
+
             self.findings.of(quorum::resignation::INFO.property);
             self.resignation.changed(at, broker, &self.quorum_model, &change, &mut self.findings);
             self.quorum_model.commit(&found);
@@ -101,7 +105,9 @@ impl Checkers {
         let mut topics = BTreeMap::new();
         broker.partitions(&mut |p| topics.entry(p.topic.clone()).or_insert((p.id.topic_id, 0)).1 += 1);
         self.history.learn_topics(&topics);
-        topics.into_keys().for_each(|topic| self.learn_policy(broker, topic));
+        for topic in topics.into_keys() {
+            self.learn_policy(broker, topic);
+        }
     }
 
     fn learn_policy(&mut self, broker: &dyn BrokerView, topic: TopicName) {
@@ -143,20 +149,23 @@ impl Checkers {
             self.history.removable_for(change.name, tp.topic_id);
             self.learn_policy(broker, change.name.topic.clone());
         }
+
         let change = self.model.change();
         let kinds = change.change_kinds();
         let diverged = kinds.intersects(ReplicaChanges::BECAME_LEADER)
             && self.data_loss.new_leader(at, broker, &change, &mut self.findings.causes);
         let wall_start_ms = (!self.skewed).then_some(self.history.load().wall_start_ms);
         self.findings.forgotten.appended(at, wall_start_ms, &change);
+
         for place in &self.cluster_of[kinds.number()] {
-            let (name, _, property) = &mut self.cluster[usize::from(*place)];
-            self.findings.of(*name);
-            property.changed(at, &self.model, &change, &mut self.findings);
+            let (property, _, checker) = &mut self.cluster[usize::from(*place)];
+            self.findings.of(*property);
+            checker.changed(at, &self.model, &change, &mut self.findings);
         }
         if self.transactions.concerns(&change) {
             self.transactions.changed(at, broker, disk, tp, &change, &mut self.findings)?;
         }
+
         if !change.lost
             && change.now.head.log_start_offset > change.before.log_start_offset
             && !is_internal(change.name.topic.as_str())
@@ -165,6 +174,7 @@ impl Checkers {
             self.findings.of(deletion::INFO.property);
             deletion::log_start_moved(at, (load, broker), removable, &change, &mut self.findings);
         }
+
         let lost = change.lost;
         if let Some(to) = change.newly_committed() {
             if self.compacted.contains(&change.name.topic)
@@ -175,6 +185,7 @@ impl Checkers {
             self.transactions.committed(at, broker, disk, tp, (&change, to), &mut self.findings)?;
             self.model.commit(to);
         }
+
         if diverged {
             self.model.diverge();
         }

@@ -222,7 +222,8 @@ impl BrokerView for FakeBroker {
             let offset = batch.base_offset;
             let kind =
                 if replica.commits.contains(&offset.0) { ControlType::Commit } else { ControlType::Abort };
-            let (marker, content) = (kind.key(), replica.contents.get(&offset.0));
+            let marker = kind.key();
+            let content = replica.contents.get(&offset.0);
             each(LogRecordView {
                 offset,
                 timestamp: batch.max_timestamp,

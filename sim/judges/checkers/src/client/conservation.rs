@@ -25,6 +25,7 @@ impl ClientProperty for Conservation {
 
     fn finish(&mut self, at: Time, history: &History, out: &mut Findings) {
         let transfers = history.contents().iter().filter(|(_, c)| matches!(c, Content::Transfer { .. }));
+
         // Retention or compaction may take one side of a transfer and leave the other.
         let removable = |(slot, offset)| history.partition(slot).1.removable.has(offset);
         let sent = transfers.clone().filter_map(|(id, _)| history.sent(*id));
@@ -33,15 +34,18 @@ impl ClientProperty for Conservation {
         let is_whole = |id: &RecordId| {
             history.sent(*id).and_then(|sent| sent.transaction()).is_none_or(|t| !halved.contains(&t))
         };
+
         let topics = transfers.filter_map(|(id, _)| history.sent(*id)?.acked());
         let topics: BTreeSet<&str> =
             topics.map(|(slot, _)| history.partition(slot).0.topic.as_str()).collect();
+
         for topic in topics {
             if !history.is_topic_audited(topic) {
                 let what = format!("{topic} could not be read to the end, so its balance cannot be checked");
                 out.report(at, vec![what]);
                 continue;
             }
+
             // A debit or credit that appears twice in the log counts twice.
             let there = history.partitions_of(topic).flat_map(|(_, _, known)| known.audited.iter());
             let amounts =
@@ -49,7 +53,13 @@ impl ClientProperty for Conservation {
                     Content::Transfer { amount, .. } => Some(*amount),
                     _ => None,
                 });
-            let (sum, sides) = amounts.fold((0, 0), |(sum, sides), amount| (sum + amount, sides + 1));
+            let mut sum = 0;
+            let mut sides = 0;
+            for amount in amounts {
+                sum += amount;
+                sides += 1;
+            }
+
             if sum != 0 {
                 out.report(
                     at,

@@ -63,6 +63,7 @@ impl ClientProperty for ConsumerSkip {
         for gap in &self.gaps {
             let (name, partition) = history.partition(gap.slot);
             let end = gap.to.0.min(partition.values.len() as i64);
+
             // Uncommitted records take up offsets but are not delivered. Excuse them even for a
             // `read_uncommitted` consumer, because we can only be sure of what the log kept.
             let shown = |id: Option<RecordId>| id.is_some_and(|id| !history.may_be_hidden(id));
@@ -73,6 +74,7 @@ impl ClientProperty for ConsumerSkip {
             let acked = unread
                 .find(|(offset, id)| shown(Some(*id)) && !compacted(*offset))
                 .map(|(offset, _)| offset.0);
+
             if let Some(offset) = read.or(acked) {
                 out.report_in(
                     Scope::Clients(name),

@@ -74,21 +74,25 @@ fn inputs(pipeline: &Pipeline, history: &History) -> Inputs {
 fn note_removed(pipeline: &Pipeline, history: &History, inputs: &mut Inputs) {
     let any_removed =
         history.partitions_of(pipeline.to.as_str()).any(|(.., known)| !known.removable.is_empty());
+
     for (id, content) in history.contents() {
         let Content::Copy { source, offset } = content else { continue };
         let Some(sent) = history.sent(*id).filter(|sent| !sent.refused && sent.audited().is_none()) else {
             continue;
         };
+
         let removable = |(slot, offset)| history.partition(slot).1.removable.has(offset);
         let is_aborted = |transaction: &Transaction| transaction.state == State::Aborted;
         if history.transaction_of(sent).is_some_and(is_aborted) {
             continue;
         }
+
         let own = sent.acked().is_none_or(|(slot, _)| history.partition(slot).0.topic == pipeline.to);
         let removed = any_removed && sent.acked().is_none_or(removable);
         let unpromised = !sent.promised && sent.acked().is_some();
         let written = sent.acked().is_some()
             && history.transaction_of(sent).is_none_or(|t| t.state == State::Committed);
+
         if own
             && (removed || unpromised || written)
             && let Some(slot) = history.slot(source).filter(|_| source.topic == pipeline.from)
@@ -176,7 +180,9 @@ impl ClientProperty for ExactlyOnce {
                 out.report(at, vec![what]);
                 continue;
             }
-            let (readers, member) = (&history.readers, history.readers.member_of(&pipeline.group));
+
+            let readers = &history.readers;
+            let member = history.readers.member_of(&pipeline.group);
             let mut inputs = inputs(pipeline, history);
             discount_retries(pipeline, history, &out.forgotten, &mut inputs);
             for ((slot, offset), input) in inputs {
@@ -184,6 +190,7 @@ impl ClientProperty for ExactlyOnce {
                     |kind| member.is_some_and(|member| readers.jumped(member, (slot, offset), &kind));
                 let expired =
                     || member.is_some_and(|member| readers.offset_may_have_expired(at, member, slot));
+
                 let (tp, partition) = history.partition(slot);
                 // Compaction or retention may remove an input after it was processed.
                 let transaction = || history.transaction_of(history.sent(partition.value(offset)?)?);
@@ -197,6 +204,7 @@ impl ClientProperty for ExactlyOnce {
                     jumped(Jump::ResetBack)
                         || member.is_some_and(|member| readers.was_reset_to(member, slot, end))
                 };
+
                 let what = match (pipeline.promise, input.outputs) {
                     (_, outputs) if !may_have_existed && outputs > 0 => {
                         "holds no record but has output".to_owned()
@@ -222,6 +230,7 @@ impl ClientProperty for ExactlyOnce {
                     }
                     _ => continue,
                 };
+
                 out.about(tp, Some(offset)).report(
                     at,
                     vec![

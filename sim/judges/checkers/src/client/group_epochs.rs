@@ -32,9 +32,11 @@ impl GroupEpochs {
             return;
         };
         if classic != known.classic && epoch < known.epoch {
-            (known.reused_to, known.replaced_at) = (known.reused_to.max(Some(known.epoch)), at);
+            known.reused_to = known.reused_to.max(Some(known.epoch));
+            known.replaced_at = at;
         }
-        (known.classic, known.epoch) = (classic, epoch);
+        known.classic = classic;
+        known.epoch = epoch;
     }
 
     /// Returns true if an epoch that a member asked for at `since` or later may be one of a replaced group.

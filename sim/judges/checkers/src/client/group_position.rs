@@ -86,6 +86,7 @@ impl ClientProperty for GroupPosition {
                 if let Some((group, _)) = begins.take_if(|_| expired || by_operator) {
                     self.committed.remove(&(group, tp.clone()));
                 }
+
                 let Some((group, committed @ Committed { acked: Some(acked), .. })) =
                     begins.filter(|_| *from == Offset::UNKNOWN)
                 else {
@@ -94,6 +95,7 @@ impl ClientProperty for GroupPosition {
                     *furthest = (*furthest).max(*to);
                     return;
                 };
+
                 let least = committed.doubtful.map_or(acked, |doubtful| doubtful.min(acked));
                 let read_to = history.partition(slot).1.read_to;
                 let why = if *to < least {
@@ -112,6 +114,7 @@ impl ClientProperty for GroupPosition {
                 } else {
                     return;
                 };
+
                 let group = group.as_str();
                 out.about(tp, Some(*to)).report_in(
                     Scope::Clients(tp),
@@ -162,6 +165,7 @@ impl GroupPosition {
                     let offered = self.offered.entry((group.clone(), tp.clone())).or_default();
                     *offered = (*offered).max(*offset);
                 }
+
                 let in_flight = PendingCommit { group: group.clone(), offsets: offsets.clone() };
                 self.in_flight.insert((*consumer, *commit), in_flight);
             }
@@ -170,6 +174,7 @@ impl GroupPosition {
                 else {
                     return;
                 };
+
                 for (tp, offset) in offsets {
                     let committed = self.committed.entry((group.clone(), tp)).or_default();
                     committed.acked = committed.acked.max(Some(offset));

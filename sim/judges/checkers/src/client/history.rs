@@ -538,6 +538,7 @@ impl History {
                 let sent = self.sent_mut(*id);
                 let promised = *acks == -1;
                 *sent = SentRecord { promised, idempotent: *idempotent, transaction, invoked: true, ..*sent };
+
                 if *content != Content::Plain {
                     self.contents.insert(*id, content.clone());
                 }
@@ -548,6 +549,7 @@ impl History {
                 if sent.promised && sent.read().is_none() {
                     self.acked_unread += 1;
                 }
+
                 if offset != Offset::UNKNOWN {
                     let partition = &mut self.partitions[slot as usize];
                     // A consumer may pass this offset before the producer gets its ack, with or without
@@ -566,6 +568,7 @@ impl History {
                 if found.last().is_none_or(|(last, _)| *last < offset) {
                     found.push((offset, id));
                 }
+
                 if let Some(sent) = id.and_then(|id| self.known_mut(id))
                     && sent.audited().is_none()
                 {
@@ -574,12 +577,14 @@ impl History {
             }
             Event::Polled { consumer, offset, id, .. } => {
                 self.positions.set(consumer, slot, offset + 1);
+
                 let partition = &mut self.partitions[slot as usize];
                 let index = usize::try_from(offset.0).unwrap_or(0);
                 let value = partition.values.get_or_grow(index, &None);
                 *value = value.or(id);
                 partition.read_to = partition.read_to.max(offset + 1);
                 partition.acked.remove(offset);
+
                 if let Some(sent) = id.and_then(|id| self.known_mut(id))
                     && sent.read().is_none()
                 {

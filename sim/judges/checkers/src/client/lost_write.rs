@@ -30,11 +30,13 @@ impl ClientProperty for LostWrite {
             if partition.removable.has(offset) {
                 continue;
             }
+
             // Without an audit, a record is only known to be lost if consumers passed its offset without
             // reading it.
             if !history.is_audited(name) && (sent.read().is_some() || partition.read_to <= offset) {
                 continue;
             }
+
             let seen = match (sent.read(), partition.value(offset)) {
                 (Some(_), _) => "it was read before it was lost".to_owned(),
                 (None, Some(other)) => {

@@ -62,11 +62,14 @@ impl ClientProperty for OneOwner {
                         claim.superseded |= claim.epoch > *epoch || claim.since < then;
                     }
                 }
+
                 // The consumer keeps its existing partitions in the new epoch.
-                let of_consumer = |(key, owners): (&(StrBytes, TopicPartition), &BTreeMap<u32, Claim>)| {
-                    (key.0 == *group && owners.contains_key(consumer)).then(|| key.1.clone())
-                };
+                let of_consumer =
+                    |((of, tp), owners): (&(StrBytes, TopicPartition), &BTreeMap<u32, Claim>)| {
+                        (of == group && owners.contains_key(consumer)).then(|| tp.clone())
+                    };
                 let kept: Vec<TopicPartition> = self.owners.iter().filter_map(of_consumer).collect();
+
                 // A deleted topic and its successor have separate owners.
                 for tp in kept.iter().chain(partitions).filter(|tp| !history.was_deleted(&tp.topic)) {
                     self.owns(at, (group, tp), (*consumer, *epoch), history, out);
@@ -125,6 +128,7 @@ impl OneOwner {
                 self.earlier.get(&member).copied().unwrap_or(Time::ZERO),
             )
         };
+
         let owners = self.owners.entry((group.clone(), tp.clone())).or_default();
         if let Some((other, _)) = owners
             .iter()
@@ -140,7 +144,10 @@ impl OneOwner {
                 )],
             );
         }
-        owners.values_mut().for_each(|claim| claim.superseded |= claim.epoch < epoch);
+
+        for claim in owners.values_mut() {
+            claim.superseded |= claim.epoch < epoch;
+        }
         owners.insert(consumer, Claim { epoch, since: at, superseded: false });
     }
 }

@@ -46,7 +46,8 @@ impl Positions {
     }
 
     pub(crate) fn set(&mut self, consumer: u32, slot: u32, offset: Offset) {
-        let (consumer, slot) = (consumer as usize, slot as usize);
+        let consumer = consumer as usize;
+        let slot = slot as usize;
         if let Some(position) = self.0.get_mut(consumer).and_then(|slots| slots.get_mut(slot)) {
             *position = Some(offset);
             return;

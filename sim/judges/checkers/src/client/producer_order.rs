@@ -50,6 +50,7 @@ impl ClientProperty for ProducerOrder {
                 if !sent.is_some_and(|s| s.idempotent) {
                     return;
                 }
+
                 // A transactional id keeps its order across restarts, because the new process fences the old.
                 let transactional = sent.is_some_and(|sent| history.transaction_of(sent).is_some());
                 let starts = &get_or_grow(&mut self.producers, producer).starts;
@@ -59,9 +60,11 @@ impl ClientProperty for ProducerOrder {
                 else {
                     return;
                 };
+
                 let of_consumer = get_or_grow(&mut self.last, consumer);
                 let last = get_or_grow(get_or_grow(of_consumer, slot), process);
                 let before = last.replace((sequence, offset));
+
                 // A repeated record is left to the `duplicate` checker.
                 if let Some((before, earlier)) = before
                     && before > sequence

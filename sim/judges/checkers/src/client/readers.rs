@@ -84,6 +84,7 @@ impl Readers {
         // An unknown position is below every log start.
         let to_latest = from < removable.below && self.reset_may_skip(consumer);
         let by_duration = self.reader(consumer).is_some_and(|reader| reader.resets_by_duration);
+
         let Some(progress) = self.progress_mut(consumer, slot) else { return };
         let furthest = progress.furthest;
         let kept = removable.below.min(to).max(furthest);
@@ -92,6 +93,7 @@ impl Readers {
         if by_operator || (to_latest && (!is_start || expired || progress.committed_at.is_none())) {
             progress.abandoned.push(progress.committed..to);
         }
+
         let jumps = [
             Some((furthest..kept, Jump::Expired(removable.setting.clone()))),
             (to_latest && !by_operator).then_some((kept..to, Jump::ToLatest)),
@@ -100,6 +102,7 @@ impl Readers {
             (expired && (to <= removable.below || by_duration)).then_some((to..furthest, Jump::Back)),
         ];
         progress.jumps.extend(jumps.into_iter().flatten().filter(|(range, _)| !range.is_empty()));
+
         progress.furthest = if by_operator { to } else { furthest.max(to) };
         progress.resumed_from = by_operator.then_some(to).or(progress.resumed_from);
     }
@@ -139,7 +142,8 @@ impl Readers {
                 let Some((sent_at, slots)) = self.commits.remove(&(*consumer, *commit)) else { return };
                 for (slot, offset) in slots {
                     if let Some(progress) = self.progress_mut(*consumer, slot) {
-                        (progress.committed_at, progress.committed) = (Some(sent_at), offset);
+                        progress.committed_at = Some(sent_at);
+                        progress.committed = offset;
                         let used = progress.resumed_from.take_if(|reset| *reset != offset);
                         progress.resets.retain(|reset| Some(*reset) != used);
                     }
@@ -184,6 +188,7 @@ impl Readers {
             let name = group
                 .as_ref()
                 .map_or_else(|| format!("consumer {}", consumers[0]), |group| format!("group {group}"));
+
             for (range, jump) in &progress.jumps {
                 let explanation = match jump {
                     Jump::Expired(setting) => format!("expired before {name} read them ({setting})"),

@@ -33,6 +33,7 @@ impl ClientProperty for RefusedRead {
                     Some(sent) if sent.refused => "definitely failed",
                     Some(_) => return,
                 };
+
                 out.report_in(
                     Scope::Clients(tp),
                     at,
@@ -45,6 +46,7 @@ impl ClientProperty for RefusedRead {
             Event::Failed { id, error, ambiguous: false } => {
                 let Some((slot, offset)) = sent.and_then(SentRecord::read) else { return };
                 let (tp, _) = history.partition(slot);
+
                 out.report_in(
                     Scope::Clients(tp),
                     at,

@@ -60,11 +60,13 @@ impl ClientProperty for StaleCommit {
             // Commit numbers start over when a process restarts.
             self.pending.retain(|(consumer, _), _| !(*first..first + count).contains(consumer));
         }
+
         let Event::Single(ClientEvent::Group(event)) = event else { return };
         match event {
             GroupEvent::Assigned { consumer, group, epoch, partitions } => {
                 let earlier = self.assigned.insert(*consumer, at).unwrap_or(Time::ZERO);
                 let may_be_old = history.group_epochs.may_be_old(group, *epoch, earlier);
+
                 for tp in partitions {
                     let key = (group.clone(), tp.clone());
                     let mut rivals = BTreeMap::new();
@@ -90,6 +92,7 @@ impl ClientProperty for StaleCommit {
                             owner_epoch: owner.epoch,
                         })
                     });
+
                 if let Some(stale) = stale {
                     self.pending.insert((*consumer, *commit), stale);
                 }

@@ -395,7 +395,7 @@ fn an_interrupted_run_skips_recovery_checks() {
         if interrupted {
             checkers.interrupted();
         }
-        checkers.finish(Time(2), &[Pending::new(Symptom::Other, "a transaction is open")]);
+        checkers.finish(Time(2), &[Pending::new(Symptom::TransactionOpenInLog, "a transaction is open")]);
         assert_eq!(checkers.violations().len(), violated);
     }
 }

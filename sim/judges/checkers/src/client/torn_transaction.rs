@@ -28,6 +28,7 @@ impl ClientProperty for TornTransaction {
             if !matches!(transaction.state, State::Committed | State::Unknown | State::Committing) {
                 continue;
             }
+
             let mut there = Vec::new();
             let mut missing = Vec::new();
             for id in &transaction.sent {
@@ -45,6 +46,7 @@ impl ClientProperty for TornTransaction {
                     (None, _) => {}
                 }
             }
+
             if let (Some(first), Some(absent)) = (there.first(), missing.first()) {
                 out.report(
                     at,

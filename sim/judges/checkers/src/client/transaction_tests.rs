@@ -229,12 +229,14 @@ fn pipeline(promise: Promise, written: [u64; 2], committed: i64) -> Vec<String> 
             tp: source.clone(),
             records: vec![PolledRecord { offset: Offset(offset), id }],
         });
+
         for _ in 0..times {
             history.push(sent(8, output, Content::Copy { source: source.clone(), offset: Offset(offset) }));
             audit.push(polled(AUDITOR, 0, output as i64, 8, output));
             output += 1;
         }
     }
+
     let pipeline = Pipeline {
         group: "billing".to_owned(),
         from: TopicName("orders".into()),
@@ -243,6 +245,7 @@ fn pipeline(promise: Promise, written: [u64; 2], committed: i64) -> Vec<String> 
     };
     let load = Load { pipelines: vec![pipeline], ..Load::default() };
     let checkers = check(Property::ExactlyOnce, load, &history, &audit, committed);
+
     let counts = &checkers.pipelines()[0];
     assert_eq!((counts.inputs, counts.outputs), (2, written.iter().sum()));
     evidence(&checkers).into_iter().map(str::to_owned).collect()
@@ -289,9 +292,11 @@ fn duplicated_records_count_twice() {
         let checkers = check(Property::ExactlyOnce, load, &history, audit, 2);
         evidence(&checkers).into_iter().map(str::to_owned).collect::<Vec<_>>()
     };
+
     // A non-idempotent producer wrote its record twice. Each copy is a separate input.
     let outputs = [polled(AUDITOR, 0, 0, 8, 0), polled(AUDITOR, 0, 1, 8, 1)];
     assert_eq!(check(&with(vec![order(0), order(1)], &outputs)), Vec::<String>::new());
+
     // One output was appended twice by the broker.
     let twice = with(vec![order(0), order(1)], &with(outputs.to_vec(), &[polled(AUDITOR, 0, 2, 8, 1)]));
     assert_eq!(check(&twice), ["orders-0 offset 1 has 2 committed outputs in lists"]);
@@ -402,6 +407,7 @@ fn detects_a_group_resuming_at_the_wrong_offset() {
         history.extend([commit(1), end.clone(), revoked(0), assigned(1, 2), begins(to)]);
         history
     };
+
     holds(Property::GroupPosition, &passes(&acked, 4), &[]);
     holds(Property::GroupPosition, &passes(&in_doubt, 0), &[]);
     // Another commit with an unknown outcome may have taken effect.
@@ -409,11 +415,13 @@ fn detects_a_group_resuming_at_the_wrong_offset() {
     let goes_on = |offset| format!("consumer 1 resumed at lists-0 offset {offset} for group billing");
     fires(Property::GroupPosition, &passes(&acked, 3), &[], &goes_on(3));
     fires(Property::GroupPosition, &passes(&acked, 7), &[], &goes_on(7));
+
     // A commit may pass a marker at offset 3, but not a record.
     let mut past_three = passes(&acked, 4);
     past_three.drain(4..7);
     holds(Property::GroupPosition, &past_three, &[]);
-    let (producer, sequences) = (7, vec![3]);
+    let producer = 7;
+    let sequences = vec![3];
     past_three.push(ClientEvent::SendAcked { producer, sequences, tp: tp(0), base_offset: Offset(3) });
     fires(
         Property::GroupPosition,
@@ -421,6 +429,7 @@ fn detects_a_group_resuming_at_the_wrong_offset() {
         &[],
         "group billing resumed at lists-0 offset 4, past the unread record at 3",
     );
+
     // Retention moved a consumer to offset 7, which it may then commit.
     let reset = ClientEvent::PositionReset { consumer: 0, tp: tp(0), from: Offset(0), to: Offset(7) };
     holds(Property::GroupPosition, &with(vec![assigned(0, 1), reset.clone()], &passes(&acked, 7)), &[]);
@@ -438,6 +447,7 @@ fn detects_a_group_resuming_at_the_wrong_offset() {
         &[],
         &goes_on(7),
     );
+
     // The consumer crashed before it learned the outcome.
     let died = ClientEvent::ClientStarted { consumers: true, first: 0, count: 1 };
     holds(Property::GroupPosition, &passes(&died, 0), &[]);
@@ -489,6 +499,7 @@ fn a_processed_input_may_be_compacted_away_unless_it_was_aborted() {
         };
         let mut checkers = only(Property::ExactlyOnce);
         checkers.describe(Load { pipelines: vec![pipeline], ..Load::default() });
+
         let output = sent(8, 0, Content::Copy { source: tp(0), offset: Offset(0) });
         for event in [
             begun(7, 0, None),
@@ -499,8 +510,10 @@ fn a_processed_input_may_be_compacted_away_unless_it_was_aborted() {
         ] {
             checkers.client_event(Time(1), &event);
         }
+
         let (_, removable) = checkers.history.removable_for(&tp(0), Default::default()).unwrap();
         removable.superseded.extend(compacted.then_some(Offset(0)));
+
         checkers.audit(AUDITOR);
         checkers.client_event(Time(2), &polled(AUDITOR, 1, 0, 8, 0));
         [0, 1].into_iter().for_each(|partition| checkers.audited(tp(partition)));

@@ -50,8 +50,8 @@ impl ClientProperty for WriteReadCycle {
         if let Some(cycle) = find_cycle(&self.readers) {
             let mut evidence = vec![format!("a cycle of {} transactions", cycle.len())];
             for (nth, &writer) in cycle.iter().enumerate() {
-                let (writer, reader) =
-                    (transactions.get(writer).id, transactions.get(cycle[(nth + 1) % cycle.len()]).id);
+                let writer = transactions.get(writer).id;
+                let reader = transactions.get(cycle[(nth + 1) % cycle.len()]).id;
                 evidence.push(format!(
                     "transaction {} of producer {} read what transaction {} of producer {} wrote",
                     reader.number, reader.producer, writer.number, writer.producer

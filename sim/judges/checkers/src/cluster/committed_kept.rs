@@ -23,7 +23,8 @@ impl ClusterProperty for CommittedKept {
     }
 
     fn changed(&mut self, at: Time, model: &ClusterModel, change: &Change<'_>, out: &mut Findings) {
-        let (had, has) = (change.before.log_end_offset, change.now.head.log_end_offset);
+        let had = change.before.log_end_offset;
+        let has = change.now.head.log_end_offset;
         if has >= had || change.diverged {
             return;
         }
@@ -41,7 +42,8 @@ impl ClusterProperty for CommittedKept {
 
 /// Says why the replica had to keep the committed records that it dropped, if it had to.
 fn unexcused(model: &ClusterModel, change: &Change<'_>) -> Option<&'static str> {
-    let (before, now) = (change.before, &change.now.head);
+    let before = change.before;
+    let now = &change.now.head;
     let isr = model.decided_isr(change.slot, now.leader_epoch);
     // Without eligible leader replicas, the last member stays in the ISR whatever it has lost.
     if isr.len() > 1 && isr.contains(&change.broker) {

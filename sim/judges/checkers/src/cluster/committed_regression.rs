@@ -32,6 +32,7 @@ impl ClusterProperty for CommittedRegression {
         if !now.head.leader || epoch < *newest {
             return;
         }
+
         let same_term = before.leader && before.leader_epoch == epoch;
         if now.head.log_end_offset < committed.end && (before.log_end_offset >= committed.end || !same_term) {
             out.report_in(
@@ -43,6 +44,7 @@ impl ClusterProperty for CommittedRegression {
                 )],
             );
         }
+
         if same_term && now.head.high_watermark < before.high_watermark {
             out.report_in(
                 Scope::Replicas(change.name),

@@ -34,14 +34,17 @@ impl ClusterProperty for LogMatching {
                 )],
             );
         }
+
         let matched = self.matched.of(change);
         if let Some(cut) = change.truncated_to {
             *matched = (*matched).min(cut);
         }
+
         let to = now.head.high_watermark.min(now.head.log_end_offset).min(committed.end);
         if to <= *matched || change.compacted {
             return;
         }
+
         let from = (*matched).max(now.head.log_start_offset);
         if let Some((here, there)) = first_difference(&now.batches, &committed.batches, from, to) {
             out.report_in(

@@ -25,7 +25,8 @@ impl ClusterProperty for OneLeader {
     }
 
     fn changed(&mut self, at: Time, _: &ClusterModel, change: &Change<'_>, out: &mut Findings) {
-        let (before, now) = (change.before, &change.now.head);
+        let before = change.before;
+        let now = &change.now.head;
         if !now.leader || (before.leader && before.leader_epoch == now.leader_epoch) {
             return;
         }

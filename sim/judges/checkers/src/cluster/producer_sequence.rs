@@ -35,6 +35,7 @@ impl ClusterProperty for ProducerSequence {
         if change.compacted || (change.appended.is_empty() && change.truncated_to.is_none()) {
             return;
         }
+
         let last = self.last.of(change);
         // A replica whose log directory was offline may have been truncated in the meantime. An empty one
         // may be a new replica, on a broker that the partition left earlier.
@@ -52,6 +53,7 @@ impl ClusterProperty for ProducerSequence {
                 );
             }
         }
+
         for batch in change.appended.iter().filter(|batch| is_sequenced(change, batch)) {
             let before = last
                 .insert(batch.producer_id, (batch.producer_epoch, batch.last_sequence, batch.last_offset));

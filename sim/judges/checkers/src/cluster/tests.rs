@@ -13,7 +13,8 @@ const ISR: [NodeId; 2] = [NodeId(1), NodeId(2)];
 
 /// Sets up three committed records on leader 1 and follower 2.
 fn replicated(checkers: &mut crate::Checkers) -> (FakeBroker, FakeBroker) {
-    let (mut one, mut two) = (FakeBroker::new(1), FakeBroker::new(2));
+    let mut one = FakeBroker::new(1);
+    let mut two = FakeBroker::new(2);
     let log = vec![batch(0, 0, 10), batch(1, 0, 11), batch(2, 0, 12)];
     one.step(checkers, |r| (r.leader, r.isr, r.batches) = (true, ISR.to_vec(), log.clone()));
     two.step(checkers, |r| r.batches = log);
@@ -360,6 +361,25 @@ fn a_cause_explains_only_violations_of_its_kind_in_its_partition() {
 }
 
 #[test]
+fn a_service_reports_a_property_that_the_checkers_do_not_know() {
+    const SCHEMA_IDS: Property = Property::Service(&trial_node::ServiceProperty {
+        name: "schema-ids",
+        harm: "two schemas got one id",
+        rank: 0,
+        caused_like: Property::Duplicate,
+    });
+    let causes = |selected| {
+        let mut checkers = only(selected);
+        checkers.traced(Time(0), NodeId(1), &KafkaFault::SixthBatch.met(None, ""));
+        checkers.service_violated(Time(1), SCHEMA_IDS, vec!["id 4 is taken".to_owned()]);
+        Vec::from_iter(checkers.violations().iter().map(|violation| violation.cause))
+    };
+
+    assert_eq!(causes(SCHEMA_IDS), [Some(CauseKind::Kafka(KafkaFault::SixthBatch))]);
+    assert_eq!(causes(Property::Duplicate), []);
+}
+
+#[test]
 fn every_property_of_kafka_has_one_checker() {
     for property in Property::of_kafka() {
         assert_eq!(
@@ -397,7 +417,7 @@ fn a_stranded_broker_explains_neither_a_dead_quorum_nor_anything_after_its_resta
         checkers.finish(Time(9), &pending);
         checkers.violations()[0].cause.is_some()
     };
-    let behind = || vec![crate::Pending::new(trial_node::Symptom::Other, "consumer 0 is behind")];
+    let behind = || vec![crate::Pending::new(trial_node::Symptom::ConsumerBehind, "consumer 0 is behind")];
     assert!(is_explained(false, behind()));
     assert!(!is_explained(true, behind()));
     assert!(!is_explained(false, crate::pending(&crate::ClusterState::default())));

@@ -22,7 +22,8 @@ pub(crate) struct QuorumCommitted {
 
 impl QuorumProperty for QuorumCommitted {
     fn changed(&mut self, at: Time, model: &QuorumModel, change: &QuorumChange<'_>, out: &mut Findings) {
-        let (now, committed) = (change.now.view, change.committed);
+        let now = change.now.view;
+        let committed = change.committed;
         let matched = self.matched.entry(change.node).or_insert(Offset::ZERO);
         if let Some(cut) = change.truncated_to {
             // Only voters flush, so an observer may restart with less than it had.
@@ -39,6 +40,7 @@ impl QuorumProperty for QuorumCommitted {
             }
             *matched = (*matched).min(cut);
         }
+
         let began =
             now.is_leader && !(change.was_up && change.before.is_leader && change.before.epoch == now.epoch);
         let claimed = now.high_watermark.unwrap_or(Offset::ZERO);
@@ -46,6 +48,7 @@ impl QuorumProperty for QuorumCommitted {
         if to <= *matched {
             return;
         }
+
         let from = (*matched).max(now.log_start_offset);
         if let Some((here, there)) = first_difference(&change.now.batches, &committed.batches, from, to) {
             out.report(

@@ -23,7 +23,9 @@ pub(crate) struct QuorumDurable {
 
 impl QuorumProperty for QuorumDurable {
     fn changed(&mut self, at: Time, model: &QuorumModel, change: &QuorumChange<'_>, out: &mut Findings) {
-        let (node, before, now) = (change.node, change.before, change.now.view);
+        let node = change.node;
+        let before = change.before;
+        let now = change.now.view;
         if model.observers.contains(&node) {
             return;
         }
@@ -40,7 +42,8 @@ impl QuorumProperty for QuorumDurable {
         let Some(end) = now.high_watermark.filter(|end| now.is_leader && *end > change.committed.end) else {
             return;
         };
-        let (holders, voters) = (self.flushed.values().filter(|to| **to >= end).count(), self.flushed.len());
+        let holders = self.flushed.values().filter(|to| **to >= end).count();
+        let voters = self.flushed.len();
         if holders <= voters / 2 {
             let what = format!(
                 "node {node} committed metadata up to offset {end}, which {holders} of {voters} voters have flushed"

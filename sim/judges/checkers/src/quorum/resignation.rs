@@ -49,7 +49,8 @@ impl Resignation {
         change: &QuorumChange<'_>,
         out: &mut Findings,
     ) {
-        let (node, now) = (change.node, change.now.view);
+        let node = change.node;
+        let now = change.now.view;
         if !now.is_leader || now.epoch == model.newest_epoch() {
             self.replaced.remove(&node);
             return;
@@ -57,6 +58,7 @@ impl Resignation {
         if now.log_end_offset <= change.before.log_end_offset {
             return;
         }
+
         let anew = || Support { since: at, fetchers: BTreeSet::new() };
         let support = self.replaced.entry(node).or_insert_with(anew);
         let followers = model.voters().filter(|voter| support.fetchers.contains(voter)).count();
@@ -65,9 +67,11 @@ impl Resignation {
             *support = anew();
             return;
         }
+
         // Together with fetches from before `since`, a minority's can restart Kafka's timer once.
         let timeouts = if followers == 0 { TIMEOUTS_MAX } else { 2 * TIMEOUTS_MAX };
-        let (since, timeout) = (support.since, settings::quorum_fetch_timeout(broker));
+        let since = support.since;
+        let timeout = settings::quorum_fetch_timeout(broker);
         if timeout.is_some_and(|timeout| at.since(since) > timeout.times(timeouts)) {
             let what = format!(
                 "node {node} still leads epoch {}, but only {followers} of {voters} voters have fetched from \

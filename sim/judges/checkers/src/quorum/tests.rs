@@ -10,7 +10,8 @@ use crate::testing::{FakeBroker, batch, evidence, only};
 #[test]
 fn detects_two_leaders_and_two_votes_in_one_epoch() {
     let mut checkers = only(Property::QuorumOneLeader);
-    let (mut one, mut two) = (FakeBroker::new(1), FakeBroker::new(2));
+    let mut one = FakeBroker::new(1);
+    let mut two = FakeBroker::new(2);
     one.quorum_step(&mut checkers, |n| (n.quorum.epoch, n.quorum.is_leader) = (LeaderEpoch(4), true));
     two.quorum_step(&mut checkers, |n| (n.quorum.epoch, n.quorum.leader) = (LeaderEpoch(4), Some(NodeId(1))));
     two.quorum_step(&mut checkers, |n| n.quorum.voted_for = Some(NodeId(1)));
@@ -48,7 +49,8 @@ fn detects_an_epoch_or_high_watermark_that_goes_back() {
 #[test]
 fn detects_committed_metadata_that_changes() {
     let mut checkers = only(Property::QuorumCommitted);
-    let (mut one, mut two) = (FakeBroker::new(1), FakeBroker::new(2));
+    let mut one = FakeBroker::new(1);
+    let mut two = FakeBroker::new(2);
     let log = vec![batch(0, 1, 1), batch(1, 1, 2)];
     one.quorum_step(&mut checkers, |n| {
         n.quorum_batches = log.clone();
@@ -72,7 +74,8 @@ fn detects_committed_metadata_that_changes() {
 #[test]
 fn detects_different_metadata_at_one_offset() {
     let mut checkers = only(Property::MetadataAgreement);
-    let (mut one, mut two) = (FakeBroker::new(1), FakeBroker::new(2));
+    let mut one = FakeBroker::new(1);
+    let mut two = FakeBroker::new(2);
     let at = |offset, digest| MetadataView { offset: Offset(offset), digest };
     one.quorum_step(&mut checkers, |n| n.metadata = at(5, 77));
     two.quorum_step(&mut checkers, |n| n.metadata = at(4, 76));

@@ -78,6 +78,7 @@ impl Decisions {
             // Unreadable records are left for the coordinator to report when it loads them.
             let Some(Ok(Some(id))) = record.key.map(decode_key) else { return };
             let Some(Ok(Some(value))) = record.value.map(decode_value) else { return };
+
             let decision = match value.state {
                 TransactionState::PrepareCommit => Some(true),
                 TransactionState::PrepareAbort => Some(false),
@@ -87,6 +88,7 @@ impl Decisions {
                 let decision = Decision { commit, partitions: value.partitions.clone() };
                 self.decided.insert((value.producer_id, value.producer_epoch), decision);
             }
+
             if matches!(value.state, TransactionState::CompleteCommit | TransactionState::CompleteAbort) {
                 // The completion record lists no partitions and may already carry the next producer id.
                 let of_id = |current: &&mut LoggedTransaction| current.transactional_id == id;
@@ -97,6 +99,7 @@ impl Decisions {
                     }
                 }
             }
+
             let current = LoggedTransaction {
                 transactional_id: id.to_owned(),
                 producer_epoch: value.producer_epoch,

@@ -112,7 +112,8 @@ impl LogTransactions {
         };
         self.ended.push((first_offset, marker.offset));
         if !marker.commit {
-            let (producer_id, last_offset) = (marker.producer_id, marker.offset);
+            let producer_id = marker.producer_id;
+            let last_offset = marker.offset;
             self.aborted.push(AbortedTransactionView { producer_id, first_offset, last_offset });
         }
     }

@@ -81,6 +81,7 @@ impl TransactionChecks {
             let inherited = (change.inherited_before, change.inherited.end);
             self.decisions.read(broker, disk, tp, inherited, &mut Vec::new())?;
         }
+
         if !self.stable_offset {
             return Ok(());
         }
@@ -90,6 +91,7 @@ impl TransactionChecks {
         if !transactional && is_new {
             return Ok(());
         }
+
         let fold = self.replicas.entry(key).or_default();
         let emptied = change.now.head.log_start_offset > change.before.log_end_offset;
         // A restarted broker falls back to its checkpointed high watermark, so transactions that ended above
@@ -98,6 +100,7 @@ impl TransactionChecks {
         if again {
             *fold = stable_offset::at_log_start(broker, tp, change);
         }
+
         let all =
             again.then(|| change.now.batches.from(change.now.head.log_start_offset)).into_iter().flatten();
         let new = if again { &[] } else { change.appended };
@@ -110,6 +113,7 @@ impl TransactionChecks {
         if again && change.compacted {
             stable_offset::resume_compacted(broker, tp, change, fold);
         }
+
         out.of(stable_offset::INFO.property);
         stable_offset::check(at, broker, disk, tp, change, fold, out)
     }
@@ -127,10 +131,12 @@ impl TransactionChecks {
         if !self.registered && !self.one_marker {
             return Ok(());
         }
+
         let from = change.committed.end;
         if change.name.topic.as_str() == TRANSACTION_STATE {
             out.of(one_marker::INFO.property);
-            let (committed, one_marker) = (&self.committed, self.one_marker);
+            let committed = &self.committed;
+            let one_marker = self.one_marker;
             let mut completed = Vec::new();
             // Records that predate the run are already applied. Replaying them would roll the state back.
             let new = change.now.batches.range(from, to).find(|batch| !change.inherited.has(batch));
@@ -141,6 +147,7 @@ impl TransactionChecks {
             }
             return Ok(());
         }
+
         for batch in change.now.batches.range(from, to).filter(|batch| batch.transactional) {
             let fold = self.committed.entry(change.slot).or_default();
             if !batch.control {
@@ -152,6 +159,7 @@ impl TransactionChecks {
                 }
                 continue;
             }
+
             let marker = Marker::read(broker, disk, tp, batch)?;
             let closes = fold.open(marker.producer_id);
             fold.name(change.name, tp);
@@ -161,6 +169,7 @@ impl TransactionChecks {
                 one_marker::check_marker(at, change.name, &marker, &open, &self.decisions, out);
             }
         }
+
         if let Some(fold) = self.committed.get_mut(&change.slot) {
             fold.name(change.name, tp);
         }

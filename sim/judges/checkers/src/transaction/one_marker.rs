@@ -38,6 +38,7 @@ pub(crate) fn check_marker(
         }
         Some(_) => return,
     };
+
     out.about(name, None).report(
         at,
         vec![

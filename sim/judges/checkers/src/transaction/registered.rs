@@ -40,6 +40,7 @@ pub(crate) fn check(
     if current.is_some_and(|t| !is_over(t.state) && of_epoch(t) && t.partitions.contains(name)) {
         return;
     }
+
     let known = current.map_or("its coordinator does not know the producer".to_owned(), |t| {
         format!(
             "its coordinator has {} in state {:?}, epoch {}, with {} partitions",

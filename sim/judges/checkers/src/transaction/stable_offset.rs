@@ -25,7 +25,8 @@ pub(super) fn at_log_start(
     tp: TopicIdPartition,
     change: &Change<'_>,
 ) -> LogTransactions {
-    let (mut fold, start) = (LogTransactions::default(), change.now.head.log_start_offset);
+    let mut fold = LogTransactions::default();
+    let start = change.now.head.log_start_offset;
     broker.open_transactions(tp, &mut |t| {
         let mut deleted = change.committed.batches.range(t.first_offset, start);
         let has_ended = !change.diverged && deleted.any(|b| b.control && b.producer_id == t.producer_id);
@@ -75,7 +76,9 @@ pub(crate) fn check(
     out: &mut Findings,
 ) -> Result<(), DiskError> {
     let Some(view) = broker.replica(tp) else { return Ok(()) };
-    let (name, id) = (change.name, change.broker);
+    let name = change.name;
+    let id = change.broker;
+
     let start = view.log_start_offset;
     let expected = fold.last_stable_offset(view.high_watermark).max(start);
     if view.last_stable_offset != expected
@@ -93,6 +96,7 @@ pub(crate) fn check(
             ],
         );
     }
+
     let mut open = BTreeMap::new();
     broker.open_transactions(tp, &mut |t| {
         open.insert(t.producer_id, t.first_offset);
@@ -112,6 +116,7 @@ pub(crate) fn check(
             )],
         );
     }
+
     // Check only the part of the index that may have changed, or all of it after a rebuild.
     let rebuilt = change.truncated_to.is_some() || !change.before.up;
     if !rebuilt && !change.appended.iter().any(|b| b.control && b.transactional) {
@@ -121,6 +126,7 @@ pub(crate) fn check(
         true => start,
         false => fold.aborted().last().map_or(start, |last| last.first_offset.max(start)),
     };
+
     let mut indexed = Vec::new();
     broker.aborted_transactions(disk, tp, from, view.log_end_offset, &mut |aborted| {
         indexed.extend(undeleted(change, aborted));
@@ -129,6 +135,7 @@ pub(crate) fn check(
     let recent = fold.aborted().iter().filter(|aborted| aborted.last_offset >= from);
     let mut expected: Vec<_> = recent.filter_map(|aborted| undeleted(change, *aborted)).collect();
     expected.sort_unstable();
+
     if indexed == expected {
         return Ok(());
     }
@@ -155,7 +162,8 @@ pub(crate) fn check(
 
 /// Returns true if an uncommitted marker may end a transaction that began before the log start.
 fn start_may_be_unstable(change: &Change<'_>) -> bool {
-    let (head, mut producers) = (&change.now.head, BTreeSet::new());
+    let head = &change.now.head;
+    let mut producers = BTreeSet::new();
     let mut markers = change.now.batches.from(head.log_start_offset).filter(|batch| batch.control);
     head.log_start_offset > Offset::ZERO
         && markers
@@ -186,6 +194,7 @@ fn matches_compacted_log(
 ) -> Result<bool, DiskError> {
     let mut batches = Vec::new();
     broker.batches(disk, tp, start, &mut |batch| batches.push(batch))?;
+
     let mut left = LogTransactions::default();
     let mut others = BTreeMap::new();
     for batch in batches.iter().filter(|batch| batch.transactional) {
@@ -194,6 +203,7 @@ fn matches_compacted_log(
             others.entry(batch.producer_id).or_insert_with(Vec::new).push(batch.base_offset);
             continue;
         }
+
         let marker = Marker::read(broker, disk, tp, batch)?;
         left.marker(&marker);
         let ended = others.remove(&batch.producer_id).unwrap_or_default();
@@ -206,6 +216,7 @@ fn matches_compacted_log(
             return Ok(false);
         }
     }
+
     let named = |left: &AbortedTransactionView| {
         indexed.iter().any(|named| {
             (named.producer_id, named.last_offset) == (left.producer_id, left.last_offset)

@@ -28,7 +28,8 @@ fn in_transaction(offset: i64, control: bool) -> BatchView {
 }
 
 fn open(first: i64) -> OpenTransactionView {
-    let (producer_id, producer_epoch) = (PRODUCER, ProducerEpoch(0));
+    let producer_id = PRODUCER;
+    let producer_epoch = ProducerEpoch(0);
     OpenTransactionView { producer_id, producer_epoch, first_offset: Offset(first) }
 }
 
@@ -372,7 +373,8 @@ fn detects_a_coordinator_that_lost_state() {
     let value = log_value(TransactionState::Ongoing, BTreeSet::from([TopicPartition::new("orders", 0)]));
     let record = encode("billing-0", Some(&value), 2);
     let mut knows = TransactionCoordinator::new(TransactionConfig::default());
-    let (key, value) = (&record.key[..], record.value.as_deref());
+    let key = &record.key[..];
+    let value = record.value.as_deref();
     knows.replay(LogRecord { offset: Offset(0), transaction: None, key, value }).unwrap();
     one.transactions = Some(knows);
     let mut checkers = only(Property::CoordinatorReplay);
