@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use trial_node::{CauseKind, Pending, Property};
 
-use crate::{RunRecord, ViolationRecord};
+use crate::{GroupRecord, RunRecord, ViolationRecord};
 
 /// The figure that an expectation puts a bound on.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -74,6 +74,13 @@ impl ViolationRecord {
     /// Returns true if something did not recover in time.
     pub fn is_about_recovery(&self) -> bool {
         self.kafka_property().is_some_and(Property::is_about_recovery)
+    }
+}
+
+impl GroupRecord {
+    /// Returns the name that the group with this `group.id` has in a record and in its outages.
+    pub fn name_of(id: &str) -> String {
+        format!("group {id}")
     }
 }
 

@@ -96,7 +96,8 @@ fn write_block(file: &mut (impl Write + Seek), value: &impl Serialize) -> io::Re
 
 fn read_block<T: DeserializeOwned>(file: &mut (impl Read + Seek), position: u64) -> io::Result<T> {
     file.seek(SeekFrom::Start(position))?;
-    let (length, checksum) = (read_number(file)?, read_number(file)?);
+    let length = read_number(file)?;
+    let checksum = read_number(file)?;
     let mut bytes = Vec::new();
     file.take(length).read_to_end(&mut bytes)?;
     if u64::from(crc32c::crc32c(&bytes)) != checksum {

@@ -113,7 +113,8 @@ impl<'a> Debugger<'a> {
             Some(("-", by)) => Time(self.now.0.saturating_sub(duration(by)?.0)),
             _ => roster.time(text)?,
         };
-        (self.position, self.is_at_event) = (until(events, self.now).len(), false);
+        self.position = until(events, self.now).len();
+        self.is_at_event = false;
         Ok(format!("at {}", self.now))
     }
 
@@ -140,7 +141,9 @@ impl<'a> Debugger<'a> {
     /// Moves just past the last of these events, and describes them all.
     fn visit(&mut self, found: &[usize]) -> Option<String> {
         let last = *found.last()?;
-        (self.position, self.is_at_event, self.now) = (last + 1, true, self.recording.events[last].at);
+        self.position = last + 1;
+        self.is_at_event = true;
+        self.now = self.recording.events[last].at;
         Some(self.lines(found).join("\n"))
     }
 

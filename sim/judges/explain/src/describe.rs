@@ -47,7 +47,8 @@ impl Roster {
             Fact::Appended(_, append) => format!("{host} appended {} to {tp}", append.offsets),
             Fact::Sent(call) => format!("{host} sent {} to {}", api(call.api), self.host(call.to)),
             Fact::Ended(call, outcome) => {
-                let (to, took) = (self.host(call.to), between(call.sent, event.at));
+                let to = self.host(call.to);
+                let took = between(call.sent, event.at);
                 format!("{} from {host} to {to} {outcome} after {took}", api(call.api))
             }
             Fact::Produced(_, attempt) => {
@@ -69,7 +70,8 @@ impl Roster {
                 format!("{host} {change} {}", list(partitions.iter().map(|p| self.partition(*p))))
             }
             Fact::Group(group) => {
-                let (state, members) = (group.state(), counted(group.members as u64, "member"));
+                let state = group.state();
+                let members = counted(group.members as u64, "member");
                 format!("group {} is {state} in epoch {} with {members}", group.name, group.epoch)
             }
             Fact::Committed(_, group, offset) => format!("group {group} committed {tp} offset {offset}"),

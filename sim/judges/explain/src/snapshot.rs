@@ -160,7 +160,8 @@ impl View<'_> {
         });
         let mut rows = replicas.filter_map(|(partition, host)| {
             let log = self.state.logs.get(&(partition, host))?;
-            let (partition, host) = (self.roster.partition(partition), self.roster.host(host));
+            let partition = self.roster.partition(partition);
+            let host = self.roster.host(host);
             Some(row![
                 partition,
                 host,
@@ -277,8 +278,9 @@ pub fn frames(recording: &Recording, times: impl IntoIterator<Item = Time>) -> V
         let step = (roster.end.0 / FRAMES_MAX as u64 + 1).next_multiple_of(Span::from_secs(1).0);
         times.extend((1..).map(|n| Time(n * step)).take_while(|at| *at < roster.end).chain([roster.end]));
     }
-    let (mut state, mut rest, selection) =
-        (State::default(), &recording.events[..], Selection::brief(roster));
+    let mut state = State::default();
+    let mut rest = &recording.events[..];
+    let selection = Selection::brief(roster);
     let frame = |at: Time| {
         let events = until(rest, at);
         rest = &rest[events.len()..];

@@ -120,7 +120,8 @@ impl Recording {
     /// Splits the events into chapters, each with the state before it. Large states get long chapters, so
     /// that states never take more room than events.
     pub(crate) fn chapters(&self) -> impl Iterator<Item = (State, &[Event])> {
-        let (mut state, mut rest) = (State::default(), &self.events[..]);
+        let mut state = State::default();
+        let mut rest = &self.events[..];
         std::iter::from_fn(move || {
             let length = CHAPTER_EVENTS_MIN.max(2 * state.logs.len()).min(rest.len());
             let events = rest.split_off(..length).filter(|events| !events.is_empty())?;
@@ -148,7 +149,9 @@ mod tests {
             partitions: [0, 1].map(|index| Partition { internal: false, topic: "t".into(), index }).into(),
             ..Roster::default()
         };
-        let (host, kept, deleted) = (HostIndex(0), PartitionIndex(0), PartitionIndex(1));
+        let host = HostIndex(0);
+        let kept = PartitionIndex(0);
+        let deleted = PartitionIndex(1);
         let log = |end| Log { end: Offset(end), ..Log::default() };
         let call = |number| Call { number, to: host, api: 0, sent: Time::ZERO };
         let facts = [

@@ -12,7 +12,7 @@ const RERUNS_MAX: usize = 16;
 pub type Rerun<'a> = dyn Fn(&[usize]) -> Result<RunRecord, String> + 'a;
 
 /// Something that went wrong in a run.
-enum Symptom<'a> {
+enum Trouble<'a> {
     Violation(&'a ViolationRecord),
     Unmet(&'a str),
     Loss,
@@ -20,17 +20,17 @@ enum Symptom<'a> {
     Outage(&'a Outage),
 }
 
-impl Symptom<'_> {
+impl Trouble<'_> {
     /// Returns true if another run goes wrong in the same way: for the same cause, or in the same place and time.
     fn shows_in(&self, other: &RunRecord) -> bool {
         match *self {
-            Symptom::Violation(ours) => {
+            Trouble::Violation(ours) => {
                 other.violations.iter().any(|it| it.property == ours.property && it.cause == ours.cause)
             }
-            Symptom::Unmet(what) => other.expectations.iter().any(|it| !it.met && it.what == what),
-            Symptom::Loss => lost(other) > 0,
-            Symptom::Duplicates => duplicated(other) > 0,
-            Symptom::Outage(ours) => other.outages.iter().any(|it| {
+            Trouble::Unmet(what) => other.expectations.iter().any(|it| !it.met && it.what == what),
+            Trouble::Loss => lost(other) > 0,
+            Trouble::Duplicates => duplicated(other) > 0,
+            Trouble::Outage(ours) => other.outages.iter().any(|it| {
                 let end = |outage: &Outage| outage.to_ns.unwrap_or(u64::MAX);
                 (it.kind, &it.name) == (ours.kind, &ours.name)
                     && it.from_ns < end(ours)
@@ -40,12 +40,12 @@ impl Symptom<'_> {
     }
 }
 
-/// Fills in the table of faults in `record.why`. A fault mattered if the run's gravest symptom is gone without
+/// Fills in the table of faults in `record.why`. A fault mattered if the run's gravest trouble is gone without
 /// it.
 pub fn weigh_faults(record: &mut RunRecord, rerun: &Rerun<'_>) {
     let Some(mut why) = record.why.take() else { return };
-    if let Some(symptom) = gravest_symptom(record) {
-        let shows = |other: &RunRecord| symptom.shows_in(other);
+    if let Some(trouble) = gravest_trouble(record) {
+        let shows = |other: &RunRecord| trouble.shows_in(other);
         // A nemesis is replaced by the faults that it drew, which can shift events within one instant.
         let is_repeatable = record.drawn_scenario.is_none() || rerun(&[]).is_ok_and(|same| shows(&same));
         let mut faults: Vec<_> = why.faults.iter_mut().collect();
@@ -62,18 +62,18 @@ pub fn weigh_faults(record: &mut RunRecord, rerun: &Rerun<'_>) {
     record.why = Some(why);
 }
 
-fn gravest_symptom(record: &RunRecord) -> Option<Symptom<'_>> {
+fn gravest_trouble(record: &RunRecord) -> Option<Trouble<'_>> {
     let violations = |expected| {
         let mut alike: Vec<_> = record.violations.iter().filter(|it| it.expected == expected).collect();
         alike.sort_by_key(|it| it.cause.is_some());
-        alike.into_iter().map(Symptom::Violation)
+        alike.into_iter().map(Trouble::Violation)
     };
     violations(false)
-        .chain(record.expectations.iter().filter(|it| !it.met).map(|it| Symptom::Unmet(&it.what)))
+        .chain(record.expectations.iter().filter(|it| !it.met).map(|it| Trouble::Unmet(&it.what)))
         .chain(violations(true))
-        .chain((lost(record) > 0).then_some(Symptom::Loss))
-        .chain((duplicated(record) > 0).then_some(Symptom::Duplicates))
-        .chain(record.longest_outage().map(Symptom::Outage))
+        .chain((lost(record) > 0).then_some(Trouble::Loss))
+        .chain((duplicated(record) > 0).then_some(Trouble::Duplicates))
+        .chain(record.longest_outage().map(Trouble::Outage))
         .next()
 }
 

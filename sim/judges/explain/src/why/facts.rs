@@ -31,7 +31,8 @@ pub(super) struct Facts<'a> {
 
 impl<'a> Facts<'a> {
     pub(super) fn new(Recording { roster, events }: &'a Recording) -> Facts<'a> {
-        let (mut rare, mut by_partition) = (Vec::new(), vec![Vec::new(); roster.partitions.len()]);
+        let mut rare = Vec::new();
+        let mut by_partition = vec![Vec::new(); roster.partitions.len()];
         for event in events {
             if !event.fact.is_traffic() {
                 rare.push(event);

@@ -9,32 +9,36 @@ use crate::{Event, Fact, HostIndex, Offsets, Ownership, PartitionIndex};
 
 /// A group's work on one partition.
 #[derive(Clone, Copy)]
-pub(super) struct Input<'a> {
+pub(super) struct GroupInput<'a> {
     pub(super) group: &'a str,
     pub(super) partition: PartitionIndex,
 }
 
 impl<'a> Facts<'a> {
-    fn of_members(&self, input: Input<'a>) -> impl Iterator<Item = &'a Event> {
+    fn of_members(&self, input: GroupInput<'a>) -> impl Iterator<Item = &'a Event> {
         let roster = self.roster;
         self.of(input.partition, Time::MAX)
             .filter(move |event| roster.group_of(event.host) == Some(input.group))
     }
 
-    fn reads(&self, input: Input<'a>) -> impl Iterator<Item = (&'a Event, Offsets)> {
+    fn reads(&self, input: GroupInput<'a>) -> impl Iterator<Item = (&'a Event, Offsets)> {
         pick!(self.of_members(input), Fact::Read(_, offsets) => *offsets)
     }
 
-    fn copies(&self, input: Input<'a>) -> impl Iterator<Item = (&'a Event, Offsets)> {
+    fn copies(&self, input: GroupInput<'a>) -> impl Iterator<Item = (&'a Event, Offsets)> {
         pick!(self.of_members(input), Fact::Copied(_, offsets, ..) => *offsets)
     }
 
-    fn commits(&self, input: Input<'a>, until: Time) -> impl DoubleEndedIterator<Item = (&'a Event, Offset)> {
+    fn commits(
+        &self,
+        input: GroupInput<'a>,
+        until: Time,
+    ) -> impl DoubleEndedIterator<Item = (&'a Event, Offset)> {
         pick!(self.of(input.partition, until), Fact::Committed(_, group, offset) if group == input.group => *offset)
     }
 
     /// The first offset for which the group wrote two outputs or, if there is none, that it read twice.
-    pub(super) fn first_repeated(&self, input: Input<'a>) -> Option<Offset> {
+    pub(super) fn first_repeated(&self, input: GroupInput<'a>) -> Option<Offset> {
         let overlap = |ranges: Vec<Offsets>| {
             ranges.array_windows().find(|[a, b]| b.first < a.end).map(|[_, b]| b.first)
         };
@@ -42,7 +46,7 @@ impl<'a> Facts<'a> {
     }
 
     /// The first offset that a pipeline read without getting an output acknowledged.
-    pub(super) fn first_dropped(&self, input: Input<'a>) -> Option<Offset> {
+    pub(super) fn first_dropped(&self, input: GroupInput<'a>) -> Option<Offset> {
         let mut copies = sorted(&mut self.copies(input)).into_iter().peekable();
         let mut next = Offset::ZERO;
         sorted(&mut self.reads(input)).into_iter().find_map(|read| {
@@ -70,13 +74,18 @@ impl<'a> Facts<'a> {
 
 impl<'a> Inquiry<'a> {
     /// Explains why a group read an offset twice, if it did.
-    pub(super) fn read_again(&mut self, input: Input<'a>, offset: Offset) -> Option<String> {
-        let (facts, roster, group) = (self.facts, self.roster, input.group);
+    pub(super) fn read_again(&mut self, input: GroupInput<'a>, offset: Offset) -> Option<String> {
+        let facts = self.facts;
+        let roster = self.roster;
+        let group = input.group;
         let mut reads = facts.reads(input).filter(|(_, it)| it.contains(offset));
-        let ((first, _), (again, _)) = (reads.next()?, reads.next()?);
+        let (first, _) = reads.next()?;
+        let (again, _) = reads.next()?;
+
         let record = format!("{} offset {offset}", roster.partition(input.partition));
         self.say(first.at, format!("{} read {record} at {}", roster.host(first.host), when(first.at)));
         self.interruption(input, first, again.at);
+
         let committed = facts.commits(input, again.at).next_back().map(|(_, offset)| offset);
         let state =
             committed.map_or("had no committed offset".to_owned(), |it| format!("had committed offset {it}"));
@@ -88,12 +97,14 @@ impl<'a> Inquiry<'a> {
                 when(again.at)
             ),
         );
+
         let copies: Vec<_> = facts.copies(input).filter(|(_, it)| it.contains(offset)).take(2).collect();
         for (copy, _) in &copies {
             self.tell(copy);
         }
+
         match facts.client_setting(first.host, "semantics") {
-            _ if self.blames_kafka => {}
+            _ if self.blames_kafka() => {}
             _ if committed > Some(offset) => {
                 self.dead_end(again.at, "the second read was below the committed offset")
             }
@@ -112,21 +123,24 @@ impl<'a> Inquiry<'a> {
     }
 
     /// Explains why a pipeline has no output for an offset that it committed, if that is so.
-    pub(super) fn no_output(&mut self, input: Input<'a>, offset: Offset) -> Option<String> {
-        let (facts, roster) = (self.facts, self.roster);
+    pub(super) fn no_output(&mut self, input: GroupInput<'a>, offset: Offset) -> Option<String> {
+        let facts = self.facts;
+        let roster = self.roster;
         let (read, _) = facts.reads(input).filter(|(_, it)| it.contains(offset)).last()?;
         let semantics = facts.client_setting(read.host, "semantics")?;
         let (commit, _) = facts.commits(input, Time::MAX).find(|(_, committed)| *committed > offset)?;
         if facts.copies(input).any(|(_, it)| it.contains(offset)) {
             return None;
         }
-        let (member, record) =
-            (roster.host(read.host), format!("{} offset {offset}", roster.partition(input.partition)));
+
+        let member = roster.host(read.host);
+        let record = format!("{} offset {offset}", roster.partition(input.partition));
         self.say(read.at, format!("{member} read {record} at {}", when(read.at)));
         self.say(
             commit.at,
             format!("at {}, {}, so nobody read it again", when(commit.at), roster.describe(commit)),
         );
+
         let later = facts.during(read.at, Time::MAX).filter(|event| event.host == read.host);
         let mut while_running =
             later.take_while(|event| !matches!(&event.fact, Fact::Process(it) if it.is_down()));
@@ -134,6 +148,7 @@ impl<'a> Inquiry<'a> {
             Some(event @ Event { fact: Fact::Failed(_, failure), .. }) => _ = self.failure(event, failure),
             _ => self.interruption(input, read, roster.end),
         }
+
         if semantics == "at-most-once" {
             self.blame("semantics=at-most-once".to_owned(), "commits an offset before the output is written");
         }
@@ -141,11 +156,14 @@ impl<'a> Inquiry<'a> {
     }
 
     /// Explains why a group read a record of an aborted transaction, if its isolation level allows that.
-    pub(super) fn dirty_read(&mut self, input: Input<'a>, offset: Offset) -> Option<String> {
-        let (facts, roster, partition) = (self.facts, self.roster, input.partition);
+    pub(super) fn dirty_read(&mut self, input: GroupInput<'a>, offset: Offset) -> Option<String> {
+        let facts = self.facts;
+        let roster = self.roster;
+        let partition = input.partition;
         let (read, _) = facts.reads(input).find(|(_, it)| it.contains(offset))?;
         let level =
             facts.client_setting(read.host, "isolation.level").filter(|it| *it == "read_uncommitted")?;
+
         let (appended, append) = facts
             .appends(partition)
             .rfind(|(event, it)| event.at <= read.at && it.offsets.contains(offset))?;
@@ -155,11 +173,13 @@ impl<'a> Inquiry<'a> {
         if transaction.is_committed()? {
             return None;
         }
+
         let (sent, _) = facts.attempts(partition).find(|(_, it)| it.batch == append.batch)?;
         let copy = facts.copies(input).find(|(_, it)| it.contains(offset)).map(|(copy, _)| copy);
         for event in [appended, read].into_iter().chain(copy) {
             self.tell(event);
         }
+
         let aborted =
             format!("at {}, the transaction of {} that wrote it was aborted", when(abort.at), transaction.id);
         let peers = [abort.host, appended.host].into_iter();
@@ -171,6 +191,7 @@ impl<'a> Inquiry<'a> {
             Some(cause) => self.say(abort.at, format!("{aborted}, after {cause}")),
             None => self.say(abort.at, aborted),
         }
+
         self.blame(format!("isolation.level={level}"), "does not hide aborted transactions");
         Some(format!(
             "group {} read the aborted record at {} offset {offset}",
@@ -180,8 +201,9 @@ impl<'a> Inquiry<'a> {
     }
 
     /// Explains what ended a member's work on a partition between a read and `until`.
-    fn interruption(&mut self, input: Input<'a>, read: &Event, until: Time) {
-        let (facts, member) = (self.facts, read.host);
+    fn interruption(&mut self, input: GroupInput<'a>, read: &Event, until: Time) {
+        let facts = self.facts;
+        let member = read.host;
         let mut own = facts.rare(until).filter(|event| event.host == member && event.at >= read.at);
         let end = own.find(|event| match &event.fact {
             Fact::Process(process) => process.is_down(),
@@ -190,6 +212,7 @@ impl<'a> Inquiry<'a> {
             }
             _ => false,
         });
+
         let at = end.map_or(until, |end| end.at);
         let cause = self.obstacle_between(member, facts.coordinator(input.group, read.at), read.at, at);
         match (end, cause) {

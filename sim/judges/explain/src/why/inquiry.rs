@@ -27,8 +27,6 @@ pub(super) struct Inquiry<'a> {
     cited: BTreeSet<usize>,
     /// The injections that came shortly before the harm, although no rule ties them to it.
     circumstances: BTreeSet<usize>,
-    /// True once a known fault of Kafka is named. It accounts for steps that no setting allows.
-    pub(super) blames_kafka: bool,
 }
 
 impl<'a> Inquiry<'a> {
@@ -41,7 +39,6 @@ impl<'a> Inquiry<'a> {
             reasons: Vec::new(),
             cited: BTreeSet::new(),
             circumstances: BTreeSet::new(),
-            blames_kafka: false,
         }
     }
 
@@ -62,7 +59,7 @@ impl<'a> Inquiry<'a> {
     pub(super) fn because(&mut self, at: Time, effect: &str, cause: Option<String>) {
         match cause {
             Some(cause) => self.say(at, format!("{effect}, because {cause}")),
-            None if self.blames_kafka => self.say(at, effect),
+            None if self.blames_kafka() => self.say(at, effect),
             None => self.dead_end(at, &format!("{effect}; no recorded fault explains that")),
         }
     }
@@ -85,6 +82,17 @@ impl<'a> Inquiry<'a> {
             self.reason(format!("{setting} {effect}"));
             self.chain.settings.push(setting);
         }
+    }
+
+    /// Names a known fault or flaw of Kafka as a root cause.
+    pub(super) fn blame_kafka(&mut self, name: &str, clause: String) {
+        self.chain.kafka_faults.push(name.to_owned());
+        self.reason(clause);
+    }
+
+    /// Returns true once a known fault of Kafka is named. It accounts for steps that no setting allows.
+    pub(super) fn blames_kafka(&self) -> bool {
+        !self.chain.kafka_faults.is_empty()
     }
 
     pub(super) fn has_reason(&self) -> bool {
@@ -211,7 +219,8 @@ impl<'a> Inquiry<'a> {
     /// Ends the chain with its first sentence: the harm, and the root causes that the steps have found.
     pub(super) fn conclude(mut self, harm: &str) -> Chain {
         self.chain.complete &= self.has_root();
-        let (reasons, faults) = (self.reasons.join(", and "), self.injections(&self.cited));
+        let reasons = self.reasons.join(", and ");
+        let faults = self.injections(&self.cited);
         let headline = match (reasons.is_empty(), faults.is_empty()) {
             (false, false) => format!("{harm} because {reasons}, after {faults}"),
             (false, true) => format!("{harm} because {reasons}"),

@@ -14,13 +14,15 @@ impl<'a> Facts<'a> {
     /// Reports the first strike of each fault that none of `chains` blames.
     pub(super) fn other_kafka_faults(&'a self, chains: &[Chain]) -> Vec<Chain> {
         let mut seen = BTreeSet::new();
-        let struck = pick!(self.rare(Time::MAX), Fact::KafkaFault(_, note) if seen.insert(&note.kind) => known_fault(note));
-        let others = struck.filter(|(_, fault)| !chains.iter().any(|chain| chain.headline.contains(fault)));
-        let report = |(event, fault): (&Event, String)| {
+        let struck =
+            pick!(self.rare(Time::MAX), Fact::KafkaFault(_, note) if seen.insert(&note.kind) => &**note);
+        let others =
+            struck.filter(|(_, note)| !chains.iter().any(|chain| chain.kafka_faults.contains(&note.kind)));
+        let report = |(event, note): (&Event, &Note)| {
             let mut inquiry = Inquiry::new(self);
             inquiry.tell(event);
             inquiry.circumstances(event.at);
-            inquiry.report(&format!("{fault}, which struck at {}", when(event.at)))
+            inquiry.report(&format!("{}, which struck at {}", known_fault(note), when(event.at)))
         };
         others.map(report).collect()
     }
@@ -29,8 +31,7 @@ impl<'a> Facts<'a> {
 impl Inquiry<'_> {
     /// Names a fault as a root cause.
     pub(super) fn kafka_fault(&mut self, event: &Event, note: &Note) {
-        self.blames_kafka = true;
-        self.reason(known_fault(note));
+        self.blame_kafka(&note.kind, known_fault(note));
         self.tell(event);
         self.circumstances(event.at);
     }
@@ -38,12 +39,8 @@ impl Inquiry<'_> {
     /// Names a flaw of Kafka's protocol as a root cause. Only the checkers see those, so no event has it.
     pub(super) fn kafka_flaw(&mut self, flaw: &CauseRecord) {
         let at = Time(flaw.at_ns);
-        self.blames_kafka = true;
-        self.reason(format!(
-            "Kafka has the known flaw {} (\"{}\")",
-            flaw.name,
-            flaw.title.trim_end_matches('.')
-        ));
+        let title = flaw.title.trim_end_matches('.');
+        self.blame_kafka(&flaw.name, format!("Kafka has the known flaw {} (\"{title}\")", flaw.name));
         if let Some(facts) = flaw.evidence.first() {
             self.say(at, facts);
         }

@@ -16,9 +16,13 @@ pub(super) struct Loss<'a> {
     pub(super) partition: PartitionIndex,
     /// The record to tell about.
     offset: Offset,
-    appended: Found<'a, Append>,
-    /// The event in which the new leader took over, and its epoch.
-    pub(super) leads: (&'a Event, LeaderEpoch),
+    /// The event in which the old leader appended the batch.
+    appended: &'a Event,
+    append: &'a Append,
+    /// The event in which the new leader took over.
+    pub(super) leads: &'a Event,
+    /// The new leader's epoch.
+    epoch: LeaderEpoch,
 }
 
 impl<'a> Facts<'a> {
@@ -31,8 +35,8 @@ impl<'a> Facts<'a> {
     ) -> Option<Loss<'a>> {
         let (event, append) = appended;
         let mut later = pick!(self.lifetime(partition, event.at), Fact::Leads(_, epoch, _) if *epoch > append.epoch => *epoch);
-        let leads = later.find(|(leads, _)| !self.has(partition, leads, event.at, offset))?;
-        Some(Loss { partition, offset, appended, leads })
+        let (leads, epoch) = later.find(|(leads, _)| !self.has(partition, leads, event.at, offset))?;
+        Some(Loss { partition, offset, appended: event, append, leads, epoch })
     }
 
     /// Finds the first loss of an acknowledged or committed record at an offset.
@@ -58,7 +62,8 @@ impl<'a> Facts<'a> {
     fn lifetime(&self, partition: PartitionIndex, at: Time) -> impl Iterator<Item = &'a Event> {
         let deletions =
             || self.rare(Time::MAX).filter(move |it| it.fact == Fact::Deleted(partition)).map(|it| it.at);
-        let (from, to) = (deletions().rfind(|it| *it < at), deletions().find(|it| *it >= at));
+        let from = deletions().rfind(|it| *it < at);
+        let to = deletions().find(|it| *it >= at);
         self.of(partition, to.unwrap_or(Time::MAX)).filter(move |event| Some(event.at) >= from)
     }
 
@@ -71,7 +76,7 @@ impl<'a> Facts<'a> {
     }
 
     fn acknowledgement(&self, loss: &Loss<'a>) -> Option<Found<'a, Attempt>> {
-        let (event, append) = loss.appended;
+        let Loss { appended: event, append, .. } = *loss;
         let again =
             self.appends(loss.partition).find(|(other, it)| it.batch == append.batch && other.at > event.at);
         self.attempts(loss.partition).find(|(answer, it)| {
@@ -83,26 +88,25 @@ impl<'a> Facts<'a> {
 
     /// The first event in which a leader's high watermark passed the record.
     fn commit(&self, loss: &Loss<'a>) -> Option<&'a Event> {
-        let (appended, offset) = (loss.appended.0, loss.offset);
+        let Loss { appended, offset, .. } = *loss;
         let is_cut = |it: &Event| matches!(it.fact, Fact::Cut(_, cut) if cut.removed.contains(offset));
         let later = self.of(loss.partition, Time::MAX).filter(|event| event.at >= appended.at);
         // After the election, only the old leader still means this record by the offset.
-        let holders = later.filter(|event| event.at < loss.leads.0.at || event.host == appended.host);
+        let holders = later.filter(|event| event.at < loss.leads.at || event.host == appended.host);
         let mut holders = holders.take_while(|event| !(event.host == appended.host && is_cut(event)));
         holders.find(|event| matches!(event.fact, Fact::Log(_, log) if log.high_watermark > offset))
     }
 
     /// Counts the acknowledged records that the same election dropped.
     fn extent(&self, loss: &Loss<'a>) -> u64 {
-        let Fact::Leads(_, epoch, end) = loss.leads.0.fact else { return 0 };
-        let first = self
-            .loss_at(loss.partition, end)
-            .filter(|first| first.leads.1 == epoch)
-            .unwrap_or(*loss)
-            .appended
-            .1;
-        let (mut dropped, mut one_way, mut count) = (BTreeSet::new(), BTreeSet::new(), 0);
-        for event in self.lifetime(loss.partition, loss.appended.0.at) {
+        let Fact::Leads(_, epoch, end) = loss.leads.fact else { return 0 };
+        let first =
+            self.loss_at(loss.partition, end).filter(|first| first.epoch == epoch).unwrap_or(*loss).append;
+
+        let mut dropped = BTreeSet::new();
+        let mut one_way = BTreeSet::new();
+        let mut count = 0;
+        for event in self.lifetime(loss.partition, loss.appended.at) {
             match &event.fact {
                 Fact::Appended(_, it)
                     if (first.epoch..epoch).contains(&it.epoch) && it.offsets.end > first.offsets.first =>
@@ -125,19 +129,22 @@ impl<'a> Facts<'a> {
 impl<'a> Inquiry<'a> {
     /// Explains a loss, and returns the harm as a clause.
     pub(super) fn loss(&mut self, loss: &Loss<'a>) -> String {
-        let (facts, partition, (leads, epoch)) = (self.facts, loss.partition, loss.leads);
+        let facts = self.facts;
+        let Loss { partition, leads, epoch, .. } = *loss;
         let committed = facts.commit(loss);
         self.acceptance(loss, committed);
+
         let own =
-            facts.of(partition, leads.at).filter(|it| it.host == leads.host && it.at >= loss.appended.0.at);
+            facts.of(partition, leads.at).filter(|it| it.host == leads.host && it.at >= loss.appended.at);
         let cut = pick!(own, Fact::Cut(_, cut) if cut.removed.contains(loss.offset) => cut).next();
         match (cut, committed) {
             (Some(cut), _) => self.cut(loss, cut),
             (None, None) => self.not_copied(loss),
             (None, Some(_)) => {}
         }
+
         let is_unclean = self.election(partition, leads, epoch);
-        if cut.is_none() && committed.is_some() && !is_unclean && !self.blames_kafka {
+        if cut.is_none() && committed.is_some() && !is_unclean && !self.blames_kafka() {
             let name = self.roster.host(leads.host);
             self.dead_end(
                 leads.at,
@@ -147,6 +154,7 @@ impl<'a> Inquiry<'a> {
         if let Some(committed) = committed {
             self.too_few_copies(partition, committed, leads.at);
         }
+
         let tp = self.roster.partition(partition);
         match facts.extent(loss) {
             0 => format!("{tp} lost committed records"),
@@ -156,15 +164,17 @@ impl<'a> Inquiry<'a> {
 
     /// Says who vouched for the record, and why no other replica had to have it.
     fn acceptance(&mut self, loss: &Loss<'a>, committed: Option<&Event>) {
-        let (facts, partition, (appended, append)) = (self.facts, loss.partition, loss.appended);
-        let (record, leader) =
-            (facts.record_name(partition, append, loss.offset), self.roster.host(appended.host));
+        let facts = self.facts;
+        let Loss { partition, appended, append, .. } = *loss;
+        let record = facts.record_name(partition, append, loss.offset);
+        let leader = self.roster.host(appended.host);
+
         let answer = facts.acknowledgement(loss);
         if let Some((answer, Attempt { acks: acks @ 0.., .. })) = answer {
             let at = when(answer.at);
             self.say(answer.at, format!("{record} went to {leader} and counted as written at {at}; acks={acks} waits for no follower"));
             if committed.is_none() {
-                let effect = match loss.leads.0.host {
+                let effect = match loss.leads.host {
                     same if same == appended.host => "did not wait for a follower's copy".to_owned(),
                     next => format!(
                         "did not wait for a copy on {}, which took over as leader",
@@ -179,8 +189,10 @@ impl<'a> Inquiry<'a> {
                 &format!("{leader} acknowledged {record} with acks=all before it was committed"),
             );
         }
+
         let Some(&Event { at, host, .. }) = committed else { return };
         let Some((_, assignment)) = facts.assignments(partition, at).pop() else { return };
+
         let verb = if answer.is_some_and(|(_, it)| it.acks < 0) { "acknowledged" } else { "committed" };
         let company = match (&assignment.isr[..], assignment.replicas.len()) {
             (_, 1) => ", its only replica".to_owned(),
@@ -216,16 +228,19 @@ impl<'a> Inquiry<'a> {
 
     /// Explains why the new leader no longer had a record that it once had.
     fn cut(&mut self, loss: &Loss<'a>, (event, cut): Found<'a, Cut>) {
-        let (host, name) = (event.host, self.roster.host(event.host));
+        let host = event.host;
+        let name = self.roster.host(event.host);
         let shortened = format!("at {}, {}", when(event.at), self.roster.describe(event));
+
         let last_write =
-            self.facts.log_reaches((loss.partition, host), loss.appended.0.at, &|log| log.end > loss.offset);
+            self.facts.log_reaches((loss.partition, host), loss.appended.at, &|log| log.end > loss.offset);
         let mut stops = self.facts.rare(event.at).filter(|it| it.host == host && Some(it.at) >= last_write);
         let outage = stops.rfind(|it| it.fact == Fact::Process(Process::PoweredOff));
         let Some(outage) = outage.filter(|_| cut.at_restart && cut.removed.first >= cut.flushed) else {
             let cause = self.damage(host, event.at);
             return self.because(event.at, &shortened, cause);
         };
+
         let fault = self.cite(&|it| it.from == outage.at && it.hosts.contains(&host)).unwrap_or_default();
         let unflushed = counted(Offsets { first: cut.flushed, end: cut.removed.end }.count(), "record");
         self.say(outage.at, format!("{fault} with {unflushed} not yet flushed on {name}"));
@@ -233,6 +248,7 @@ impl<'a> Inquiry<'a> {
         if let Some(damage) = self.damage(host, event.at) {
             self.say(event.at, format!("before that, {damage}"));
         }
+
         match self.facts.number(loss.partition, "flush.messages", outage.at) {
             never if never == i64::MAX as u64 => {
                 self.reason("the log was not flushed (flush.messages is not set)".to_owned())
@@ -242,8 +258,9 @@ impl<'a> Inquiry<'a> {
     }
 
     fn not_copied(&mut self, loss: &Loss<'a>) {
-        let (appended, leads) = (loss.appended.0, loss.leads.0);
-        let (from, to) = (appended.at.min(leads.at), appended.at.max(leads.at));
+        let Loss { appended, leads, .. } = *loss;
+        let from = appended.at.min(leads.at);
+        let to = appended.at.max(leads.at);
         let effect = format!("{} never copied it", self.roster.host(leads.host));
         let at_once = self.obstacle_between(leads.host, appended.host, from, from);
         let cause = at_once.or_else(|| self.obstacle_between(appended.host, leads.host, from, to));
@@ -269,7 +286,9 @@ impl<'a> Inquiry<'a> {
 
     /// Explains a batch that was sent with `acks=0` and never appended.
     pub(super) fn dropped(&mut self, client: HostIndex, attempt: &Attempt) {
-        let (from, to, sent) = (self.roster.host(client), self.roster.host(attempt.to), attempt.sent);
+        let from = self.roster.host(client);
+        let to = self.roster.host(attempt.to);
+        let sent = attempt.sent;
         let cause = self.obstacle_between(attempt.to, client, sent, sent + super::MOMENT);
         self.because(
             sent,

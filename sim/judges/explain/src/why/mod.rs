@@ -15,6 +15,8 @@ mod replication;
 mod retry;
 mod search;
 mod slow;
+#[cfg(test)]
+mod tests;
 mod violation;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -67,10 +69,12 @@ pub fn explain(recording: &Recording, record: &RunRecord) -> Explanation {
         };
         facts.violations(record, &mut is_first)
     };
+
     // As in a campaign's groups, a violation without a known cause must not hide behind one that has one.
     let mut chains = [violations(false, false), violations(false, true)].concat();
     chains.extend(record.expectations.iter().filter(|it| !it.met).map(|it| facts.unmet(record, it)));
     chains.extend([violations(true, false), violations(true, true)].concat());
+
     if chains.is_empty() {
         let harms = [
             facts.any_loss(record),
@@ -93,7 +97,8 @@ pub fn answer(
     record: &RunRecord,
     question: &Question,
 ) -> Result<Explanation, QueryError> {
-    let (facts, roster) = (Facts::new(recording), &recording.roster);
+    let facts = Facts::new(recording);
+    let roster = &recording.roster;
     let find = |name: &Option<String>| name.as_deref().map(|name| roster.find_partition(name)).transpose();
     let none = |what: &str, partition: &Option<String>, at: &Option<Time>| {
         let limits =
@@ -101,6 +106,7 @@ pub fn answer(
         Inquiry::new(&facts)
             .report(&format!("there was no {what}{}", String::from_iter(limits.into_iter().flatten())))
     };
+
     let chains = match question {
         Question::Violation(name) => {
             let names: Vec<String> = record.violations.iter().map(|it| it.property.clone()).collect();
@@ -199,6 +205,7 @@ fn explanation(roster: &Roster, found: Vec<Chain>) -> Explanation {
             None => chains.push(chain),
         }
     }
+
     let mut faults = BTreeMap::new();
     for fault in &roster.faults {
         let first = || FaultWeight {

@@ -1,7 +1,7 @@
 //! Explains why a partition took no writes.
 
 use trial_node::{Span, Time};
-use trial_reports::{Outage, OutageKind};
+use trial_reports::{GroupRecord, Outage, OutageKind};
 
 use super::facts::before;
 use super::inquiry::Inquiry;
@@ -17,13 +17,15 @@ const PHASE_SHARE: u64 = 20;
 impl Inquiry<'_> {
     /// Explains one of the run record's outages, in `partition` or else in its first one.
     pub(super) fn outage(&mut self, outage: &Outage, partition: Option<PartitionIndex>) -> String {
-        let (from, to) = (Time(outage.from_ns), outage.to_ns.map(Time));
+        let from = Time(outage.from_ns);
+        let to = outage.to_ns.map(Time);
         for reason in &outage.reasons {
             self.say(
                 Time(reason.from_ns),
                 format!("{}: {}", period(Time(reason.from_ns), Time(reason.to_ns)), reason.what),
             );
         }
+
         let partition = partition.or_else(|| self.roster.find_partition(outage.partitions.first()?).ok());
         let partition =
             partition.filter(|_| matches!(outage.kind, OutageKind::Topic | OutageKind::InternalTopic));
@@ -32,11 +34,11 @@ impl Inquiry<'_> {
         }
         if outage.kind == OutageKind::Group {
             let roster = self.roster;
-            let is_member = |host| {
-                roster.group_of(host).is_some_and(|group| outage.name.strip_prefix("group ") == Some(group))
-            };
+            let is_member =
+                |host| roster.group_of(host).is_some_and(|group| outage.name == GroupRecord::name_of(group));
             self.kafka_faults_where(&|event| is_member(event.host), from, to.unwrap_or(roster.end));
         }
+
         self.cite(&|it| outage.faults.contains(&it.span));
         let subject = partition.map_or_else(|| outage.subject(1), |it| self.roster.partition(it));
         match to {
@@ -59,6 +61,7 @@ impl Inquiry<'_> {
         let overlapping = own.filter(|(event, it)| event.at >= from && it.sent <= to);
         let longest = overlapping.max_by_key(|(event, it)| event.at.min(to).since(it.sent));
         let client = client.or(longest.map(|(event, _)| event.host)).unwrap_or(HostIndex::NONE);
+
         self.unavailability(partition, client, from, to);
         if let Some(failed) = longest.filter(|(_, it)| has_failed(it)) {
             self.failed_attempt(partition, failed);
@@ -87,6 +90,7 @@ impl Inquiry<'_> {
         phases.sort_by_key(|(start, end, _)| std::cmp::Reverse(end.since(*start)));
         phases.truncate(PHASES_MAX);
         phases.sort_by_key(|(start, ..)| *start);
+
         for (start, end, assignment) in phases {
             let last = before(end, Span(1)).max(start);
             match assignment.leader {
@@ -98,10 +102,12 @@ impl Inquiry<'_> {
 
     fn leaderless(&mut self, partition: PartitionIndex, assignment: &Assignment, from: Time, to: Time) {
         const UNCLEAN: &str = "unclean.leader.election.enable";
-        let (facts, tp) = (self.facts, self.roster.partition(partition));
+        let facts = self.facts;
+        let tp = self.roster.partition(partition);
         self.say(from, format!("{tp} had no leader {}", period(from, to)));
         self.leader_left(partition, from);
         self.missing_from_isr(partition, assignment, from);
+
         let middle = Time(from.0.midpoint(to.0));
         let mut stale = assignment.replicas.clone();
         stale.retain(|it| !facts.is_down(*it, middle) && facts.fencing(*it, middle).is_none());
@@ -127,10 +133,14 @@ impl Inquiry<'_> {
         from: Time,
         to: Time,
     ) {
-        let (facts, roster, tp) = (self.facts, self.roster, self.roster.partition(partition));
-        let (middle, period) = (Time(from.0.midpoint(to.0)), period(from, to));
+        let facts = self.facts;
+        let roster = self.roster;
+        let tp = self.roster.partition(partition);
+        let middle = Time(from.0.midpoint(to.0));
+        let period = period(from, to);
         let minimum = facts.number(partition, "min.insync.replicas", middle);
         let needs_isr = facts.client_setting(client, "acks").is_none_or(|acks| acks == "all");
+
         let mut hindered = Vec::new();
         if let Some(cause) = self.obstacle(leader, client, middle, middle) {
             self.say(
@@ -158,6 +168,7 @@ impl Inquiry<'_> {
                 hindered.push(follower);
             }
         }
+
         if !hindered.is_empty() && !self.no_quorum(middle) {
             let fenced = hindered.iter().find_map(|host| facts.fencing(*host, to + Span(1)));
             let timeout = facts.number(partition, "broker.session.timeout.ms", to);

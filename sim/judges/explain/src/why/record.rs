@@ -4,7 +4,7 @@ use trial_node::{Offset, RecordId, Time};
 use trial_reports::Chain;
 
 use super::facts::{Facts, Found, pick};
-use super::group::Input;
+use super::group::GroupInput;
 use super::inquiry::Inquiry;
 use super::slow::Write;
 use crate::describe::when;
@@ -23,11 +23,13 @@ impl<'a> Facts<'a> {
                 Vec::from_iter(self.follow_id(RecordId { producer, sequence: sequence as u64 }))
             }
             (Err(_), Ok(offset)) => {
-                let (partition, offset) = (self.roster.find_partition(owner)?, Offset(offset));
+                let partition = self.roster.find_partition(owner)?;
+                let offset = Offset(offset);
                 let there = self.appends(partition).filter(|(_, it)| it.offsets.contains(offset));
                 there.map(|appended| self.fate(partition, appended, offset)).collect()
             }
         };
+
         if chains.is_empty() {
             let hint =
                 "; name one that was sent as PRODUCER:NUMBER (0:812) or PARTITION@OFFSET (orders-0@812)";
@@ -60,6 +62,7 @@ impl<'a> Facts<'a> {
     fn fate(&'a self, partition: PartitionIndex, appended: Found<'a, Append>, offset: Offset) -> Chain {
         let record = self.record_name(partition, appended.1, offset);
         let mut inquiry = Inquiry::new(self);
+
         if let Some(loss) = self.loss_of(partition, appended, offset) {
             let harm = inquiry.loss(&loss);
             return inquiry.conclude(&match self.was_promised(&loss) {
@@ -67,9 +70,11 @@ impl<'a> Facts<'a> {
                 false => format!("{record} was dropped before it was acknowledged"),
             });
         }
+
         if let Some(harm) = inquiry.mishap(partition, offset) {
             return inquiry.conclude(&harm);
         }
+
         inquiry.failed_attempts(partition, appended.1.batch);
         inquiry.journey(partition, appended, offset);
         inquiry.report(&format!("{record} was written once, and no election lost it"))
@@ -77,10 +82,11 @@ impl<'a> Facts<'a> {
 }
 
 impl<'a> Inquiry<'a> {
-    /// Explains why the record at an offset was written or read twice, was read although aborted, or has no output, if any of that is so.
+    /// Explains why the record at an offset was written or read twice, was read although aborted, or has no output,
+    /// if any of that is so.
     pub(super) fn mishap(&mut self, partition: PartitionIndex, offset: Offset) -> Option<String> {
         let facts = self.facts;
-        let mut inputs = facts.groups().into_iter().map(|group| Input { group, partition });
+        let mut inputs = facts.groups().into_iter().map(|group| GroupInput { group, partition });
         let mut outputs = facts.outputs(partition, offset).into_iter();
         self.duplicate(partition, Some(offset))
             .or_else(|| {
@@ -100,6 +106,7 @@ impl<'a> Inquiry<'a> {
     fn journey(&mut self, partition: PartitionIndex, (appended, append): Found<'a, Append>, offset: Offset) {
         let facts = self.facts;
         let later = || facts.of(partition, Time::MAX).filter(|event| event.at >= appended.at);
+
         let commit = pick!(later(), Fact::Log(_, log) if log.high_watermark > offset => ()).take(1);
         let answer = pick!(later(), Fact::Produced(_, it) if it.batch == append.batch && it.offset >= Offset::ZERO => ());
         let reads = pick!(later(), Fact::Read(_, it) | Fact::Copied(_, it, ..) if it.contains(offset) => ())
@@ -107,6 +114,7 @@ impl<'a> Inquiry<'a> {
         for (event, ()) in [(appended, ())].into_iter().chain(commit).chain(answer).chain(reads) {
             self.tell(event);
         }
+
         if let Some((event, start)) =
             pick!(later(), Fact::Log(_, log) if log.start > offset => log.start).next()
         {

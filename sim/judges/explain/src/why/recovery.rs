@@ -15,7 +15,9 @@ const LAST_PROGRESS: Span = Span::from_secs(5);
 impl Inquiry<'_> {
     /// Explains what was still wrong when the run ended, in `partition` if one is given.
     pub(super) fn no_recovery(&mut self, partition: Option<PartitionIndex>, record: &RunRecord) {
-        let (facts, roster, end) = (self.facts, self.roster, self.roster.end);
+        let facts = self.facts;
+        let roster = self.roster;
+        let end = self.roster.end;
         if partition.is_none() && !self.no_quorum(end) {
             for host in (0..roster.hosts.len() as u32).map(HostIndex) {
                 if let Some(failure) = self.breakdown(host, end) {
@@ -23,6 +25,7 @@ impl Inquiry<'_> {
                 }
             }
         }
+
         let state = |partition| Some((partition, facts.assignments(partition, end).pop()?));
         let mut candidates =
             partition.map_or_else(|| roster.all_partitions(), |it| vec![it]).into_iter().filter_map(state);
@@ -33,6 +36,8 @@ impl Inquiry<'_> {
             self.unavailability(partition, HostIndex::NONE, since.at, end);
             self.missing_from_isr(partition, assignment, end);
         }
+
+        // Vaguer explanations follow. Each is only tried if those before it found nothing.
         if !self.has_root()
             && let Some(faults) = self.cite(&|it| it.to.is_none())
         {
@@ -75,7 +80,9 @@ impl Inquiry<'_> {
     /// Says how long the cluster had to recover, if all faults had ended. `settle` is only blamed if the recovery
     /// was under way, or if `unwell` had less time than Kafka needs to replace a broker's session.
     fn time_allowed(&mut self, unwell: Option<PartitionIndex>, groups: &[GroupRecord]) {
-        let (facts, roster, end) = (self.facts, self.roster, self.roster.end);
+        let facts = self.facts;
+        let roster = self.roster;
+        let end = self.roster.end;
         let Some(heals) = roster.faults.iter().map(|it| it.to).collect::<Option<Vec<Time>>>() else { return };
         let healed = heals.into_iter().max();
         if let Some(healed) = healed {
@@ -84,14 +91,16 @@ impl Inquiry<'_> {
         if self.has_reason() {
             return;
         }
+
         let Some((settle, Ok(length))) = roster.settings.get("settle").map(|it| (it, parse_span(it))) else {
             return match groups.iter().find(|group| is_catching_up(group, end)) {
                 Some(group) => self.reason(format!("{} read too slowly to catch up", group.name)),
                 None => self.dead_end(end, "nothing recorded held up the recovery"),
             };
         };
-        let (setting, deadline) =
-            (format!("settle={settle}"), roster.load_end.max(healed.unwrap_or_default()) + length);
+
+        let setting = format!("settle={settle}");
+        let deadline = roster.load_end.max(healed.unwrap_or_default()) + length;
         let session_ms =
             unwell.map_or(0, |partition| facts.number(partition, "broker.session.timeout.ms", end));
         if let Some(healed) = healed.filter(|healed| deadline.since(*healed).as_millis() < session_ms) {

@@ -17,11 +17,12 @@ impl Inquiry<'_> {
 
     /// Explains the last time up to `until` that a broker left the ISR.
     pub(super) fn left_isr(&mut self, partition: PartitionIndex, broker: HostIndex, until: Time) {
-        let (name, tp) = (self.roster.host(broker), self.roster.partition(partition));
+        let name = self.roster.host(broker);
+        let tp = self.roster.partition(partition);
         let history = self.facts.assignments(partition, until);
         let change = history
             .array_windows()
-            .rfind(|[old, new]| old.1.isr.contains(&broker) && !new.1.isr.contains(&broker));
+            .rfind(|[(_, old), (_, new)]| old.isr.contains(&broker) && !new.isr.contains(&broker));
         let Some([(_, old), (event, new)]) = change else {
             let leader = history.last().and_then(|(_, it)| it.leader).unwrap_or(broker);
             let cause = self.obstacle(broker, leader, until, until);
@@ -31,6 +32,7 @@ impl Inquiry<'_> {
                 cause,
             );
         };
+
         let role = if old.leader == Some(broker) { "stopped leading" } else { "left the ISR of" };
         self.departure(
             partition,
@@ -46,9 +48,12 @@ impl Inquiry<'_> {
         let history = self.facts.assignments(partition, until);
         let change = history
             .array_windows()
-            .rfind(|[old, new]| old.1.leader.is_some() && old.1.leader != new.1.leader);
+            .rfind(|[(_, old), (_, new)]| old.leader.is_some() && old.leader != new.leader);
         let Some([(_, old @ Assignment { leader: Some(broker), .. }), (event, new)]) = change else { return };
-        let (name, tp, at) = (self.roster.host(*broker), self.roster.partition(partition), event.at);
+
+        let name = self.roster.host(*broker);
+        let tp = self.roster.partition(partition);
+        let at = event.at;
         let effect = format!("{name} stopped leading {tp} at {}", when(at));
         if new.leader.is_some() && new.isr.contains(broker) {
             return self
@@ -88,11 +93,13 @@ impl Inquiry<'_> {
         let in_session = facts.rare(fenced.at).rev().take_while(|event| event.fact != Fact::Unfenced(broker));
         let own = in_session.filter(|event| event.host == broker);
         let stopped = pick!(own, Fact::Process(it) if it.is_down() => ()).last().map(|(event, ())| event.at);
+
         let earlier = stopped.filter(|stopped| *stopped < last_heartbeat);
         let cause = earlier
             .and_then(|stopped| self.obstacle(broker, broker, stopped, stopped))
             .or_else(|| self.obstacle_between(broker, fenced.host, last_heartbeat, fenced.at))
             .or_else(|| self.lost_controller(broker, fenced, session));
+
         let whom = if stopped.is_some() && !facts.is_down(broker, fenced.at) {
             "its previous process"
         } else {
@@ -105,7 +112,9 @@ impl Inquiry<'_> {
     fn lost_controller(&mut self, broker: HostIndex, fenced: &Event, session: Span) -> Option<String> {
         let facts = self.facts;
         let mut terms = pick!(facts.rare(fenced.at).rev(), Fact::Controls(Some(_)) => ());
-        let ((current, ()), (previous, ())) = (terms.next()?, terms.next()?);
+        let (current, ()) = terms.next()?;
+        let (previous, ()) = terms.next()?;
+
         // A new controller grants every broker a whole session, and looks for expired ones only now and then.
         if fenced.at.since(current.at) > session.times(2) {
             return None;
@@ -116,13 +125,17 @@ impl Inquiry<'_> {
     /// Describes how the host of `leads` came to lead in `epoch`. Returns true if the election was unclean.
     pub(super) fn election(&mut self, partition: PartitionIndex, leads: &Event, epoch: LeaderEpoch) -> bool {
         const UNCLEAN: &str = "unclean.leader.election.enable";
-        let (facts, at, name) = (self.facts, leads.at, self.roster.host(leads.host));
+        let facts = self.facts;
+        let at = leads.at;
+        let name = self.roster.host(leads.host);
         self.leader_left(partition, at);
+
         let began = format!("at {}, {}", when(at), self.roster.describe(leads));
         if !facts.rare(at).any(|event| event.fact == Fact::UncleanElection(partition, epoch)) {
             self.say(at, began);
             return false;
         }
+
         let mut earlier = facts.assignments(partition, at);
         earlier.retain(|(_, it)| it.epoch < epoch);
         let previous = earlier.iter().rev().find_map(|(_, it)| it.leader);
@@ -131,6 +144,7 @@ impl Inquiry<'_> {
         let was_requested = self.was_requested(trial_wire::ApiKey::ElectLeaders, at);
         // Brokers that are fenced together hand the leadership on within one commit, which the recording cannot see.
         let had_no_candidate = earlier.last().is_some_and(|(_, it)| it.isr.is_empty() && it.elr.is_empty());
+
         if previous == Some(leads.host) || (had_no_candidate && !is_allowed && !was_requested) {
             self.say(at, format!("{began}, as its last known leader; no replica was known to be complete"));
         } else if is_allowed {
@@ -164,6 +178,7 @@ impl Inquiry<'_> {
         if roles.iter().any(|event| event.fact != Fact::Controls(None)) {
             return false;
         }
+
         let since = roles.iter().map(|event| event.at).max().unwrap_or_default();
         let cause = self.cite(&|it| {
             let hits_servers = || roster.servers().any(|a| roster.servers().any(|b| it.hits(a, b)));

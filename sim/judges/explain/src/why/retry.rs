@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 
 use trial_node::{Offset, Time};
+use trial_wire::ErrorCode;
 
 use super::facts::Found;
 use super::inquiry::Inquiry;
-use crate::describe::{between, error, when};
-use crate::{Attempt, BatchId, Event, HostIndex, Outcome, PartitionIndex, Records};
+use crate::describe::{between, when};
+use crate::{Append, Attempt, BatchId, Event, HostIndex, Outcome, PartitionIndex, Records};
 
 /// The most attempts of one batch that are described.
 const ATTEMPTS_MAX: usize = 2;
@@ -15,35 +16,45 @@ const ATTEMPTS_MAX: usize = 2;
 impl<'a> Inquiry<'a> {
     /// Explains the first batch that is in the log twice, or the one at `offset`.
     pub(super) fn duplicate(&mut self, partition: PartitionIndex, offset: Option<Offset>) -> Option<String> {
-        let (facts, retried) = (self.facts, self.retried(partition));
+        let facts = self.facts;
+        let retried = self.retried(partition);
+
         let mut seen = BTreeMap::new();
         let copies = facts.appends(partition).filter(|(_, it)| retried.contains_key(&it.batch));
-        let mut pairs = copies.filter_map(|again| Some((seen.insert(again.1.batch, again)?, again)));
-        let (first, again) = pairs.find(|(first, again)| {
-            offset.is_none_or(|offset| first.1.offsets.contains(offset) || again.1.offsets.contains(offset))
-                && facts.loss_of(partition, *first, first.1.offsets.first).is_none()
+        let mut pairs = copies.filter_map(|again @ (_, it)| Some((seen.insert(it.batch, again)?, again)));
+        let ((written, first), (rewritten, again)) = pairs.find(|&(found @ (_, first), (_, again))| {
+            let is_asked_for =
+                offset.is_none_or(|it| first.offsets.contains(it) || again.offsets.contains(it));
+            // If an election dropped the first copy, the retry is the only one.
+            is_asked_for && facts.loss_of(partition, found, first.offsets.first).is_none()
         })?;
-        let position = [first, again]
-            .iter()
-            .find_map(|(_, it)| Some(offset.filter(|o| it.offsets.contains(*o))? - it.offsets.first));
-        let record = facts.record_name(partition, first.1, first.1.offsets.first + position.unwrap_or(0));
-        self.tell(first.0);
+
+        let position_in =
+            |copy: &Append| Some(offset.filter(|it| copy.offsets.contains(*it))? - copy.offsets.first);
+        let position = position_in(first).or_else(|| position_in(again)).unwrap_or(0);
+        let record = facts.record_name(partition, first, first.offsets.first + position);
+        self.tell(written);
+
         // Only the attempt that wrote the first copy matters. Later ones that were refused wrote nothing.
-        let until_written = |(_, it): &Found<'a, Attempt>| it.batch == first.1.batch && it.sent <= first.0.at;
-        match facts.attempts(partition).filter(until_written).filter(|(_, it)| it.to == first.0.host).last() {
-            Some(unanswered) if has_failed(unanswered.1) => self.failed_attempt(partition, unanswered),
-            _ => self.failed_attempts(partition, first.1.batch),
+        let until_written = |(_, it): &Found<'a, Attempt>| it.batch == first.batch && it.sent <= written.at;
+        match facts.attempts(partition).filter(until_written).filter(|(_, it)| it.to == written.host).last() {
+            Some(unanswered @ (_, attempt)) if has_failed(attempt) => {
+                self.failed_attempt(partition, unanswered)
+            }
+            _ => self.failed_attempts(partition, first.batch),
         }
-        let (at, leader) = (again.0.at, self.roster.host(again.0.host));
+
+        let at = rewritten.at;
+        let leader = self.roster.host(rewritten.host);
         self.say(
             at,
             format!(
                 "the producer sent the batch again, and {leader} appended it at {} as {}",
                 when(at),
-                again.1.offsets
+                again.offsets
             ),
         );
-        self.unprotected(at, retried[&first.1.batch].1, "kept the broker from recognizing a retry");
+        self.unprotected(at, retried[&first.batch], "kept the broker from recognizing a retry");
         Some(format!("{record} was written twice"))
     }
 
@@ -51,35 +62,39 @@ impl<'a> Inquiry<'a> {
     pub(super) fn reordering(&mut self, partition: PartitionIndex) -> Option<String> {
         let facts = self.facts;
         let retried = Some(self.retried(partition)).filter(|retried| !retried.is_empty())?;
+
         let mut first_sent = BTreeMap::new();
         for (event, attempt) in facts.attempts(partition) {
             first_sent.entry(attempt.batch).or_insert((event.host, attempt.sent));
         }
+
         let mut newest = BTreeMap::new();
-        let (late, early) = facts.appends(partition).find_map(|found| {
-            let (host, sent) = first_sent.remove(&found.1.batch)?;
-            let (newest_sent, overtaker) = newest.entry(host).or_insert((sent, found));
+        let (appended, late, early) = facts.appends(partition).find_map(|(event, append)| {
+            let (host, sent) = first_sent.remove(&append.batch)?;
+            let (newest_sent, overtaker) = newest.entry(host).or_insert((sent, append));
             if sent >= *newest_sent {
-                (*newest_sent, *overtaker) = (sent, found);
+                *newest_sent = sent;
+                *overtaker = append;
             }
-            (sent < *newest_sent && retried.contains_key(&found.1.batch)).then_some((found, *overtaker))
+            (sent < *newest_sent && retried.contains_key(&append.batch))
+                .then_some((event, append, *overtaker))
         })?;
-        self.failed_attempts(partition, late.1.batch);
+
+        self.failed_attempts(partition, late.batch);
         let order = format!(
             "a later batch was appended first, as {}; the retry followed as {}",
-            early.1.offsets, late.1.offsets
+            early.offsets, late.offsets
         );
-        self.say(late.0.at, format!("{order} at {}", when(late.0.at)));
-        self.unprotected(late.0.at, retried[&late.1.batch].1, "let a later batch overtake a retry");
-        Some(format!(
-            "{} was written out of order",
-            facts.record_name(partition, late.1, late.1.offsets.first)
-        ))
+        self.say(appended.at, format!("{order} at {}", when(appended.at)));
+        self.unprotected(appended.at, retried[&late.batch], "let a later batch overtake a retry");
+        Some(format!("{} was written out of order", facts.record_name(partition, late, late.offsets.first)))
     }
 
     /// Explains why a producer gave up on records.
     pub(super) fn failure(&mut self, event: &Event, (records, failure): &(Records, String)) -> String {
-        let (facts, from, client) = (self.facts, records.intended, self.roster.host(event.host));
+        let facts = self.facts;
+        let from = records.intended;
+        let client = self.roster.host(event.host);
         self.say(
             event.at,
             format!(
@@ -89,13 +104,14 @@ impl<'a> Inquiry<'a> {
             ),
         );
         self.timed_out(event.host, "delivery.timeout.ms", from, event.at);
+
         if let Some(partition) = event.fact.partition() {
             let mut own = facts
                 .attempts(partition)
                 .filter(|(it, _)| it.host == event.host && (from..=event.at).contains(&it.at));
-            if let Some(failed) = own.find(|(_, it)| it.outcome != Outcome::Answered) {
+            if let Some(failed @ (_, attempt)) = own.find(|(_, it)| it.outcome != Outcome::Answered) {
                 self.failed_attempt(partition, failed);
-                self.kafka_faults_at(failed.1.to, from, event.at);
+                self.kafka_faults_at(attempt.to, from, event.at);
             }
             self.unavailability(partition, event.host, from, event.at);
         }
@@ -106,18 +122,22 @@ impl<'a> Inquiry<'a> {
     pub(super) fn failed_attempts(&mut self, partition: PartitionIndex, batch: BatchId) {
         let facts = self.facts;
         let failed = facts.attempts(partition).filter(|(_, it)| it.batch == batch && has_failed(it));
-        failed.take(ATTEMPTS_MAX).for_each(|failed| self.failed_attempt(partition, failed));
+        for attempt in failed.take(ATTEMPTS_MAX) {
+            self.failed_attempt(partition, attempt);
+        }
     }
 
     pub(super) fn failed_attempt(&mut self, partition: PartitionIndex, (event, attempt): Found<'a, Attempt>) {
-        let (client, broker, sent) =
-            (self.roster.host(event.host), self.roster.host(attempt.to), attempt.sent);
+        let client = self.roster.host(event.host);
+        let broker = self.roster.host(attempt.to);
+        let sent = attempt.sent;
         let effect = format!(
             "the request that {client} sent to {broker} at {} {} at {}",
             when(sent),
             attempt.outcome,
             when(event.at)
         );
+
         match self.obstacle_between(attempt.to, event.host, sent, event.at) {
             cause @ Some(_) => self.because(event.at, &effect, cause),
             None => {
@@ -125,13 +145,14 @@ impl<'a> Inquiry<'a> {
                 self.unavailability(partition, event.host, sent, event.at);
             }
         }
+
         match attempt.outcome {
             Outcome::Abandoned => self.timed_out(event.host, "request.timeout.ms", sent, event.at),
-            Outcome::Refused(code) if error(code) == "MESSAGE_TOO_LARGE" => {
+            Outcome::Refused(code) if code == ErrorCode::MessageTooLarge.code() => {
                 let limit = self.facts.number(partition, "max.message.bytes", sent);
                 self.blame(format!("max.message.bytes={limit}"), "is less than the batch's size");
             }
-            Outcome::Refused(code) if error(code) == "NOT_LEADER_OR_FOLLOWER" => {
+            Outcome::Refused(code) if code == ErrorCode::NotLeaderOrFollower.code() => {
                 self.leader_left(partition, event.at)
             }
             _ => {}
@@ -149,17 +170,17 @@ impl<'a> Inquiry<'a> {
     fn unprotected(&mut self, at: Time, attempt: &Attempt, effect: &str) {
         if !attempt.idempotent {
             self.blame("enable.idempotence=false".to_owned(), effect);
-        } else if !self.blames_kafka {
+        } else if !self.blames_kafka() {
             self.dead_end(at, "the producer is idempotent, and the broker's memory of it is not recorded");
         }
     }
 
     /// The batches with a failed attempt.
-    fn retried(&self, partition: PartitionIndex) -> BTreeMap<BatchId, Found<'a, Attempt>> {
+    fn retried(&self, partition: PartitionIndex) -> BTreeMap<BatchId, &'a Attempt> {
         self.facts
             .attempts(partition)
             .filter(|(_, it)| has_failed(it))
-            .map(|found| (found.1.batch, found))
+            .map(|(_, it)| (it.batch, it))
             .collect()
     }
 }

@@ -7,7 +7,7 @@ use trial_reports::{Chain, OutageKind, RunRecord};
 use trial_wire::ApiKey;
 
 use super::facts::{Facts, pick};
-use super::group::Input;
+use super::group::GroupInput;
 use super::inquiry::Inquiry;
 use crate::{Fact, PartitionIndex};
 
@@ -122,8 +122,8 @@ impl<'a> Facts<'a> {
     fn in_any_input(
         &'a self,
         group: &'a str,
-        inquire: &dyn Fn(&mut Inquiry<'a>, Input<'a>) -> Option<String>,
+        inquire: &dyn Fn(&mut Inquiry<'a>, GroupInput<'a>) -> Option<String>,
     ) -> Option<Chain> {
-        self.in_any_partition(&|it, partition| inquire(it, Input { group, partition }))
+        self.in_any_partition(&|it, partition| inquire(it, GroupInput { group, partition }))
     }
 }

@@ -22,11 +22,19 @@ pub(super) struct Write<'a> {
 
 /// The stages of a write.
 #[derive(Clone, Copy)]
-enum Stage {
+enum WriteStage {
     Producer,
     Request,
     Replication,
     Response,
+}
+
+/// The time that a write spent in one stage.
+struct Wait<'a> {
+    stage: WriteStage,
+    from: Time,
+    to: Time,
+    what: &'a str,
 }
 
 impl Write<'_> {
@@ -65,7 +73,7 @@ impl<'a> Facts<'a> {
             .rfind(|(_, it)| {
                 (0..it.records.into()).contains(&(write.offset - it.offset)) && !super::retry::has_failed(it)
             })
-            .map(|it| it.1)
+            .map(|(_, it)| it)
     }
 
     /// The append that a successful attempt refers to.
@@ -83,38 +91,38 @@ impl<'a> Facts<'a> {
 impl<'a> Inquiry<'a> {
     /// Splits a write's latency into stages, and explains the longest.
     pub(super) fn slow_write(&mut self, write: &Write<'a>) -> Option<String> {
-        let (facts, partition, client, done) =
-            (self.facts, write.partition, write.acked.host, write.acked.at);
+        let facts = self.facts;
+        let partition = write.partition;
+        let client = write.acked.host;
+        let done = write.acked.at;
         let attempt = facts.attempt_of(write)?;
         let (event, append) = facts.append_of(write, attempt)?;
-        let (leader, offset) = (attempt.to, write.offset.max(append.offsets.first));
+
+        let leader = attempt.to;
+        let offset = write.offset.max(append.offsets.first);
         let appended = event.at.clamp(attempt.sent, done);
         let committed = facts.log_reaches((partition, leader), event.at, &|log| log.high_watermark > offset);
         let committed = committed.filter(|_| attempt.acks < 0).unwrap_or(appended).clamp(appended, done);
-        let stages = [
-            (
-                Stage::Producer,
-                write.from,
-                attempt.sent,
-                format!("in {} before its last attempt", self.roster.host(client)),
-            ),
-            (
-                Stage::Request,
-                attempt.sent,
-                appended,
-                format!("until {} appended it", self.roster.host(leader)),
-            ),
-            (Stage::Replication, appended, committed, "for replication".to_owned()),
-            (Stage::Response, committed, done, "for the response".to_owned()),
+
+        let in_client = format!("in {} before its last attempt", self.roster.host(client));
+        let until_appended = format!("until {} appended it", self.roster.host(leader));
+        let waits = [
+            Wait { stage: WriteStage::Producer, from: write.from, to: attempt.sent, what: &in_client },
+            Wait { stage: WriteStage::Request, from: attempt.sent, to: appended, what: &until_appended },
+            Wait { stage: WriteStage::Replication, from: appended, to: committed, what: "for replication" },
+            Wait { stage: WriteStage::Response, from: committed, to: done, what: "for the response" },
         ];
-        let parts = stages.iter().filter(|(_, from, to, _)| from < to);
-        let parts = list(parts.map(|(_, from, to, what)| format!("{} {what}", between(*from, *to))));
+
+        let parts = waits.iter().filter(|wait| wait.from < wait.to);
+        let parts = list(parts.map(|wait| format!("{} {}", between(wait.from, wait.to), wait.what)));
         let record = facts.record_name(partition, append, offset);
         self.say(write.from, format!("{record} was due at {}, and waited {parts}", when(write.from)));
-        match stages.into_iter().max_by_key(|(_, from, to, _)| to.since(*from))? {
-            (Stage::Producer, from, to, _) => self.in_producer(write, attempt, from, to),
-            (Stage::Replication, from, to, _) => self.in_replication((partition, leader), offset, from, to),
-            (Stage::Request | Stage::Response, from, to, _) => {
+
+        let Wait { stage, from, to, .. } = waits.into_iter().max_by_key(|wait| wait.to.since(wait.from))?;
+        match stage {
+            WriteStage::Producer => self.in_producer(write, attempt, from, to),
+            WriteStage::Replication => self.in_replication((partition, leader), offset, from, to),
+            WriteStage::Request | WriteStage::Response => {
                 self.in_transit(partition, leader, client, from, to)
             }
         }
@@ -122,7 +130,9 @@ impl<'a> Inquiry<'a> {
     }
 
     fn in_producer(&mut self, write: &Write<'a>, attempt: &Attempt, from: Time, to: Time) {
-        let (facts, client, name) = (self.facts, write.acked.host, self.roster.host(write.acked.host));
+        let facts = self.facts;
+        let client = write.acked.host;
+        let name = self.roster.host(write.acked.host);
         let linger = facts.client_setting(client, "linger.ms").and_then(|ms| ms.parse().ok());
         if let Some(linger) = linger.filter(|ms| Span::from_millis(*ms).times(2) >= to.since(from)) {
             return self.blame(format!("linger.ms={linger}"), "held it back to fill a batch");
@@ -130,6 +140,7 @@ impl<'a> Inquiry<'a> {
         if let Some(cause) = self.obstacle(client, client, from, to) {
             return self.because(from, &format!("{name} could not send it"), Some(cause));
         }
+
         self.stall(write.partition, Some(client), from, to);
         let own = facts.during(from, to).filter(|event| event.host == client);
         let calls = pick!(own, Fact::Ended(call, _) if call.api != ApiKey::Fetch as i16 => call);
@@ -155,6 +166,7 @@ impl<'a> Inquiry<'a> {
         else {
             return;
         };
+
         let copied = |host: &HostIndex| {
             (facts.log_reaches((partition, *host), from, &|log| log.end > offset).unwrap_or(Time::MAX), *host)
         };
@@ -175,7 +187,9 @@ impl<'a> Inquiry<'a> {
         from: Time,
         to: Time,
     ) {
-        let (facts, roster, waited) = (self.facts, self.roster, to.since(from));
+        let facts = self.facts;
+        let roster = self.roster;
+        let waited = to.since(from);
         let effect = format!(
             "the exchange between {} and {} took {}",
             roster.host(peer),
@@ -185,6 +199,7 @@ impl<'a> Inquiry<'a> {
         if let cause @ Some(_) = self.obstacle_between(host, peer, from, to) {
             return self.because(from, &effect, cause);
         }
+
         let mut throttles =
             facts.rare(to).filter(|it| it.host == host && it.fact.kind() == "client-throttled");
         let (busy, busiest) = [host, peer]
@@ -196,6 +211,7 @@ impl<'a> Inquiry<'a> {
         // Replication takes two trips. Blame the network if they make up half of the wait.
         let is_far =
             |text: &&String| crate::recording::duration(text).is_ok_and(|one_way| one_way.times(4) >= waited);
+
         if let Some(latency) = latency.filter(is_far) {
             self.blame(format!("network.latency={latency}"), "delays every message");
         } else if busy > Span::ZERO && busy.times(3) >= waited {
@@ -236,7 +252,8 @@ impl<'a> Inquiry<'a> {
     fn busy(&self, host: HostIndex, from: Time, to: Time) -> Span {
         let steps =
             pick!(self.facts.during(Time::ZERO, to).filter(|it| it.host == host), Fact::Busy(time) => *time);
-        let (mut total, mut counted_to) = (Span::ZERO, from);
+        let mut total = Span::ZERO;
+        let mut counted_to = from;
         for (event, time) in steps {
             let end = (event.at + time).min(to);
             total += end.since(event.at.max(counted_to));
@@ -252,6 +269,7 @@ impl<'a> Inquiry<'a> {
         let group = self.roster.group_of(event.host);
         let mut changes = pick!(facts.during(call.sent, event.at), Fact::Group(it) if group.is_none_or(|own| own == it.name) => it);
         let rebalance = changes.rfind(|(it, _)| it.host == call.to && call.api == ApiKey::JoinGroup as i16);
+
         let effect = format!("sent at {}, {}", when(call.sent), self.roster.describe(event));
         match (cause, rebalance) {
             (None, Some((_, group))) => {
@@ -263,6 +281,7 @@ impl<'a> Inquiry<'a> {
             }
             (cause, _) => self.because(call.sent, &effect, cause),
         }
+
         self.kafka_faults_at(event.host, call.sent, event.at);
         format!("{} of {} took {}", api(call.api), self.roster.host(event.host), between(call.sent, event.at))
     }

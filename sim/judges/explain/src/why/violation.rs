@@ -5,7 +5,7 @@ use trial_node::{Offset, Property, Symptom, Time};
 use trial_reports::{RunRecord, ViolationFacts, ViolationRecord};
 
 use super::facts::pick;
-use super::group::Input;
+use super::group::GroupInput;
 use super::inquiry::Inquiry;
 use super::loss::Loss;
 use crate::describe::when;
@@ -113,7 +113,7 @@ impl<'a> Inquiry<'a> {
             }
             property @ (Property::ExactlyOnce | Property::GroupPosition) => {
                 let offset = place.offset?;
-                let mut inputs = self.facts.groups().into_iter().map(|group| Input { group, partition });
+                let mut inputs = self.facts.groups().into_iter().map(|group| GroupInput { group, partition });
                 if property == Property::ExactlyOnce
                     && let Some(harm) = inputs.find_map(|input| self.dirty_read(input, offset))
                 {
@@ -137,7 +137,7 @@ impl<'a> Inquiry<'a> {
     /// have blamed a loss, one in any partition will do, the coordinators' first.
     fn loss_behind(&self, Place { found, partition, offset }: Place, is_blamed: bool) -> Option<Loss<'a>> {
         let facts = self.facts;
-        let latest = |partition| facts.losses(partition).rfind(|loss| loss.leads.0.at <= found);
+        let latest = |partition| facts.losses(partition).rfind(|loss| loss.leads.at <= found);
         let of_record = partition.zip(offset).and_then(|(partition, offset)| {
             let mut places = [(partition, offset)].into_iter().chain(facts.outputs(partition, offset));
             places.find_map(|(partition, offset)| facts.loss_at(partition, offset))
@@ -148,7 +148,8 @@ impl<'a> Inquiry<'a> {
     }
 
     fn last_milestones(&mut self, partition: Option<PartitionIndex>, at: Time) {
-        let (facts, roster) = (self.facts, self.roster);
+        let facts = self.facts;
+        let roster = self.roster;
         let related = facts.rare(at).rev().filter(|event| match event.fact {
             Fact::Violated(..) | Fact::Traced(..) | Fact::Injected(_) | Fact::Healed(_) => false,
             _ if partition.is_some() => event.fact.partition() == partition,
