@@ -36,6 +36,9 @@ pub struct Chain {
     pub settings: Vec<String>,
     /// The numbers of the faults that it names.
     pub faults: Vec<usize>,
+    /// The names of the known faults of Kafka that it blames. The JSON form leaves them out.
+    #[serde(skip)]
+    pub kafka_faults: Vec<String>,
     /// False if the chain ends somewhere without reaching a setting or a fault.
     pub complete: bool,
 }

@@ -184,7 +184,9 @@ mod tests {
     #[test]
     fn records_of_other_runs_are_told_apart() {
         let id = RecordId { producer: 7, sequence: 1 << 40 };
-        let (none, one, other) = (RunMark::default(), RunMark(1), RunMark(2));
+        let none = RunMark::default();
+        let one = RunMark(1);
+        let other = RunMark(2);
         assert_eq!(*id.to_header(none), id.to_bytes(), "simulated runs have always had this value");
         for mark in [none, one, other] {
             for by in [none, one, other] {
