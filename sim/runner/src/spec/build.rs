@@ -1,0 +1,46 @@
+//! Names the build of Trial that carries out a spec, since a seed means the same only within one.
+
+use std::fmt;
+use std::time::Duration;
+
+use trial_reports::RunRecord;
+
+/// One build of Trial.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Build {
+    /// The version, such as `0.3.0`.
+    pub version: String,
+    /// The commit that it was built from.
+    pub commit: String,
+}
+
+impl Build {
+    /// Describes a build by the release that it belongs to. Release 0.2.0 still called itself 0.1.0, so its commit
+    /// tells, or else the caller, who may know from a file's format that it `is_after_first_release`.
+    pub fn new(version: &str, commit: &str, is_after_first_release: bool) -> Build {
+        let is_second = version == "0.1.0" && (is_after_first_release || commit.starts_with("86d774b"));
+        let version = if is_second { "0.2.0" } else { version };
+        Build { version: version.to_owned(), commit: commit.to_owned() }
+    }
+
+    /// Returns true if this build's version is higher than that of `other`.
+    pub fn is_newer_than(&self, other: &Build) -> bool {
+        self.numbers() > other.numbers()
+    }
+
+    /// Completes a record with what a run cannot know: the commit, and the real time that it took.
+    pub fn stamp(&self, record: &mut RunRecord, took: Duration) {
+        record.wall_ns = u64::try_from(took.as_nanos()).unwrap_or(u64::MAX);
+        record.commit.clone_from(&self.commit);
+    }
+
+    fn numbers(&self) -> Vec<u64> {
+        self.version.split(['.', '-', '+']).map_while(|number| number.parse().ok()).collect()
+    }
+}
+
+impl fmt::Display for Build {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} ({})", self.version, self.commit)
+    }
+}

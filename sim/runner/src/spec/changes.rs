@@ -1,0 +1,125 @@
+//! The ways in which a run differs from its scenario, and the order in which they apply.
+
+use serde::{Deserialize, Serialize};
+use trial_node::KnownBug;
+use trial_scenarios::{RemovedFaults, Scenario, Setting};
+
+use super::{RunSpec, SpecError, as_text};
+
+/// The differences between a run and its scenario. They apply in the order of the fields.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Changes {
+    /// Replaces the scenario's faults with random ones if true.
+    pub nemesis: bool,
+    /// The causes whose violations do not fail the run, named as in `expect.allow`.
+    pub allow: Vec<String>,
+    /// The faults of Apache Kafka to fix, named as in `cluster.mend`.
+    pub mend: Vec<String>,
+    /// A fixed bug of Apache Kafka to put back.
+    #[serde(with = "bug_name")]
+    pub bug: Option<KnownBug>,
+    /// The scenario that the nemesis drew for this seed, which takes its place so that its faults have numbers.
+    pub drawn: Option<String>,
+    /// The configs and fields to set.
+    #[serde(with = "as_text::list")]
+    pub set: Vec<Setting>,
+    /// The faults to leave out, counted from 1.
+    pub without_faults: Vec<usize>,
+}
+
+impl Changes {
+    /// Returns true if something is set or a fault is left out.
+    pub fn has_edits(&self) -> bool {
+        !self.set.is_empty() || !self.without_faults.is_empty()
+    }
+
+    /// Adds the causes to allow, the faults to mend and the bug to those of `scenario`.
+    ///
+    /// # Errors
+    /// [`SpecError::Setting`] for an unknown name.
+    pub fn apply_causes(&self, scenario: &mut Scenario) -> Result<(), SpecError> {
+        for name in &self.allow {
+            scenario.expect.allow.extend(trial_scenarios::causes(name).map_err(SpecError::of("--allow"))?);
+        }
+        for name in &self.mend {
+            scenario
+                .cluster
+                .mend
+                .extend(trial_scenarios::kafka_faults(name).map_err(SpecError::of("--mend"))?);
+        }
+        scenario.cluster.bug = self.bug.or(scenario.cluster.bug);
+        Ok(())
+    }
+
+    /// Checks that every fault to leave out has come up in a run that has `kept` others.
+    ///
+    /// # Errors
+    /// [`SpecError::NoSuchFault`].
+    pub fn check_removed(removed: &RemovedFaults, kept: usize) -> Result<(), SpecError> {
+        match removed.unmatched() {
+            Some(number) => Err(SpecError::NoSuchFault { number, faults: removed.number(kept) - 1 }),
+            None => Ok(()),
+        }
+    }
+}
+
+impl RunSpec {
+    /// Returns the scenario to which [`Changes::set`] and [`Changes::without_faults`] apply.
+    ///
+    /// # Errors
+    /// [`SpecError`].
+    pub fn unedited_scenario(&self) -> Result<Scenario, SpecError> {
+        let mut scenario = self.source.parse(self.legacy)?;
+        if self.changes.nemesis {
+            scenario = scenario.under_nemesis();
+        }
+        scenario.legacy = self.legacy;
+        self.changes.apply_causes(&mut scenario)?;
+
+        if self.engine.is_real() {
+            if scenario.cluster.bug.is_some() {
+                return Err(SpecError::BugInRealCluster);
+            }
+            // A real cluster sets its own transaction version.
+            scenario.variants.transaction_version.clear();
+        }
+
+        let scenario = scenario.choose(self.variant)?;
+        Ok(match &self.changes.drawn {
+            Some(drawn) => scenario.pinned(Some(drawn)),
+            None => scenario,
+        })
+    }
+
+    pub(super) fn edit(&self, scenario: Scenario) -> Result<Scenario, SpecError> {
+        if !self.changes.has_edits() {
+            return Ok(scenario);
+        }
+
+        let edited = scenario.with_settings(&self.changes.set).map_err(SpecError::of("--set"))?;
+        let mut edited =
+            edited.without_faults(&self.changes.without_faults).map_err(SpecError::of("--without-fault"))?;
+        // A session's operator may have injected more faults, which only its replay brings up.
+        if self.session.is_none() {
+            Changes::check_removed(&edited.removed_faults, edited.faults.len())?;
+        }
+
+        if self.engine.is_real() {
+            // Editing reads the text again, which still lists the transaction versions.
+            edited.variants = scenario.variants.clone();
+            edited = edited.choose(scenario.variant())?;
+        }
+        Ok(edited)
+    }
+}
+
+mod bug_name {
+    use serde::{Serialize, Serializer};
+    use trial_node::KnownBug;
+
+    pub use super::as_text::option::deserialize;
+
+    pub fn serialize<S: Serializer>(bug: &Option<KnownBug>, serializer: S) -> Result<S::Ok, S::Error> {
+        bug.map(|bug| bug.name()).serialize(serializer)
+    }
+}
