@@ -56,6 +56,14 @@ pub trait Cluster {
     /// The reason the command was rejected. The cluster is unchanged.
     fn execute(&mut self, order: &ControlCommand) -> Result<String, String>;
 
+    /// Cancels the manual faults, which would otherwise keep the run going until they heal.
+    ///
+    /// # Errors
+    /// As for [`Cluster::execute`].
+    fn cancel_manual_faults(&mut self) -> Result<(), String> {
+        self.execute(&ControlCommand::CancelManualFaults).map(drop)
+    }
+
     /// The cluster state as JSON, for the control API.
     fn state(&self) -> String;
 

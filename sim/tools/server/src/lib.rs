@@ -1,6 +1,7 @@
 //! The server behind `trial serve`: connects real clients to a simulated cluster.
 //!
 //! Each broker of a [`Cluster`] gets a TCP listener. Call [`Server::bind`], then [`Server::run`].
+//! [`ServedRun`] makes a cluster of a scenario's run.
 //!
 //! One thread owns the cluster and keeps its clock in step with the real one. Each socket has a reading and a
 //! writing task, which reach that thread through channels.
@@ -22,6 +23,7 @@ mod metrics;
 mod origin;
 mod outgoing;
 mod peers;
+mod served;
 mod server;
 mod socket;
 mod stats;
@@ -37,6 +39,7 @@ pub use limits::Limits;
 pub use listener::ListenerState;
 pub use metrics::{Scrape, TargetLabels};
 pub use peers::{BrokerListeners, CertificateLogin};
+pub use served::ServedRun;
 pub use server::{ListenError, Server, Stop};
 pub use stats::ServerStats;
 pub use tls::{Tls, TlsError};

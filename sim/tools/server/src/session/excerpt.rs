@@ -1,14 +1,13 @@
 //! Replays some of a session's inputs, to find out which of them matter.
 
-use std::collections::BTreeMap;
 use std::io::Read;
 
 use serde::{Deserialize, Serialize};
 use trial_node::{Endpoint, Time};
 
 use super::entry::Entry;
-use super::reader::Session;
-use super::replay::apply_input;
+use super::reader::SessionReader;
+use super::replay::RecordedClients;
 use crate::cluster::Cluster;
 
 /// Refers to one input of a session file.
@@ -23,7 +22,7 @@ pub struct InputRef {
 }
 
 /// Lists the inputs up to the end of the file or the first corrupt entry.
-pub fn list_inputs<R: Read>(session: Session<R>) -> Vec<InputRef> {
+pub fn list_inputs<R: Read>(session: SessionReader<R>) -> Vec<InputRef> {
     let input = |(index, entry): (usize, Entry)| {
         let connection = match entry {
             Entry::Connect { conn, .. } | Entry::Request { conn, .. } | Entry::Close { conn, .. } => {
@@ -42,39 +41,34 @@ pub fn list_inputs<R: Read>(session: Session<R>) -> Vec<InputRef> {
 /// # Errors
 /// If the cluster fails.
 pub fn replay_excerpt<R: Read, C: Cluster>(
-    session: Session<R>,
+    session: SessionReader<R>,
     inputs: &[InputRef],
     cluster: &mut C,
     brokers: &[Endpoint],
     progress: &mut dyn FnMut(),
 ) -> Result<(), C::Error> {
     let mut entries = entries(session);
-    // Connections are numbered in the order of opening, so their ids differ from the recorded ones.
-    let mut opened = BTreeMap::new();
+    let mut clients = RecordedClients::new(brokers);
+
     for input in inputs {
-        let Some((_, mut entry)) = entries.find(|(index, _)| *index == input.index) else { break };
+        let Some((_, entry)) = entries.find(|(index, _)| *index == input.index) else { break };
         cluster.run_until(input.at)?;
         cluster.arrivals();
         progress();
-        match &mut entry {
-            Entry::Connect { conn, broker, port, .. } => {
-                let to = brokers.get(*broker as usize).map(|to| Endpoint { port: *port, ..to.clone() });
-                opened.extend(to.and_then(|to| cluster.connect(&to)).map(|new| (*conn, new)));
-                continue;
-            }
-            Entry::Request { conn, .. } | Entry::Close { conn, .. } => match opened.get(conn) {
-                Some(new) => *conn = *new,
-                None => continue,
-            },
-            Entry::ControlCommand { .. } => {}
-            Entry::Header(_) | Entry::Checkpoint(_) | Entry::End { .. } | Entry::Outcome(_) => continue,
+
+        let has_meaning = match &entry {
+            Entry::Connect { .. } | Entry::ControlCommand { .. } => true,
+            Entry::Request { conn, .. } | Entry::Close { conn, .. } => clients.has_opened(*conn),
+            Entry::Header(_) | Entry::Checkpoint(_) | Entry::End { .. } | Entry::Outcome(_) => false,
+        };
+        if has_meaning {
+            // A rejected input leaves the cluster unchanged.
+            clients.apply(entry, cluster);
         }
-        // A rejected input leaves the cluster unchanged.
-        apply_input(entry, cluster, brokers).ok();
     }
     Ok(())
 }
 
-fn entries<R: Read>(mut session: Session<R>) -> impl Iterator<Item = (usize, Entry)> {
+fn entries<R: Read>(mut session: SessionReader<R>) -> impl Iterator<Item = (usize, Entry)> {
     std::iter::from_fn(move || session.next().ok().flatten()).enumerate()
 }

@@ -2,7 +2,7 @@
 //! clients.
 //!
 //! - To record, wrap the cluster in [`Recorded`], which masks secrets and writes to a [`Journal`].
-//! - To replay, open the file as a [`Session`] and call [`replay`] on a new cluster.
+//! - To replay, open a [`SessionFile`] and [`SessionFile::replay`] it into a new run. [`replay`] takes any cluster.
 //!
 //! # File format
 //!
@@ -12,7 +12,7 @@
 //!
 //! | type | entry | fields (size in bytes) |
 //! |---|---|---|
-//! | 1 | header; appears once, first | JSON that describes the cluster |
+//! | 1 | header; appears once, first | a [`SessionHeader`] as JSON |
 //! | 2 | client connected | time, connection, zero-based broker index (4), port (2) |
 //! | 3 | request | time, connection, frame without its length prefix (rest) |
 //! | 4 | client disconnected | time, connection |
@@ -23,8 +23,11 @@
 //!
 //! If the recording process died, the session ends at the last complete entry.
 
+mod difference;
 mod entry;
 mod excerpt;
+mod file;
+mod header;
 mod mask;
 mod reader;
 mod recorded;
@@ -33,12 +36,15 @@ mod replay;
 mod tests;
 mod writer;
 
+pub use difference::Difference;
 pub use entry::{Checkpoint, Entry, Outcome};
 pub use excerpt::{InputRef, list_inputs, replay_excerpt};
+pub use file::{OpenError, SessionFile};
+pub use header::{HeaderError, SessionHeader};
 pub use mask::Password;
-pub use reader::{Session, SessionError};
+pub use reader::{SessionError, SessionReader};
 pub use recorded::{RecordError, Recorded};
-pub use replay::{Ending, ReplayError, Replayed, replay};
+pub use replay::{Ending, Mismatch, OnMismatch, ReplayError, Replayed, replay};
 pub use writer::Journal;
 
 /// The first bytes of a session file.

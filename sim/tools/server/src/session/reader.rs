@@ -40,19 +40,19 @@ pub enum SessionError {
 
 /// Reads a session file one entry at a time.
 #[derive(Debug)]
-pub struct Session<R> {
+pub struct SessionReader<R> {
     input: R,
     /// Bytes read so far.
     offset: u64,
     header: String,
 }
 
-impl<R: Read> Session<R> {
+impl<R: Read> SessionReader<R> {
     /// Checks the format and reads the header.
     ///
     /// # Errors
     /// [`SessionError`]; nothing can be replayed.
-    pub fn open(mut input: R) -> Result<Session<R>, SessionError> {
+    pub fn open(mut input: R) -> Result<SessionReader<R>, SessionError> {
         let mut start = Vec::new();
         (&mut input).take((MAGIC.len() + 4) as u64).read_to_end(&mut start)?;
         let Some((MAGIC, version)) = start.split_first_chunk() else { return Err(SessionError::NoSession) };
@@ -62,7 +62,7 @@ impl<R: Read> Session<R> {
         if version != VERSION {
             return Err(SessionError::Version { found: version });
         }
-        let mut session = Session { input, offset: start.len() as u64, header: String::new() };
+        let mut session = SessionReader { input, offset: start.len() as u64, header: String::new() };
         let offset = session.offset;
         match session.next()? {
             Some(Entry::Header(header)) => session.header = header,

@@ -1,19 +1,24 @@
 //! Replays a recorded session against a new cluster.
 
+use std::collections::BTreeMap;
 use std::io::Read;
 
+use trial_net::edge;
 use trial_node::{ConnId, Endpoint, Time};
 
 use super::entry::{Checkpoint, Entry, Outcome};
-use super::reader::{Session, SessionError};
+use super::reader::{SessionError, SessionReader};
 use crate::cluster::Cluster;
-use trial_net::edge;
 
 /// The result of a replay.
 #[derive(Debug)]
 pub struct Replayed {
     /// Number of inputs replayed.
     pub inputs: u64,
+    /// The number of those that the cluster could not take, with [`OnMismatch::Skip`].
+    pub skipped: u64,
+    /// The first input that the cluster did not take as it did in the recording.
+    pub mismatch: Option<Mismatch>,
     /// The way the file ended.
     pub ending: Ending,
     /// The checkpoints found in the file.
@@ -31,6 +36,37 @@ pub enum Ending {
     Damaged(SessionError),
 }
 
+/// The reaction to an input that the cluster does not take as it did in the recording.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OnMismatch {
+    /// Fail with [`ReplayError::Diverged`].
+    Stop,
+    /// Go on, without the inputs that have lost their meaning.
+    Skip,
+}
+
+/// An input that the cluster did not take as it did in the recording.
+#[derive(Clone, Debug, thiserror::Error)]
+#[error(
+    "the replay diverged at or before {at}, input {input}: {what}; {}",
+    match checkpoint {
+        Some(Checkpoint { event, at, .. }) => {
+            format!("the first checkpoint that differs is after event {event} at {at}")
+        }
+        None => "all earlier checkpoints match".to_owned(),
+    }
+)]
+pub struct Mismatch {
+    /// Time of the input.
+    pub at: Time,
+    /// The input's number, counting from 1.
+    pub input: u64,
+    /// The mismatch.
+    pub what: String,
+    /// The first recorded checkpoint that differs from the replay.
+    pub checkpoint: Option<Checkpoint>,
+}
+
 /// A failure to replay a session.
 #[derive(Debug, thiserror::Error)]
 pub enum ReplayError<E> {
@@ -38,25 +74,86 @@ pub enum ReplayError<E> {
     #[error(transparent)]
     Cluster(E),
     /// The replay diverged so far that an input could not be applied.
-    #[error(
-        "the replay diverged at or before {at}, input {input}: {what}; {}",
-        match checkpoint {
-            Some(Checkpoint { event, at, .. }) => {
-                format!("the first checkpoint that differs is after event {event} at {at}")
-            }
-            None => "all earlier checkpoints match".to_owned(),
+    #[error(transparent)]
+    Diverged(Mismatch),
+    /// The cluster refused to cancel the manual faults of an unfinished session, for this reason.
+    #[error("{0}")]
+    Uncancelled(String),
+}
+
+/// Applies a session's inputs to a cluster, up to the end of the file or the first corrupt entry. `brokers`
+/// lists the endpoints in index order.
+///
+/// # Errors
+/// [`ReplayError`].
+pub fn replay<R: Read, C: Cluster>(
+    session: &mut SessionReader<R>,
+    cluster: &mut C,
+    brokers: &[Endpoint],
+    on_mismatch: OnMismatch,
+) -> Result<Replayed, ReplayError<C::Error>> {
+    let mut replayed =
+        Replayed { inputs: 0, skipped: 0, mismatch: None, ending: Ending::Early, checkpoints: Vec::new() };
+    let mut clients = RecordedClients::new(brokers);
+
+    while let Some(entry) = replayed.next_entry(session, cluster.now()) {
+        if let Some(at) = entry.at() {
+            cluster.run_until(at).map_err(ReplayError::Cluster)?;
         }
-    )]
-    Diverged {
-        /// Time of the input.
-        at: Time,
-        /// The input's number, counting from 1.
-        input: u64,
-        /// The mismatch.
-        what: String,
-        /// The first recorded checkpoint that differs from the replay.
-        checkpoint: Option<Checkpoint>,
-    },
+        // Discard responses; a replay has no clients.
+        cluster.arrivals();
+
+        match entry {
+            Entry::Checkpoint(checkpoint) => replayed.checkpoints.push(checkpoint),
+            Entry::End { .. } => {}
+            Entry::Outcome(outcome) => replayed.ending = Ending::Whole(outcome),
+            input => replayed.count(clients.apply(input, cluster), cluster),
+        }
+        if on_mismatch == OnMismatch::Stop
+            && let Some(mismatch) = replayed.mismatch.take()
+        {
+            return Err(ReplayError::Diverged(mismatch));
+        }
+    }
+    Ok(replayed)
+}
+
+impl Replayed {
+    /// Reads the next entry. Returns `None` at the end of the file, or at damage, which becomes the ending.
+    fn next_entry<R: Read>(&mut self, session: &mut SessionReader<R>, now: Time) -> Option<Entry> {
+        let offset = session.offset();
+        let damage = match session.next().transpose()? {
+            Err(error) => error,
+            Ok(_) if matches!(self.ending, Ending::Whole(_)) => {
+                SessionError::Damaged { offset, what: "an entry after the outcome" }
+            }
+            Ok(entry) if entry.at().is_some_and(|at| at < now) => {
+                SessionError::Damaged { offset, what: "an entry is older than the previous one" }
+            }
+            Ok(entry) => return Some(entry),
+        };
+        self.ending = Ending::Damaged(damage);
+        None
+    }
+
+    fn count(&mut self, applied: Applied, cluster: &impl Cluster) {
+        self.inputs += 1;
+        let what = match applied {
+            Applied::AsRecorded => return,
+            Applied::Renumbered { recorded, made } => {
+                format!("expected connection id {}, got {}", recorded.0, made.0)
+            }
+            Applied::Refused(why) => {
+                self.skipped += 1;
+                why
+            }
+        };
+
+        if self.mismatch.is_none() {
+            let checkpoint = first_difference(&self.checkpoints, cluster);
+            self.mismatch = Some(Mismatch { at: cluster.now(), input: self.inputs, what, checkpoint });
+        }
+    }
 }
 
 /// Finds the first recorded checkpoint that differs from the replay so far.
@@ -67,89 +164,72 @@ fn first_difference(recorded: &[Checkpoint], cluster: &impl Cluster) -> Option<C
     recorded.iter().enumerate().find(differs).map(|(_, recorded)| *recorded)
 }
 
-/// Applies a session's inputs to a cluster, up to the end of the file or the first corrupt entry. `brokers`
-/// lists the endpoints in index order.
-///
-/// # Errors
-/// [`ReplayError`].
-pub fn replay<R: Read, C: Cluster>(
-    session: &mut Session<R>,
-    cluster: &mut C,
-    brokers: &[Endpoint],
-) -> Result<Replayed, ReplayError<C::Error>> {
-    let (mut inputs, mut checkpoints) = (0, Vec::new());
-    let mut ending = Ending::Early;
-    loop {
-        let offset = session.offset();
-        let entry = match session.next() {
-            Ok(Some(entry)) => entry,
-            Ok(None) => break,
-            Err(error) => {
-                ending = Ending::Damaged(error);
-                break;
-            }
-        };
-        let wrong = match (&ending, entry.at()) {
-            (Ending::Whole(_), _) => Some("an entry after the outcome"),
-            (_, Some(at)) if at < cluster.now() => Some("an entry is older than the previous one"),
-            _ => None,
-        };
-        if let Some(what) = wrong {
-            ending = Ending::Damaged(SessionError::Damaged { offset, what });
-            break;
-        }
-        if let Some(at) = entry.at() {
-            cluster.run_until(at).map_err(ReplayError::Cluster)?;
-        }
-        // Discard responses; a replay has no clients.
-        cluster.arrivals();
-        match entry {
-            Entry::Checkpoint(checkpoint) => checkpoints.push(checkpoint),
-            Entry::End { .. } => {}
-            Entry::Outcome(outcome) => ending = Ending::Whole(outcome),
-            input => {
-                inputs += 1;
-                if let Err(what) = apply_input(input, cluster, brokers) {
-                    let checkpoint = first_difference(&checkpoints, cluster);
-                    return Err(ReplayError::Diverged { at: cluster.now(), input: inputs, what, checkpoint });
-                }
-            }
-        }
-    }
-    Ok(Replayed { inputs, ending, checkpoints })
+/// The way in which a cluster took an input.
+pub(super) enum Applied {
+    AsRecorded,
+    /// A connection was opened, but got another id.
+    Renumbered {
+        recorded: ConnId,
+        made: ConnId,
+    },
+    /// The cluster is unchanged, for this reason.
+    Refused(String),
 }
 
-/// Applies one input. Fails if the cluster does not accept it as it did in the recording.
-pub(super) fn apply_input(
-    input: Entry,
-    cluster: &mut impl Cluster,
-    brokers: &[Endpoint],
-) -> Result<(), String> {
-    match input {
-        Entry::Connect { conn, broker, port, .. } => {
-            let Some(to) = brokers.get(broker as usize) else {
-                return Err(format!("there is no broker {broker}"));
-            };
-            match cluster.connect(&Endpoint { port, ..to.clone() }) {
-                Some(made) if made == conn => Ok(()),
-                Some(ConnId(made)) => Err(format!("expected connection id {}, got {made}", conn.0)),
-                None => Err("a recorded connection cannot be opened".to_owned()),
-            }
+/// Stands in for a session's clients and its operator.
+pub(super) struct RecordedClients<'a> {
+    brokers: &'a [Endpoint],
+    /// The cluster's id for each recorded connection, or `None` if it could not be opened. A cluster numbers
+    /// connections in the order of opening, so one that is missing shifts all later ids.
+    opened: BTreeMap<ConnId, Option<ConnId>>,
+}
+
+impl RecordedClients<'_> {
+    pub(super) fn new(brokers: &[Endpoint]) -> RecordedClients<'_> {
+        RecordedClients { brokers, opened: BTreeMap::new() }
+    }
+
+    /// Returns true if the recorded connection has been opened in this replay.
+    pub(super) fn has_opened(&self, conn: ConnId) -> bool {
+        self.opened.get(&conn).is_some_and(Option::is_some)
+    }
+
+    pub(super) fn apply(&mut self, input: Entry, cluster: &mut impl Cluster) -> Applied {
+        let done = match input {
+            Entry::Connect { conn, broker, port, .. } => return self.connect(conn, broker, port, cluster),
+            Entry::Request { conn, frame, .. } => self.id_of(conn).and_then(|conn| {
+                let refused =
+                    |error: &dyn std::fmt::Display| format!("a recorded request was rejected: {error}");
+                let request = edge::request(frame.clone()).map_err(|error| refused(&error))?;
+                cluster.request(conn, request, frame).map_err(|error| refused(&error))
+            }),
+            Entry::Close { conn, .. } => self.id_of(conn).map(|conn| cluster.close(conn)),
+            Entry::ControlCommand { order, .. } => cluster
+                .execute(&order)
+                .map(drop)
+                .map_err(|why| format!("a recorded command was rejected: {why}")),
+            Entry::Header(_) => Err("a second header".to_owned()),
+            Entry::Checkpoint(_) | Entry::End { .. } | Entry::Outcome(_) => unreachable!("not an input"),
+        };
+        done.map_or_else(Applied::Refused, |()| Applied::AsRecorded)
+    }
+
+    fn connect(&mut self, recorded: ConnId, broker: u32, port: u16, cluster: &mut impl Cluster) -> Applied {
+        let to = self.brokers.get(broker as usize).map(|to| Endpoint { port, ..to.clone() });
+        let made = to.as_ref().and_then(|to| cluster.connect(to));
+        self.opened.insert(recorded, made);
+
+        match made {
+            Some(made) if made == recorded => Applied::AsRecorded,
+            Some(made) => Applied::Renumbered { recorded, made },
+            None if to.is_none() => Applied::Refused(format!("there is no broker {broker}")),
+            None => Applied::Refused("a recorded connection cannot be opened".to_owned()),
         }
-        Entry::Request { conn, frame, .. } => {
-            let refused = |error: &dyn std::fmt::Display| format!("a recorded request was rejected: {error}");
-            let request = edge::request(frame.clone()).map_err(|error| refused(&error))?;
-            cluster.request(conn, request, frame).map_err(|error| refused(&error))
-        }
-        Entry::Close { conn, .. } => {
-            cluster.close(conn);
-            Ok(())
-        }
-        Entry::ControlCommand { order, .. } => match cluster.execute(&order) {
-            Ok(_) => Ok(()),
-            Err(refused) => Err(format!("a recorded command was rejected: {refused}")),
-        },
-        Entry::Header(_) => Err("a second header".to_owned()),
-        Entry::Checkpoint(_) | Entry::End { .. } | Entry::Outcome(_) => unreachable!("not an input"),
+    }
+
+    /// A connection that the file never opens keeps its id, and the cluster ignores it.
+    fn id_of(&self, recorded: ConnId) -> Result<ConnId, String> {
+        let id = self.opened.get(&recorded).copied().unwrap_or(Some(recorded));
+        id.ok_or_else(|| "its connection could not be opened".to_owned())
     }
 }

@@ -4,7 +4,7 @@ use proptest::prelude::*;
 use trial_node::{ConnId, Time};
 
 use super::entry::{Checkpoint, Entry, Outcome};
-use super::reader::{Session, SessionError};
+use super::reader::{SessionError, SessionReader};
 use super::writer::put;
 use super::{Journal, MAGIC, VERSION};
 use crate::command::{ControlCommand, FaultId};
@@ -49,7 +49,7 @@ fn file(header: &str, entries: &[Entry]) -> (Vec<u8>, Vec<usize>) {
 
 /// Returns the readable entries and the error that stopped reading, if any.
 fn read(bytes: &[u8]) -> (Vec<Entry>, Option<SessionError>) {
-    let mut session = match Session::open(bytes) {
+    let mut session = match SessionReader::open(bytes) {
         Ok(session) => session,
         Err(error) => return (Vec::new(), Some(error)),
     };

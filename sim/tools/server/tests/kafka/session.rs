@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use trial_server::session::{Ending, ReplayError, Replayed, Session, SessionError, replay};
+use trial_server::session::{Ending, OnMismatch, ReplayError, Replayed, SessionError, SessionReader, replay};
 
 use super::control::ask;
 use super::{TestCluster, TestServer, brokers, fetch, produce, values, with_topic};
@@ -10,8 +10,8 @@ use super::{TestCluster, TestServer, brokers, fetch, produce, values, with_topic
 /// Replays a session file on a new cluster.
 fn run(bytes: &[u8]) -> (Result<Replayed, ReplayError<trial_world::WorldError>>, TestCluster) {
     let mut plain = TestCluster::new();
-    let mut session = Session::open(bytes).expect("it is a session");
-    (replay(&mut session, &mut plain, &brokers()), plain)
+    let mut session = SessionReader::open(bytes).expect("it is a session");
+    (replay(&mut session, &mut plain, &brokers(), OnMismatch::Stop), plain)
 }
 
 /// Records a session: a client produces and fetches, an operator kills and heals a broker, and one client

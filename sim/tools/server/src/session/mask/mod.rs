@@ -27,6 +27,19 @@ pub struct Password {
     pub stand_in: String,
 }
 
+impl Password {
+    /// Pairs the passwords that clients know with those of the recorded scenario, by user.
+    pub fn pair(
+        real: &BTreeMap<String, String>,
+        recorded: &BTreeMap<String, String>,
+    ) -> BTreeMap<String, Password> {
+        let pair = |(user, real): (&String, &String)| {
+            Some((user.clone(), Password { real: real.clone(), stand_in: recorded.get(user)?.clone() }))
+        };
+        real.iter().filter_map(pair).collect()
+    }
+}
+
 /// Rewrites the requests and responses that hold secrets.
 #[derive(Debug, Default)]
 pub(super) struct Masker {
