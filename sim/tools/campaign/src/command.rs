@@ -1,9 +1,24 @@
 //! Writes commands that work when pasted in any folder.
 
-use std::path::Path;
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 use trial_reports::words::shell_word;
+use trial_runner::RunSpec;
+use trial_runner::spec::{AlertSpec, Locate, ScenarioSource};
+use trial_scenarios::secret::Mask;
+
+/// Returns the command that repeats a run. `mask` hides the secrets among its settings. Unless a file needs
+/// another way to `locate` it, pass [`absolute`].
+pub fn repeat_command(spec: &RunSpec, mask: &Mask, locate: Locate<'_>) -> String {
+    format!("{}{}", program(), shell_words(&spec.arguments(mask, locate)))
+}
+
+/// Quotes arguments for a shell, each after a space.
+pub fn shell_words(arguments: &[OsString]) -> String {
+    arguments.iter().flat_map(|word| [" ".to_owned(), shell_word(&word.to_string_lossy())]).collect()
+}
 
 /// Returns the word that starts this program: `trial` if a shell finds that, or else its path.
 pub fn program() -> &'static str {
@@ -20,13 +35,23 @@ pub fn program() -> &'static str {
     &WORD
 }
 
+/// Returns the path that means the same in every folder.
+pub fn absolute(path: &Path) -> PathBuf {
+    std::path::absolute(path).unwrap_or_else(|_| path.to_owned())
+}
+
 /// Returns a path as one word that means the same in every folder.
 pub fn path_word(path: &Path) -> String {
-    shell_word(&std::path::absolute(path).as_deref().unwrap_or(path).to_string_lossy())
+    shell_word(&absolute(path).to_string_lossy())
 }
 
 /// Returns the command that runs a scenario file.
-pub(crate) fn run_command(file: &Path, seed: u64, flags: &[String]) -> String {
-    let flags: String = flags.iter().flat_map(|flag| [" ".to_owned(), shell_word(flag)]).collect();
-    format!("{} run {} --seed {seed}{flags}", program(), path_word(file))
+pub(crate) fn run_command(file: &Path, seed: u64, alerts: &AlertSpec) -> String {
+    // A command has only the file's name.
+    let source = ScenarioSource::File { path: file.display().to_string(), text: String::new() };
+    repeat_command(
+        &RunSpec { alerts: alerts.clone(), ..RunSpec::new(source, seed) },
+        &Mask::default(),
+        &absolute,
+    )
 }

@@ -9,6 +9,9 @@ pub enum Error {
     /// A file cannot be read or written.
     #[error("{0}: {1}")]
     File(PathBuf, io::Error),
+    /// The running program's file is unknown.
+    #[error("cannot locate the trial binary: {0}")]
+    NoProgram(io::Error),
     /// A process cannot be started.
     #[error("cannot start a worker process: {0}; try fewer with --jobs")]
     Spawn(io::Error),
@@ -33,9 +36,9 @@ pub enum Error {
     /// The second folder to merge differs from the first in the named way.
     #[error("{1} ran with {2} than {0}; merge only the parts of one campaign")]
     Unrelated(PathBuf, PathBuf, &'static str),
-    /// The folders to merge come from another build.
-    #[error("{0} was written by another build of trial ({1}); merge it with that build")]
-    OtherBuild(PathBuf, String),
+    /// The folder has runs of a later version, which this one may not understand.
+    #[error("{0} was written by a newer trial, {1}; upgrade, or use that version")]
+    NewerBuild(PathBuf, trial_runner::spec::Build),
     /// The merge would overwrite a campaign.
     #[error("{0} holds a campaign of its own; merge into another folder with --report")]
     MergeOverCampaign(PathBuf),

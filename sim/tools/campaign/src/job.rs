@@ -5,32 +5,22 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use trial_reports::RunRecord;
+use trial_runner::RunSpec;
 use trial_runner::coverage::Reached;
-use trial_scenarios::Variant;
 use trial_server::session::InputRef;
 
 /// The exit code of a worker that ran out of memory and could not reply (`EX_TEMPFAIL`).
 pub const OUT_OF_MEMORY: i32 = 75;
 
-/// One run for a worker.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+/// One run for a worker, and the results that are wanted of it.
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Job {
-    /// The scenario's text.
-    pub scenario: String,
-    /// The variant to run.
-    pub variant: Variant,
-    /// The seed.
-    pub seed: u64,
-    /// True for the behavior of the first release.
-    pub legacy: bool,
-    /// The engine.
-    pub engine: JobEngine,
-    /// The name and the file of the text for record values, if not the built-in one.
-    pub corpus: Option<(String, PathBuf)>,
-    /// The recorded inputs to apply.
-    pub session: Option<Excerpt>,
-    /// The flags of `trial run` that evaluate alert rules.
-    pub alerts: Vec<String>,
+    /// The run.
+    pub spec: RunSpec,
+    /// A copy of the spec's corpus, to read in its place.
+    pub corpus_copy: Option<PathBuf>,
+    /// The part of the spec's session to apply, if it has one.
+    pub excerpt: Excerpt,
     /// True to track the protocol states reached.
     pub coverage: bool,
     /// True to repeat a red run with recording on, for its chains of causes.
@@ -41,25 +31,24 @@ pub struct Job {
     pub detailed: bool,
 }
 
-/// The engine of a job.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum JobEngine {
-    /// The simulated world.
-    #[default]
-    World,
-    /// The simulated world, with messages as bytes.
-    WorldBytes,
-    /// Turmoil's simulated sockets.
-    Turmoil,
-    /// Loopback sockets.
-    Tcp,
+impl Job {
+    /// Asks only for the verdict of a run.
+    pub fn new(spec: RunSpec) -> Job {
+        Job {
+            spec,
+            corpus_copy: None,
+            excerpt: Excerpt::default(),
+            coverage: false,
+            explain: false,
+            all_rows: false,
+            detailed: false,
+        }
+    }
 }
 
 /// A part of a recorded session.
-#[derive(Clone, Debug, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Hash, Serialize, Deserialize)]
 pub struct Excerpt {
-    /// The session file.
-    pub file: PathBuf,
     /// The inputs to apply.
     pub inputs: Vec<InputRef>,
     /// A file in which to record the run as a session of its own.
@@ -77,7 +66,7 @@ pub struct TopicShape {
 
 /// A worker's account of a completed run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Output {
+pub struct JobOutput {
     /// The run's record as one line of JSON.
     pub json: String,
     /// The protocol states reached, if the job asked for them.
@@ -89,10 +78,10 @@ pub struct Output {
 /// A run that came to a verdict.
 #[derive(Debug)]
 pub struct Completed {
-    /// The parsed form of [`Output::json`].
+    /// The parsed form of [`JobOutput::json`].
     pub record: RunRecord,
     /// The worker's account.
-    pub output: Output,
+    pub output: JobOutput,
 }
 
 /// The reason why a run came to no verdict.
@@ -130,8 +119,9 @@ pub type Answer = Result<Box<Completed>, Breakdown>;
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Reply {
     Progress,
-    /// A red run's result, before the run is repeated for its causes.
-    Unexplained(Output),
-    Done(Output),
+    /// A red run's result, before the run is repeated for its causes. It is the job's answer if that repetition
+    /// breaks down.
+    Unexplained(JobOutput),
+    Done(JobOutput),
     Broke(Breakdown),
 }

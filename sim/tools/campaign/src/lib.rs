@@ -13,6 +13,7 @@
 pub mod campaign;
 pub mod command;
 mod error;
+mod execute;
 mod failure;
 mod files;
 mod job;
@@ -24,6 +25,6 @@ mod worker;
 pub use error::Error;
 pub use failure::Failure;
 pub use files::JunitFile;
-pub use job::{Answer, Breakdown, Completed, Excerpt, Job, JobEngine, OUT_OF_MEMORY, Output, TopicShape};
+pub use job::{Answer, Breakdown, Completed, Excerpt, Job, JobOutput, OUT_OF_MEMORY, TopicShape};
 pub use pool::Pool;
-pub use worker::{send_unexplained, work};
+pub use worker::work;

@@ -8,7 +8,7 @@ use std::sync::mpsc::{self, Receiver, Sender};
 use std::time::{Duration, Instant};
 
 use crate::Error;
-use crate::job::{Answer, Breakdown, Completed, Job, OUT_OF_MEMORY, Output, Reply};
+use crate::job::{Answer, Breakdown, Completed, Job, JobOutput, OUT_OF_MEMORY, Reply};
 
 /// The number of jobs per worker that may run ahead of a slow one.
 const LOOKAHEAD: usize = 8;
@@ -61,12 +61,31 @@ enum Event {
 
 impl Pool {
     /// Creates a pool whose workers run `command`. A run that makes no progress for `hang_after` is stopped.
-    pub fn new(mut command: Command, size: NonZeroUsize, hang_after: Duration) -> Pool {
+    fn new(mut command: Command, size: NonZeroUsize, hang_after: Duration) -> Pool {
         command.stdin(Stdio::piped()).stdout(Stdio::piped());
         let (sender, events) = mpsc::channel();
-        let (workers, tasks) = Default::default();
         let size = size.get().min(trial_memory::parallel_max(WORKER_BYTES_MIN));
-        Pool { command, size, hang_after, workers, started: 0, tasks, sender, events }
+        Pool {
+            command,
+            size,
+            hang_after,
+            workers: BTreeMap::new(),
+            started: 0,
+            tasks: VecDeque::new(),
+            sender,
+            events,
+        }
+    }
+
+    /// Creates a pool of this program's `worker` command, by default with one per core.
+    ///
+    /// # Errors
+    /// [`Error::NoProgram`].
+    pub fn of_workers(size: Option<NonZeroUsize>, hang_after: Duration) -> Result<Pool, Error> {
+        let mut command = Command::new(std::env::current_exe().map_err(Error::NoProgram)?);
+        command.arg("worker");
+        let size = size.or_else(|| std::thread::available_parallelism().ok()).unwrap_or(NonZeroUsize::MIN);
+        Ok(Pool::new(command, size, hang_after))
     }
 
     /// Returns true if another job would help to keep the workers busy.
@@ -154,7 +173,10 @@ impl Pool {
         let event = self.events.recv_timeout(TICK);
         // A longer wait means that we were suspended, and the workers with us.
         let waited = began.elapsed().min(TICK);
-        self.workers.values_mut().filter_map(|w| w.silence.as_mut()).for_each(|silence| *silence += waited);
+        for silence in self.workers.values_mut().filter_map(|worker| worker.silence.as_mut()) {
+            *silence += waited;
+        }
+
         if let Ok((id, event)) = event {
             self.handle(id, event);
         }
@@ -171,6 +193,7 @@ impl Pool {
         if is_short && (self.size > 1 || !worker.is_fresh) {
             return self.make_room();
         }
+
         let Some(task) = self.tasks.iter_mut().find(|task| task.worker == Some(id)) else { return };
         match event {
             Event::Progress => {
@@ -184,18 +207,27 @@ impl Pool {
             }
             // A failure to explain a verdict must not replace it.
             Event::Answered(Err(_)) | Event::Gone if task.unexplained.is_some() => {
-                (task.worker, task.answer) = (None, task.unexplained.take());
+                task.worker = None;
+                task.answer = task.unexplained.take();
             }
             Event::Answered(answer) => {
                 if answer.is_ok() {
-                    (worker.silence, worker.is_fresh) = (None, false);
+                    worker.silence = None;
+                    worker.is_fresh = false;
                     self.workers.insert(id, worker);
                 }
-                (task.worker, task.answer) = (None, Some(answer));
+                task.worker = None;
+                task.answer = Some(answer);
             }
             // A signal from outside is not the seed's fault, so the seed gets a second chance.
-            Event::Gone if !task.retried => (task.worker, task.retried) = (None, true),
-            Event::Gone => (task.worker, task.answer) = (None, Some(Err(Breakdown::Died(worker.end())))),
+            Event::Gone if !task.retried => {
+                task.worker = None;
+                task.retried = true;
+            }
+            Event::Gone => {
+                task.worker = None;
+                task.answer = Some(Err(Breakdown::Died(worker.end())));
+            }
         }
     }
 
@@ -203,7 +235,9 @@ impl Pool {
     fn make_room(&mut self) {
         self.size = self.size.div_ceil(2);
         self.workers.clear();
-        self.tasks.iter_mut().for_each(|task| task.worker = None);
+        for task in &mut self.tasks {
+            task.worker = None;
+        }
     }
 }
 
@@ -216,7 +250,7 @@ fn parse(line: &str) -> Option<Event> {
     })
 }
 
-fn completed(output: Output) -> Answer {
+fn completed(output: JobOutput) -> Answer {
     match serde_json::from_str(&output.json) {
         Ok(record) => Ok(Box::new(Completed { record, output })),
         Err(error) => Err(Breakdown::Aborted(format!("the worker's record is unreadable: {error}"))),
@@ -253,17 +287,23 @@ impl Drop for Worker {
 #[cfg(test)]
 mod tests {
     use trial_reports::RunRecord;
+    use trial_runner::RunSpec;
+    use trial_runner::spec::ScenarioSource;
 
     use super::*;
 
     /// A worker that does what the job's scenario says.
     const WORKER: &str = r#"read -r job; case $job in
-        *hang*) read -r never ;;
+        *'"hang"'*) read -r never ;;
         *die*) exit 7 ;;
         *slow*) for i in 1 2 3 4 5 6 7 8 9 10; do sleep 0.3; echo '"Progress"'; done
                 echo '{"Broke":{"Aborted":"slow"}}' ;;
         *) echo '{"Broke":{"Aborted":"quick"}}' ;;
     esac"#;
+
+    fn job(text: &str) -> Job {
+        Job::new(RunSpec::new(ScenarioSource::generated(text.to_owned()), 1))
+    }
 
     #[test]
     fn answers_keep_their_order_when_workers_hang_or_die() {
@@ -277,7 +317,9 @@ mod tests {
             ("die", Breakdown::Died("exit status: 7".into())),
             ("quick", Breakdown::Aborted("quick".into())),
         ];
-        jobs.iter().for_each(|(text, _)| pool.submit(Job { scenario: (*text).into(), ..Job::default() }));
+        for (text, _) in &jobs {
+            pool.submit(job(text));
+        }
         for (_, expected) in jobs {
             assert_eq!(pool.answer().unwrap().unwrap_err(), expected);
         }
@@ -291,7 +333,7 @@ mod tests {
         command.args(["-c", script]).current_dir(folder.path());
         let mut pool = Pool::new(command, NonZeroUsize::new(4).unwrap(), Duration::from_secs(600));
 
-        assert_eq!(pool.run(Job::default()).unwrap().unwrap_err(), Breakdown::OutOfMemory("full".into()));
+        assert_eq!(pool.run(job("")).unwrap().unwrap_err(), Breakdown::OutOfMemory("full".into()));
         let tries = std::fs::read_to_string(folder.path().join("tries")).unwrap();
         assert_eq!(tries.lines().count(), 3, "as one of four workers, of two, and alone");
     }
@@ -299,13 +341,13 @@ mod tests {
     #[test]
     fn a_verdict_outlives_a_worker_that_fails_to_explain_it() {
         let json = serde_json::to_string(&RunRecord { seed: 7, ..RunRecord::default() }).unwrap();
-        let reply = Reply::Unexplained(Output { json, reached: Default::default(), topics: Vec::new() });
+        let reply = Reply::Unexplained(JobOutput { json, reached: Default::default(), topics: Vec::new() });
         for end in ["exit 7", r#"echo '{"Broke":{"Aborted":"no"}}'"#] {
             let mut command = Command::new("sh");
             let script = format!(r#"read -r job; printf '%s\n' "$0"; {end}"#);
             command.args(["-c", &script, &serde_json::to_string(&reply).unwrap()]);
             let mut pool = Pool::new(command, NonZeroUsize::MIN, Duration::from_secs(600));
-            assert_eq!(pool.run(Job::default()).unwrap().unwrap().record.seed, 7);
+            assert_eq!(pool.run(job("")).unwrap().unwrap().record.seed, 7);
         }
     }
 }

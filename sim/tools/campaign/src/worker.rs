@@ -5,24 +5,19 @@ use std::sync::mpsc;
 use std::time::{Duration, Instant};
 use std::{panic, process, thread};
 
-use crate::job::{Breakdown, Job, Output, Reply};
+use trial_runner::spec::Build;
+
+use crate::execute::execute;
+use crate::job::{Breakdown, Reply};
 
 /// The shortest time between two reports of progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Runs a job, and calls the second argument whenever simulated time advances.
-type Execute = fn(&Job, &mut dyn FnMut()) -> Result<Output, Breakdown>;
-
-/// Hands in a red run before it is repeated for its causes. It is the job's answer if that repetition breaks down.
-pub fn send_unexplained(output: Output) {
-    send(&Reply::Unexplained(output));
-}
-
-/// Executes jobs. The process exits as soon as its pool is gone, even in the middle of a run.
+/// Executes jobs as `build`. The process exits as soon as its pool is gone, even in the middle of a run.
 ///
 /// # Errors
 /// If a thread cannot be started or a line is not a job.
-pub fn work(execute: Execute) -> io::Result<()> {
+pub fn work(build: &Build) -> io::Result<()> {
     panic::set_hook(Box::new(|about| {
         let location = about.location().map(ToString::to_string).unwrap_or_default();
         let message = about.payload_as_str().unwrap_or_default().to_owned();
@@ -30,20 +25,27 @@ pub fn work(execute: Execute) -> io::Result<()> {
         // Unlike an abort, this leaves no core dump for every seed.
         process::exit(1);
     }));
+
     let (sender, lines) = mpsc::channel();
     thread::Builder::new().spawn(move || {
         io::stdin().lines().map_while(Result::ok).try_for_each(|line| sender.send(line)).ok();
         process::exit(0)
     })?;
+
     for line in lines {
         let mut reported = Instant::now();
-        let result = execute(&serde_json::from_str(&line)?, &mut || {
+        let mut progress = || {
             if reported.elapsed() >= PROGRESS_INTERVAL {
                 send(&Reply::Progress);
                 reported = Instant::now();
             }
+        };
+        let unexplained = |output| send(&Reply::Unexplained(output));
+
+        send(&match execute(&serde_json::from_str(&line)?, build, &mut progress, &unexplained) {
+            Ok(output) => Reply::Done(output),
+            Err(error) => Reply::Broke(error.into()),
         });
-        send(&result.map_or_else(Reply::Broke, Reply::Done));
     }
     Ok(())
 }

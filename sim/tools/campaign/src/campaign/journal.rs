@@ -8,9 +8,10 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 use trial_reports::JunitCase;
 use trial_runner::coverage::Reached;
+use trial_runner::spec::Build;
 
 use super::alerts::RunAlerts;
-use super::plans::Plan;
+use super::plans::SeedPlan;
 use super::queries::RunQuery;
 use crate::error::{Error, at};
 use crate::{Answer, Failure};
@@ -21,7 +22,7 @@ pub(super) const JOURNAL: &str = "runs.ndjson";
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Entry {
     pub(super) seed: u64,
-    pub(super) plan: Plan,
+    pub(super) plan: SeedPlan,
     /// The run's first failure, with a line of evidence.
     pub(super) failure: Option<(Failure, String)>,
     /// The settings that are blamed for it.
@@ -29,6 +30,9 @@ pub(super) struct Entry {
     pub(super) settings: BTreeSet<String>,
     pub(super) facts: Facts,
     pub(super) junit: JunitCase,
+    /// The build that made the run, unless it is the one in the folder's setup.
+    #[serde(default, with = "super::stored::optional_build", skip_serializing_if = "Option::is_none")]
+    pub(super) build: Option<Build>,
 }
 
 /// Figures of a run that came to a verdict.
@@ -49,9 +53,11 @@ pub(super) struct Facts {
 }
 
 impl Entry {
-    pub(super) fn new(scenario: &str, seed: u64, plan: Plan, answer: Answer) -> Entry {
-        let (name, failure) = (format!("seed {seed}"), Failure::of(&answer).into_iter().next());
+    pub(super) fn new(scenario: &str, seed: u64, plan: SeedPlan, answer: Answer) -> Entry {
+        let name = format!("seed {seed}");
+        let failure = Failure::of(&answer).into_iter().next();
         let settings = failure.as_ref().map(|(failure, _)| failure.settings(&answer)).unwrap_or_default();
+
         let (junit, facts) = match answer {
             Ok(mut run) => {
                 let queries = RunQuery::all_of(&run.record);
@@ -65,7 +71,7 @@ impl Entry {
                 Facts::default(),
             ),
         };
-        Entry { seed, plan, failure, settings, facts, junit }
+        Entry { seed, plan, failure, settings, facts, junit, build: None }
     }
 }
 

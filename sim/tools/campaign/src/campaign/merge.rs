@@ -3,11 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use serde::Deserialize;
+use trial_runner::spec::Build;
+
 use super::journal::Reader;
-use super::{Campaign, SETUP, SUMMARY, Setup, Shard};
+use super::plans::SeedPlan;
+use super::{Campaign, SETUP, SUMMARY, Setup, Shard, refuse_newer};
 use crate::Error;
 use crate::files::get_json;
-use serde::Deserialize;
 
 /// A folder to merge.
 struct Part<'a> {
@@ -17,6 +20,14 @@ struct Part<'a> {
     runs: Option<u64>,
 }
 
+/// Tells apart the runs that count separately.
+#[derive(PartialEq)]
+struct RunKey {
+    seed: u64,
+    plan: SeedPlan,
+    made_by: Build,
+}
+
 #[derive(Deserialize)]
 struct Progress {
     finished: bool,
@@ -24,19 +35,21 @@ struct Progress {
 }
 
 impl Campaign {
-    /// Merges `sources` into `folder`, replacing an earlier merge. A run that several have counts once.
+    /// Merges `sources` into `folder`, replacing an earlier merge. A run that several have counts once,
+    /// unless different builds made it. `build` is this one.
     ///
     /// # Errors
-    /// [`Error`] if the sources are not parts of one campaign of this `build`.
+    /// [`Error`] if the sources are not parts of one campaign, or come from a later build.
     pub fn merge(
         sources: &[PathBuf],
-        build: &str,
+        build: &Build,
         folder: &Path,
         junit: Option<&Path>,
     ) -> Result<Campaign, Error> {
         if get_json::<Setup>(&folder.join(SETUP)).is_some_and(|setup| setup.shard.is_some()) {
             return Err(Error::MergeOverCampaign(folder.to_owned()));
         }
+
         // A wildcard may match the result of an earlier merge.
         let target = folder.canonicalize().ok();
         let sources =
@@ -48,11 +61,14 @@ impl Campaign {
         {
             return Err(Error::Unrelated(first.folder.to_owned(), part.folder.to_owned(), what));
         }
-        if first.setup.build != build {
-            return Err(Error::OtherBuild(first.folder.to_owned(), first.setup.build.clone()));
+        for part in &parts {
+            refuse_newer(part.folder, &part.setup.build, build)?;
         }
-        let mut campaign = Campaign::open(folder, Setup { shard: None, ..first.setup.clone() }, junit, true)?;
+
+        let setup = Setup { build: build.clone(), shard: None, ..first.setup.clone() };
+        let mut campaign = Campaign::open(folder, setup, junit, true)?;
         let read = campaign.interleave(&parts)?;
+
         let unfinished = parts.iter().zip(read).filter(|(part, read)| part.runs != Some(*read));
         let unfinished = unfinished.map(|(part, _)| format!("{} did not finish", part.folder.display()));
         for gap in missing(&parts).map(|shard| format!("shard {shard} is missing")).chain(unfinished) {
@@ -68,15 +84,21 @@ impl Campaign {
             let mut reader = Reader::open(part.folder)?;
             heads.extend(reader.read()?.map(|entry| ((entry.seed, index), (entry, reader))));
         }
-        let (mut read, mut copied) = (vec![0; parts.len()], Vec::new());
+
+        let mut read = vec![0; parts.len()];
+        let mut copied = Vec::new();
         while let Some(((seed, index), (entry, mut reader))) = heads.pop_first() {
+            let part = &parts[index];
+            let made_by = entry.build.clone().unwrap_or_else(|| part.setup.build.clone());
+            refuse_newer(part.folder, &made_by, &self.build)?;
             read[index] += 1;
-            copied.retain(|(earlier, _)| *earlier == seed);
-            // Overlapping campaigns can give one seed different plans.
-            if !copied.iter().any(|(_, plan)| *plan == entry.plan) {
-                self.journal.append(&entry)?;
-                self.count(&entry)?;
-                copied.push((seed, entry.plan));
+
+            // Overlapping campaigns can give one seed different plans, and builds can run one plan differently.
+            let run = RunKey { seed, plan: entry.plan.clone(), made_by: made_by.clone() };
+            copied.retain(|earlier: &RunKey| earlier.seed == seed);
+            if !copied.contains(&run) {
+                self.append(entry, made_by)?;
+                copied.push(run);
             }
             heads.extend(reader.read()?.map(|entry| ((entry.seed, index), (entry, reader))));
         }

@@ -3,6 +3,9 @@
 //! [`Campaign::open`] a folder and [`Campaign::run`] seeds, or [`Campaign::merge`] other folders. Then
 //! [`Campaign::shrink`] the failures. The state is a fold over the folder's journal, so a campaign that is killed
 //! and opened again ends as if nothing had happened.
+//!
+//! A later build can continue or merge a folder. The earlier runs count as they were judged then, and the summary
+//! says which build made which.
 
 mod alerts;
 mod journal;
@@ -10,7 +13,10 @@ mod merge;
 mod plans;
 mod queries;
 mod setup;
+mod stored;
 mod summary;
+#[cfg(test)]
+mod tests;
 
 use std::collections::VecDeque;
 use std::io;
@@ -19,10 +25,12 @@ use std::time::{Duration, Instant};
 
 pub use alerts::{AlertTotals, RuleTotals};
 use journal::{Entry, JOURNAL, Journal, Reader};
-use plans::{Plan, Planner};
+use plans::{Planner, SeedPlan};
 pub use queries::QueryTotals;
-pub use setup::{Setup, Shard, with_random_faults};
-pub use summary::{Allowed, Area, Group, Summary};
+pub use setup::{Setup, Shard, alerts_digest, with_random_faults};
+pub use summary::{Allowed, Area, BuildRuns, Group, Summary};
+use trial_runner::RunSpec;
+use trial_runner::spec::Build;
 use trial_scenarios::Scenario;
 
 use crate::command::run_command;
@@ -42,6 +50,8 @@ const SHRUNK: &str = "shrunk.json";
 /// A campaign and its folder.
 pub struct Campaign {
     folder: PathBuf,
+    /// The build that is running.
+    build: Build,
     setup: Setup,
     journal: Journal,
     planner: Planner,
@@ -51,27 +61,38 @@ pub struct Campaign {
 
 impl Campaign {
     /// Starts a campaign in `folder`, or continues the one there unless it should be `fresh`. `junit` gets a copy
-    /// of the folder's JUnit file.
+    /// of the folder's JUnit file. The build in `setup` must be this one.
     ///
     /// # Errors
     /// [`Error`] if the folder is unusable, in use, or holds something else.
-    pub fn open(folder: &Path, setup: Setup, junit: Option<&Path>, fresh: bool) -> Result<Campaign, Error> {
+    pub fn open(
+        folder: &Path,
+        mut setup: Setup,
+        junit: Option<&Path>,
+        fresh: bool,
+    ) -> Result<Campaign, Error> {
         let scenario = Scenario::from_toml(SCENARIO, &setup.scenario)?;
-        let journal = claim(folder, &setup, fresh)?;
+        let (journal, began_by) = claim(folder, &setup, fresh)?;
+        let build = std::mem::replace(&mut setup.build, began_by);
+
         let own_junit = folder.join(JUNIT);
         let junit = junit.into_iter().chain([own_junit.as_path()]);
         let mut campaign = Campaign {
             folder: folder.to_owned(),
+            build,
             journal,
             junit: junit.map(|path| JunitFile::new(path, &scenario.name)).collect(),
             summary: Summary::new(scenario.name.clone()),
             planner: Planner::new(scenario, setup.guided),
             setup,
         };
-        let (mut reader, mut intact) = (Reader::open(folder)?, 0);
+
+        let mut reader = Reader::open(folder)?;
+        let mut intact = 0;
         while let Some(entry) = reader.read()?
             && Some(entry.seed) == campaign.setup.seed_at(campaign.summary.runs)
         {
+            refuse_newer(folder, campaign.build_of(&entry), &campaign.build)?;
             campaign.count(&entry)?;
             intact = reader.offset;
         }
@@ -117,16 +138,11 @@ impl Campaign {
             while pool.has_room()
                 && let Some((seed, plan)) = self.next_plan(submitted.len(), last_seed)
             {
-                pool.submit(Job {
-                    scenario: self.planner.text(&plan),
-                    seed: plan.seed,
-                    coverage: true,
-                    explain: true,
-                    alerts: self.setup.alerts.clone(),
-                    ..Job::default()
-                });
+                let spec = RunSpec { alerts: self.setup.alerts.clone(), ..self.planner.spec(&plan) };
+                pool.submit(Job { coverage: true, explain: true, ..Job::new(spec) });
                 submitted.push_back((seed, plan));
             }
+
             let Some((seed, plan)) = submitted.pop_front() else { break };
             let entry = match pool.answer()? {
                 Err(Breakdown::Refused(why)) => return Err(Error::Refused(why)),
@@ -138,14 +154,15 @@ impl Campaign {
                 }
                 answer => Entry::new(&self.summary.scenario, seed, plan, answer),
             };
-            self.journal.append(&entry)?;
-            self.count(&entry)?;
+
+            self.append(entry, self.build.clone())?;
             self.publish()?;
             progress(&self.summary);
             if began.elapsed() >= time {
                 break;
             }
         }
+
         pool.cancel();
         self.finish()
     }
@@ -164,7 +181,7 @@ impl Campaign {
 
     fn shrink_group(&self, group: &Group, shrinker: &mut Shrinker<'_>) -> Result<Option<Saved>, Error> {
         let folder = self.folder_of(group);
-        let plans: Vec<Plan> = group.examples.iter().map(|(_, plan)| plan.clone()).collect();
+        let plans: Vec<SeedPlan> = group.examples.iter().map(|(_, plan)| plan.clone()).collect();
         let inputs = (plans, shrinker.runs_max, crate::command::path_word(&folder));
         if let Some((earlier, saved)) = get_json(&folder.join(SHRUNK))
             && inputs == earlier
@@ -179,17 +196,19 @@ impl Campaign {
     }
 
     fn smallest(&self, group: &Group, shrinker: &mut Shrinker<'_>) -> Result<Option<Shrunk>, Error> {
-        let (mut results, folder) = (Vec::new(), self.folder_of(group));
+        let folder = self.folder_of(group);
+        let mut results = Vec::new();
         for (_, plan) in &group.examples {
             let scenario = Scenario::from_toml(SCENARIO, &self.planner.text(plan))?;
             // A later example starts large, and must not replace the first one's result.
             let unfinished = results.is_empty().then_some(folder.as_path());
             let shrunk = match shrinker.shrink(
-                Case::new(&scenario, plan.seed, None).with_alerts(&self.setup.alerts),
+                Case::new(&scenario, plan.seed, &self.setup.alerts),
                 None,
                 unfinished,
             ) {
-                // A run that ran out of time or memory may pass when it has the machine to itself.
+                // A run that ran out of time or memory may pass when it has the machine to itself. So may
+                // one that an earlier build made.
                 Err(Error::NothingToShrink(_)) => continue,
                 result => result?,
             };
@@ -202,10 +221,21 @@ impl Campaign {
         Ok(results.into_iter().min_by_key(|shrunk| shrunk.after))
     }
 
-    fn next_plan(&self, under_way: usize, last_seed: u64) -> Option<(u64, Plan)> {
+    fn next_plan(&self, under_way: usize, last_seed: u64) -> Option<(u64, SeedPlan)> {
         let position = self.summary.runs + under_way as u64;
         let seed = self.setup.seed_at(position).filter(|seed| *seed <= last_seed)?;
         Some((seed, self.planner.draw(position, seed)?))
+    }
+
+    /// Writes a run to the journal, and counts it.
+    fn append(&mut self, mut entry: Entry, made_by: Build) -> Result<(), Error> {
+        entry.build = (made_by != self.setup.build).then_some(made_by);
+        self.journal.append(&entry)?;
+        self.count(&entry)
+    }
+
+    fn build_of<'a>(&'a self, entry: &'a Entry) -> &'a Build {
+        entry.build.as_ref().unwrap_or(&self.setup.build)
     }
 
     /// Adds a run to the totals, and saves its plan if it failed, reached something new or is cited in the summary.
@@ -218,18 +248,20 @@ impl Campaign {
         if (is_kept || is_missed || is_example || entry.failure.is_some()) && !file.exists() {
             self.save_plan(*seed, plan)?;
         }
+
         let repeat = run_command(&file, plan.seed, &self.setup.alerts);
         self.summary.plans_kept += u64::from(is_kept);
-        self.summary.add(entry, &repeat);
+        let made_by = self.build_of(entry).clone();
+        self.summary.add(entry, &repeat, &made_by, &self.build);
         self.each_junit(&|file| file.add(&entry.junit, Some(&repeat)))
     }
 
-    fn plan_file(&self, seed: u64, plan: &Plan) -> PathBuf {
+    fn plan_file(&self, seed: u64, plan: &SeedPlan) -> PathBuf {
         let origin = if plan.seed == seed { String::new() } else { format!("-from-{}", plan.seed) };
         self.folder.join(PLANS).join(format!("seed-{seed}{origin}.toml"))
     }
 
-    fn save_plan(&self, seed: u64, plan: &Plan) -> Result<(), Error> {
+    fn save_plan(&self, seed: u64, plan: &SeedPlan) -> Result<(), Error> {
         put(
             &self.plan_file(seed, plan),
             &format!("# Run with --seed {}\n{}", plan.seed, self.planner.text(plan)),
@@ -264,8 +296,9 @@ impl Campaign {
     }
 }
 
-/// Locks a folder for `setup`. Only files of an earlier campaign are ever removed.
-fn claim(folder: &Path, setup: &Setup, fresh: bool) -> Result<Journal, Error> {
+/// Locks a folder for `setup`, and returns the build that began the campaign there. Only files of an earlier
+/// campaign are ever removed.
+fn claim(folder: &Path, setup: &Setup, fresh: bool) -> Result<(Journal, Build), Error> {
     let earlier: Option<Setup> = get_json(&folder.join(SETUP));
     let owned = [SUMMARY, PLANS, FAILURES, SETUP].map(|name| folder.join(name));
     // A campaign that was killed at its very start leaves an empty journal.
@@ -276,17 +309,31 @@ fn claim(folder: &Path, setup: &Setup, fresh: bool) -> Result<Journal, Error> {
     {
         return Err(Error::Occupied(path.clone()));
     }
+
     let mut journal = Journal::lock(folder)?;
     let has_runs = Reader::open(folder)?.read()?.is_some();
-    match earlier.filter(|_| has_runs && !fresh).map(|earlier| earlier.cannot_continue(setup)) {
-        Some(Some(difference)) => return Err(Error::OtherCampaign(folder.to_owned(), difference)),
-        Some(None) => {}
-        None => {
-            journal.truncate(0)?;
-            owned.iter().try_for_each(|path| remove(path))?;
-            remove(&folder.join(JUNIT))?;
-            put_json(&folder.join(SETUP), setup)?;
+    if let Some(earlier) = earlier.filter(|_| !fresh) {
+        // This comes first, because this build may take a later one's journal for an empty one.
+        refuse_newer(folder, &earlier.build, &setup.build)?;
+        if has_runs {
+            return match earlier.cannot_continue(setup) {
+                Some(difference) => Err(Error::OtherCampaign(folder.to_owned(), difference)),
+                None => Ok((journal, earlier.build)),
+            };
         }
     }
-    Ok(journal)
+
+    journal.truncate(0)?;
+    for path in owned.iter().chain([&folder.join(JUNIT)]) {
+        remove(path)?;
+    }
+    put_json(&folder.join(SETUP), setup)?;
+    Ok((journal, setup.build.clone()))
+}
+
+fn refuse_newer(folder: &Path, written_by: &Build, current: &Build) -> Result<(), Error> {
+    if written_by.is_newer_than(current) {
+        return Err(Error::NewerBuild(folder.to_owned(), written_by.clone()));
+    }
+    Ok(())
 }

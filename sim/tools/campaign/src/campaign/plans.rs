@@ -4,7 +4,9 @@ use serde::{Deserialize, Serialize};
 use toml::{Table, Value};
 use trial_faults::FaultPlan;
 use trial_node::{Rng, Span};
+use trial_runner::RunSpec;
 use trial_runner::coverage::{self, Reached};
+use trial_runner::spec::ScenarioSource;
 use trial_scenarios::{Branch, Scenario, Variant};
 use trial_text::quantity::format_span;
 
@@ -21,17 +23,19 @@ const BRANCH_ROOM: Span = Span::from_secs(2);
 
 /// The choices that, together with the scenario, determine a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Plan {
+pub(super) struct SeedPlan {
     /// The seed of the run. A variation has that of the plan it varies.
     pub(super) seed: u64,
     pub(super) variant: Variant,
     pub(super) branches: Vec<Branch>,
 }
 
+pub(super) use SeedPlan as Plan; // SHIM
+
 /// A plan that was the first to reach something.
 struct Kept {
     position: u64,
-    plan: Plan,
+    plan: SeedPlan,
     /// The times at which it did.
     discoveries: Vec<Span>,
 }
@@ -54,7 +58,7 @@ impl Planner {
     }
 
     /// Takes in the next run's coverage. Returns true if its plan is kept.
-    pub(super) fn learn(&mut self, plan: &Plan, reached: &Reached) -> bool {
+    pub(super) fn learn(&mut self, plan: &SeedPlan, reached: &Reached) -> bool {
         let mut discoveries = Vec::new();
         for (point, at) in reached {
             let Some(count) = self.counts.get_mut(*point) else { continue };
@@ -71,20 +75,22 @@ impl Planner {
     ///
     /// It depends on a fixed number of earlier runs, however many have finished. The runs in between can be
     /// under way on any number of cores.
-    pub(super) fn draw(&self, position: u64, seed: u64) -> Option<Plan> {
+    pub(super) fn draw(&self, position: u64, seed: u64) -> Option<SeedPlan> {
         let varies = self.guided && position >= FRESH_RUNS && position.is_multiple_of(VARIED_EVERY);
         let horizon = if varies { position - (position / 2).min(LAG_MAX) } else { 0 };
         let rng = &mut Rng::named(seed, "campaign");
         (self.learned >= horizon).then(|| {
             match &self.kept[..self.kept.partition_point(|k| k.position < horizon)] {
-                [] => Plan { seed, variant: *rng.pick(&self.scenario.all_variants()), branches: Vec::new() },
+                [] => {
+                    SeedPlan { seed, variant: *rng.pick(&self.scenario.all_variants()), branches: Vec::new() }
+                }
                 kept => self.vary(rng.pick(kept), rng),
             }
         })
     }
 
     /// Follows a plan up to one of its discoveries, and draws other faults from there.
-    fn vary(&self, kept: &Kept, rng: &mut Rng) -> Plan {
+    fn vary(&self, kept: &Kept, rng: &mut Rng) -> SeedPlan {
         let Scenario { warmup, duration, .. } = self.scenario;
         let latest = Span(duration.0.saturating_sub(BRANCH_ROOM.0)).max(warmup);
         let at = match *rng.pick(&kept.discoveries) {
@@ -97,8 +103,13 @@ impl Planner {
         plan
     }
 
+    /// Describes the run of `plan`, without alerts.
+    pub(super) fn spec(&self, plan: &SeedPlan) -> RunSpec {
+        RunSpec::new(ScenarioSource::generated(self.text(plan)), plan.seed)
+    }
+
     /// Writes the scenario that runs `plan` when given its seed.
-    pub(super) fn text(&self, plan: &Plan) -> String {
+    pub(super) fn text(&self, plan: &SeedPlan) -> String {
         let mut file = self.file.clone();
         pin_variant(&mut file, plan.variant);
         if !plan.branches.is_empty() {

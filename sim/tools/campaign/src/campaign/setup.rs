@@ -1,24 +1,30 @@
 //! The choices that define a campaign.
 
 use std::fmt;
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 use toml::Table;
 use trial_faults::FaultPlan;
+use trial_runner::prometheus::Monitoring;
+use trial_runner::spec::{AlertSpec, Build};
 use trial_scenarios::{Scenario, Variant};
 
 use super::queries::keep_expectations;
+use super::stored;
 use crate::scenario_file::{pin_variant, render, section, tables};
 
 /// The expectations that are meant to hold under any faults.
 const RECORD_LIMITS: [&str; 4] = ["lost_max", "duplicated_max", "out_of_order_max", "read_again_max"];
 
-/// Everything that decides a campaign's results. A folder can only be continued with the same setup.
+/// Everything that decides a campaign's results. A folder can only be continued with the same setup, but
+/// for a later build.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Setup {
-    /// The build of Trial, which gives seeds their meaning.
-    pub build: String,
+    /// The build that began the campaign. It made every run in the journal that names no other.
+    #[serde(with = "stored::build")]
+    pub build: Build,
     /// The text from [`with_random_faults`].
     pub scenario: String,
     /// The first seed of all shards.
@@ -27,10 +33,10 @@ pub struct Setup {
     pub shard: Option<Shard>,
     /// True if some seeds vary the plans that reached new states.
     pub guided: bool,
-    /// The flags of `trial run` that evaluate alert rules.
-    #[serde(default)]
-    pub alerts: Vec<String>,
-    /// A digest of those rules and flags.
+    /// The alert rules to evaluate, by their absolute paths.
+    #[serde(default, with = "stored::alert_flags")]
+    pub alerts: AlertSpec,
+    /// The [`alerts_digest`] of those rules and their settings.
     #[serde(default)]
     pub alerts_digest: u64,
 }
@@ -54,15 +60,26 @@ pub fn with_random_faults(scenario: Scenario, variant: Variant) -> (String, Vec<
     (render(&file, &FaultPlan::default()), dropped)
 }
 
+/// Returns a digest of the loaded rules and their settings, which changes when a file of rules is edited.
+pub fn alerts_digest(monitoring: Option<&Monitoring>) -> u64 {
+    let mut digest = DefaultHasher::new();
+    format!("{monitoring:?}").hash(&mut digest);
+    digest.finish()
+}
+
 fn replace_faults(scenario: &Scenario) -> (Table, Vec<String>) {
-    let (mut written, mut file) = (scenario.file(), scenario.clone().under_nemesis().file());
+    let mut written = scenario.file();
+    let mut file = scenario.clone().under_nemesis().file();
     let of_queries = keep_expectations(scenario, &mut file);
     let mut dropped: Vec<_> =
         written.keys().filter(|key| !file.contains_key(*key)).map(|key| format!("`{key}`")).collect();
-    let (expected, kept) = (section(&mut written, "expect"), section(&mut file, "expect"));
+
+    let expected = section(&mut written, "expect");
+    let kept = section(&mut file, "expect");
     kept.extend(RECORD_LIMITS.iter().filter_map(|key| expected.remove_entry(*key)));
     let pipelines: Vec<Table> = tables(expected, "pipelines").filter_map(pipeline_limits).collect();
     kept.extend((!pipelines.is_empty()).then(|| ("pipelines".to_owned(), pipelines.into())));
+
     let lacking = expected.keys().filter(|key| *key != "queries" && !kept.contains_key(*key));
     dropped.extend(lacking.map(|key| format!("`expect.{key}`")).chain(of_queries));
     (file, dropped)
@@ -90,10 +107,13 @@ impl Setup {
 
     /// Names a difference that keeps two campaigns from being merged.
     pub(super) fn unlike(&self, other: &Setup) -> Option<&'static str> {
+        // Another build may lay out the same scenario in another way, and digest the lack of rules differently.
+        let has_same_scenario = self.scenario.parse::<Table>().ok() == other.scenario.parse::<Table>().ok();
+        let has_rules = !self.alerts.rules.is_empty() || !other.alerts.rules.is_empty();
+
         let differences = [
-            (self.build != other.build, "another build of trial"),
-            (self.scenario != other.scenario, "another scenario or other flags"),
-            (self.alerts_digest != other.alerts_digest, "other alert rules"),
+            (!has_same_scenario, "another scenario or other flags"),
+            (has_rules && self.alerts_digest != other.alerts_digest, "other alert rules"),
             (self.guided != other.guided, "another choice of --unguided"),
         ];
         differences.into_iter().find_map(|(differs, what)| differs.then_some(what))

@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 use trial_runner::coverage;
+use trial_runner::spec::Build;
 
 use super::alerts::AlertTotals;
 use super::journal::Entry;
-use super::plans::Plan;
+use super::plans::SeedPlan;
 use super::queries::QueryTotals;
 use crate::Failure;
 use crate::shrink::Saved;
@@ -51,6 +52,28 @@ pub struct Summary {
     pub queries: Vec<QueryTotals>,
     /// For a merged campaign: the shards that are missing or did not finish.
     pub gaps: Vec<String>,
+    /// The runs by the build that made them. It is shown only if another build than this one made some.
+    #[serde(skip_serializing_if = "BuildRuns::are_current")]
+    pub versions: Vec<BuildRuns>,
+}
+
+/// The runs that one build of Trial made. A seed may give another run in another build.
+#[derive(Debug, Serialize)]
+pub struct BuildRuns {
+    /// The build's version.
+    pub version: String,
+    /// Its commit.
+    pub commit: String,
+    /// True for the build that wrote this summary.
+    pub current: bool,
+    /// The number of runs.
+    pub runs: u64,
+    /// The runs that failed, crashed or hung.
+    pub failed: u64,
+    /// The lowest seed. The seeds from here to the highest are not all this build's if shards were merged.
+    pub first_seed: u64,
+    /// The highest seed.
+    pub last_seed: u64,
 }
 
 /// The runs in which clients missed or repeated records as a setting allows.
@@ -81,11 +104,14 @@ pub struct Group {
     pub seeds: Vec<u64>,
     /// The command that repeats the first run.
     pub repeat: String,
+    /// The build that made the first run, if it is not this one. That command may then give another run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub found_by: Option<String>,
     /// The small case, once there is one.
     pub shrunk: Option<Saved>,
     /// The plans that failed after the fewest faults, with that number.
     #[serde(skip)]
-    pub(super) examples: Vec<(usize, Plan)>,
+    pub(super) examples: Vec<(usize, SeedPlan)>,
 }
 
 /// The coverage of one part of the protocol.
@@ -109,8 +135,10 @@ impl Summary {
         Summary { schema: SCHEMA, scenario, ..Summary::default() }
     }
 
-    pub(super) fn add(&mut self, entry: &Entry, repeat: &str) {
+    /// Counts a run that `made_by` made. `current` is this build.
+    pub(super) fn add(&mut self, entry: &Entry, repeat: &str, made_by: &Build, current: &Build) {
         self.runs += 1;
+        self.add_to_build(entry, made_by, made_by == current);
         self.varied += u64::from(!entry.plan.branches.is_empty());
         if let Some(alerts) = &entry.facts.alerts {
             self.alerts.get_or_insert_default().add(alerts, repeat);
@@ -119,6 +147,7 @@ impl Summary {
         for cause in &entry.facts.tolerated {
             *self.tolerated.entry(cause.clone()).or_default() += 1;
         }
+
         let Some((failure, evidence)) = &entry.failure else {
             self.passed_with_loss += u64::from(entry.facts.lost_records > 0);
             if let Some(example) = &entry.facts.allowed {
@@ -127,25 +156,47 @@ impl Summary {
             }
             return;
         };
+
         self.failed += 1;
         let name = failure.group_with(&entry.settings);
         let index = self.groups.iter().position(|group| group.name == name).unwrap_or_else(|| {
-            let (failure, evidence, repeat) = (failure.clone(), evidence.clone(), repeat.to_owned());
-            let (runs, seeds, shrunk, examples) = Default::default();
             self.groups.push(Group {
                 name,
-                failure,
+                failure: failure.clone(),
                 settings: entry.settings.clone(),
-                evidence,
-                runs,
-                seeds,
-                repeat,
-                shrunk,
-                examples,
+                evidence: evidence.clone(),
+                runs: 0,
+                seeds: Vec::new(),
+                repeat: repeat.to_owned(),
+                found_by: (made_by != current).then(|| made_by.to_string()),
+                shrunk: None,
+                examples: Vec::new(),
             });
             self.groups.len() - 1
         });
         self.groups[index].add(entry);
+    }
+
+    /// Entries come in order of seed.
+    fn add_to_build(&mut self, entry: &Entry, build: &Build, current: bool) {
+        let is_of_build = |runs: &BuildRuns| runs.version == build.version && runs.commit == build.commit;
+        let index = self.versions.iter().position(is_of_build).unwrap_or_else(|| {
+            self.versions.push(BuildRuns {
+                version: build.version.clone(),
+                commit: build.commit.clone(),
+                current,
+                runs: 0,
+                failed: 0,
+                first_seed: entry.seed,
+                last_seed: entry.seed,
+            });
+            self.versions.len() - 1
+        });
+
+        let runs = &mut self.versions[index];
+        runs.runs += 1;
+        runs.failed += u64::from(entry.failure.is_some());
+        runs.last_seed = entry.seed;
     }
 
     /// Sets the coverage from the number of runs that reached each point.
@@ -160,6 +211,13 @@ impl Summary {
             }
         });
         self.coverage = areas.collect();
+    }
+}
+
+impl BuildRuns {
+    /// Returns true if this build made all runs.
+    pub fn are_current(builds: &[BuildRuns]) -> bool {
+        builds.iter().all(|build| build.current)
     }
 }
 

@@ -2,17 +2,21 @@
 
 use std::fmt;
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 use toml::{Table, Value};
 use trial_faults::{Fault, FaultEntry, FaultPlan, Target};
 use trial_node::Span;
 use trial_reports::RunRecord;
-use trial_scenarios::{Scenario, ScenarioError};
+use trial_runner::RunSpec;
+use trial_runner::spec::{AlertSpec, ScenarioSource};
+use trial_scenarios::{RemovedFaults, Scenario, ScenarioError};
 use trial_server::session::InputRef;
 use trial_text::format::counted;
 use trial_text::quantity::{format_span, parse_span};
 
+use crate::command::absolute;
 use crate::job::{Excerpt, Job, TopicShape};
 use crate::scenario_file::{pin_variant, render, tables, tables_mut};
 
@@ -25,9 +29,18 @@ pub struct Case {
     pub(super) duration: Span,
     pub(super) warmup: Span,
     pub(super) seed: u64,
-    pub(super) session: Option<Excerpt>,
+    pub(super) session: Option<CaseSession>,
     legacy: bool,
-    alerts: Vec<String>,
+    alerts: AlertSpec,
+}
+
+/// The part of a recorded session that a case keeps.
+#[derive(Clone, Debug, Hash)]
+pub(super) struct CaseSession {
+    file: PathBuf,
+    /// The name that the session gives its scenario.
+    scenario_file: String,
+    pub(super) inputs: Vec<InputRef>,
 }
 
 /// The measures that shrinking reduces, the most important first.
@@ -53,34 +66,29 @@ pub struct Size {
 }
 
 impl Case {
+    /// Describes the run of `spec`, whose scenario is `scenario`. `inputs` are those of its session, if it has one.
+    pub fn of_spec(spec: &RunSpec, scenario: &Scenario, inputs: Vec<InputRef>) -> Case {
+        let scenario_file = spec.source.file_name();
+        let session = spec.session.clone().map(|file| CaseSession { file, scenario_file, inputs });
+        Case { session, ..Case::new(scenario, spec.seed, &spec.alerts.located(&absolute)) }
+    }
+
     /// Describes a run of `scenario` in its selected variant.
-    pub fn new(scenario: &Scenario, seed: u64, session: Option<Excerpt>) -> Case {
+    pub(crate) fn new(scenario: &Scenario, seed: u64, alerts: &AlertSpec) -> Case {
         let mut file = scenario.file();
         file.remove("fault");
         pin_variant(&mut file, scenario.variant());
-        let Scenario { duration, warmup, legacy, .. } = *scenario;
+
         Case {
             file,
             faults: scenario.plan().entries,
-            duration,
-            warmup,
+            duration: scenario.duration,
+            warmup: scenario.warmup,
             seed,
-            session,
-            legacy,
-            alerts: Vec::new(),
+            session: None,
+            legacy: scenario.legacy,
+            alerts: alerts.clone(),
         }
-    }
-
-    /// Adds the flags that evaluate alert rules.
-    #[must_use]
-    pub fn with_alerts(self, flags: &[String]) -> Case {
-        Case { alerts: flags.to_vec(), ..self }
-    }
-
-    /// The flags for alert rules, if the verdict depends on them. Evaluating rules is slow.
-    pub(super) fn alert_flags(&self) -> &[String] {
-        let expects = tables(&self.file, "expect").flat_map(Table::keys).any(|key| key.starts_with("alerts"));
-        if expects { &self.alerts } else { &[] }
     }
 
     /// The scenario as a file.
@@ -97,17 +105,31 @@ impl Case {
         }
     }
 
-    pub(super) fn job(&self) -> Job {
-        let (scenario, session) = (self.text(), self.session.clone());
-        Job {
-            scenario,
-            seed: self.seed,
+    /// Describes the run. The text lists only the selected variant.
+    pub(super) fn spec(&self) -> RunSpec {
+        let source = match &self.session {
+            Some(session) => ScenarioSource::Stored {
+                path: session.scenario_file.clone(),
+                text: self.text(),
+                removed_faults: RemovedFaults::default(),
+            },
+            None => ScenarioSource::generated(self.text()),
+        };
+        // Evaluating rules is slow, so it is done only if the verdict depends on them.
+        let expects_alerts =
+            tables(&self.file, "expect").flat_map(Table::keys).any(|key| key.starts_with("alerts"));
+
+        RunSpec {
             legacy: self.legacy,
-            session,
-            alerts: self.alert_flags().to_vec(),
-            explain: true,
-            ..Job::default()
+            alerts: if expects_alerts { self.alerts.clone() } else { AlertSpec::default() },
+            session: self.session.as_ref().map(|session| session.file.clone()),
+            ..RunSpec::new(source, self.seed)
         }
+    }
+
+    pub(super) fn job(&self) -> Job {
+        let excerpt = Excerpt { inputs: self.inputs().to_vec(), record_to: None };
+        Job { excerpt, explain: true, ..Job::new(self.spec()) }
     }
 
     pub(super) fn fingerprint(&self) -> u64 {
@@ -151,7 +173,9 @@ impl Case {
     }
 
     pub(super) fn retain_inputs(&mut self, keep: impl Fn(&InputRef) -> bool) {
-        self.session.iter_mut().for_each(|session| session.inputs.retain(&keep));
+        if let Some(session) = &mut self.session {
+            session.inputs.retain(keep);
+        }
     }
 
     pub(super) fn brokers(&self) -> i64 {
@@ -161,11 +185,13 @@ impl Case {
     /// Writes out the faults that a nemesis drew or an operator injected in the run of `record`, if any.
     pub(super) fn with_faults_of(&self, record: &RunRecord) -> Option<Case> {
         if let Some(drawn) = &record.drawn_scenario {
-            return Some(
-                Case::new(&Scenario::from_toml(super::SCENARIO, drawn).ok()?, self.seed, None)
-                    .with_alerts(&self.alerts),
-            );
+            return Some(Case::new(
+                &Scenario::from_toml(super::SCENARIO, drawn).ok()?,
+                self.seed,
+                &self.alerts,
+            ));
         }
+
         let end = Span::from_secs(self.inputs().last()?.at.0 / Span::from_secs(1).0 + 1);
         let mut case = Case { duration: self.duration.max(end), faults: Vec::new(), ..self.clone() };
         let text = format!("{}\n{}", case.text(), record.fault_plan);
@@ -305,7 +331,7 @@ mod tests {
     fn case(more: &str) -> Case {
         let topic = "topic = [{ name = 'a', partitions = 1, replication_factor = 3 }]";
         let text = format!("duration = '20s'\ncluster.nodes = 3\n{topic}\n{more}");
-        Case::new(&Scenario::from_toml("case", &text).unwrap(), 1, None)
+        Case::new(&Scenario::from_toml("case", &text).unwrap(), 1, &AlertSpec::default())
     }
 
     #[test]

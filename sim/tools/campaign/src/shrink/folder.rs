@@ -3,9 +3,12 @@
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
+use trial_runner::RunSpec;
+use trial_runner::spec::{AlertSpec, ScenarioSource};
+use trial_scenarios::secret::Mask;
 
 use super::{Case, SCENARIO, SESSION, Shrunk, Size};
-use crate::command::{path_word, program, run_command};
+use crate::command::{absolute, repeat_command, run_command};
 use crate::files::{put, remove};
 use crate::{Error, Failure, Job, Pool};
 
@@ -46,8 +49,11 @@ impl Shrunk {
         for case in self.stand_in.iter_mut().chain([&mut self.case]) {
             case.file.insert("about".to_owned(), format!("A shrunk failure ({}).", self.failure).into());
         }
+
         let readable = self.stand_in.as_ref().unwrap_or(&self.case);
-        let (scenario, seed, file) = (readable.text(), readable.seed, folder.join(SCENARIO));
+        let scenario = readable.text();
+        let seed = readable.seed;
+        let file = folder.join(SCENARIO);
         let why = explanation(&self.case, &self.failure, pool)?;
         let of_scenario = match &self.stand_in {
             Some(stand_in) => &explanation(stand_in, &self.failure, pool)?,
@@ -55,23 +61,25 @@ impl Shrunk {
         };
         let heading = of_scenario.first().map(|cause| format!("# {cause}\n")).unwrap_or_default();
         put(&file, &format!("{heading}# Run with --seed {seed}\n{scenario}"))?;
-        let mut command = pool.program();
-        let repeat = if self.case.session.is_some() {
+
+        let mut spec = self.case.spec();
+        if spec.session.is_some() {
             let session = folder.join(SESSION);
-            record_session(self.case.clone(), pool, &session)?;
-            command.arg("replay").arg(&session);
-            format!("{} replay {}", program(), path_word(&session))
+            record_session(&self.case, pool, &session)?;
+            spec.session = Some(session);
         } else {
-            command.arg("run").arg(&file).args(["--seed", &seed.to_string()]).args(self.case.alert_flags());
-            run_command(&file, seed, self.case.alert_flags())
-        };
+            spec.source = ScenarioSource::File { path: file.display().to_string(), text: scenario.clone() };
+        }
+
+        let repeat = repeat_command(&spec, &Mask::default(), &absolute);
         put(&folder.join("command.txt"), &format!("{repeat}\n"))?;
         if self.failure.has_verdict() {
-            report(command, folder)?;
+            report(&spec, pool, folder)?;
         }
         remove(&folder.join(UNFINISHED))?;
+
         let Shrunk { failure, before, after, runs, exhausted, stand_in, .. } = self;
-        let repeat_without_session = stand_in.map(|_| run_command(&file, seed, &[]));
+        let repeat_without_session = stand_in.map(|_| run_command(&file, seed, &AlertSpec::default()));
         Ok(Saved {
             failure,
             why,
@@ -96,16 +104,19 @@ pub(super) fn save_unfinished(case: &Case, folder: &Path) {
     }
 }
 
-fn record_session(mut case: Case, pool: &mut Pool, file: &Path) -> Result<(), Error> {
-    case.session.iter_mut().for_each(|session| session.record_to = Some(file.to_owned()));
-    match pool.run(Job { explain: false, ..case.job() })? {
+fn record_session(case: &Case, pool: &mut Pool, file: &Path) -> Result<(), Error> {
+    let mut job = Job { explain: false, ..case.job() };
+    job.excerpt.record_to = Some(file.to_owned());
+    match pool.run(job)? {
         Err(crate::Breakdown::Refused(why) | crate::Breakdown::OutOfMemory(why)) => Err(Error::Refused(why)),
         _ => Ok(()),
     }
 }
 
 /// Writes the report and the terminal summary.
-fn report(mut command: std::process::Command, folder: &Path) -> Result<(), Error> {
+fn report(spec: &RunSpec, pool: &Pool, folder: &Path) -> Result<(), Error> {
+    let mut command = pool.program();
+    command.args(spec.arguments(&Mask::default(), &Path::to_owned));
     let output = command.arg("--report").arg(folder).output().map_err(Error::Spawn)?;
     put(&folder.join("summary.txt"), &String::from_utf8_lossy(&[output.stdout, output.stderr].concat()))
 }

@@ -65,18 +65,27 @@ impl Shrinker<'_> {
         let failure = goal.failure().clone();
         // Every step would take as long as it takes to detect a hang.
         let runs_max = if failure == Failure::Hang { 0 } else { self.runs_max };
+
         let written_out = answer.as_ref().ok().and_then(|run| case.with_faults_of(&run.record));
         let mut search = Search::new(self.pool, case, goal, runs_max);
         if let Some(case) = written_out {
             search.switch_to(case)?;
         }
+
         let original = search.best.clone();
         let mut progress = |case: &Case| {
-            case.size().into_iter().for_each(&mut *self.progress);
-            folder.inspect(|folder| folder::save_unfinished(case, folder));
+            if let Ok(size) = case.size() {
+                (self.progress)(size);
+            }
+            if let Some(folder) = folder {
+                folder::save_unfinished(case, folder);
+            }
         };
         search.run(&mut progress)?;
-        let (case, mut stand_in) = (search.best.clone(), None);
+        let case = search.best.clone();
+
+        // A session is easier to read as a scenario, if Trial's own clients can make it fail.
+        let mut stand_in = None;
         if let (Some(_), Ok(run)) = (&case.session, &answer) {
             let topics = &run.output.topics;
             if search.switch_to(case.with_stand_ins(topics))?
@@ -86,7 +95,10 @@ impl Shrinker<'_> {
                 stand_in = Some(search.best);
             }
         }
-        let (before, after, runs) = (original.size()?, case.size()?, search.runs);
+
+        let before = original.size()?;
+        let after = case.size()?;
+        let runs = search.runs;
         Ok(Shrunk { case, stand_in, failure, before, after, runs, exhausted: runs >= self.runs_max })
     }
 

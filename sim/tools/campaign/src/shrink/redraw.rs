@@ -28,14 +28,17 @@ pub(super) fn redraw(case: &Case, nemesis: &Table, allowed: &[Attack]) -> Vec<Ed
         Attack::LateRequest | Attack::StalledLink | Attack::LateWrite => has(FaultKind::LinkDelay),
         Attack::RepeatedRequest => has(FaultKind::Partition) && has(FaultKind::Kill),
     });
+
     let mut nemesis = nemesis.clone();
     nemesis.remove("branches");
     nemesis.insert("kinds".to_owned(), Vec::from_iter(kinds.map(|attack| attack.name())).into());
     nemesis.insert("vary".to_owned(), Vec::<&str>::new().into());
+
     let mut base = case.clone();
     base.faults.clear();
     base.file.insert("nemesis".to_owned(), nemesis.into());
     let base = std::rc::Rc::new(base);
+
     let attempt = |number: usize| {
         let base = base.clone();
         edit(move |case| {

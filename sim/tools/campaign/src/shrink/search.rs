@@ -14,8 +14,13 @@ use crate::{Answer, Error, Job, Pool};
 pub(super) type Edit = Box<dyn Fn(&mut Case)>;
 /// Proposes edits of one kind, the boldest first.
 type Pass = fn(&Case) -> Vec<Edit>;
-/// Passes, and the number of casts in which each of their edits is tried.
-type Stage = (&'static [Pass], usize);
+
+/// Passes that are applied together.
+struct ShrinkStage {
+    passes: &'static [Pass],
+    /// The number of casts in which each edit is tried.
+    casts: usize,
+}
 
 /// The passes that keep the seed and the hosts. Those that make runs cheaper come first.
 const PLAIN: [Pass; 10] = [
@@ -103,19 +108,29 @@ impl<'a> Search<'a> {
     pub(super) fn run(&mut self, progress: &mut dyn FnMut(&Case)) -> Result<(), Error> {
         self.needs_faults =
             self.goal.failure().may_be_trivial() && !self.fails_without_faults(self.best.clone())?;
-        let stages: [Stage; 3] = [(&PLAIN, 1), (&RECASTING, self.casts()), (&POLISHING, 1)];
+        let stages = [
+            ShrinkStage { passes: &PLAIN, casts: 1 },
+            ShrinkStage { passes: &RECASTING, casts: self.casts() },
+            ShrinkStage { passes: &POLISHING, casts: 1 },
+        ];
+
         self.descend(&stages[..2], progress)?;
         self.try_other_faults(&stages[..2], progress)?;
         self.descend(&stages, progress)
     }
 
     /// Shrinks other runs of the original's nemesis, for as long as the best case is large.
-    fn try_other_faults(&mut self, stages: &[Stage], progress: &mut dyn FnMut(&Case)) -> Result<(), Error> {
+    fn try_other_faults(
+        &mut self,
+        stages: &[ShrinkStage],
+        progress: &mut dyn FnMut(&Case),
+    ) -> Result<(), Error> {
         let nemesis = tables(&self.original.file, "nemesis").next().zip(self.original.scenario()?.nemesis);
         let Some((table, entry)) = nemesis else { return Ok(()) };
         let attempts = redraw(&self.best, table, &entry.kinds);
         for _ in 0..REDRAWS_MAX {
-            let (before, size) = (self.best.clone(), self.best.size()?);
+            let before = self.best.clone();
+            let size = before.size()?;
             if size.is_small() {
                 break;
             }
@@ -131,9 +146,9 @@ impl<'a> Search<'a> {
     }
 
     /// Applies the stages in order, and starts over after each that helped.
-    fn descend(&mut self, stages: &[Stage], progress: &mut dyn FnMut(&Case)) -> Result<(), Error> {
+    fn descend(&mut self, stages: &[ShrinkStage], progress: &mut dyn FnMut(&Case)) -> Result<(), Error> {
         let mut stage = 0;
-        while let Some((passes, casts)) = stages.get(stage) {
+        while let Some(ShrinkStage { passes, casts }) = stages.get(stage) {
             let mut improved = false;
             for pass in *passes {
                 improved |= self.pass(*pass, *casts, progress)?;
@@ -155,10 +170,12 @@ impl<'a> Search<'a> {
     }
 
     fn pass(&mut self, pass: Pass, casts: usize, progress: &mut dyn FnMut(&Case)) -> Result<bool, Error> {
-        let (mut from, mut improved) = (0, false);
+        let mut from = 0;
+        let mut improved = false;
         while let Some(index) = self.adopt_first(self.edits(pass).get(from..).unwrap_or_default(), casts)? {
             progress(&self.best);
-            (from, improved) = (from + index, true);
+            from += index;
+            improved = true;
         }
         Ok(improved)
     }
@@ -198,7 +215,10 @@ impl<'a> Search<'a> {
             let casts = if case.scenario().is_ok() { casts } else { 0 };
             (0..casts as i64).map(move |cast| (index, recast(case.clone(), cast)))
         });
-        let (mut submitted, mut seen, mut found) = (VecDeque::new(), BTreeSet::new(), None);
+
+        let mut submitted = VecDeque::new();
+        let mut seen = BTreeSet::new();
+        let mut found = None;
         while found.is_none() && self.runs < self.runs_max {
             while self.pool.has_room()
                 && let Some((index, case)) = candidates.next()
@@ -210,12 +230,14 @@ impl<'a> Search<'a> {
                     submitted.push_back((index, case, fingerprint));
                 }
             }
+
             let Some((index, case, fingerprint)) = submitted.pop_front() else { break };
             self.tried.insert(fingerprint);
             self.runs += 1;
             let answer = self.pool.answer()?;
             found = self.goal.is_met(&answer).then_some(Hit { index, case, answer });
         }
+
         self.pool.cancel();
         Ok(found)
     }

@@ -1,0 +1,182 @@
+//! Carries out a job inside a worker.
+
+use std::error::Error;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::time::Instant;
+
+use serde::Deserialize;
+use trial_reports::{RunRecord, Verdict};
+use trial_runner::spec::{Build, SpecError};
+use trial_runner::{Capture, Detail, Finished, Preloaded, PreparedRun, Run, RunError};
+use trial_server::session::{
+    Entry, Journal, OpenError, Outcome, Password, RecordError, Recorded, SessionFile, SessionHeader,
+    replay_excerpt,
+};
+use trial_server::{Cluster, ServedRun};
+
+use crate::job::{Breakdown, Job, JobOutput, TopicShape};
+
+/// Runs a job. `progress` is called whenever simulated time advances. `unexplained` gets a red run before it is
+/// repeated for its causes.
+pub(crate) fn execute(
+    job: &Job,
+    build: &Build,
+    progress: &mut dyn FnMut(),
+    unexplained: &dyn Fn(JobOutput),
+) -> Result<JobOutput, JobError> {
+    let began = Instant::now();
+    let prepared = prepare(job)?;
+    let repeat = job.explain.then(|| prepared.clone());
+
+    let (Finished { mut record, reached, .. }, topics) = run(job, prepared, build, progress)?;
+    build.stamp(&mut record, began.elapsed());
+    if !job.detailed {
+        (record.series, record.unavailability, record.timeline.events, record.timeline.lanes) =
+            Default::default();
+    }
+    let mut output = JobOutput { json: to_json(&record), reached, topics };
+
+    if let Some(mut repeat) = repeat.filter(|_| record.verdict != Verdict::Pass) {
+        unexplained(output.clone());
+        repeat.options.detail = Detail::Full;
+        // No chain of causes needs the alerts, and evaluating them is slow.
+        repeat.options.monitoring = None;
+
+        let (again, _) = run(job, repeat, build, progress)?;
+        record.why = again.record.why.filter(|_| again.record.trace_hash == record.trace_hash);
+        output.json = to_json(&record);
+    }
+    Ok(output)
+}
+
+/// The reason why a worker could not carry out a job.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum JobError {
+    #[error(transparent)]
+    Spec(#[from] SpecError),
+    #[error(transparent)]
+    Run(#[from] RunError),
+    #[error("--corpus")]
+    Corpus(#[source] io::Error),
+    #[error(transparent)]
+    Session(#[from] OpenError),
+    #[error(transparent)]
+    Record(#[from] RecordError<RunError>),
+    #[error("{0}: cannot be written")]
+    Unwritten(PathBuf, #[source] io::Error),
+    #[error("{0}")]
+    Uncancelled(String),
+}
+
+impl From<JobError> for Breakdown {
+    fn from(error: JobError) -> Breakdown {
+        let chain = std::iter::successors(Some(&error as &dyn Error), |error| (*error).source());
+        let message = chain.map(ToString::to_string).collect::<Vec<_>>().join(": ");
+        match error {
+            JobError::Run(RunError::World { .. } | RunError::Fault { .. } | RunError::Disk { .. }) => {
+                Breakdown::Aborted(message)
+            }
+            JobError::Run(RunError::TooLarge(_) | RunError::OutOfMemory(_)) => {
+                Breakdown::OutOfMemory(message)
+            }
+            _ => Breakdown::Refused(message),
+        }
+    }
+}
+
+fn prepare(job: &Job) -> Result<PreparedRun, JobError> {
+    let corpus = job.corpus_copy.as_ref().or(job.spec.corpus.as_ref()).map(std::fs::read);
+    let corpus = corpus.transpose().map_err(JobError::Corpus)?;
+
+    let files = Preloaded { corpus: corpus.map(Into::into), exporter: None };
+    let capture = Capture { coverage: job.coverage, all_rows: job.all_rows, ..Capture::default() };
+    Ok(PreparedRun::new(&job.spec, files, capture)?)
+}
+
+/// Returns the finished run, and the topics if it replayed a session without recording it.
+fn run(
+    job: &Job,
+    prepared: PreparedRun,
+    build: &Build,
+    progress: &mut dyn FnMut(),
+) -> Result<(Finished, Vec<TopicShape>), JobError> {
+    let (finished, topics) = match (&job.spec.session, &job.excerpt.record_to) {
+        (None, _) => (prepared.run(&mut |_, _| progress())?, Vec::new()),
+        (Some(session), None) => replay(job, SessionFile::open(session)?, prepared, progress)?,
+        (Some(session), Some(file)) => {
+            (record(job, SessionFile::open(session)?, prepared, build, file, progress)?, Vec::new())
+        }
+    };
+
+    // Part of a run is of no use to a pool, which repeats it with more memory.
+    match trial_memory::spent().filter(|_| finished.record.stopped.is_some()) {
+        Some(reason) => Err(RunError::from(reason).into()),
+        None => Ok((finished, topics)),
+    }
+}
+
+fn replay(
+    job: &Job,
+    session: SessionFile,
+    prepared: PreparedRun,
+    progress: &mut dyn FnMut(),
+) -> Result<(Finished, Vec<TopicShape>), JobError> {
+    let mut served = ServedRun::new(prepared, session.header.wall_start_ms)?;
+    let brokers = served.run.bootstrap();
+
+    replay_excerpt(session.entries, &job.excerpt.inputs, &mut served, &brokers, progress)?;
+    served.cancel_manual_faults().map_err(JobError::Uncancelled)?;
+
+    let topics = topics(&served.run);
+    Ok((served.run.finish(&mut |_| progress())?, topics))
+}
+
+/// Replays the excerpt, and writes it to `file` as a session of its own.
+fn record(
+    job: &Job,
+    session: SessionFile,
+    prepared: PreparedRun,
+    build: &Build,
+    file: &Path,
+    progress: &mut dyn FnMut(),
+) -> Result<Finished, JobError> {
+    let unwritten = |error| JobError::Unwritten(file.to_owned(), error);
+    // The session already has stand-ins for its passwords.
+    let users = Password::pair(&prepared.scenario.cluster.users, &prepared.scenario.cluster.users);
+    let header = SessionHeader::new(&job.spec, build, session.header.wall_start_ms);
+    let served = ServedRun::new(prepared, header.wall_start_ms)?;
+    let brokers = served.run.bootstrap();
+    let journal = Journal::create(file, header.to_json()).map_err(unwritten)?;
+
+    let mut recorded = Recorded::new(served, journal, brokers.clone(), users);
+    replay_excerpt(session.entries, &job.excerpt.inputs, &mut recorded, &brokers, progress)?;
+    recorded.cancel_manual_faults().map_err(JobError::Uncancelled)?;
+
+    let (served, journal) = recorded.end();
+    let finished = served.run.finish(&mut |_| progress())?;
+    // `close` reports any write error.
+    let _written = journal.put(vec![Entry::Outcome(Outcome::of(&finished.record))]);
+    journal.close().map_err(unwritten)?;
+    Ok(finished)
+}
+
+fn topics(run: &Run) -> Vec<TopicShape> {
+    #[derive(Deserialize)]
+    struct Partition {
+        topic: String,
+        replicas: Vec<i32>,
+    }
+
+    let partitions: Vec<Partition> =
+        serde_json::from_value(run.state()["partitions"].take()).expect("a run's state lists its partitions");
+    let shape = |partitions: &[Partition]| TopicShape {
+        name: partitions[0].topic.clone(),
+        replicas: partitions.iter().map(|partition| partition.replicas.clone()).collect(),
+    };
+    partitions.chunk_by(|a, b| a.topic == b.topic).map(shape).collect()
+}
+
+fn to_json(record: &RunRecord) -> String {
+    serde_json::to_string(record).expect("a record is plain data")
+}
