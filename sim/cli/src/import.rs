@@ -23,7 +23,7 @@ Examples:
   kubectl get kafka,kafkanodepool,kafkatopic -o yaml | trial import - > mine.toml
 
 Reads no records, changes nothing and copies no secrets. Notes say what was assumed or left out.")]
-pub struct Import {
+pub struct ImportArgs {
     /// Brokers' properties, compose files, resources for Strimzi or Confluent, values for Bitnami's chart,
     /// Terraform files for Amazon MSK, folders of these, or - for standard input.
     #[arg(
@@ -68,7 +68,7 @@ pub struct Import {
 }
 
 /// Writes the scenario, and its notes to standard error.
-pub fn import(import: &Import) -> Result<bool> {
+pub fn import(import: &ImportArgs) -> Result<bool> {
     let options = Options {
         cluster: import.cluster.clone(),
         brokers: import.brokers,
@@ -86,6 +86,7 @@ pub fn import(import: &Import) -> Result<bool> {
     } else {
         trial_import::from_files(&import.files, &options)?
     };
+
     match import.output.as_deref().filter(|file| *file != "-") {
         Some(file) => {
             let mut inputs =
@@ -111,6 +112,7 @@ pub fn in_place_of_scenario(named: &str, no_load: bool) -> Result<Option<String>
     if input::text(named).is_ok_and(|(_, text)| is_scenario(&text)) {
         return Ok(None);
     }
+
     let options = Options { no_load, variables: shell_variables(), ..Options::default() };
     let imported = trial_import::from_files(&[named.into()], &options)?;
     print_notes(&imported);

@@ -4,30 +4,82 @@ use std::io::{self, BufWriter, ErrorKind, Write};
 
 use anyhow::Result;
 use bytes::Bytes;
+use clap::{Args, Subcommand};
 use trial_storage::dump::{Decoder, DumpError, DumpOptions};
 
-use crate::args::Dump;
 use crate::out::complain;
 
+/// `trial log`.
+#[derive(Debug, Subcommand)]
+pub enum LogCommand {
+    /// Print partition files written by Trial or Apache Kafka, like kafka-dump-log.
+    Dump(DumpArgs),
+}
+
+/// `trial log dump`.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  trial log dump data/broker-1/orders-0/00000000000000000000.log   one line per batch
+  trial log dump --print-data-log orders-0/*.log                   plus one per record, with key and value
+  trial log dump --verify-index-only orders-0/*.index orders-0/*.timeindex
+
+Exit codes: 0 no problems, 1 a file is corrupt, 2 a file is unreadable or not a Kafka log file.")]
+pub struct DumpArgs {
+    /// Segments (.log), metadata snapshots (.checkpoint), indexes (.index, .timeindex, .txnindex), producer
+    /// snapshots (.snapshot) or leader-epoch-checkpoint.
+    #[arg(required_unless_present = "listed", value_name = "FILE")]
+    pub files: Vec<String>,
+    /// Files separated by commas, as for kafka-dump-log.
+    #[arg(long = "files", value_name = "FILES", value_delimiter = ',')]
+    pub listed: Vec<String>,
+    /// Print the records of `__consumer_offsets` as JSON.
+    #[arg(long, group = "decoder")]
+    pub offsets_decoder: bool,
+    /// Print the records of `__transaction_state` as JSON.
+    #[arg(long, group = "decoder")]
+    pub transaction_log_decoder: bool,
+    /// Print the records of `__cluster_metadata` as JSON.
+    #[arg(long, group = "decoder")]
+    pub cluster_metadata_decoder: bool,
+    /// Print the records of `__share_group_state` as JSON.
+    #[arg(long, group = "decoder")]
+    pub share_group_state_decoder: bool,
+    /// Print every record with its key and value as text.
+    #[arg(long)]
+    pub print_data_log: bool,
+    /// Print every record without its key and value.
+    #[arg(long)]
+    pub deep_iteration: bool,
+    /// With --print-data-log or a decoder: print only each record's key and value.
+    #[arg(long)]
+    pub skip_record_metadata: bool,
+    /// Verify indexes and print only the problems.
+    #[arg(long)]
+    pub verify_index_only: bool,
+}
+
 /// Dumps every file, continuing after errors. Returns true if none is corrupt.
-pub fn dump(arguments: &Dump) -> Result<bool> {
+pub fn dump(args: &DumpArgs) -> Result<bool> {
     let decoders = [
-        (arguments.offsets_decoder, Decoder::Offsets),
-        (arguments.transaction_log_decoder, Decoder::TransactionLog),
-        (arguments.cluster_metadata_decoder, Decoder::ClusterMetadata),
-        (arguments.share_group_state_decoder, Decoder::ShareGroupState),
+        (args.offsets_decoder, Decoder::Offsets),
+        (args.transaction_log_decoder, Decoder::TransactionLog),
+        (args.cluster_metadata_decoder, Decoder::ClusterMetadata),
+        (args.share_group_state_decoder, Decoder::ShareGroupState),
     ];
     let decoder = decoders.into_iter().find_map(|(chosen, decoder)| chosen.then_some(decoder));
     let mut dump = trial_storage::dump::Dump::new(DumpOptions {
-        print_data: arguments.print_data_log || decoder.is_some(),
+        print_data: args.print_data_log || decoder.is_some(),
         decoder: decoder.unwrap_or_default(),
-        deep: arguments.deep_iteration,
-        skip_record_metadata: arguments.skip_record_metadata,
-        verify_index_only: arguments.verify_index_only,
+        deep: args.deep_iteration,
+        skip_record_metadata: args.skip_record_metadata,
+        verify_index_only: args.verify_index_only,
     });
+
     let mut out = BufWriter::new(io::stdout().lock());
-    let (mut well, mut not_dumped) = (true, Vec::new());
-    for file in arguments.listed.iter().chain(&arguments.files) {
+    let mut well = true;
+    let mut not_dumped = Vec::new();
+    for file in args.listed.iter().chain(&args.files) {
         let dumped = dump.file(file, &mut load, &mut out);
         let flushed = out.flush().map_err(DumpError::Io);
         match dumped.and(flushed) {
@@ -41,13 +93,20 @@ pub fn dump(arguments: &Dump) -> Result<bool> {
             Err(error) => not_dumped.push(error),
         }
     }
+
     for (heading, lines) in dump.problems() {
         well = false;
         complain!("{heading}");
-        lines.iter().for_each(|line| complain!("{line}"));
+        for line in lines {
+            complain!("{line}");
+        }
     }
+
+    // The caller prints the last error.
     let Some(last) = not_dumped.pop() else { return Ok(well) };
-    not_dumped.iter().for_each(|error| complain!("error: {error}"));
+    for error in &not_dumped {
+        complain!("error: {error}");
+    }
     Err(last.into())
 }
 

@@ -1,4 +1,7 @@
 //! The `trial` binary: parses arguments, runs the subcommand and sets the exit code.
+//!
+//! Each command is one module with its own arguments. Several commands share `flags` (groups of flags), `input`
+//! (scenarios and earlier runs), `out` (the terminal and report folders) and `rerun`.
 
 #![allow(
     clippy::disallowed_types,
@@ -7,41 +10,49 @@
     reason = "only the binary prints output and measures wall time"
 )]
 
+// Shared by several commands.
 mod args;
+mod flags;
+mod guest;
+mod input;
+mod memory;
+mod out;
+mod rerun;
+mod summary;
+mod version;
+
+// One module per command.
 mod bench;
 mod campaign;
 mod compare;
-#[path = "why.rs"]
-mod explain;
-mod guest;
+mod debug;
 mod import;
-mod input;
-#[path = "run/junit.rs"]
-mod junit;
+mod inspect;
 mod list;
 mod log;
 mod manual;
-mod memory;
-#[path = "flags/monitoring.rs"]
-mod monitoring;
-mod out;
-#[path = "out/repeat.rs"]
-mod repeat;
 mod replay;
 mod run;
-#[path = "run/seeds.rs"]
-mod seeds;
 mod serve;
-#[path = "../../tools/server/src/served.rs"]
-mod session;
 mod shrink;
 mod size;
 mod sql;
-#[path = "out/stale.rs"]
-mod stale;
-mod summary;
 mod verify;
-mod worker;
+mod why;
+
+use out::stale; // SHIM
+// SHIM
+mod explain {
+    pub use crate::out::chains::print_chains;
+}
+// SHIM
+mod monitoring {
+    pub use crate::out::alerts::print_alerts;
+}
+// SHIM
+mod repeat {
+    pub use trial_campaign::command::path_word;
+}
 
 use std::process::ExitCode;
 
@@ -63,12 +74,12 @@ const BAD_INPUT: u8 = 2;
 
 fn main() -> ExitCode {
     let arguments = args::Arguments::from_command_line().unwrap_or_else(|error| refuse(&error));
-    if writes_results(&arguments.command) {
+    if arguments.command.writes_results() {
         out::outlive_readers();
     }
 
     let is_worker = matches!(arguments.command, args::Command::Worker);
-    let code = match memory::watch(arguments.max_memory, is_worker).and_then(|()| execute(arguments.command))
+    let code = match memory::watch(arguments.max_memory, is_worker).and_then(|()| arguments.command.execute())
     {
         Ok(true) => HOLDS,
         Ok(false) => FAILS,
@@ -80,55 +91,11 @@ fn main() -> ExitCode {
     ExitCode::from(out::failure().unwrap_or(code))
 }
 
-/// Runs a subcommand. Returns true if all that it checked held.
-fn execute(command: args::Command) -> anyhow::Result<bool> {
-    match command {
-        args::Command::Run(run) => run::run(&run),
-        args::Command::Campaign(campaign) => campaign::campaign(&campaign),
-        args::Command::Shrink(shrink) => shrink::shrink(&shrink),
-        args::Command::Worker => worker::work(),
-        args::Command::Bench(bench) => bench::bench(&bench),
-        args::Command::Size(size) => size::size(&size),
-        args::Command::Serve(serve) => serve::serve(&serve),
-        args::Command::Sql(sql) => sql::sql(&sql),
-        args::Command::Replay(replay) => replay::replay(&replay),
-        args::Command::Why(why) => explain::why(&why),
-        args::Command::Inspect(inspect) => explain::inspect(&inspect),
-        args::Command::Debug(debug) => explain::debug(&debug),
-        args::Command::Compare(compare) => compare::compare(&compare),
-        args::Command::Calibrate(calibrate) => bench::calibrate(&calibrate),
-        args::Command::Import(import) => import::import(&import),
-        args::Command::List(list) => list::list(&list),
-        args::Command::Log(args::Log::Dump(dump)) => log::dump(&dump),
-        args::Command::Manual(part) => manual::manual(&part),
-        args::Command::Verify(verify) => verify::verify(&verify),
-    }
-}
-
-/// Returns true for a command that writes files, which must not depend on anybody reading its output.
-fn writes_results(command: &args::Command) -> bool {
-    use args::Command::{Bench, Calibrate, Campaign, Compare, Import, Replay, Run, Serve, Shrink, Size, Why};
-    matches!(
-        command,
-        Bench(_)
-            | Calibrate(_)
-            | Campaign(_)
-            | Compare(_)
-            | Import(_)
-            | Replay(_)
-            | Run(_)
-            | Serve(_)
-            | Shrink(_)
-            | Size(_)
-            | Why(_)
-    )
-}
-
 /// Prints the help, or the error in the command line, and exits.
 fn refuse(error: &clap::Error) -> ! {
     if error.use_stderr() {
         let message = error.to_string();
-        stale::report_bad_flags(&Vec::from_iter(std::env::args_os()), &message);
+        out::stale::report_bad_flags(&Vec::from_iter(std::env::args_os()), &message);
         if !out::is_harmless(&message) {
             complain!("{}", message.trim_end());
             std::process::exit(BAD_INPUT.into());

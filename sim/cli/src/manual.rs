@@ -38,6 +38,7 @@ pub enum Manual {
 
 pub fn manual(part: &Manual) -> Result<bool> {
     let mut command = Arguments::command().disable_help_subcommand(true);
+
     match part {
         Manual::Pages { folder } => std::fs::create_dir_all(folder)
             .and_then(|()| clap_mangen::generate_to(command, folder))
@@ -49,7 +50,9 @@ pub fn manual(part: &Manual) -> Result<bool> {
         }
         Manual::Metrics => {
             say!("| metric | meaning |\n|---|---|");
-            Metric::ALL.iter().for_each(|metric| say!("| `{}` | {} |", metric.name(), metric.help()));
+            for metric in Metric::ALL {
+                say!("| `{}` | {} |", metric.name(), metric.help());
+            }
         }
         Manual::Flags => {
             command.build();

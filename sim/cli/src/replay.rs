@@ -1,158 +1,202 @@
 //! `trial replay`: reruns a recorded session and checks that it matches the recording.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use anyhow::{Context, Result};
+use clap::Args;
 use trial_reports::{RunRecord, Verdict};
-use trial_server::session::{Checkpoint, Ending, ReplayError, Replayed, replay as replay_session};
+use trial_runner::footprint::Footprint;
+use trial_runner::spec::{Build, Changes};
+use trial_runner::{Capture, Detail, Finished, Preloaded, PreparedRun, RunError, RunSpec};
+use trial_server::ServedRun;
+use trial_server::session::{Ending, ReplayError, Replayed, SessionFile};
 
-use crate::args::Replay;
-use crate::explain::recipe::{self, Recipe};
-use crate::out::{complain, say};
-use crate::serve::call_off;
-use crate::session::SessionHeader;
-use crate::{input, run};
+use crate::flags::ChangeArgs;
+use crate::out::report::{self, HistoryFile};
+use crate::out::{complain, say, stale};
+use crate::version::BUILD;
+use crate::{input, memory, rerun};
+
+/// `trial replay`.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  trial replay session.trial                     replay the session and write a report
+  trial replay session.trial --json              one JSON object on standard output (schema trial.run/1)
+
+All external input is replayed at its original virtual time. On the build that recorded it, the run is identical,
+event for event. A truncated or corrupt file is replayed up to the damage.
+Exit codes: 0 passed, 1 a check failed or the replay diverged, 2 bad input.")]
+pub struct ReplayArgs {
+    /// A session file written by `trial serve --record`.
+    pub session: PathBuf,
+    #[command(flatten)]
+    pub changes: ChangeArgs,
+    /// Report folder, created if needed. [default: trial-report/SCENARIO-replayed-SEED]
+    #[arg(long, value_name = "DIR")]
+    pub report: Option<PathBuf>,
+    /// Print one JSON object (schema trial.run/1) instead of the summary. Writes a report only with --report.
+    #[arg(long)]
+    pub json: bool,
+    /// Also write the history of the scenario's clients, as JSON lines (.ndjson) or in the format of Jepsen's
+    /// Kafka workload (.edn).
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["set", "without_fault"])]
+    pub history: Option<PathBuf>,
+}
 
 /// Replays a session. Returns true if the run passed and did not diverge.
-pub fn replay(replay: &Replay) -> Result<bool> {
-    let began = Instant::now();
-    let name = replay.session.display();
-    replay.report.iter().for_each(|folder| crate::stale::remove_report(folder, "record.json"));
-    let (mut session, setting) = crate::worker::open_session(&replay.session)?;
-    let scenario = setting.scenario().with_context(|| name.to_string())?;
-    let recipe = Recipe::of_session(&replay.session, &setting)?.changed(&replay.changes)?;
-    let suffix = if replay.changes.is_empty() { "" } else { "-changed" };
-    let folder = match (&replay.report, replay.json) {
-        (Some(folder), _) => Some(folder.clone()),
-        (None, true) => None,
-        (None, false) => Some(PathBuf::from(format!(
-            "trial-report/{}-replayed-{}{suffix}",
-            input::folder_name(&scenario.name),
-            setting.seed
-        ))),
-    };
-    if let Some(folder) = &folder {
-        input::report_folder(folder)?;
-        crate::stale::remove_report(folder, "record.json");
+pub fn replay(args: &ReplayArgs) -> Result<bool> {
+    if let Some(folder) = &args.report {
+        stale::remove_report(folder, report::RECORD);
     }
-    let history = replay.history.as_deref().map(input::history_format).transpose()?;
-    let report = |mut finished: trial_runner::Finished| {
-        recipe::attach(Some(&recipe), &mut finished.record, folder.as_deref())?;
-        let history = replay.history.as_deref().zip(history);
-        let (record, html) = run::written(finished, history, folder.as_deref())?;
-        if replay.json {
-            say!("{}", serde_json::to_string(&record).context("cannot serialize the results")?);
+    let session = SessionFile::open(&args.session)?;
+    let recorded = session.spec()?;
+    let capture = Capture { detail: Detail::Samples, history: args.history.is_some(), ..Capture::default() };
+    let prepared = PreparedRun::new(&recorded, Preloaded::default(), capture)
+        .with_context(|| args.session.display().to_string())?;
+    let spec = rerun::of_session(&args.session, &recorded)?;
+    let spec = rerun::changed(spec, args.changes.added_to(Changes::default()))?;
+
+    let folder = args.report.clone().or_else(|| {
+        let name = input::folder_name(&prepared.scenario.name);
+        let suffix = if args.changes.is_empty() { "" } else { "-changed" };
+        (!args.json).then(|| format!("trial-report/{name}-replayed-{}{suffix}", spec.seed).into())
+    });
+    if let Some(folder) = &folder {
+        report::prepare(folder)?;
+    }
+    let history = args.history.as_deref().map(HistoryFile::create).transpose()?;
+    let results = Results { args, spec: &spec, folder: folder.as_deref(), history };
+
+    // A changed run has nothing to match.
+    if !args.changes.is_empty() {
+        return Ok(results.publish(rerun::run(&spec, Detail::Samples)?)?.verdict == Verdict::Pass);
+    }
+    replay_as_recorded(session, prepared, &results)
+}
+
+fn replay_as_recorded(
+    mut session: SessionFile,
+    prepared: PreparedRun,
+    results: &Results<'_>,
+) -> Result<bool> {
+    let began = Instant::now();
+    let name = results.args.session.display();
+    let recorded_by = session.header.build();
+    Footprint::of(&prepared.scenario, None).admit()?;
+    let mut served = ServedRun::new(prepared, session.header.wall_start_ms)?;
+
+    let replayed = match session.replay(&mut served, &BUILD) {
+        Ok(replayed) => replayed,
+        Err(ReplayError::Diverged(mismatch)) => {
+            complain!("{name}: DIVERGED: {mismatch}; {}", builds(&recorded_by));
+            return Ok(false);
+        }
+        Err(ReplayError::Cluster(RunError::OutOfMemory(_))) => {
+            return memory::passed(&results.publish(served.run.finish(&mut |_| ())?)?);
+        }
+        Err(error) => return Err(error.into()),
+    };
+    warn_of_damage(&results.args.session, &replayed);
+
+    let at_end = served.run.position();
+    let mut finished = served.run.finish(&mut |_| ())?;
+    BUILD.stamp(&mut finished.record, began.elapsed());
+    let record = results.publish(finished)?;
+
+    let difference = match &replayed.ending {
+        // The memory budget stopped the session here.
+        Ending::Whole(outcome) if (outcome.events, outcome.hash) == at_end => None,
+        _ if record.stopped.is_some() => return memory::passed(&record),
+        _ => replayed.difference(&record),
+    };
+    let Some(difference) = difference else {
+        if !results.args.json {
+            say!("  replayed      {}", agreement(&replayed));
+        }
+        return memory::passed(&record);
+    };
+
+    let tell = |label: &str, text: String| {
+        if results.args.json { complain!("{text}") } else { say!("  {label:<14}{text}") }
+    };
+    tell("replayed", format!("DIVERGED: {difference}; {}", builds(&recorded_by)));
+    if recorded_by != *BUILD {
+        tell("today", verdict_of_today(&replayed, &record));
+    }
+    memory::passed(&record).map(|_| false)
+}
+
+/// The places where a replay's results go.
+struct Results<'a> {
+    args: &'a ReplayArgs,
+    spec: &'a RunSpec,
+    folder: Option<&'a Path>,
+    history: Option<HistoryFile<'a>>,
+}
+
+impl Results<'_> {
+    /// Writes the files and prints the record, which it returns.
+    fn publish(&self, mut finished: Finished) -> Result<RunRecord> {
+        report::attach(Some(self.spec), &mut finished.record, self.folder)?;
+        if let Some(history) = &self.history {
+            history.write(&finished)?;
+        }
+        let record = finished.record;
+        let html = self.folder.map(|folder| report::write(&record, folder)).transpose()?;
+
+        if self.args.json {
+            report::print_json(&record)?;
         } else {
             crate::summary::print_summary(&record, html);
         }
-        anyhow::Ok(record)
-    };
-    if !replay.changes.is_empty() {
-        return Ok(report(recipe.run(trial_runner::Detail::Samples)?)?.verdict == Verdict::Pass);
+        Ok(record)
     }
-    let mut cluster = setting.open(history.is_some(), None)?;
-    let brokers = cluster.0.bootstrap();
-    let replayed = match replay_session(&mut session, &mut cluster, &brokers) {
-        Ok(replayed) => replayed,
-        Err(parted @ ReplayError::Diverged { .. }) => {
-            complain!("{name}: DIVERGED: {parted}; {}", builds(&setting));
-            return Ok(false);
-        }
-        Err(ReplayError::Cluster(trial_runner::RunError::OutOfMemory(_))) => {
-            return crate::memory::passed(&report(cluster.0.finish(&mut |_| ())?)?);
-        }
-        Err(ReplayError::Cluster(error)) => return Err(error.into()),
-    };
-    warn(replay, &replayed);
-    if !matches!(replayed.ending, Ending::Whole(_)) {
-        // The recording ended before the session cancelled its manual faults.
-        call_off(&mut cluster)?;
-    }
-    let at_end = cluster.0.position();
-    let mut finished = cluster.0.finish(&mut |_| ())?;
-    finished.record.wall_ns = u64::try_from(began.elapsed().as_nanos()).unwrap_or(u64::MAX);
-    finished.record.commit = env!("TRIAL_COMMIT").to_owned();
-    let record = report(finished)?;
-    let same = match &replayed.ending {
-        // The memory budget stopped the session here.
-        Ending::Whole(outcome) if (outcome.events, outcome.hash) == at_end => ReplayMatch::Yes,
-        _ if record.stopped.is_some() => return crate::memory::passed(&record),
-        _ => compare(&replayed, &record),
-    };
-    let verdict = match &same {
-        ReplayMatch::Yes => format!("{} inputs; identical to the recording", replayed.inputs),
-        ReplayMatch::NotKnown(agreeing) => format!(
-            "{} inputs; the recording has no final hash, but its {agreeing} checkpoints match",
-            replayed.inputs
-        ),
-        ReplayMatch::No(difference) => format!("DIVERGED: {difference}; {}", builds(&setting)),
-    };
-    if !replay.json {
-        say!("  replayed      {verdict}");
-    } else if matches!(same, ReplayMatch::No(_)) {
-        complain!("{verdict}");
-    }
-    Ok(crate::memory::passed(&record)? && !matches!(same, ReplayMatch::No(_)))
 }
 
-/// Warns if the recording is truncated or corrupt.
-fn warn(replay: &Replay, replayed: &Replayed) {
-    let name = replay.session.display();
-    let (what, inputs) = match &replayed.ending {
+fn warn_of_damage(session: &Path, replayed: &Replayed) {
+    let what = match &replayed.ending {
         Ending::Whole(_) => return,
-        Ending::Early => ("the recording is truncated".to_owned(), replayed.inputs),
-        Ending::Damaged(error) => (error.to_string(), replayed.inputs),
+        Ending::Early => "the recording is truncated".to_owned(),
+        Ending::Damaged(error) => error.to_string(),
     };
     complain!(
-        "{name}: {what}; replaying the first {inputs} inputs, then continuing without external clients"
+        "{}: {what}; replaying the first {} inputs, then continuing without external clients",
+        session.display(),
+        replayed.inputs
     );
 }
 
-/// The result of comparing a replay with its recording.
-enum ReplayMatch {
-    /// The final hashes match.
-    Yes,
-    /// The recording has no final hash, but this many checkpoints match.
-    NotKnown(usize),
-    /// The replay diverged; the text says where.
-    No(String),
-}
-
-fn compare(replayed: &Replayed, record: &RunRecord) -> ReplayMatch {
-    let of_run = |c: &Checkpoint| (c.event, c.at.0, format!("{:032x}", c.hash));
-    let recorded = replayed.checkpoints.iter().map(of_run);
-    if let Some((index, theirs)) =
-        recorded.enumerate().find(|(index, theirs)| record.checkpoints.get(*index) != Some(theirs))
-    {
-        let since = index.checked_sub(1).map_or(0, |index| replayed.checkpoints[index].event);
-        return ReplayMatch::No(format!(
-            "the first checkpoint that differs is after event {} at {}; the runs match up to event {since}",
-            theirs.0,
-            trial_node::Time(theirs.1)
-        ));
-    }
-    match &replayed.ending {
-        Ending::Whole(outcome) => {
-            let hash = format!("{:032x}", outcome.hash);
-            if (outcome.events, &hash) == (record.events, &record.trace_hash) {
-                return ReplayMatch::Yes;
-            }
-            let last = replayed.checkpoints.last().map_or(0, |c| c.event);
-            ReplayMatch::No(format!(
-                "expected final hash {hash} after {} events; all checkpoints up to event {last} match",
-                outcome.events
-            ))
-        }
-        Ending::Early | Ending::Damaged(_) => ReplayMatch::NotKnown(replayed.checkpoints.len()),
+fn agreement(Replayed { inputs, ending, checkpoints, .. }: &Replayed) -> String {
+    match ending {
+        Ending::Whole(_) => format!("{inputs} inputs; identical to the recording"),
+        Ending::Early | Ending::Damaged(_) => format!(
+            "{inputs} inputs; the recording has no final hash, but its {} checkpoints match",
+            checkpoints.len()
+        ),
     }
 }
 
 /// Names the build that recorded the session and the one replaying it.
-fn builds(setting: &SessionHeader) -> String {
-    let this = env!("TRIAL_COMMIT");
-    if setting.commit == this {
-        return format!("recorded by this build ({this})");
+fn builds(recorded_by: &Build) -> String {
+    if *recorded_by == *BUILD {
+        return format!("recorded by this build ({})", BUILD.commit);
     }
-    format!("recorded by trial {} ({}), but this build is {this}", setting.version, setting.commit)
+    format!("recorded by trial {recorded_by}, but this build is {}", *BUILD)
+}
+
+/// Sets this build's verdict beside the recorded one.
+fn verdict_of_today(replayed: &Replayed, record: &RunRecord) -> String {
+    let now = if record.verdict == Verdict::Pass { "passes" } else { "fails" };
+    let left_out = match replayed.skipped {
+        0 => String::new(),
+        skipped => format!(", of which {skipped} could not be applied"),
+    };
+    let then = match &replayed.ending {
+        Ending::Whole(outcome) if outcome.passed => "the recorded run passed",
+        Ending::Whole(_) => "the recorded run failed",
+        Ending::Early | Ending::Damaged(_) => "the recording has no verdict",
+    };
+    format!("the run {now} with all {} inputs{left_out}; {then}", replayed.inputs)
 }

@@ -1,150 +1,113 @@
-//! `trial inspect`, `trial debug` and `trial why`, and the explanation in a red run's summary.
+//! `trial why`: explains a failure, a record, a slow request or an outage.
 
-#[path = "flags/past_run.rs"]
-pub mod args;
-#[path = "compare/runs.rs"]
-pub mod compare;
-#[path = "input/recipe.rs"]
-pub mod recipe;
-#[path = "input/past_run.rs"]
-mod source;
-
-use std::io::{BufRead, IsTerminal, Write};
+use std::path::PathBuf;
 
 use anyhow::{Context, Result};
-use trial_explain::{Debugger, Question, Roster, Selection, Snapshot};
+use clap::Args;
+use trial_explain::{Question, Roster};
 use trial_node::Time;
-use trial_reports::{Explanation, RunRecord};
-use trial_runner::Detail;
+use trial_reports::RunRecord;
+use trial_runner::{Detail, RunSpec};
 
-use crate::input;
-use crate::out::{complain, say};
-use recipe::Recipe;
-use source::Subject;
+use crate::flags::PastRunArgs;
+use crate::input::past_run::PastRun;
+use crate::input::recipe;
+use crate::out::{report, say};
+use crate::rerun;
 
-/// The most chains that a summary mentions after the first.
-const OTHER_CHAINS_MAX: usize = 3;
+/// `trial why`.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  trial why                                        what went wrong in the newest report, and which faults mattered
+  trial why unclean-election --record 0:2500       what became of record 2500 of producer 0
+  trial why leader-crash --outage orders-0         why a partition was unavailable
+  trial why session.trial --slow --at 12s          where a request's time went
+  trial why mine.toml --set min.insync.replicas=2  the same run with one change
 
-/// Shows the cluster at the given times.
-pub fn inspect(arguments: &args::Inspect) -> Result<bool> {
-    let subject = Subject::find(&arguments.source)?;
-    for time in &arguments.at {
-        let snapshot = subject.read(&|archive| match view(arguments, archive.roster(), time) {
-            Ok((at, selection)) => {
-                let state = archive.state_at(at)?;
-                Ok(Ok(Snapshot::new(archive.roster(), &state, at, &selection)))
-            }
-            Err(refusal) => Ok(Err(refusal)),
-        })??;
-        if arguments.json { say!("{}", snapshot.to_json()) } else { say!("{snapshot}") }
-    }
-    Ok(true)
-}
-
-fn view(arguments: &args::Inspect, roster: &Roster, time: &str) -> Result<(Time, Selection)> {
-    let selection = match &arguments.partition {
-        Some(name) => Selection::of(roster, name).context("--partition")?,
-        None if arguments.all || arguments.json => Selection::all(roster),
-        None => Selection::brief(roster),
-    };
-    Ok((roster.time(time).context("--at")?, selection))
-}
-
-/// Steps through a run with commands from standard input.
-pub fn debug(arguments: &args::Debug) -> Result<bool> {
-    let (recording, record) = Subject::find(&arguments.source)?.load()?;
-    let mut debugger = Debugger::new(&recording, &record);
-    arguments.at.as_ref().map(|at| debugger.goto(at)).transpose().context("--at")?;
-    let (mut input, mut last) = (std::io::stdin().lock(), String::new());
-    let is_typed = input.is_terminal();
-    if is_typed {
-        say!(
-            "{}, seed {}, ends at {}. Type `help` for the commands.",
-            record.scenario,
-            record.seed,
-            recording.roster.end
-        );
-    }
-    loop {
-        if is_typed {
-            write!(std::io::stderr(), "{}> ", debugger.now())?;
-        }
-        let mut bytes = Vec::new();
-        if input.read_until(b'\n', &mut bytes).context("standard input")? == 0 {
-            return Ok(true);
-        }
-        // This leaves the ASCII of a script with a byte order mark, or in UTF-16.
-        let line = String::from_utf8_lossy(&bytes).replace(['\u{feff}', '\u{fffd}', '\0'], "");
-        if !(is_typed && line.trim().is_empty()) {
-            last = line;
-        }
-        let commands = last.split('#').next().unwrap_or_default().split(';');
-        for command in commands.map(str::trim).filter(|command| !command.is_empty()) {
-            match debugger.execute(command) {
-                Ok(Some(output)) => say!("{output}"),
-                Ok(None) => return Ok(true),
-                Err(error) if is_typed => complain!("error: {error}"),
-                Err(error) => return Err(error.into()),
-            }
-        }
-    }
+Exit codes: 0 the question was answered, even if the run is red; 2 bad input.")]
+pub struct WhyArgs {
+    #[command(flatten)]
+    pub source: PastRunArgs,
+    /// Explain the violations of this checker, or the violation with this number.
+    #[arg(long, value_name = "CHECKER", group = "question")]
+    pub violation: Option<String>,
+    /// Follow one record: PRODUCER:NUMBER, or PARTITION@OFFSET.
+    #[arg(long, value_name = "RECORD", group = "question")]
+    pub record: Option<String>,
+    /// Explain the slowest write and request, or the slowest write to one partition.
+    #[arg(long, value_name = "PARTITION", groups = ["question", "timed"])]
+    pub slow: Option<Option<String>>,
+    /// Explain the longest outage, or that of one partition.
+    #[arg(long, value_name = "PARTITION", groups = ["question", "timed"])]
+    pub outage: Option<Option<String>>,
+    /// With --slow or --outage: look only at this time.
+    #[arg(long, value_name = "TIME", requires = "timed")]
+    pub at: Option<String>,
+    /// Do not repeat the run without each fault to see which ones mattered.
+    #[arg(long)]
+    pub no_reruns: bool,
+    /// Also write a report with the answer, the table of faults and the slider.
+    #[arg(long, value_name = "DIR")]
+    pub report: Option<PathBuf>,
+    /// Print the answer as JSON, like `why` in record.json.
+    #[arg(long)]
+    pub json: bool,
 }
 
 /// Prints chains of causes, and which faults mattered.
-pub fn why(arguments: &args::Why) -> Result<bool> {
-    let subject = Subject::find(&arguments.source)?;
-    let (recording, mut record) = subject.load()?;
-    let question = question(arguments, &recording.roster)?;
+pub fn why(args: &WhyArgs) -> Result<bool> {
+    let run = PastRun::find(&args.source)?;
+    let (recording, mut record) = run.load()?;
+    let question = question(args, &recording.roster)?;
     if let Some(question) = &question {
         record.why = Some(trial_explain::answer(&recording, &record, question)?);
     }
-    record.why.iter().filter(|_| !arguments.json).for_each(|why| say!("{why}"));
-    if question.is_none() && !arguments.no_reruns {
-        weigh(&subject.recipe, &mut record)?;
+
+    // The answer comes first, because the reruns take a while.
+    if let Some(why) = record.why.as_ref().filter(|_| !args.json) {
+        say!("{why}");
     }
+    if question.is_none() && !args.no_reruns {
+        weigh(&run.spec, &mut record)?;
+    }
+
     let why = record.why.clone().unwrap_or_default();
-    if arguments.json {
+    if args.json {
         say!("{}", serde_json::to_string(&why)?);
     } else if why.faults.iter().any(|fault| fault.without.is_some()) {
         say!("\nWhich faults mattered:\n{}", trial_reports::aligned(&why.fault_table()));
     }
-    if let Some(folder) = &arguments.report {
+
+    if let Some(folder) = &args.report {
         let links = why.chains.iter().flat_map(|chain| &chain.steps);
         record.frames = trial_explain::frames(&recording, links.map(|step| Time(step.at_ns)));
-        input::report_folder(folder)?;
-        crate::stale::remove_report(folder, "record.json");
-        recipe::attach(Some(&subject.recipe), &mut record, Some(folder))?;
+        report::prepare(folder)?;
+        report::attach(Some(&run.spec), &mut record, Some(folder))?;
         trial_reports::write(&record, folder).context("--report")?;
     }
     Ok(true)
 }
 
-fn question(arguments: &args::Why, roster: &Roster) -> Result<Option<Question>> {
-    let at = arguments.at.as_ref().map(|at| roster.time(at)).transpose().context("--at")?;
+fn question(args: &WhyArgs, roster: &Roster) -> Result<Option<Question>> {
+    let at = args.at.as_ref().map(|at| roster.time(at)).transpose().context("--at")?;
     let questions = [
-        arguments.violation.clone().map(Question::Violation),
-        arguments.record.clone().map(Question::Record),
-        arguments.slow.clone().map(|partition| Question::Slow { partition, at }),
-        arguments.outage.clone().map(|partition| Question::Outage { partition, at }),
+        args.violation.clone().map(Question::Violation),
+        args.record.clone().map(Question::Record),
+        args.slow.clone().map(|partition| Question::Slow { partition, at }),
+        args.outage.clone().map(|partition| Question::Outage { partition, at }),
     ];
     Ok(questions.into_iter().flatten().next())
 }
 
-fn weigh(recipe: &Recipe, record: &mut RunRecord) -> Result<()> {
-    let scenario = recipe.scenario()?.pinned(record.drawn_scenario.as_deref());
-    let rerun = |without: &[usize]| recipe.with(&scenario.without_faults(without)?).run(Detail::Off);
+/// Repeats the run without its faults, to see which of them mattered.
+fn weigh(spec: &RunSpec, record: &mut RunRecord) -> Result<()> {
+    let scenario = spec.scenario()?.pinned(record.drawn_scenario.as_deref());
+    let rerun = |without: &[usize]| {
+        rerun::run(&recipe::stored(spec, &scenario.without_faults(without)?), Detail::Off)
+    };
     trial_explain::weigh_faults(record, &|without| {
         rerun(without).map(|it| it.record).map_err(|it| format!("{it:#}"))
     });
     Ok(())
-}
-
-/// Prints the first lines of a red run's summary.
-pub fn print_chains(record: &RunRecord) {
-    let Some(Explanation { chains, .. }) = &record.why else { return };
-    let Some((first, others)) = chains.split_first() else { return };
-    say!("  WHY           {}", first.headline);
-    first.steps.iter().for_each(|step| say!("                - {}", step.what));
-    others.iter().take(OTHER_CHAINS_MAX).for_each(|chain| say!("  ALSO          {}", chain.headline));
-    say!("");
 }

@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use clap::Args;
 use trial_reports::Condition;
 
+use crate::flags::{self, ChangeArgs};
+
 /// `trial compare`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
@@ -25,7 +27,7 @@ A condition is a metric (throughput, p50, p99, p99.9, max, end to end p99, CPU, 
 A relative bound such as +10% ignores differences that are within the noise.
 
 Exit codes: 0 no condition was met, 1 a condition was met, 2 bad input or an inconclusive condition.")]
-pub struct Compare {
+pub struct CompareArgs {
     /// Report folders or bench.json files from `trial bench`; the first is the baseline. Also accepts `trial
     /// run --json` output and OpenMessaging Benchmark results.
     #[arg(required = true, value_name = "REPORT")]
@@ -40,8 +42,8 @@ pub struct Compare {
     #[arg(long, value_name = "FILE")]
     pub html: Option<PathBuf>,
     /// With scenarios: the seed of both runs or, given twice, of each.
-    #[arg(long, value_name = "N", value_parser = super::seed)]
+    #[arg(long, value_name = "N", value_parser = flags::seed)]
     pub seed: Vec<u64>,
     #[command(flatten)]
-    pub changes: crate::explain::args::Changes,
+    pub changes: ChangeArgs,
 }

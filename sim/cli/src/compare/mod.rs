@@ -1,12 +1,15 @@
 //! `trial compare`: compares benchmark reports and checks `--fail-if` conditions.
 
+mod args;
+mod runs;
+
 use anyhow::{Context, Result, bail, ensure};
 use serde::Serialize;
 use trial_explain::Parting;
 use trial_reports::{Checked, Comparison, Side, check, compare_html, compare_text};
 
-use crate::args::Compare;
-use crate::explain::compare::{are_repeatable, needs_running, runs};
+pub use self::args::CompareArgs;
+use self::runs::{are_repeatable, needs_running, runs};
 use crate::input;
 use crate::out::{complain, say};
 
@@ -22,35 +25,40 @@ struct JsonOutput<'a> {
 }
 
 /// Compares the reports. Returns true if no `--fail-if` condition is met.
-pub fn compare(arguments: &Compare) -> Result<bool> {
+pub fn compare(args: &CompareArgs) -> Result<bool> {
     ensure!(
-        arguments.reports.len() > 1 || !arguments.fail_if.is_empty() || needs_running(arguments),
+        args.reports.len() > 1 || !args.fail_if.is_empty() || needs_running(args),
         "nothing to compare; pass a second report, or a condition such as --fail-if 'p99 > 20ms'"
     );
-    if let Some(file) = &arguments.html {
+    if let Some(file) = &args.html {
         input::writable("--html", file)?;
     }
-    let (sides, parting) = sides(arguments)?;
+
+    let (sides, parting) = sides(args)?;
     let comparison = match (trial_reports::compare(&sides), &parting) {
         // A session without workloads has no figures, but can still part from another.
-        (Err(_), Some(parting)) if arguments.fail_if.is_empty() && arguments.html.is_none() => {
+        (Err(_), Some(parting)) if args.fail_if.is_empty() && args.html.is_none() => {
             let json = serde_json::json!({ "schema": "trial.compare/1", "parting": parting });
-            say!("{}", if arguments.json { json.to_string() } else { parting.to_string() });
+            say!("{}", if args.json { json.to_string() } else { parting.to_string() });
             return Ok(true);
         }
         (comparison, _) => comparison?,
     };
-    let Checked { holds, undecided } = check(&sides, &arguments.fail_if)?;
-    if let Some(file) = &arguments.html {
+    let Checked { holds, undecided } = check(&sides, &args.fail_if)?;
+    if let Some(file) = &args.html {
         input::write("--html", file, &compare_html(&comparison))?;
     }
-    if arguments.json {
+
+    if args.json {
         let printed = JsonOutput { comparison: &comparison, failed: &holds, undecided: &undecided, parting };
         say!("{}", serde_json::to_string(&printed).context("cannot serialize the comparison")?);
     } else {
         say!("{}", compare_text(&comparison).trim_end());
-        parting.iter().for_each(|parting| say!("\n{parting}"));
+        if let Some(parting) = &parting {
+            say!("\n{parting}");
+        }
     }
+
     for line in &holds {
         complain!("failed: {line}");
     }
@@ -62,16 +70,17 @@ pub fn compare(arguments: &Compare) -> Result<bool> {
 }
 
 /// Loads the figures to compare. For two runs, also finds where they part.
-fn sides(arguments: &Compare) -> Result<(Vec<Side>, Option<Parting>)> {
-    if needs_running(arguments) {
-        return runs(arguments).map(|(sides, parting)| (sides, Some(parting)));
+fn sides(args: &CompareArgs) -> Result<(Vec<Side>, Option<Parting>)> {
+    if needs_running(args) {
+        return runs(args).map(|(sides, parting)| (sides, Some(parting)));
     }
     let side = |path: &std::path::PathBuf| {
         let records = trial_reports::read_bench(path)?;
         Ok(Side { name: path.display().to_string(), records })
     };
-    let sides = arguments.reports.iter().map(side).collect::<Result<Vec<Side>>>()?;
-    let repeated = are_repeatable(arguments).then(|| runs(arguments)).transpose();
+    let sides = args.reports.iter().map(side).collect::<Result<Vec<Side>>>()?;
+
+    let repeated = are_repeatable(args).then(|| runs(args)).transpose();
     let repeated =
         repeated.inspect_err(|error| complain!("note: cannot show where the runs part: {error:#}"));
     Ok((sides, repeated.ok().flatten().map(|(_, parting)| parting)))

@@ -3,27 +3,27 @@
 use std::path::Path;
 
 use anyhow::{Result, bail, ensure};
+use trial_campaign::command::shell_words;
 use trial_explain::Parting;
 use trial_reports::Side;
+use trial_runner::spec::Changes;
 use trial_scenarios::secret::Mask;
 
-use super::args::{Changes, Source};
-use super::recipe;
-use super::source::{Subject, is_session, report_folder};
-use crate::args::Compare;
+use super::CompareArgs;
+use crate::flags::{ChangeArgs, PastRunArgs};
+use crate::input::past_run::{PastRun, is_session, report_folder};
+use crate::input::recipe;
 
 /// Returns true if the arguments name runs that have no report yet.
-pub fn needs_running(arguments: &Compare) -> bool {
-    !arguments.changes.is_empty()
-        || !arguments.seed.is_empty()
-        || arguments.reports.iter().any(|path| is_runnable(path))
+pub fn needs_running(args: &CompareArgs) -> bool {
+    !args.changes.is_empty() || !args.seed.is_empty() || args.reports.iter().any(|path| is_runnable(path))
 }
 
 /// Returns true if the arguments are two reports whose runs can be repeated.
-pub fn are_repeatable(arguments: &Compare) -> bool {
+pub fn are_repeatable(args: &CompareArgs) -> bool {
     let has_recipe =
         |path: &Path| report_folder(path).is_some_and(|folder| folder.join(recipe::FILE).is_file());
-    matches!(&arguments.reports[..], [a, b] if has_recipe(a) && has_recipe(b))
+    matches!(&args.reports[..], [a, b] if has_recipe(a) && has_recipe(b))
 }
 
 fn is_runnable(path: &Path) -> bool {
@@ -32,27 +32,33 @@ fn is_runnable(path: &Path) -> bool {
 }
 
 /// Records both runs. Returns their figures and their first difference. Changes apply to the second run.
-pub fn runs(arguments: &Compare) -> Result<(Vec<Side>, Parting)> {
-    let Compare { reports, changes, seed, .. } = arguments;
+pub fn runs(args: &CompareArgs) -> Result<(Vec<Side>, Parting)> {
+    let CompareArgs { reports, changes, seed, .. } = args;
     ensure!(seed.len() <= 2, "--seed: give one seed for both runs, or one for each");
     let (first, second) = match &reports[..] {
         [first, second] => (first, second),
         [only] if !changes.is_empty() || seed.len() == 2 => (only, only),
         _ => bail!("give two runs, or one with --set, --without-fault or two seeds"),
     };
-    let load = |path: &Path, seed: Option<&u64>, changes: &Changes| {
+
+    let load = |path: &Path, seed: Option<&u64>, changes: &ChangeArgs| {
         let run = path.display().to_string();
         let name = format!(
             "{run}{}{}",
             seed.map(|it| format!(" --seed {it}")).unwrap_or_default(),
-            changes.written(&Mask::default())
+            shell_words(&changes.added_to(Changes::default()).edit_arguments(&Mask::default()))
         );
-        let source =
-            Source { run: Some(run), seed: seed.copied(), changes: changes.clone(), ..Source::default() };
-        Subject::find(&source)?.load().map(|(recording, record)| (name, recording, record))
+        let source = PastRunArgs {
+            run: Some(run),
+            seed: seed.copied(),
+            changes: changes.clone(),
+            ..PastRunArgs::default()
+        };
+        PastRun::find(&source)?.load().map(|(recording, record)| (name, recording, record))
     };
     let changed = load(second, seed.last(), changes)?;
-    let runs = [load(first, seed.first(), &Changes::default())?, changed];
+    let runs = [load(first, seed.first(), &ChangeArgs::default())?, changed];
+
     let parting = trial_explain::parting(
         runs.each_ref().map(|(name, recording, record)| (name.as_str(), recording, record)),
     );

@@ -1,9 +1,8 @@
 //! The flags for known causes of violations, shared by `run`, `campaign` and `shrink`.
 
-use anyhow::{Context, Result};
 use clap::Args;
 use trial_node::KnownBug;
-use trial_scenarios::Scenario;
+use trial_runner::spec::Changes;
 
 /// Flags that fix, add or accept a known cause.
 #[derive(Debug, Args)]
@@ -21,16 +20,8 @@ pub struct CauseArgs {
 }
 
 impl CauseArgs {
-    /// Adds the flags to what the scenario sets.
-    pub fn apply(&self, scenario: &mut Scenario) -> Result<()> {
-        for name in &self.allow {
-            let causes = trial_scenarios::causes(name).map_err(anyhow::Error::msg).context("--allow")?;
-            scenario.expect.allow.extend(causes);
-        }
-        for name in &self.mend {
-            scenario.cluster.mend.extend(trial_scenarios::kafka_faults(name).context("--mend")?);
-        }
-        scenario.cluster.bug = self.bug.or(scenario.cluster.bug);
-        Ok(())
+    /// Returns the flags as changes to a scenario.
+    pub fn changes(&self) -> Changes {
+        Changes { allow: self.allow.clone(), mend: self.mend.clone(), bug: self.bug, ..Changes::default() }
     }
 }

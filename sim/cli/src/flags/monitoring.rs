@@ -1,25 +1,13 @@
-//! The flags for metrics and alerts, and their output.
+//! The flags for metrics and alerts.
 
-use std::fs::File;
-use std::io::BufWriter;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::{SystemTime, UNIX_EPOCH};
 
-use anyhow::{Context, Result, ensure};
 use clap::Args;
 use trial_node::Span;
-use trial_reports::Alerts;
-use trial_runner::alerts::{Rules, check_expected};
-use trial_runner::prometheus::{Exporter, Kubernetes, Monitoring, SCRAPE_INTERVAL, Samples};
-use trial_scenarios::Scenario;
-use trial_text::format::counted;
-use trial_text::quantity::{format_span, parse_span};
-
-use crate::out::say;
-
-/// The most scrapes in a run with alerts. promtool loads at most 10,000 samples per query.
-const SCRAPES_MAX: u64 = 9_000;
+use trial_runner::prometheus::{Exporter, Kubernetes};
+use trial_runner::spec::AlertSpec;
+use trial_text::quantity::parse_span;
 
 /// The names and labels of the scraped series.
 #[derive(Clone, Debug, Default, Args)]
@@ -53,75 +41,21 @@ pub struct AlertArgs {
 }
 
 impl LabelArgs {
-    /// Returns the settings for `scenario`. The flag's exporter wins over the scenario's.
-    pub fn monitoring(&self, scenario: &Scenario) -> Result<Monitoring> {
-        let named = scenario.expect.exporter.as_deref().map(Exporter::named).transpose();
-        Ok(Monitoring {
-            kubernetes: self.kubernetes(),
-            labels: self.metrics_label.iter().cloned().collect(),
-            exporter: self.exporter.clone().or(named.context("[expect] exporter")?.map(Arc::new)),
-            ..Monitoring::default()
-        })
-    }
-
-    pub fn is_given(&self) -> bool {
-        self.kubernetes.is_some() || !self.metrics_label.is_empty() || self.exporter.is_some()
-    }
-
-    fn kubernetes(&self) -> Option<Kubernetes> {
-        self.kubernetes.clone().map(Option::unwrap_or_default)
+    /// Describes the series, without any rules.
+    pub fn spec(&self) -> AlertSpec {
+        AlertSpec {
+            exporter: self.exporter.as_ref().map(|exporter| exporter.argument()),
+            labels: self.metrics_label.clone(),
+            kubernetes: self.kubernetes.clone().map(Option::unwrap_or_default),
+            ..AlertSpec::default()
+        }
     }
 }
 
 impl AlertArgs {
-    /// Loads and checks the rules. Returns `None` if there are none and no samples are wanted for `export`.
-    pub fn monitoring(&self, scenario: &Scenario, export: bool) -> Result<Option<Monitoring>> {
-        let rules =
-            (!self.files.is_empty()).then(|| Rules::read(&self.files)).transpose().context("--alerts")?;
-        check_expected(&scenario.expect, rules.as_ref())?;
-        let of_labels = self.labels.monitoring(scenario)?;
-        if rules.is_none() && !export {
-            ensure!(
-                self.scrape_interval.is_none() && !self.labels.is_given(),
-                "--scrape-interval, --exporter, --kubernetes and --metrics-label need --alerts FILE or --metrics FILE"
-            );
-            return Ok(None);
-        }
-        let scrapes = scenario.planned_end().0 / self.scrape_interval.unwrap_or(SCRAPE_INTERVAL).0;
-        ensure!(
-            rules.is_none() || scrapes <= SCRAPES_MAX,
-            "--alerts: the run has {scrapes} scrapes, and the limit is {SCRAPES_MAX}; raise --scrape-interval or shorten the scenario"
-        );
-        let mut monitoring = Monitoring { interval: self.scrape_interval, export, ..of_labels };
-        if rules.as_ref().is_some_and(Rules::need_kubernetes) {
-            monitoring.kubernetes.get_or_insert_default();
-        }
-        Ok(Some(Monitoring { rules: rules.map(Arc::new), ..monitoring }))
-    }
-
-    /// Returns the arguments that evaluate the same rules again.
-    pub fn arguments(&self) -> Vec<String> {
-        if self.files.is_empty() {
-            return Vec::new();
-        }
-        let files = self.files.iter().map(|file| {
-            ("--alerts", std::path::absolute(file).as_ref().unwrap_or(file).display().to_string())
-        });
-        let interval = self.scrape_interval.map(|interval| ("--scrape-interval", format_span(interval)));
-        let labels = self
-            .labels
-            .metrics_label
-            .iter()
-            .map(|(name, value)| ("--metrics-label", format!("{name}={value}")));
-        let kubernetes = self.labels.kubernetes().map(|place| format!("--kubernetes={place}"));
-        let exporter = self.labels.exporter.as_ref().map(|exporter| ("--exporter", exporter.argument()));
-        files
-            .chain(exporter)
-            .chain(interval)
-            .chain(labels)
-            .flat_map(|(flag, value)| [flag.to_owned(), value])
-            .chain(kubernetes)
-            .collect()
+    /// Describes the rules and their series.
+    pub fn spec(&self) -> AlertSpec {
+        AlertSpec { rules: self.files.clone(), scrape_interval: self.scrape_interval, ..self.labels.spec() }
     }
 }
 
@@ -142,58 +76,4 @@ fn interval(text: &str) -> Result<Span, String> {
     let fits = (1_000..=120_000).contains(&span.as_millis());
     fits.then(|| Span::from_millis(span.as_millis()))
         .ok_or_else(|| "expected a time from 1s to 2m".to_owned())
-}
-
-/// Parses `--metrics-end` into ms since the Unix epoch.
-pub fn end(text: &str) -> Result<i64, &'static str> {
-    let time = if text.eq_ignore_ascii_case("now") {
-        Some(SystemTime::now())
-    } else {
-        humantime::parse_rfc3339_weak(text).ok()
-    };
-    let since_epoch = time.and_then(|time| time.duration_since(UNIX_EPOCH).ok());
-    since_epoch
-        .map(|time| time.as_secs() as i64 * 1000)
-        .ok_or("expected `now` or a UTC time such as 2026-03-01T12:00:00Z")
-}
-
-/// Writes the OpenMetrics file. Returns a description for the summary.
-pub fn export(mut samples: Samples, file: &Path, end_ms: Option<i64>, may_thin: bool) -> Result<String> {
-    if let Some(end_ms) = end_ms {
-        samples.end_at(end_ms);
-    }
-    let written = File::create(file)
-        .and_then(|file| samples.write_open_metrics(&mut BufWriter::with_capacity(1 << 18, file), may_thin));
-    let exported = written.with_context(|| format!("--metrics {}: cannot be written", file.display()))?;
-    let start = humantime::format_rfc3339_seconds(
-        UNIX_EPOCH + std::time::Duration::from_millis(samples.wall_start_ms.max(0) as u64),
-    );
-    let thinned = exported.partition_interval.map_or(String::new(), |interval| {
-        format!("; partitions only every {}, unless you set --scrape-interval", format_span(interval))
-    });
-    Ok(format!(
-        "{}: {} of {} series, from {start}{thinned}",
-        file.display(),
-        counted(exported.samples, "sample"),
-        exported.series
-    ))
-}
-
-/// Prints the alerts' lines of a run's summary.
-pub fn print_alerts(alerts: &Alerts) {
-    let line = |label: &str, text: &str| say!("  {label:<14}{}", text.replace(char::is_control, " "));
-    line("alerts", &alerts.headline());
-    let (notable, silent): (Vec<_>, Vec<_>) =
-        alerts.by_interest().into_iter().partition(|rule| rule.stirred() || !rule.blind.is_empty());
-    for rule in notable {
-        if rule.stirred() {
-            let label = if rule.firings.is_empty() { "  pending" } else { "  FIRED" };
-            line(label, &format!("{}: {}", rule.title(), rule.outcome()));
-            rule.about().iter().for_each(|about| line("", about));
-        }
-        rule.blind.iter().for_each(|why| line("  blind", &format!("{}: {why}", rule.title())));
-    }
-    for rules in silent.chunks(4) {
-        line("  silent", &rules.iter().map(|rule| rule.name.as_str()).collect::<Vec<_>>().join(", "));
-    }
 }

@@ -1,5 +1,9 @@
 //! Loads the scenarios and files named on the command line, and checks output paths.
 
+pub mod duration;
+pub mod past_run;
+pub mod recipe;
+
 use std::collections::BTreeMap;
 use std::io::Read;
 use std::os::unix::fs::MetadataExt;
@@ -8,15 +12,15 @@ use std::sync::Mutex;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use bytes::Bytes;
-use trial_runner::Finished;
+use trial_runner::RunSpec;
+use trial_runner::spec::ScenarioSource;
 use trial_scenarios::{Scenario, catalog};
 use trial_text::decode_text;
 
 use crate::import;
 use crate::out::complain;
 
-/// The file name that stands for standard input.
-const STDIN: &str = "-";
+const STDIN: &str = ScenarioSource::STDIN;
 /// The size limits of a scenario and of a corpus, in MiB.
 const SCENARIO_MIB_MAX: u64 = 64;
 const CORPUS_MIB_MAX: u64 = 1_024;
@@ -26,15 +30,27 @@ static PIPED: Mutex<BTreeMap<PathBuf, Bytes>> = Mutex::new(BTreeMap::new());
 
 /// Loads a scenario from the catalog, a file or standard input, and prints a file's notes.
 pub fn scenario(named: &str) -> Result<Scenario> {
-    let (file, text) = match import::in_place_of_scenario(named, false)? {
-        Some(imported) => (named.to_owned(), imported),
-        None => text(named)?,
+    load(named).map(|(_, scenario)| scenario)
+}
+
+/// Like [`scenario`], but returns the source for a spec.
+pub fn source(named: &str) -> Result<ScenarioSource> {
+    load(named).map(|(source, _)| source)
+}
+
+fn load(named: &str) -> Result<(ScenarioSource, Scenario)> {
+    let source = match import::in_place_of_scenario(named, false)? {
+        Some(text) => ScenarioSource::File { path: named.to_owned(), text },
+        None if is_file(named) => ScenarioSource::File { path: named.to_owned(), text: text(named)?.1 },
+        None if is_built_in(named) => ScenarioSource::Catalog(named.to_owned()),
+        None => return unknown(named),
     };
-    let scenario = Scenario::from_toml(&file, &text)?;
+
+    let scenario = source.parse(false)?;
     if is_file(named) {
-        print_notes(&file, &scenario);
+        print_notes(&source.file_name(), &scenario);
     }
-    Ok(scenario)
+    Ok((source, scenario))
 }
 
 /// Prints a scenario's notes to standard error.
@@ -87,6 +103,7 @@ fn read(path: &Path, mib_max: u64) -> Result<Bytes> {
         ensure!(bytes.len() as u64 <= mib_max << 20, "it is larger than {mib_max} MiB");
         Ok(Bytes::from(bytes))
     };
+
     let is_stdin = path == Path::new(STDIN);
     let bytes = if is_stdin { all(&mut std::io::stdin()) } else { all(&mut std::fs::File::open(path)?) }?;
     let is_descriptor = ["/dev/stdin", "/dev/fd", "/proc/self"].iter().any(|start| path.starts_with(start));
@@ -104,7 +121,11 @@ pub fn piped(path: &Path) -> Option<Bytes> {
 /// Returns true if `named` is a path or `-`. A built-in scenario wins over a file of exactly its name.
 pub fn is_file(named: &str) -> bool {
     let looks_like_one = named == STDIN || named.contains(['.', std::path::MAIN_SEPARATOR]);
-    looks_like_one || (catalog::FILES.iter().all(|(name, _)| *name != named) && Path::new(named).is_file())
+    looks_like_one || (!is_built_in(named) && Path::new(named).is_file())
+}
+
+fn is_built_in(named: &str) -> bool {
+    catalog::FILES.iter().any(|(name, _)| *name == named)
 }
 
 /// Returns the base name for a scenario's reports. Files use their stem, since several may declare the same
@@ -138,11 +159,12 @@ fn unknown<T>(named: &str) -> Result<T> {
     }
 }
 
-/// Returns a corpus file's name and contents.
-pub fn corpus(file: &Path) -> Result<(String, Bytes)> {
-    let name = file.display().to_string();
-    let text = read(file, CORPUS_MIB_MAX).with_context(|| format!("--corpus {name}: cannot be read"))?;
-    Ok((name, text))
+/// Reads the corpus that a spec names, if any.
+pub fn corpus(spec: &RunSpec) -> Result<Option<Bytes>> {
+    let Some(file) = &spec.corpus else { return Ok(None) };
+    read(file, CORPUS_MIB_MAX)
+        .map(Some)
+        .with_context(|| format!("--corpus {}: cannot be read", file.display()))
 }
 
 /// Creates the report folder and checks that it is writable before the run starts. Returns the folders it
@@ -159,24 +181,6 @@ pub fn report_folder(folder: &Path) -> Result<Vec<PathBuf>> {
     std::fs::create_dir_all(folder).map_err(unwritable)?;
     tempfile::tempfile_in(folder).map_err(unwritable)?;
     Ok(missing)
-}
-
-/// Serializes a run's client history.
-pub type HistoryFormat = fn(&Finished) -> String;
-
-/// Picks the history format from the file extension and checks that the file is writable.
-pub fn history_format(file: &Path) -> Result<HistoryFormat> {
-    let form: HistoryFormat =
-        match file.extension().and_then(|e| e.to_str()).map(str::to_lowercase).as_deref() {
-            Some("ndjson") => |run| trial_reports::history_ndjson(&run.history),
-            Some("edn") => |run| trial_reports::history_edn(&run.history, &run.read_uncommitted),
-            _ => bail!(
-                "--history {}: the name must end in .ndjson (JSON lines) or .edn (Jepsen's Kafka workload)",
-                file.display()
-            ),
-        };
-    writable("--history", file)?;
-    Ok(form)
 }
 
 /// Checks that a file is writable before the run starts, and empties it so that no earlier result stays.

@@ -9,13 +9,16 @@ use std::time::SystemTime;
 use anyhow::{Context, Result, bail};
 use trial_explain::{Archive, Recording};
 use trial_reports::RunRecord;
-use trial_runner::Detail;
+use trial_runner::spec::Changes;
+use trial_runner::{Detail, RunSpec};
 use trial_scenarios::Variant;
+use trial_server::session::SessionFile;
 
-use super::args::Source;
 use super::recipe::{self, Recipe};
-use crate::input;
+use crate::flags::PastRunArgs;
 use crate::out::complain;
+use crate::out::report::RECORD;
+use crate::{input, rerun};
 
 const REPORTS: &str = "trial-report";
 const RECORDINGS: &str = "trial-report/.recordings";
@@ -23,41 +26,43 @@ const RECORDINGS: &str = "trial-report/.recordings";
 const RECORDINGS_MAX: usize = 8;
 
 /// A run to look into.
-pub struct Subject {
-    /// The run's inputs.
-    pub recipe: Recipe,
+pub struct PastRun {
+    /// The run's inputs, as a recipe holds them.
+    pub spec: RunSpec,
     /// The record that the repeated run should match.
     original: Option<PathBuf>,
 }
 
-impl Subject {
+impl PastRun {
     /// Resolves the flags that name a run.
-    pub fn find(source: &Source) -> Result<Subject> {
-        let named = source.run.clone().map_or_else(newest_report, Ok)?;
-        let (path, folder) = (Path::new(&named), report_folder(Path::new(&named)));
-        let mut recipe = match folder {
-            Some(folder) => of_report(folder)?,
-            None if is_session(path) => Recipe::of_session(path, &crate::worker::open_session(path)?.1)?,
-            None => Recipe::new(&input::scenario(&named)?, 1),
-        };
-        let (seed, variant) = (source.seed.unwrap_or(recipe.seed), crate::run::wanted(source.variant));
-        let is_adjusted = source.nemesis || !source.mend.is_empty() || variant != Variant::default();
-        if is_adjusted {
-            let scenario = recipe.scenario()?;
-            let before = scenario.variant();
-            let mut scenario = scenario.choose(Variant {
-                group_protocol: variant.group_protocol.or(before.group_protocol),
-                transaction_version: variant.transaction_version.or(before.transaction_version),
-            })?;
-            for name in &source.mend {
-                scenario.cluster.mend.extend(trial_scenarios::kafka_faults(name).context("--mend")?);
+    pub fn find(args: &PastRunArgs) -> Result<PastRun> {
+        let named = args.run.clone().map_or_else(newest_report, Ok)?;
+        let path = Path::new(&named);
+        let folder = report_folder(path);
+        let found = match folder {
+            Some(folder) => of_report(folder)?.into_spec()?,
+            None if is_session(path) => rerun::of_session(path, &SessionFile::open(path)?.spec()?)?,
+            None => {
+                let spec = RunSpec::new(input::source(&named)?, 1);
+                recipe::stored(&spec, &spec.unedited_scenario()?)
             }
-            recipe = recipe.with(&if source.nemesis { scenario.under_nemesis() } else { scenario });
-        }
-        let is_same = !is_adjusted && seed == recipe.seed && source.changes.is_empty();
-        recipe.seed = seed;
-        let original = folder.filter(|_| is_same).map(|folder| folder.join("record.json"));
-        Ok(Subject { recipe: recipe.changed(&source.changes)?, original })
+        };
+
+        let seed = args.seed.unwrap_or(found.seed);
+        let wanted = args.variant.variant();
+        let variant = Variant {
+            group_protocol: wanted.group_protocol.or(found.variant.group_protocol),
+            transaction_version: wanted.transaction_version.or(found.variant.transaction_version),
+        };
+        let changes = args.changes.added_to(Changes {
+            nemesis: args.nemesis,
+            mend: args.mend.clone(),
+            ..Changes::default()
+        });
+
+        let is_same = seed == found.seed && wanted == Variant::default() && changes == Changes::default();
+        let original = folder.filter(|_| is_same).map(|folder| folder.join(RECORD));
+        Ok(PastRun { spec: rerun::changed(RunSpec { seed, variant, ..found }, changes)?, original })
     }
 
     /// Returns the whole recording.
@@ -73,6 +78,7 @@ impl Subject {
             Ok(found) => found,
             Err(_) => read(self.record(&path)?).context("cannot read the recording")?,
         };
+
         if let Some(record) = &self.original
             && fs::read_to_string(record).is_ok_and(|text| !text.contains(archive.trace_hash()))
         {
@@ -85,9 +91,10 @@ impl Subject {
     }
 
     fn record(&self, path: &Path) -> Result<Archive<File>> {
-        let finished = self.recipe.run(Detail::Full)?;
+        let finished = rerun::run(&self.spec, Detail::Full)?;
         let recording = finished.recording.expect("a whole run with all detail has a recording");
         let write = |file| Archive::create(file, &recording, &finished.record);
+
         let save = || {
             fs::create_dir_all(RECORDINGS)?;
             for old in newest_first(RECORDINGS, "").iter().skip(RECORDINGS_MAX - 1) {
@@ -105,12 +112,12 @@ impl Subject {
         })
     }
 
-    /// Names the recording after all that determines it: the recipe, its files and this binary.
+    /// Names the recording after all that determines it: the spec, its files and this binary.
     fn archive_path(&self) -> Result<PathBuf> {
         let mut hasher = DefaultHasher::new();
-        (serde_json::to_string(&self.recipe)?, env!("TRIAL_COMMIT")).hash(&mut hasher);
+        (serde_json::to_string(&self.spec)?, env!("TRIAL_COMMIT")).hash(&mut hasher);
         for file in
-            [&self.recipe.session, &self.recipe.corpus, &std::env::current_exe().ok()].into_iter().flatten()
+            [&self.spec.session, &self.spec.corpus, &std::env::current_exe().ok()].into_iter().flatten()
         {
             (fs::metadata(file).map(|it| it.len()).ok(), modified(file)).hash(&mut hasher);
         }
@@ -120,14 +127,13 @@ impl Subject {
 
 /// Returns the folder of a run's report, if `path` is one or names its page or record.
 pub fn report_folder(path: &Path) -> Option<&Path> {
-    let is_inside = ["report.html", "record.json", recipe::FILE].iter().any(|name| path.ends_with(name));
-    Some(if is_inside { path.parent()? } else { path }).filter(|folder| folder.join("record.json").is_file())
+    let is_inside = ["report.html", RECORD, recipe::FILE].iter().any(|name| path.ends_with(name));
+    Some(if is_inside { path.parent()? } else { path }).filter(|folder| folder.join(RECORD).is_file())
 }
 
 /// Returns true if the file is, or is named like, a recorded session.
 pub fn is_session(path: &Path) -> bool {
-    path.extension().is_some_and(|it| it == "trial")
-        || (path.is_file() && crate::worker::open_session(path).is_ok())
+    path.extension().is_some_and(|it| it == "trial") || (path.is_file() && SessionFile::open(path).is_ok())
 }
 
 fn of_report(folder: &Path) -> Result<Recipe> {
@@ -136,8 +142,8 @@ fn of_report(folder: &Path) -> Result<Recipe> {
     if let Ok(text) = read(recipe::FILE) {
         return serde_json::from_str(&text).with_context(|| damaged(recipe::FILE));
     }
-    let record: RunRecord =
-        serde_json::from_str(&read("record.json")?).with_context(|| damaged("record.json"))?;
+
+    let record: RunRecord = serde_json::from_str(&read(RECORD)?).with_context(|| damaged(RECORD))?;
     let folder = folder.display();
     match read("scenario.toml") {
         _ if record.in_real_time() => {
@@ -154,7 +160,7 @@ fn of_report(folder: &Path) -> Result<Recipe> {
 }
 
 fn newest_report() -> Result<String> {
-    let newest = newest_first(REPORTS, "record.json").into_iter().next();
+    let newest = newest_first(REPORTS, RECORD).into_iter().next();
     let newest = newest.with_context(|| {
         format!("there is no report in {REPORTS}; name a scenario, a report folder or a session")
     })?;

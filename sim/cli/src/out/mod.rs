@@ -1,4 +1,13 @@
-//! Writes to stdout and stderr without panicking on a closed pipe (`trial list | head -1`).
+//! The output that several commands share. This file writes to stdout and stderr without panicking on a closed
+//! pipe (`trial list | head -1`).
+
+pub mod alerts;
+pub mod chains;
+pub mod repeat;
+pub mod report;
+pub mod shrunk;
+pub mod stale;
+pub mod status;
 
 use std::collections::BTreeSet;
 use std::fmt::Arguments;

@@ -1,43 +1,49 @@
 //! The `--junit` file of `trial run`.
 
+use std::path::{Path, PathBuf};
+
 use anyhow::{Context, Result};
 use trial_campaign::JunitFile;
 use trial_reports::{JunitCase, RunRecord};
+use trial_runner::RunSpec;
+use trial_scenarios::Scenario;
 use trial_scenarios::secret::Mask;
-use trial_scenarios::{Scenario, Variant};
 
-use crate::args::Run;
-use crate::repeat::command;
+use super::RunArgs;
+use crate::out::repeat;
 
 /// Writes each result to the JUnit file, if there is one.
 pub struct Suites<'a> {
-    run: &'a Run,
+    args: &'a RunArgs,
     file: Option<JunitFile>,
-    /// The scenario's name, the variant and the seed of the run in progress.
-    under_way: Option<(String, Variant, u64)>,
+    under_way: Option<UnderWay>,
+}
+
+/// The run in progress.
+struct UnderWay {
+    scenario_name: String,
+    spec: RunSpec,
     /// Hides the secrets in its command.
     mask: Mask,
 }
 
 impl Suites<'_> {
     /// Replaces the file with one that has no results.
-    pub fn create(run: &Run) -> Result<Suites<'_>> {
-        let file = run
-            .junit
-            .as_ref()
-            .map(|path| JunitFile::create(path, &run.scenario).with_context(|| unwritten(path)));
-        Ok(Suites { run, file: file.transpose()?, under_way: None, mask: Mask::default() })
+    pub fn create(args: &RunArgs) -> Result<Suites<'_>> {
+        let create =
+            |path: &PathBuf| JunitFile::create(path, &args.scenario).with_context(|| unwritten(path));
+        Ok(Suites { args, file: args.junit.as_ref().map(create).transpose()?, under_way: None })
     }
 
     /// Notes the run that any error from now on belongs to.
-    pub fn begin(&mut self, scenario: &Scenario, variant: Variant, seed: u64) {
-        self.under_way = Some((scenario.name.clone(), variant, seed));
-        self.mask = scenario.mask();
+    pub fn begin(&mut self, scenario: &Scenario, spec: RunSpec) {
+        self.under_way = Some(UnderWay { scenario_name: scenario.name.clone(), spec, mask: scenario.mask() });
     }
 
     /// The command that repeats the run in progress.
     pub fn repeat(&self) -> Option<String> {
-        self.under_way.as_ref().map(|(_, variant, seed)| command(self.run, &self.mask, *variant, *seed))
+        let UnderWay { spec, mask, .. } = self.under_way.as_ref()?;
+        Some(repeat::command(spec, mask, self.args.report.as_deref()))
     }
 
     /// Writes the result of the run in progress.
@@ -49,10 +55,13 @@ impl Suites<'_> {
     pub fn abort(&mut self, error: &str) -> Result<()> {
         let error = &crate::out::masked(error);
         self.add(&match &self.under_way {
-            Some((name, variant, seed)) => {
-                JunitCase::aborted(format!("seed {seed}"), name, &variant.to_string(), error)
-            }
-            None => JunitCase::aborted("input".to_owned(), &self.run.scenario, "", error),
+            Some(UnderWay { scenario_name, spec, .. }) => JunitCase::aborted(
+                format!("seed {}", spec.seed),
+                scenario_name,
+                &spec.variant.to_string(),
+                error,
+            ),
+            None => JunitCase::aborted("input".to_owned(), &self.args.scenario, "", error),
         })
     }
 
@@ -69,6 +78,6 @@ impl Suites<'_> {
     }
 }
 
-fn unwritten(path: &std::path::Path) -> String {
+fn unwritten(path: &Path) -> String {
     format!("--junit {}: cannot be written", path.display())
 }

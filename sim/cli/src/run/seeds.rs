@@ -6,52 +6,59 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use tempfile::NamedTempFile;
-use trial_campaign::{Breakdown, Completed, Job, JobEngine};
+use trial_campaign::command::absolute;
+use trial_campaign::{Breakdown, Completed, Job, Pool};
 use trial_reports::{CauseRecord, Verdict};
-use trial_runner::RunOptions;
-use trial_scenarios::Scenario;
+use trial_runner::spec::{Changes, EngineKind, ScenarioSource};
+use trial_runner::{PreparedRun, RunSpec};
 
-use crate::args::{Engine, Run, Seeds, Wire};
-use crate::explain::recipe::Recipe;
-use crate::junit::Suites;
-use crate::out::{complain, say};
-use crate::repeat::command;
+use super::RunArgs;
+use super::junit::Suites;
+use crate::flags::Range;
+use crate::input::{duration, recipe};
+use crate::out::{self, complain, repeat, say};
+use crate::rerun;
 use crate::summary::{print_failures, verdict};
 
 /// Runs the seeds. Returns true if all passed.
 pub fn run(
-    run: &Run,
-    scenario: &Scenario,
-    options: &RunOptions,
-    seeds: Seeds,
+    args: &RunArgs,
+    spec: &RunSpec,
+    prepared: &PreparedRun,
+    seeds: Range,
     suites: &mut Suites<'_>,
 ) -> Result<bool> {
-    let (template, _corpus) = job(run, scenario, options)?;
+    let scenario = &prepared.scenario;
+    // The file must outlive the workers.
+    let (template, _corpus_copy) = job(spec, prepared)?;
     // Runs in real time would disturb each other, and long ones need gigabytes each.
-    let one_by_one = run.engine == Engine::Tcp || crate::run::long(scenario, run.engine).is_some();
-    let mut pool = crate::worker::pool(run.jobs.or(one_by_one.then_some(NonZeroUsize::MIN)), Duration::MAX)?;
-    let variants = if run.every_variant { scenario.all_variants() } else { vec![scenario.variant()] };
+    let one_by_one =
+        spec.engine == EngineKind::Tcp || duration::note_if_long(scenario, &spec.engine).is_some();
+    let mut pool = Pool::of_workers(args.jobs.or(one_by_one.then_some(NonZeroUsize::MIN)), Duration::MAX)?;
+
+    let variants = if args.every_variant { scenario.all_variants() } else { vec![scenario.variant()] };
     let runs = variants.iter().flat_map(|variant| (seeds.first..=seeds.last).map(|seed| (*variant, seed)));
-    let (mut upcoming, mut all_passed) = (runs.clone(), true);
+    let mut upcoming = runs.clone();
+    let mut all_passed = true;
+
     for (variant, seed) in runs {
         while pool.has_room()
             && let Some((variant, seed)) = upcoming.next()
         {
-            pool.submit(Job { variant, seed, ..template.clone() });
+            pool.submit(Job { spec: RunSpec { variant, seed, ..template.spec.clone() }, ..template.clone() });
         }
-        suites.begin(scenario, variant, seed);
-        let repeat = command(run, &scenario.mask(), variant, seed);
+
+        let spec = RunSpec { variant, seed, ..spec.clone() };
+        suites.begin(scenario, spec.clone());
+        let repeat = repeat::command(&spec, &scenario.mask(), args.report.as_deref());
         match pool.answer()? {
             Ok(mut completed) => {
-                if completed.record.verdict == Verdict::Fail
-                    && !run.json
-                    && let Some(mut recipe) = Recipe::of_run(run, &scenario.clone().choose(variant)?)
-                {
-                    recipe.seed = seed;
-                    recipe.explain_if_red(&mut completed.record);
+                if completed.record.verdict == Verdict::Fail && !args.json && spec.engine.is_repeatable() {
+                    let stored = recipe::stored(&spec, &scenario.clone().choose(variant)?);
+                    rerun::explain_if_red(&stored, &mut completed.record);
                 }
                 suites.end(&completed.record)?;
-                print(&completed, &repeat, run.json);
+                print(&completed, &repeat, args.json);
                 all_passed &= completed.record.verdict == Verdict::Pass;
             }
             Err(error @ (Breakdown::Refused(_) | Breakdown::Aborted(_) | Breakdown::OutOfMemory(_))) => {
@@ -63,8 +70,9 @@ pub fn run(
                 all_passed = false;
             }
         }
-        let has_no_reader = crate::out::failure().is_some() && run.junit.is_none();
-        if has_no_reader || (!all_passed && !run.keep_going) {
+
+        let has_no_reader = out::failure().is_some() && args.junit.is_none();
+        if has_no_reader || (!all_passed && !args.keep_going) {
             break;
         }
     }
@@ -72,35 +80,29 @@ pub fn run(
 }
 
 /// Describes what all runs have in common. The corpus may have come from a pipe, so the workers read a copy.
-fn job(run: &Run, scenario: &Scenario, options: &RunOptions) -> Result<(Job, Option<NamedTempFile>)> {
+fn job(spec: &RunSpec, prepared: &PreparedRun) -> Result<(Job, Option<NamedTempFile>)> {
+    let corpus = prepared.options.corpus.as_ref();
     let copy = |text: &[u8]| NamedTempFile::new().and_then(|mut file| file.write_all(text).map(|()| file));
-    let corpus = options.corpus.as_ref().map(|(_, text)| copy(text)).transpose();
-    let corpus = corpus.context("--corpus: cannot write a temporary copy; check TMPDIR")?;
-    let job = Job {
-        scenario: scenario.file().to_string(),
-        legacy: scenario.legacy,
-        engine: match (run.engine, run.wire) {
-            (Engine::World, Wire::Typed) => JobEngine::World,
-            (Engine::World, Wire::Bytes) => JobEngine::WorldBytes,
-            (Engine::Turmoil, _) => JobEngine::Turmoil,
-            (Engine::Tcp, _) => JobEngine::Tcp,
-        },
-        corpus: options
-            .corpus
-            .as_ref()
-            .zip(corpus.as_ref())
-            .map(|((name, _), copy)| (name.clone(), copy.path().into())),
-        detailed: true,
-        alerts: run.alerts.arguments(),
-        ..Job::default()
+    let copy = corpus.map(|(_, text)| copy(text)).transpose();
+    let copy = copy.context("--corpus: cannot write a temporary copy; check TMPDIR")?;
+
+    // The workers get the changes already made, and no secrets.
+    let spec = RunSpec {
+        source: ScenarioSource::generated(prepared.scenario.current_text()),
+        changes: Changes::default(),
+        alerts: spec.alerts.located(&absolute),
+        corpus: corpus.map(|(name, _)| name.into()),
+        ..spec.clone()
     };
-    Ok((job, corpus))
+    let corpus_copy = copy.as_ref().map(|file| file.path().to_owned());
+    Ok((Job { corpus_copy, detailed: true, ..Job::new(spec) }, copy))
 }
 
 fn print(Completed { record, output }: &Completed, repeat: &str, json: bool) {
     if json {
         return say!("{}", output.json);
     }
+
     let verb = |cause: &CauseRecord| if cause.violations > 0 { "caused by" } else { "met" };
     let causes: String =
         record.causes.iter().map(|cause| format!(", {} {}", verb(cause), cause.name)).collect();
@@ -114,6 +116,7 @@ fn print(Completed { record, output }: &Completed, repeat: &str, json: bool) {
         .filter(|(count, _)| *count > 0)
         .map(|(count, how)| format!(", {count} {how}"))
         .collect();
+
     say!(
         "{:<20} seed {:<6} {} {} {} records acknowledged, {} violations{}{}{causes}{harm}",
         record.scenario,
@@ -126,7 +129,7 @@ fn print(Completed { record, output }: &Completed, repeat: &str, json: bool) {
         record.variant,
     );
     if record.verdict == Verdict::Fail {
-        crate::explain::print_chains(record);
+        out::chains::print_chains(record);
         print_failures(record);
         say!("repeat: {repeat}");
     }

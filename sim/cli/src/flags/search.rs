@@ -1,0 +1,54 @@
+//! The flags that `campaign` and `shrink` share.
+
+use std::num::NonZeroUsize;
+use std::time::Duration;
+
+use clap::Args;
+use trial_campaign::Pool;
+use trial_runner::RunSpec;
+
+use super::{AlertArgs, CauseArgs, VariantArgs, jobs, real_time};
+
+/// Flags that change the scenario, as for `trial run`.
+#[derive(Debug, Args)]
+pub struct SearchArgs {
+    #[command(flatten)]
+    pub variant: VariantArgs,
+    #[command(flatten)]
+    pub causes: CauseArgs,
+    #[command(flatten)]
+    pub alerts: AlertArgs,
+}
+
+/// Flags that limit the work.
+#[derive(Debug, Args)]
+pub struct EffortArgs {
+    /// The number of runs at once, which does not change the results. Defaults to the number of cores.
+    #[arg(short, long, value_name = "N", value_parser = jobs)]
+    pub jobs: Option<NonZeroUsize>,
+    /// Count a run as hung if one simulated second takes this much real time.
+    #[arg(long, default_value = "2m", value_name = "TIME", value_parser = real_time)]
+    pub hang_after: Duration,
+    /// The most runs to spend on shrinking one case.
+    #[arg(long, default_value_t = 1500, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    pub shrink_runs: u32,
+}
+
+impl SearchArgs {
+    /// Returns `spec` with the variant, the causes and the alerts of these flags.
+    pub fn applied_to(&self, spec: RunSpec) -> RunSpec {
+        RunSpec {
+            variant: self.variant.variant(),
+            changes: self.causes.changes(),
+            alerts: self.alerts.spec(),
+            ..spec
+        }
+    }
+}
+
+impl EffortArgs {
+    /// Creates the workers' pool.
+    pub fn pool(&self) -> anyhow::Result<Pool> {
+        Ok(Pool::of_workers(self.jobs, self.hang_after)?)
+    }
+}

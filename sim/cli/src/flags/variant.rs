@@ -1,0 +1,35 @@
+//! The flags that select a scenario's variant.
+
+use clap::Args;
+use clap::builder::TypedValueParser;
+use trial_scenarios::{GroupProtocol, Variant};
+
+use super::{Choice, one_of};
+
+/// Flags that select a scenario variant.
+#[derive(Clone, Copy, Debug, Default, Args)]
+pub struct VariantArgs {
+    /// Run the variant with this consumer group protocol. Defaults to the first listed in the scenario's
+    /// [variants].
+    #[arg(long, value_parser = group_protocol(), value_name = "PROTOCOL")]
+    pub group_protocol: Option<GroupProtocol>,
+    /// Run the variant with this transaction.version feature level (KIP-890).
+    #[arg(long, value_name = "1|2", value_parser = clap::value_parser!(i16).range(1..=2))]
+    pub transaction_version: Option<i16>,
+}
+
+impl VariantArgs {
+    /// Returns the selected variant. A field that no flag sets is `None`.
+    pub fn variant(self) -> Variant {
+        Variant { group_protocol: self.group_protocol, transaction_version: self.transaction_version }
+    }
+}
+
+fn group_protocol() -> impl TypedValueParser<Value = GroupProtocol> {
+    let choice = |value: GroupProtocol, help| Choice { value, name: value.name(), help };
+    one_of(vec![
+        choice(GroupProtocol::Classic, "JoinGroup and SyncGroup"),
+        choice(GroupProtocol::Consumer, "KIP-848"),
+        choice(GroupProtocol::Mixed, "Clients alternate between the two"),
+    ])
+}

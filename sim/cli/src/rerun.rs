@@ -1,0 +1,111 @@
+//! Repeats a run in this process: to explain it, to look into it, or to learn which faults it draws.
+
+use std::path::Path;
+use std::time::Instant;
+
+use anyhow::{Context, Result};
+use trial_reports::{RunRecord, Verdict};
+use trial_runner::spec::{Changes, EngineKind};
+use trial_runner::{Capture, Detail, Finished, Preloaded, PreparedRun, RunSpec};
+use trial_server::ServedRun;
+use trial_server::session::{Ending, SessionFile};
+
+use crate::input::{self, recipe};
+use crate::out::complain;
+use crate::version::BUILD;
+
+/// Carries out a run to its end, with the inputs of its session if it has one.
+pub fn run(spec: &RunSpec, detail: Detail) -> Result<Finished> {
+    let began = Instant::now();
+    let files = Preloaded { corpus: input::corpus(spec)?, exporter: None };
+    let prepared = PreparedRun::new(spec, files, Capture { detail, ..Capture::default() })?;
+
+    let mut finished = match &spec.session {
+        Some(file) => replay(spec, file, prepared)?,
+        None => crate::memory::whole(prepared.run(&mut |_, _| ())?)?,
+    };
+    BUILD.stamp(&mut finished.record, began.elapsed());
+    Ok(finished)
+}
+
+/// If the run of `spec` was red, repeats it with recording on and adds the explanation to its record.
+pub fn explain_if_red(spec: &RunSpec, record: &mut RunRecord) {
+    if record.verdict == Verdict::Pass || record.stopped.is_some() {
+        return;
+    }
+    match run(spec, Detail::Full).map(|again| again.record) {
+        Ok(again) if again.trace_hash != record.trace_hash => {
+            complain!("note: no explanation: the run differs when repeated")
+        }
+        // The repeat has no alert rules. If it passes, only an alert failed, which no chain explains.
+        Ok(again) if again.verdict == Verdict::Pass => {}
+        Ok(again) => {
+            record.why = again.why;
+            record.frames = again.frames;
+        }
+        Err(error) => complain!("note: no explanation: {error:#}"),
+    }
+}
+
+/// Makes a spec's `--set` and `--without-fault` ready to apply, and prints notes on them. To lose a fault, a nemesis
+/// first runs to draw them all.
+pub fn prepare_edits(spec: &mut RunSpec) -> Result<()> {
+    if !spec.changes.has_edits() {
+        return Ok(());
+    }
+
+    let mut scenario = spec.unedited_scenario()?;
+    if scenario.nemesis.is_some() && !spec.changes.without_faults.is_empty() {
+        let mut drawing = recipe::stored(spec, &scenario);
+        if !drawing.engine.is_repeatable() {
+            drawing = RunSpec { engine: EngineKind::World, corpus: None, ..drawing };
+        }
+        spec.changes.drawn = run(&drawing, Detail::Off)?.record.drawn_scenario;
+        scenario = spec.unedited_scenario()?;
+    }
+
+    for note in scenario.notes_on(&spec.changes.set) {
+        complain!("note: --set: {note}");
+    }
+    Ok(())
+}
+
+/// Returns a stored spec with `changes` made to its scenario.
+pub fn changed(spec: RunSpec, changes: Changes) -> Result<RunSpec> {
+    if changes == Changes::default() {
+        return Ok(spec);
+    }
+    let mut spec = RunSpec { changes, ..spec };
+    prepare_edits(&mut spec)?;
+    Ok(recipe::stored(&spec, &spec.scenario()?))
+}
+
+/// Describes a recorded session as a recipe would.
+pub fn of_session(file: &Path, recorded: &RunSpec) -> Result<RunSpec> {
+    let scenario = recorded.scenario().with_context(|| file.display().to_string())?;
+    Ok(recipe::stored(&RunSpec { session: Some(file.to_owned()), ..recorded.clone() }, &scenario))
+}
+
+fn replay(spec: &RunSpec, file: &Path, prepared: PreparedRun) -> Result<Finished> {
+    let name = file.display();
+    let mut session = SessionFile::open(file)?;
+    let mut served = ServedRun::new(prepared, session.header.wall_start_ms)?;
+    let replayed = session.replay(&mut served, &BUILD).with_context(|| name.to_string())?;
+
+    let (removed, kept) = served.run.removed_faults();
+    Changes::check_removed(removed, kept)?;
+    let (_, hash_at_end) = served.run.position();
+    let finished = crate::memory::whole(served.run.finish(&mut |_| ())?)?;
+
+    let recorded = of_session(file, &session.spec()?)?;
+    let is_as_recorded = spec.seed == recorded.seed && spec.source == recorded.source;
+    match replayed.ending {
+        _ if !is_as_recorded => {}
+        // The memory budget stopped the session here.
+        Ending::Whole(outcome) if outcome.hash == hash_at_end => {}
+        Ending::Whole(outcome) if format!("{:032x}", outcome.hash) == finished.record.trace_hash => {}
+        Ending::Whole(_) => complain!("note: {name}: this build does not repeat the session exactly"),
+        _ => complain!("note: {name}: only the first {} inputs can be read", replayed.inputs),
+    }
+    Ok(finished)
+}

@@ -1,0 +1,162 @@
+//! The arguments of `trial run`, and the spec that they describe.
+
+use std::path::PathBuf;
+
+use anyhow::{Result, ensure};
+use clap::Args;
+use clap::builder::TypedValueParser;
+use trial_runner::spec::{Changes, EngineKind, RealCluster};
+use trial_runner::{RunSpec, Wire};
+
+use crate::flags::{self, AlertArgs, CauseArgs, ChangeArgs, Choice, Range, VariantArgs};
+use crate::{input, rerun};
+
+/// `trial run`.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  trial run leader-crash                         seed 1, report in trial-report/leader-crash-1
+  trial run leader-crash --seed 7 --json         one JSON object on standard output (schema trial.run/1)
+  trial run leader-crash --seeds 1-50            run fifty seeds; stop at the first failure
+  trial run leader-crash --seeds 1-50 --junit out.xml   the same, for a CI server
+  trial list leader-crash > mine.toml            copy a scenario to edit, then: trial run mine.toml
+  trial run mine.toml --bootstrap broker:9092    run its clients against a real cluster
+
+Exit codes: 0 passed, 1 an invariant or expectation failed, 2 bad input.")]
+pub struct RunArgs {
+    /// The name of a built-in scenario (see `trial list`) or the path to a .toml scenario file.
+    pub scenario: String,
+    /// Seed for all randomness in the run.
+    #[arg(long, default_value_t = 1, value_name = "N", value_parser = flags::seed, allow_negative_numbers = true)]
+    pub seed: u64,
+    /// Run seeds A to B and stop at the first failure. Prints one line per seed and writes no reports.
+    #[arg(long, value_name = "A-B", value_parser = flags::range, allow_hyphen_values = true, conflicts_with_all = ["seed", "report"])]
+    pub seeds: Option<Range>,
+    /// Report folder, created if needed. [default: trial-report/NAME-SEED, where NAME is the scenario or file
+    /// name; a non-default variant or engine is appended]
+    #[arg(long, value_name = "DIR")]
+    pub report: Option<PathBuf>,
+    /// The engine to run on. If it does not support the scenario, you get an error before the run starts.
+    #[arg(long, value_parser = engine(), default_value = "world")]
+    pub engine: EngineKind,
+    /// Message format between nodes on the world engine. Both formats give the same trace hash.
+    #[arg(long, value_parser = wire(), default_value = "typed")]
+    pub wire: Wire,
+    #[command(flatten)]
+    pub variant: VariantArgs,
+    #[command(flatten)]
+    pub causes: CauseArgs,
+    /// Replace the scenario's faults with random ones, drawn from the seed.
+    #[arg(long)]
+    pub nemesis: bool,
+    #[command(flatten)]
+    pub changes: ChangeArgs,
+    /// With --seeds: continue after a failure.
+    #[arg(long, requires = "seeds")]
+    pub keep_going: bool,
+    /// With --seeds: the number of runs at once. Defaults to the number of cores, or 1 for long or real-time runs.
+    #[arg(short, long, requires = "seeds", value_name = "N", value_parser = flags::jobs)]
+    pub jobs: Option<std::num::NonZeroUsize>,
+    /// Behave like the first release, to find out why one of its sessions diverges.
+    #[arg(long, hide = true)]
+    pub legacy: bool,
+    /// With --seeds: run every variant of the scenario with every seed.
+    #[arg(long, requires = "seeds", conflicts_with_all = ["group_protocol", "transaction_version", "history"])]
+    pub every_variant: bool,
+    /// Also write the results as JUnit XML, with one suite per scenario variant and one test case per seed.
+    #[arg(long, value_name = "FILE")]
+    pub junit: Option<PathBuf>,
+    /// Also write the client history, as JSON lines (.ndjson) or in the format of Jepsen's Kafka workload
+    /// (.edn).
+    #[arg(long, value_name = "FILE", conflicts_with = "seeds")]
+    pub history: Option<PathBuf>,
+    /// Also write the cluster's metrics as OpenMetrics, for `promtool tsdb create-blocks-from openmetrics`.
+    #[arg(long, value_name = "FILE", conflicts_with = "seeds")]
+    pub metrics: Option<PathBuf>,
+    /// Shift those metrics so that they end at this UTC time, or `now`. By default, they have the simulated
+    /// clock, which starts on 2025-01-01.
+    #[arg(long, value_name = "TIME", requires = "metrics", value_parser = super::metrics::end)]
+    pub metrics_end: Option<i64>,
+    #[command(flatten)]
+    pub alerts: AlertArgs,
+    /// Print one JSON object (schema trial.run/1) instead of the summary. Writes a report only with --report.
+    #[arg(long)]
+    pub json: bool,
+    /// Take record values from this text file instead of the built-in text.
+    #[arg(long, value_name = "FILE")]
+    pub corpus: Option<PathBuf>,
+    #[command(flatten)]
+    pub guest: crate::guest::GuestArgs,
+    /// Print hashed events A to B (numbered from 1) instead of the summary, to compare two runs.
+    #[arg(long, value_name = "A-B", value_parser = flags::range, hide = true)]
+    pub events: Option<Range>,
+}
+
+impl RunArgs {
+    /// Reads the scenario and describes the run. With `--seeds`, the runs differ from it in seed and variant.
+    pub(super) fn spec(&self) -> Result<RunSpec> {
+        self.refuse_contradictions()?;
+
+        let mut spec = RunSpec {
+            source: input::source(&self.scenario)?,
+            changes: self.changes.added_to(Changes { nemesis: self.nemesis, ..self.causes.changes() }),
+            seed: self.seed,
+            variant: self.variant.variant(),
+            engine: self.real_cluster().map_or_else(|| self.engine.clone(), EngineKind::Real),
+            wire: self.wire,
+            legacy: self.legacy,
+            alerts: self.alerts.spec(),
+            corpus: self.corpus.clone(),
+            session: None,
+        };
+
+        if self.seeds.is_some() && !spec.changes.without_faults.is_empty() {
+            ensure!(
+                spec.unedited_scenario()?.nemesis.is_none(),
+                "--without-fault: each seed draws its own faults; use --seed instead of --seeds"
+            );
+        }
+        rerun::prepare_edits(&mut spec)?;
+        Ok(spec)
+    }
+
+    fn refuse_contradictions(&self) -> Result<()> {
+        ensure!(
+            self.engine == EngineKind::World || self.wire == Wire::Typed,
+            "--wire bytes requires --engine world; socket engines always send bytes"
+        );
+        ensure!(
+            self.guest.is_real() || self.guest.topic.is_empty(),
+            "--topic requires a real cluster; add --bootstrap HOST:PORT"
+        );
+        ensure!(
+            self.causes.mend.is_empty() || !self.guest.is_real(),
+            "--mend cannot change a real cluster; remove it"
+        );
+        Ok(())
+    }
+
+    fn real_cluster(&self) -> Option<RealCluster> {
+        self.guest.is_real().then(|| RealCluster {
+            bootstrap: self.guest.bootstrap.clone(),
+            command_config: self.guest.command_config.clone(),
+            existing_topics: self.guest.topic.clone(),
+        })
+    }
+}
+
+fn engine() -> impl TypedValueParser<Value = EngineKind> {
+    let choice = |value: EngineKind, help| Choice { name: value.name(), value, help };
+    flags::one_of(vec![
+        choice(EngineKind::World, "Trial's deterministic simulator"),
+        choice(EngineKind::Turmoil, "Turmoil's simulated sockets, in virtual time"),
+        choice(EngineKind::Tcp, "Loopback sockets, in real time"),
+    ])
+}
+
+fn wire() -> impl TypedValueParser<Value = Wire> {
+    flags::one_of(vec![
+        Choice { value: Wire::Typed, name: "typed", help: "Passed as typed values" },
+        Choice { value: Wire::Bytes, name: "bytes", help: "Encoded and decoded, as on a socket" },
+    ])
+}

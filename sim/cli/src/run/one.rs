@@ -1,0 +1,146 @@
+//! `trial run` with one seed: runs it in this process, and writes its report.
+
+use std::io::IsTerminal;
+use std::path::PathBuf;
+use std::time::Instant;
+
+use anyhow::Result;
+use indicatif::{ProgressBar, ProgressStyle};
+use trial_faults::Fault;
+use trial_reports::RunRecord;
+use trial_runner::spec::EngineKind;
+use trial_runner::{Detail, Finished, PreparedRun, RunSpec};
+use trial_scenarios::Scenario;
+
+use super::junit::Suites;
+use super::{RunArgs, metrics};
+use crate::input::{self, recipe};
+use crate::out::report::{self, HistoryFile};
+use crate::out::{repeat, say};
+use crate::summary::print_summary;
+use crate::version::BUILD;
+
+/// Runs the seed. Returns true if it passed.
+pub fn run(
+    args: &RunArgs,
+    spec: &RunSpec,
+    mut prepared: PreparedRun,
+    history: Option<HistoryFile<'_>>,
+    suites: &mut Suites<'_>,
+) -> Result<bool> {
+    let scenario = prepared.scenario.clone();
+    let prints_summary = !args.json && args.events.is_none();
+    let folder =
+        args.report.clone().or_else(|| prints_summary.then(|| default_folder(args, spec, &scenario)));
+    let folder = folder.as_deref();
+    let created = folder.map(report::prepare).transpose()?.unwrap_or_default();
+
+    suites.begin(&scenario, spec.clone());
+    prepared.options.detail = if folder.is_some() { Detail::Samples } else { Detail::Off };
+    let mut finished = execute(args, prepared).inspect_err(|_| remove_if_empty(&created))?;
+
+    if scenario.plan().entries.iter().any(|entry| matches!(entry.fault, Fault::Exec(_))) {
+        finished.record = without_secrets(&finished.record)?;
+    }
+    let stored = spec.engine.is_repeatable().then(|| recipe::stored(spec, &scenario));
+    report::attach(stored.as_ref(), &mut finished.record, folder)?;
+    // This may save a copy of a piped input, so it is called only if the command is shown.
+    let repeat = || repeat::command(spec, &scenario.mask(), args.report.as_deref());
+    finished.record.repeat = folder.is_some().then(repeat);
+
+    let may_thin = args.alerts.scrape_interval.is_none();
+    let exported = finished.samples.take().zip(args.metrics.as_deref());
+    let exported = exported
+        .map(|(samples, file)| metrics::export(samples, file, args.metrics_end, may_thin))
+        .transpose()?;
+    if let Some(history) = history {
+        history.write(&finished)?;
+    }
+    let Finished { record, recorded: events, .. } = finished;
+    let html = folder.map(|folder| report::write(&record, folder)).transpose()?;
+
+    // A run that stopped at the memory budget is an error in the JUnit file, not a failed check.
+    let passed = crate::memory::passed(&record);
+    if passed.is_ok() {
+        suites.end(&record)?;
+        suites.finish()?;
+    }
+
+    for line in events.iter().filter(|_| args.events.is_some()) {
+        say!("{line}");
+    }
+    if args.json {
+        report::print_json(&record)?;
+    } else if prints_summary {
+        print_summary(&record, html);
+        if let Some(exported) = exported {
+            say!("  metrics       {exported}");
+        }
+        say!("  repeat        {}", repeat());
+    }
+    passed
+}
+
+/// Runs to the end, with a progress bar on a terminal.
+fn execute(args: &RunArgs, prepared: PreparedRun) -> Result<Finished> {
+    if prepared.engine.is_real() {
+        return crate::guest::execute(args, prepared.scenario, prepared.options.corpus);
+    }
+
+    let began = Instant::now();
+    let bar = if !args.json && std::io::stderr().is_terminal() {
+        let style = ProgressStyle::with_template("{msg} {wide_bar} {pos}/{len} seconds")?;
+        ProgressBar::no_length().with_style(style).with_message(prepared.scenario.name.clone())
+    } else {
+        ProgressBar::hidden()
+    };
+
+    let mut finished = prepared.run(&mut |now, planned| {
+        bar.set_length(planned.0 / 1_000_000_000);
+        bar.set_position(now.0 / 1_000_000_000);
+    })?;
+    bar.finish_and_clear();
+    BUILD.stamp(&mut finished.record, began.elapsed());
+    Ok(finished)
+}
+
+/// Returns the default report folder, which is unique per scenario or file, seed, variant and engine.
+fn default_folder(args: &RunArgs, spec: &RunSpec, scenario: &Scenario) -> PathBuf {
+    let mut name = format!("{}-{}", input::report_name(&args.scenario, &scenario.name), spec.seed);
+    if spec.variant != scenario.all_variants()[0] {
+        name.extend(spec.variant.group_protocol.map(|protocol| format!("-{}", protocol.name())));
+        name.extend(spec.variant.transaction_version.map(|version| format!("-tv{version}")));
+    }
+    if spec.engine != EngineKind::World {
+        name += &format!("-{}", spec.engine.name());
+    }
+    if spec.changes.has_edits() {
+        name += "-changed";
+    }
+    PathBuf::from("trial-report").join(name)
+}
+
+/// Removes the folders that this run created, innermost first, unless another run has written to them.
+fn remove_if_empty(folders: &[PathBuf]) {
+    for folder in folders {
+        if std::fs::remove_dir(folder).is_err() {
+            break;
+        }
+    }
+}
+
+/// Masks every text of a record. Shell commands and their output show up in many of its parts.
+fn without_secrets(record: &RunRecord) -> Result<RunRecord> {
+    fn mask(value: &mut serde_json::Value) {
+        match value {
+            serde_json::Value::String(text) => *text = crate::out::masked(text),
+            serde_json::Value::Array(items) => items.iter_mut().for_each(mask),
+            serde_json::Value::Object(fields) => fields.values_mut().for_each(mask),
+            _ => {}
+        }
+    }
+
+    let mut value = serde_json::to_value(record)?;
+    mask(&mut value);
+    Ok(serde_json::from_value(value)?)
+}

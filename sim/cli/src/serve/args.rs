@@ -1,0 +1,97 @@
+//! The arguments of `trial serve`.
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+
+use clap::Args;
+use trial_server::TimeScale;
+
+use crate::flags::{self, LabelArgs, VariantArgs};
+
+/// `trial serve`.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  trial serve                                    three brokers at 127.0.0.1:9092, 9093 and 9094; topics are auto-created
+  kcat -b 127.0.0.1:9092 -L                      list their metadata
+  trial serve leader-crash                       with the scenario's topics, load and faults, in real time
+  trial serve --time-scale 0.1                   run ten times slower than real time
+  trial serve --record session.trial             record all input, then: trial replay session.trial
+  trial serve --control 127.0.0.1:8088           enable the control API:
+  curl 127.0.0.1:8088/state                      show the cluster's state
+  curl 127.0.0.1:8088/fault -d '{\"power_off\": {\"leader_of\": \"orders-0\"}, \"for\": \"10s\"}'
+
+Ctrl-C disconnects clients, finishes the scenario, runs the checks and writes the report. Press it again to quit immediately.
+Exit codes: 0 passed, 1 an invariant or expectation failed, 2 bad input.")]
+pub struct ServeArgs {
+    /// The name of a built-in scenario or the path to a scenario file. Defaults to an empty three-broker
+    /// cluster. `demo` has an hour of light load, for the live page.
+    pub scenario: Option<String>,
+    /// Address of the first broker; the others use the following ports. Port 0 picks a free port for each.
+    #[arg(long, default_value = "127.0.0.1:9092", value_name = "ADDRESS:PORT", value_parser = address)]
+    pub listen: SocketAddr,
+    /// Serve the live page and the HTTP/JSON control API at this loopback address: GET /state, POST /fault,
+    /// DELETE /fault/ID, POST /heal, POST /stop. Port 0 picks a free port.
+    #[arg(long, value_name = "ADDRESS:PORT", value_parser = address)]
+    pub control: Option<SocketAddr>,
+    /// Answer Prometheus: as kafka_exporter at this address, and as each broker's JMX exporter on the following
+    /// ports. Port 0 picks a free port for each.
+    #[arg(long, value_name = "ADDRESS:PORT", value_parser = address)]
+    pub metrics: Option<SocketAddr>,
+    #[command(flatten)]
+    pub labels: LabelArgs,
+    /// Record all external input to this file as it arrives, for `trial replay`.
+    #[arg(long, value_name = "FILE")]
+    pub record: Option<PathBuf>,
+    /// Keep broker data across sessions in this folder, created if needed. The scenario must have no
+    /// workloads.
+    #[arg(long, value_name = "DIR", conflicts_with = "record")]
+    pub data_dir: Option<PathBuf>,
+    /// Enable TLS on every broker port, using the certificate chain in this PEM file.
+    #[arg(long, value_name = "FILE", requires = "tls_key")]
+    pub tls_cert: Option<PathBuf>,
+    /// The certificate's private key, in a PEM file.
+    #[arg(long, value_name = "FILE", requires = "tls_cert")]
+    pub tls_key: Option<PathBuf>,
+    /// Require client certificates signed by a CA in this PEM file. With an authorizer, the certificate's
+    /// subject is the client's principal.
+    #[arg(long, value_name = "FILE", requires = "tls_cert")]
+    pub tls_client_ca: Option<PathBuf>,
+    /// Virtual seconds per real second, from 0.001 to 1000.
+    #[arg(long, default_value = "1", value_name = "X", value_parser = time_scale)]
+    pub time_scale: TimeScale,
+    /// Seed for all randomness in the cluster.
+    #[arg(long, default_value_t = 1, value_name = "N", value_parser = flags::seed, allow_negative_numbers = true)]
+    pub seed: u64,
+    #[command(flatten)]
+    pub variant: VariantArgs,
+    /// Report folder, created if needed. [default: trial-report/SCENARIO-served-SEED]
+    #[arg(long, value_name = "DIR")]
+    pub report: Option<PathBuf>,
+}
+
+fn address(text: &str) -> Result<SocketAddr, String> {
+    text.parse().map_err(|_| "expected an IP address and a port, as in 127.0.0.1:9092".to_owned())
+}
+
+/// Parses `--time-scale`: virtual seconds per real second, from 0.001 to 1000.
+fn time_scale(text: &str) -> Result<TimeScale, String> {
+    let wrong = || "expected virtual seconds per real second, from 0.001 to 1000".to_owned();
+    let scale: f64 = text.parse().map_err(|_| wrong())?;
+    let thousandths = (scale * 1000.0).round();
+    if (1.0..=1_000_000.0).contains(&thousandths) { Ok(TimeScale(thousandths as u32)) } else { Err(wrong()) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn time_scales_have_three_decimals_and_limits() {
+        assert_eq!(time_scale("1"), Ok(TimeScale(1000)));
+        assert_eq!(time_scale("0.05"), Ok(TimeScale(50)));
+        for wrong in ["0", "-1", "fast", "NaN", "1e9"] {
+            assert!(time_scale(wrong).is_err(), "{wrong}");
+        }
+    }
+}
