@@ -31,12 +31,14 @@ mod recorder;
 mod remarks;
 mod roles;
 mod run;
+pub mod spec;
 mod timeline;
 mod traffic;
 
 pub use data_dir::{DataDir, DataDirError};
-pub use engines::{EngineChoice, run_scenario};
+pub use engines::{Capture, Preloaded, PreparedRun};
 pub use member::{Member, MemberConfig};
 pub use recorder::Detail;
 pub use run::{Finished, Run, RunError, RunOptions};
+pub use spec::RunSpec;
 pub use trial_world::Wire;

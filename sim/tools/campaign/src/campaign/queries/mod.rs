@@ -183,15 +183,10 @@ impl Campaign {
         pool: &mut Pool,
     ) -> Result<Option<(parting::Side, QueryResult)>, Error> {
         let SameResult { runs, seed, ref plan } = *example;
-        pool.submit(Job {
-            scenario: self.planner.text(plan),
-            seed: plan.seed,
-            all_rows: true,
-            ..Job::default()
-        });
+        pool.submit(Job { all_rows: true, ..Job::new(self.planner.spec(plan)) });
         let result = pool.answer()?.ok().and_then(|run| run.record.queries.into_iter().nth(query));
         self.save_plan(seed, plan)?;
-        let repeat = run_command(&self.plan_file(seed, plan), plan.seed, &[]);
+        let repeat = run_command(&self.plan_file(seed, plan), plan.seed, &Default::default());
         Ok(result
             .map(|query| (parting::Side { seed, runs, rows: query.result.row_count, repeat }, query.result)))
     }
