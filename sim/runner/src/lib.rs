@@ -28,13 +28,15 @@ mod roles;
 mod run;
 mod services;
 mod view;
+pub mod spec;
 
 pub use data_dir::{DataDir, DataDirError};
-pub use engines::{EngineChoice, run_scenario};
+pub use engines::{Capture, Preloaded, PreparedRun};
 pub use member::{Member, MemberConfig};
 pub use observe::{ClusterWatch, RunObserver};
 pub use run::{Finished, Run, RunError, RunOptions, unfinished_at, with_values};
-pub use trial_explain::Detail;
+pub use trial_explain::{Detail};
+pub use spec::{RunSpec};
 pub use trial_world::Wire;
 
 // SHIM

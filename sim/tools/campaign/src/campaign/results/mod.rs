@@ -206,15 +206,10 @@ impl Campaign {
         pool: &mut Pool,
     ) -> Result<Option<(parting::Side, ResultSet)>, Error> {
         let SameResult { runs, seed, ref plan } = *example;
-        pool.submit(Job {
-            scenario: self.planner.text(plan),
-            seed: plan.seed,
-            all_rows: true,
-            ..Job::default()
-        });
+        pool.submit(Job { all_rows: true, ..Job::new(self.planner.spec(plan)) });
         let result = pool.answer()?.ok().and_then(|run| results_of(service, &run.record).into_iter().nth(index));
         self.save_plan(seed, plan)?;
-        let repeat = run_command(&self.plan_file(seed, plan), plan.seed, &[]);
+        let repeat = run_command(&self.plan_file(seed, plan), plan.seed, &Default::default());
         Ok(result
             .map(|(_, result)| (parting::Side { seed, runs, rows: result.row_count, repeat }, result)))
     }
